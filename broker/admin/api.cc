@@ -14,6 +14,7 @@
 #include "broker/admin/openapi.h"
 #include "broker/admin/render.h"
 #include "broker/base/status.h"
+#include "broker/users/directory.h"
 
 namespace skein::admin {
 namespace {
@@ -27,12 +28,112 @@ std::string Unknown(const Request& request, const Route& route) {
   return {};
 }
 
+Response ProbeLive(const ApiOptions& api, const Request& /*request*/) {
+  const Health health = api.node->Alive();
+  return {health.ok() ? 200 : 503, RenderLiveness(health), {}};
+}
+
+Response ProbeReady(const ApiOptions& api, const Request& /*request*/) {
+  const Readiness readiness = api.node->Ready();
+  return {readiness.ready() ? 200 : 503, RenderReadiness(readiness), {}};
+}
+
+Response ProbeStarted(const ApiOptions& api, const Request& /*request*/) {
+  const Health health = api.node->Started();
+  return {health.ok() ? 200 : 503, RenderHealth(health), {}};
+}
+
+Response ShowMetrics(const ApiOptions& api, const Request& /*request*/) {
+  if (api.metrics_access == MetricsAccess::kOff || api.metrics == nullptr)
+    return Fail(404, "metrics are off (admin.metrics)");
+  Response response;
+  response.body = api.metrics();
+  response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+  return response;
+}
+
+// Every node's part has one row.
+Reply ShowOverview(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const std::optional<bool> history, FlagOf(request, "history"));
+  const auto overview = api.node->Overview();
+  const auto cluster = api.node->Cluster();
+  const absl::Status status = overview.ok() ? cluster.status() : overview.status();
+  const Response mine =
+      status.ok() ? Ok(OverviewJson(*overview, *cluster, history.value_or(false))) : Fail(status);
+  if (request.from_node) return mine;
+  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Json json;
+  json["time"] = absl::ToUnixMillis(absl::Now());
+  json["nodes"] = RowsOf(&parts, "nodes");
+  json["silent_nodes"] = parts.silent;
+  return Ok(json);
+}
+
+Response ShowHistory(const ApiOptions& api, const Request& request) {
+  Response mine = Ok(HistoryJson(api.node->name(), api.node->Minutes()));
+  if (request.from_node) return mine;
+  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  return Ok({{"nodes", RowsOf(&parts, "nodes")}, {"silent_nodes", parts.silent}});
+}
+
+Reply ShowCluster(const ApiOptions& api, const Request& /*request*/) {
+  ASSIGN_OR_RETURN(const ClusterStatus status, api.node->Cluster());
+  return Response{200, RenderCluster(status, api.node->Ready().ready()), {}};
+}
+
+Reply ShowPartitions(const ApiOptions& api, const Request& /*request*/) {
+  ASSIGN_OR_RETURN(const auto table, api.node->Table());
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
+  return Response{200, RenderTable(table, cluster), {}};
+}
+
+Reply ShowRoutes(const ApiOptions& api, const Request& request) {
+  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
+  inspect::RouteQuery query;
+  query.prefix = ParameterOf(request, "prefix").value_or("");
+  ASSIGN_OR_RETURN(query.limit, LimitOf(request, Api::kDefaultRoutes, Api::kMostRoutes));
+  if (const auto name = ParameterOf(request, "node")) {
+    query.node = NumberOfNode(*name, cluster);
+    if (!query.node) return Fail(404, absl::StrCat("node: there is no node '", *name, "'"));
+  }
+  ASSIGN_OR_RETURN(const auto routes, api.node->Routes(query));
+  return Response{200, RenderRoutes(routes, cluster), {}};
+}
+
+Reply Drain(const ApiOptions& api, const Request& /*request*/) {
+  RETURN_IF_ERROR(api.node->Drain());
+  return Response{202, "{\"accepted\":true}\n", {}};
+}
+
+Reply Leave(const ApiOptions& api, const Request& /*request*/) {
+  RETURN_IF_ERROR(api.node->Leave());
+  return Response{202, "{\"accepted\":true}\n", {}};
+}
+
+Reply Finalize(const ApiOptions& api, const Request& /*request*/) {
+  ASSIGN_OR_RETURN(const bool raised, api.node->Finalize());
+  return Ok({{"cluster_version", kNewestClusterVersion}, {"raised", raised}});
+}
+
+Reply Forget(const ApiOptions& api, const Request& request, const std::string& node) {
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  if (!body.contains("lose_sessions") || body["lose_sessions"] != true) {
+    return Fail(400,
+                "the sessions of that node are lost by this; if that is meant, send "
+                "{\"lose_sessions\": true}");
+  }
+  RETURN_IF_ERROR(api.node->Forget(node));
+  return Response{200, "{\"forgotten\":true}\n", {}};
+}
+
 }  // namespace
 
 Api::Api(ApiOptions options)
     : options_(std::move(options)),
       gate_(options_.gate, options_.log),
-      users_(options_.users, options_.clients, options_.peers, options_.on_disk, options_.log) {
+      users_{options_,
+             {options_.users == nullptr ? nullptr : &options_.users->catalog(), options_.on_disk,
+              options_.log}} {
   AddRoutes();
   AddClientRoutes(options_, &router_);
   AddConnectorRoutes(options_, &router_);
@@ -42,18 +143,18 @@ Api::Api(ApiOptions options)
   AddSettingsRoutes(options_, &router_);
   AddTopicRoutes(options_, &router_);
   AddTraceRoutes(options_, &router_);
-  users_.AddTo(&router_);
+  AddUserRoutes(users_, &router_);
 }
 
 void Api::AddRoutes() {
-  router_.Add("GET", "/livez", Role::kOpen, {}, this, &Api::Live, true);
-  router_.Add("GET", "/readyz", Role::kOpen, {}, this, &Api::Ready, true);
-  router_.Add("GET", "/startupz", Role::kOpen, {}, this, &Api::Started, true);
+  router_.Add("GET", "/livez", Role::kOpen, {}, &options_, ProbeLive, true);
+  router_.Add("GET", "/readyz", Role::kOpen, {}, &options_, ProbeReady, true);
+  router_.Add("GET", "/startupz", Role::kOpen, {}, &options_, ProbeStarted, true);
   router_.Add("GET", "/metrics",
-              options_.metrics_access == MetricsAccess::kOpen ? Role::kOpen : Role::kRead, {}, this,
-              &Api::Metrics);
-  router_.Add("GET", "/api/v1/overview", Role::kRead, {"history"}, this, &Api::Overview);
-  router_.Add("GET", "/api/v1/history", Role::kRead, {}, this, &Api::History);
+              options_.metrics_access == MetricsAccess::kOpen ? Role::kOpen : Role::kRead, {},
+              &options_, ShowMetrics);
+  router_.Add("GET", "/api/v1/overview", Role::kRead, {"history"}, &options_, ShowOverview);
+  router_.Add("GET", "/api/v1/history", Role::kRead, {}, &options_, ShowHistory);
   router_.Add({.method = "GET",
                .path = "/api/v1/whoami",
                .role = Role::kRead,
@@ -61,14 +162,14 @@ void Api::AddRoutes() {
                .handle = [this](const Request& request,
                                 const Values&) { return ResponseOf(WhoAmI(request)); },
                .for_users = true});
-  router_.Add("GET", "/api/v1/cluster", Role::kRead, {}, this, &Api::Cluster);
-  router_.Add("GET", "/api/v1/partitions", Role::kRead, {}, this, &Api::Partitions);
-  router_.Add("GET", "/api/v1/routes", Role::kRead, {"prefix", "node", "limit"}, this,
-              &Api::Routes);
-  router_.Add("POST", "/api/v1/cluster/drain", Role::kOperate, {}, this, &Api::Drain);
-  router_.Add("POST", "/api/v1/cluster/leave", Role::kAdmin, {}, this, &Api::Leave);
-  router_.Add("POST", "/api/v1/cluster/finalize", Role::kAdmin, {}, this, &Api::Finalize);
-  router_.Add("POST", "/api/v1/cluster/nodes/{node}/leave", Role::kAdmin, {}, this, &Api::Forget);
+  router_.Add("GET", "/api/v1/cluster", Role::kRead, {}, &options_, ShowCluster);
+  router_.Add("GET", "/api/v1/partitions", Role::kRead, {}, &options_, ShowPartitions);
+  router_.Add("GET", "/api/v1/routes", Role::kRead, {"prefix", "node", "limit"}, &options_,
+              ShowRoutes);
+  router_.Add("POST", "/api/v1/cluster/drain", Role::kOperate, {}, &options_, Drain);
+  router_.Add("POST", "/api/v1/cluster/leave", Role::kAdmin, {}, &options_, Leave);
+  router_.Add("POST", "/api/v1/cluster/finalize", Role::kAdmin, {}, &options_, Finalize);
+  router_.Add("POST", "/api/v1/cluster/nodes/{node}/leave", Role::kAdmin, {}, &options_, Forget);
   router_.Add({"GET", "/api/v1/openapi.json", Role::kRead, {}, [](const Request&, const Values&) {
                  Response response;
                  response.body = kOpenApi;
@@ -155,54 +256,6 @@ Response Api::Admit(const Request& request, const Route& route, std::string* who
                                 caller->who, "' has ", std::string(NameOf(caller->role))));
 }
 
-Response Api::Live(const Request& /*request*/) {
-  const Health health = options_.node->Alive();
-  return {health.ok() ? 200 : 503, RenderLiveness(health), {}};
-}
-
-Response Api::Ready(const Request& /*request*/) {
-  const Readiness readiness = options_.node->Ready();
-  return {readiness.ready() ? 200 : 503, RenderReadiness(readiness), {}};
-}
-
-Response Api::Started(const Request& /*request*/) {
-  const Health health = options_.node->Started();
-  return {health.ok() ? 200 : 503, RenderHealth(health), {}};
-}
-
-Response Api::Metrics(const Request& /*request*/) {
-  if (options_.metrics_access == MetricsAccess::kOff || options_.metrics == nullptr)
-    return Fail(404, "metrics are off (admin.metrics)");
-  Response response;
-  response.body = options_.metrics();
-  response.content_type = "text/plain; version=0.0.4; charset=utf-8";
-  return response;
-}
-
-// Every node's part has one row.
-Reply Api::Overview(const Request& request) {
-  ASSIGN_OR_RETURN(const std::optional<bool> history, FlagOf(request, "history"));
-  const auto overview = options_.node->Overview();
-  const auto cluster = options_.node->Cluster();
-  const absl::Status status = overview.ok() ? cluster.status() : overview.status();
-  const Response mine =
-      status.ok() ? Ok(OverviewJson(*overview, *cluster, history.value_or(false))) : Fail(status);
-  if (request.from_node) return mine;
-  Parts parts = Gather(request, options_.peers, options_.node->name(), mine);
-  Json json;
-  json["time"] = absl::ToUnixMillis(absl::Now());
-  json["nodes"] = RowsOf(&parts, "nodes");
-  json["silent_nodes"] = parts.silent;
-  return Ok(json);
-}
-
-Response Api::History(const Request& request) {
-  Response mine = Ok(HistoryJson(options_.node->name(), options_.node->Minutes()));
-  if (request.from_node) return mine;
-  Parts parts = Gather(request, options_.peers, options_.node->name(), mine);
-  return Ok({{"nodes", RowsOf(&parts, "nodes")}, {"silent_nodes", parts.silent}});
-}
-
 // The dashboard shows a button only if its request is in this list.
 Reply Api::WhoAmI(const Request& request) {
   ASSIGN_OR_RETURN(const Caller caller, gate_.Admit(request));
@@ -213,56 +266,6 @@ Reply Api::WhoAmI(const Request& request) {
   return Ok({{"name", caller.who},
              {"role", caller.role == Role::kOpen ? "users" : NameOf(caller.role)},
              {"allowed", allowed}});
-}
-
-Reply Api::Cluster(const Request& /*request*/) {
-  ASSIGN_OR_RETURN(const ClusterStatus status, options_.node->Cluster());
-  return Response{200, RenderCluster(status, options_.node->Ready().ready()), {}};
-}
-
-Reply Api::Partitions(const Request& /*request*/) {
-  ASSIGN_OR_RETURN(const auto table, options_.node->Table());
-  ASSIGN_OR_RETURN(const auto cluster, options_.node->Cluster());
-  return Response{200, RenderTable(table, cluster), {}};
-}
-
-Reply Api::Routes(const Request& request) {
-  ASSIGN_OR_RETURN(const auto cluster, options_.node->Cluster());
-  inspect::RouteQuery query;
-  query.prefix = ParameterOf(request, "prefix").value_or("");
-  ASSIGN_OR_RETURN(query.limit, LimitOf(request, kDefaultRoutes, kMostRoutes));
-  if (const auto name = ParameterOf(request, "node")) {
-    query.node = NumberOfNode(*name, cluster);
-    if (!query.node) return Fail(404, absl::StrCat("node: there is no node '", *name, "'"));
-  }
-  ASSIGN_OR_RETURN(const auto routes, options_.node->Routes(query));
-  return Response{200, RenderRoutes(routes, cluster), {}};
-}
-
-Reply Api::Drain(const Request& /*request*/) {
-  RETURN_IF_ERROR(options_.node->Drain());
-  return Response{202, "{\"accepted\":true}\n", {}};
-}
-
-Reply Api::Leave(const Request& /*request*/) {
-  RETURN_IF_ERROR(options_.node->Leave());
-  return Response{202, "{\"accepted\":true}\n", {}};
-}
-
-Reply Api::Finalize(const Request& /*request*/) {
-  ASSIGN_OR_RETURN(const bool raised, options_.node->Finalize());
-  return Ok({{"cluster_version", kNewestClusterVersion}, {"raised", raised}});
-}
-
-Reply Api::Forget(const Request& request, const std::string& node) {
-  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
-  if (!body.contains("lose_sessions") || body["lose_sessions"] != true) {
-    return Fail(400,
-                "the sessions of that node are lost by this; if that is meant, send "
-                "{\"lose_sessions\": true}");
-  }
-  RETURN_IF_ERROR(options_.node->Forget(node));
-  return Response{200, "{\"forgotten\":true}\n", {}};
 }
 
 }  // namespace skein::admin

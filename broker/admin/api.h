@@ -6,13 +6,13 @@
 // kMostRows. Errors: a status with {"error": "what is wrong"}.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 
-#include "broker/admin/api_users.h"
 #include "broker/admin/clients.h"
 #include "broker/admin/gate.h"
 #include "broker/admin/http.h"
@@ -22,8 +22,13 @@
 #include "broker/admin/router.h"
 #include "broker/admin/settings.h"
 #include "broker/admin/traces.h"
+#include "broker/admin/user_writer.h"
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
+
+namespace skein::users {
+class Directory;
+}  // namespace skein::users
 
 namespace skein::admin {
 
@@ -50,6 +55,12 @@ struct ApiOptions {
   bool on_disk = false;                       // the node has a data directory
 };
 
+// The requests about built-in users also share these. Without `users`, each of them answers 409.
+struct UserApi : ApiOptions {
+  UserWriter writer;
+  std::atomic<bool> importing{false};
+};
+
 // The routes of each subject, in api_*.cc. `api` outlives the router.
 void AddClientRoutes(const ApiOptions& api, Router* router);
 void AddConnectorRoutes(const ApiOptions& api, Router* router);
@@ -59,6 +70,10 @@ void AddProblemRoutes(const ApiOptions& api, Router* router);
 void AddSettingsRoutes(const ApiOptions& api, Router* router);
 void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);
+void AddUserRoutes(UserApi& api, Router* router);
+// Parts of the latter.
+void AddRotationRoutes(UserApi& api, Router* router);
+Reply ImportUsers(UserApi& api, const Request& request);
 
 class Api {
  public:
@@ -86,24 +101,11 @@ class Api {
   Response Admit(const Request& request, const Route& route, std::string* who, Role* role) const;
 
   void AddRoutes();
-  Response Live(const Request& request);
-  Response Ready(const Request& request);
-  Response Started(const Request& request);
-  Response Metrics(const Request& request);
-  Reply Overview(const Request& request);
-  Response History(const Request& request);
   Reply WhoAmI(const Request& request);
-  Reply Cluster(const Request& request);
-  Reply Partitions(const Request& request);
-  Reply Routes(const Request& request);
-  Reply Drain(const Request& request);
-  Reply Leave(const Request& request);
-  Reply Finalize(const Request& request);
-  Reply Forget(const Request& request, const std::string& node);
 
   const ApiOptions options_;
   Gate gate_;
-  ApiUsers users_;
+  UserApi users_;
   Router router_;
 };
 

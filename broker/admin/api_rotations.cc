@@ -1,5 +1,8 @@
-#include "broker/admin/api_rotations.h"
-
+// The admin API about the password rotations of many users.
+//
+// Purpose: starts, finishes or cancels the rotation of a role, and shows who still uses the old
+// password. Thread: any of the API's. Limits: kMostRows users a request; a cursor
+// leads to the next ones. Errors: a status with {"error": ...}.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -11,11 +14,21 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/base/status.h"
 #include "broker/users/directory.h"
 #include "broker/users/field_reader.h"
 
 namespace skein::admin {
+namespace {
+
+constexpr char kRotationsPath[] = "/api/v1/user-rotations";
+
+using users::PasswordInUse;
+
+// Indexes into User::passwords during a rotation.
+constexpr size_t kNewPassword = 0;
+constexpr size_t kOldPassword = 1;
 
 struct PasswordSurvey {
   // `index` is that of the password in user.passwords.
@@ -28,14 +41,6 @@ struct PasswordSurvey {
   auth::PasswordUses uses;
   std::vector<std::string> silent_nodes;
 };
-
-namespace {
-
-using users::PasswordInUse;
-
-// Indexes into User::passwords during a rotation.
-constexpr size_t kNewPassword = 0;
-constexpr size_t kOldPassword = 1;
 
 // Question and answer are both a list of [user, digest, sessions, client id, time of login].
 Json PasswordUsesJson(const auth::PasswordUses& uses) {
@@ -179,23 +184,25 @@ const char* AuditActionOf(const RotationOrder& order) {
   return order.action == "finish" ? "user.finish_rotation" : "user.cancel_rotation";
 }
 
-}  // namespace
-
-absl::Status ApiRotations::AddOwnPart(auth::PasswordUses* uses) {
+absl::Status AddOwnPart(UserApi& api, auth::PasswordUses* uses) {
   for (auto& [password, use] : *uses)
-    use.login_at = directory_->rotation_logins().LastLogin(password);
-  return clients_->CountPasswords(uses);
+    use.login_at = api.users->rotation_logins().LastLogin(password);
+  return api.clients->CountPasswords(uses);
 }
 
-Response ApiRotations::AnswerNode(const Request& request) {
+// Answers the GET of kRotationsPath that SurveyPasswords() sends from another node.
+Response AnswerNode(UserApi& api, const Request& request) {
   auth::PasswordUses uses;
   if (!MergePasswordUses(request.body, &uses)) return Fail(400, "a list of passwords is expected");
-  const absl::Status counted = AddOwnPart(&uses);
+  const absl::Status counted = AddOwnPart(api, &uses);
   return counted.ok() ? Ok(PasswordUsesJson(uses)) : Fail(counted);
 }
 
-absl::StatusOr<PasswordSurvey> ApiRotations::Survey(const std::string& who,
-                                                    const std::vector<users::User>& users) {
+// Asks all nodes how these users' passwords are used; `who` is the operator, for their logs. The
+// question names each password, so the answer does not depend on how current a node's users are.
+// A node that does not answer, or is of a release without this question, is silent.
+absl::StatusOr<PasswordSurvey> SurveyPasswords(UserApi& api, const std::string& who,
+                                               const std::vector<users::User>& users) {
   PasswordSurvey result;
   if (users.empty()) return result;
   for (const users::User& user : users) {
@@ -207,9 +214,9 @@ absl::StatusOr<PasswordSurvey> ApiRotations::Survey(const std::string& who,
   question.path = kRotationsPath;
   question.body = TextOf(PasswordUsesJson(result.uses));
   question.who = who;
-  RETURN_IF_ERROR(AddOwnPart(&result.uses));
-  if (peers_ == nullptr) return result;
-  PeerAnswers others = peers_->Ask(question);
+  RETURN_IF_ERROR(AddOwnPart(api, &result.uses));
+  if (api.peers == nullptr) return result;
+  PeerAnswers others = api.peers->Ask(question);
   result.silent_nodes = std::move(others.silent);
   for (const PeerAnswer& each : others.answers) {
     if (each.response.status != 200 || !MergePasswordUses(each.response.body, &result.uses))
@@ -218,15 +225,15 @@ absl::StatusOr<PasswordSurvey> ApiRotations::Survey(const std::string& who,
   return result;
 }
 
-Reply ApiRotations::List(const Request& request) {
-  if (request.from_node) return AnswerNode(request);
+Reply ListRotations(UserApi& api, const Request& request) {
+  if (request.from_node) return AnswerNode(api, request);
   ASSIGN_OR_RETURN(const size_t limit, LimitOf(request, kMostRows));
   ASSIGN_OR_RETURN(const std::string from, PlaceOf(request));
-  if (!directory_->WaitUntilCurrent()) return Fail(503, auth::kUsersUnsure);
+  if (!api.users->WaitUntilCurrent()) return Fail(503, auth::kUsersUnsure);
   const RotationQuery query{ParameterOf(request, "role").value_or(""),
                             ParameterOf(request, "prefix").value_or(""), from, limit};
-  ASSIGN_OR_RETURN(const auto page, FindRotationPage(directory_->catalog().table(), query));
-  ASSIGN_OR_RETURN(const PasswordSurvey survey, Survey(request.who, page.users));
+  ASSIGN_OR_RETURN(const auto page, FindRotationPage(api.users->catalog().table(), query));
+  ASSIGN_OR_RETURN(const PasswordSurvey survey, SurveyPasswords(api, request.who, page.users));
   Json rows = Json::array();
   for (const users::User& user : page.users)
     rows.push_back(RotationRow(user, survey));
@@ -235,15 +242,15 @@ Reply ApiRotations::List(const Request& request) {
              {"silent_nodes", survey.silent_nodes}});
 }
 
-Reply ApiRotations::Change(const Request& request) {
+Reply ChangeRotations(UserApi& api, const Request& request) {
   ASSIGN_OR_RETURN(const RotationOrder order, ReadRotationOrder(request));
   const bool start = order.action == "start";
-  return writer_->Write(
+  return api.writer.Write(
       request, [&](const catalog::Table& table, UserWriter::Plan* plan, Json* answer) {
         ASSIGN_OR_RETURN(const RotationPage page, FindRotationPage(table, order.query));
         std::vector<users::User> changed = page.users;
         Json passwords = Json::array();
-        const auto survey = [&] { return Survey(request.who, changed); };
+        const auto survey = [&] { return SurveyPasswords(api, request.who, changed); };
         RETURN_IF_ERROR(start ? StartRotations(&changed, &passwords)
                               : EndRotations(order, survey, &changed));
         for (const users::User& user : changed) {
@@ -258,6 +265,14 @@ Reply ApiRotations::Change(const Request& request) {
                    {"next", OrNull(page.next)}};
         return absl::OkStatus();
       });
+}
+
+}  // namespace
+
+void AddRotationRoutes(UserApi& api, Router* router) {
+  router->Add("GET", kRotationsPath, Role::kRead, {"prefix", "role", "limit", "cursor"}, &api,
+              ListRotations);
+  router->Add("POST", kRotationsPath, Role::kAdmin, {}, &api, ChangeRotations);
 }
 
 }  // namespace skein::admin

@@ -1,14 +1,19 @@
-#include "broker/admin/api_user_import.h"
-
+// POST /api/v1/user-import: the users of a file, with a dry run.
+//
+// Purpose: gives the dashboard the readers and checks of `skeinmqctl users import`. The file is
+// judged whole, and then written in batches. Thread: any of the API's. Limits: one
+// import at a time, and the constants below. Errors: the file's mistakes are listed in the answer.
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/user_batch.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/status.h"
@@ -20,6 +25,10 @@
 
 namespace skein::admin {
 namespace {
+
+constexpr size_t kMostSlowHashes = 300;  // each takes tens of milliseconds
+constexpr size_t kMostUserBytes = size_t{32} << 20;
+constexpr size_t kSampleUsers = 20;
 
 struct ImportRequest {
   std::string file_name = "file";
@@ -34,7 +43,7 @@ struct ImportRequest {
 users::ImportSettings ReadImportSettings(users::FieldReader* fields) {
   constexpr size_t kMostIgnoredColumns = 100;
   users::ImportSettings settings;
-  settings.max_bytes = ApiUserImport::kMostUserBytes;
+  settings.max_bytes = kMostUserBytes;
   std::string format;
   fields->ReadWord("format", users::kImportFormats, &format);
   settings.format = users::ParseImportFormat(format);
@@ -100,7 +109,7 @@ Json FirstRemarks(std::vector<std::string> lines) {
 Json SampleOfImport(const users::Import& import, const users::Preview& preview) {
   Json rows = Json::array();
   for (const users::ImportedUser& each : import.users()) {
-    if (rows.size() == ApiUserImport::kSampleUsers) break;
+    if (rows.size() == kSampleUsers) break;
     const users::User user =
         users::DecodeUser(each.name, each.value).value_or(users::User{each.name});
     rows.push_back({{"name", user.name},
@@ -134,10 +143,10 @@ Json ReviewImport(const ImportRequest& asked, const users::Preview& preview,
                                    auth::Quoted(preview.existing.front()),
                                    "; choose to keep or to replace existing users"));
   }
-  if (const size_t slow = import->CountSlowHashes(); slow > ApiUserImport::kMostSlowHashes) {
+  if (const size_t slow = import->CountSlowHashes(); slow > kMostSlowHashes) {
     import->Refuse(
         0, absl::StrCat(slow, " passwords in the clear need a slow hash, and a node makes at most ",
-                        ApiUserImport::kMostSlowHashes,
+                        kMostSlowHashes,
                         "; use `skeinmqctl users import`, or --device-secrets if they are random "
                         "and have at least 16 bytes"));
   }
@@ -223,27 +232,23 @@ class ImportWriter {
 
 }  // namespace
 
-Response ApiUserImport::Import(const Request& request) {
-  if (busy_.exchange(true)) return Fail(503, "this node is running another import; try again");
-  Response response = ResponseOf(ImportAlone(request));
-  busy_ = false;
-  return response;
-}
-
-Reply ApiUserImport::ImportAlone(const Request& request) {
+Reply ImportUsers(UserApi& api, const Request& request) {
+  if (api.importing.exchange(true))
+    return Fail(503, "this node is running another import; try again");
+  const absl::Cleanup done = [&api] { api.importing = false; };
   ASSIGN_OR_RETURN(ImportRequest asked, ReadImportRequest(request));
   ASSIGN_OR_RETURN(std::string text, DecodeText(asked.file_name, std::move(asked.content)));
   // An empty change waits until this node's table is current, and fails if users cannot be changed.
-  Response probe = writer_->Write(request, [](auto&&...) { return absl::OkStatus(); });
+  Response probe = api.writer.Write(request, [](auto&&...) { return absl::OkStatus(); });
   if (probe.status / 100 != 2) return probe;
   users::Import import = users::ReadUsers({asked.file_name, std::move(text)}, asked.settings);
-  Json report = ReviewImport(asked, users::PreviewOf(import, directory_), &import);
+  Json report = ReviewImport(asked, users::PreviewOf(import, api.users), &import);
   if (asked.dry_run) return Ok(report);
   if (import.error_count() > 0) {
     report["error"] = import.errors().front() + "; nothing was written";
     return Ok(report, 400);
   }
-  return ImportWriter(request, asked.existing == "replace", writer_, &report).Run(import);
+  return ImportWriter(request, asked.existing == "replace", &api.writer, &report).Run(import);
 }
 
 }  // namespace skein::admin

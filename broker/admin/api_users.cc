@@ -1,5 +1,9 @@
-#include "broker/admin/api_users.h"
-
+// The admin API about built-in users and their roles.
+//
+// Purpose: reads users and roles from this node's catalog, and changes them for the whole cluster.
+// Only the export contains password hashes. A generated password appears only in the answer that
+// creates it. Thread: any of the API's. Limits: kMostRows a page, and those of
+// UserWriter and user_batch.h. Errors: a status with {"error": ...}.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -7,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/user_batch.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/status.h"
@@ -16,6 +21,8 @@
 
 namespace skein::admin {
 namespace {
+
+constexpr size_t kExportPageBytes = 1 << 20;
 
 using WritePlan = UserWriter::Plan;
 
@@ -51,7 +58,7 @@ Reply PageOfEntries(const Request& request, const catalog::Table& table, catalog
   table.Scan(kind, prefix, from, [&](const catalog::Entry& entry) {
     Json shown = row(entry);
     if (shown.is_null()) return true;
-    if (rows.size() == limit || bytes > ApiUsers::kExportPageBytes) {
+    if (rows.size() == limit || bytes > kExportPageBytes) {
       next = CursorOf(entry.key);
       return false;
     }
@@ -107,46 +114,7 @@ void PlanUserWrite(const char* action, const users::User& user, catalog::Revisio
   *answer = users::UserJson(user);
 }
 
-}  // namespace
-
-ApiUsers::ApiUsers(users::Directory* directory, Clients* clients, Peers* peers, bool on_disk,
-                   Logger* log)
-    : directory_(directory),
-      log_(log),
-      writer_(directory == nullptr ? nullptr : &directory->catalog(), on_disk, log),
-      import_(directory, &writer_),
-      rotations_(directory, &writer_, clients, peers) {}
-
-void ApiUsers::AddTo(Router* router) {
-  Router own;
-  own.Add("GET", "/api/v1/users", Role::kRead,
-          {"prefix", "role", "client_id_prefix", "limit", "cursor"}, this, &ApiUsers::ListUsers);
-  own.Add("POST", "/api/v1/users", Role::kAdmin, {}, this, &ApiUsers::AddUser);
-  own.Add("GET", "/api/v1/users/{name}", Role::kRead, {}, this, &ApiUsers::ShowUser);
-  own.Add("PATCH", "/api/v1/users/{name}", Role::kAdmin, {}, this, &ApiUsers::ChangeUser);
-  own.Add("DELETE", "/api/v1/users/{name}", Role::kAdmin, {}, this, &ApiUsers::DeleteUser);
-  own.Add("POST", "/api/v1/users/{name}/rotate", Role::kAdmin, {}, this, &ApiUsers::Rotate);
-  own.Add("GET", "/api/v1/roles", Role::kRead, {"prefix", "limit", "cursor"}, this,
-          &ApiUsers::ListRoles);
-  own.Add("GET", "/api/v1/roles/{name}", Role::kRead, {}, this, &ApiUsers::ShowRole);
-  own.Add("PUT", "/api/v1/roles/{name}", Role::kAdmin, {}, this, &ApiUsers::SetRole);
-  own.Add("DELETE", "/api/v1/roles/{name}", Role::kAdmin, {}, this, &ApiUsers::DeleteRole);
-  own.Add("POST", "/api/v1/user-changes", Role::kAdmin, {}, this, &ApiUsers::ChangeMany);
-  own.Add("POST", "/api/v1/user-import", Role::kAdmin, {}, &import_, &ApiUserImport::Import);
-  own.Add("GET", kRotationsPath, Role::kRead, {"prefix", "role", "limit", "cursor"}, &rotations_,
-          &ApiRotations::List);
-  own.Add("POST", kRotationsPath, Role::kAdmin, {}, &rotations_, &ApiRotations::Change);
-  constexpr char kExport[] = "/api/v1/user-export";
-  own.Add("GET", kExport, Role::kAdmin, {"cursor"}, this, &ApiUsers::Export);
-  for (Route route : own.routes()) {
-    route.for_users = route.path != kExport;  // the export contains password hashes
-    if (directory_ == nullptr)
-      route.handle = [](auto&&...) { return Fail(409, "this node has no built-in users"); };
-    router->Add(std::move(route));
-  }
-}
-
-Reply ApiUsers::ListUsers(const Request& request) {
+Reply ListUsers(UserApi& api, const Request& request) {
   const std::optional<std::string> role = ParameterOf(request, "role");
   const std::optional<std::string> id_prefix = ParameterOf(request, "client_id_prefix");
   const auto row = [&](const catalog::Entry& entry) {
@@ -157,20 +125,20 @@ Reply ApiUsers::ListUsers(const Request& request) {
     const bool wanted = !role || std::ranges::count(user.roles, *role) > 0;
     return wanted ? users::UserJson(user) : Json();
   };
-  const catalog::Table table = directory_->catalog().table();
+  const catalog::Table table = api.users->catalog().table();
   return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row,
-                       {{"room", RoomJson(table, directory_->limits())},
-                        {"open_without_role", directory_->access_config().OpenTo({"any-user"})}});
+                       {{"room", RoomJson(table, api.users->limits())},
+                        {"open_without_role", api.users->access_config().OpenTo({"any-user"})}});
 }
 
-Response ApiUsers::ShowUser(const Request& /*request*/, const std::string& name) {
-  const catalog::Table table = directory_->catalog().table();
+Response ShowUser(UserApi& api, const Request& /*request*/, const std::string& name) {
+  const catalog::Table table = api.users->catalog().table();
   const std::optional<catalog::Entry> entry = table.Find(EntryKind::kUser, name);
   if (!entry.has_value()) return Fail(NoSuchEntry(EntryKind::kUser, name));
   return OkWithRevision(users::UserJson(UserOfEntry(*entry)), entry->revision);
 }
 
-Reply ApiUsers::AddUser(const Request& request) {
+Reply AddUser(UserApi& api, const Request& request) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::User user;
   RETURN_IF_ERROR(users::ReadUser(body, {"name", "password"}, &user));
@@ -182,20 +150,20 @@ Reply ApiUsers::AddUser(const Request& request) {
   } else if (body.contains("password")) {
     return Fail(400, "password: either this or password_hashes");
   }
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     if (table.Find(EntryKind::kUser, user.name).has_value())
       return absl::AlreadyExistsError("the user " + auth::Quoted(user.name) + " exists already");
     PlanUserWrite("user.add", user, catalog::kAbsent, plan, answer);
     if (!generated.empty()) (*answer)["password"] = generated;
-    AddWarning(directory_->WarningAbout(user), answer);
+    AddWarning(api.users->WarningAbout(user), answer);
     plan->status = 201;
     return absl::OkStatus();
   });
 }
 
-Reply ApiUsers::ChangeUser(const Request& request, const std::string& name) {
+Reply ChangeUser(UserApi& api, const Request& request, const std::string& name) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kUser, name));
     users::User user = UserOfEntry(entry);
     const bool was_disabled = user.disabled;
@@ -204,12 +172,12 @@ Reply ApiUsers::ChangeUser(const Request& request, const std::string& name) {
     const char* const action = user.disabled == was_disabled ? "user.change" : switched;
     if (!read.ok()) return read;
     PlanUserWrite(action, user, entry.revision, plan, answer);
-    if (!user.disabled) AddWarning(directory_->WarningAbout(user), answer);
+    if (!user.disabled) AddWarning(api.users->WarningAbout(user), answer);
     return read;
   });
 }
 
-Reply ApiUsers::Rotate(const Request& request, const std::string& name) {
+Reply RotatePassword(UserApi& api, const Request& request, const std::string& name) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::FieldReader fields(body);
   fields.Update(users::CheckFields(body, {"password", "keep_old", "finish"}));
@@ -221,7 +189,7 @@ Reply ApiUsers::Rotate(const Request& request, const std::string& name) {
     fields.Refuse("finish", "goes with neither password nor keep_old");
   if (!fields.status().ok()) return Fail(fields.status());
   ASSIGN_OR_RETURN(const NewPassword password, NewPasswordOf(body));
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kUser, name));
     users::User user = UserOfEntry(entry);
     std::vector<auth::PasswordHash>& hashes = user.passwords;
@@ -239,8 +207,8 @@ Reply ApiUsers::Rotate(const Request& request, const std::string& name) {
   });
 }
 
-Response ApiUsers::DeleteUser(const Request& request, const std::string& name) {
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+Response DeleteUser(UserApi& api, const Request& request, const std::string& name) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kUser, name));
     plan->batch.changes.push_back({EntryKind::kUser, name, std::nullopt, entry.revision});
     plan->notes.push_back({"user.delete", name});
@@ -249,25 +217,25 @@ Response ApiUsers::DeleteUser(const Request& request, const std::string& name) {
   });
 }
 
-Reply ApiUsers::ListRoles(const Request& request) {
-  return PageOfEntries(request, directory_->catalog().table(), EntryKind::kRole, kMostRows,
+Reply ListRoles(UserApi& api, const Request& request) {
+  return PageOfEntries(request, api.users->catalog().table(), EntryKind::kRole, kMostRows,
                        [&](const catalog::Entry& entry) {
-                         return ShownRole(RoleOfEntry(entry), &directory_->census());
+                         return ShownRole(RoleOfEntry(entry), &api.users->census());
                        });
 }
 
-Response ApiUsers::ShowRole(const Request& /*request*/, const std::string& name) {
-  const catalog::Table table = directory_->catalog().table();
+Response ShowRole(UserApi& api, const Request& /*request*/, const std::string& name) {
+  const catalog::Table table = api.users->catalog().table();
   const std::optional<catalog::Entry> entry = table.Find(EntryKind::kRole, name);
   if (!entry.has_value()) return Fail(NoSuchEntry(EntryKind::kRole, name));
-  return OkWithRevision(ShownRole(RoleOfEntry(*entry), &directory_->census()), entry->revision);
+  return OkWithRevision(ShownRole(RoleOfEntry(*entry), &api.users->census()), entry->revision);
 }
 
-Reply ApiUsers::SetRole(const Request& request, const std::string& name) {
+Reply SetRole(UserApi& api, const Request& request, const std::string& name) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::Role role{name};
   RETURN_IF_ERROR(users::ReadRole(body, {}, &role));
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
     if (!entry.ok() && !request.if_match.empty())
       return absl::AbortedError(entry.status().message());
@@ -275,15 +243,15 @@ Reply ApiUsers::SetRole(const Request& request, const std::string& name) {
                                    entry.ok() ? entry->revision : catalog::kAbsent});
     plan->batch.revokes = entry.ok();
     plan->notes.push_back({"role.set", name, absl::StrCat("rules=", role.rules.size())});
-    *answer = ShownRole(role, &directory_->census());
+    *answer = ShownRole(role, &api.users->census());
     return absl::OkStatus();
   });
 }
 
-Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+Response DeleteRole(UserApi& api, const Request& request, const std::string& name) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     ASSIGN_OR_RETURN(const auto entry, EntryToChange(request, table, EntryKind::kRole, name));
-    const users::Census::RoleUse use = directory_->census().UseOf(name);
+    const users::Census::RoleUse use = api.users->census().UseOf(name);
     if (use.users > 0) {
       return absl::FailedPreconditionError(
           absl::StrCat("the role ", auth::Quoted(name), " is in use (users: ", use.users,
@@ -297,23 +265,23 @@ Response ApiUsers::DeleteRole(const Request& request, const std::string& name) {
   });
 }
 
-Reply ApiUsers::ChangeMany(const Request& request) {
+Reply ChangeMany(UserApi& api, const Request& request) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   const absl::StatusOr<UserBatch> batch = UserBatch::Read(
-      body, [this](const users::User& user) { return directory_->WarningAbout(user); });
+      body, [&api](const users::User& user) { return api.users->WarningAbout(user); });
   if (!batch.ok()) return batch.status();
-  return writer_.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
+  return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     return batch->Plan(table, plan, answer);
   });
 }
 
 // Roles come first, so that an import can follow the order. The cursor holds 'r' (role) or 'u'
 // (user), followed by the next name.
-Reply ApiUsers::Export(const Request& request) {
+Reply ExportUsers(UserApi& api, const Request& request) {
   ASSIGN_OR_RETURN(const std::string place, PlaceOf(request));
   // An export from an old table would bring revoked users back.
-  if (!directory_->catalog().IsCurrent()) return Fail(503, auth::kUsersUnsure);
-  const catalog::Table table = directory_->catalog().table();
+  if (!api.users->catalog().IsCurrent()) return Fail(503, auth::kUsersUnsure);
+  const catalog::Table table = api.users->catalog().table();
   Json json = {{"roles", Json::array()}, {"users", Json::array()}, {"next", nullptr}};
   size_t bytes = 0;
   const auto add = [&](catalog::Kind kind, const char* list) {
@@ -332,11 +300,39 @@ Reply ApiUsers::Export(const Request& request) {
   if (!place.starts_with('u')) add(EntryKind::kRole, "roles");
   if (json["next"].is_null()) add(EntryKind::kUser, "users");
   json["revision"] = table.revision();
-  log_->Log(LogLevel::kAudit, "users.exported",
-            {{"operator", request.who},
-             {"peer", request.peer},
-             {"users", uint64_t{json["users"].size()}}});
+  api.log->Log(LogLevel::kAudit, "users.exported",
+               {{"operator", request.who},
+                {"peer", request.peer},
+                {"users", uint64_t{json["users"].size()}}});
   return Ok(json);
+}
+
+}  // namespace
+
+void AddUserRoutes(UserApi& api, Router* router) {
+  Router own;
+  own.Add("GET", "/api/v1/users", Role::kRead,
+          {"prefix", "role", "client_id_prefix", "limit", "cursor"}, &api, ListUsers);
+  own.Add("POST", "/api/v1/users", Role::kAdmin, {}, &api, AddUser);
+  own.Add("GET", "/api/v1/users/{name}", Role::kRead, {}, &api, ShowUser);
+  own.Add("PATCH", "/api/v1/users/{name}", Role::kAdmin, {}, &api, ChangeUser);
+  own.Add("DELETE", "/api/v1/users/{name}", Role::kAdmin, {}, &api, DeleteUser);
+  own.Add("POST", "/api/v1/users/{name}/rotate", Role::kAdmin, {}, &api, RotatePassword);
+  own.Add("GET", "/api/v1/roles", Role::kRead, {"prefix", "limit", "cursor"}, &api, ListRoles);
+  own.Add("GET", "/api/v1/roles/{name}", Role::kRead, {}, &api, ShowRole);
+  own.Add("PUT", "/api/v1/roles/{name}", Role::kAdmin, {}, &api, SetRole);
+  own.Add("DELETE", "/api/v1/roles/{name}", Role::kAdmin, {}, &api, DeleteRole);
+  own.Add("POST", "/api/v1/user-changes", Role::kAdmin, {}, &api, ChangeMany);
+  own.Add("POST", "/api/v1/user-import", Role::kAdmin, {}, &api, ImportUsers);
+  AddRotationRoutes(api, &own);
+  constexpr char kExport[] = "/api/v1/user-export";
+  own.Add("GET", kExport, Role::kAdmin, {"cursor"}, &api, ExportUsers);
+  for (Route route : own.routes()) {
+    route.for_users = route.path != kExport;  // the export contains password hashes
+    if (api.users == nullptr)
+      route.handle = [](auto&&...) { return Fail(409, "this node has no built-in users"); };
+    router->Add(std::move(route));
+  }
 }
 
 }  // namespace skein::admin
