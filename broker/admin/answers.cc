@@ -25,10 +25,7 @@ std::string TextOf(const Json& json) {
 }
 
 Response Ok(const Json& json, int status) {
-  Response response;
-  response.status = status;
-  response.body = TextOf(json);
-  return response;
+  return {status, TextOf(json)};
 }
 
 Response Fail(int status, const std::string& why) {

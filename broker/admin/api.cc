@@ -30,7 +30,8 @@ std::string Unknown(const Request& request, const Route& route) {
 
 Response ProbeLive(const ApiOptions& api, const Request& /*request*/) {
   const Health health = api.node->Alive();
-  return {health.ok() ? 200 : 503, RenderLiveness(health), {}};
+  return Ok({{"ok", health.ok()}, {"reasons", health.reasons}, {"live", health.ok()}},
+            health.ok() ? 200 : 503);
 }
 
 Response ProbeReady(const ApiOptions& api, const Request& /*request*/) {
@@ -40,16 +41,13 @@ Response ProbeReady(const ApiOptions& api, const Request& /*request*/) {
 
 Response ProbeStarted(const ApiOptions& api, const Request& /*request*/) {
   const Health health = api.node->Started();
-  return {health.ok() ? 200 : 503, RenderHealth(health), {}};
+  return Ok({{"ok", health.ok()}, {"reasons", health.reasons}}, health.ok() ? 200 : 503);
 }
 
 Response ShowMetrics(const ApiOptions& api, const Request& /*request*/) {
   if (api.metrics_access == MetricsAccess::kOff || api.metrics == nullptr)
     return Fail(404, "metrics are off (admin.metrics)");
-  Response response;
-  response.body = api.metrics();
-  response.content_type = "text/plain; version=0.0.4; charset=utf-8";
-  return response;
+  return {.body = api.metrics(), .content_type = "text/plain; version=0.0.4; charset=utf-8"};
 }
 
 // Every node's part has one row.
@@ -171,9 +169,7 @@ void Api::AddRoutes() {
   router_.Add("POST", "/api/v1/cluster/finalize", Role::kAdmin, {}, &options_, Finalize);
   router_.Add("POST", "/api/v1/cluster/nodes/{node}/leave", Role::kAdmin, {}, &options_, Forget);
   router_.Add({"GET", "/api/v1/openapi.json", Role::kRead, {}, [](const Request&, const Values&) {
-                 Response response;
-                 response.body = kOpenApi;
-                 return response;
+                 return Response{.body = std::string(kOpenApi)};
                }});
 }
 

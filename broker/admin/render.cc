@@ -117,14 +117,6 @@ Json HistoryJson(const std::string& node, const std::vector<NodeFigures>& minute
   return {{"nodes", Json::array({row})}};
 }
 
-std::string RenderHealth(const Health& health) {
-  return TextOf({{"ok", health.ok()}, {"reasons", health.reasons}});
-}
-
-std::string RenderLiveness(const Health& health) {
-  return TextOf({{"ok", health.ok()}, {"reasons", health.reasons}, {"live", health.ok()}});
-}
-
 std::string RenderReadiness(const Readiness& readiness) {
   Json json;
   json["ok"] = readiness.ready();

@@ -21,8 +21,6 @@ std::optional<shard::NodeNumber> NumberOfNode(const std::string& name,
 Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bool history);
 Json HistoryJson(const std::string& node, const std::vector<NodeFigures>& minutes);
 
-std::string RenderHealth(const Health& health);
-std::string RenderLiveness(const Health& health);
 std::string RenderReadiness(const Readiness& readiness);
 std::string RenderCluster(const ClusterStatus& status, bool ready);
 // cluster: for the nodes' names.

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/typed_text.h"
 
@@ -9,12 +11,6 @@ namespace skein::admin {
 namespace {
 
 constexpr std::array<std::string_view, 4> kRoleNames = {"open", "read", "operate", "admin"};
-
-int HexOf(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
 
 // A {name} takes one segment that is not empty.
 bool Matches(std::string_view pattern, std::string_view path, Values* values) {
@@ -61,9 +57,9 @@ Router::Found Router::Find(std::string_view method, std::string_view path) const
 std::string DecodePercent(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
-    const bool escape =
-        text[i] == '%' && i + 2 < text.size() && HexOf(text[i + 1]) >= 0 && HexOf(text[i + 2]) >= 0;
-    decoded += escape ? static_cast<char>(HexOf(text[i + 1]) * 16 + HexOf(text[i + 2])) : text[i];
+    const bool escape = text[i] == '%' && i + 2 < text.size() &&
+                        absl::ascii_isxdigit(text[i + 1]) && absl::ascii_isxdigit(text[i + 2]);
+    decoded += escape ? absl::HexStringToBytes({&text[i + 1], 2})[0] : text[i];
     if (escape) i += 2;
   }
   return decoded;

@@ -14,13 +14,6 @@ constexpr std::string_view kPolicy =
     "connect-src 'self' ws: wss:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 constexpr std::string_view kForever = "public, max-age=31536000, immutable";
 
-Response Redirect(std::string_view where) {
-  Response response;
-  response.status = 308;
-  response.headers = {{"Location", std::string(where)}};
-  return response;
-}
-
 bool Names(std::string_view if_none_match, std::string_view etag) {
   return if_none_match == "*" || if_none_match.find(etag) != if_none_match.npos;
 }
@@ -60,7 +53,7 @@ std::optional<Response> StaticFiles::Answer(const Request& request) const {
     wrong.allow = "GET, HEAD";
     return wrong;
   }
-  if (root) return Redirect(kPath);
+  if (root) return Response{.status = 308, .headers = {{"Location", std::string(kPath)}}};
   const std::string_view name = path.substr(kPath.size());
   const auto found = std::find_if(files_.begin(), files_.end(),
                                   [&](const StaticFile& file) { return file.name == name; });

@@ -77,17 +77,10 @@ Response UserWriter::Write(const Request& request, const Planner& planner) {
   return response;
 }
 
-bool UserWriter::CatchUp(catalog::Revision at_least) {
-  const auto promise = std::make_shared<std::promise<bool>>();
-  std::future<bool> current = promise->get_future();
-  catalog_->Await(at_least, [promise](bool reached) { promise->set_value(reached); });
-  return current.get();
-}
-
 Response UserWriter::WriteAlone(const Request& request, const Planner& planner) {
   catalog::Revision needed = 0;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const bool current = CatchUp(needed);
+    const bool current = catalog_->WaitFor(needed);
     const catalog::Table table = catalog_->table();
     Plan plan;
     Json answer = Json::object();

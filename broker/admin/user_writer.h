@@ -52,7 +52,6 @@ class UserWriter {
 
  private:
   Response WriteAlone(const Request& request, const Planner& planner);
-  bool CatchUp(catalog::Revision at_least);
   Response Answer(const Request& request, const Plan& plan, const catalog::Outcome& outcome,
                   Json* answer);
 

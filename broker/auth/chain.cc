@@ -179,18 +179,11 @@ Chain::Chain(ChainOptions options)
     : options_(std::make_shared<const ChainOptions>(std::move(options))) {}
 
 void Chain::Replace(ChainOptions options) {
-  auto next = std::make_shared<const ChainOptions>(std::move(options));
-  MutexLock lock(mutex_);
-  options_.swap(next);
-}
-
-std::shared_ptr<const ChainOptions> Chain::Options() {
-  MutexLock lock(mutex_);
-  return options_;
+  options_.Set(std::make_shared<const ChainOptions>(std::move(options)));
 }
 
 bool Chain::StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) {
-  const std::shared_ptr<const ChainOptions> options = Options();
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
   if (proof == kAnonymousProof) return !options->closed_to_anonymous.contains(listener);
   const auto found = options->listeners.find(listener);
   return found != options->listeners.end() &&
@@ -200,7 +193,7 @@ bool Chain::StillHolds(std::string_view listener, std::string_view user_name, ui
 }
 
 bool Chain::IsRemoved(std::string_view user_name, bool listed) {
-  const std::shared_ptr<const ChainOptions> options = Options();
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
   bool asked = false;
   for (const auto& [listener, list] : options->listeners) {
     for (const auto& each : list) {
@@ -212,23 +205,23 @@ bool Chain::IsRemoved(std::string_view user_name, bool listed) {
 }
 
 std::optional<Rights> Chain::RightsOf(std::string_view user_name) {
-  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
   return accounts == nullptr ? std::nullopt : accounts->RightsOf(user_name);
 }
 
 bool Chain::IsReserved(std::string_view client_id, std::string_view user_name) {
-  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
   return accounts != nullptr && accounts->IsReserved(client_id, user_name);
 }
 
 Standing Chain::StandingOf(std::string_view user_name, std::string_view client_id,
                            const Account& account) {
-  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
   return accounts == nullptr ? Standing() : accounts->StandingOf(user_name, client_id, account);
 }
 
 Decision Chain::Confirm(Decision login, const Done& done) {
-  const std::shared_ptr<Authenticator> accounts = Options()->accounts;
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
   if (accounts != nullptr) return accounts->Confirm(std::move(login), done);
   return Decision::Deny(ReasonCode::kServerUnavailable, "this node has no built-in users");
 }
@@ -236,7 +229,7 @@ Decision Chain::Confirm(Decision login, const Done& done) {
 Decision Chain::Begin(const ConnectRequest& request, const Done& done,
                       std::unique_ptr<Exchange>* exchange) {
   static const Walk::List kNobody;
-  std::shared_ptr<const ChainOptions> options = Options();
+  std::shared_ptr<const ChainOptions> options = options_.Get();
   if (options->admit && !request.again) {
     if (const char* why = options->admit(request.listener, request.address))
       return Decision::Deny(mqtt::ReasonCode::kConnectionRateExceeded, why);

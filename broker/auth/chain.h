@@ -77,10 +77,7 @@ class Chain final : public Authenticator {
   Decision Confirm(Decision login, const Done& done) override;
 
  private:
-  std::shared_ptr<const ChainOptions> Options();
-
-  Mutex mutex_;
-  std::shared_ptr<const ChainOptions> options_ ABSL_GUARDED_BY(mutex_);
+  Guarded<std::shared_ptr<const ChainOptions>> options_;
 };
 
 }  // namespace skein::auth

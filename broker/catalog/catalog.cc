@@ -138,4 +138,11 @@ void Catalog::Set(const Table& table, bool replaced, std::span<const Write> writ
     watcher({before, table, replaced, writes});
 }
 
+bool Catalog::WaitFor(Revision at_least) {
+  const auto promise = std::make_shared<std::promise<bool>>();
+  std::future<bool> current = promise->get_future();
+  Await(at_least, [promise](bool reached) { promise->set_value(reached); });
+  return current.get();
+}
+
 }  // namespace skein::catalog

@@ -69,6 +69,8 @@ class Catalog {
   // Calls `done` once: with true as soon as IsCurrent() and the table has `at_least`, with false
   // after kAwaitMs. The call comes at once on this thread, or later on a shard's thread.
   void Await(Revision at_least, std::function<void(bool)> done);
+  // The same for a thread that may block, which a shard's may not.
+  bool WaitFor(Revision at_least);
 
   // Calls `done` once, within about 6 s: at once on this thread, or later on a shard's. If the
   // outcome is committed(), this node's table has the batch, unless this node is among the silent

@@ -45,23 +45,6 @@ void Directory::OnChange(std::function<void()> recheck) {
   recheck_ = std::move(recheck);
 }
 
-void Directory::set_access_config(AccessConfig access_config) {
-  const MutexLock lock(mutex_);
-  access_config_ = std::move(access_config);
-}
-
-AccessConfig Directory::access_config() const {
-  const MutexLock lock(mutex_);
-  return access_config_;
-}
-
-bool Directory::WaitUntilCurrent() {
-  const auto promise = std::make_shared<std::promise<bool>>();
-  std::future<bool> current = promise->get_future();
-  catalog_.Await(0, [promise](bool reached) { promise->set_value(reached); });
-  return current.get();
-}
-
 std::string Directory::WarningAbout(const User& user) {
   return WarningOf(user, compiled_.Of(user, catalog_.table()), access_config());
 }

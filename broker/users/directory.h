@@ -54,8 +54,10 @@ class Directory final : public auth::Authenticator {
   void set_awaits_import(bool awaits) { awaits_import_ = awaits; }
   bool awaits_import() const { return awaits_import_; }
 
-  void set_access_config(AccessConfig access_config);
-  AccessConfig access_config() const;
+  void set_access_config(AccessConfig access_config) {
+    access_config_.Set(std::move(access_config));
+  }
+  AccessConfig access_config() const { return access_config_.Get(); }
 
   const UserLimits& limits() const { return limits_; }
   catalog::Catalog& catalog() { return catalog_; }
@@ -64,7 +66,7 @@ class Directory final : public auth::Authenticator {
   RotationLogins& rotation_logins() { return rotation_logins_; }
 
   // Blocks for up to Catalog::kAwaitMs, so no shard may call it. Returns Catalog::IsCurrent().
-  bool WaitUntilCurrent();
+  bool WaitUntilCurrent() { return catalog_.WaitFor(0); }
 
   // A user as the table has it now.
   struct Found {
@@ -121,7 +123,7 @@ class Directory final : public auth::Authenticator {
   std::array<std::atomic<uint64_t>, kBuckets> changed_at_{};
   mutable Mutex mutex_;
   std::function<void()> recheck_ ABSL_GUARDED_BY(mutex_);
-  AccessConfig access_config_ ABSL_GUARDED_BY(mutex_);
+  Guarded<AccessConfig> access_config_;
   // When each new password was set, by DigestOf(). Needed because a session on disk does not say
   // which password its client had.
   RecentMap<uint64_t, TimeMs> password_set_at_ ABSL_GUARDED_BY(mutex_){kRotations};

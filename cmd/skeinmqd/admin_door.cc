@@ -14,15 +14,9 @@ namespace {
 
 admin::GateOptions GateOf(const config::Config& config) {
   const auto role = [](config::AdminRole from) {
-    switch (from) {
-      case config::AdminRole::kRead:
-        return admin::Role::kRead;
-      case config::AdminRole::kOperate:
-        return admin::Role::kOperate;
-      case config::AdminRole::kAdmin:
-        break;
-    }
-    return admin::Role::kAdmin;
+    constexpr admin::Role kRoles[] = {admin::Role::kRead, admin::Role::kOperate,
+                                      admin::Role::kAdmin};
+    return kRoles[static_cast<size_t>(from)];
   };
   admin::GateOptions gate;
   if (!config.admin_token_file.empty())

@@ -96,9 +96,7 @@ admin::NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
   admin::NodeHistory::Sample sample;
   admin::NodeFigures& figures = sample.figures;
   figures.time = absl::ToUnixMillis(absl::Now());
-  figures.uptime_ms = std::chrono::duration_cast<std::chrono::milliseconds>(
-                          std::chrono::steady_clock::now() - began_)
-                          .count();
+  figures.uptime_ms = (std::chrono::steady_clock::now() - began_) / std::chrono::milliseconds(1);
   figures.connections = broker.connections();
   figures.sessions = static_cast<uint64_t>(totals.sessions.value());
   figures.subscriptions = static_cast<uint64_t>(totals.subscriptions.value());

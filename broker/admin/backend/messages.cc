@@ -42,7 +42,7 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
       std::make_shared<inspect::Question>([order](shard::Core* core) { return order->Step(core); });
   if (!broker->Ask(0, question))
     return absl::UnavailableError("too many questions wait already; try again");
-  if (absl::Status status = AwaitAll({question}); !status.ok()) {
+  if (!question->Await(kShardsMs)) {
     return absl::UnavailableError(
         "there is no acknowledgement yet, it may still come; a node that is not reached may be "
         "why");
