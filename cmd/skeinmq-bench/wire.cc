@@ -2,87 +2,56 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/wire.h"
+
 namespace skein::bench {
 namespace {
 
-void AppendU16(std::string& out, uint16_t value) {
-  out.push_back(static_cast<char>(value >> 8));
-  out.push_back(static_cast<char>(value & 0xff));
-}
-
-void AppendString(std::string& out, std::string_view text) {
-  AppendU16(out, static_cast<uint16_t>(text.size()));
-  out.append(text);
-}
-
-void AppendVarint(std::string& out, size_t value) {
-  do {
-    uint8_t digit = value & 0x7f;
-    value >>= 7;
-    if (value != 0) digit |= 0x80;
-    out.push_back(static_cast<char>(digit));
-  } while (value != 0);
-}
+namespace wire = mqtt::wire;
 
 std::string Packet(uint8_t first_byte, std::string_view body) {
   std::string packet(1, static_cast<char>(first_byte));
-  AppendVarint(packet, body.size());
+  wire::AddVarint(&packet, static_cast<uint32_t>(body.size()));
   packet.append(body);
   return packet;
 }
 
-uint16_t ReadU16(std::string_view bytes, size_t at) {
-  return static_cast<uint16_t>(static_cast<uint8_t>(bytes[at]) << 8 |
-                               static_cast<uint8_t>(bytes[at + 1]));
-}
-
-// Length of the value of MQTT 5 property `id` at `at`; nothing when it is unknown or cut off.
-std::optional<size_t> PropertyValueBytes(uint8_t id, std::string_view bytes, size_t at) {
-  const auto text_at = [&](size_t from) -> std::optional<size_t> {
-    if (bytes.size() < from + 2) return std::nullopt;
-    return 2 + size_t{ReadU16(bytes, from)};
-  };
+// Returns false if the value is cut off, or if no CONNACK has such a property.
+bool ReadProperty(uint8_t id, wire::Reader* in, Connack* connack) {
+  std::string_view skipped;
   switch (id) {
-    case 0x24:  // maximum QoS
+    case 0x24:
+      return in->Byte(&connack->maximum_qos);
+    case 0x21:
+      return in->TwoByte(&connack->receive_maximum);
     case 0x25:  // retain available
     case 0x28:  // wildcard subscription available
     case 0x29:  // subscription identifiers available
     case 0x2a:  // shared subscription available
-      return 1;
+      return in->Bytes(1, &skipped);
     case 0x13:  // server keep alive
-    case 0x21:  // receive maximum
     case 0x22:  // topic alias maximum
-      return 2;
+      return in->Bytes(2, &skipped);
     case 0x11:  // session expiry interval
     case 0x27:  // maximum packet size
-      return 4;
+      return in->Bytes(4, &skipped);
     case 0x12:  // assigned client identifier
     case 0x15:  // authentication method
     case 0x16:  // authentication data
     case 0x1a:  // response information
     case 0x1c:  // server reference
     case 0x1f:  // reason string
-      return text_at(at);
-    case 0x26: {  // user property
-      const std::optional<size_t> name = text_at(at);
-      if (!name) return std::nullopt;
-      const std::optional<size_t> value = text_at(at + *name);
-      if (!value) return std::nullopt;
-      return *name + *value;
-    }
+      return in->Binary(&skipped);
+    case 0x26:  // user property
+      return in->Binary(&skipped) && in->Binary(&skipped);
     default:
-      return std::nullopt;
+      return false;
   }
 }
 
-// The properties at `at`, which is moved behind them.
-std::optional<std::string_view> ReadProperties(std::string_view body, size_t& at) {
-  bool malformed = false;
-  const std::optional<uint32_t> length = ReadVarint(body, at, malformed);
-  if (!length || body.size() - at < *length) return std::nullopt;
-  const std::string_view properties = body.substr(at, *length);
-  at += *length;
-  return properties;
+bool ReadProperties(Version version, wire::Reader* in, std::string_view* block) {
+  uint32_t length = 0;
+  return version != Version::kV5 || (in->Varint(&length) && in->Bytes(length, block));
 }
 
 }  // namespace
@@ -91,20 +60,20 @@ std::string EncodeConnect(Version version, std::string_view client_id, uint16_t 
                           bool durable, std::string_view password) {
   constexpr std::string_view kExpiryOfAMinute("\x11\x00\x00\x00\x3c", 5);
   std::string body;
-  AppendString(body, "MQTT");
+  wire::AddBinary(&body, "MQTT");
   body.push_back(static_cast<char>(version));
   const int clean = durable && version == Version::kV311 ? 0x00 : 0x02;
   body.push_back(static_cast<char>(clean | (password.empty() ? 0x00 : 0xc0)));
-  AppendU16(body, keep_alive_s);
+  wire::AddTwoByte(&body, keep_alive_s);
   if (version == Version::kV5) {
     const std::string_view properties = durable ? kExpiryOfAMinute : "";
-    AppendVarint(body, properties.size());
+    wire::AddVarint(&body, static_cast<uint32_t>(properties.size()));
     body.append(properties);
   }
-  AppendString(body, client_id);
+  wire::AddBinary(&body, client_id);
   if (!password.empty()) {
-    AppendString(body, client_id);
-    AppendString(body, password);
+    wire::AddBinary(&body, client_id);
+    wire::AddBinary(&body, password);
   }
   return Packet(kConnect << 4, body);
 }
@@ -112,9 +81,9 @@ std::string EncodeConnect(Version version, std::string_view client_id, uint16_t 
 std::string EncodeSubscribe(Version version, uint16_t packet_id, std::string_view filter,
                             uint8_t qos) {
   std::string body;
-  AppendU16(body, packet_id);
-  if (version == Version::kV5) AppendVarint(body, 0);
-  AppendString(body, filter);
+  wire::AddTwoByte(&body, packet_id);
+  if (version == Version::kV5) wire::AddVarint(&body, 0);
+  wire::AddBinary(&body, filter);
   body.push_back(static_cast<char>(qos));
   return Packet(kSubscribe << 4 | 0x02, body);
 }
@@ -130,10 +99,10 @@ PublishImage::PublishImage(Version version, std::string_view topic, uint8_t qos,
                            size_t payload_bytes)
     : has_id_(qos > 0) {
   std::string body;
-  AppendString(body, topic);
+  wire::AddBinary(&body, topic);
   const size_t id_in_body = body.size();
-  if (has_id_) AppendU16(body, 0);
-  if (version == Version::kV5) AppendVarint(body, 0);
+  if (has_id_) wire::AddTwoByte(&body, 0);
+  if (version == Version::kV5) wire::AddVarint(&body, 0);
   const size_t payload_in_body = body.size();
   body.append(std::max(payload_bytes, kStampBytes), 'x');
   bytes_ = Packet(static_cast<uint8_t>(kPublish << 4 | qos << 1), body);
@@ -158,31 +127,26 @@ std::optional<uint32_t> ReadVarint(std::string_view bytes, size_t& at, bool& mal
 }
 
 std::optional<Connack> DecodeConnack(Version version, std::string_view body) {
-  if (body.size() < 2) return std::nullopt;
+  wire::Reader in(body);
   Connack connack;
-  connack.reason = static_cast<uint8_t>(body[1]);
-  if (version != Version::kV5) return connack;
-  size_t at = 2;
-  const std::optional<std::string_view> properties = ReadProperties(body, at);
-  if (!properties) return std::nullopt;
-  at = 0;
-  while (at < properties->size()) {
-    const auto id = static_cast<uint8_t>((*properties)[at++]);
-    const std::optional<size_t> length = PropertyValueBytes(id, *properties, at);
-    if (!length || properties->size() - at < *length) return std::nullopt;
-    if (id == 0x21) connack.receive_maximum = ReadU16(*properties, at);
-    if (id == 0x24) connack.maximum_qos = static_cast<uint8_t>((*properties)[at]);
-    at += *length;
+  uint8_t flags = 0;
+  std::string_view block;
+  if (!in.Byte(&flags) || !in.Byte(&connack.reason) || !ReadProperties(version, &in, &block))
+    return std::nullopt;
+  wire::Reader properties(block);
+  for (uint8_t id = 0; properties.Byte(&id);) {
+    if (!ReadProperty(id, &properties, &connack)) return std::nullopt;
   }
   return connack;
 }
 
 std::optional<Suback> DecodeSuback(Version version, std::string_view body) {
-  if (body.size() < 3) return std::nullopt;
-  size_t at = 2;
-  if (version == Version::kV5 && !ReadProperties(body, at)) return std::nullopt;
-  if (body.size() != at + 1) return std::nullopt;
-  return Suback{ReadU16(body, 0), static_cast<uint8_t>(body[at])};
+  wire::Reader in(body);
+  Suback suback;
+  std::string_view block;
+  const bool whole = in.TwoByte(&suback.packet_id) && ReadProperties(version, &in, &block) &&
+                     in.Byte(&suback.code) && in.done();
+  return whole ? std::optional(suback) : std::nullopt;
 }
 
 }  // namespace skein::bench
