@@ -13,7 +13,6 @@
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
-#include "cmd/skeinmqctl/trace_tables.h"
 
 namespace skein::ctl {
 namespace {
@@ -118,7 +117,7 @@ int ListProblems(AskedNode& node, const ListOptions& list) {
 }
 
 int ShowClient(AskedNode& node, const std::string& client_id) {
-  const auto answer = HttpClient(node.server).Ask({"GET", PathOf(client_id)});
+  const auto answer = AskServer(node.server, {"GET", PathOf(client_id)});
   if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
   const Json client = Json::parse(answer->body, nullptr, false);
   if (answer->status != 200) {
@@ -160,14 +159,13 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
   uint64_t deleted = 0;
   for (const OrderedJson& client : (*json)["clients"]) {
     const auto answer =
-        HttpClient(node.server).Ask({"DELETE", PathOf(client.value("client_id", ""), "/session")});
+        AskServer(node.server, {"DELETE", PathOf(client.value("client_id", ""), "/session")});
     if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
     if (answer->status == kGoneMeanwhile) continue;
     if (answer->status / 100 != 2) return node.Refuse(*answer);
     ++deleted;
   }
-  node.out << (node.json ? JsonLine({{"deleted", deleted}})
-                         : std::to_string(deleted) + " deleted\n");
+  node.Print(JsonLine({{"deleted", deleted}}), std::to_string(deleted) + " deleted");
   TellSilent(*json, node.err);
   return json->value("silent_nodes", OrderedJson()).empty() ? kExitOk : kExitProblem;
 }
@@ -298,9 +296,7 @@ int ShowList(AskedNode& node, const char* path, const char* list, const ListOpti
 
 int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
   const auto json = node.AskJson(request);
-  if (!json) return node.code;
-  node.out << (node.json ? JsonLine(*json) : done + "\n");
-  return kExitOk;
+  return json ? node.Print(JsonLine(*json), done) : node.code;
 }
 
 void AddClientCommands(CLI::App* app, NodeCommands* commands) {

@@ -1,12 +1,61 @@
 #include "cmd/skeinmqctl/ask.h"
 
+#include <unistd.h>
+
 #include <cctype>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
+#include "broker/admin/token.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
+namespace {
+
+std::string UrlOf(const std::string& server, const HttpRequest& request) {
+  std::string url = server;
+  while (url.ends_with('/'))
+    url.pop_back();
+  url += request.path;
+  char mark = '?';
+  for (const auto& [name, value] : request.query) {
+    url += mark + name + "=" + EscapeSegment(value);
+    mark = '&';
+  }
+  return url;
+}
+
+}  // namespace
+
+absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& request) {
+  // Nobody else is shown it unasked.
+  if (server.token_file.empty() && server.url == kLocalNode && access(kPackageToken, R_OK) == 0)
+    server.token_file = kPackageToken;
+  net::HttpCall call;
+  call.method = request.method;
+  call.url = UrlOf(server.url, request);
+  call.body = request.body;
+  call.headers = {"Content-Type: application/json"};
+  if (!server.token_file.empty()) {
+    const absl::StatusOr<std::string> token = admin::ReadToken(server.token_file);
+    if (!token.ok()) return token.status();
+    call.headers.push_back("Authorization: Bearer " + *token);
+  }
+  call.ca_file = server.ca_file;
+  call.cert_file = server.cert_file;
+  call.key_file = server.key_file;
+  for (const char* const here : {"//127.0.0.1", "//localhost", "//[::1]"})
+    call.direct |= server.url.find(here) != std::string::npos;
+  call.total_ms = kAskSeconds * 1'000;
+  absl::StatusOr<HttpAnswer> answer = net::HttpSession().Perform(call);
+  if (answer.ok()) return answer;
+  const char* const hint = absl::IsNotFound(answer.status())
+                               ? "; is skeinmqd running there, with admin.listen on that address?"
+                               : "";
+  return absl::UnavailableError(
+      absl::StrCat("cannot ask ", server.url, ": ", answer.status().message(), hint));
+}
 
 int Fail(const std::string& why, std::ostream& err, ExitCode code) {
   err << "skeinmqctl: " << EscapeControlsInLines(why) << "\n";
@@ -33,7 +82,7 @@ int AskedNode::NotUnderstood() {
 }
 
 std::optional<HttpAnswer> AskedNode::Ask(const HttpRequest& request) {
-  absl::StatusOr<HttpAnswer> answer = HttpClient(server).Ask(request);
+  absl::StatusOr<HttpAnswer> answer = AskServer(server, request);
   if (!answer.ok()) {
     Fail(std::string(answer.status().message()));
     return std::nullopt;
@@ -51,6 +100,11 @@ std::optional<nlohmann::ordered_json> AskedNode::AskJson(const HttpRequest& requ
   if (body.is_object()) return body;
   NotUnderstood();
   return std::nullopt;
+}
+
+int AskedNode::Print(const std::string& answer, const std::string& text) {
+  out << (json ? answer : text + "\n");
+  return kExitOk;
 }
 
 int AskedNode::Show(const HttpRequest& request,

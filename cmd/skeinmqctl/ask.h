@@ -10,8 +10,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "cmd/skeinmqctl/http_client.h"
+#include "broker/net/http_session.h"
 
 namespace skein::ctl {
 
@@ -22,6 +23,32 @@ enum ExitCode : int {
   kExitUsage = 2,    // a wrong command line
   kExitRefused = 3,  // the node says no: 401, 403, 404 or 409
 };
+
+inline constexpr int kAskSeconds = 20;
+inline constexpr const char* kLocalNode = "http://127.0.0.1:9883";
+// The Debian package makes it.
+inline constexpr const char* kPackageToken = "/etc/skeinmq/admin-token";
+
+struct ServerOptions {
+  std::string url = kLocalNode;
+  // Empty: kPackageToken to the node of this machine, if there is one that may be read; else none.
+  std::string token_file;
+  // PEM, with https. ca_file: empty: what the system trusts. cert_file, key_file: both or none.
+  std::string ca_file, cert_file, key_file;
+};
+
+struct HttpRequest {
+  std::string method = "GET";
+  std::string path;
+  std::vector<std::pair<std::string, std::string>> query = {};
+  std::string body = {};
+};
+
+using HttpAnswer = net::HttpReply;
+
+// One request over HTTP or HTTPS, within kAskSeconds. A status that the node answers with is no
+// error here.
+absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& request);
 
 int Fail(const std::string& why, std::ostream& err, ExitCode code = kExitProblem);
 
@@ -41,6 +68,9 @@ struct AskedNode {
   int Fail(const std::string& why, ExitCode how = kExitProblem);
   int Refuse(const HttpAnswer& answer);  // a status other than 2xx
   int NotUnderstood();
+
+  // Prints `answer` if `json`, else the line `text`. Returns kExitOk.
+  int Print(const std::string& answer, const std::string& text);
 
   // Asks, and prints the answer: as it is if `json`, else as print() does, which returns false for
   // what it does not understand. The exit code.

@@ -82,8 +82,8 @@ absl::Status Retry(absl::Duration patience, const std::function<absl::Status()>&
 class BackupCopier {
  public:
   BackupCopier(const ServerOptions& server, Archive* archive)
-      : client_(server), archive_(*archive) {}
-  ~BackupCopier() { client_.Ask({"DELETE", "/api/v1/backup/" + name_}).IgnoreError(); }
+      : server_(server), archive_(*archive) {}
+  ~BackupCopier() { AskServer(server_, {"DELETE", "/api/v1/backup/" + name_}).IgnoreError(); }
 
   // Returns the bytes of each node.
   absl::StatusOr<std::map<std::string, uint64_t>> Run() {
@@ -112,7 +112,7 @@ class BackupCopier {
 
  private:
   absl::StatusOr<std::string> Ask(const HttpRequest& request) {
-    ASSIGN_OR_RETURN(HttpAnswer answer, client_.Ask(request));
+    ASSIGN_OR_RETURN(HttpAnswer answer, AskServer(server_, request));
     if (answer.status == 200) return std::move(answer.body);
     const Json json = Json::parse(answer.body, nullptr, false);
     if (!json.is_object()) return absl::UnavailableError(absl::StrCat("status ", answer.status));
@@ -169,7 +169,7 @@ class BackupCopier {
     return status;
   }
 
-  const HttpClient client_;
+  const ServerOptions& server_;
   Archive& archive_;
   // On the nodes. No two runs share it: the earlier one fails instead of mixing files.
   const std::string name_ = std::to_string(absl::GetCurrentTimeNanos());

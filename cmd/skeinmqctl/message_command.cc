@@ -83,12 +83,7 @@ int DeleteRetained(AskedNode& node, const std::string& filter) {
     deleted += json->value("deleted", uint64_t{0});
     more = json->value("more", false);
   }
-  if (node.json) {
-    node.out << JsonLine({{"deleted", deleted}});
-  } else {
-    node.out << deleted << " removed\n";
-  }
-  return kExitOk;
+  return node.Print(JsonLine({{"deleted", deleted}}), std::to_string(deleted) + " removed");
 }
 
 std::optional<std::string> PayloadOf(AskedNode& node, const PublishOptions& publish) {

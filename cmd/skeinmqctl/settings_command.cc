@@ -1,4 +1,4 @@
-// Commands about publishing, settings and backups; see admin_command.h.
+// Commands about bans, settings and backups; see admin_command.h.
 #include <CLI/CLI.hpp>
 #include <fstream>
 #include <iostream>
@@ -33,7 +33,7 @@ using Json = nlohmann::json;
 
 // How each node has taken it. A 409 says that some have not.
 int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<Column>& columns) {
-  const absl::StatusOr<HttpAnswer> answer = HttpClient(node.server).Ask(request);
+  const absl::StatusOr<HttpAnswer> answer = AskServer(node.server, request);
   if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
   const Json json = Json::parse(answer->body, nullptr, false);
   const bool told = json.is_object() && json.contains("nodes");

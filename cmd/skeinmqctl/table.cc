@@ -53,4 +53,11 @@ void PrintFields(const nlohmann::json& object, std::ostream& out) {
   PrintRows(rows, out);
 }
 
+bool PrintProblems(const nlohmann::json& answer, std::ostream& out) {
+  if (!answer.contains("problems")) return false;
+  for (const nlohmann::json& problem : answer["problems"])
+    out << "problem    " << TextOf(problem, "text") << " [" << TextOf(problem, "at") << "]\n";
+  return !answer["problems"].empty();
+}
+
 }  // namespace skein::ctl

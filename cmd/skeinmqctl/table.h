@@ -30,4 +30,7 @@ void PrintTable(const std::vector<Column>& columns, const nlohmann::json& rows, 
 // The fields of one object, each on a line; those that are objects or lists are left out.
 void PrintFields(const nlohmann::json& object, std::ostream& out);
 
+// A line for each of the answer's "problems". Returns false if there is none.
+bool PrintProblems(const nlohmann::json& answer, std::ostream& out);
+
 }  // namespace skein::ctl

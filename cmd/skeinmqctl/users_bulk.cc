@@ -125,7 +125,7 @@ class BatchSender {
     for (const auto until = std::chrono::steady_clock::now() + kPatience;
          std::chrono::steady_clock::now() < until;
          std::this_thread::sleep_for(std::chrono::milliseconds(250))) {
-      absl::StatusOr<HttpAnswer> answer = HttpClient(node_.server).Ask(request);
+      absl::StatusOr<HttpAnswer> answer = AskServer(node_.server, request);
       if (answer.ok() && answer->status / 100 == 2) return *std::move(answer);
       if (answer.ok() && answer->status != 503) return node_.Refuse(*answer), std::nullopt;
       if (!std::exchange(repeated_, true))
@@ -203,12 +203,9 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
              << " users; the same command with --merge goes on\n";
     return node.code;
   }
-  if (node.json) {
-    node.out << JsonLine(sums);
-  } else {
-    node.out << sums.at("added") << " users added, " << sums.at("replaced") << " replaced, "
-             << sums.at("kept") << " kept as they were; " << import->roles().size() << " roles\n";
-  }
+  node.Print(JsonLine(sums), absl::StrCat(sums.at("added"), " users added, ", sums.at("replaced"),
+                                          " replaced, ", sums.at("kept"), " kept as they were; ",
+                                          import->roles().size(), " roles"));
   return AwaitAllNodes(node, sender.last_answer());
 }
 

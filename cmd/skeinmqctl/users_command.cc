@@ -144,9 +144,9 @@ int ChangeUser(AskedNode& node, const UserOptions& user) {
                     "user " + auth::Quoted(user.name) + done);
 }
 
-int ShowUser(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", UserPath(name)},
-                   [&](const nlohmann::json& user) { return PrintWithRules(user, node.out); });
+int ShowWithRules(AskedNode& node, const std::string& path) {
+  return node.Show({"GET", path},
+                   [&](const nlohmann::json& entry) { return PrintWithRules(entry, node.out); });
 }
 
 int DeleteUser(AskedNode& node, const std::string& name) {
@@ -162,11 +162,6 @@ int SetRole(AskedNode& node, const UserOptions& role) {
     return node.Fail("give the rules: --file, --publish, --subscribe or --no-rules", kExitUsage);
   return SendChange(node, "PUT", RolePath(role.name), *body,
                     "role " + auth::Quoted(role.name) + " set");
-}
-
-int ShowRole(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", RolePath(name)},
-                   [&](const nlohmann::json& role) { return PrintWithRules(role, node.out); });
 }
 
 int DeleteRole(AskedNode& node, const std::string& name) {
@@ -227,7 +222,7 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
   create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
       ->excludes(AddPasswordFlag(create, user.get()));
   add("show", "Show a user and its own rules",
-      [user](AskedNode& node) { return ShowUser(node, user->name); });
+      [user](AskedNode& node) { return ShowWithRules(node, UserPath(user->name)); });
   CLI::App* const set = add("set", "Replace what is given of a user; connected clients follow",
                             [user](AskedNode& node) { return ChangeUser(node, *user); });
   set->add_flag("--no-roles", user->no_roles, "Remove all roles")
@@ -263,7 +258,7 @@ void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
   AddRuleFlags(set, &role->rules);
   set->add_option("--note", role->note, "For people");
   add("show", "Show a role's rules",
-      [role](AskedNode& node) { return ShowRole(node, role->name); });
+      [role](AskedNode& node) { return ShowWithRules(node, RolePath(role->name)); });
   add("delete", "Remove a role that no user has",
       [role](AskedNode& node) { return DeleteRole(node, role->name); });
 }
@@ -278,7 +273,7 @@ int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer) {
   for (const auto until = std::chrono::steady_clock::now() + kSilencePatience;
        std::chrono::steady_clock::now() < until;
        std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    const auto again = HttpClient(node.server).Ask({"POST", "/api/v1/user-changes", {}, "{}"});
+    const auto again = AskServer(node.server, {"POST", "/api/v1/user-changes", {}, "{}"});
     if (again.ok() && again->status == 200) return kExitOk;
     if (!again.ok() || again->status != 202) continue;
     const UserBody json = UserBody::parse(again->body, nullptr, false);

@@ -97,11 +97,8 @@ int RotateRole(AskedNode& node, const RotationOptions& options) {
   const int code = RotatePages(node, options, node.out, &totals);
   if (code != kExitOk && totals.changed == 0) return code;
   const char* const kept = options.action == "finish" ? "new" : "old";
-  if (node.json) {
-    node.out << JsonLine({{"changed", totals.changed}, {"skipped", totals.skipped}});
-  } else {
-    node.out << totals.changed << " users have only their " << kept << " password now\n";
-  }
+  node.Print(JsonLine({{"changed", totals.changed}, {"skipped", totals.skipped}}),
+             absl::StrCat(totals.changed, " users have only their ", kept, " password now"));
   if (code != kExitOk || totals.skipped == 0) return code;
   return node.Fail(absl::StrCat(
       totals.skipped, " users keep both passwords, since they are not known to use only the ", kept,
