@@ -12,7 +12,6 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
-#include "broker/admin/last_seen_json.h"
 #include "broker/admin/problem_json.h"
 #include "broker/admin/render.h"
 #include "broker/admin/subscription_json.h"

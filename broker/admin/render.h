@@ -9,6 +9,7 @@
 
 #include "broker/admin/answers.h"
 #include "broker/admin/node.h"
+#include "broker/session/last_seen.h"
 
 namespace skein::admin {
 
@@ -26,5 +27,12 @@ std::string RenderCluster(const ClusterStatus& status, bool ready);
 // cluster: for the nodes' names.
 std::string RenderTable(const std::vector<PlacedPartition>& table, const ClusterStatus& cluster);
 std::string RenderRoutes(const inspect::RouteList& routes, const ClusterStatus& cluster);
+
+Json LastSeenJson(const session::LastSeen& seen, const std::string& user_name,
+                  const ClusterStatus& cluster);
+
+// Turns a result of LastSeenJson() into part of a sentence: "last seen at ... from ...". `seen` may
+// come from another node.
+std::string LastSeenText(const Json& seen);
 
 }  // namespace skein::admin

@@ -1,7 +1,7 @@
 // Commits the admin API's changes of users and roles, and builds the HTTP responses.
 //
 // Purpose: what all those routes share: reading the table before a change, the retry when another
-// writer came between, the status for each outcome, and the audit line. Owner: ApiUsers. Thread:
+// writer came between, the status for each outcome, and the audit line. Owner: UserApi. Thread:
 // the API's; it blocks until the catalog answers. Limits: kWriters requests at a time, so that half
 // of the API's threads stay free; others get 503. Errors: a Response.
 #pragma once

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/base/stats.h"
+#include "broker/catalog/catalog.h"
 #include "broker/inspect/census.h"
 #include "broker/metrics/sheet.h"
 
@@ -25,5 +26,8 @@ struct BrokerFigures {
 };
 
 void AddBroker(const BrokerFigures& figures, Sheet* sheet);
+
+// The catalog's revision, lag and size, and whether its table is current.
+void AddCatalog(const catalog::Catalog& catalog, Sheet* sheet);
 
 }  // namespace skein::metrics

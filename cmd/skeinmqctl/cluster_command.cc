@@ -31,6 +31,7 @@ struct LeaveOptions {
 };
 
 using Json = nlohmann::json;
+// Prints an answer as tables. Returns false if it is no such answer.
 using Printer = bool (*)(const Json& answer, std::ostream& out, std::ostream& err);
 
 using Row = std::vector<std::string>;
@@ -237,7 +238,6 @@ bool PrintReady(const Json& json, std::ostream& out) {
   return true;
 }
 
-// print: of cluster_tables.h.
 int Show(AskedNode& node, const HttpRequest& request, Printer print) {
   return node.Show(request, [&](const Json& answer) { return print(answer, node.out, node.err); });
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "broker/metrics/broker_metrics.h"
-#include "broker/metrics/catalog_metrics.h"
 #include "broker/metrics/process.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/flags.h"

@@ -55,7 +55,7 @@ class Database {
  public:
   static absl::StatusOr<std::unique_ptr<Database>> Open(const DatabaseOptions& options);
   // Opens what is there for reading, also while a broker uses it; then it shows what that broker
-  // had written a moment ago. What is written to it stays in memory (overlay_db.h). Takes no lock.
+  // had written a moment ago. What is written to it stays in memory (OverlayDb). Takes no lock.
   static absl::StatusOr<std::unique_ptr<Database>> OpenForInspection(const std::string& data_dir);
   // Flushes and closes. What was written without the write-ahead log is kept, too.
   ~Database();

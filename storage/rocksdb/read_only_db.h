@@ -13,7 +13,7 @@
 
 namespace skein::storage {
 
-// Writes to the result stay in memory (overlay_db.h). handles: gets those of kFamilyNames.
+// Writes to the result stay in memory (OverlayDb). handles: gets those of kFamilyNames.
 absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenReadOnlyDb(
     rocksdb::Env* env, const std::string& data_dir,
     std::vector<rocksdb::ColumnFamilyHandle*>* handles);
