@@ -24,9 +24,7 @@ Json WatchedPropertiesJson(const trace::WatchedMessage& watched) {
   if (watched.expiry_seconds != mqtt::Message::kNoExpiry)
     json["expiry_seconds"] = watched.expiry_seconds;
   if (watched.properties->empty()) return json;
-  mqtt::Message::Init init;
-  init.properties = *watched.properties;
-  const mqtt::MessagePtr message = mqtt::Message::Make(init);
+  const mqtt::MessagePtr message = mqtt::Message::Make({.properties = *watched.properties});
   const mqtt::Properties properties = mqtt::PropertiesOf(*message);
   if (properties.payload_format_indicator == 1) json["payload_is_utf8"] = true;
   if (!properties.content_type.empty()) json["content_type"] = properties.content_type;

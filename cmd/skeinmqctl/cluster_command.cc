@@ -34,8 +34,6 @@ using Json = nlohmann::json;
 // Prints an answer as tables. Returns false if it is no such answer.
 using Printer = bool (*)(const Json& answer, std::ostream& out, std::ostream& err);
 
-using Row = std::vector<std::string>;
-
 bool Is(const Json& json, const char* key) {
   const auto found = json.find(key);
   return found != json.end() && found->is_boolean() && found->get<bool>();
@@ -135,7 +133,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
              {"formats", "cluster version " + TextOf(json, "cluster_version")}},
             out);
   out << "\n";
-  std::vector<Row> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};
+  std::vector<TextRow> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};
   const auto any_has = [members](const char* key) {
     return std::any_of(members->begin(), members->end(),
                        [key](const Json& member) { return member.contains(key); });
@@ -162,7 +160,7 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
 bool PrintPartitions(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   const Json* const partitions = ListOf(json, "partitions");
   if (partitions == nullptr) return false;
-  std::vector<Row> rows = {{"PARTITION", "EPOCH", "NODE", "COPIES"}};
+  std::vector<TextRow> rows = {{"PARTITION", "EPOCH", "NODE", "COPIES"}};
   for (const Json& row : *partitions) {
     const std::string copies = JoinTexts(row.value("copies", Json::array()), " ");
     rows.push_back({TextOf(row, "partition"), TextOf(row, "epoch"), TextOf(row, "node"), copies});
@@ -174,7 +172,7 @@ bool PrintPartitions(const Json& json, std::ostream& out, std::ostream& /*err*/)
 bool PrintCopies(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   const Json* const partitions = ListOf(json, "partitions");
   if (partitions == nullptr) return false;
-  std::vector<Row> rows = {{"PARTITION", "STATE", "OWNER", "IN SYNC", "BEHIND"}};
+  std::vector<TextRow> rows = {{"PARTITION", "STATE", "OWNER", "IN SYNC", "BEHIND"}};
   for (const Json& row : *partitions)
     rows.push_back({TextOf(row, "partition"), TextOf(row, "state"), TextOf(row, "owner"),
                     CopiesText(row, true), CopiesText(row, false)});
@@ -190,7 +188,7 @@ bool PrintRecovery(const Json& json, std::ostream& out, std::ostream& /*err*/) {
     out << "No partition is offline.\n";
     return true;
   }
-  std::vector<Row> rows = {{"PARTITION", "IN SYNC", "OLDER COPIES", "NEW OWNER"}};
+  std::vector<TextRow> rows = {{"PARTITION", "IN SYNC", "OLDER COPIES", "NEW OWNER"}};
   for (const Json& row : *partitions)
     rows.push_back({TextOf(row, "partition"), CopiesText(row, true), CopiesText(row, false),
                     TextOf(row, "new_owner")});

@@ -2,12 +2,12 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <cstdio>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
 
+#include "absl/strings/str_format.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/table.h"
 
@@ -30,9 +30,7 @@ double NumberOf(const Json& row, const char* key) {
 
 std::string Rate(double now, double before, double seconds) {
   if (seconds <= 0 || now < before) return "-";
-  char text[32];
-  std::snprintf(text, sizeof text, "%.0f", (now - before) / seconds);
-  return text;
+  return absl::StrFormat("%.0f", (now - before) / seconds);
 }
 
 std::string Milliseconds(const Json& row, const char* what) {
@@ -40,9 +38,7 @@ std::string Milliseconds(const Json& row, const char* what) {
   const Json& latency =
       row.contains("latency") && row["latency"].contains(what) ? row["latency"][what] : none;
   if (!latency.is_object() || !latency.contains("p99") || !latency["p99"].is_number()) return "-";
-  char text[32];
-  std::snprintf(text, sizeof text, "%.1f", latency["p99"].get<double>() * 1'000);
-  return text;
+  return absl::StrFormat("%.1f", latency["p99"].get<double>() * 1'000);
 }
 
 void PrintNodes(const Json& json, std::map<std::string, Totals>* before, std::ostream& out) {

@@ -9,11 +9,7 @@ namespace skein::storage {
 
 mqtt::MessagePtr RemovalOf(std::string_view key, TimeMs stamp) {
   const std::string topic = routing::DecodeRetainedKey(key);
-  mqtt::Message::Init init;
-  init.topic = topic;
-  init.retain = true;
-  init.received_at = stamp;
-  return mqtt::Message::Make(init);
+  return mqtt::Message::Make({.topic = topic, .retain = true, .received_at = stamp});
 }
 
 // A ban that comes back locks a client out, and there are few of them.

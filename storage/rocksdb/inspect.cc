@@ -128,10 +128,7 @@ void StoreView::ForEachEntry(session::PartitionId partition,
 absl::Status StoreView::ForEachQueued(
     const session::SessionKey& key,
     const std::function<void(const session::StoredDelivery&)>& visit) {
-  session::QueueRead request;
-  request.key = key;
-  request.max_messages = kPageMessages;
-  request.max_bytes = kPageBytes;
+  session::QueueRead request{.key = key, .max_messages = kPageMessages, .max_bytes = kPageBytes};
   session::QueuePage page;
   do {
     page = {};

@@ -102,9 +102,7 @@ class Replay {
         return Damaged(partition, at.sequence, "the frame is missing");
       FrameView view;
       const absl::Status status = OpenFrame(each->value().ToStringView(), before, &view);
-      if (!status.ok())
-        return Damaged(partition, at.sequence,
-                       absl::string_view(status.message().data(), status.message().size()));
+      if (!status.ok()) return Damaged(partition, at.sequence, status.message());
       at.chain = view.chain;
       waiting.push_back({partition, at.sequence, at.chain, before,
                          std::make_shared<const std::string>(each->value().ToString())});

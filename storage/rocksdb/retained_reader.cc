@@ -24,9 +24,7 @@ using State = RetainedChunk::State;
 constexpr size_t kStepsASeek = 4;
 
 std::string KeyAfter(std::string_view key) {
-  std::string after(key);
-  after.push_back('\0');
-  return after;
+  return std::string(key) + '\0';
 }
 
 // The merged walk over one chunk.
