@@ -3,7 +3,6 @@
 // Purpose: GET /api/v1/clients and what is below it, /subscriptions, /events; each for the whole
 // cluster. Thread: any of the API's.
 #include <algorithm>
-#include <array>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <tuple>

@@ -2,7 +2,6 @@
 //
 // Purpose: bans, configuration, reload, log level, backup. What changes nodes is done on all of
 // them, and the answer says how each has taken it. Thread: any of the API's.
-#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <optional>

@@ -1,6 +1,5 @@
 #include "broker/admin/user_writer.h"
 
-#include <future>
 #include <nlohmann/json.hpp>
 #include <utility>
 

@@ -18,7 +18,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "broker/auth/authenticator.h"
 #include "broker/base/mutex.h"
 

@@ -8,7 +8,6 @@
 
 #include "broker/auth/user_lines.h"
 #include "broker/base/base64.h"
-#include "broker/base/octets.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
 

@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdio>
 #include <memory>
 #include <vector>
 
@@ -17,7 +16,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "broker/auth/scram_credential.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/octets.h"

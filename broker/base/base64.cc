@@ -1,7 +1,5 @@
 #include "broker/base/base64.h"
 
-#include <cstdint>
-
 #include "absl/strings/escaping.h"
 #include "broker/base/absl_view.h"
 

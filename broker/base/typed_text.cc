@@ -1,8 +1,6 @@
 #include "broker/base/typed_text.h"
 
-#include <algorithm>
 #include <charconv>
-#include <cstdint>
 #include <utility>
 
 #include "absl/strings/ascii.h"

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "broker/base/check.h"
 #include "broker/base/varint.h"

@@ -1,8 +1,5 @@
 #include "broker/clients/access.h"
 
-#include <utility>
-
-#include "broker/auth/topic_rules.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard::clients {

@@ -23,7 +23,6 @@
 #include "broker/mqtt/packet_ends.h"
 #include "broker/net/transport.h"
 #include "broker/topology/mail.h"
-#include "broker/topology/peers.h"
 
 namespace skein::shard::clients {
 

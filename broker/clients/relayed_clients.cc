@@ -1,7 +1,6 @@
 #include "broker/clients/relayed_clients.h"
 
 #include <algorithm>
-#include <memory>
 #include <string>
 
 namespace skein::shard::clients {

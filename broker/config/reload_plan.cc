@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/config/keys.h"
-#include "broker/config/listener_url.h"
 #include "broker/config/record_lists.h"
 
 namespace skein::config {

@@ -1,7 +1,6 @@
 #include "broker/connectors/bridge.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 

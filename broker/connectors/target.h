@@ -1,7 +1,6 @@
 // The ports through which a Sink reaches Kafka or a web server.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <vector>
 

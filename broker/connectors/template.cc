@@ -1,6 +1,5 @@
 #include "broker/connectors/template.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "absl/algorithm/container.h"

@@ -6,7 +6,6 @@
 // labels, which have few values.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>

@@ -2,9 +2,6 @@
 
 #include <openssl/x509v3.h>
 
-#include <utility>
-#include <vector>
-
 #include "absl/strings/str_cat.h"
 #include "broker/base/status.h"
 #include "broker/base/time_text.h"

@@ -9,7 +9,6 @@
 #include <cerrno>
 #include <cstring>
 #include <set>
-#include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/base/status.h"
-#include "broker/catalog/catalog.h"
 
 namespace skein::shard {
 

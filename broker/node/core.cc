@@ -1,9 +1,7 @@
 #include "broker/node/core.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "broker/base/check.h"
 #include "broker/base/overloaded.h"
 
 namespace skein::shard {

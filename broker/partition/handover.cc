@@ -1,7 +1,5 @@
 #include "broker/partition/handover.h"
 
-#include <utility>
-
 #include "absl/algorithm/container.h"
 
 namespace skein::shard::partition {

@@ -1,7 +1,6 @@
 #include "broker/partition/log_sender.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "broker/base/check.h"
 

@@ -1,6 +1,5 @@
 #include "broker/partition/partition_loader.h"
 
-#include <algorithm>
 #include <optional>
 
 #include "absl/algorithm/container.h"

@@ -1,7 +1,6 @@
 #include "broker/publish/ack_tracker.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "broker/base/check.h"
 

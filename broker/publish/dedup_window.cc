@@ -1,7 +1,6 @@
 #include "broker/publish/dedup_window.h"
 
 #include <array>
-#include <string_view>
 
 #include "broker/base/hash.h"
 #include "broker/publish/dedup_name.h"

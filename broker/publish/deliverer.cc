@@ -1,7 +1,6 @@
 #include "broker/publish/deliverer.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace skein::shard::publish {
 

@@ -10,7 +10,6 @@
 #include "broker/retained/retained_order.h"
 #include "broker/routing/fullness.h"
 #include "broker/session/session.h"
-#include "broker/shard/session_table.h"
 
 namespace skein::shard::publish {
 

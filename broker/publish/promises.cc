@@ -1,7 +1,5 @@
 #include "broker/publish/promises.h"
 
-#include <utility>
-
 namespace skein::shard::publish {
 namespace {
 

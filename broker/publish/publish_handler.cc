@@ -1,7 +1,6 @@
 #include "broker/publish/publish_handler.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "broker/mqtt/encode.h"
-#include "broker/session/delivery.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::publish {

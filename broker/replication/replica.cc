@@ -1,7 +1,5 @@
 #include "broker/replication/replica.h"
 
-#include <algorithm>
-
 #include "broker/base/check.h"
 
 namespace skein::replication {

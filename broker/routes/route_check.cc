@@ -1,6 +1,5 @@
 #include "broker/routes/route_check.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/base/hash.h"

@@ -1,8 +1,6 @@
 // See subscription_table.h.
 #include "broker/routing/subscription_table.h"
 
-#include <utility>
-
 #include "broker/base/check.h"
 #include "broker/routing/topic.h"
 

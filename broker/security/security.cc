@@ -1,7 +1,5 @@
 #include "broker/security/security.h"
 
-#include <algorithm>
-#include <map>
 #include <utility>
 
 #include "absl/algorithm/container.h"

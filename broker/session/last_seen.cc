@@ -1,7 +1,6 @@
 #include "broker/session/last_seen.h"
 
 #include <algorithm>
-#include <array>
 #include <cstring>
 #include <numeric>
 

@@ -1,6 +1,5 @@
 #include "broker/session/session.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/auth/principal.h"

@@ -21,7 +21,6 @@
 #include "broker/routing/fullness.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/connector_ids.h"
-#include "broker/session/delivery.h"
 #include "broker/session/inbound.h"
 #include "broker/session/outbound.h"
 #include "broker/session/queue_cursor.h"

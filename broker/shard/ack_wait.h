@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "broker/base/ring.h"
-#include "broker/session/outbound.h"
 #include "broker/topology/mail.h"
 
 namespace skein::shard {

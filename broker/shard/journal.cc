@@ -1,6 +1,5 @@
 #include "broker/shard/journal.h"
 
-#include <utility>
 #include <variant>
 
 namespace skein::shard {

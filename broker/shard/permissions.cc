@@ -1,7 +1,6 @@
 #include "broker/shard/permissions.h"
 
 #include "broker/auth/topic_rules.h"
-#include "broker/routing/subscription_table.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard {

@@ -1,6 +1,5 @@
 #include "broker/shard/queue_budgets.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace skein::shard {

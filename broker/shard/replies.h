@@ -16,7 +16,6 @@
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/constants.h"
-#include "broker/session/store.h"
 #include "broker/topology/mail.h"
 
 namespace skein::shard {

@@ -13,7 +13,6 @@
 #include "broker/base/types.h"
 #include "broker/replication/row.h"
 #include "broker/session/store.h"
-#include "broker/topology/shard_address.h"
 
 namespace skein::shard {
 

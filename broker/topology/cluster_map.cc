@@ -1,8 +1,5 @@
 #include "broker/topology/cluster_map.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "broker/base/check.h"
 
 namespace skein::shard {

@@ -1,9 +1,7 @@
 #include "broker/users/directory.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
-#include <vector>
 
 #include "broker/base/hash.h"
 

@@ -20,7 +20,6 @@
 
 #include "absl/base/thread_annotations.h"
 #include "broker/auth/authenticator.h"
-#include "broker/auth/rules_file.h"
 #include "broker/base/mutex.h"
 #include "broker/base/recent_map.h"
 #include "broker/catalog/catalog.h"

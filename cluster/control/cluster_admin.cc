@@ -1,7 +1,6 @@
 #include "cluster/control/cluster_admin.h"
 
 #include <optional>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"

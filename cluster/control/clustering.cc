@@ -4,11 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <thread>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"

@@ -1,6 +1,5 @@
 #include "cluster/coordinator/state_saver.h"
 
-#include <string>
 #include <utility>
 
 namespace skein::cluster {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
 #include "broker/base/status.h"
 

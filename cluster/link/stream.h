@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "broker/net/socket.h"
 #include "cluster/link/credentials.h"
 #include "skein/cluster/v1/peer.pb.h"

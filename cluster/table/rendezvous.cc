@@ -1,7 +1,5 @@
 #include "cluster/table/rendezvous.h"
 
-#include <algorithm>
-
 #include "broker/base/hash.h"
 
 namespace skein::cluster {

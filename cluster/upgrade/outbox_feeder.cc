@@ -1,7 +1,5 @@
 #include "cluster/upgrade/outbox_feeder.h"
 
-#include <optional>
-
 #include "broker/admin/backend/shards.h"
 #include "cluster/upgrade/inherited_outbox.h"
 

@@ -1,6 +1,5 @@
 #include "cluster/wire/letters.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/base/check.h"

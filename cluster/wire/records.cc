@@ -1,7 +1,6 @@
 #include "cluster/wire/records.h"
 
 #include <optional>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/wire/content.h"

@@ -5,7 +5,6 @@
 
 #include "absl/status/status.h"
 #include "cmd/skeinmq-bench/fleet.h"
-#include "cmd/skeinmq-bench/options.h"
 
 namespace skein::bench {
 

@@ -7,11 +7,8 @@
 #include <ostream>
 #include <thread>
 
-#include "absl/strings/escaping.h"
-#include "absl/strings/str_replace.h"
 #include "broker/shard/incident_log.h"
 #include "cmd/skeinmqctl/json.h"
-#include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {

@@ -1,17 +1,13 @@
 // `skeinmqctl passwd`. The file is replaced as a whole, so that a broker never reads half of it,
 // and under a lock, so that no run undoes another. The password is asked for before that.
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <filesystem>
-#include <iostream>
 #include <map>
 #include <memory>
 #include <set>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "broker/auth/password_file.h"
 #include "broker/auth/password_hash.h"
 #include "broker/auth/rule_text.h"

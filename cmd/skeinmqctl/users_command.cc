@@ -16,7 +16,6 @@
 #include "broker/users/user_json.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
-#include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/password_prompt.h"
 #include "cmd/skeinmqctl/table.h"
 

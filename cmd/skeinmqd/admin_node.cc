@@ -1,6 +1,5 @@
 #include "cmd/skeinmqd/admin_node.h"
 
-#include <algorithm>
 #include <ctime>
 #include <filesystem>
 #include <memory>
@@ -11,7 +10,6 @@
 #include "absl/time/time.h"
 #include "broker/admin/backend/shards.h"
 #include "broker/config/listener_url.h"
-#include "broker/inspect/client_scan.h"
 #include "broker/inspect/route_scan.h"
 #include "broker/metrics/process.h"
 #include "cmd/skeinmqd/flags.h"

@@ -5,7 +5,6 @@
 #include <ostream>
 
 #include "broker/config/keys.h"
-#include "broker/config/loader.h"
 #include "broker/config/values.h"
 #include "cmd/commit.h"
 

@@ -10,17 +10,14 @@
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
-#include <memory>
 #include <optional>
 #include <thread>
 
 #include "broker/base/random.h"
-#include "broker/base/read_file.h"
 #include "broker/base/status.h"
 #include "broker/config/listener_url.h"
 #include "broker/config/logging.h"
 #include "broker/connectors/io/postgres_url.h"
-#include "broker/net/file_limit.h"
 #include "broker/net/socket.h"
 #include "broker/node/broker.h"
 #include "broker/process/client_memory.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/base/absl_view.h"
 #include "broker/routing/retained_scan.h"
 
 namespace skein::storage {

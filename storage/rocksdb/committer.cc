@@ -7,8 +7,6 @@
 #include <rocksdb/db.h>
 #include <rocksdb/snapshot.h>
 
-#include "broker/base/check.h"
-#include "skein/storage/v1/record.pb.h"
 #include "storage/log/frame.h"
 #include "storage/rocksdb/backup.h"
 #include "storage/rocksdb/database.h"

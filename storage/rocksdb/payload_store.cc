@@ -1,7 +1,6 @@
 #include "storage/rocksdb/payload_store.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <utility>
 

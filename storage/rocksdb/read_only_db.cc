@@ -6,10 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
-#include <memory>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "rocksdb/comparator.h"

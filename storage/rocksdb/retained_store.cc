@@ -2,7 +2,6 @@
 #include "storage/rocksdb/retained_store.h"
 
 #include <optional>
-#include <utility>
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>

@@ -1,8 +1,6 @@
 // The rules of a queue.
 #include "storage/rocksdb/session_row.h"
 
-#include <algorithm>
-
 namespace skein::storage {
 namespace {
 

@@ -10,8 +10,6 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <memory>
-#include <string>
 #include <vector>
 
 #include "broker/replication/logs.h"

@@ -13,7 +13,6 @@
 #include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
-#include "broker/session/store.h"
 #include "storage/rocksdb/staged_record.h"
 
 namespace skein::storage {

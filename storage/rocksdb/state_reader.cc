@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -10,7 +9,6 @@
 
 #include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/partition_copy.h"
-#include "storage/rocksdb/partition_states.h"
 #include "storage/rocksdb/payload_store.h"
 #include "storage/rocksdb/session_page.h"
 #include "storage/rocksdb/shard_link.h"

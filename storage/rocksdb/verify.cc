@@ -2,7 +2,6 @@
 
 #include <filesystem>
 #include <memory>
-#include <vector>
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <climits>
-#include <optional>
 
 #include <rocksdb/db.h>
 
@@ -13,7 +12,6 @@
 #include "storage/log/frame.h"
 #include "storage/log/message_codec.h"
 #include "storage/rocksdb/entries.h"
-#include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/payload_uses.h"
 #include "storage/rocksdb/prefix_scan.h"

@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 #include <semaphore>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "broker/admin/node.h"

@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "broker/admin/backend/ban_book.h"
 #include "broker/admin/backend/config_board.h"
 #include "broker/admin/settings.h"

@@ -1,7 +1,6 @@
 #include "broker/connectors/io/kafka_source.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"

@@ -1,7 +1,6 @@
 #include "broker/connectors/io/stream.h"
 
 #include <string>
-#include <utility>
 
 namespace skein::connectors {
 

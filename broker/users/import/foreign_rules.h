@@ -3,7 +3,6 @@
 // Thread: pure.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
