@@ -6,8 +6,8 @@ skein_library(skeinmqctl_run
     top_command.cc trace_command.cc usage.cc verify_command.cc
     password_prompt.cc user_lists.cc users_bulk.cc users_command.cc users_rotation.cc
   DEPS
-    CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::strings skein::admin skein::auth
-    absl::str_format absl::time skein::cluster_coordinator skein::commit skein::config skein::connectors skein::entries_proto skein::net_http
+    CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::str_format absl::strings skein::admin skein::auth
+    absl::time skein::cluster_coordinator skein::commit skein::config skein::connectors skein::entries_proto skein::net_http
     skein::mosquitto skein::session skein::storage_tools skein::user_import skein::user_json yaml-cpp OpenSSL::Crypto)
 
 add_executable(skeinmqctl main.cc)
