@@ -117,10 +117,11 @@ void PartitionStates::Apply(session::PartitionId partition, Position at, const v
 rocksdb::Status PartitionStates::Condense(const rocksdb::WriteBatch& applied,
                                           rocksdb::WriteBatch* to) const {
   const uint32_t queues = database_->family(Family::kQueue)->GetID();
+  MutexLock lock(mutex_);
+  const SessionRows& rows = *rows_;
   const auto is_needed = [&](uint32_t family, std::string_view key) {
     if (family != queues) return true;
-    MutexLock lock(mutex_);
-    const CachedRow* const cached = rows_->Peek(SessionOfQueueKey(key));
+    const CachedRow* const cached = rows.Peek(SessionOfQueueKey(key));
     return cached == nullptr || cached->row.NeedsEntry(*ParseQueueKey(key));
   };
   return SortBatch(applied, database_->all_families(), to, is_needed);
