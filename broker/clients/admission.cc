@@ -136,6 +136,7 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
     return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
   if (env_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
     return Wait(arrival, std::min(until, env_.now + kClaimPatienceMs));
+  if (permits_.Recall(grant.client_id)) return Wait(arrival, kNever);
   lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
 }
 
@@ -194,9 +195,10 @@ bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
   if (env_.now >= waiting.until) return true;
   if (!cluster_.IsOwnerUp(waiting.partition)) return !connection.resumes;
   if (waiting.claim != 0) return connection.auth->claim.has_value();
-  if (waiting.until == kNever) return !cluster_.IsMoving(waiting.partition);
-  // The roll call may have brought a holder since.
   const auth::Grant& grant = connection.auth->login->grant;
+  if (waiting.until == kNever)
+    return !cluster_.IsMoving(waiting.partition) && !permits_.Recall(grant.client_id);
+  // The roll call may have brought a holder since.
   return !cluster_.IsServedHere(waiting.partition) ||
          !registry_.Evict(waiting.partition, grant.client_id, grant) ||
          IsFree(waiting.partition, grant.client_id, connection);

@@ -36,12 +36,13 @@ class Admission final : public Module,
   static constexpr TimeMs kPartitionPatienceMs = 10'000;
 
   Admission(Uses uses, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
-            ClientRegistry* registry)
+            ClientRegistry* registry, EdgePermits* permits)
       : Uses(uses),
         lifecycle_(*lifecycle),
         backlogs_(*backlogs),
         claims_(*claims),
-        registry_(*registry) {}
+        registry_(*registry),
+        permits_(*permits) {}
 
   // In both, `bytes` begins with the CONNECT and holds all that has been read.
   // True: another shard of this node has the client id, and the connection leaves for it.
@@ -97,6 +98,7 @@ class Admission final : public Module,
   Backlogs& backlogs_;
   Claims& claims_;
   ClientRegistry& registry_;
+  EdgePermits& permits_;
   std::vector<Waiting> waiting_;
   TimeMs next_at_ = kNever;
 };

@@ -168,8 +168,11 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
   }
   Peer peer{address_.ToString(), address_.AddressText(), nullptr};
   if (transport != nullptr) peer.certificate = transport->certificate();
-  if (connection.edge && transport != nullptr)
-    peer.edge_listener = static_cast<const RelayTransport*>(transport)->listener();
+  if (!connection.edge || transport == nullptr) return peer;
+  const auto& relay = static_cast<const RelayTransport&>(*transport);
+  peer.edge_listener = relay.listener();
+  if (relay.last_routed.number == connection.traffic.messages_in)
+    peer.routed_topic = relay.last_routed.topic;
   return peer;
 }
 

@@ -159,7 +159,7 @@ void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& clie
     if (each->second.state != State::kWaiting) return;
     waiting = &each->second;
   }
-  if (waiting == nullptr || !AllCalled(partition)) return;
+  if (waiting == nullptr || !AllCalled(partition) || permits_.IsRecalled(client_id)) return;
   if (EndFoundOf(partition, client_id)) return;  // it is granted when these are out
   waiting->state = State::kGranted;
   ReportOnline(partition, client_id, *waiting);

@@ -35,12 +35,16 @@ class ClientRegistry final
   static constexpr TimeMs kLookMs = 250;
   using Request = std::variant<ClientClaim, ClientRelease, RollCall>;
 
-  ClientRegistry(Uses uses, Lifecycle* lifecycle, Wills* wills, Presence* presence)
+  ClientRegistry(Uses uses, Lifecycle* lifecycle, Wills* wills, Presence* presence,
+                 EdgePermits* permits)
       : Uses(uses),
         lifecycle_(*lifecycle),
         wills_(*wills),
         persisted_(wills->persisted()),
-        presence_(*presence) {}
+        presence_(*presence),
+        permits_(*permits) {
+    permits_.on_back = std::bind_front(&ClientRegistry::GrantIfAlone, this);
+  }
 
   // Sessions may be touched from now on; what came before is handled.
   void OnRecovered() override;
@@ -155,6 +159,7 @@ class ClientRegistry final
   Wills& wills_;
   PersistedWills& persisted_;
   Presence& presence_;
+  EdgePermits& permits_;
   PerPartition<Part> parts_{partitions_};
   bool begun_ = false;
   bool waits_ = false;          // RunWaiting() may have work

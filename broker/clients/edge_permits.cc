@@ -1,5 +1,6 @@
 #include "broker/clients/edge_permits.h"
 
+#include <set>
 #include <string>
 
 #include "absl/algorithm/container.h"
@@ -24,23 +25,54 @@ bool EdgePermits::MayHaveNoLocal(const session::Session& session) const {
 }
 
 void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
-  const bool due = connection.permit_due && IsIdle(connection, transport);
-  if (!(due || connection.permits_void) || !possible_ ||
+  if (connection.permits_void && connection.session != kNoSession)
+    Recall(sessions_[connection.session].client_id());
+  connection.permits_void = false;
+  if (!connection.permit_due || !possible_ || !IsIdle(connection, transport) ||
       env_.ClusterVersion() < kEdgeRoutingVersion)
     return;
-  if (connection.permits_void) mail_.Post(connection.edge, RelayPermit{transport.relay()});
-  connection.permits_void = false;
-  if (!due) return;
   connection.permit_due = false;
   const session::Session& session = sessions_[connection.session];
   if (MayHaveNoLocal(session)) return;
   const bool free = permissions_.IsFree(session.principal.get());
   const AllowedPublish* const allowed = connection.allowed_publish.get();
   if (!free && (allowed == nullptr || allowed->epoch != permissions_.epoch())) return;
+  const Permit permit{connection.edge, transport.relay(), session.key.partition};
+  if (out_.try_emplace(session.client_id(), permit).first->second.recalled) return;
   mail_.Post(connection.edge,
              RelayPermit{transport.relay(), transport.received(), free ? "" : allowed->topic,
                          session.token(), session.client_hash(), session.client_id(),
                          std::string(session.user_name()), connection.v5()});
+}
+
+bool EdgePermits::Recall(const std::string& client_id) {
+  const auto found = out_.find(client_id);
+  if (found == out_.end()) return false;
+  Permit& permit = found->second;
+  if (!std::exchange(permit.recalled, true))
+    mail_.Post(permit.edge, RelayPermit{.relay = permit.relay, .client_id = client_id});
+  return true;
+}
+
+void EdgePermits::OnReturned(ShardAddress from, const RelayPermit& permit) {
+  const auto found = out_.find(permit.client_id);
+  if (found != out_.end() && found->second.edge == from && found->second.relay == permit.relay)
+    End(permit.client_id);
+}
+
+void EdgePermits::End(const std::string& client_id) {
+  const Permit permit = std::move(out_.extract(client_id).mapped());
+  if (permit.send_will) permit.send_will();
+  if (cluster_.IsServedHere(permit.partition)) on_back(permit.partition, client_id);
+}
+
+void EdgePermits::EndIf(const std::function<bool(const Permit&)>& is_over) {
+  std::set<std::string> over;
+  for (const auto& [client_id, permit] : out_) {
+    if (is_over(permit)) over.insert(client_id);
+  }
+  for (const std::string& client_id : over)
+    End(client_id);
 }
 
 }  // namespace skein::shard::clients

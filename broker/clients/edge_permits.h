@@ -1,11 +1,16 @@
-// The owner's half of routing at the edge: it gives and revokes the permits.
+// The owner's half of routing at the edge: it gives and recalls the permits.
 //
 // Purpose: the owner of a session checks the first PUBLISH to a topic, and then permits the
 // client's edge to route the next ones (EdgeRouter, docs/adr/0044). A permit leaves only when
-// nothing of the client is under way here, so that no message overtakes another. Thread: confined
-// to the shard.
+// nothing of the client is under way here, so that no message overtakes another. For the same
+// reason, whatever follows a connection waits until its edge has returned the permit. Thread:
+// confined to the shard. Limits: one permit a client id. A recall ends with the link at the latest.
 #pragma once
 
+#include <functional>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
 #include "broker/clients/rate_limiter.h"
 #include "broker/clients/relay.h"
 #include "broker/mqtt/codec.h"
@@ -20,7 +25,9 @@ inline bool IsRoutableAtEdge(const mqtt::Publish& publish) {
          !publish.properties.Has(mqtt::PropertyId::kTopicAlias);
 }
 
-class EdgePermits : private Uses<Env, Postbox, SessionTable, SubscriptionTable, Permissions> {
+class EdgePermits final
+    : public Module,
+      private Uses<Env, ClusterMap, Postbox, SessionTable, SubscriptionTable, Permissions> {
  public:
   // Rates are counted, and the choices of `sticky` are remembered, on one shard for each client.
   EdgePermits(Uses uses, const RateLimiter& rates, const publish::HintQueue* outbox)
@@ -31,12 +38,43 @@ class EdgePermits : private Uses<Env, Postbox, SessionTable, SubscriptionTable, 
   // Call after the connection's output was posted to its edge.
   void Update(Connection& connection, RelayTransport& transport);
 
+  // Returns true if the edge has a permit for the client, and has yet to return it.
+  bool Recall(const std::string& client_id);
+  bool IsRecalled(const std::string& client_id) const {
+    return out_.contains(client_id) && out_.at(client_id).recalled;
+  }
+  bool any_out() const { return !out_.empty(); }
+  // Needs IsRecalled(). When the permit is back, `send` is called, and then `on_back`.
+  void HoldWill(const std::string& client_id, std::function<void()> send) {
+    out_.at(client_id).send_will = std::move(send);
+  }
+  std::function<void(session::PartitionId, const std::string& client_id)> on_back;
+
+  void OnReturned(ShardAddress from, const RelayPermit& permit);
+  void OnPeerDown(NodeNumber peer) override {
+    EndIf([peer](const Permit& each) { return each.edge.node() == peer; });
+  }
+  void OnPartitionLeft(session::PartitionId partition) override {
+    EndIf([partition](const Permit& each) { return each.partition == partition; });
+  }
+
  private:
+  struct Permit {
+    ShardAddress edge;
+    uint64_t relay = 0;
+    session::PartitionId partition = 0;
+    bool recalled = false;
+    std::function<void()> send_will = {};
+  };
+
+  void End(const std::string& client_id);
+  void EndIf(const std::function<bool(const Permit&)>& is_over);
   bool IsIdle(const Connection& connection, RelayTransport& transport) const;
   bool MayHaveNoLocal(const session::Session& session) const;
 
   const publish::HintQueue& outbox_;
   const bool possible_;
+  absl::flat_hash_map<std::string, Permit> out_;  // by client id
 };
 
 }  // namespace skein::shard::clients

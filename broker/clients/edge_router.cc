@@ -7,9 +7,9 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/clients/edge_permits.h"
-#include "broker/mqtt/utf8.h"
 #include "broker/publish/message_init.h"
 #include "broker/publish/origins.h"
+#include "broker/publish/publish_checks.h"
 
 namespace skein::shard::clients {
 
@@ -49,24 +49,25 @@ void EdgeRouter::OnPermit(Relay* relay, const RelayPermit& permit) {
     relay->bypass->topics.clear();
     return EndPermit(relay);
   }
-  if (permit.received != relay->sent || relay->ending || relay->left) return;
+  if (permit.received != relay->sent || relay->ending() || relay->left()) return;
   if (relay->bypass == nullptr) relay->bypass = std::make_unique<Bypass>();
   Bypass& bypass = *relay->bypass;
   if (bypass.state != Bypass::State::kRelaying) return;
   bypass.state = Bypass::State::kRouting;
   bypass.output = {};
   bypass.permit = permit;
+  bypass.partition = PartitionOf(permit.client_id, env_.options.partitions);
+  if (unanswered_.size() <= relay->slot()) unanswered_.resize(relay->slot() + 1);
   std::vector<std::string>& topics = bypass.topics;
-  if (bypass.rules_epoch != permissions_.epoch()) topics.clear();
-  bypass.rules_epoch = permissions_.epoch();
+  if (bypass.epoch != epoch_) topics.clear();
+  bypass.epoch = epoch_;
   if (IsPermitted(bypass, permit.topic)) return;
   if (topics.size() == kMostTopics) topics.erase(topics.begin());
   topics.push_back(permit.topic);
 }
 
-// A reload of this node's rules ends the permits too, since the owner's revocation may be late.
 bool EdgeRouter::IsPermitted(const Bypass& bypass, std::string_view topic) const {
-  return bypass.rules_epoch == permissions_.epoch() &&
+  return bypass.epoch == epoch_ &&
          (bypass.permit.topic.empty() || absl::c_linear_search(bypass.topics, topic));
 }
 
@@ -168,28 +169,24 @@ void EdgeRouter::OnPublish(Relay* relay, std::string_view packet) {
 
 // Nothing would slow down, refuse or trace a PUBLISH of this shard's own clients.
 bool EdgeRouter::IsShardCalm() const {
-  return !quota_.tight && !tracing_.on() && !reader_.IsCongested() &&
+  return !tracing_.on() && !reader_.IsCongested() &&
          mail_.unanswered_bytes <= env_.limits.max_waiting_bytes && !cluster_.InDoubt(env_.now);
 }
 
 // It passes the checks of PublishHandler that do not depend on the client.
 bool EdgeRouter::IsOrdinary(const mqtt::Publish& publish) const {
-  const Limits& limits = env_.limits;
-  const mqtt::Properties& properties = publish.properties;
   return IsRoutableAtEdge(publish) && auth::ClientMayPublishTo(publish.topic) &&
-         publish.topic_levels <=
-             std::min<uint32_t>(limits.max_topic_levels, dispatcher_.shallow_levels()) &&
-         std::max(publish.topic.size(), properties.response_topic.size()) <=
-             limits.max_topic_bytes &&
-         properties.raw.size() <= limits.max_property_bytes &&
-         (properties.payload_format_indicator != 1 || mqtt::IsUtf8Payload(publish.payload));
+         !publish::ExceededLimit(publish, env_.limits, /*internal=*/false) &&
+         publish::HasItsFormat(publish) && publish.topic_levels <= dispatcher_.shallow_levels() &&
+         (!quota_.tight || dispatcher_.HasAmpleRoom(publish.topic, publish::CostOf(publish)));
 }
 
 bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   Bypass& bypass = *relay->bypass;
   if (bypass.state != Bypass::State::kRouting || bypass.routed.size() >= kMostRouted ||
       relay->out.size() >= kRelayStep || !IsOrdinary(publish_) ||
-      !IsPermitted(bypass, publish_.topic) || !IsShardCalm())
+      !IsPermitted(bypass, publish_.topic) || !IsShardCalm() ||
+      cluster_.OwnerShard(bypass.partition) != relay->owner)
     return false;
   const RelayPermit& permit = bypass.permit;
   mqtt::Message::Init init = publish::InitOf(publish_, env_.now, &scratch_);
@@ -199,6 +196,7 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   if (timed) init.fraction = mqtt::Message::FractionOf(env_.now_micros);
   const mqtt::Origin origin =
       publish::OriginFor(env_, init.topic, init.retain, permit.client_id, permit.user_name);
+  ++unanswered_[relay->slot()];
   const auto done = [this, slot = relay->slot(), serial = ++serial_](bool refused) {
     answers_.push_back({slot, serial, refused});
   };
@@ -254,9 +252,9 @@ void EdgeRouter::OnAnswer(Relay* relay, const Answer& answer) {
 // In the order of the publishes [MQTT-4.6.0-2]. From a refused one on, the owner gets them instead.
 void EdgeRouter::Acknowledge(Relay* relay) {
   Bypass& bypass = *relay->bypass;
-  if (!bypass.output.at_end() && !relay->left) return;
+  if (!bypass.output.at_end() && !relay->left()) return;
   while (relay->has_routed() && bypass.routed.front().answer == Bypass::Routed::Answer::kSafe) {
-    if (!relay->left) InsertPuback(relay, bypass.routed.front());
+    if (!relay->left()) InsertPuback(relay, bypass.routed.front());
     bypass.kept.Consume(bypass.routed.front().bytes);
     bypass.routed.pop_front();
   }
@@ -286,6 +284,17 @@ void EdgeRouter::InsertPuback(Relay* relay, const Bypass::Routed& routed) {
 
 // --- to the owner ---
 
+void EdgeRouter::ReturnPermits(const RelayTable& relays) {
+  recalled_ = false;
+  for (auto& [owner, permit] : recalls_) {
+    const auto slot = static_cast<uint32_t>(permit.relay);
+    permit.returned =
+        !AwaitsAnswers(slot) || (relays[slot] != nullptr && relays[slot]->id != permit.relay);
+    if (permit.returned) mail_.Post(owner, permit);
+  }
+  std::erase_if(recalls_, [](const auto& each) { return each.second.returned; });
+}
+
 void EdgeRouter::ListForReport(Relay* relay) {
   if (std::exchange(relay->bypass->listed, true)) return;
   listed_.push_back(relay->slot());
@@ -301,12 +310,14 @@ void EdgeRouter::Report(Relay* relay) {
 
 void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
   for (const Answer& answer : answers_) {
+    --unanswered_[answer.slot];
     Relay* const relay = relays[answer.slot].get();
     if (relay == nullptr || relay->bypass == nullptr) continue;
     OnAnswer(relay, answer);
     if (changed->empty() || changed->back() != relay->id) changed->push_back(relay->id);
   }
   answers_.clear();
+  ReturnPermits(relays);
   if (env_.now < report_at_) return;
   report_at_ = kNever;
   for (const uint32_t slot : std::exchange(listed_, {})) {

@@ -19,7 +19,7 @@
 
 namespace skein::shard::clients {
 
-class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tracing> {
+class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
  public:
   using RelayTable = std::vector<std::unique_ptr<Relay>>;  // by slot
 
@@ -33,6 +33,17 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tr
       : Uses(uses), dispatcher_(*dispatcher), reader_(*reader) {}
 
   void OnPermit(Relay* relay, const RelayPermit& permit);
+  // Returns the permit to its owner when the relay's routed publishes are answered.
+  void OnRecall(ShardAddress owner, const RelayPermit& recall) {
+    recalls_.emplace_back(owner, recall);
+    recalled_ = true;
+  }
+  // Call when this node's rules or users change, since the owners' recalls may be late.
+  void VoidPermits() { ++epoch_; }
+  // Publishes may outlive their relay. Until they are answered, its slot must stay empty.
+  bool AwaitsAnswers(uint32_t slot) const {
+    return slot < unanswered_.size() && unanswered_[slot] > 0;
+  }
   // Takes at most Relay::readable() bytes of the client.
   void OnInput(Relay* relay, std::string_view bytes);
   // Appends the owner's bytes to Relay::out.
@@ -42,7 +53,7 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tr
   // The same at once, for a client that will get no more PUBACKs.
   void Abandon(Relay* relay);
 
-  bool has_work() const { return !answers_.empty() || env_.now >= report_at_; }
+  bool has_work() const { return !answers_.empty() || recalled_ || env_.now >= report_at_; }
   TimeMs next_at() const { return report_at_; }
   // Acknowledges and reports. Appends the ids of the relays that may have output or more credit.
   void Run(const RelayTable& relays, std::vector<uint64_t>* changed);
@@ -65,6 +76,7 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tr
   void OnAnswer(Relay* relay, const Answer& answer);
   void Acknowledge(Relay* relay);
   void InsertPuback(Relay* relay, const Bypass::Routed& routed);
+  void ReturnPermits(const RelayTable& relays);
   void ListForReport(Relay* relay);
   void Report(Relay* relay);
 
@@ -73,7 +85,11 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Permissions, Tr
   mqtt::Publish publish_;  // the packet at hand
   std::string scratch_;
   uint32_t serial_ = 0;
+  uint32_t epoch_ = 0;
   std::vector<Answer> answers_;
+  std::vector<uint32_t> unanswered_;  // by slot
+  std::vector<std::pair<ShardAddress, RelayPermit>> recalls_;
+  bool recalled_ = false;         // since the last Run()
   std::vector<uint32_t> listed_;  // slots
   TimeMs report_at_ = kNever;
 };

@@ -323,6 +323,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
   Session& session = sessions_[connection.session];
+  if (connection.edge) permits_.Recall(session.client_id());
   if (connection.claim == 0)
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   if (!want_will && session.will != nullptr) {

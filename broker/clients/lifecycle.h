@@ -37,7 +37,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
 
   Lifecycle(Uses uses, Access* access, publish::Sender* sender, publish::Dispatcher* dispatcher,
             publish::Promises* promises, SessionManager* manager, Wills* wills,
-            routes::RouteReplica* routes, Claims* claims, Presence* presence)
+            routes::RouteReplica* routes, Claims* claims, Presence* presence, EdgePermits* permits)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -47,6 +47,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
         routes_(*routes),
         claims_(*claims),
         presence_(*presence),
+        permits_(*permits),
         events_(uses, dispatcher),
         history_(uses) {}
 
@@ -138,6 +139,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   routes::RouteReplica& routes_;
   Claims& claims_;
   Presence& presence_;
+  EdgePermits& permits_;
   ClientEvents events_;
   ClientHistory history_;
 };

@@ -52,6 +52,7 @@ inline bool IsForOwner(const RelayMail& mail) {
   if (const auto* credit = std::get_if<RelayCredit>(&mail)) return credit->to_owner;
   if (const auto* end = std::get_if<RelayEnd>(&mail)) return end->to_owner;
   if (const auto* open = std::get_if<RelayOpen>(&mail)) return open->returned_after == 0;
+  if (const auto* permit = std::get_if<RelayPermit>(&mail)) return permit->returned;
   return std::holds_alternative<RelayTraffic>(mail);
 }
 
@@ -126,8 +127,9 @@ struct Bypass {
   }
 
   State state = State::kRelaying;
-  bool listed = false;       // for the next report
-  uint32_t rules_epoch = 0;  // of the edge's access rules, when `topics` were permitted
+  bool listed = false;  // for the next report
+  uint32_t epoch = 0;   // of the EdgeRouter, when `topics` were permitted
+  session::PartitionId partition = 0;
   mqtt::PacketEnds output;
   Ring<Routed> routed;
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
@@ -140,6 +142,20 @@ struct Bypass {
 
 // At the edge.
 struct Relay {
+  enum class ClientSide : uint8_t {
+    kConnected,
+    kLeaving,  // it has closed; the owner hears of that when has_routed() is false
+    kLeft,     // the owner has yet to answer
+  };
+  enum class OwnerSide : uint8_t {
+    kServing,
+    kReturning,  // it is asked to return the client again when has_routed() is false
+    kFinished,   // its last output is being written
+    kShut,       // and the socket's write side is shut down
+  };
+
+  bool left() const { return client_side != ClientSide::kConnected; }
+  bool ending() const { return owner_side >= OwnerSide::kFinished; }
   uint32_t slot() const { return static_cast<uint32_t>(id); }
   // Bytes that may be read from the client. What the edge keeps may still have to go to the owner.
   uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->input_bytes()); }
@@ -159,11 +175,8 @@ struct Relay {
   uint64_t sent = 0;               // bytes that have gone to the owner
   uint64_t inserted = 0;  // bytes of `out` that the edge has added, and that earn no credit
   std::unique_ptr<Bypass> bypass;
-  bool ending = false;        // the owner has finished
-  bool shut = false;          // the socket's write side is shut down
-  bool left = false;          // the client has closed; the owner has yet to answer
-  bool end_waits = false;     // the owner hears of `left` when has_routed() is false
-  bool return_waits = false;  // the owner is then asked to return the client again
+  ClientSide client_side = ClientSide::kConnected;
+  OwnerSide owner_side = OwnerSide::kServing;
   bool read_armed = true;
   bool write_armed = false;
 };
@@ -257,6 +270,11 @@ class RelayTransport final : public net::Transport {
   const net::PeerAddress* peer() const override { return &peer_; }
   const CertificateIdentity* certificate() const override { return certificate_.get(); }
   std::string_view failure() const override { return {}; }
+
+  struct {
+    std::string topic;
+    uint64_t number = 0;  // among the connection's messages
+  } last_routed;
 
  private:
   uint64_t BeyondStep() const { return std::max(kRelayWindow - credit_, kRelayStep) - kRelayStep; }

@@ -24,6 +24,8 @@ void RelayedClients::OnMail(ShardAddress from, RelayMail* mail) {
     OnEnd(from, *end);
   } else if (auto* traffic = std::get_if<RelayTraffic>(mail)) {
     OnTraffic(from, *traffic);
+  } else {
+    permits_.OnReturned(from, std::get<RelayPermit>(*mail));
   }
 }
 
@@ -128,9 +130,8 @@ void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
   connection->traffic.messages_in += traffic.messages_in;
   connection->traffic.bytes_in += traffic.bytes_in;
   connection->traffic.bytes_out += traffic.bytes_out;
-  // Operators see this topic. No rules have that epoch, so it allows nothing.
-  if (!traffic.last_topic.empty() && connection->allowed_publish != nullptr)
-    *connection->allowed_publish = {.topic = traffic.last_topic, .epoch = UINT32_MAX};
+  if (!traffic.last_topic.empty())
+    TransportOf(*connection).last_routed = {traffic.last_topic, connection->traffic.messages_in};
 }
 
 void RelayedClients::EndOf(NodeNumber node) {

@@ -30,10 +30,12 @@ RelayOpen Relays::Introduce(MovedConnection* client) const {
 
 Relay& Relays::Add() {
   auto slot = static_cast<uint32_t>(relays_.size());
-  if (free_.empty()) {
+  const auto vacant = std::find_if(free_.rbegin(), free_.rend(),
+                                   [this](uint32_t each) { return !router_.AwaitsAnswers(each); });
+  if (vacant == free_.rend()) {
     relays_.emplace_back();
   } else {
-    slot = free_.back();
+    slot = std::exchange(*vacant, free_.back());
     free_.pop_back();
   }
   generation_ = (generation_ + 1) & kGenerations;
@@ -90,7 +92,7 @@ Relay* Relays::Find(ShardAddress owner, uint64_t id) {
 
 void Relays::OnEvent(uint64_t id, SocketEvents events) {
   Relay* const relay = Find(id);
-  if (relay == nullptr || relay->left) return;
+  if (relay == nullptr || relay->left()) return;
   if (events.writable && !Write(relay)) return;
   // A hang-up is reported in every turn, even while the client is not read.
   if (events.hung_up && relay->readable() == 0) return OnClientEnd(relay);
@@ -114,17 +116,18 @@ void Relays::Read(Relay* relay) {
 // the connection to reach the session.
 void Relays::OnClientEnd(Relay* relay) {
   if (DelaysEnd(relay)) return;
-  if (!env_.options.keep_connections || relay->ending || !cluster_.IsUp(relay->owner))
+  if (!env_.options.keep_connections || relay->ending() || !cluster_.IsUp(relay->owner))
     return Close(relay, true);
   mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
 }
 
 // The client's will must not overtake the messages that this node has routed.
 bool Relays::DelaysEnd(Relay* relay) {
-  if (!std::exchange(relay->left, true)) sockets_.Unwatch(relay->fd);
+  if (!relay->left()) sockets_.Unwatch(relay->fd);
+  relay->client_side = Relay::ClientSide::kLeaving;
   router_.EndPermit(relay);
-  relay->end_waits = relay->has_routed();
-  return relay->end_waits;
+  if (!relay->has_routed()) relay->client_side = Relay::ClientSide::kLeft;
+  return relay->has_routed();
 }
 
 bool Relays::Write(Relay* relay) {
@@ -152,8 +155,10 @@ bool Relays::Write(Relay* relay) {
         .emplace_back(RelayCredit{relay->id, true, std::exchange(relay->earned, 0)});
   }
   const bool flushed = transport == nullptr || !transport->wants_write();
-  if (relay->ending && relay->out.empty() && flushed && !std::exchange(relay->shut, true))
+  if (relay->owner_side == Relay::OwnerSide::kFinished && relay->out.empty() && flushed) {
+    relay->owner_side = Relay::OwnerSide::kShut;
     SocketOf(*relay).ShutdownWrite();
+  }
   Watch(relay);
   return true;
 }
@@ -171,7 +176,7 @@ void Relays::Watch(Relay* relay) {
 void Relays::Close(Relay* relay, bool tell) {
   if (tell && cluster_.IsUp(relay->owner))
     mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
-  if (!relay->left) sockets_.Unwatch(relay->fd);
+  if (!relay->left()) sockets_.Unwatch(relay->fd);
   relay->transport.reset();
   listeners_.CountClosed(relay->fd, relay->listener);
   sockets_.Close(relay->fd);
@@ -194,7 +199,9 @@ void Relays::OnMail(ShardAddress from, const RelayMail& mail) {
   } else if (const auto* end = std::get_if<RelayEnd>(&mail)) {
     OnEnd(from, *end);
   } else if (const auto* permit = std::get_if<RelayPermit>(&mail)) {
-    if (Relay* const relay = Find(from, permit->relay)) router_.OnPermit(relay, *permit);
+    Relay* const relay = Find(from, permit->relay);
+    if (relay != nullptr) router_.OnPermit(relay, *permit);
+    if (permit->received == 0) router_.OnRecall(from, *permit);
   }
 }
 
@@ -209,34 +216,36 @@ bool Relays::ServeRouted() {
 
 void Relays::Serve(Relay* relay) {
   // Any RelayData makes the owner return the client again.
-  if (!relay->has_routed() && std::exchange(relay->return_waits, false))
+  if (!relay->has_routed() && relay->owner_side == Relay::OwnerSide::kReturning) {
+    relay->owner_side = Relay::OwnerSide::kServing;
     mail_.Post(relay->owner, RelayData{relay->id, true, {}});
-  if (relay->end_waits) return OnClientEnd(relay);
-  if (relay->left) return;
+  }
+  if (relay->client_side == Relay::ClientSide::kLeaving) return OnClientEnd(relay);
+  if (relay->left()) return;
   const bool paused = !relay->read_armed;
   if (Write(relay) && paused) Read(relay);
 }
 
 std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* open) {
   Relay* const relay = Find(from, open->relay);
-  if (relay != nullptr) {
-    router_.EndPermit(relay);
-    relay->return_waits = relay->has_routed();
-    if (relay->return_waits) return nullptr;
+  if (relay != nullptr) router_.EndPermit(relay);
+  if (relay != nullptr && relay->has_routed()) {
+    relay->owner_side = Relay::OwnerSide::kReturning;
+    return nullptr;
   }
   if (relay != nullptr && relay->sent > open->returned_after) {
     relay->credit = 0;
-    if (!relay->left) Watch(relay);
+    if (!relay->left()) Watch(relay);
     return nullptr;
   }
   mail_.To(from).emplace_back(RelayEnd{open->relay, true, true});
   if (relay == nullptr) return nullptr;
-  if (relay->sent != open->returned_after || relay->write_armed || relay->ending) {
+  if (relay->sent != open->returned_after || relay->write_armed || relay->ending()) {
     Close(relay, false);
     return nullptr;
   }
   open->login->grant.proof = relay->proof;
-  if (!relay->left) sockets_.Unwatch(relay->fd);
+  if (!relay->left()) sockets_.Unwatch(relay->fd);
   auto client = std::make_unique<MovedConnection>(
       MovedConnection{relay->fd, std::move(relay->transport), relay->listener, env_.now,
                       std::move(open->unread), std::move(open->login)});
@@ -246,7 +255,7 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
 
 void Relays::OnData(ShardAddress from, const RelayData& data) {
   Relay* const relay = Find(from, data.relay);
-  if (relay == nullptr || relay->left) return;
+  if (relay == nullptr || relay->left()) return;
   if (relay->out.size() - relay->inserted + data.bytes.size() > kRelayWindow)
     return env_.ports.refuse_peer(from, "bytes for a client without credit");
   router_.OnOutput(relay, data.bytes);
@@ -255,7 +264,7 @@ void Relays::OnData(ShardAddress from, const RelayData& data) {
 
 void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Relay* const relay = Find(from, credit.relay);
-  if (relay == nullptr || relay->left) return;
+  if (relay == nullptr || relay->left()) return;
   if (credit.bytes > relay->window - relay->credit)
     return env_.ports.refuse_peer(from, "credit beyond the window");
   relay->credit += credit.bytes;
@@ -265,10 +274,10 @@ void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
 void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   Relay* const relay = Find(from, end.relay);
   if (relay == nullptr) return;
-  relay->ending = true;
+  if (!relay->ending()) relay->owner_side = Relay::OwnerSide::kFinished;
   router_.Abandon(relay);
-  if (relay->end_waits) return Close(relay, !end.gone);
-  if (!relay->left && !Write(relay)) return;
+  if (relay->client_side == Relay::ClientSide::kLeaving) return Close(relay, !end.gone);
+  if (!relay->left() && !Write(relay)) return;
   // Output that the client has not read by now is discarded.
   if (end.gone) Close(relay, false);
 }
@@ -296,7 +305,7 @@ void Relays::Weigh(Tally* memory) const {
 
 bool Relays::AskOwnerToDisconnect(size_t slot) {
   const Relay* const relay = relays_[slot].get();
-  if (relay == nullptr || relay->ending || !cluster_.IsUp(relay->owner)) return false;
+  if (relay == nullptr || relay->ending() || !cluster_.IsUp(relay->owner)) return false;
   mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, false});
   return true;
 }

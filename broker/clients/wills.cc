@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/base/hash.h"
+#include "broker/clients/claims.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/origins.h"
 #include "broker/session/connect_rules.h"
@@ -69,7 +70,12 @@ void Wills::Publish(session::Session* session) {
             env_.now};
     due.publisher = session->token();
     due.client_hash = session->client_hash();
-    if (session->recorded() && env_.ports.logs != nullptr) {
+    if (permits_.IsRecalled(session->client_id())) {
+      if (recorded) Keep(&due, session->client_id());
+      if (!recorded) due.key.number = 0;
+      if (!recorded || journal_.MayWrite(due.key.partition))
+        permits_.HoldWill(session->client_id(), [this, due] { SendHeld(due); });
+    } else if (session->recorded() && env_.ports.logs != nullptr) {
       Keep(&due, session->client_id());
       last_kept_ = due.kept_at;
       if (journal_.MayWrite(due.key.partition))
@@ -81,6 +87,15 @@ void Wills::Publish(session::Session* session) {
     }
   }
   journal_.Record(*session, session::WillDone{}, nullptr);
+}
+
+void Wills::SendHeld(Due due) {
+  due.late = env_.now - due.since >= kClaimPatienceMs;  // a transient client waits no longer
+  if (due.key.number == 0 || env_.ports.logs == nullptr) return EndBehind(Send(due), due);
+  if (due.kept_at <= journal_.durable()) return Publish(std::move(due));
+  last_kept_ = std::max(last_kept_, due.kept_at);
+  std::deque<Due>& wills = waiting_[due.key.partition];
+  wills.insert(std::ranges::upper_bound(wills, due.kept_at, {}, &Due::kept_at), due);
 }
 
 void Wills::PublishKept(const session::SessionKey& key, std::string_view client_id,

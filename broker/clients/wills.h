@@ -17,6 +17,7 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/clients/access.h"
+#include "broker/clients/edge_permits.h"
 #include "broker/clients/persisted_wills.h"
 #include "broker/mqtt/packets.h"
 #include "broker/publish/dispatcher.h"
@@ -42,13 +43,14 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   };
 
   Wills(Uses uses, Access* access, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
-        retained::RetainedFeed* feed, ClientEntries* entries)
+        retained::RetainedFeed* feed, ClientEntries* entries, EdgePermits* permits)
       : Uses(uses),
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         feed_(*feed),
         entries_(*entries),
+        permits_(*permits),
         persisted_(uses, entries) {}
 
   // The session's will is due, if it has one; it has none afterwards.
@@ -122,6 +124,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   void Keep(Due* due, std::string_view client_id);
   // A kept will leaves the store when the gate is open.
   void EndBehind(const Gate& gate, const Due& due);
+  // The will has waited for the messages that its client's edge has routed.
+  void SendHeld(Due due);
   void SendDurable();
   void Park(Due due);
   void RunWaiting();
@@ -135,6 +139,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   publish::AckTracker& tracker_;
   retained::RetainedFeed& feed_;
   ClientEntries& entries_;
+  EdgePermits& permits_;
   PersistedWills persisted_;
   session::Lsn last_kept_ = {};
   bool begun_ = false;

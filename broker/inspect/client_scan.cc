@@ -71,10 +71,12 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.listener = state.connections.ListenerName(*connection);
   row.keep_alive = connection->keep_alive;
   row.connected_at = connection->connected_at;
-  row.address = state.connections.peer(*connection).name;
+  const Peer peer = state.connections.peer(*connection);
+  row.address = peer.name;
   row.traffic = connection->traffic;
   row.last_packet_at = std::max(connection->last_activity, connection->connected_at);
   if (connection->allowed_publish != nullptr) row.last_topic = connection->allowed_publish->topic;
+  if (!peer.routed_topic.empty()) row.last_topic = peer.routed_topic;
   return row;
 }
 

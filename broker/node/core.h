@@ -38,11 +38,14 @@ class Core : private Parts {
   }
   // Sends all clients away. Turns go on until stopped(), or for as long as the runner can wait.
   void BeginStop();
-  bool stopped() const { return clients_.size() == 0 && claims_.idle(); }
+  bool stopped() const {
+    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out();
+  }
 
   clients::Clients& clients() { return clients_; }
   const groups::EndedSessions& ended_sessions() const { return ended_; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
+  const clients::EdgePermits& edge_permits() const { return edge_permits_; }
   const partition::Copies& copies() const { return copies_; }
   inspect::OperatorDesk& desk() { return desk_; }
   catalog::CatalogKeeper& catalog_keeper() { return catalog_; }
@@ -130,11 +133,15 @@ class Core : private Parts {
   // The access rules changed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules) {
     access_.SetRules(std::move(rules));
+    edge_router_.VoidPermits();
     clients_.RecheckCertificates();
   }
 
   // Built-in users or roles changed.
-  void RecheckUsers() { access_.RecheckUsers(); }
+  void RecheckUsers() {
+    access_.RecheckUsers();
+    edge_router_.VoidPermits();
+  }
 
   // The rules for queues changed.
   void SetQueueRules(const QueueRules& rules);

@@ -75,7 +75,7 @@ class Parts {
         // Messages go on to other shards and nodes.
         forwarder_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
-        tracker_, deliverer_, claims_, registry_, catalog_, promises_,
+        tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, own_mail_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
@@ -126,7 +126,10 @@ class Parts {
   groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,      &owners_,
                                &offers_, &report_,     &groups_alarm_};
   clients::ClientEntries entries_{uses_};
-  clients::Wills wills_{uses_, &access_, &dispatcher_, &tracker_, &feed_, &entries_};
+  clients::RateLimiter rates_{uses_};
+  clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
+  clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
+                        &feed_, &entries_, &edge_permits_};
   clients::Presence presence_{uses_, &wills_, &entries_};
   routes::RouteReplica routes_{uses_, &owners_};
   groups::GroupBacklogs group_backlogs_{uses_,    &owners_, &stored_, &deliverer_,
@@ -134,9 +137,9 @@ class Parts {
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
   clients::SessionManager manager_{uses_, &stored_, &ended_, &routes_, &wills_, &presence_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
-  clients::Lifecycle lifecycle_{uses_,     &access_, &sender_, &dispatcher_, &promises_,
-                                &manager_, &wills_,  &routes_, &claims_,     &presence_};
-  clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_};
+  clients::Lifecycle lifecycle_{uses_,   &access_, &sender_, &dispatcher_, &promises_,    &manager_,
+                                &wills_, &routes_, &claims_, &presence_,   &edge_permits_};
+  clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_, &edge_permits_};
   clients::Backlogs backlogs_{uses_, &lifecycle_};
   queues::UserScale scale_{uses_, [this](Tally* memory) {
                              ended_.WeighUnstored(memory);
@@ -149,9 +152,9 @@ class Parts {
                                   &lifecycle_,
                                   &scale_,
                                   [this] { return !loader_.idle(); }};
-  clients::Admission admission_{uses_, &lifecycle_, &backlogs_, &claims_, &registry_};
+  clients::Admission admission_{uses_,    &lifecycle_, &backlogs_,
+                                &claims_, &registry_,  &edge_permits_};
   retained::RetainedReplay replay_{uses_, &deliverer_};
-  clients::RateLimiter rates_{uses_};
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
   publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
                                            &promises_, &lifecycle_, &rates_};
@@ -181,7 +184,6 @@ class Parts {
   partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
                                            &handover_, &lifecycle_, &catalog_,   &modules_};
   clients::EdgeRouter edge_router_{uses_, &dispatcher_, &reader_};
-  clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
   clients::Clients clients_{uses_,      &reader_,      &lifecycle_,   &deliverer_,
                             &backlogs_, &edge_router_, &edge_permits_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &clients_.relays()};

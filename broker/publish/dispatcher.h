@@ -62,6 +62,11 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
   };
   // To be asked before Publish() while Quota::tight. It counts a refusal.
   RoomVerdict CheckRoom(std::string_view topic, Qos qos, uint64_t cost);
+  // CheckRoom() would neither refuse nor throttle. It counts nothing.
+  bool HasAmpleRoom(std::string_view topic, uint64_t cost) {
+    return quota_.pressure != Pressure::kNoPublishes &&
+           FullnessFor(topic, cost) == routing::Fullness::kNone;
+  }
 
   // Gives one message to a member of a shared group, wherever it is; done as above. False: the
   // group has no members, and done is not called.

@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
 #include "broker/clients/edge_permits.h"
-#include "broker/mqtt/utf8.h"
 #include "broker/publish/message_init.h"
 #include "broker/publish/origins.h"
+#include "broker/publish/publish_checks.h"
 
 namespace skein::shard::publish {
 
@@ -22,19 +22,11 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     return Refuse(connection, *error);
   env_.stats.payload_in.Add(publish_.payload.size());
   ++connection.traffic.messages_in;
-  if (connection.v5() && !TakeProperties(connection)) return;
-  if (publish_.topic_levels > env_.limits.max_topic_levels) {
-    env_.stats.Hit(LimitHit::kMaxTopicLevels);
-    return Refuse(connection,
-                  {ReasonCode::kTopicNameInvalid, "more levels than limits.max_topic_levels"});
+  if (const auto excess = ExceededLimit(publish_, env_.limits, connection.internal)) {
+    env_.stats.Hit(excess->limit);
+    return Refuse(connection, excess->error);
   }
-  if (std::max(publish_.topic.size(), publish_.properties.response_topic.size()) >
-          env_.limits.max_topic_bytes &&
-      !connection.internal) {
-    env_.stats.Hit(LimitHit::kMaxTopicBytes);
-    return Refuse(connection,
-                  {ReasonCode::kTopicNameInvalid, "a topic longer than limits.max_topic_bytes"});
-  }
+  if (publish_.properties.Has(PropertyId::kTopicAlias) && !ResolveAlias(connection)) return;
   rates_.CountTopic(connection, publish_.topic, frame.size);
   Session& session = sessions_[connection.session];
   if (tracing_.on()) [[unlikely]]
@@ -78,16 +70,6 @@ void PublishHandler::Trace(const Connection& connection, const Session& session,
   tracing_.Topic(env_.now, step, publish_.topic, detail);
 }
 
-bool PublishHandler::TakeProperties(Connection& connection) {
-  if (publish_.properties.raw.size() > env_.limits.max_property_bytes && !connection.internal) {
-    env_.stats.Hit(LimitHit::kMaxPropertyBytes);
-    Refuse(connection,
-           {ReasonCode::kPacketTooLarge, "more properties than limits.max_property_bytes"});
-    return false;
-  }
-  return !publish_.properties.Has(PropertyId::kTopicAlias) || ResolveAlias(connection);
-}
-
 bool PublishHandler::ResolveAlias(Connection& connection) {
   const uint16_t alias = publish_.properties.topic_alias;
   if (alias > env_.limits.topic_alias_maximum) {
@@ -109,7 +91,7 @@ bool PublishHandler::ResolveAlias(Connection& connection) {
            {ReasonCode::kProtocolError, "[MQTT-3.3.2-8] a topic alias that was never set"});
     return false;
   }
-  publish_.topic = known;  // its levels were checked when it was set
+  publish_.topic = known;  // its limits were checked when it was set
   return true;
 }
 
@@ -146,8 +128,7 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
     AnswerRefused(connection, ReasonCode::kNotAuthorized);
     return false;
   }
-  if (publish_.properties.payload_format_indicator == 1 && !mqtt::IsUtf8Payload(publish_.payload) &&
-      !auth::IsDeadLetterTopic(publish_.topic)) {
+  if (!HasItsFormat(publish_) && !auth::IsDeadLetterTopic(publish_.topic)) {
     RefusePublish(connection, ReasonCode::kPayloadFormatInvalid,
                   "the payload is not the UTF-8 it says it is");
     return false;
@@ -249,9 +230,8 @@ void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
 }
 
 bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
-  constexpr size_t kHead = 128;  // what Message::cost() adds, about
-  const Dispatcher::RoomVerdict room = dispatcher_.CheckRoom(
-      publish_.topic, publish_.qos, publish_.topic.size() + publish_.payload.size() + kHead);
+  const Dispatcher::RoomVerdict room =
+      dispatcher_.CheckRoom(publish_.topic, publish_.qos, CostOf(publish_));
   if (room.nearly_full) rates_.Throttle(connection);
   if (!room.refused) return true;
   if (tracing_.on()) [[unlikely]]

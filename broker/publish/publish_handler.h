@@ -60,7 +60,6 @@ class PublishHandler final : public Module,
   };
 
   // False: the connection has been closed.
-  bool TakeProperties(Connection& connection);
   bool ResolveAlias(Connection& connection);
   bool Accept(Connection& connection, session::Session& session);
   bool AcceptRepeated(Connection& connection, session::Session& session);

@@ -25,6 +25,7 @@ struct Peer {
   const auth::ClientCertificate* certificate = nullptr;
   // A relayed client's listener at its edge. Lives as long as the connection.
   std::string_view edge_listener = {};
+  std::string_view routed_topic = {};  // of its last PUBLISH, if the edge has reported that
 };
 
 // A weak reference to a connection; see ConnectionTable::Find().

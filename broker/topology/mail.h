@@ -336,13 +336,14 @@ struct RelayEnd {
 // than `received` bytes. See EdgeRouter. From cluster version 3 on, as is RelayTraffic.
 struct RelayPermit {
   uint64_t relay = 0;
-  uint64_t received = 0;   // 0: all permits for this client are revoked
+  uint64_t received = 0;   // 0: a recall of all permits; only `relay` and `client_id` count
   std::string topic = {};  // beside those of earlier permits; empty: no access rule applies
   uint64_t publisher = 0;  // these four describe the session, see mqtt::Message
   uint32_t client_hash = 0;
   std::string client_id = {};
   std::string user_name = {};
   bool v5 = false;
+  bool returned = false;  // the edge's answer to a recall: its routed messages have arrived
 };
 
 // From the edge: the client is alive, and this traffic has bypassed the owner.

@@ -66,6 +66,7 @@ struct Encoder {
     out.set_client_id(std::move(permit.client_id));
     out.set_user_name(std::move(permit.user_name));
     out.set_v5(permit.v5);
+    out.set_returned(permit.returned);
   }
   void operator()(shard::RelayTraffic& traffic) const {
     v1::RelayTraffic& out = *letter.mutable_relay_traffic();

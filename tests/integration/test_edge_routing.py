@@ -1,6 +1,8 @@
 """Durable devices whose sessions are on other nodes: their edge routes their QoS 1 messages, from cluster version 3 on."""
 
 import contextlib
+import os
+import signal
 
 import mqtt_wire as wire
 import pytest
@@ -44,3 +46,25 @@ def test_after_finalize_the_edge_routes_and_order_and_counts_hold(tmp_path):
         for name in DEVICES:
             wait_until(lambda name=name: ask(edge, f"/api/v1/clients/{name}")[1]["messages_in"] >= len(sent), DEADLINE,
                        "the owner counts what has bypassed it")
+
+
+def test_a_kick_is_confirmed_only_when_the_edge_has_stopped_routing(tmp_path):
+    with contextlib.ExitStack() as stack:
+        cluster = EtcdCluster(tmp_path, names=("a", "b"), settings={"cluster.lease_seconds": 30})
+        stack.callback(cluster.stop)
+        edge, owner = cluster.nodes["a"], cluster.nodes["b"]
+
+        def is_routed(name):
+            device = stack.enter_context(contextlib.closing(Client(edge.address, 5).handshake(name, clean=False, props=LASTING)))
+            before = value(edge, ROUTED)
+            for packet_id in (1, 2, 3):
+                device.send(wire.publish(5, "t", b"", 1, packet_id))
+                device.expect(wire.PUBACK)
+            return value(edge, ROUTED) > before
+        first, second, *_ = filter(is_routed, DEVICES)
+
+        assert ask(owner, f"/api/v1/clients/{first}/connection", "DELETE")[0] == 200
+        edge.process.send_signal(signal.SIGSTOP)
+        stack.callback(edge.process.send_signal, signal.SIGCONT)
+        os.waitid(os.P_PID, edge.pid, os.WSTOPPED)
+        assert ask(owner, f"/api/v1/clients/{second}/connection", "DELETE")[0] == 503

@@ -44,9 +44,16 @@ struct QueueLook {
 struct EndOrder {
   explicit EndOrder(std::string id) : client_id(std::move(id)) {}
 
-  Left Step(shard::Core* core) {
-    if (!begun) result = core->desk().EndSession(client_id, &lsn);
-    begun = true;
+  Left Kick(shard::Core* core) {
+    if (!std::exchange(begun, true)) result = core->desk().Kick(client_id);
+    return Await(core);
+  }
+  Left EndSession(shard::Core* core) {
+    if (!std::exchange(begun, true)) result = core->desk().EndSession(client_id, &lsn);
+    return Await(core);
+  }
+  Left Await(shard::Core* core) const {
+    if (core->edge_permits().IsRecalled(client_id)) return Left::kWaits;
     return lsn > core->state().journal.store().durable() ? Left::kWaits : Left::kNothing;
   }
 
@@ -188,16 +195,18 @@ absl::StatusOr<inspect::EvidenceByClient> AdminClients::EvidenceOn(
 }
 
 absl::Status AdminClients::Kick(const std::string& client_id) {
-  const auto kick = [client_id](shard::Core* core) {
-    return core->desk().Kick(client_id) == Result::kDone ? std::optional(true) : std::nullopt;
-  };
-  const std::string why = absl::StrCat("there is no client '", client_id, "' that is connected");
-  return FindOnShards<bool>(node_.serving(), kick, absl::NotFoundError(why)).status();
+  ASSIGN_OR_RETURN(const auto orders,
+                   AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::Kick));
+  for (const auto& order : orders) {
+    if (order->result == Result::kDone) return absl::OkStatus();
+  }
+  return absl::NotFoundError(
+      absl::StrCat("there is no client '", client_id, "' that is connected"));
 }
 
 absl::Status AdminClients::EndSession(const std::string& client_id) {
   ASSIGN_OR_RETURN(const auto orders,
-                   AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::Step));
+                   AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::EndSession));
   absl::Status status = Unknown(client_id);
   for (const auto& order : orders) {
     if (order->result == Result::kMoving)

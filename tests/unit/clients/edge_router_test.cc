@@ -1,12 +1,10 @@
-// The device "d" is connected to node 0 and has its session on node 1. Its subscriber "s" is on
-// node 2. Each node has one shard.
 #include "broker/clients/edge_router.h"
 
 #include <gtest/gtest.h>
 
 #include "broker/auth/access_rules.h"
-#include "tests/unit/shard/three_nodes.h"
-#include "tests/unit/shard/transcript.h"
+#include "broker/inspect/client_scan.h"
+#include "tests/unit/clients/relayed_device.h"
 
 namespace skein::shard::clients {
 namespace {
@@ -20,43 +18,6 @@ std::shared_ptr<const auth::AccessRules> RulesThatAllow(std::vector<std::string>
   EXPECT_TRUE(rules->Add(rule).ok());
   return rules;
 }
-
-// The owner has routed the device's first message.
-class RelayedDevice {
- public:
-  explicit RelayedDevice(const NodeOptions& options = {.nodes = 3},
-                         std::shared_ptr<const auth::AccessRules> rules = nullptr)
-      : transcript_(options) {
-    node().SetRules(std::move(rules));
-    Play(R"(
-      s> connect keep expiry=100 at=2 id=@s2
-      s< connack
-      s> subscribe 1 t/# q1
-      s< suback 1 0x01
-      d> connect keep expiry=100 keepalive=2 at=0 id=@d1 will=t/will:gone
-      d< connack
-      d> publish 1 t/a first q1
-      s< publish t/a first q1 #1
-      d< puback 1
-    )");
-  }
-
-  void Play(const std::string& script) { transcript_.Play(Script(script)); }
-  Node& node() { return transcript_.node(); }
-  uint64_t routed() { return node().stats(0).routed_at_edge.value(); }
-  // Leaves a routed message waiting for the subscriber's disk.
-  void PublishWhileTheDiskIsHeld() {
-    Play(R"(
-      hold disk
-      d> publish 2 t/a second q1
-      s< publish t/a second q1 #2
-    )");
-    EXPECT_EQ(routed(), 1U);
-  }
-
- private:
-  Transcript transcript_;
-};
 
 TEST(EdgeRouterTest, APublishDoesNotCrossToTheOwnerAndItsPubackWaitsForTheDisk) {
   RelayedDevice test;
@@ -204,6 +165,19 @@ TEST(EdgeRouterTest, TheWillFollowsTheRoutedMessages) {
   )");
 }
 
+TEST(EdgeRouterTest, OnlyAQueueThatIsAboutToRefuseNeedsTheOwner) {
+  NodeOptions options{.nodes = 3};
+  options.queue_rules = {{"", "", 20, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kRefuse}};
+  RelayedDevice test(options);
+  test.Play("s> puback 1\n s drops");
+  for (int i = 0; i < 20; ++i)
+    test.Play("d> publish 2 t/a x q1\n d< puback 2\n wait 100");
+  const uint64_t routed = test.routed();
+  EXPECT_GT(routed, 5U);
+  test.Play("d> publish 2 t/a x q1\n d< puback 2 0x97");
+  EXPECT_EQ(test.routed(), routed);
+}
+
 TEST(EdgeRouterTest, AKeptConnectionMovesWithoutARepeatedMessage) {
   RelayedDevice test({.nodes = 3, .copies = 3, .keep_connections = true});
   test.Play("wait 100");
@@ -306,8 +280,9 @@ TEST(EdgeRouterTest, TheOwnerLearnsTheLastTopic) {
     wait 200
   )");
   const session::Session& session = *test.node().session(shard::IdOf(1, "d"));
-  EXPECT_EQ(test.node().core(1).state().connections[session.connection].allowed_publish->topic,
-            "t/a");
+  EXPECT_EQ(inspect::RowOf(session, test.node().core(1).state()).last_topic, "t/a");
+  test.Play("d> publish - nobody x");
+  EXPECT_EQ(inspect::RowOf(session, test.node().core(1).state()).last_topic, "nobody");
 }
 
 TEST(EdgeRouterTest, TheBrokersTopicsNeedNoRuleToBeDenied) {
