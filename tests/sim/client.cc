@@ -59,9 +59,11 @@ bool Client::IsSubscribed(const std::string& filter) const {
 void Client::Connect(ShardId at, bool with_will) {
   if (link_ >= 0) {
     abandoned_.push_back(link_);
+    if (accepted_) replaced_ = link_;
     node_.link(link_).closes_when_told = true;
     OnClosed();
   }
+  edge_ = at;
   link_ = node_.Open(at);
   node_.link(link_).closes_when_told = false;
   ++connections_;
@@ -102,7 +104,7 @@ std::string Client::Encode(const Sending& sending, bool dup) const {
 
 void Client::Publish(const std::string& topic, Qos qos, bool retain, bool empty) {
   Publication publication;
-  publication.topic = topic;
+  publication.topic = last_topic_ = topic;
   publication.qos = qos;
   publication.retain = retain;
   publication.publisher = number_;
@@ -232,7 +234,23 @@ void Client::OnConnack(const ServerPacket& packet) {
     unreleased_.clear();
   }
   books_.session(*session_).connected = event;
+  PublishOnReplacedLink();
   SendAgain();
+}
+
+// CONNACK says that the older connection has ended. The books do not know this message, so a
+// subscriber that gets it breaks the run.
+void Client::PublishOnReplacedLink() {
+  const int link = std::exchange(replaced_, -1);
+  if (link < 0 || !durable_ || last_topic_.empty() || node_.link(link).closed() ||
+      !AllLinked(node_))
+    return;
+  testing_support::PublishOptions options;
+  options.topic = last_topic_;
+  options.payload = "from-a-replaced-connection";
+  options.qos = Qos::kAtLeastOnce;
+  options.packet_id = UINT16_MAX;
+  node_.Feed(link, testing_support::EncodePublish(options));
 }
 
 void Client::SendAgain() {

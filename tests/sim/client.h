@@ -33,6 +33,7 @@ class Client {
       : node_(*node), books_(*books), id_(std::move(id)), number_(number), durable_(durable) {}
 
   const std::string& id() const { return id_; }
+  ShardId edge() const { return edge_; }  // where it has connected last
   bool durable() const { return durable_; }
   bool connected() const { return accepted_; }
   bool leaving() const { return leaving_; }
@@ -73,6 +74,7 @@ class Client {
   void OnPublish(const testing_support::ServerPacket& packet);
   void OnAnswer(const testing_support::ServerPacket& packet);
   void SendAgain();
+  void PublishOnReplacedLink();
   void OnClosed();
   PacketId NextId() { return next_id_ = static_cast<PacketId>(next_id_ % 60'000 + 1); }
   std::string Encode(const Sending& sending, bool dup) const;
@@ -84,11 +86,14 @@ class Client {
   const bool durable_;
 
   int link_ = -1;
+  ShardId edge_ = 0;
   bool accepted_ = false;
   bool leaving_ = false;    // DISCONNECT was sent
   bool sent_away_ = false;  // the broker has sent one
   std::string unread_;      // a part of a packet
   std::vector<int> abandoned_;
+  int replaced_ = -1;  // the last of them that had a CONNACK
+  std::string last_topic_;
   std::optional<size_t> session_;  // in the books
   std::optional<size_t> will_;
   int connections_ = 0;

@@ -248,8 +248,10 @@ void World::ClientActs() {
       return client.Disconnect(/*waits=*/!OneIn(3));
     case 7:
       // Another connection with its client id, while the first is open.
-      if (OneIn(3)) ConnectSomewhere(&client);
-      return;
+      if (!OneIn(3)) return;
+      if (MostlyQos1(options_.seed) && client.durable() && lag_.steps == 0)
+        lag_ = {node_->OwnerOf(node_->PartitionOf(client.id())), client.edge() / kShards, 40};
+      return ConnectSomewhere(&client);
     default:
       break;
   }
@@ -270,6 +272,7 @@ void World::ClientActs() {
 }
 
 void World::Traffic() {
+  if (lag_.steps > 0) --lag_.steps;
   const ShardId shards = node_->shards();
   for (int i = 0; i < shards * 5 / 3; ++i) {
     const auto shard = static_cast<ShardId>(Chance(shards));
@@ -287,6 +290,9 @@ void World::Traffic() {
     if (options_.route_stream) CarryBetweenNodes();
     const auto from = static_cast<ShardId>(Chance(shards));
     const auto to = static_cast<ShardId>(Chance(shards));
+    if (lag_.steps > 0 && lag_.from != lag_.to && from / kShards == lag_.from &&
+        to / kShards == lag_.to)
+      continue;
     if (machines_.CarriesMail(from / kShards, to / kShards))
       node_->DeliverMail(from, to, OneIn(2) ? SIZE_MAX : 1 + Chance(3));
   }

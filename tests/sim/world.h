@@ -117,6 +117,12 @@ class World {
   std::vector<bool> stopping_;          // by node: it is started again as soon as it has ended
   Event last_fault_ = 0;
   int faults_ = 0;
+  // Mail that is late during a takeover, from the session's owner to the old connection's edge.
+  struct {
+    int from = 0;
+    int to = 0;
+    int steps = 0;
+  } lag_;
   std::unique_ptr<shard::Mail> kept_back_;  // kReordersForwards
   std::pair<ShardId, ShardId> kept_back_from_;
 };
