@@ -48,14 +48,18 @@ class SlowEtcd:
     def ask(self, near, far):
         with contextlib.suppress(OSError):
             far.sendall(exactly(near, len(PREFACE)))
-            ignored = set()
+            ignored, parts = set(), {}
             while True:
                 head = exactly(near, 9)
                 payload = exactly(near, int.from_bytes(head[:3], "big"))
                 stream = int.from_bytes(head[5:], "big")
-                if head[3] == DATA and stream not in ignored and self.sticks(payload):
-                    self.stuck.append(payload)
-                    ignored.add(stream)
+                if head[3] == DATA and stream not in ignored:
+                    request = parts.pop(stream, b"") + payload
+                    if len(request) < 5 + int.from_bytes(request[1:5], "big"):  # flow control has split it
+                        parts[stream] = request
+                    elif self.sticks(request):
+                        self.stuck.append(request)
+                        ignored.add(stream)
                 if stream not in ignored:
                     far.sendall(head + payload)
 
