@@ -7,7 +7,7 @@ skein_library(skeinmqd_run UNIT core
   COLD_SOURCES admin_door.cc admin_node.cc connector_set.cc node_metrics.cc reload.cc run.cc stores.cc sys_publisher.cc
   DEPS
     absl::time nlohmann_json::nlohmann_json skein::admin skein::admin_backend skein::admin_dashboard skein::auth skein::cluster_control
-    skein::cluster_coordinator skein::cluster_upgrade skein::cluster_version skein::commit skein::config skein::connectors skein::metrics
+    skein::cluster_coordinator skein::broker_upgrade skein::cluster_version skein::commit skein::config skein::connectors skein::metrics
     skein::net skein::process skein::security skein::shard skein::skeinmqd_flags skein::storage_memory skein::storage_rocksdb
     skein::user_import skein::users)
 
