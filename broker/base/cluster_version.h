@@ -49,6 +49,9 @@ inline constexpr uint32_t kStateFormat3Version = 2;
 inline constexpr uint32_t kPeerLeaseVersion = 2;
 // From this version on, the owner of a session can permit its client's edge to route publishes.
 inline constexpr uint32_t kEdgeRoutingVersion = 3;
+// From this version on, a group's route says which members can take a job, a session stores the
+// groups that it has left, and queues can be declared.
+inline constexpr uint32_t kWorkQueuesVersion = 3;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -71,6 +74,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kResumptionVersion, "connections kept while their sessions move"},
     VersionedFeature{kLastSeenVersion, "last seen that outlives a restart or failover"},
     VersionedFeature{kEdgeRoutingVersion, "publishes of relayed clients routed where they arrive"},
+    VersionedFeature{kWorkQueuesVersion, "shared groups as work queues, and declared queues"},
 };
 
 // What a node tells its peers.

@@ -24,6 +24,7 @@
 #include "broker/session/inbound.h"
 #include "broker/session/outbound.h"
 #include "broker/session/queue_cursor.h"
+#include "broker/session/queue_ids.h"
 #include "broker/session/queue_notes.h"
 #include "broker/session/store.h"
 
@@ -120,6 +121,7 @@ class Session {
   uint64_t token() const { return token_; }
 
   bool of_connector() const { return IsConnectorId(client_id_); }
+  bool of_queue() const { return IsQueueId(client_id_); }
   bool connected() const { return connection != kOffline; }
   bool durable() const { return expiry_seconds > 0; }
 
