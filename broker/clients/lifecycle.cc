@@ -140,6 +140,12 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   grant.user_name);
     return false;
   }
+  if (session::IsQueueId(grant.client_id)) {
+    RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
+                  "client ids below $queue/ are the broker's own", grant.client_id,
+                  grant.user_name);
+    return false;
+  }
   if (!connection.internal && !quota_.MemoryAdmits(grant.user_name)) {
     env_.stats.Hit(LimitHit::kMaxClientMemory);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,

@@ -133,7 +133,7 @@ void Presence::ReportOffline(const Who& who, std::string_view why) {
 void Presence::Ended(const session::Session& session, std::string_view why) {
   const Who who{session.key.partition, session.client_id()};
   // Of one that is taken over the next event says it.
-  if (Reports(who.partition) && !session.of_connector() &&
+  if (Reports(who.partition) && session.of_client() &&
       Find(who.partition, who.client_id) == nullptr)
     Report(who, "ended", session.user_name(), {{"reason", why}});
 }

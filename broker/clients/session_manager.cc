@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/groups/queue_names.h"
 #include "broker/retained/retained_order.h"
 
 namespace skein::shard::clients {
@@ -50,8 +51,13 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
   routes_.OnPresence(session);
 }
 
+bool SessionManager::IsUndeclaredQueue(const Session& session) const {
+  return session.of_queue() && groups::FindDeclared(env_.options, session.client_id()) == nullptr;
+}
+
 TimeMs SessionManager::ExpiryOf(const Session& session, TimeMs offline_since) const {
   if (session.of_connector()) return env_.now + session::kConnectorExpiryMs;
+  if (IsUndeclaredQueue(session)) return env_.now + session::kUndeclaredQueueExpiryMs;
   return session::ExpiryDeadline(offline_since, session.expiry_seconds);
 }
 
@@ -76,7 +82,7 @@ void SessionManager::StartTimer(Session& session) {
 
 void SessionManager::End(Session& session, std::string_view why) {
   if (session.durable()) presence_.Ended(session, why);
-  if (!session.last_seen.empty() && !session.of_connector()) {
+  if (!session.last_seen.empty() && session.of_client()) {
     diagnostics_.departed.Add(
         {session.client_id(), std::string(session.user_name()), std::move(session.last_seen)});
   }
@@ -107,7 +113,7 @@ void SessionManager::Forget(Session& session) {
 
 void SessionManager::Free(Session& session) {
   wheel_.Cancel(&session.timer());
-  if (!session.of_connector()) env_.stats.sessions.Add(-1);
+  if (session.of_client()) env_.stats.sessions.Add(-1);
   sessions_.Erase(session);
 }
 
@@ -121,25 +127,38 @@ void SessionManager::DropSubscriptions(Session& session) {
   session.subscription_bytes = 0;
 }
 
+void SessionManager::AddSubscription(Session& session, std::string_view filter,
+                                     const routing::SubscriptionOptions& options) {
+  const routing::SubscriptionHandle handle = subscriptions_.Add(filter, session.slot(), options);
+  const routing::FilterId id = subscriptions_.filter(handle);
+  session.subscriptions.emplace(id, handle);
+  session.subscription_bytes += static_cast<uint32_t>(filter.size());
+  session.shares |= filter.starts_with("$share/");
+  env_.stats.subscriptions.Add(1);
+  routes_.OnSubscribed(session, id);
+}
+
+void SessionManager::ReplaceSubscriptions(Session& session, std::string_view filter,
+                                          const routing::SubscriptionOptions& options) {
+  for (const auto& [old, handle] : session.subscriptions)
+    journal_.Record(session, session::Unsubscribed{subscriptions_.text(old)}, nullptr);
+  DropSubscriptions(session);
+  journal_.Record(session, session::Subscribed{filter, options}, nullptr);
+  AddSubscription(session, filter, options);
+}
+
 Session& SessionManager::Restore(session::SessionImage& image) {
   Session& session = sessions_.Create(image.client_id, image.key.partition);
-  if (!session.of_connector()) env_.stats.sessions.Add(1);
+  if (session.of_client()) env_.stats.sessions.Add(1);
   session.expiry_seconds = image.expiry_seconds;
   session.version = image.version;
   session.rules_unknown = true;
   session.key = image.key;
   session.connected_at = std::min(image.disconnected_at, env_.now);
-  session.last_seen = TakeLastSeen(image, env_.now);
+  if (!session.of_queue()) session.last_seen = TakeLastSeen(image, env_.now);
   journal_.SkipKeyNumbers(image.key.number);
-  for (const auto& [filter, options] : image.subscriptions) {
-    const routing::SubscriptionHandle handle = subscriptions_.Add(filter, session.slot(), options);
-    const routing::FilterId id = subscriptions_.filter(handle);
-    session.subscriptions.emplace(id, handle);
-    session.subscription_bytes += static_cast<uint32_t>(filter.size());
-    session.shares |= filter.starts_with("$share/");
-    env_.stats.subscriptions.Add(1);
-    routes_.OnSubscribed(session, id);
-  }
+  for (const auto& [filter, options] : image.subscriptions)
+    AddSubscription(session, filter, options);
   session.RestoreSequence(image.last_sequence);
   session.stored.messages = image.queued_messages;
   session.stored.cursor.Seek(image.first_sequence);
@@ -179,7 +198,15 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   CountForUser(&session);
   if (image.disconnected_at != kNever)
     session.expires_at = ExpiryOf(session, image.disconnected_at);
-  restored_.push_back({{session.slot(), session.token()}, image.disconnected_at == kNever});
+  if (IsUndeclaredQueue(session)) {
+    env_.Log(LogLevel::kWarn, "queue.undeclared",
+             {{"queue", session::QueueNameOf(image.client_id)},
+              {"messages", image.queued_messages},
+              {"text", "the queue is not in this node's configuration, and ends in 24 hours"}});
+  }
+  const bool was_connected = image.disconnected_at == kNever;
+  if (was_connected || session.NextDeadline() != kNever)
+    restored_.push_back({{session.slot(), session.token()}, was_connected});
   return session;
 }
 

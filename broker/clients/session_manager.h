@@ -53,6 +53,10 @@ class SessionManager final : public Module,
   void BeginRestored();
   void OnRecovered() override { BeginRestored(); }
 
+  // Makes `filter` the only subscription of an offline session, also in the store.
+  void ReplaceSubscriptions(session::Session& session, std::string_view filter,
+                            const routing::SubscriptionOptions& options);
+
   // What a durable session has on the disk counts for its user, whose rule it gets.
   void CountForUser(session::Session* session);
   // Other rules, for all sessions. False: they are the same.
@@ -60,6 +64,9 @@ class SessionManager final : public Module,
 
  private:
   void FindRule(session::Session* session) const;
+  void AddSubscription(session::Session& session, std::string_view filter,
+                       const routing::SubscriptionOptions& options);
+  bool IsUndeclaredQueue(const session::Session& session) const;
   void DropSubscriptions(session::Session& session);
   TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;
   void Free(session::Session& session);

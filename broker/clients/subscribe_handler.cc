@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <forward_list>
+#include "broker/groups/queue_names.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard::clients {
@@ -29,6 +31,11 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
     return Refuse(connection, *error);
   env_.steps += packet.entries.size() * kStepsAFilter;
   Session& session = sessions_[connection.session];
+  std::forward_list<std::string> meant;  // owns the filters that replace those of the packet
+  for (mqtt::SubscribeEntry& entry : packet.entries) {
+    if (auto group = GroupMeantBy(session, entry.filter))
+      entry.filter = meant.emplace_front(*std::move(group));
+  }
   if (!connection.v5()) {
     for (mqtt::SubscribeEntry& entry : packet.entries) {
       entry.no_local = connection.bridge && !entry.filter.starts_with("$share/");
@@ -59,11 +66,21 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
     replay_.Start(session, each.filter, each.replay, suback);
 }
 
+// A connector matches topics against its own filters, so these stand for themselves.
+std::optional<std::string> SubscribeHandler::GroupMeantBy(const Session& session,
+                                                          std::string_view filter) const {
+  return session.of_connector() ? std::nullopt : groups::GroupMeantBy(env_.options, filter);
+}
+
 ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEntry& entry,
                                        uint32_t identifier, Gate* gate,
                                        std::vector<Granted>* granted) {
   if (routing::ValidateTopicFilter(entry.filter, UINT32_MAX) != routing::FilterError::kOk)
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
+  if (entry.no_local && entry.filter.starts_with("$share/")) {  // it came as "$queue/..."
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid,
+                "a shared subscription cannot have No Local");
+  }
   if (const std::optional<LimitHit> limit = TooLarge(entry.filter)) {
     env_.stats.Hit(*limit);
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
@@ -182,6 +199,11 @@ void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& 
   Gate gate;
   for (const std::string_view filter : packet.filters) {
     reasons.push_back(Unsubscribe(session, filter, &gate));
+    // A stored session can also have "$queue/..." as a plain filter. Both subscriptions end.
+    if (const auto group = GroupMeantBy(session, filter)) {
+      const ReasonCode reason = Unsubscribe(session, *group, &gate);
+      if (reasons.back() != ReasonCode::kSuccess) reasons.back() = reason;
+    }
     if (tracing_.on()) [[unlikely]] {
       trace::Detail detail;
       detail.client = session.client_id();

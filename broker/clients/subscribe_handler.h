@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <string>
 #include "broker/clients/access.h"
 #include "broker/clients/lifecycle.h"
 #include "broker/groups/ended_sessions.h"
@@ -46,6 +47,9 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
     retained::RetainedReplay::Plan replay;
   };
 
+  // See groups::GroupMeantBy().
+  std::optional<std::string> GroupMeantBy(const session::Session& session,
+                                          std::string_view filter) const;
   // The bound that the filter is beyond by itself, if any.
   std::optional<LimitHit> TooLarge(std::string_view filter) const;
   // The bound that it is beyond with all that the session or the node has.

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/base/declared_queue.h"
 #include "broker/base/limits.h"
 #include "broker/base/log.h"
 #include "broker/base/queue_rule.h"
@@ -300,6 +301,8 @@ struct Config {
   // How members of shared groups are chosen: usually, and of groups with a strategy of their own.
   shard::ShareStrategy share_strategy = shard::ShareStrategy::kRoundRobin;
   std::map<std::string, shard::ShareStrategy> share_groups;
+  bool queue_prefix = true;
+  std::vector<DeclaredQueue> queues;
   Limits limits;
   uint64_t max_users = 2'000'000;
   uint64_t max_user_bytes = uint64_t{512} << 20;

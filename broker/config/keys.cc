@@ -267,6 +267,9 @@ constexpr Field kKeys[] = {
     Records("bans", kMaps, &kBans, "Clients that may not connect, see below.").Reloads(),
     Records("topic_limits", kMaps, &kTopicLimits,
             "How much clients may publish to some topics, see below."),
+    Records(
+        "queues", kMaps, &kDeclaredQueues,
+        "Work queues, which keep jobs even without a worker; the same on every node. See below."),
     Records("queue_rules", kMaps, &kQueueRules,
             "Bounds of the queues of some users or clients, see below. The first rule that matches "
             "a session applies.")
@@ -310,6 +313,9 @@ constexpr Field kKeys[] = {
     Text<&Config::share_groups>("shared_subscriptions.groups", kStrategies,
                                 "Groups, by share name, with a strategy of their own.", IsShareName)
         .Of(shard::kShareStrategyNames),
+    Flag<&Config::queue_prefix>("shared_subscriptions.queue_prefix",
+                                "A subscription to `$queue/FILTER` means `$share/$queue/FILTER`. "
+                                "false: it is a plain filter, unless it names a declared queue."),
     Number<&Limits::max_packet_size>(
         "limits.max_packet_size", Unit::kBytes, {64, kLargestPacket},
         "Largest packet accepted. Larger: DISCONNECT 0x95, or the connection is closed."),

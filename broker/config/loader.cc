@@ -267,6 +267,18 @@ void CompleteQuota(const Origins& origins, Limits* limits) {
   if (!origins.contains("limits.max_user_queued_percent")) limits->max_user_queued_percent = 50;
 }
 
+void CheckDeclaredQueues(const Config& config, Problems* problems) {
+  if (config.queues.size() > kMaxDeclaredQueues)
+    problems->errors.push_back("queues: more than " + std::to_string(kMaxDeclaredQueues));
+  std::set<std::string> names;
+  for (const DeclaredQueue& queue : config.queues) {
+    if (!queue.name.empty() && !names.insert(queue.name).second)
+      problems->errors.push_back("queues: the name '" + queue.name + "' is given twice");
+  }
+  if (!config.queues.empty() && config.data_dir.empty())
+    problems->warnings.push_back("queues: without data_dir, a restart loses their jobs");
+}
+
 // A client picks its own client id, and with a rule that refuses could hold up other publishers.
 void CheckQueueRules(const Config& config, Problems* problems) {
   for (size_t i = 0; i < config.queue_rules.size(); ++i) {
@@ -371,6 +383,7 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
 }
 
 void Check(const Config& config, const Origins& origins, Problems* problems) {
+  CheckDeclaredQueues(config, problems);
   CheckQueueRules(config, problems);
   CheckAdmin(config, problems);
   CheckAuthorization(config, problems);

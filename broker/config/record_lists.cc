@@ -4,9 +4,12 @@
 
 #include "absl/time/time.h"
 #include "broker/auth/token_keys.h"
+#include "broker/auth/topic_rules.h"
 #include "broker/base/address_range.h"
+#include "broker/base/typed_text.h"
 #include "broker/config/cluster_peers.h"
 #include "broker/routing/topic.h"
+#include "broker/session/queue_ids.h"
 
 namespace skein::config {
 namespace {
@@ -102,6 +105,11 @@ constexpr Field TokenRoleField(Field field) {
 bool IsTopicFilter(std::string_view text) {
   return !text.starts_with("$share/") &&
          routing::ValidateTopicFilter(text, UINT16_MAX) == routing::FilterError::kOk;
+}
+
+bool IsQueueSource(std::string_view text) {
+  return IsTopicFilter(text) && auth::ClientMayRead(text) && !session::IsQueueId(text) &&
+         WithoutBlanks(text) == text && text.find(", ") == text.npos;
 }
 
 constexpr Field kAuthenticatorFields[] = {
@@ -236,6 +244,25 @@ constexpr Field kTopicLimitFields[] = {
     Number<&TopicLimit::publish_bytes>("publish_bytes", Unit::kBytes, kRates, "The same in bytes."),
 };
 
+constexpr Field kDeclaredQueueFields[] = {
+    Text<&DeclaredQueue::name>("name", kNodeIdAllowed, "Workers subscribe to `$queue/NAME`.",
+                               IsNodeId)
+        .Usually("required"),
+    Text<&DeclaredQueue::from>("from",
+                               "one topic filter, not below $share, $queue, $dead or $skeinmq",
+                               "The topics whose messages are its jobs.", IsQueueSource)
+        .Usually("required"),
+    Number<&DeclaredQueue::max_messages>(
+        "max_messages", Unit::kCount, {0, Limits::kAnyMessages},
+        "Jobs that may wait for a worker; 0: limits.max_queued_messages.")
+        .OrUnlimited(),
+    Number<&DeclaredQueue::max_bytes>("max_bytes", Unit::kBytes, {0, Limits::kAnyBytes},
+                                      "Their bytes; 0: limits.max_queued_bytes.")
+        .OrUnlimited(),
+    Word<&DeclaredQueue::queue_drop>("queue_drop", kRuleDrops, "Instead of limits.queue_drop."),
+    Word<&DeclaredQueue::when_full>("when_full", kRuleWhenFull, "As in queue_rules."),
+};
+
 constexpr Field kQueueRuleFields[] = {
     Text<&QueueRule::user_name>("user_name", kNamePattern, "The authenticated user of the session.",
                                 IsNamePattern)
@@ -280,6 +307,8 @@ constinit const RecordList kBans =
     ListOf<&Config::bans>(kBanFields, "a map with one of the first three of these");
 constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");
+constinit const RecordList kDeclaredQueues =
+    ListOf<&Config::queues>(kDeclaredQueueFields, "a map of these");
 constinit const RecordList kQueueRules =
     ListOf<&Config::queue_rules>(kQueueRuleFields, "a map of these");
 constinit const RecordList kAdminTokens =

@@ -127,7 +127,7 @@ bool ClientScan::Step(const ShardState& state) {
 bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (query_.connected && *query_.connected != session.connected()) return false;
   if (!session.client_id().starts_with(query_.prefix)) return false;
-  if (session.of_connector() && query_.prefix.empty() && query_.order != ClientOrder::kQueued)
+  if (!session.of_client() && query_.prefix.empty() && query_.order != ClientOrder::kQueued)
     return false;
   if (!query_.after.empty() && session.client_id() <= query_.after) return false;
   if (query_.user_name && *query_.user_name != session.user_name()) return false;

@@ -42,7 +42,7 @@ uint64_t RankIn(ClientOrder order, uint64_t queued_messages, const Traffic& traf
 
 struct ClientQuery {
   std::string
-      prefix;  // of the client id; the sessions of connectors need one, or the order by queue
+      prefix;  // of the client id; connectors and declared queues need one, or the order by queue
   std::optional<ClientSearch> search;  // in client id, user name and address
   std::optional<ClientSearch> address;
   std::optional<std::string> user_name;

@@ -28,9 +28,11 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
   session::Session* session = sessions_.Find(client_id);
   if (session == nullptr) return Result::kUnknown;
   if (Moves(*session)) return Result::kMoving;
+  const session::PartitionId partition = session->key.partition;
   Kick(client_id);
   session = sessions_.Find(client_id);  // a transient one has ended with its connection
   if (session != nullptr) manager_.End(*session, "deleted");
+  if (session::IsQueueId(client_id)) declared_.Provide(partition);
   *lsn = journal_.last();
   return Result::kDone;
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/clients/lifecycle.h"
+#include "broker/groups/declared_queues.h"
 #include "broker/mqtt/message.h"
 #include "broker/publish/dispatcher.h"
 #include "broker/session/store.h"
@@ -25,12 +26,14 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   static constexpr uint64_t kMostPeekedBytes = 4u << 20;
 
   OperatorDesk(Uses uses, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
-               clients::Lifecycle* lifecycle, clients::SessionManager* manager)
+               clients::Lifecycle* lifecycle, clients::SessionManager* manager,
+               groups::DeclaredQueues* declared)
       : Uses(uses),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         lifecycle_(*lifecycle),
-        manager_(*manager) {}
+        manager_(*manager),
+        declared_(*declared) {}
 
   enum class Result : uint8_t { kDone, kUnknown, kMoving };
 
@@ -38,6 +41,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   // none.
   Result Kick(std::string_view client_id);
   // Ends the session, its connection before. *lsn: it is gone for good when that is durable.
+  // A declared queue begins again at once.
   Result EndSession(std::string_view client_id, session::Lsn* lsn);
 
   // A publish on its way. What it has to wait for is over when Arrived() says so.
@@ -72,6 +76,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   publish::AckTracker& tracker_;
   clients::Lifecycle& lifecycle_;
   clients::SessionManager& manager_;
+  groups::DeclaredQueues& declared_;
   PageBudget pages_{.bytes = kMostPeekedBytes, .free_reads = kPeeks};
 };
 

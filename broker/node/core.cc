@@ -21,6 +21,7 @@ Core::~Core() {
 }
 
 void Core::Start() {
+  if (state_.quota.rules.empty()) SetQueueRules({});  // declared queues have rules of their own
   for (Module* const module : modules_)
     module->OnStart();
 }
@@ -104,8 +105,9 @@ void Core::ChangePressure(Pressure pressure) {
 }
 
 void Core::SetQueueRules(const QueueRules& rules) {
-  if (!manager_.SetQueueRules(rules)) return;
-  rules_refuse_ = std::any_of(rules.begin(), rules.end(), [](const QueueRule& rule) {
+  const QueueRules all = declared_.WithOwnRules(rules);
+  if (!manager_.SetQueueRules(all)) return;
+  rules_refuse_ = std::any_of(all.begin(), all.end(), [](const QueueRule& rule) {
     return rule.when_full == QueueRule::WhenFull::kRefuse;
   });
   LookForRoom();

@@ -20,6 +20,7 @@
 #include "broker/clients/timers.h"
 #include "broker/clients/wills.h"
 #include "broker/groups/backlog_receiver.h"
+#include "broker/groups/declared_queues.h"
 #include "broker/groups/ended_sessions.h"
 #include "broker/groups/group_backlogs.h"
 #include "broker/groups/group_turns.h"
@@ -69,7 +70,7 @@ class Parts {
         // Work that is already under way.
         state_.journal, timers_, fanout_, replay_, feed_,
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, hints_, ended_,
+        copies_, handover_, window_, hints_, ended_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
@@ -136,6 +137,7 @@ class Parts {
                                         &paused_, &routes_, &ended_,  &groups_alarm_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
   clients::SessionManager manager_{uses_, &stored_, &ended_, &routes_, &wills_, &presence_};
+  groups::DeclaredQueues declared_{uses_, &manager_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Lifecycle lifecycle_{uses_,   &access_, &sender_, &dispatcher_, &promises_,    &manager_,
                                 &wills_, &routes_, &claims_, &presence_,   &edge_permits_};
@@ -178,7 +180,7 @@ class Parts {
   clients::Resumption resumption_{uses_, &lifecycle_, &manager_};
   partition::Handover handover_{uses_,      &fanout_, &lifecycle_, &manager_,    &routes_,
                                 &registry_, &copies_, &loader_,    &resumption_, &modules_};
-  inspect::OperatorDesk desk_{uses_, &dispatcher_, &tracker_, &lifecycle_, &manager_};
+  inspect::OperatorDesk desk_{uses_, &dispatcher_, &tracker_, &lifecycle_, &manager_, &declared_};
   routes::RouteCheck check_{uses_, &routes_};
   catalog::CatalogKeeper catalog_{uses_};
   partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,

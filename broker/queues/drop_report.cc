@@ -10,10 +10,11 @@ namespace skein::shard::queues {
 using session::Session;
 
 std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
+  const bool declared = rule != nullptr && session::IsQueueId(rule->client_id);
   if (rule != nullptr && bound == LimitHit::kMaxQueuedMessages && rule->max_queued_messages != 0)
-    return "queue_rules[].max_queued_messages";
+    return declared ? "queues[].max_messages" : "queue_rules[].max_queued_messages";
   if (rule != nullptr && bound == LimitHit::kMaxQueuedBytes && rule->max_queued_bytes != 0)
-    return "queue_rules[].max_queued_bytes";
+    return declared ? "queues[].max_bytes" : "queue_rules[].max_queued_bytes";
   return LimitKey(bound);
 }
 

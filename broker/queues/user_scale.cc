@@ -38,7 +38,7 @@ TimeMs UserScale::DueAt(TimeMs takes_ms) const {
 }
 
 void UserScale::Weigh(const session::Session& session, UserKey user, Holdings* holdings) const {
-  if (session.of_connector()) return;
+  if (!session.of_client()) return;
   holdings->of(Resource::kMemory).Add(user, MemoryOf(session));
   holdings->of(Resource::kSessions).Add(user, 1);
   holdings->of(Resource::kSubscriptions).Add(user, session.subscriptions.size());

@@ -122,6 +122,7 @@ class Session {
 
   bool of_connector() const { return IsConnectorId(client_id_); }
   bool of_queue() const { return IsQueueId(client_id_); }
+  bool of_client() const { return !of_connector() && !of_queue(); }
   bool connected() const { return connection != kOffline; }
   bool durable() const { return expiry_seconds > 0; }
 

@@ -70,6 +70,7 @@ Principal Permissions::PrincipalOf(const Session& session) const {
 
 AccessRules::Verdict Permissions::RuleForDelivery(const Session& session, std::string_view topic,
                                                   std::string_view group) const {
+  if (session.of_queue()) return {true, "declared queue"};
   if (session.principal != nullptr)
     return RuleForReceiver(session, *session.principal, topic, group);
   return RuleForReceiver(session, PrincipalOf(session), topic, group);

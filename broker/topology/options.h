@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/base/declared_queue.h"
 #include "broker/base/limits.h"
 #include "broker/base/rate.h"
 #include "broker/base/types.h"
@@ -75,6 +76,8 @@ struct CommonOptions {
   TimeMs defer_acks_ms = 100;     // see Journal
   Limits limits;
   ShareStrategies shares;
+  std::vector<DeclaredQueue> queues;
+  bool queue_prefix = true;  // see groups::GroupMeantBy()
   std::vector<TopicLimit> topic_limits;
   std::string node_name;       // in topics of $SYS
   bool client_events = false;  // see ClientEvents

@@ -100,6 +100,8 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
   options.presence = config.presence_events;
+  options.queues = config.queues;
+  options.queue_prefix = config.queue_prefix;
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
   for (const config::TopicLimit& limit : config.topic_limits)

@@ -1,0 +1,29 @@
+// A work queue as the operator has declared it.
+//
+// Purpose: one entry of the key `queues`; groups::DeclaredQueues serves it. Thread: plain values.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "broker/base/queue_rule.h"
+
+namespace skein {
+
+inline constexpr size_t kMaxDeclaredQueues = 1'000;
+
+struct DeclaredQueue {
+  std::string name;
+  std::string from;  // a topic filter
+  // As in QueueRule.
+  uint32_t max_messages = 0;
+  uint64_t max_bytes = 0;
+  QueueRule::Drop queue_drop = QueueRule::Drop::kDefault;
+  QueueRule::WhenFull when_full = QueueRule::WhenFull::kDefault;
+
+  // The shared subscription of the queue and of its workers.
+  std::string Group() const { return "$share/" + name + "/" + from; }
+  bool operator==(const DeclaredQueue&) const = default;
+};
+
+}  // namespace skein

@@ -1,0 +1,226 @@
+"""Declared work queues and the prefix $queue/, on one node and on three."""
+
+import contextlib
+import itertools
+
+import pytest
+from admin_client import ask
+from admin_document import api, quoted
+from deployment import Deployment
+from hostile import collect
+from mqtt_client import DEADLINE, Client
+from persistence import LASTING
+from support.broker import wait_until
+from test_saved_files import check_config
+
+import mqtt_wire as wire
+
+pytestmark = pytest.mark.release
+
+VERSIONS = pytest.mark.parametrize("version", [4, 5], ids=["3.1.1", "5"])
+JOBS = "queues: [{name: jobs, from: plant/+/job}]\n"
+QUEUES = """
+queues:
+  - {name: v4, from: v4/+}
+  - {name: v5, from: v5/+}
+  - {name: purged, from: purged}
+  - {name: shown, from: shown}
+  - {name: newest, from: newest, max_messages: 3, queue_drop: oldest}
+  - {name: strict, from: strict, max_bytes: 4KiB, when_full: refuse}
+queue_rules: [{client_id: '$*', max_queued_messages: 1}]
+"""
+
+
+class Site(Deployment):
+    """Clients take the nodes in turn."""
+
+    def __init__(self, folder, kind, settings=None):
+        super().__init__(folder, kind, settings)
+        self.arguments = ["--config", str(folder / "skeinmq.yaml")]
+        self.turn, self.clients = itertools.count(), contextlib.ExitStack()
+
+    def restart(self, config):
+        self.kill()
+        (self.folder / "skeinmq.yaml").write_text(config)
+        return self.start().wait_whole()
+
+    def node(self):
+        return list(self.nodes.values())[next(self.turn) % len(self.nodes)]
+
+    def client(self, version=5):
+        return self.clients.enter_context(contextlib.closing(Client(self.node().address, version)))
+
+    def join(self, client_id="", version=5, **fields):
+        return self.client(version).handshake(client_id, **fields)
+
+    def publish(self, topic, numbers, qos=1):
+        source = self.join()
+        for number in numbers:
+            source.publish(topic, b"%d" % number, qos=qos, ok=[0])
+
+    def worker(self, topic_filter, version=5, qos=1, **fields):
+        worker = self.join(version=version, **fields)
+        worker.subscribe(topic_filter, qos=qos)
+        return worker
+
+    def queue(self, name):
+        return api(self.node(), path_of(name))
+
+    def log(self):
+        return "".join(node.log() for node in self.nodes.values())
+
+    def wait_log(self, text):
+        wait_until(lambda: text in self.log(), DEADLINE, f"the log has {text}")
+
+    def __exit__(self, *failure):
+        self.clients.close()
+        super().__exit__(*failure)
+
+
+def path_of(queue):
+    return "/api/v1/clients/" + quoted(f"$queue/{queue}")
+
+
+def jobs(worker, count):
+    return sorted(int(message.payload) for message in collect(worker, count))
+
+
+def suback(client, topic_filter, **options):
+    client.send(wire.subscribe(client.version, client.new_id(), [(topic_filter, wire.options(1, **options))]))
+    return client.expect_suback().codes[0]
+
+
+@pytest.fixture(scope="module", params=["single", "etcd"])
+def site(request, tmp_path_factory):
+    with Site(tmp_path_factory.mktemp("declared"), request.param) as made:
+        yield made.restart(QUEUES)
+
+
+@pytest.fixture
+def single(tmp_path):
+    with Site(tmp_path, "single") as made:
+        yield made
+
+
+@pytest.mark.asan
+@VERSIONS
+def test_jobs_wait_for_the_first_worker_and_after_the_last(site, version):
+    queue = f"v{version}"
+    site.publish(f"{queue}/a", range(20), qos=2)
+    worker = site.worker(f"$queue/{queue}", version, qos=2)
+    assert [(job.topic, job.qos, int(job.payload)) for job in collect(worker, 20)] == [(f"{queue}/a", 2, number) for number in range(20)]
+    worker.unsubscribe(f"$queue/{queue}")
+    site.publish(f"{queue}/b", [20])
+    worker.barrier()
+    assert jobs(site.worker(f"$queue/{queue}/{queue}/+", version), 1) == [20]
+
+
+@pytest.mark.asan
+def test_a_deleted_queue_begins_again_at_once(site):
+    api(site.node(), path_of("purged") + "/session", "DELETE")
+    assert site.queue("purged")["subscriptions"] == 1
+    site.publish("purged", [1])
+    assert jobs(site.worker("$queue/purged"), 1) == [1]
+
+
+def test_a_full_queue_drops_and_names_its_key(site):
+    site.publish("newest", range(10))
+    (problem,) = site.queue("newest")["problems"]
+    assert "queues[].max_messages" in problem["text"]
+    assert jobs(site.worker("$queue/newest"), 3) == [7, 8, 9]
+
+
+def test_a_full_queue_refuses_until_a_worker_comes(site):
+    source, accepted = site.join(), 0
+    while source.publish("strict", b"%500d" % accepted, qos=1, ok=[0, 0x97]).reason == 0:
+        accepted += 1
+        assert accepted < 1000
+    assert accepted > 1
+    assert jobs(site.worker("$queue/strict"), accepted) == list(range(accepted))
+    wait_until(lambda: source.publish("strict", b"0", qos=1, ok=[0, 0x97]).reason == 0, DEADLINE, "jobs are accepted again")
+
+
+def test_a_queue_is_no_client(site):
+    for client_id in ("$queue/shown", "$queue/unknown"):
+        client = site.client()
+        client.send(wire.connect(5, client_id))
+        client.expect_refused(0x85)
+    assert site.queue("v5")["last_seen"] is None and site.queue("v5")["problems"] == []
+    assert not [each for each in api(site.node(), "/api/v1/clients")["clients"] if each["client_id"].startswith("$")]
+
+
+@VERSIONS
+def test_without_a_declaration_the_prefix_names_a_group(site, name, version):
+    worker = site.worker(f"$queue/{name}/#", version, client_id=name)
+    site.publish(f"{name}/a", [1])
+    assert jobs(worker, 1) == [1]
+    assert [each["filter"] for each in api(site.node(), f"/api/v1/clients/{name}")["subscription_list"]] == [f"$share/$queue/{name}/#"]
+    worker.unsubscribe(f"$queue/{name}/#")
+    assert api(site.node(), f"/api/v1/clients/{name}")["subscriptions"] == 0
+    assert suback(worker, "$queue/") >= 0x80
+
+
+def test_no_local_is_refused_with_its_cause(site, name):
+    assert suback(site.join(name), "$queue/v5", no_local=True) == 0x8F
+    assert "No Local" in api(site.node(), f"/api/v1/clients/{name}")["problems"][0]["text"]
+
+
+@pytest.mark.parametrize("kind", ["single", "fixed", "etcd"])
+def test_the_first_jobs_of_a_new_installation_outlive_a_crash(kind, tmp_path):
+    with Site(tmp_path, kind) as site:
+        (tmp_path / "skeinmq.yaml").write_text(JOBS)
+        site.start().wait("it is ready", lambda status: status["ready"], "a").publish("plant/1/job", range(10))
+        assert "queue.awaits_finalize" not in site.wait_whole().log()
+        if kind == "etcd":
+            site.kill(site.queue("jobs")["owner"])
+            wait_until(lambda: ask(site.node(), path_of("jobs"))[0] == 200, DEADLINE, "another node has the queue")
+            site.wait("it has failed over", lambda status: status["ready"] and not status["offline"] and not status["moving"])
+        else:
+            site.restart(JOBS)
+        assert jobs(site.worker("$queue/jobs"), 10) == list(range(10))
+
+
+def test_a_queue_follows_its_declaration(single):
+    single.restart(JOBS).publish("plant/1/job", [1])
+    single.restart("queues: [{name: jobs, from: other}]").publish("other", [2])
+    single.join().publish("plant/1/job", b"3", qos=1, ok=[0x10])
+    single.restart("").wait_log("queue.undeclared queue=jobs messages=2")
+    assert [each["filter"] for each in single.queue("jobs")["subscription_list"]] == ["$share/jobs/other"]
+    api(single.node(), path_of("jobs") + "/session", "DELETE")
+    assert ask(single.node(), path_of("jobs"))[0] == 404
+
+
+@pytest.mark.parametrize("kind", ["single", "fixed"])
+def test_a_queue_begins_when_the_upgrade_is_finalized(kind, tmp_path):
+    with Site(tmp_path, kind, {"cluster.version": 2}) as site:
+        site.restart(JOBS).wait_log("queue.awaits_finalize")
+        assert ask(site.node(), path_of("jobs"))[0] == 404
+        api(site.node(), "/api/v1/cluster/finalize", "POST")
+        site.wait_log("queue.declared queue=jobs")
+        source = site.join()
+        wait_until(lambda: source.publish("plant/1/job", b"1", qos=1).reason == 0, DEADLINE, "the queue takes a job")
+        assert jobs(site.worker("$queue/jobs"), 1) == [1]
+
+
+def test_a_stored_plain_filter_stays_plain_and_can_be_left(single):
+    session = {"client_id": "old", "clean": False, "props": LASTING}
+    single.restart("shared_subscriptions.queue_prefix: false").worker("$queue/a", **session).disconnect()
+    single.restart("").publish("$queue/a", [1])
+    client = single.worker("$queue/a", **session)
+    single.publish("a", [2])
+    assert jobs(client, 2) == [1, 2]
+    assert client.unsubscribe("$queue/a", "$queue/a").codes == [0, 0x11]
+    assert api(single.node(), "/api/v1/clients/old")["subscriptions"] == 0
+
+
+@pytest.mark.parametrize("queues, cause", [
+    ("{name: a}", "'queues[0].from' is missing"),
+    ("{name: a/b, from: a}", "queues[0].name"),
+    ("{name: a, from: 'a/#/b'}", "one topic filter"),
+    ("{name: a, from: 'a, b'}", "one topic filter"),
+    ("{name: a, from: $queue/a}", "not below"),
+    ("{name: a, from: '$dead/#'}", "not below"),
+    ("{name: a, from: a}, {name: a, from: b}", "'a' is given twice"),
+])
+def test_a_wrong_declaration_is_refused_with_its_cause(tmp_path, queues, cause):
+    assert cause in check_config(tmp_path, f"queues: [{queues}]", code=2)
