@@ -164,6 +164,7 @@ bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_
 
 bool Access::MayPublish(Connection& connection, Session& session, std::string_view topic,
                         bool retain) {
+  diagnostics_.NotePrefix(session, topic);
   if (permissions_.IsFree(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
   if (connection.internal && auth::IsDeadLetterTopic(topic)) return true;
   // Most clients publish to one topic: its last answer is kept until the rules change.
@@ -199,6 +200,7 @@ void Access::NoteRefusedWill(const Principal& client, std::string_view topic, bo
 }
 
 bool Access::MayPublishWill(const Session& session, std::string_view topic, bool retain) {
+  diagnostics_.NotePrefix(session, topic);
   if (permissions_.IsFree(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
   const Connection* const connection =
       session.connected() ? &connections_[session.connection] : nullptr;
@@ -281,6 +283,7 @@ bool Access::MayPublishWillWith(Principal client, const auth::Rights& rights,
 }
 
 bool Access::MaySubscribe(Session& session, std::string_view filter) {
+  diagnostics_.NotePrefix(session, filter);
   if (session.of_connector() && auth::IsDeadLetterTopic(filter)) return true;
   if (permissions_.IsFree(session.principal.get()) &&
       auth::ClientMayRead(routing::ParseFilter(filter).topic_filter))

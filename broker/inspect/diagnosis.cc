@@ -56,6 +56,8 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
       return incident.at - incident.since >= kStalledMs;
     case ProblemKind::kDropped:
       return remembered;
+    case ProblemKind::kForeignPrefix:
+      return remembered || (login.connected && !reconnected);
   }
   return false;
 }
@@ -107,6 +109,7 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
           SpanText(LoopSpan(evidence, Incident::kEnds).value_or(0)), " (", event.reason, ").");
     case ProblemKind::kSubscribeDenied:
     case ProblemKind::kPublishDenied:
+    case ProblemKind::kForeignPrefix:
       return absl::StrCat("Its ", absl::StrJoin(reasons, ". Its "), ".");
     case ProblemKind::kStalled:
       return absl::StrCat("Its window is stalled: it has acknowledged no message for ",

@@ -49,4 +49,28 @@ void Diagnostics::NoteLoss(const session::Session& session, DropReason reason, u
                               DropText(reason), session.user_name());
 }
 
+[[gnu::noinline]] void Diagnostics::NoteIfForeign(const session::Session& session,
+                                                  std::string_view topic) {
+  const auto* const found = std::ranges::find_if(
+      kForeignPrefixes, [topic](const auto& each) { return topic.starts_with(each.prefix); });
+  if (found == kForeignPrefixes.end()) return;
+  if (found->prefix == session::kQueueIdPrefix && !env_.options.queue_prefix) return;
+  Incident& incident =
+      incidents.Count(env_.now, ProblemKind::kForeignPrefix, session.client_id(), found->prefix);
+  if (!incident.NeedsEvent()) return;
+  ClientEvent& event = incident.event;
+  event.time = env_.now;
+  event.user_name = session.user_name().substr(0, EventLog::kTextBytes);
+  event.topic = topic.substr(0, EventLog::kTextBytes);
+  event.reason =
+      absl::StrCat("prefix ", AsAbsl(found->prefix), " is an ordinary part of the topic here (",
+                   AsAbsl(found->advice), ")");
+  TimeMs& next_warning =
+      next_prefix_warning_[static_cast<size_t>(found - kForeignPrefixes.begin())];
+  if (env_.now < next_warning) return;
+  next_warning = env_.now + kPrefixWarningEveryMs;
+  env_.Log(LogLevel::kWarn, "topic.foreign_prefix",
+           {{"client_id", session.client_id()}, {"topic", event.topic}, {"text", event.reason}});
+}
+
 }  // namespace skein::shard

@@ -9,10 +9,12 @@
 #include <cstdint>
 #include <string_view>
 
+#include <array>
 #include "broker/session/session.h"
 #include "broker/shard/connection_table.h"
 #include "broker/shard/departed_clients.h"
 #include "broker/shard/event_log.h"
+#include "broker/shard/foreign_prefixes.h"
 #include "broker/shard/incident_log.h"
 
 namespace skein::shard {
@@ -42,9 +44,22 @@ class Diagnostics : private Uses<Env, ConnectionTable> {
   // Notes losses that no queue bound has caused. DropReport notes the losses at a bound.
   void NoteLoss(const session::Session& session, DropReason reason, uint64_t messages);
 
+  // Warns if the topic or filter begins with one of kForeignPrefixes.
+  void NotePrefix(const session::Session& session, std::string_view topic) {
+    if (topic.starts_with('$')) [[unlikely]]
+      NoteIfForeign(session, topic);
+  }
+
   EventLog events{env_.ports.event_numbers};
   IncidentLog incidents;
   DepartedClients departed{env_.PartOf(LastSeenBytes(env_.limits))};
+
+ private:
+  static constexpr TimeMs kPrefixWarningEveryMs = 60'000;
+
+  void NoteIfForeign(const session::Session& session, std::string_view topic);
+
+  std::array<TimeMs, kForeignPrefixes.size()> next_prefix_warning_{};
 };
 
 }  // namespace skein::shard

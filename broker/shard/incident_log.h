@@ -30,10 +30,11 @@ enum class ProblemKind : uint8_t {
   kPublishDenied,
   kStalled,
   kDropped,
+  kForeignPrefix,
 };
-inline constexpr auto kProblemNames =
-    std::to_array<std::string_view>({"login_refused", "takeover", "closed", "reconnect_loop",
-                                     "subscribe_denied", "publish_denied", "stalled", "dropped"});
+inline constexpr auto kProblemNames = std::to_array<std::string_view>(
+    {"login_refused", "takeover", "closed", "reconnect_loop", "subscribe_denied", "publish_denied",
+     "stalled", "dropped", "foreign_prefix"});
 
 // What the access rules were asked. kNone: something else has denied the request.
 enum class DeniedAction : uint8_t { kNone, kPublish, kRetain, kWill, kSubscribe };

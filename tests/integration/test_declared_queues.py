@@ -224,3 +224,18 @@ def test_a_stored_plain_filter_stays_plain_and_can_be_left(single):
 ])
 def test_a_wrong_declaration_is_refused_with_its_cause(tmp_path, queues, cause):
     assert cause in check_config(tmp_path, f"queues: [{queues}]", code=2)
+
+
+def test_prefixes_of_other_brokers_stay_plain_and_are_warned_of(single):
+    reader, source = single.restart("").worker("$exclusive/a", client_id="reader"), single.join("source")
+    single.worker("$queue/a", client_id="worker").publish("$aws/a", qos=1)
+    single.join("testator", will=wire.will("$delayed/5/a", b""))
+    for topic in ["$exclusive/a", *["$queue/a"] * 20]:
+        source.publish(topic, b"1", qos=1)
+    assert jobs(reader, 1) == [1]
+    problems = {each["client_id"]: each["problems"][0] for each in api(single.node(), "/api/v1/problems")["clients"]}
+    assert {client: (each["kind"], each["count"]) for client, each in problems.items()} == {
+        "reader": ("foreign_prefix", 1), "source": ("foreign_prefix", 21), "testator": ("foreign_prefix", 1)}
+    assert "sticky" in problems["reader"]["text"]
+    single.wait_log("topic.foreign_prefix client_id=source topic=$queue/a")
+    assert single.log().count("topic=$queue/a") == 1

@@ -48,4 +48,5 @@ export const PROBLEM_KINDS = new Map(Object.entries({
   publish_denied: "Publish denied",
   stalled: "Not acknowledging",
   dropped: "Messages dropped",
+  foreign_prefix: "Unsupported prefix",
 }));

@@ -1,0 +1,33 @@
+// Topic prefixes that switch on a feature in other brokers, and are ordinary text here.
+//
+// Purpose: Diagnostics warns of them, since a client that relies on one gets no error. Thread:
+// pure.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "broker/session/queue_ids.h"
+
+namespace skein::shard {
+
+struct ForeignPrefix {
+  std::string_view prefix;
+  std::string_view advice;
+};
+
+inline constexpr auto kForeignPrefixes = std::to_array<ForeignPrefix>({
+    {"$delayed/", "there is no delayed publish"},
+    {"$exclusive/", "use $share/ with the strategy sticky"},
+    {"$oshare/", "use $share/ with the strategy hash_client"},
+    {"$local/", "use $share/ with the strategy local_first"},
+    {"$q/", "declare a queue, and subscribe to $queue/NAME"},
+    {"$s/", "there are no streams"},
+    {"$stream/", "there are no streams"},
+    {"$file/", "there is no file transfer"},
+    {"$file-async/", "there is no file transfer"},
+    {"$LINK/", "link clusters with a bridge"},
+    {session::kQueueIdPrefix, "only a client's subscription can name a queue"},
+});
+
+}  // namespace skein::shard
