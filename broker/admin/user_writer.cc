@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "broker/auth/account.h"
 #include "broker/auth/rule_text.h"
+#include "broker/users/validators.h"
 
 namespace skein::admin {
 namespace {
@@ -94,7 +95,7 @@ Response UserWriter::WriteAlone(const Request& request, const Planner& planner) 
       return Fail(503, absl::StrCat(auth::kUsersUnsure, "; nothing has changed; try again"));
     }
     if (!planned.ok()) return RefuseChange(planned);
-    const catalog::Outcome outcome = catalog_->SubmitAndWait(plan.batch);
+    const catalog::Outcome outcome = catalog_->SubmitAndWait(users::WithNeededVersion(plan.batch));
     if (outcome.result != CommitResult::kConflict) return Answer(request, plan, outcome, &answer);
     if (!current) break;
     needed = table.revision() + 1;

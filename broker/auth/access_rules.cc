@@ -42,7 +42,8 @@ absl::StatusOr<Levels> ParseFilter(std::string_view filter, Rule::Syntax syntax)
   };
   if (filter.empty()) return refuse("is empty");
   if (filter.size() > UINT16_MAX) return refuse("is longer than 65535 bytes");
-  if (filter.starts_with("$share/")) return refuse("name the filter itself, and the right share");
+  if (filter.starts_with("$share/"))
+    return refuse("name the filter itself, and the right share; 'groups' names a group");
   if (filter.find('\0') != std::string_view::npos) return refuse("has a null character");
   Levels levels;
   bool more = true;
@@ -239,6 +240,23 @@ bool Names(const Compiled& compiled, const Principal& client) {
   return AnyContains(compiled.blocks, *address);
 }
 
+// group: empty for anything but a shared subscription.
+bool AppliesToGroup(const Rule& rule, std::string_view group) {
+  const auto matches = [group](const std::string& name) { return MatchesId(name, group); };
+  return rule.groups.empty() || (!group.empty() && std::ranges::any_of(rule.groups, matches));
+}
+
+absl::Status CheckGroups(const Rule& rule) {
+  if (!rule.groups.empty() && rule.actions != kAllActions && (rule.actions & ~kAnySubscribe) != 0)
+    return absl::InvalidArgumentError("'groups' is for the actions subscribe and share");
+  for (const std::string& group : rule.groups) {
+    if (IsOneLevel(group)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "group '", group, "': allowed: the NAME of $share/NAME/FILTER or $queue/NAME, or *"));
+  }
+  return absl::OkStatus();
+}
+
 bool HasWildcard(std::string_view filter) {
   return filter.find_first_of("+#") != std::string_view::npos;
 }
@@ -290,7 +308,7 @@ struct AccessRules::Impl {
   // Calls visit(rule) for each rule that speaks of the client and the action, until it returns
   // true. Returns whether it has.
   template <typename Visit>
-  bool Each(const Principal& client, Action action, Visit visit) const {
+  bool Each(const Principal& client, Action action, std::string_view group, Visit visit) const {
     std::array<std::span<const uint32_t>, 3> lists = {Look(by_user, client.user_name),
                                                       Look(by_client, client.client_id), others};
     for (;;) {
@@ -302,10 +320,10 @@ struct AccessRules::Impl {
       const Compiled& compiled = rules[next->front()];
       *next = next->subspan(1);
       if ((compiled.rule.actions & action) == 0 || !Names(compiled, client)) continue;
-      if (visit(compiled)) return true;
+      if (AppliesToGroup(compiled.rule, group) && visit(compiled)) return true;
     }
     for (const auto& part : rest) {
-      if (part->impl_->Each(client, action, visit)) return true;
+      if (part->impl_->Each(client, action, group, visit)) return true;
     }
     return false;
   }
@@ -319,6 +337,7 @@ AccessRules::~AccessRules() = default;
 absl::Status AccessRules::Add(const Rule& rule) {
   if (rule.wildcards_only && (rule.allow || (rule.actions & ~(kSubscribe | kShare)) != 0))
     return absl::InvalidArgumentError("'wildcards_only' is for a denial of subscribe or share");
+  if (absl::Status groups = CheckGroups(rule); !groups.ok()) return groups;
   Compiled compiled;
   compiled.rule = rule;
   for (const std::string& filter : rule.filters) {
@@ -390,9 +409,10 @@ void AccessRules::Summarize(const Rule& rule) {
 
 std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, Action action,
                                                       std::string_view topic,
-                                                      std::string_view filter) const {
+                                                      std::string_view filter,
+                                                      std::string_view group) const {
   std::optional<Verdict> verdict;
-  impl_->Each(client, action, [&](const Compiled& compiled) {
+  impl_->Each(client, action, group, [&](const Compiled& compiled) {
     if (!AnyFilter(compiled, client, filter.empty() ? topic : filter,
                    [&](const Pattern& pattern) { return pattern.Matches(topic); }))
       return false;
@@ -407,13 +427,15 @@ bool AccessRules::DefaultFor(std::string_view topic) const {
 }
 
 AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
-                                        std::string_view topic, std::string_view filter) const {
+                                        std::string_view topic, std::string_view filter,
+                                        std::string_view group) const {
   if (const AccessRules* own = impl_->RulesOf(client))
-    return own->Check(client, action, topic, filter);
+    return own->Check(client, action, topic, filter, group);
   // A restored session has no listener until its client is back; one of them allowed its will.
   if (client.listener.empty()) {
     for (const auto& [listener, rules] : impl_->by_listener) {
-      if (const Verdict verdict = rules->Check(client, action, topic, filter); verdict.allowed)
+      if (const Verdict verdict = rules->Check(client, action, topic, filter, group);
+          verdict.allowed)
         return verdict;
     }
   }
@@ -421,17 +443,18 @@ AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
     const std::optional<Verdict> receive = Find(client, kReceive, topic);
     if (receive.has_value() && !receive->allowed) return *receive;
   }
-  return Find(client, action, topic, filter).value_or(Verdict{DefaultFor(topic), {}});
+  return Find(client, action, topic, filter, group).value_or(Verdict{DefaultFor(topic), {}});
 }
 
 AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Action action,
-                                                    std::string_view filter) const {
+                                                    std::string_view filter,
+                                                    std::string_view group) const {
   if (const AccessRules* own = impl_->RulesOf(client))
-    return own->CheckFilter(client, action, filter);
+    return own->CheckFilter(client, action, filter, group);
   FilterVerdict verdict{DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
   bool partly_denied = summary_.denies_receive;
   bool partly_allowed = false;
-  impl_->Each(client, action, [&](const Compiled& compiled) {
+  impl_->Each(client, action, group, [&](const Compiled& compiled) {
     const Rule& rule = compiled.rule;
     if (AnyFilter(compiled, client, filter,
                   [&](const Pattern& pattern) { return pattern.Covers(filter); })) {

@@ -75,6 +75,8 @@ struct Rule {
   std::string source;                   // "acl.yaml:12", for the audit log
   Syntax syntax = Syntax::kOurs;
   bool wildcards_only = false;  // a denial that applies only to filters with + or #
+  // Share names, matched as client_ids are. The rule then applies only to these shared groups.
+  std::vector<std::string> groups = {};
 };
 
 class AccessRules {
@@ -99,18 +101,20 @@ class AccessRules {
   };
   // Publish, retain or will to a topic name; or (kSubscribe, kShare) to be given a message with it,
   // through a subscription to `filter`. One action. superuser is the caller's to look at.
+  // group: the share name, if that subscription is shared.
   Verdict Check(const Principal& client, Action action, std::string_view topic,
-                std::string_view filter = {}) const;
+                std::string_view filter = {}, std::string_view group = {}) const;
   // The same, but nullopt if no rule applies.
   std::optional<Verdict> Find(const Principal& client, Action action, std::string_view topic,
-                              std::string_view filter = {}) const;
+                              std::string_view filter = {}, std::string_view group = {}) const;
 
   struct FilterVerdict {
     Access access = Access::kDeny;
     std::string_view source;
   };
   // kSubscribe or kShare to a topic filter (without "$share/group/").
-  FilterVerdict CheckFilter(const Principal& client, Action action, std::string_view filter) const;
+  FilterVerdict CheckFilter(const Principal& client, Action action, std::string_view filter,
+                            std::string_view group = {}) const;
 
   // Of rules that came with credentials: the JSON that they were made from (claim_rules.h).
   const std::string& claim() const { return claim_; }

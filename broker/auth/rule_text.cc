@@ -116,7 +116,7 @@ std::string FlawOfRuleFilter(const Rule& rule, std::string_view filter) {
 
 std::string FlawOfDenial(const Rule& rule) {
   if (rule.allow) return {};
-  for (const auto* const entries : {&rule.users, &rule.client_ids, &rule.filters}) {
+  for (const auto* const entries : {&rule.users, &rule.client_ids, &rule.groups, &rule.filters}) {
     for (const std::string& entry : *entries) {
       const std::string flaw =
           entries == &rule.filters ? FlawOfRuleFilter(rule, entry) : FlawOfRuleName(entry);
@@ -127,6 +127,9 @@ std::string FlawOfDenial(const Rule& rule) {
 }
 
 std::string WarningOfText(std::string_view text) {
+  if (text.starts_with("$queue/"))
+    return "does not cover the workers of a queue; name the jobs' topics, and the queue in "
+           "'groups'";
   if (text.starts_with('!')) return "is taken as it is: ! is no negation; write a denial above it";
   if (text.starts_with('^') || text.ends_with(".*")) return "is not read as a regular expression";
   if (text.starts_with('[') && text.ends_with(']'))
@@ -140,6 +143,19 @@ std::string WarningOfText(std::string_view text) {
       return "is taken as it is: variables are not replaced in this file";
   }
   return {};
+}
+
+std::optional<std::string> TakeSharePrefix(std::string_view filter, Rule* rule) {
+  filter.remove_prefix(std::string_view("$share/").size());
+  if (filter == "#") return "#";
+  const size_t slash = filter.find('/');
+  if (slash == 0 || slash == filter.npos) return std::nullopt;
+  if (const std::string_view group = filter.substr(0, slash); group != "+") {
+    if (group.find_first_of("+#*%") != group.npos || !FlawOfText(group).empty())
+      return std::nullopt;
+    rule->groups = {std::string(group)};
+  }
+  return std::string(filter.substr(slash + 1));
 }
 
 std::string Quoted(std::string_view text) {

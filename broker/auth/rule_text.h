@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
 #include "broker/auth/access_rules.h"
 
 namespace skein::auth {
@@ -40,6 +41,10 @@ std::vector<std::string> ReadingsOfDenied(const std::string& text, bool topic);
 // Returns a warning for a name or a filter that may be meant literally, but looks like the syntax
 // of another tool: a negation, a regular expression, a variable.
 std::string WarningOfText(std::string_view text);
+
+// For brokers whose rules match "$share/GROUP/FILTER" as a whole: limits the rule to GROUP, unless
+// that is a wildcard, and returns FILTER. Returns nothing if Rule::groups cannot express GROUP.
+std::optional<std::string> TakeSharePrefix(std::string_view filter, Rule* rule);
 
 // 'TEXT', fit for a terminal.
 std::string Quoted(std::string_view text);

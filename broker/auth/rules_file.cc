@@ -24,7 +24,7 @@ constexpr YamlLimits kRuleListLimits{.values = 100'000, .aliased_bytes = size_t{
 bool AllowsEverybody(const Rule& rule) {
   const bool everybody = rule.users.empty() && rule.client_ids.empty() && rule.addresses.empty() &&
                          !rule.anonymous_only;
-  return rule.allow && everybody && !rule.literal &&
+  return rule.allow && everybody && rule.groups.empty() && !rule.literal &&
          (rule.filters.empty() || std::count(rule.filters.begin(), rule.filters.end(), "#") > 0);
 }
 
@@ -110,7 +110,7 @@ class YamlRules {
         return filter != "#" && !filter.starts_with('$');
       };
       const bool overruled = !rule.allow && (rule.actions & ~open_actions) == 0;
-      const bool narrow = !rule.users.empty() || !rule.client_ids.empty() ||
+      const bool narrow = !rule.users.empty() || !rule.groups.empty() || !rule.client_ids.empty() ||
                           std::any_of(rule.filters.begin(), rule.filters.end(), ordinary);
       if (overruled && narrow)
         remarks_.Warn(rule.source, "an earlier rule allows what this one denies; move it up");
@@ -123,8 +123,9 @@ class YamlRules {
       Refuse(node, "a rule is a map");
       return rule;
     }
-    CheckKeys(node,
-              "allow, deny, users, clients, from, anonymous, topics, literal, wildcards_only");
+    CheckKeys(
+        node,
+        "allow, deny, users, clients, from, anonymous, topics, literal, wildcards_only, groups");
     rule.allow = node["allow"].IsDefined();
     if (rule.allow == node["deny"].IsDefined()) Refuse(node, "a rule has either 'allow' or 'deny'");
     rule.source = LineOf(node);
@@ -134,6 +135,12 @@ class YamlRules {
     rule.users = ReadNames(rule, node, "users");
     rule.client_ids = ReadNames(rule, node, "clients");
     rule.filters = ReadFilters(rule, node);
+    rule.groups = ReadNames(rule, node, "groups");
+    if (rule.allow && (rule.actions & kSubscribe) != 0 && !rule.groups.empty() &&
+        rule.filters.empty())
+      remarks_.Warn(rule.source,
+                    "a client chooses its group's filter, so this rule lets it read every topic; "
+                    "add 'topics'");
     for (const YAML::Node& item : ItemsOf(node, "from")) {
       for (std::string& address : SplitAtCommas(item.Scalar()))
         rule.addresses.push_back(std::move(address));

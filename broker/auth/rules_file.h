@@ -13,6 +13,7 @@
 //       from: [10.0.0.0/8]
 //       anonymous: true           # clients without a user name; false: those with one
 //       topics: ["devices/%c/#"]  # none: every topic
+//       groups: [jobs]            # only shared subscriptions with these share names
 //       literal: false            # true: topics are filters as text, '#' means '#'
 //       wildcards_only: false     # true: denies only subscriptions whose filter has + or #
 #pragma once

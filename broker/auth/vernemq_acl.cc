@@ -64,14 +64,13 @@ class VerneMqAcl {
 
   // VerneMQ matches "$share/GROUP/FILTER" as a whole, and its # covers topics that begin with $.
   std::string Grant(Rule rule, const std::string& filter) {
-    constexpr std::string_view kAnyGroup = "$share/+/";
     if (filter == "#") {
       rule.filters = {"#", "$SYS/#"};
-    } else if (filter == "$share/#" || filter.starts_with(kAnyGroup)) {
-      rule.filters = {filter == "$share/#" ? "#" : filter.substr(kAnyGroup.size())};
-      rule.actions &= kAnySubscribe;
     } else if (filter.starts_with("$share/")) {
-      return "a rule cannot name one shared group; write $share/+/ to allow any group";
+      const std::optional<std::string> inner = TakeSharePrefix(filter, &rule);
+      if (!inner) return "write $share/GROUP/FILTER, where GROUP is + or a name without % and *";
+      rule.filters = {*inner};
+      rule.actions &= kAnySubscribe;
     } else {
       rule.filters = {filter};
       rule.actions &= ~kShare;

@@ -52,6 +52,8 @@ inline constexpr uint32_t kEdgeRoutingVersion = 3;
 // From this version on, a group's route says which members can take a job, a session stores the
 // groups that it has left, and queues can be declared.
 inline constexpr uint32_t kWorkQueuesVersion = 3;
+// From this version on, the rules of built-in users and roles can name shared groups.
+inline constexpr uint32_t kGroupRulesVersion = 3;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -75,6 +77,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kLastSeenVersion, "last seen that outlives a restart or failover"},
     VersionedFeature{kEdgeRoutingVersion, "publishes of relayed clients routed where they arrive"},
     VersionedFeature{kWorkQueuesVersion, "shared groups as work queues, and declared queues"},
+    VersionedFeature{kGroupRulesVersion, "rules of users and roles that name shared groups"},
 };
 
 // What a node tells its peers.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "broker/base/cluster_version.h"
 #include "broker/catalog/table.h"
 
 namespace skein::catalog {
@@ -51,6 +52,8 @@ struct Batch {
   // the entry has not changed meanwhile. The outcome waits for no other node. No `expect` may be
   // set.
   bool provisional = false;
+  // Below this version the submitting node refuses the batch. It does not go over the wire.
+  uint32_t cluster_version = kEntriesVersion;
 
   size_t bytes() const;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/groups/queue_names.h"
 #include "broker/publish/delivery_policy.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/state.h"
@@ -33,6 +34,11 @@ std::string TakeRightsOfUser(const ShardState& state, auth::Principal* client,
   if (!rights->client_id.empty() && rights->client_id != client->client_id)
     return "the user may log in only with the client id " + rights->client_id;
   return {};
+}
+
+// The subscription that a SUBSCRIBE with this filter makes.
+std::string SubscriptionFor(const ShardState& state, const std::string& filter) {
+  return groups::GroupMeantBy(state.env.options, filter).value_or(filter);
 }
 
 }  // namespace
@@ -93,7 +99,8 @@ void Explain::JudgeClient(const ShardState& state) {
   if (!refusal.empty()) publisher.why = refusal;
   result_.subscriber = publisher;
   result_.subscriber.subscribed =
-      session != nullptr && session->subscriptions.contains(state.subscriptions.Find(query_.topic));
+      session != nullptr && session->subscriptions.contains(
+                                state.subscriptions.Find(SubscriptionFor(state, query_.topic)));
   if (!refusal.empty()) return;
   if (!query_.subscribes) JudgePublish(state, client, unknown);
   JudgeSubscribe(state, client, unknown);
@@ -111,7 +118,8 @@ void Explain::JudgePublish(const ShardState& state, const auth::Principal& clien
 
 void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown) {
   ExplainPublisher& subscriber = result_.subscriber;
-  const auto [access, source] = state.permissions.RuleForFilter(client, query_.topic);
+  const auto [access, source] =
+      state.permissions.RuleForFilter(client, SubscriptionFor(state, query_.topic));
   subscriber.allowed = access != auth::Access::kDeny;
   if (state.permissions.rules() != nullptr || !source.empty())
     subscriber.rule = RuleText({false, source});

@@ -12,16 +12,18 @@ using session::Session;
 constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
 
 AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action action,
-                                          std::string_view topic, std::string_view filter) const {
+                                          std::string_view topic, std::string_view filter,
+                                          std::string_view share_name) const {
   const bool reads = action == auth::kSubscribe || action == auth::kShare;
   if (!(reads ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic)))
     return {false, kBrokersTopic};
   if (client.superuser) return {true, "superuser"};
   if (client.own_rules != nullptr) {
-    if (const auto verdict = client.own_rules->Find(client, action, topic, filter)) return *verdict;
+    if (const auto verdict = client.own_rules->Find(client, action, topic, filter, share_name))
+      return *verdict;
   }
   if (rules_ == nullptr) return {true, {}};
-  return rules_->Check(client, action, topic, filter);
+  return rules_->Check(client, action, topic, filter, share_name);
 }
 
 // A message does not say which non-shared subscription it matched, so any matching one may allow
@@ -52,9 +54,10 @@ AccessRules::Verdict Permissions::RuleForReceiver(const Session& session, const 
     if (receive.has_value() && !receive->allowed) return *receive;
   }
   if (group.empty()) return RuleForSubscriber(session, client, topic);
-  const std::string_view filter = routing::ParseFilter(group).topic_filter;
-  const AccessRules::Verdict subscribe = RuleFor(client, auth::kSubscribe, topic, filter);
-  return subscribe.allowed ? RuleFor(client, auth::kShare, topic, filter) : subscribe;
+  const auto [share_name, filter, wildcard] = routing::ParseFilter(group);
+  const AccessRules::Verdict subscribe =
+      RuleFor(client, auth::kSubscribe, topic, filter, share_name);
+  return subscribe.allowed ? RuleFor(client, auth::kShare, topic, filter, share_name) : subscribe;
 }
 
 Principal Permissions::PrincipalOf(const Session& session) const {
@@ -103,14 +106,14 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
     if (action == auth::kShare && !split.shared()) continue;
     AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
     if (client.own_rules != nullptr) {
-      verdict = client.own_rules->CheckFilter(client, action, split.topic_filter);
+      verdict = client.own_rules->CheckFilter(client, action, split.topic_filter, split.share_name);
       // If own_rules do not cover the filter, the node's decide. own_rules may still deny a part.
       if (verdict.access == auth::Access::kDeny && verdict.source.empty() && rules_ != nullptr) {
-        verdict = rules_->CheckFilter(client, action, split.topic_filter);
+        verdict = rules_->CheckFilter(client, action, split.topic_filter, split.share_name);
         if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
       }
     } else if (rules_ != nullptr) {
-      verdict = rules_->CheckFilter(client, action, split.topic_filter);
+      verdict = rules_->CheckFilter(client, action, split.topic_filter, split.share_name);
     }
     if (verdict.access == auth::Access::kDeny) return verdict;
     if (worst.access == auth::Access::kAllow) worst = verdict;

@@ -39,9 +39,9 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // Returns the session's principal, or builds one from the client id and the connection.
   auth::Principal PrincipalOf(const session::Session& session) const;
 
-  // filter: of the subscription, with kSubscribe and kShare.
+  // filter, share_name: of the subscription, with kSubscribe and kShare.
   Verdict RuleFor(const auth::Principal& client, auth::Action action, std::string_view topic,
-                  std::string_view filter = {}) const;
+                  std::string_view filter = {}, std::string_view share_name = {}) const;
   Verdict RuleForPublish(const auth::Principal& client, std::string_view topic, bool retain) const;
   // filter: as in the SUBSCRIBE.
   auth::AccessRules::FilterVerdict RuleForFilter(const auth::Principal& client,

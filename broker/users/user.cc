@@ -27,6 +27,7 @@ void PutRules(const std::vector<auth::Rule>& rules, StoredRules* out) {
     each->mutable_users()->Add(rule.users.begin(), rule.users.end());
     each->mutable_client_ids()->Add(rule.client_ids.begin(), rule.client_ids.end());
     each->mutable_addresses()->Add(rule.addresses.begin(), rule.addresses.end());
+    each->mutable_groups()->Add(rule.groups.begin(), rule.groups.end());
   }
 }
 
@@ -42,6 +43,7 @@ std::vector<auth::Rule> RulesFrom(const StoredRules& in) {
     rule.users.assign(each.users().begin(), each.users().end());
     rule.client_ids.assign(each.client_ids().begin(), each.client_ids().end());
     rule.addresses.assign(each.addresses().begin(), each.addresses().end());
+    rule.groups.assign(each.groups().begin(), each.groups().end());
   }
   return rules;
 }
@@ -79,7 +81,7 @@ std::string FlawOfRule(const auth::Rule& rule) {
     const std::string flaw = rule.literal ? auth::FlawOfText(filter) : auth::FlawOfFilter(filter);
     if (!flaw.empty()) return absl::StrCat(auth::Quoted(filter), " ", flaw);
   }
-  for (const auto* const names : {&rule.users, &rule.client_ids}) {
+  for (const auto* const names : {&rule.users, &rule.client_ids, &rule.groups}) {
     for (const std::string& name : *names) {
       const std::string flaw = name.empty() ? "is empty" : auth::FlawOfText(name);
       if (!flaw.empty()) return absl::StrCat(auth::Quoted(name), " ", flaw);

@@ -29,8 +29,9 @@ void AddReadingsOfDenied(bool topic, std::vector<std::string>* entries) {
 }
 
 absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
-  const absl::Status known = CheckFields(
-      json, {"allow", "deny", "topics", "literal", "wildcards_only", "users", "clients", "from"});
+  const absl::Status known =
+      CheckFields(json, {"allow", "deny", "topics", "literal", "wildcards_only", "users", "clients",
+                         "from", "groups"});
   if (!known.ok()) return known;
   rule->allow = json.contains("allow");
   if (rule->allow == json.contains("deny"))
@@ -56,9 +57,10 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   fields.ReadCondition("users", &rule->users);
   fields.ReadCondition("clients", &rule->client_ids);
   fields.ReadCondition("from", &rule->addresses);
+  fields.ReadCondition("groups", &rule->groups);
   fields.Read("literal", &rule->literal);
   fields.Read("wildcards_only", &rule->wildcards_only);
-  for (auto* const entries : {&rule->filters, &rule->users, &rule->client_ids}) {
+  for (auto* const entries : {&rule->filters, &rule->users, &rule->client_ids, &rule->groups}) {
     if (!rule->allow) AddReadingsOfDenied(entries == &rule->filters, entries);
   }
   return fields.status();
@@ -118,6 +120,7 @@ Json RulesJson(const std::vector<auth::Rule>& rules) {
     Json json;
     json[rule.allow ? "allow" : "deny"] = ActionsJson(rule.actions);
     if (!rule.filters.empty()) json["topics"] = rule.filters;
+    if (!rule.groups.empty()) json["groups"] = rule.groups;
     if (rule.literal) json["literal"] = true;
     if (rule.wildcards_only) json["wildcards_only"] = true;
     if (!rule.users.empty()) json["users"] = rule.users;

@@ -22,6 +22,16 @@ absl::Status CheckUserRoom(const catalog::Change& change, const std::optional<ca
                                                    ") is reached; raise it on all nodes"));
 }
 
+bool NamesGroups(const catalog::Change& change) {
+  const auto any_in = [](const auto& entry) {
+    return entry && std::ranges::any_of(
+                        entry->rules, [](const auth::Rule& rule) { return !rule.groups.empty(); });
+  };
+  if (!change.value.has_value()) return false;
+  if (change.kind == EntryKind::kRole) return any_in(DecodeRole(change.key, *change.value));
+  return change.kind == EntryKind::kUser && any_in(DecodeUser(change.key, *change.value));
+}
+
 }  // namespace
 
 uint64_t BytesOf(const catalog::Table& table) {
@@ -33,6 +43,11 @@ UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits) {
   return {left(limits.max_users, table.count(EntryKind::kUser)),
           left(limits.max_users, table.count(EntryKind::kRole)),
           left(limits.max_bytes, BytesOf(table))};
+}
+
+catalog::Batch WithNeededVersion(catalog::Batch batch) {
+  if (std::ranges::any_of(batch.changes, NamesGroups)) batch.cluster_version = kGroupRulesVersion;
+  return batch;
 }
 
 catalog::Validator UserValidator(UserLimits limits, const Ties* ties) {

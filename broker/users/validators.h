@@ -30,6 +30,10 @@ struct UserRoom {
 };
 UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits);
 
+// Returns the batch with the cluster version that its users and roles need. A node that does not
+// know a rule's `groups` would grant more.
+catalog::Batch WithNeededVersion(catalog::Batch batch);
+
 catalog::Validator UserValidator(UserLimits limits, const Ties* ties);
 catalog::Validator RoleValidator(UserLimits limits);
 

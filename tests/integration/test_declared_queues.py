@@ -2,10 +2,12 @@
 
 import contextlib
 import itertools
+import json
 
 import pytest
 from admin_client import ask
 from admin_document import api, quoted
+from builtin_users import CONFIG, add_user, ctl, log_in, may_publish, may_subscribe, start_node
 from deployment import Deployment
 from hostile import collect
 from mqtt_client import DEADLINE, Client
@@ -239,3 +241,65 @@ def test_prefixes_of_other_brokers_stay_plain_and_are_warned_of(single):
     assert "sticky" in problems["reader"]["text"]
     single.wait_log("topic.foreign_prefix client_id=source topic=$queue/a")
     assert single.log().count("topic=$queue/a") == 1
+
+
+def test_a_rule_reserves_a_queue_also_against_a_member(single, tmp_path):
+    rules, config = tmp_path / "acl.yaml", JOBS + f"authorization.file: {tmp_path}/acl.yaml"
+    session = {"client_id": "reader", "clean": False, "props": LASTING}
+    rules.write_text("default: allow")
+    single.restart(config).worker("$queue/jobs", **session).disconnect()
+    rules.write_text("""rules:
+      - {allow: [subscribe, share], clients: [worker], groups: [jobs], topics: [plant/+/job]}
+      - {deny: all, groups: [job*]}
+      - {allow: all, clients: [reader], topics: [plant/#]}
+      - {allow: publish}""")
+    reader, worker = single.restart(config).join(**session), single.join("worker")
+    single.publish("plant/1/job", range(10))
+    filters = ["plant/+/job", "$share/own/plant/+/job", "$share/jobs/#", "$share/jobs/plant/+/job", "$queue/jobs"]
+    assert [suback(reader, each) for each in filters] == [1, 1, 0x87, 0x87, 0x87]
+    assert [suback(worker, each) for each in filters] == [0x87, 0x87, 0x87, 1, 1]
+    assert jobs(worker, 10) == list(range(10))
+    reader.barrier()
+    for client, line in (("worker", 2), ("reader", 3)):
+        assert f"acl.yaml:{line}" in ctl(single.node(), "explain", "$queue/jobs", "--subscribe", "--client", client).stdout
+
+
+@pytest.mark.parametrize("rule, code, cause", [
+    ("{deny: share, groups: [$queue/jobs]}", 2, "the NAME of"),
+    ("{deny: [publish, share], groups: [jobs]}", 2, "'groups' is for"),
+    ("{allow: all, groups: [jobs]}", 0, "read every topic"),
+    ("{deny: all, topics: [$queue/jobs]}", 0, "does not cover the workers"),
+])
+def test_a_rule_that_misses_its_group_is_reported(tmp_path, rule, code, cause):
+    (tmp_path / "acl.yaml").write_text(f"rules: [{rule}]")
+    assert cause in check_config(tmp_path, "authorization.file: acl.yaml", code)
+
+
+def test_a_role_can_name_a_group_once_the_upgrade_is_finalized(tmp_path):
+    rules = [{"allow": ["all"], "topics": ["plant/#"], "groups": ["jobs"]}]
+    with start_node(tmp_path, CONFIG + JOBS, settings={"cluster.version": 2}) as node:
+        assert "version 3" in api(node, "/api/v1/roles/worker", "PUT", {"rules": rules}, status=409)["error"]
+        api(node, "/api/v1/users", "POST", {"name": "ann", "rules": rules}, status=409)
+        api(node, "/api/v1/cluster/finalize", "POST")
+        api(node, "/api/v1/roles/worker", "PUT", {"rules": rules})
+        password = add_user(node, "ann", "--role", "worker")
+    with start_node(tmp_path, CONFIG + JOBS) as node, contextlib.closing(log_in(node.devices, "ann", password)) as ann:
+        assert api(node, "/api/v1/roles/worker")["rules"] == rules
+        assert [may_subscribe(ann, each) for each in ("$queue/jobs", "$share/other/plant/#", "plant/#")] == [True, False, False]
+        assert not may_publish(ann, "plant/1/job")
+
+
+def test_a_rule_of_vernemq_keeps_its_group(single, tmp_path):
+    (tmp_path / "vmq.acl").write_text("topic read $share/g/a/#\n")
+    client = single.restart(f"authorization: {{file: {tmp_path}/vmq.acl, acl_format: vernemq}}").join()
+    assert [may_subscribe(client, each) for each in ("$share/g/a/1", "$share/g/b", "$share/h/a/1", "a/1")] == [True, False, False, False]
+
+
+def test_a_role_of_mosquitto_keeps_its_groups(tmp_path):
+    acls = [{"acltype": "subscribePattern", "topic": topic, "allow": allow, "priority": priority}
+            for topic, allow, priority in (("$share/h/#", False, 1), ("$share/g/a/#", True, 0))]
+    (tmp_path / "dynsec.json").write_text(json.dumps({"clients": [], "roles": [{"rolename": "worker", "acls": acls}]}))
+    with start_node(tmp_path) as node:
+        ctl(node, "users", "import", tmp_path / "dynsec.json")
+        assert api(node, "/api/v1/roles/worker")["rules"] == [{"deny": ["subscribe", "share"], "topics": ["#"], "groups": ["h"]},
+                                                              {"allow": ["subscribe", "share"], "topics": ["a/#"], "groups": ["g"]}]

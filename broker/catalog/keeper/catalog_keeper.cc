@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "absl/strings/str_cat.h"
 
 namespace skein::catalog {
 namespace {
@@ -117,10 +118,11 @@ void CatalogKeeper::DispatchPages() {
 void CatalogKeeper::DispatchSubmissions() {
   using Result = Outcome::Result;
   for (auto& [batch, done] : catalog_->TakeSubmissions()) {
-    if (env_.ClusterVersion() < kEntriesVersion) {
+    if (env_.ClusterVersion() < batch.cluster_version) {
       done({Result::kNotEnabled,
-            absl::FailedPreconditionError("this needs cluster version 2: upgrade and start all "
-                                          "nodes, then run `skeinmqctl cluster finalize`")});
+            absl::FailedPreconditionError(absl::StrCat(
+                "this needs cluster version ", batch.cluster_version,
+                ": upgrade and start all nodes, then run `skeinmqctl cluster finalize`"))});
     } else if (!loaded_) {
       done(
           {Result::kUnavailable, absl::UnavailableError("the node is reading its catalog; retry")});

@@ -116,7 +116,10 @@ class PluginRole {
   }
 
   void Add(bool allow, uint8_t actions, const std::string& topic, bool literal = false) {
-    auth::Rule rule = RuleOf(allow, actions);
+    Add(RuleOf(allow, actions), topic, literal);
+  }
+
+  void Add(auth::Rule rule, const std::string& topic, bool literal) {
     rule.literal = literal;
     if (const std::string note = FitFilter(topic, placeholders_, &rule); !note.empty()) Note(note);
     if (!rule.filters.empty()) role_.rules.push_back(std::move(rule));
@@ -160,13 +163,20 @@ class PluginRole {
 
   void ReadShared(bool allow, const std::string& topic, bool literal) {
     const std::string shown = auth::Quoted(topic);
+    auth::Rule rule = RuleOf(allow, auth::kAnySubscribe);
+    const std::optional<std::string> inner = auth::TakeSharePrefix(topic, &rule);
+    if (!rule.groups.empty()) {
+      if (!allow) Note("the denial of " + shown + " also applies to wider filters of that group");
+      return Add(std::move(rule), *inner, literal);
+    }
     if (!allow) {
       role_.rules.push_back(RuleOf(false, auth::kShare));
       return Note("the denial of " + shown + " denies all shared subscriptions");
     }
-    if (literal || (topic != "$share/#" && !topic.starts_with("$share/+/")))
-      return Note("a rule cannot name a shared group, so the grant of " + shown + " is left out");
-    Add(true, auth::kShare, topic == "$share/#" ? "#" : topic.substr(topic.find("+/") + 2));
+    if (literal || !inner)
+      return Note("a rule cannot name this shared group, so the grant of " + shown +
+                  " is left out");
+    Add(true, auth::kShare, *inner);
     Note("the grant of " + shown + " holds only for filters that the user may subscribe to");
   }
 

@@ -9,6 +9,7 @@
 #include "broker/users/directory.h"
 #include "broker/users/import/preview.h"
 #include "broker/users/import/read.h"
+#include "broker/users/validators.h"
 
 namespace skein::users {
 
@@ -102,7 +103,8 @@ absl::Status InitialUsers::WriteBatches() {
       CheckImport(PreviewOf(*import_, &directory_), /*overwrite=*/false, &*import_);
     }
     if (import_->error_count() > 0) return absl::InvalidArgumentError(import_->errors().front());
-    const catalog::Outcome outcome = catalog.SubmitAndWait(NextInitialBatch(*import_, table));
+    const catalog::Outcome outcome =
+        catalog.SubmitAndWait(WithNeededVersion(NextInitialBatch(*import_, table)));
     if (outcome.result == catalog::Outcome::Result::kRejected)
       return absl::InvalidArgumentError(outcome.status.message());
     if (outcome.result != catalog::Outcome::Result::kApplied)

@@ -21,6 +21,13 @@ auth::Rule PublishRule(bool allow, const std::string& filter) {
   return rule;
 }
 
+TEST(StoredRoleTest, ARuleWithGroupsHasTheBytesOfClusterVersion3) {
+  const std::string stored = "\x0a\x08\x10\x10\x4a\x04jobs";
+  const Role role = DecodeRole("reader", stored).value_or(Role());
+  EXPECT_EQ(role.rules.at(0).groups, std::vector<std::string>{"jobs"});
+  EXPECT_EQ(Encode(role), stored);
+}
+
 class DirectoryTest : public testing::Test {
  protected:
   DirectoryTest() {

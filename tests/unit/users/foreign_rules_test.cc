@@ -33,8 +33,9 @@ TEST(ForeignRulesTest, VerneMqsLinesHaveVerneMqsMeaning) {
 }
 
 TEST(ForeignRulesTest, ALineThatVerneMqReadsDifferentlyIsRefused) {
-  for (const char* const line : {"topic deny a", "topic readwrite a", "pattern dev-%c",
-                                 "topic read $share/g/a", "topic read", "user", "user ann # old"}) {
+  for (const char* const line :
+       {"topic deny a", "topic readwrite a", "pattern dev-%c", "topic read $share/g*/a",
+        "pattern read $share/%u/a", "topic read", "user", "user ann # old"}) {
     const absl::Status status = auth::ParseVerneMqRules("f", std::string("\n") + line).status();
     EXPECT_THAT(std::string(status.message()), testing::StartsWith("f:2: ")) << line;
   }
