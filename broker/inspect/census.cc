@@ -15,6 +15,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   };
   add(&transient, other.transient);
   add(&durable, other.durable);
+  declared_queues.insert(other.declared_queues.begin(), other.declared_queues.end());
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
   queued_bytes += other.queued_bytes;
@@ -60,7 +61,12 @@ bool Census::Step(const ShardState& state) {
 
 void Census::Count(const Session& session, const ShardState& state) {
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
-  ++(session.connected() ? kind.connected : kind.offline);
+  if (session.of_queue()) {
+    figures_.declared_queues[std::string(session::QueueNameOf(session.client_id()))] = {
+        session.waiting_messages(), session.held_bytes(), session.queued_since()};
+  } else {
+    ++(session.connected() ? kind.connected : kind.offline);
+  }
   kind.subscriptions += session.subscriptions.size();
   if (session.shares) {
     for (const auto& [filter, handle] : session.subscriptions)

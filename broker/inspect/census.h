@@ -11,6 +11,7 @@
 #include <map>
 #include <vector>
 
+#include <string>
 #include "broker/inspect/dropping_client.h"
 #include "broker/shard/state.h"
 
@@ -22,6 +23,12 @@ struct CensusFigures {
     uint64_t offline = 0;
     uint64_t subscriptions = 0;
   };
+  struct Queue {
+    uint64_t messages = 0;
+    uint64_t bytes = 0;
+    TimeMs since = kNever;
+  };
+  std::map<std::string, Queue> declared_queues;  // by name
   Kind transient;
   Kind durable;
   uint64_t shared_subscriptions = 0;  // of those

@@ -60,6 +60,7 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.subscriptions = session.subscriptions.size();
   row.queued_messages = session.waiting_messages();
   row.queued_bytes = QueuedBytesOf(session);
+  row.queued_since = session.queued_since();
   if (session.outbound_if_any() != nullptr) row.inflight = session.outbound_if_any()->in_flight();
   if (session.notes_if_any() != nullptr) row.dropped_messages = session.notes_if_any()->dropped;
   const Connection* const connection = ConnectionOf(session, state);

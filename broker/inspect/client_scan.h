@@ -70,6 +70,7 @@ struct ClientRow {
   uint64_t subscriptions = 0;
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
+  TimeMs queued_since = kNever;
   uint64_t inflight = 0;
   uint64_t dropped_messages = 0;               // see QueueNotes
   std::optional<session::LastSeen> last_seen;  // of an offline client

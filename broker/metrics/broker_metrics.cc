@@ -80,6 +80,24 @@ void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
                 figures, "result", &ListenerStats::authentications, kAuthResultNames);
 }
 
+double AgeInSeconds(TimeMs since, TimeMs now) {
+  return since >= now ? 0 : static_cast<double>(now - since) * kMilli;
+}
+
+void AddDeclaredQueues(const shard::inspect::CensusFigures& census, TimeMs now, Sheet* sheet) {
+  Family messages = sheet->Gauge("skeinmq_work_queue_messages",
+                                 "Jobs that wait in a declared queue of this node.");
+  for (const auto& [name, queue] : census.declared_queues)
+    messages.Set({{"queue", name}}, Value(queue.messages));
+  Family bytes = sheet->Gauge("skeinmq_work_queue_bytes", "Bytes of the jobs that wait.");
+  for (const auto& [name, queue] : census.declared_queues)
+    bytes.Set({{"queue", name}}, Value(queue.bytes));
+  Family age = sheet->Gauge("skeinmq_work_queue_oldest_age_seconds",
+                            "About how long the oldest job has waited on this node.");
+  for (const auto& [name, queue] : census.declared_queues)
+    age.Set({{"queue", name}}, AgeInSeconds(queue.since, now));
+}
+
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
   const shard::inspect::CensusFigures& census = figures.census;
   const std::array<std::pair<std::string, const shard::inspect::CensusFigures::Kind*>, 2> kinds = {
@@ -117,12 +135,10 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
     dropping.Set({{"client_id", client.client_id}, {"limit", std::string(client.limit)}},
                  client.dropped);
   }
-  const bool any = census.queued_since != kNever;
-  sheet->Gauge(
-      "skeinmq_queue_oldest_age_seconds",
-      "How long the oldest of them has waited, about; at most since the start.",
-      any ? static_cast<double>(std::max<TimeMs>(figures.now - census.queued_since, 0)) * kMilli
-          : 0);
+  sheet->Gauge("skeinmq_queue_oldest_age_seconds",
+               "How long the oldest of them has waited, about; at most since the start.",
+               AgeInSeconds(census.queued_since, figures.now));
+  AddDeclaredQueues(census, figures.now, sheet);
   sheet->Gauge("skeinmq_inflight_messages", "QoS 1 and 2 messages sent and not acknowledged.",
                census.inflight_messages);
   sheet->Gauge("skeinmq_retained_messages", "Retained messages; each node has them all.",

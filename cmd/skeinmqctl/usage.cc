@@ -44,6 +44,7 @@ constexpr std::string_view kExamples[] = {
     "clients kick pump-7",
     "clients delete pump-7",
     "clients delete-all --username pump-7",
+    "queues",
     "queue pump-7 --limit 5",
     "subscriptions --client pump-7",
     "events --kind client.refused --follow",

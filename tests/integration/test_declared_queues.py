@@ -12,6 +12,7 @@ from deployment import Deployment
 from hostile import collect
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
+from support import metrics
 from support.broker import wait_until
 from test_saved_files import check_config
 
@@ -303,3 +304,15 @@ def test_a_role_of_mosquitto_keeps_its_groups(tmp_path):
         ctl(node, "users", "import", tmp_path / "dynsec.json")
         assert api(node, "/api/v1/roles/worker")["rules"] == [{"deny": ["subscribe", "share"], "topics": ["#"], "groups": ["h"]},
                                                               {"allow": ["subscribe", "share"], "topics": ["a/#"], "groups": ["g"]}]
+
+
+def test_operators_see_the_jobs_that_wait(site):
+    def gauge(name):
+        return metrics.value(site.nodes[site.queue("shown")["owner"]], f"skeinmq_work_queue_{name}", queue="shown")
+    site.publish("shown", range(5))
+    queue = site.queue("shown")
+    wait_until(lambda: gauge("messages") == 5 and gauge("oldest_age_seconds") > 0, DEADLINE, "the metrics have the jobs")
+    assert gauge("bytes") == queue["queued_bytes"] > 0 and queue["queued_since"]
+    assert ["$queue/shown", queue["owner"], "5"] in [line.split()[:3] for line in ctl(site.node(), "queues").stdout.splitlines()]
+    jobs(site.worker("$queue/shown"), 5)
+    wait_until(lambda: gauge("messages") == gauge("bytes") == gauge("oldest_age_seconds") == 0, DEADLINE, "the queue is empty")

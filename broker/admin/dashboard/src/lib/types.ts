@@ -124,6 +124,7 @@ export interface Client {
   queued_messages: number;
   queued_bytes: number;
   inflight: number;
+  queued_since?: string | null;
   dropped_messages?: number;
   last_seen?: LastSeen | null;
   messages_in?: number | null; // from the client, on its current connection

@@ -41,6 +41,8 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
   );
 }
 
+const isQueue = (client: ClientDetail) => client.client_id.startsWith("$queue/");
+
 function FactsOf({ client }: { client: ClientDetail }) {
   const connection: [string, ComponentChildren][] = [
     ["Connected to", client.node ?? "–"],
@@ -52,7 +54,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
   return (
     <Facts
       rows={[
-        ["State", <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
+        ["State", isQueue(client) ? "work queue" : <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
         ...(client.connected ? connection : []),
         ["User", client.username ?? "–"],
         ["MQTT", client.protocol_version ?? "–"],
@@ -220,6 +222,7 @@ async function readClient(id: string, signal: AbortSignal): Promise<Reading> {
 function Summary({ id, reading: { client, username, last_seen, problems = [], silent_nodes } }: { id: string; reading: Reading }) {
   if (problems.length > 0) return <ProblemSentences id={id} username={username} problems={problems} />;
   if (silent_nodes?.length) return null;
+  if (client && isQueue(client)) return <p class="notice notice-good">This work queue holds {plural(client.queued_messages, "job")}.</p>;
   if (client?.connected) return <p class="notice notice-good">This client is connected, and no problem is known.</p>;
   if (!client && !last_seen) return <Empty>The cluster has no session and no recent record of this client id.</Empty>;
   return (

@@ -1,8 +1,9 @@
-// All subscriptions of the cluster, with their clients.
+// All subscriptions of the cluster, with their clients, and the declared queues.
 import { ask } from "../lib/api";
+import { ago, bytes, count } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
-import type { Subscription } from "../lib/types";
+import type { Client, Subscription } from "../lib/types";
 import { Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
 import { ClientLink, Pages, Table, type Column } from "../ui/table";
 
@@ -24,6 +25,20 @@ const COLUMNS: Column<Row>[] = [
   { title: "Node", wide: true, class: "nowrap", cell: (row) => row.node },
 ];
 
+const QUEUE_COLUMNS: Column<Client>[] = [
+  { title: "Work queue", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
+  { title: "Jobs", number: true, cell: (row) => count(row.queued_messages) },
+  { title: "Size", number: true, wide: true, cell: (row) => bytes(row.queued_bytes) },
+  { title: "Oldest", class: "nowrap", cell: (row) => ago(row.queued_since) },
+];
+
+function WorkQueues() {
+  const { data } = usePoll("work queues", (signal) =>
+    ask<{ clients: Client[] }>("clients", { parameters: { prefix: "$queue/", limit: 1_000 }, signal }), 5_000);
+  if (!data?.clients.length) return null;
+  return <Table label="Work queues" columns={QUEUE_COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />;
+}
+
 export function SubscriptionsScreen({ route }: { route: Route }) {
   const filters = useSettled(JSON.stringify(route.query));
   const { filter, client } = JSON.parse(filters) as Record<string, string>;
@@ -35,6 +50,7 @@ export function SubscriptionsScreen({ route }: { route: Route }) {
   return (
     <>
       <Title>Subscriptions</Title>
+      <WorkQueues />
       <form class="filters" role="search" aria-label="Subscriptions" onSubmit={(event) => event.preventDefault()}>
         <Field id="filter" label="Exactly this topic filter" value={route.query.filter ?? ""} onInput={set("filter")} mono />
         <Field id="client" label="Client id" value={route.query.client ?? ""} onInput={set("client")} mono />
