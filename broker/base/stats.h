@@ -292,6 +292,7 @@ struct alignas(64) ShardStats {
   // --- wills, shared groups, retained messages
   Counter wills_sent;
   Counter messages_redispatched;  // a member of a shared group went, another one has its message
+  Counter jobs_reclaimed;         // from a member that lags or has unsubscribed
 
   // --- the cluster
   Gauge held_publishes;   // wait in memory for partitions that are not served now

@@ -157,8 +157,14 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   session.connected_at = std::min(image.disconnected_at, env_.now);
   if (!session.of_queue()) session.last_seen = TakeLastSeen(image, env_.now);
   journal_.SkipKeyNumbers(image.key.number);
-  for (const auto& [filter, options] : image.subscriptions)
-    AddSubscription(session, filter, options);
+  for (const auto& [filter, options] : image.subscriptions) {
+    if (options.left) {
+      session.shares = true;
+      reclaimer_.OnLeft(session, filter, image.last_sequence);
+    } else {
+      AddSubscription(session, filter, options);
+    }
+  }
   session.RestoreSequence(image.last_sequence);
   session.stored.messages = image.queued_messages;
   session.stored.cursor.Seek(image.first_sequence);

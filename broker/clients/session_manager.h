@@ -11,6 +11,7 @@
 #include "broker/clients/presence.h"
 #include "broker/clients/wills.h"
 #include "broker/groups/ended_sessions.h"
+#include "broker/groups/job_reclaimer.h"
 #include "broker/queues/stored_queues.h"
 #include "broker/routes/route_replica.h"
 #include "broker/shard/services.h"
@@ -25,10 +26,12 @@ class SessionManager final : public Module,
   static constexpr TimeMs kPauseMs = 50;
 
   SessionManager(Uses uses, queues::StoredQueues* stored, groups::EndedSessions* ended,
-                 routes::RouteReplica* routes, Wills* wills, Presence* presence)
+                 groups::JobReclaimer* reclaimer, routes::RouteReplica* routes, Wills* wills,
+                 Presence* presence)
       : Uses(uses),
         stored_(*stored),
         ended_(*ended),
+        reclaimer_(*reclaimer),
         routes_(*routes),
         wills_(*wills),
         presence_(*presence) {}
@@ -73,6 +76,7 @@ class SessionManager final : public Module,
 
   queues::StoredQueues& stored_;
   groups::EndedSessions& ended_;
+  groups::JobReclaimer& reclaimer_;
   routes::RouteReplica& routes_;
   Wills& wills_;
   Presence& presence_;

@@ -120,6 +120,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     env_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
   }
+  if (changed && !subscriptions_.IsPlain(filter)) OnJoined(session, entry, existed);
   if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);
   // Also for a filter that was known: the one who brought it may still be waiting for the other
   // shards, or for the disk.
@@ -136,6 +137,24 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
   granted->push_back({entry.filter, replay});
   return static_cast<ReasonCode>(entry.qos);
+}
+
+void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEntry& entry,
+                                bool existed) {
+  if (existed) routes_.OnGroup(entry.filter, cluster_.RouteTo(session.key));
+  reclaimer_.OnSubscribed(session, entry.filter);
+  const bool worker = entry.qos != Qos::kAtMostOnce;
+  if ((worker && (session.recorded() || copies_.CanKeep(session))) ||
+      !workers_.IsStored(*subscriptions_.FindShared(entry.filter)) ||
+      !env_.client_log.Admits(ClientLog::Kind::kQueue,
+                              {{}, session.user_name(), session.client_id()}, env_.now))
+    return;
+  constexpr std::string_view kNoPartitionText =
+      "the member's thread serves no partition to store its jobs in: use a durable session";
+  env_.Log(LogLevel::kWarn, "group.member_skipped",
+           {{"client_id", session.client_id()},
+            {"group", entry.filter},
+            {"reason", worker ? kNoPartitionText : groups::kNoWorkerText}});
 }
 
 ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,
@@ -226,19 +245,24 @@ ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filt
         routing::ValidateTopicFilter(filter, UINT32_MAX) == routing::FilterError::kOk;
     return valid ? ReasonCode::kNoSubscriptionExisted : ReasonCode::kTopicFilterInvalid;
   }
+  const bool shared = filter.starts_with("$share/");
+  const bool has_jobs = shared && reclaimer_.OnUnsubscribing(session, id);
   routes_.OnUnsubscribing(session, id);
   subscriptions_.Remove(known->second);
   session.subscriptions.erase(known);
   session.subscription_bytes -= static_cast<uint32_t>(filter.size());
   env_.stats.subscriptions.Add(-1);
-  const bool shared = filter.starts_with("$share/");
-  if (shared) ended_.OnUnsubscribed(&session, filter);
+  if (shared && !has_jobs) ended_.OnUnsubscribed(&session, filter);
   // From UNSUBACK on this shard is sent nothing for the group that is another member's, so the
   // group's order holds; and nobody keeps what is published later for a session that may subscribe
   // again.
   if (shared || (cluster_.clustered() && session.recorded()))
     gate->routes = cluster_.route_sequence() + 1;
-  journal_.Record(session, session::Unsubscribed{filter}, gate);
+  if (has_jobs) {
+    journal_.Record(session, session::Subscribed{filter, {.left = true}}, gate);
+  } else {
+    journal_.Record(session, session::Unsubscribed{filter}, gate);
+  }
   return ReasonCode::kSuccess;
 }
 

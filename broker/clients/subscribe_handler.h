@@ -24,12 +24,17 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                                       SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
  public:
   SubscribeHandler(Uses uses, Access* access, routes::RouteReplica* routes,
-                   groups::EndedSessions* ended, publish::Promises* promises, Lifecycle* lifecycle,
+                   groups::EndedSessions* ended, groups::JobReclaimer* reclaimer,
+                   groups::Workers* workers, const groups::JobCopies* copies,
+                   publish::Promises* promises, Lifecycle* lifecycle,
                    retained::RetainedReplay* replay)
       : Uses(uses),
         access_(*access),
         routes_(*routes),
         ended_(*ended),
+        reclaimer_(*reclaimer),
+        workers_(*workers),
+        copies_(*copies),
         promises_(*promises),
         lifecycle_(*lifecycle),
         replay_(*replay) {}
@@ -57,6 +62,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,
                              uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
   mqtt::ReasonCode Unsubscribe(session::Session& session, std::string_view filter, Gate* gate);
+  // The session has joined a shared group, or changed its QoS there.
+  void OnJoined(const session::Session& session, const mqtt::SubscribeEntry& entry, bool existed);
   void TraceSubscribe(const session::Session& session, const mqtt::SubscribeEntry& entry,
                       mqtt::ReasonCode reason);
   void Refuse(Connection& connection, const mqtt::Error& error) {
@@ -66,6 +73,9 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   Access& access_;
   routes::RouteReplica& routes_;
   groups::EndedSessions& ended_;
+  groups::JobReclaimer& reclaimer_;
+  groups::Workers& workers_;
+  const groups::JobCopies& copies_;
   publish::Promises& promises_;
   Lifecycle& lifecycle_;
   retained::RetainedReplay& replay_;

@@ -18,25 +18,50 @@ bool BacklogOwners::IsOrdered(std::string_view group) const {
 // --- what happens to members ---
 
 void BacklogOwners::OnSubscribed(const Session& session, FilterId group) {
-  if (session.connected()) return Touch(subscriptions_.text(group));
   const Handle member = session.subscriptions.at(group);
+  if (!workers_.enabled() && !std::exchange(lacks_flags_, true)) alarm_.SetNow();
+  NoteWaiting(member, session);
+  if (session.connected()) return Touch(subscriptions_.text(group));
+  if (session.of_queue()) declared_[group] = member;
   HolderOf(member, session);
   Enter(member, State::kRestored);
 }
 
 void BacklogOwners::OnUnsubscribing(const Session& session, FilterId group) {
   const Handle member = session.subscriptions.at(group);
-  const std::string_view text = subscriptions_.text(group);
-  if (!session.recorded() && subscriptions_.options(member).qos != Qos::kAtMostOnce &&
-      IsOrdered(text) &&
-      (subscriptions_.subscribers(group) > 1 || Survey(text).places.size() > 1)) {
-    departures_[std::string(text)] = {env_.now};
-    alarm_.SetNow();
-  }
+  if (!session.recorded() && subscriptions_.options(member).qos != Qos::kAtMostOnce)
+    BeginDeparture(group);
+  if (session.of_queue()) declared_.erase(group);
+  waiting_.erase(member);
+  unannounced_.erase(member);
   if (Find(member) == nullptr) return;
   Enter(member, State::kIdle);
   holders_.erase(member);
-  unannounced_.erase(member);
+}
+
+bool BacklogOwners::BeginDeparture(FilterId group) {
+  const std::string_view text = subscriptions_.text(group);
+  if (!IsOrdered(text) ||
+      (subscriptions_.subscribers(group) <= 1 && Survey(text).places.size() <= 1))
+    return false;
+  departures_[std::string(text)] = {env_.now};
+  alarm_.SetNow();
+  return true;
+}
+
+void BacklogOwners::CheckVersion() {
+  constexpr TimeMs kCheckMs = 250;
+  if (!lacks_flags_) return;
+  if (!workers_.enabled()) return alarm_.SetAt(env_.now + kCheckMs);
+  lacks_flags_ = false;
+  sessions_.ForEach([this](const Session& session) {
+    if (!session.shares) return;
+    for (const auto& [filter, member] : session.subscriptions) {
+      if (subscriptions_.IsPlain(filter)) continue;
+      unannounced_.insert(member);
+      NoteWaiting(member, session);
+    }
+  });
 }
 
 void BacklogOwners::OnPresence(const Session& session, FilterId group) {
@@ -46,7 +71,7 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
   const State before = StateOf(member);
   if (session.connected()) {
     if (before != State::kIdle && before != State::kMoving) Enter(member, State::kIdle);
-    return;
+    return NoteWaiting(member, session);
   }
   if (subscriptions_.options(member).qos == Qos::kAtMostOnce) return;
   Holder& holder = HolderOf(member, session);
@@ -74,6 +99,11 @@ void BacklogOwners::OnQueued(const routing::Subscriber& member, const Session& s
     holder.unwanted = true;
   } else {
     holder.last = session.last_sequence();
+  }
+  if (holder.state == State::kUnwanted && as != State::kUnwanted && session.of_queue()) {
+    constexpr TimeMs kRetryMs = 1'000;  // each try rewrites the unwanted jobs
+    TimeMs& retry_at = groups_.find(GroupOf(member.handle))->second.retry_at;
+    retry_at = std::min(retry_at, env_.now + kRetryMs);
   }
   if (holder.state != State::kIdle) return;
   Set(member.handle, as);
@@ -109,7 +139,7 @@ void BacklogOwners::Set(Handle member, State state, bool pausing) {
   holder.pausing = pausing;
   holder.present_since = kNever;
   Enter(member, state);
-  if (!IsOrdered(GroupOf(member))) return;
+  if (!IsOrdered(GroupOf(member)) && !sessions_.Find(holder.session)->of_queue()) return;
   unannounced_.insert(member);
   alarm_.SetNow();
 }
@@ -122,6 +152,7 @@ void BacklogOwners::Enter(Handle member, State state) {
   auto& by_state = group->second.by_state;
   if (before != State::kIdle) by_state[static_cast<size_t>(before)].erase(member);
   if (state != State::kIdle) by_state[static_cast<size_t>(state)].insert(member);
+  if (before == State::kUnwanted) group->second.retry_at = kNever;
   if (state == State::kUnwanted)
     group->second.unwanted_by = Survey(text).connected_digest + permissions_.epoch();
   Touch(text);
@@ -184,19 +215,51 @@ uint32_t BacklogOwners::WeightOf(std::string_view group, routing::Destination to
     weight.holders += state == State::kHolding ? 1 : 0;
     weight.receivers += state == State::kReceiving ? 1 : 0;
   }
+  if (workers_.enabled()) AddFlags(id, to, without, &weight);
   return any ? weight.Encode() : 0;
+}
+
+void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Session* without,
+                             GroupWeight* weight) const {
+  const routing::Subscriber* queue = nullptr;
+  routing::Fullness fullness = routing::Fullness::kDisk;
+  uint32_t connected = 0;
+  uint32_t lagging = 0;
+  for (const routing::Subscriber& member : subscriptions_.members(group)) {
+    const Session& session = sessions_[member.session];
+    if (&session == without || cluster_.RouteTo(session.key) != to || !IsWorker(member)) continue;
+    if (session.of_queue()) queue = &member;
+    weight->stored |= session.recorded();
+    fullness = std::min(fullness, session.fullness);
+    connected += session.connected() ? 1 : 0;
+    lagging += session.connected() && session.lagging ? 1 : 0;
+  }
+  const bool ordered = IsOrdered(subscriptions_.text(group));
+  weight->watching = weight->connected > 0 && connected == 0;
+  weight->lagging = !ordered && connected > 0 && lagging == connected;
+  if (weight->stored) weight->fullness = fullness;
+  if (queue == nullptr) return;
+  weight->declared = true;
+  weight->fullness = sessions_[queue->session].fullness;
+  if (!ordered) weight->holders = PrecedenceOf(queue->handle) > 0 ? 1 : 0;
 }
 
 GroupSurvey BacklogOwners::Survey(std::string_view group) const {
   GroupSurvey survey;
   const auto add = [&](routing::Destination to, uint32_t encoded) {
-    const GroupWeight weight = GroupWeight::Decode(encoded);
+    GroupWeight weight = GroupWeight::Decode(encoded);
+    // A full disk does not stop a move, see Publication::frees_disk.
+    const bool full = routing::Refuses(weight.fullness) &&
+                      weight.fullness != routing::Fullness::kDisk && !weight.declared &&
+                      !weight.has_backlog();
+    if (full || (weight.watching && survey.traits.stored)) weight.connected = 0;
     const session::PartitionId partition = ClusterMap::PartitionOf(to);
     const bool served = ClusterMap::IsPartition(to)
                             ? cluster_.IsServed(partition) && !cluster_.starved().Has(partition)
                             : cluster_.IsUp(ClusterMap::AddressOf(to));
     survey.places.push_back({to, weight, served});
     if (!served) return;
+    survey.any_ready |= weight.connected > 0 && !weight.watching && !weight.lagging;
     survey.sum.connected += weight.connected;
     survey.sum.holders += weight.holders;
     survey.sum.receivers += weight.receivers;
@@ -207,12 +270,15 @@ GroupSurvey BacklogOwners::Survey(std::string_view group) const {
   };
   if (!cluster_.has_others()) {  // a single shard keeps no routes
     const routing::Destination here = ClusterMap::ToRoute(cluster_.self());
-    if (const uint32_t weight = WeightOf(group, here, nullptr); weight != 0) add(here, weight);
+    const uint32_t weight = WeightOf(group, here, nullptr);
+    survey.traits.Add(GroupWeight::Decode(weight));
+    if (weight != 0) add(here, weight);
     return survey;
   }
   const NodeRoutes::View routes = env_.Routes();
   if (const routing::RouteTable::SharedRoute* const route = routes->FindShared(group)) {
     survey.number = route->number;
+    survey.traits = routing::GroupTraits::Of(route->shares);
     for (const routing::RouteTable::Share& share : route->shares)
       add(share.destination, share.weight);
   }

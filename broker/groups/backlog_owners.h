@@ -17,6 +17,8 @@
 
 #include "absl/container/node_hash_map.h"
 #include "broker/groups/alarm.h"
+#include "broker/groups/job_range.h"
+#include "broker/groups/workers.h"
 #include "broker/routing/group_weight.h"
 #include "broker/shard/services.h"
 
@@ -32,7 +34,9 @@ struct GroupSurvey {
   std::vector<Place> places;
   uint32_t number = 0;  // see SharedRoute
 
-  // These two cover only the served places.
+  routing::GroupTraits traits;
+  // The rest covers only the served places. In a stored group, only workers count as connected.
+  bool any_ready = false;  // a connected worker does not lag
   routing::GroupWeight sum;
   uint64_t connected_digest = 0;
 };
@@ -49,12 +53,9 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
     kUnwanted,   // offline, with messages that none of the connected members may have
     kIdle,
   };
-  struct Holder {
+  struct Holder : JobRange {
     SessionRef session;
     State state = State::kIdle;
-    // The range of queue sequences that holds all messages that may move.
-    uint64_t from = 0;
-    uint64_t last = 0;
     // Since when the member has been connected or receiving. kNever: since its last CONNECT.
     TimeMs present_since = kNever;
     bool pausing = false;   // see GroupWeight
@@ -64,6 +65,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   struct Group {
     std::array<std::set<Handle>, static_cast<size_t>(State::kIdle)> by_state;
     uint64_t unwanted_by = 0;  // digest of the connected members and access rules at kUnwanted
+    TimeMs retry_at = kNever;  // the declared queue has new jobs behind its unwanted ones
 
     const std::set<Handle>& in(State state) const { return by_state[static_cast<size_t>(state)]; }
   };
@@ -73,10 +75,11 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
     TimeMs since = kNever;
     uint64_t route = 0;  // the RouteChange that announces the pause; 0: not known yet
   };
-  // Groups that pause because a transient member has left: its messages go to the others first.
+  // Groups that pause because a member has left: its messages go to the others first.
   using Departures = std::map<std::string, Pause, std::less<>>;
 
-  BacklogOwners(Uses uses, Alarm* alarm) : Uses(uses), alarm_(*alarm) {}
+  BacklogOwners(Uses uses, const Workers* workers, Alarm* alarm)
+      : Uses(uses), workers_(*workers), alarm_(*alarm) {}
 
   // Returns false if the cluster may have nodes too old to move backlogs.
   bool BacklogsMove() const {
@@ -91,7 +94,12 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   // The member was given a group message. as: its new state, if it is offline and was idle.
   void OnGiven(const routing::Subscriber& member, const session::Session& session, State as) {
     if (!session.connected() || session.stored.moving > 0) OnQueued(member, session, as);
+    NoteWaiting(member.handle, session);
   }
+  // A member is about to leave. Returns true if its group pauses until its jobs have moved.
+  bool BeginDeparture(routing::FilterId group);
+  // Once the cluster has work queues, outdates the routes that were announced without their flags.
+  void CheckVersion();
 
   // Returns null if the member has never held a backlog.
   Holder* Find(Handle member);
@@ -111,6 +119,12 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   // ever since, 1 if it began to receive later, else 0.
   uint8_t SeniorityOf(Handle member, const session::Session& session, TimeMs since) const;
 
+  // Returns this shard's declared queue of the group, or null.
+  const Handle* DeclaredQueueOf(const routing::SharedGroup& group) const {
+    const auto found = declared_.find(group.id);
+    return found == declared_.end() ? nullptr : &found->second;
+  }
+
   // Returns the encoded weight of this shard's members at `to`, except `without`; 0 if none.
   uint32_t WeightOf(std::string_view group, routing::Destination to,
                     const session::Session* without) const;
@@ -121,19 +135,31 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   std::set<std::string> TakeTouched() { return std::exchange(touched_, {}); }
   // Members whose routes Set() has outdated.
   std::set<Handle> TakeUnannounced() { return std::exchange(unannounced_, {}); }
+  // Connected members for which new jobs may wait.
+  std::set<Handle> TakeWaiting() { return std::exchange(waiting_, {}); }
 
  private:
+  void NoteWaiting(Handle member, const session::Session& session) {
+    if (session.connected() && session.has_queued() && waiting_.insert(member).second)
+      alarm_.SetNow();
+  }
+  void AddFlags(routing::FilterId group, routing::Destination to, const session::Session* without,
+                routing::GroupWeight* weight) const;
   void OnQueued(const routing::Subscriber& member, const session::Session& session, State as);
   bool FindBacklog(std::string_view group) const;
   Holder& HolderOf(Handle member, const session::Session& session);
   void Enter(Handle member, State state);
 
+  const Workers& workers_;
   Alarm& alarm_;
   absl::node_hash_map<Handle, Holder> holders_;
   Groups groups_;
   Departures departures_;
   std::set<std::string> touched_;
   std::set<Handle> unannounced_;
+  std::set<Handle> waiting_;
+  std::map<routing::FilterId, Handle> declared_;
+  bool lacks_flags_ = false;  // see CheckVersion()
 };
 
 }  // namespace skein::shard::groups

@@ -42,9 +42,11 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
   candidates.ordered = owners_.IsOrdered(offer.group);
   candidates.group = *group;
   candidates.group.next = turn_;
+  const routing::GroupTraits traits = owners_.Survey(offer.group).traits;
+  candidates.stored = traits.stored || (offer.stored && traits.has_worker());
   const auto is_out = [&](const routing::Subscriber& member) {
     const session::Session& session = sessions_[member.session];
-    if (!cluster_.Serves(session.key)) return true;
+    if (!cluster_.Serves(session.key) || (candidates.stored && !IsWorker(member))) return true;
     if (offer.paced && session.connected() && session.has_queued())
       candidates.behind.insert(member.session);
     if (offer.kind == GroupOffer::Kind::kAnybody) return false;
@@ -70,11 +72,14 @@ GroupAnswer::Verdict BacklogReceiver::Accept(const GroupOffer& offer,
   const routing::Subscriber* const member =
       picker_.PickMember(&candidates->group, message, assess, /*ranked=*/true);
   if (member == nullptr) return GroupAnswer::Verdict::kUnwanted;
-  if (candidates->behind.contains(member->session) || !HasRoomFor(*member, message))
-    return GroupAnswer::Verdict::kBusy;
+  if (!Takes(offer, *candidates, *member, message)) return GroupAnswer::Verdict::kBusy;
   session::Session& session = sessions_[member->session];
   publish::Publication publication{entry.message, nullptr, nullptr, &candidates->group.name};
   publication.dedup.id = entry.dedup_id;
+  publication.stored_job = candidates->stored && !session.recorded();
+  publication.frees_disk = workers_.enabled();
+  if (tracing_.on()) [[unlikely]]
+    tracing_.Note(trace::Step::kPicked, session, message, "from the backlog of " + offer.group);
   deliverer_.Offer(&publication, session, member->qos(),
                    message.retain() && member->retain_as_published(), IdentifiersOf(*member));
   deliverer_.Remember(&publication);
@@ -95,9 +100,10 @@ Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candid
                                        : qos != Qos::kAtMostOnce;
   if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
   member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
+  if (session.of_queue()) member.state = MemberState::kQueue;
   if (!candidates.ordered) {
-    if (candidates.behind.contains(subscriber.session) || !HasRoomFor(subscriber, message))
-      member.state = MemberState::kFull;
+    if (session.connected() && !workers_.IsReady(session)) member.state = MemberState::kBusy;
+    if (!Takes(offer, candidates, subscriber, message)) member.state = MemberState::kFull;
   } else if (offer.kind == GroupOffer::Kind::kConnected) {
     member.precedence = owners_.SeniorityOf(subscriber.handle, session, offer.since);
   } else {
@@ -106,13 +112,28 @@ Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candid
   return member;
 }
 
+bool BacklogReceiver::Takes(const GroupOffer& offer, const Candidates& candidates,
+                            const routing::Subscriber& subscriber,
+                            const mqtt::Message& message) const {
+  if (!HasRoomFor(subscriber, message)) return false;
+  if (!workers_.enabled()) return !candidates.behind.contains(subscriber.session);
+  const session::Session& session = sessions_[subscriber.session];
+  if (candidates.stored && !session.recorded() && !copies_.CanKeep(session)) return false;
+  if (workers_.IsReady(session)) return true;
+  if (candidates.stored && journal_.disk_full()) return false;
+  if (candidates.ordered || !session.connected()) return true;
+  const session::Outbound* const outbound = session.outbound_if_any();
+  if (outbound == nullptr || outbound->moved_at() <= env_.now - kHungMs) return false;
+  return !offer.paced || session.waiting_messages() < kPrefetchedJobs;
+}
+
 bool BacklogReceiver::HasRoomFor(const routing::Subscriber& subscriber,
                                  const mqtt::Message& message) const {
   const session::Session& session = sessions_[subscriber.session];
-  const publish::Judgement judgement =
-      publish::JudgeDelivery(session, publish::ServingConnection(connections_, session), message,
-                             std::min(message.qos(), subscriber.qos()), IdentifiersOf(subscriber),
-                             env_.limits, session.recorded() && journal_.disk_full());
+  const publish::Judgement judgement = publish::JudgeDelivery(
+      session, publish::ServingConnection(connections_, session), message,
+      std::min(message.qos(), subscriber.qos()), IdentifiersOf(subscriber), env_.limits,
+      session.recorded() && journal_.disk_full() && !workers_.enabled());
   if (judgement.verdict != publish::Verdict::kQueue)
     return judgement.verdict == publish::Verdict::kSend;
   if (judgement.room != session::Room::kFree || routing::Refuses(session.fullness)) return false;

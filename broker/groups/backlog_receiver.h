@@ -20,18 +20,23 @@ namespace skein::shard::groups {
 
 class BacklogReceiver final : public Module,
                               private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
-                                           SessionTable, SubscriptionTable, Quota> {
+                                           SessionTable, SubscriptionTable, Quota, Tracing> {
  public:
   static constexpr uint64_t kMemoryParts = 2;
+  // A member whose full window has not moved for so long gets no job of an unordered group.
+  static constexpr TimeMs kHungMs = 250;
 
   BacklogReceiver(Uses uses, clients::Access* access, publish::Deliverer* deliverer,
-                  publish::AckTracker* tracker, SharePicker* picker, BacklogOwners* owners)
+                  publish::AckTracker* tracker, SharePicker* picker, BacklogOwners* owners,
+                  const Workers* workers, const JobCopies* copies)
       : Uses(uses),
         access_(*access),
         deliverer_(*deliverer),
         tracker_(*tracker),
         picker_(*picker),
-        owners_(*owners) {}
+        owners_(*owners),
+        workers_(*workers),
+        copies_(*copies) {}
 
   void OnMail(ShardAddress from, const GroupOffer& offer);
 
@@ -40,7 +45,8 @@ class BacklogReceiver final : public Module,
   struct Candidates {
     routing::SharedGroup group;
     bool ordered = false;
-    absl::flat_hash_set<SessionSlot> behind;  // members that are too far behind for a paced offer
+    bool stored = false;
+    absl::flat_hash_set<SessionSlot> behind;  // below cluster version 3, for a paced offer
   };
 
   Candidates CandidatesFor(const GroupOffer& offer) const;
@@ -48,6 +54,8 @@ class BacklogReceiver final : public Module,
                               Candidates* candidates);
   Member Assess(const GroupOffer& offer, const Candidates& candidates,
                 const routing::Subscriber& subscriber, const mqtt::Message& message);
+  bool Takes(const GroupOffer& offer, const Candidates& candidates,
+             const routing::Subscriber& subscriber, const mqtt::Message& message) const;
   bool HasRoomFor(const routing::Subscriber& subscriber, const mqtt::Message& message) const;
 
   clients::Access& access_;
@@ -55,6 +63,8 @@ class BacklogReceiver final : public Module,
   publish::AckTracker& tracker_;
   SharePicker& picker_;
   BacklogOwners& owners_;
+  const Workers& workers_;
+  const JobCopies& copies_;
   uint32_t turn_ = 0;  // see SharedGroup::next
 };
 

@@ -28,10 +28,11 @@ uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
 // --- what comes ---
 
 bool EndedSessions::TakeOver(Session* session) {
-  if (!session->shares) return false;
+  if (!session->shares || session->of_queue()) return false;
   if (!session->recorded()) {
     if (Outbound* const outbound = session->outbound_if_any())
-      Keep(*session, outbound->TakeShared());
+      Adopt(session, outbound->TakeShared());
+    copies_.Discard(session);
     return false;
   }
   stored_.Unload(session);
@@ -50,20 +51,14 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
   Outbound* const outbound = session->outbound_if_any();
   // Where nobody else is left it may as well have what waits.
   if (outbound == nullptr || session->recorded() || !dispatcher_.HasMembers(filter)) return;
-  Keep(*session, outbound->TakeWaiting(filter));
+  Adopt(session, outbound->TakeWaiting(filter));
 }
 
 EndedSessions::Queue& EndedSessions::AddFor(const Session& session, bool stored) {
-  session::SessionKey key;
-  if (stored) {
-    // The number names its QoS 2 messages, and a single node would use it again after a restart.
-    journal_.SkipEarlierKeyNumbers();
-    key = {session.key.partition, journal_.NewKeyNumber()};
-    journal_.Append(
-        key, session::Connected{
-                 session.client_id(), 0, session.version, {}, std::string(session.user_name())});
-    journal_.Append(key, session::Disconnected{env_.now, 0, kNever});
-  }
+  const session::SessionKey beside = session.recorded() ? session.key : JobCopies::KeyOf(session);
+  const session::SessionKey key =
+      stored && beside.number != 0 ? CreateJobQueue(&journal_, beside.partition, session, env_.now)
+                                   : session::SessionKey();
   return Add(key, 1, session.client_id(), session.user_name());
 }
 
@@ -75,15 +70,16 @@ void EndedSessions::Store(const session::Enqueued& record, Queue* queue) {
     queue->charge->payloads().Add(session::PayloadOf(record.sequence, *record.message));
 }
 
-void EndedSessions::Adopt(const Session& session,
-                          const std::vector<session::StoredDelivery>& entries,
+void EndedSessions::Adopt(Session* session, const std::vector<session::StoredDelivery>& entries,
                           std::shared_ptr<Pace> pace, std::function<void()> done) {
-  Queue& queue = AddFor(session, /*stored=*/true);
+  Queue& queue = AddFor(*session, /*stored=*/true);
   uint64_t sequence = 0;
   for (const session::StoredDelivery& entry : entries) {
     const auto cost = static_cast<uint32_t>(entry.cost);
     Store({++sequence, entry.message, {}, entry.qos, false, 0, entry.share, cost}, &queue);
+    stored_.Remove(session, entry);
   }
+  quota_.Review(*session);
   queue.pace = std::move(pace);
   queue.done = std::move(done);
 }
@@ -91,8 +87,7 @@ void EndedSessions::Adopt(const Session& session,
 bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
   if (!dispatcher_.HasMembers(delivery.share.text())) return false;
   if (returns_.session != session.token() || !queues_.contains(returns_.queue)) {
-    AddFor(session, session.recorded() && owners_.BacklogsMove()).unwanted =
-        DropReason::kNotAuthorized;
+    AddFor(session, owners_.BacklogsMove()).unwanted = DropReason::kNotAuthorized;
     returns_ = {last_id_, session.token(), 0};
   }
   Queue& queue = queues_.at(returns_.queue);
@@ -144,23 +139,44 @@ void EndedSessions::Append(const Delivery& delivery, Queue* queue) {
   queue->unstored.push_back({delivery.message, delivery.share, delivery.cost});
 }
 
-void EndedSessions::Keep(const Session& session, std::vector<Delivery> deliveries) {
+void EndedSessions::Adopt(Session* session, const std::vector<Delivery>& deliveries,
+                          std::function<void()> done) {
   if (deliveries.empty()) return;
-  Queue& queue = AddFor(session, /*stored=*/false);
+  const auto is_stored = [](const Delivery& each) { return each.sequence != 0; };
+  Queue& queue = AddFor(*session, std::any_of(deliveries.begin(), deliveries.end(), is_stored));
   queue.pace->offer = kPageMessages;
-  for (const Delivery& delivery : deliveries)
-    Append(delivery, &queue);
+  queue.done = std::move(done);
+  queue.of_transient = !session->recorded();
+  uint64_t sequence = 0;
+  uint64_t bytes = 0;
+  for (const Delivery& each : deliveries) {
+    if (!queue.stored()) {
+      Append(each, &queue);
+      continue;
+    }
+    Store({++sequence, each.message, {}, each.qos, false, 0, each.share, each.cost}, &queue);
+    // Without its LSN: if the old record were cancelled, a PUBACK would wait for neither record.
+    stored_.RemoveLoaded(session, {.cost = each.cost, .sequence = each.sequence});
+    if (queue.of_transient && sequence <= kPageMessages && bytes < kPageBytes)
+      queue.items.push_back({each.message, each.share, each.cost, sequence});
+    bytes += each.cost;
+  }
+  queue.cursor.Seek(queue.items.size() + 1);
+  queue.read_all = queue.items.size() == sequence;
+  quota_.Review(*session);
   // At once: what is on its way to the member that has left must not overtake these.
-  if (begun_ && agenda_.erase({env_.now, last_id_}) == 1) Advance(last_id_, &queue);
+  if (begun_ && !queue.done && agenda_.erase({env_.now, last_id_}) == 1) Advance(last_id_, &queue);
 }
 
-bool EndedSessions::HasUnstored(std::string_view group) const {
+bool EndedSessions::HasJobsOfTransient(std::string_view group) const {
   const auto has = [group](const std::deque<Item>& items) {
     return std::any_of(items.begin(), items.end(),
                        [group](const Item& item) { return item.group.text() == group; });
   };
   return std::any_of(queues_.begin(), queues_.end(), [&has](const auto& each) {
-    return !each.second.stored() && (has(each.second.items) || has(each.second.unstored));
+    const Queue& queue = each.second;
+    if (queue.stored() && !queue.of_transient) return false;
+    return !queue.read_all || has(queue.items) || has(queue.unstored);
   });
 }
 
@@ -217,6 +233,12 @@ void EndedSessions::CutItems(Queue* queue) {
   if (queue->charge->bytes() > queue->keep_bytes) return;
   queue->keep_bytes = UINT64_MAX;
   --cutting_;
+}
+
+bool EndedSessions::AwaitsMember(const Queue& queue, const Item& item) const {
+  const Session* const source = sessions_.Find(queue.client_id);
+  return queue.stored() && source != nullptr && source->recorded() && source->shares &&
+         env_.ClusterVersion() >= kWorkQueuesVersion && !dispatcher_.HasMembers(item.group.text());
 }
 
 bool EndedSessions::GivesUp(const Queue& queue) const {
@@ -320,7 +342,10 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
         {item.message, named ? DedupIdOfEntry(queue->key, item.sequence, *item.message) : 0});
   }
   GroupOffers::Terms terms;
-  terms.paced = queue->stored() && !owners_.IsOrdered(group) && !IsStalled(*queue);
+  // New jobs cannot starve a declared queue, because they enter it while the workers lag.
+  const bool starves = IsStalled(*queue) && !session::IsQueueId(queue->client_id);
+  terms.paced = (queue->stored() || queue->done) && !owners_.IsOrdered(group) && !starves;
+  terms.stored = queue->stored() && env_.ClusterVersion() >= kWorkQueuesVersion;
   terms.doubt_since = queue->doubt_since;
   terms.first = queue->pace->first;
   offers_.Give(group, std::move(entries), std::move(terms),
@@ -352,7 +377,8 @@ bool EndedSessions::Settle(Queue* queue) {
       ++taken;
       env_.stats.messages_redispatched.Add();
       Release(*queue, item);
-    } else if (fate == Fate::kNobody || (fate == Fate::kLater && gives_up)) {
+    } else if ((fate == Fate::kNobody && !AwaitsMember(*queue, item)) ||
+               (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);
     } else {
       left.push_back(std::move(item));

@@ -3,7 +3,7 @@
 // Purpose: what a session that ends had not acknowledged of its shared groups is given to other
 // members, wherever they are: what waited, and of QoS 1 also what was sent. A QoS 2 message that
 // was sent is not, for the client may have it [MQTT-4.8.2-5]. So is what a transient session has
-// waiting when it unsubscribes [MQTT-3.10.4-3], and what GroupBacklogs takes from offline members.
+// waiting when it unsubscribes [MQTT-3.10.4-3], and what GroupBacklogs and JobReclaimer take.
 // Stored messages stay in their queue, which has no session, until others have them: its records
 // end (session::Ended) after that, also when the process was ended meanwhile. So a crash loses
 // none; it may give one of QoS 1 twice, and those of QoS 2 have a deduplication id.
@@ -36,7 +36,8 @@
 
 namespace skein::shard::groups {
 
-class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal, Quota> {
+class EndedSessions final : public Module,
+                            private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
  public:
   static constexpr size_t kPages = 32;
   static constexpr uint32_t kPageMessages = 1'024;
@@ -57,13 +58,14 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
 
   EndedSessions(Uses uses, publish::Dispatcher* dispatcher, queues::StoredQueues* stored,
                 BacklogOwners* owners, GroupOffers* offers, queues::DropReport* report,
-                Alarm* alarm)
+                JobCopies* copies, Alarm* alarm)
       : Uses(uses),
         dispatcher_(*dispatcher),
         stored_(*stored),
         owners_(*owners),
         offers_(*offers),
         report_(*report),
+        copies_(*copies),
         alarm_(*alarm) {}
 
   // A session ends; its subscriptions are gone. Takes what others are to have out of its memory.
@@ -71,10 +73,13 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   bool TakeOver(session::Session* session);
   // A connected session has left a group.
   void OnUnsubscribed(session::Session* session, std::string_view filter);
-  // Writes the messages, which leave the session's queue in the same commit, to a queue of their
+  // Moves the messages from the session's stored queue, in one commit, to a queue of their
   // own. done: that queue has ended, or left with its partition.
-  void Adopt(const session::Session& session, const std::vector<session::StoredDelivery>& entries,
+  void Adopt(session::Session* session, const std::vector<session::StoredDelivery>& entries,
              std::shared_ptr<Pace> pace, std::function<void()> done);
+  // The same for messages that were taken out of the session's memory. done: may be empty.
+  void Adopt(session::Session* session, const std::vector<session::Delivery>& deliveries,
+             std::function<void()> done = {});
   // See Deliverer::ReturnToGroup. The message leaves the session's queue in the same commit.
   bool Return(const session::Session& session, const session::Delivery& delivery);
 
@@ -90,7 +95,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   // Gives what there is to give, and hears what became of it.
   void Run();
   // A transient session has left messages of the group that no other member has yet.
-  bool HasUnstored(std::string_view group) const;
+  bool HasJobsOfTransient(std::string_view group) const;
 
   // A stored queue, as the quota sees it.
   struct Charged {
@@ -128,6 +133,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
     TimeMs due = 0;  // its last place on the agenda
     session::Lsn after = {};
     bool read_all = false;
+    bool of_transient = false;
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
     std::deque<Item> items;      // a page
     std::deque<Item> unstored;   // behind it, of one that is in memory only
@@ -145,14 +151,15 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
 
   Queue& Add(const session::SessionKey& key, uint64_t next, std::string_view client_id,
              std::string_view user_name);
-  // An empty one in the store, in the session's partition; or in memory only.
+  // An empty one in the store, beside the session's queue or its JobCopies; or in memory only.
   Queue& AddFor(const session::Session& session, bool stored);
   void Store(const session::Enqueued& record, Queue* queue);
   // To a queue that is in memory only.
   void Append(const session::Delivery& delivery, Queue* queue);
-  void Keep(const session::Session& session, std::vector<session::Delivery> deliveries);
   void ReadPage(uint64_t id, Queue* queue);
   void CutItems(Queue* queue);
+  // The group has no member now, but the session that had its jobs lives on.
+  bool AwaitsMember(const Queue& queue, const Item& item) const;
   bool GivesUp(const Queue& queue) const;
   void Schedule(uint64_t id, TimeMs at);
   void Advance(uint64_t id, Queue* queue);
@@ -173,6 +180,7 @@ class EndedSessions final : public Module, private Uses<Env, ClusterMap, Journal
   BacklogOwners& owners_;
   GroupOffers& offers_;
   queues::DropReport& report_;
+  JobCopies& copies_;
   Alarm& alarm_;
   bool begun_ = false;
   absl::flat_hash_map<UserKey, uint64_t> unstored_bytes_;

@@ -4,14 +4,13 @@
 #include <utility>
 #include <vector>
 
-#include "broker/queues/queue_trimmer.h"
-
 namespace skein::shard::groups {
 
 using session::Session;
 using session::StoredDelivery;
 
 void GroupBacklogs::Run() {
+  owners_.CheckVersion();
   std::set<std::string> groups = owners_.TakeTouched();
   groups.merge(std::exchange(ending_, {}));
   for (const std::string& group : groups)
@@ -72,7 +71,8 @@ void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) 
   };
   add(State::kRestored);
   if (!survey.sum.moving) add(State::kReceiving);
-  if (found->second.unwanted_by != survey.connected_digest + permissions_.epoch())
+  if (found->second.unwanted_by != survey.connected_digest + permissions_.epoch() ||
+      found->second.retry_at <= env_.now)
     add(State::kUnwanted);
   for (const BacklogOwners::Handle member : members) {
     Holder& holder = *owners_.Find(member);
@@ -98,6 +98,7 @@ void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
     move.id = ++last_id_;
     move.member = member;
     move.session = ref;
+    owners_.Find(member)->in_run = false;
     move.ordered = owners_.IsOrdered(group);
     if (move.ordered) {
       // Another shard's time may be a tick ahead.
@@ -164,7 +165,9 @@ void GroupBacklogs::EndDepartures() {
   for (auto each = departures.begin(); each != departures.end();) {
     auto& [group, pause] = *each;
     if (pause.route == 0) pause.route = cluster_.route_sequence();
-    if (env_.now - pause.since < kMostPauseMs && (!IsKnown(pause) || ended_.HasUnstored(group))) {
+    const bool needed =
+        !IsKnown(pause) || ended_.HasJobsOfTransient(group) || reclaimer_.HasLeftJobs(group);
+    if (needed && env_.now - pause.since < kMostPauseMs) {
       paused_.Pause(group);
       ++each;
       continue;
@@ -195,11 +198,10 @@ void GroupBacklogs::Read(const std::string& group, Move* move) {
     return;
   }
   const Session& session = *sessions_.Find(move->session);
-  Holder& holder = *HolderOf(*move);
-  holder.from = std::max(holder.from, session.stored.cursor.next());
   move->phase = Move::Phase::kReading;
-  move->last = holder.last;
-  move->cursor.Seek(holder.from);
+  move->cursor.Seek(HolderOf(*move)->BeginPage(session));
+  // A page that has left a declared queue no longer counts in the queue's bounds and metrics.
+  pages_.messages = session.of_queue() ? move->pace->offer : EndedSessions::kPageMessages;
   journal_.queues().Read(session, session.stored.last_lsn, &move->cursor, &pages_,
                          [this, group, move](CursorPage* page) { OnPage(group, move, page); });
 }
@@ -216,41 +218,16 @@ void GroupBacklogs::OnPage(const std::string& group, Move* move, CursorPage* pag
 
 void GroupBacklogs::MovePage(const std::string& group, Move* move, session::QueuePage* page) {
   Session& session = *sessions_.Find(move->session);
-  session::StoredQueue& stored = session.stored;
-  Holder& holder = *HolderOf(*move);
-  bool at_head = holder.from <= std::max(stored.cursor.next(), stored.oldest);
-  holder.from = std::max(page->next, page->end ? move->last + 1 : 0);
-  std::vector<StoredDelivery> taken;
-  for (StoredDelivery& entry : page->entries) {
-    const bool waits = entry.packet_id == 0;
-    if (stored.messages == 0 || entry.sequence < stored.cursor.next() ||
-        (waits && entry.sequence < stored.oldest))
-      continue;
-    if (waits && at_head) queues::StoredQueues::SkipTo(&session, entry.sequence);
-    const bool moves = entry.share.text() == group && (waits || entry.qos != Qos::kExactlyOnce);
-    if (waits && moves && !at_head && !move->in_run) {
-      if (stored.holes >= queues::QueueTrimmer::kMostHoles) {
-        holder.from = entry.sequence;
-        holder.last = entry.sequence - 1;
-        break;
-      }
-      ++stored.holes;
-    }
-    if (waits) move->in_run = moves;
-    at_head &= moves || !waits;
-    if (moves) taken.push_back(std::move(entry));
-  }
+  const std::vector<StoredDelivery> taken =
+      HolderOf(*move)->TakeJobs(&session, group, page, /*with_sent=*/true);
   if (taken.empty()) return;
   move->phase = Move::Phase::kGiving;
-  ended_.Adopt(session, taken, move->pace, [this, group, id = move->id] {
+  ended_.Adopt(&session, taken, move->pace, [this, group, id = move->id] {
     const auto found = moves_.find(group);
     if (found == moves_.end() || found->second.id != id) return;
     found->second.phase = Move::Phase::kReady;
     owners_.Touch(group);
   });
-  for (const StoredDelivery& entry : taken)
-    stored_.Remove(&session, entry);
-  quota_.Review(session);
 }
 
 }  // namespace skein::shard::groups

@@ -5,8 +5,7 @@
 // that was sent stays [MQTT-4.8.2-4]. A move ends when its member returns or no other is connected.
 // An ordered move goes on, but blocks a returned member for kMostPauseMs at most. Thread: confined
 // to the shard. Limits: one move a group, kReads pages read at a time. Other shards' members are
-// polled every kPollMs, less often with thousands of groups. A queue gets QueueTrimmer::kMostHoles
-// gaps at most; the group's messages after the last gap stay with their member.
+// polled every kPollMs, less often with thousands of groups.
 #pragma once
 
 #include <cstdint>
@@ -19,16 +18,16 @@
 #include "broker/groups/alarm.h"
 #include "broker/groups/backlog_owners.h"
 #include "broker/groups/ended_sessions.h"
+#include "broker/groups/job_reclaimer.h"
 #include "broker/groups/paused_groups.h"
 #include "broker/publish/deliverer.h"
-#include "broker/queues/stored_queues.h"
 #include "broker/routes/route_replica.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::groups {
 
 class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
-                                   SubscriptionTable, Quota, Permissions> {
+                                   SubscriptionTable, Permissions> {
  public:
   static constexpr size_t kReads = 16;
   static constexpr TimeMs kPollMs = 50;
@@ -39,12 +38,12 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   static constexpr TimeMs kLeastPauseMs = 20;
   static constexpr TimeMs kMostPauseMs = PausedGroups::kMostMs;
 
-  GroupBacklogs(Uses uses, BacklogOwners* owners, queues::StoredQueues* stored,
+  GroupBacklogs(Uses uses, BacklogOwners* owners, const JobReclaimer* reclaimer,
                 publish::Deliverer* deliverer, PausedGroups* paused, routes::RouteReplica* routes,
                 EndedSessions* ended, Alarm* alarm)
       : Uses(uses),
         owners_(*owners),
-        stored_(*stored),
+        reclaimer_(*reclaimer),
         deliverer_(*deliverer),
         paused_(*paused),
         routes_(*routes),
@@ -67,8 +66,6 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
     Phase phase = Phase::kReady;
     bool ordered = false;
     session::QueueCursor cursor;
-    uint64_t last = 0;             // Holder::last when the page was asked for
-    bool in_run = false;           // the previous waiting message was moved too
     TimeMs blocks_since = kNever;  // since when the reconnected client has waited
     BacklogOwners::Pause pause;    // the latest pause
     std::shared_ptr<EndedSessions::Pace> pace = std::make_shared<EndedSessions::Pace>();
@@ -93,7 +90,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   void OnPage(const std::string& group, Move* move, CursorPage* page);
 
   BacklogOwners& owners_;
-  queues::StoredQueues& stored_;
+  const JobReclaimer& reclaimer_;
   publish::Deliverer& deliverer_;
   PausedGroups& paused_;
   routes::RouteReplica& routes_;

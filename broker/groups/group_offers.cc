@@ -79,8 +79,8 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
     }
     // Behind a holder's backlog these older messages would be out of order.
     if (round.stage == Stage::kIdle) {
-      if (owners_.IsOrdered(round.group))
-        route.shares.push_back({place.to, routing::GroupWeight().Encode()});
+      const routing::GroupWeight idle{.declared = place.weight.declared};
+      if (owners_.IsOrdered(round.group)) route.shares.push_back({place.to, idle.Encode()});
       continue;
     }
     uint32_t members = place.weight.connected + place.weight.receivers;
@@ -91,7 +91,8 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
                                      [&place](const auto& each) { return each.to == place.to; });
       members = then == first.end() ? 0 : then->weight.connected;
     }
-    if (members > 0) route.shares.push_back({place.to, routing::GroupWeight{members}.Encode()});
+    const routing::GroupWeight weight{.connected = members, .lagging = place.weight.lagging};
+    if (members > 0) route.shares.push_back({place.to, weight.Encode()});
   }
   return route;
 }
@@ -135,6 +136,7 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   offer.group = round->group;
   offer.kind = KindOf(round->stage);
   offer.paced = round->terms.paced;
+  offer.stored = round->terms.stored;
   offer.since = round->terms.first.since;
   for (const size_t entry : entries) {
     offer.entries.push_back(round->entries[entry]);

@@ -41,6 +41,7 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   };
   struct Terms {
     bool paced = false;           // see GroupOffer
+    bool stored = false;          // the same
     TimeMs doubt_since = kNever;  // when the answer to an earlier offer was lost
     FirstMembers first;
   };

@@ -12,11 +12,12 @@ namespace skein::shard::groups {
 
 class GroupTurns final : public Module {
  public:
-  GroupTurns(const TimeMs* now, Alarm* alarm, GroupBacklogs* backlogs, EndedSessions* ended,
-             publish::Dispatcher* dispatcher)
+  GroupTurns(const TimeMs* now, Alarm* alarm, GroupBacklogs* backlogs, JobReclaimer* reclaimer,
+             EndedSessions* ended, publish::Dispatcher* dispatcher)
       : now_(*now),
         alarm_(*alarm),
         backlogs_(*backlogs),
+        reclaimer_(*reclaimer),
         ended_(*ended),
         dispatcher_(*dispatcher) {}
 
@@ -30,6 +31,7 @@ class GroupTurns final : public Module {
   [[gnu::noinline]] void Run() {
     alarm_.Clear();
     backlogs_.Run();
+    reclaimer_.Run();
     ended_.Run();
     dispatcher_.ResumeGroups();
   }
@@ -37,6 +39,7 @@ class GroupTurns final : public Module {
   const TimeMs& now_;
   Alarm& alarm_;
   GroupBacklogs& backlogs_;
+  JobReclaimer& reclaimer_;
   EndedSessions& ended_;
   publish::Dispatcher& dispatcher_;
 };

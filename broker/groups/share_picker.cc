@@ -39,13 +39,29 @@ constexpr uint32_t kHolders = 0;
 constexpr uint32_t kReceivers = 1;
 constexpr uint32_t kConnected = 2;
 constexpr uint32_t kUnreadyBacklog = 5;
-constexpr uint32_t kOffline = 6;
-constexpr uint32_t kUnready = 8;
-constexpr uint32_t kRefusing = 16;
+constexpr uint32_t kDeclaredQueue = 6;
+constexpr uint32_t kLaggingOnly = 9;
+constexpr uint32_t kOffline = 12;
+constexpr uint32_t kWatchingOnly = 64;
+constexpr uint32_t kUnready = 16;
+constexpr uint32_t kRefusing = 32;
+
+uint32_t TierOfMembers(const routing::GroupWeight& weight, bool stored_job) {
+  const bool connected = weight.connected > 0 && !(weight.watching && stored_job);
+  if (weight.declared) return connected && !weight.lagging ? kConnected : kDeclaredQueue;
+  if (routing::Refuses(weight.fullness)) return kConnected + kRefusing;
+  if (connected) return weight.lagging ? kLaggingOnly : kConnected;
+  return stored_job && !weight.stored ? kWatchingOnly : kOffline;
+}
+
+// Whether a connected member has room changes from one message to the next: hashes ignore it.
+MemberState Steady(MemberState state) {
+  return state == MemberState::kLagging ? MemberState::kBusy : std::min(state, MemberState::kBusy);
+}
 
 // Those that count in the tier; 1 if all are away or full.
 uint32_t MembersOf(const routing::RouteTable::Share& share, uint32_t tier) {
-  if (share.weight % 2 == 0) return share.weight / 2;
+  if (share.weight % 2 == 0) return share.weight % routing::GroupWeight::kHasFlags / 2;
   const routing::GroupWeight weight = routing::GroupWeight::Decode(share.weight);
   if (tier == kHolders) return weight.holders;
   return tier == kReceivers ? weight.receivers : std::max(weight.connected, 1U);
@@ -65,8 +81,8 @@ ShareStrategy SharePicker::StrategyOf(std::string_view filter_text) const {
   return strategies_.Of(routing::ParseFilter(filter_text).share_name);
 }
 
-uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy,
-                             bool behind_backlog) const {
+uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog,
+                             bool stored_job) const {
   const routing::Destination to = share.destination;
   uint32_t tier = kConnected;
   if (share.weight % 2 == 1) {
@@ -75,11 +91,7 @@ uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy,
       if (cluster_.IsReady(to)) return weight.holders > 0 ? kHolders : kReceivers;
       return kUnreadyBacklog;
     }
-    if (routing::Refuses(weight.fullness)) {
-      tier += kRefusing;
-    } else if (weight.connected == 0) {
-      tier = kOffline;
-    }
+    tier = TierOfMembers(weight, stored_job);
   }
   if (!cluster_.IsReady(to)) tier += kUnready;
   if (strategy != ShareStrategy::kLocalFirst) return tier;
@@ -113,19 +125,25 @@ std::optional<routing::Destination> SharePicker::PickDestination(
     return std::find(tried.begin(), tried.end(), shard) != tried.end();
   };
   const bool hash = IsHash(strategy);
-  const bool behind_backlog = hash && message.qos() != Qos::kAtMostOnce;
+  const bool job = message.qos() != Qos::kAtMostOnce;
+  const routing::GroupTraits group =
+      job ? routing::GroupTraits::Of(route.shares) : routing::GroupTraits();
+  const auto tier_of = [&](const Share& share) {
+    return TierOf(share, strategy, job && (hash || group.backlog_first()), group.stored);
+  };
   uint32_t tier = UINT32_MAX;
   uint64_t members = 0;  // in that tier
   for (const Share& share : route.shares) {
     if (is_out(share)) continue;
-    const uint32_t own = TierOf(share, strategy, behind_backlog);
+    const uint32_t own = tier_of(share);
     if (own > tier) continue;
     if (own < tier) members = 0;
     tier = own;
     members += MembersOf(share, tier);
   }
   if (members == 0) return std::nullopt;
-  const bool begins_backlog = hash && tier == kOffline && backlogs_move_();
+  const bool begins_backlog =
+      hash && (tier == kOffline || tier == kDeclaredQueue) && backlogs_move_();
   const bool sticky = strategy == ShareStrategy::kSticky && !begins_backlog;
   const uint64_t key = !hash ? 0 : begins_backlog ? HashOf(route.text) : KeyOf(strategy, message);
   Choice* const remembered = sticky ? &Remembered(key ^ HashOf(route.text)) : nullptr;
@@ -135,7 +153,7 @@ std::optional<routing::Destination> SharePicker::PickDestination(
   const Share* best = nullptr;
   double best_worth = -1;
   for (const Share& share : route.shares) {
-    if (TierOf(share, strategy, behind_backlog) != tier || is_out(share)) continue;
+    if (tier_of(share) != tier || is_out(share)) continue;
     if (remembered != nullptr && remembered->chosen == uint64_t{share.destination} + 1)
       return share.destination;
     if (hash) {
@@ -171,7 +189,8 @@ const routing::Subscriber* SharePicker::PickMember(
   for (const routing::Subscriber& member : group->members) {
     if (member.session + uint64_t{1} != remembered.chosen) continue;
     const Member seen = look(member);
-    if (seen.precedence == precedence && (precedence > 0 || seen.state >= MemberState::kBusy))
+    if (seen.precedence == precedence &&
+        (precedence > 0 || Steady(seen.state) == MemberState::kBusy))
       return &member;
     break;
   }
@@ -211,10 +230,8 @@ const routing::Subscriber* SharePicker::ByHash(
   uint64_t best_worth = 0;
   for (const routing::Subscriber& each : group.members) {
     const Member member = look(each);
-    // Whether it is busy changes from one message to the next: it must not matter.
-    const std::pair rank(member.precedence, member.precedence > 0
-                                                ? MemberState::kBusy
-                                                : std::min(member.state, MemberState::kBusy));
+    const std::pair rank(member.precedence,
+                         member.precedence > 0 ? MemberState::kBusy : Steady(member.state));
     if (member.state == MemberState::kUnfit || rank < best_rank) continue;
     const bool begins_backlog = rank.second == MemberState::kAway && backlogs_move_();
     const uint64_t worth = Worth(begins_backlog ? 0 : key, member.hash);

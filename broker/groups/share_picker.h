@@ -32,10 +32,12 @@ namespace skein::shard::groups {
 
 // What can be done with a member now, better ones last.
 enum class MemberState : uint8_t {
-  kUnfit,  // it may not have the message, or is away and the message does not wait
-  kFull,   // its queue refuses
-  kAway,   // it would get it when it comes back
-  kBusy,   // connected, but the message would have to wait
+  kUnfit,    // it may not have the message, or is away and the message does not wait
+  kFull,     // its queue refuses
+  kAway,     // it would get it when it comes back
+  kLagging,  // connected, but has had no room for a while
+  kQueue,    // the group's declared queue
+  kBusy,     // connected, but the message would have to wait
   kReady,
 };
 
@@ -78,9 +80,10 @@ class SharePicker {
 
   ShareStrategy StrategyOf(std::string_view filter_text) const;
   // Lower ones are chosen first: who has the backlog, if the message is to get behind it; connected
-  // members; those that are offline, those that cannot be reached, those whose queues refuse. With
-  // local_first: how far away.
-  uint32_t TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog) const;
+  // members; the declared queue, lagging members, those that are offline, those that cannot be
+  // reached, those whose queues refuse. With local_first: how far away.
+  uint32_t TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog,
+                  bool stored_job) const;
   uint64_t KeyOf(ShareStrategy strategy, const mqtt::Message& message) const;
   const routing::Subscriber* InTurn(routing::SharedGroup* group, size_t first,
                                     absl::FunctionRef<Member(const routing::Subscriber&)> look);

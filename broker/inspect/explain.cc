@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "broker/groups/queue_names.h"
+#include "broker/groups/workers.h"
 #include "broker/publish/delivery_policy.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/state.h"
@@ -177,7 +178,26 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
     row.strategy = kShareStrategyNames[static_cast<size_t>(strategy)];
   }
   Judge(state, subscriber, &row);
+  if (group != nullptr && query_.qos != Qos::kAtMostOnce)
+    JudgeMember(state, subscriber, *group, &row);
   if (session.of_connector()) JudgeConnector(state, session, &row);
+}
+
+void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& member,
+                          const routing::SharedGroup& group, ExplainRow* row) {
+  if (row->would == Would::kDrop) return;
+  const Session& session = state.sessions[member.session];
+  const bool stored = groups::Workers(state.services).IsStored(group);
+  if (session.of_queue()) {
+    row->why = "the declared queue keeps it if no worker has room";
+  } else if (stored && !groups::IsWorker(member)) {
+    row->would = Would::kDrop;
+    row->why = groups::kNoWorkerText;
+  } else if (session.lagging && !IsHash(state.env.options.shares.Of(group.share_name()))) {
+    row->why = "the member lags: members with room come first, and take the jobs that wait for it";
+  } else if (stored && !session.recorded()) {
+    row->why += "; the group keeps the job on disk for this transient member";
+  }
 }
 
 void Explain::JudgeConnector(const ShardState& state, const Session& queue, ExplainRow* row) {

@@ -113,6 +113,8 @@ class Explain {
            const routing::SharedGroup* group);
   void Judge(const ShardState& state, const routing::Subscriber& subscriber, ExplainRow* row);
   void JudgeConnector(const ShardState& state, const session::Session& queue, ExplainRow* row);
+  static void JudgeMember(const ShardState& state, const routing::Subscriber& member,
+                          const routing::SharedGroup& group, ExplainRow* row);
   void Away(const ShardState& state, std::string_view filter, uint32_t partition);
   // The publisher's, without its own messages.
   bool IsOwn(const ShardState& state, const routing::Subscriber& subscriber) const;

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/routing/group_weight.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard::inspect {
@@ -18,6 +19,8 @@ bool RouteScan::Step(const ShardState& state) {
     return part_ == routing::RouteTable::kParts;
   }
   const auto add = [&](std::string_view filter, routing::Destination to, uint32_t weight) {
+    if (weight >= routing::GroupWeight::kHasFlags)
+      weight = routing::GroupWeight{routing::GroupWeight::Decode(weight).connected}.Encode();
     if (weight % 2 == 1) weight = 1;  // without its marks
     if (ClusterMap::IsPartition(to)) {
       const session::PartitionId partition = ClusterMap::PartitionOf(to);

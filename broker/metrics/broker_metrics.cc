@@ -166,6 +166,9 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
   sheet->Counter("skeinmq_messages_redispatched_total",
                  "Messages of a member of a shared group that went to another one.",
                  totals.messages_redispatched);
+  sheet->Counter("skeinmq_group_jobs_reclaimed_total",
+                 "Messages that a shared group took back from a lagging or unsubscribed member.",
+                 Value(totals.jobs_reclaimed));
   sheet->Counter("skeinmq_trace_events_total", "Steps that were written down for traces.",
                  totals.trace_events);
   sheet->Counter("skeinmq_trace_events_lost_total",

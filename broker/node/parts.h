@@ -70,7 +70,7 @@ class Parts {
         // Work that is already under way.
         state_.journal, timers_, fanout_, replay_, feed_,
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, hints_, ended_, declared_,
+        copies_, handover_, window_, hints_, job_copies_, ended_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
@@ -99,6 +99,12 @@ class Parts {
   queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
   publish::HoldQueue hold_{uses_};
   publish::AckTracker tracker_{uses_, &hold_};
+  groups::JobCopies job_copies_{uses_, [this](const session::Session& member) {
+                                  lifecycle_.SendAway(
+                                      state_.connections[member.connection],
+                                      mqtt::ReasonCode::kUseAnotherServer,
+                                      "this node can no longer store the client's jobs");
+                                }};
   publish::Deliverer deliverer_{uses_,
                                 &access_,
                                 &sender_,
@@ -107,16 +113,20 @@ class Parts {
                                 &window_,
                                 &trimmer_,
                                 &report_,
+                                &job_copies_,
                                 [this](const auto& session, const auto& delivery) {
                                   return ended_.Return(session, delivery);
                                 }};
   groups::SharePicker picker_{state_.env.options.shares, &state_.cluster, state_.env.ports.random,
                               [this] { return owners_.BacklogsMove(); }};
   groups::Alarm groups_alarm_;  // of GroupTurns
-  groups::BacklogOwners owners_{uses_, &groups_alarm_};
-  groups::BacklogReceiver receiver_{uses_, &access_, &deliverer_, &tracker_, &picker_, &owners_};
+  groups::Workers workers_{uses_};
+  groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
+  groups::BacklogReceiver receiver_{uses_,    &access_, &deliverer_, &tracker_,
+                                    &picker_, &owners_, &workers_,   &job_copies_};
   groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
-  publish::Fanout fanout_{uses_, &access_, &deliverer_, &tracker_, &picker_, &owners_};
+  publish::Fanout fanout_{uses_,    &access_, &deliverer_, &tracker_,
+                          &picker_, &owners_, &workers_,   &job_copies_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_};
   publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_, &hold_,  &hints_,
@@ -124,8 +134,8 @@ class Parts {
   publish::Dispatcher dispatcher_{uses_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_};
-  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,      &owners_,
-                               &offers_, &report_,     &groups_alarm_};
+  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &owners_,
+                               &offers_, &report_,     &job_copies_, &groups_alarm_};
   clients::ClientEntries entries_{uses_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
@@ -133,10 +143,13 @@ class Parts {
                         &feed_, &entries_, &edge_permits_};
   clients::Presence presence_{uses_, &wills_, &entries_};
   routes::RouteReplica routes_{uses_, &owners_};
-  groups::GroupBacklogs group_backlogs_{uses_,    &owners_, &stored_, &deliverer_,
-                                        &paused_, &routes_, &ended_,  &groups_alarm_};
+  groups::JobReclaimer reclaimer_{uses_,    &workers_, &owners_,    &ended_,
+                                  &paused_, &routes_,  &deliverer_, &groups_alarm_};
+  groups::GroupBacklogs group_backlogs_{uses_,    &owners_, &reclaimer_, &deliverer_,
+                                        &paused_, &routes_, &ended_,     &groups_alarm_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
-  clients::SessionManager manager_{uses_, &stored_, &ended_, &routes_, &wills_, &presence_};
+  clients::SessionManager manager_{uses_,    &stored_, &ended_,   &reclaimer_,
+                                   &routes_, &wills_,  &presence_};
   groups::DeclaredQueues declared_{uses_, &manager_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Lifecycle lifecycle_{uses_,   &access_, &sender_, &dispatcher_, &promises_,    &manager_,
@@ -160,8 +173,9 @@ class Parts {
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
   publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
                                            &promises_, &lifecycle_, &rates_};
-  clients::SubscribeHandler subscribe_handler_{uses_,      &access_,    &routes_, &ended_,
-                                               &promises_, &lifecycle_, &replay_};
+  clients::SubscribeHandler subscribe_handler_{uses_,       &access_,  &routes_,     &ended_,
+                                               &reclaimer_, &workers_, &job_copies_, &promises_,
+                                               &lifecycle_, &replay_};
   clients::PacketHandler packet_handler_{
       uses_,       &sender_,          &deliverer_,        &promises_,
       &lifecycle_, &publish_handler_, &subscribe_handler_};
@@ -190,8 +204,8 @@ class Parts {
                             &backlogs_, &edge_router_, &edge_permits_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &clients_.relays()};
   clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
-  groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_, &ended_,
-                             &dispatcher_};
+  groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_,
+                             &reclaimer_,     &ended_,        &dispatcher_};
   OwnMail own_mail_{&state_.mail.own,
                     [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
   Startup startup_{uses_};

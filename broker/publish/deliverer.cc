@@ -87,7 +87,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     return;
   const Qos qos = std::min(message->qos(), granted);
   Connection* const connection = ServingConnection(connections_, session);
-  const bool disk_full = session.recorded() && journal_.disk_full();
+  const bool disk_full = session.recorded() && journal_.disk_full() && !publication->frees_disk;
   Judgement judgement =
       JudgeDelivery(session, connection, *message, granted, ids, env_.limits, disk_full);
   if (judgement.room != Room::kFree) [[unlikely]]
@@ -103,11 +103,16 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     return;
   }
   Delivery delivery = MakeDelivery(*publication, qos, retain, ids);
-  if (judgement.verdict == Verdict::kSend)
+  if (judgement.verdict == Verdict::kSend) {
+    if (publication->stored_job && qos == Qos::kAtLeastOnce) [[unlikely]]
+      copies_.Keep(&session, &delivery, publication->gate);
     return SendInFlight(session, *connection, std::move(delivery), publication->images,
                         publication->gate);
+  }
   NoteWhyQueued(session, connection);
   if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  if (publication->stored_job) [[unlikely]]
+    copies_.Keep(&session, &delivery, publication->gate);
   Queue(session, std::move(delivery), publication->gate);
 }
 
@@ -355,6 +360,9 @@ void Deliverer::Pump(Session& session) {
       journal_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
       continue;
     }
+    // Once it is sent, no other member may get a QoS 2 job [MQTT-4.8.2-5]: its copy goes.
+    if (delivery.qos == Qos::kExactlyOnce && !session.recorded())
+      journal_.RecordFinished(session, {std::exchange(delivery.sequence, 0), {}, delivery.cost});
     if (LeavesWithQos0(*connection, message)) outbound->LowerToQos0(&delivery);
     SendInFlight(session, *connection, std::move(delivery), nullptr, nullptr);
   }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/clients/access.h"
+#include "broker/groups/job_copies.h"
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/dedup_window.h"
 #include "broker/publish/delivery_policy.h"
@@ -36,7 +37,7 @@ class Deliverer final
 
   Deliverer(Uses uses, clients::Access* access, Sender* sender, AckTracker* tracker,
             queues::StoredQueues* stored, DedupWindow* window, queues::QueueTrimmer* trimmer,
-            queues::DropReport* report, ReturnToGroup return_to_group)
+            queues::DropReport* report, groups::JobCopies* copies, ReturnToGroup return_to_group)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -45,6 +46,7 @@ class Deliverer final
         window_(*window),
         trimmer_(*trimmer),
         report_(*report),
+        copies_(*copies),
         return_to_group_(std::move(return_to_group)) {}
 
   // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
@@ -130,6 +132,7 @@ class Deliverer final
   DedupWindow& window_;
   queues::QueueTrimmer& trimmer_;
   queues::DropReport& report_;
+  groups::JobCopies& copies_;
   const ReturnToGroup return_to_group_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
   std::vector<SessionRef> resumed_;

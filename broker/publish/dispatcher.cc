@@ -164,14 +164,10 @@ routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost)
   };
   env_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
     const bool any_will_do = filter.starts_with("$share/");
-    // In a group that keeps its order, only members with the backlog will do.
-    const auto has_backlog = [](const routing::RouteTable::Share& share) {
-      return routing::GroupWeight::Decode(share.weight).has_backlog();
-    };
-    const bool backlog = any_will_do && std::any_of(shares.begin(), shares.end(), has_backlog);
+    const auto group = any_will_do ? routing::GroupTraits::Of(shares) : routing::GroupTraits();
     Fullness of_filter = any_will_do ? Fullness::kDisk : Fullness::kNone;
     for (const routing::RouteTable::Share& share : shares) {
-      if (backlog && !has_backlog(share)) continue;
+      if (!group.WaitsAt(routing::GroupWeight::Decode(share.weight))) continue;
       of_filter =
           any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
     }

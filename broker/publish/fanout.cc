@@ -92,13 +92,22 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   if (deliverer_.AnybodyHas(dedup)) return true;
   const bool waits = message.qos() != Qos::kAtMostOnce;
   const bool backlog = waits && owners_.HasBacklog(group->text());
+  std::optional<bool> stored;  // looked up only for members that are no durable workers
   const auto look = [&](const routing::Subscriber& each) {
+    if (waits && (!groups::IsWorker(each) || !sessions_[each.session].recorded())) {
+      if (!stored) stored = workers_.IsStored(*group);
+      if (*stored && !MayHaveStoredJob(each)) return groups::Member();
+    }
     groups::Member member = Look(*group, each, message.topic(), waits);
+    if (waits && WouldDrop(each, member.state, message) &&
+        owners_.Survey(group->text()).traits.declared)
+      return groups::Member();
     if (backlog && member.state != groups::MemberState::kUnfit)
       member.precedence = owners_.PrecedenceOf(each.handle);
     return member;
   };
-  const routing::Subscriber* member = picker_.PickMember(group, message, look, backlog);
+  const routing::Subscriber* member = waits && !backlog ? QueueBefore(*group) : nullptr;
+  if (member == nullptr) member = picker_.PickMember(group, message, look, backlog);
   if (member == nullptr) {
     if (tracing_.on()) [[unlikely]]
       TraceNoMember(message, *group);
@@ -110,11 +119,35 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   // The group has its own copy, whoever of its members has one by a subscription of its own.
   Publication own{publication->message, publication->gate, publication->images, &group->name};
   own.dedup = dedup;
+  own.stored_job = stored.value_or(false) && !session.recorded();
   deliverer_.Offer(&own, session, member->qos(), message.retain() && member->retain_as_published(),
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
   if (waits) owners_.OnGiven(*member, session, groups::BacklogOwners::State::kHolding);
   return true;
+}
+
+const routing::Subscriber* Fanout::QueueBefore(const routing::SharedGroup& group) const {
+  const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
+  if (queue == nullptr || group.members.size() == 1 || owners_.PrecedenceOf(*queue) == 0 ||
+      !owners_.Survey(group.text()).traits.backlog_first())
+    return nullptr;
+  const routing::Subscriber& member = subscriptions_.At(*queue);
+  return cluster_.Serves(sessions_[member.session].key) ? &member : nullptr;
+}
+
+bool Fanout::WouldDrop(const routing::Subscriber& member, groups::MemberState state,
+                       const mqtt::Message& job) const {
+  const Session& session = sessions_[member.session];
+  if (!session.connected()) return false;
+  return TooLarge(connections_[session.connection], job, job.qos(), IdsOf(member.identifier)) ||
+         (state != groups::MemberState::kReady &&
+          session.RoomFor(job.cost(), env_.limits, &job) != session::Room::kFree);
+}
+
+bool Fanout::MayHaveStoredJob(const routing::Subscriber& member) const {
+  return groups::IsWorker(member) && !journal_.disk_full() &&
+         copies_.CanKeep(sessions_[member.session]);
 }
 
 groups::Member Fanout::Look(const routing::SharedGroup& group,
@@ -126,13 +159,16 @@ groups::Member Fanout::Look(const routing::SharedGroup& group,
   // It is about to be somewhere else, or not all here yet.
   if (!cluster_.Serves(session.key)) return member;
   const Connection* connection = ServingConnection(connections_, session);
-  if (waits && routing::Refuses(session.fullness) && subscriber.qos() != Qos::kAtMostOnce) {
+  if (waits && connection == nullptr && session.of_queue()) {
+    member.state = groups::MemberState::kQueue;
+  } else if (waits && routing::Refuses(session.fullness) && subscriber.qos() != Qos::kAtMostOnce) {
     member.state = groups::MemberState::kFull;
   } else if (connection == nullptr) {
     if (waits) member.state = groups::MemberState::kAway;
+  } else if (workers_.IsReady(session)) {
+    member.state = groups::MemberState::kReady;
   } else {
-    const bool at_once = HasRoom(*connection, env_.limits) && !session.has_queued();
-    member.state = at_once ? groups::MemberState::kReady : groups::MemberState::kBusy;
+    member.state = session.lagging ? groups::MemberState::kLagging : groups::MemberState::kBusy;
   }
   return member;
 }
@@ -321,16 +357,24 @@ Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
     }
   }
   if (cluster_.has_others()) return fullest;
-  for (const routing::SharedGroup* group : matches_.shared) {
-    Fullness least = Fullness::kDisk;
-    const bool backlog = owners_.HasBacklog(group->text());
-    for (size_t i = 0; i < group->members.size() && least != Fullness::kNone; ++i) {
-      if (!backlog || owners_.PrecedenceOf(group->members[i].handle) > 0)
-        least = std::min(least, FullnessFor(group->members[i], cost));
-    }
-    fullest = std::max(fullest, least);
-  }
+  for (const routing::SharedGroup* group : matches_.shared)
+    fullest = std::max(fullest, FullnessFor(*group, cost));
   return fullest;
+}
+
+// As GroupTraits::WaitsAt() decides by routes, which a single shard does not keep.
+Fullness Fanout::FullnessFor(const routing::SharedGroup& group, uint64_t cost) {
+  const bool backlog = owners_.HasBacklog(group.text());
+  const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
+  if (queue != nullptr && !backlog) return FullnessFor(subscriptions_.At(*queue), cost);
+  const bool stored = workers_.IsStored(group);
+  Fullness least = Fullness::kDisk;
+  for (size_t i = 0; i < group.members.size() && least != Fullness::kNone; ++i) {
+    const routing::Subscriber& member = group.members[i];
+    if (backlog ? owners_.PrecedenceOf(member.handle) > 0 : !stored || groups::IsWorker(member))
+      least = std::min(least, FullnessFor(member, cost));
+  }
+  return least;
 }
 
 }  // namespace skein::shard::publish

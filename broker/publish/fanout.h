@@ -34,13 +34,16 @@ class Fanout final : public Module,
   static constexpr size_t kBulkyBytes = size_t{4} << 10;
 
   Fanout(Uses uses, clients::Access* access, Deliverer* deliverer, AckTracker* tracker,
-         groups::SharePicker* picker, groups::BacklogOwners* owners)
+         groups::SharePicker* picker, groups::BacklogOwners* owners, groups::Workers* workers,
+         const groups::JobCopies* copies)
       : Uses(uses),
         access_(*access),
         deliverer_(*deliverer),
         tracker_(*tracker),
         picker_(*picker),
-        owners_(*owners) {}
+        owners_(*owners),
+        workers_(*workers),
+        copies_(*copies) {}
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
@@ -105,9 +108,16 @@ class Fanout final : public Module,
   bool AwaitsDisk() const;
   void RunSomeJobs();
   routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
+  routing::Fullness FullnessFor(const routing::SharedGroup& group, uint64_t cost);
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.
   bool DeliverToGroup(Publication* publication, routing::SharedGroup* group);
+  // Returns the declared queue if a new job has to get behind its backlog, else null.
+  const routing::Subscriber* QueueBefore(const routing::SharedGroup& group) const;
+  // The job is too large for the connected member, or for the rest of its queue.
+  bool WouldDrop(const routing::Subscriber& member, groups::MemberState state,
+                 const mqtt::Message& job) const;
+  bool MayHaveStoredJob(const routing::Subscriber& member) const;
   groups::Member Look(const routing::SharedGroup& group, const routing::Subscriber& subscriber,
                       std::string_view topic, bool waits);
   // The subscription matches and does not bring the message all the same: No Local.
@@ -130,6 +140,8 @@ class Fanout final : public Module,
   AckTracker& tracker_;
   groups::SharePicker& picker_;
   groups::BacklogOwners& owners_;
+  groups::Workers& workers_;
+  const groups::JobCopies& copies_;
   ImageCache images_;
   routing::SubscriptionTable::Matches matches_;
   size_t receivers_ = 0;  // of the plain ones

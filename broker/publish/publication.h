@@ -23,6 +23,8 @@ struct Publication {
   // Who has it now, to be remembered by its id: durable sessions of these, and transient ones.
   PartitionSet given = {};
   bool given_to_transient = false;
+  bool stored_job = false;    // a transient member needs a copy on disk, see groups::JobCopies
+  bool frees_disk = false;    // it moves from another queue, so a full disk does not stop it
   PartitionSet refused = {};  // one of their sessions needs the repetition
 };
 

@@ -40,6 +40,7 @@ struct SubscriptionOptions {
   bool retain_as_published = false;
   uint8_t retain_handling = 0;
   uint32_t identifier = 0;  // 0 = none, identifiers start at 1
+  bool left = false;  // only in a store: the client has unsubscribed, see groups::JobReclaimer
 
   bool operator==(const SubscriptionOptions&) const = default;
 };
@@ -98,6 +99,7 @@ class SubscriptionTable {
   // O(1). The filter's last subscriber takes the removed one's place in the order.
   void Remove(SubscriptionHandle handle);
 
+  const Subscriber& At(SubscriptionHandle handle) const;
   FilterId filter(SubscriptionHandle handle) const;
   SubscriptionOptions options(SubscriptionHandle handle) const;
   SessionSlot session(SubscriptionHandle handle) const;
@@ -193,7 +195,6 @@ class SubscriptionTable {
   FilterId AddGroup(std::string_view filter_text, uint32_t entry, size_t share_name_size);
   void DropFilter(FilterId filter);
   Subscribers& SubscribersOf(FilterId filter);
-  const Subscriber& At(SubscriptionHandle handle) const;
 
   FilterIndex<Entry> index_;  // by topic filter, without "$share/{name}/"
   Slab<SharedGroup> groups_;

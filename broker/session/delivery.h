@@ -46,7 +46,7 @@ struct Delivery {
   bool retain = false;
   uint32_t cost = 0;  // what the message counts in the queue, also when it is no longer needed
   Lsn lsn = {};       // of its Enqueued record if that may still be cancelled
-  // Position in a durable session's queue, from 1; 0 in transient sessions.
+  // Position in a durable session's queue, from 1; in a transient one 0, or that of a job's copy.
   uint64_t sequence = 0;
   routing::ShareRef share;  // the group that it came through, if any
 };

@@ -40,6 +40,7 @@ struct QueueNotes {
 
   RetainedTopics retained;
   std::vector<ReplayMark> replays;  // that go on when the client is back
+  SessionKey job_copies;            // of a transient session, see groups::JobCopies
 
   // The queue gives way at the node's quota: it may hold so many bytes.
   uint64_t cap = UINT64_MAX;

@@ -239,6 +239,8 @@ class Session {
   bool rules_unknown = false;
   // It is or was a member of shared groups.
   bool shares = false;
+  // It has had no room for a while, so its groups prefer other members (groups::JobReclaimer).
+  bool lagging = false;
   routing::Fullness fullness = routing::Fullness::kNone;  // as its routes say
   bool in_review = false;                                 // see ShardState::Review()
   uint32_t access_epoch = 0;  // of the rules its subscriptions were judged with

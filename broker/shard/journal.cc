@@ -46,6 +46,15 @@ void Journal::AppendToStore(const session::SessionKey& key, const session::Recor
                        SharedBytes(*enqueued->message) > 0);
 }
 
+void Journal::AppendFinished(session::Session& session, const session::Finished& finished) {
+  const session::Completed completed{finished.sequence, finished.cost};
+  if (NeedsRecord(session, finished)) {
+    Append(session.key, completed);
+  } else if (!session.recorded() && session.notes().job_copies.number != 0) {
+    Append(session.notes().job_copies, completed);
+  }
+}
+
 // --- deferred records ---
 
 Journal::Deferral Journal::OnSent(const Connection& connection, const session::Session& session,

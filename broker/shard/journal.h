@@ -50,8 +50,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   }
   // A delivery's handshake is over, or it was dropped: the store need not keep it.
   void RecordFinished(session::Session& session, const session::Finished& finished) {
-    if (NeedsRecord(session, finished))
-      Append(session.key, session::Completed{finished.sequence, finished.cost});
+    if (finished.sequence != 0) AppendFinished(session, finished);
   }
   // The same for a PUBACK. If the node crashes while the record is deferred, the message repeats.
   void RecordPuback(Connection& connection, session::Session& session,
@@ -127,6 +126,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
     if (session.has_payloads()) session.RemovePayload(finished.sequence);
     return finished.lsn == session::kNoLsn || !store_.Cancel(finished.lsn);
   }
+  void AppendFinished(session::Session& session, const session::Finished& finished);
   void DeferPuback(const session::Session& session, const session::Completed& completed);
   void AppendPubacks(session::PartitionId partition);
   void AppendAllPubacks();

@@ -205,7 +205,8 @@ struct GroupOffer {
   std::vector<Entry> entries;
   TimeMs since = 0;  // see FirstMembers
   Kind kind = Kind::kAsk;
-  bool paced = false;  // not for members for which messages wait
+  bool paced = false;   // not for members for which messages wait
+  bool stored = false;  // they have to stay on a disk; from cluster version 3 on
 };
 
 struct GroupAnswer {

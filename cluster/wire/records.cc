@@ -11,6 +11,9 @@
 namespace skein::cluster {
 namespace {
 
+constexpr uint8_t kPacedOffer = 1;
+constexpr uint8_t kStoredOffer = 2;
+
 using shard::Decoded;
 using shard::ForwardedPublish;
 using shard::Mail;
@@ -138,7 +141,8 @@ struct RecordEncoder {
   void operator()(const shard::GroupOffer& offer) const {
     Writer writer(out, Kind::kGroupOffer, to);
     writer.Put(offer.kind);
-    writer.Put(static_cast<uint8_t>(offer.paced));
+    writer.Put(
+        static_cast<uint8_t>((offer.paced ? kPacedOffer : 0) | (offer.stored ? kStoredOffer : 0)));
     writer.Put(offer.token);
     writer.Put(AgeOf(offer.since, now));
     writer.PutText(offer.group);
@@ -336,7 +340,9 @@ bool DecodeDone(Reader* reader, uint32_t partitions, Mail* mail) {
 bool DecodeGroupOffer(Reader* reader, TimeMs now, Mail* mail) {
   shard::GroupOffer& offer = mail->emplace<shard::GroupOffer>();
   offer.kind = reader->Take<shard::GroupOffer::Kind>();
-  offer.paced = reader->Take<uint8_t>() != 0;
+  const auto terms = reader->Take<uint8_t>();
+  offer.paced = (terms & kPacedOffer) != 0;
+  offer.stored = (terms & kStoredOffer) != 0;
   offer.token = reader->Take<uint64_t>();
   offer.since = TimeOf(reader->Take<uint64_t>(), now);
   offer.group = reader->TakeText();

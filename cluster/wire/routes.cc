@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/routing/group_weight.h"
 #include "cluster/wire/content.h"
 #include "skein/cluster/v1/peer.pb.h"
 #include "skein/cluster/v1/routes.pb.h"
@@ -55,7 +56,8 @@ struct RouteEncoder {
 
 template <class Variant>
 Decoded DecodeChange(v1::RouteChange* in, uint32_t partitions, Variant* out) {
-  if (!IsFilter(in->filter()) || in->weight() > kMostWeight) return Decoded::kBad;
+  if (!IsFilter(in->filter()) || in->weight() % routing::GroupWeight::kHasFlags > kMostWeight)
+    return Decoded::kBad;
   if (in->has_partition() && in->partition() >= partitions) return Decoded::kBad;
   *out = shard::RouteChange{in->sequence(),
                             in->has_partition() ? in->partition() : shard::kNoPartition,

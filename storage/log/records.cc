@@ -44,6 +44,7 @@ struct Encode {
     subscribed->set_retain_as_published(body.options.retain_as_published);
     subscribed->set_retain_handling(static_cast<uint32_t>(body.options.retain_handling));
     subscribed->set_identifier(body.options.identifier);
+    subscribed->set_left(body.options.left);
     if (body.replay_after) subscribed->set_replay_after(*body.replay_after);
   }
   void operator()(const session::Unsubscribed& body) const {

@@ -70,6 +70,7 @@ void ReadSubscriptions(const Database& database, uint64_t number, KindScan* subs
     options.retain_as_published = subscribed.retain_as_published();
     options.retain_handling = static_cast<uint8_t>(subscribed.retain_handling());
     options.identifier = subscribed.identifier();
+    options.left = subscribed.left();
     image->subscriptions.emplace_back(subscriptions->rest(), options);
     if (subscribed.has_replay_after())
       image->replays.push_back({std::string(subscriptions->rest()), subscribed.replay_after()});

@@ -124,8 +124,10 @@ void Books::Judge(Event last_fault) {
       }
     }
   }
-  for (const std::string& group : groups)
-    JudgeShared(group);
+  for (const std::string& group : groups) {
+    for (const std::string& message : OwedTo(group))
+      Broken("nobody in " + group + " ever got " + message);
+  }
   for (const WillBook& will : wills_) {
     const int times = wills_received_[will.payload];
     if (will.taken_back && times > 0) Broken("will " + will.payload + " after DISCONNECT 0x00");
@@ -136,7 +138,8 @@ void Books::Judge(Event last_fault) {
 }
 
 // While a group had a durable member, somebody in it has everything.
-void Books::JudgeShared(const std::string& group_filter) {
+std::vector<std::string> Books::OwedTo(const std::string& group_filter) const {
+  std::vector<std::string> owed;
   Event from = kNotYet;
   for (const SessionBook& book : sessions_) {
     for (const SubscriptionEntry& sub : book.subscriptions) {
@@ -153,8 +156,9 @@ void Books::JudgeShared(const std::string& group_filter) {
              std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
                          [&](auto& s) { return s.filter == group_filter; });
     });
-    if (!had) Broken("nobody in " + group_filter + " ever got " + Describe(p));
+    if (!had) owed.push_back(Describe(p));
   }
+  return owed;
 }
 
 void Books::JudgeRetainedDisks(size_t publication, int disks) {

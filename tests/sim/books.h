@@ -105,6 +105,8 @@ class Books {
 
   // When everything has settled. last_fault: what came after it must be without a gap.
   void Judge(Event last_fault);
+  // The acknowledged messages that the group had to keep, and that no member has received.
+  std::vector<std::string> OwedTo(const std::string& group_filter) const;
   // What is retained under a topic in the end, at every node; nothing: no message.
   void JudgeRetained(const std::string& topic,
                      const std::vector<std::optional<std::string>>& at_nodes);
@@ -115,8 +117,6 @@ class Books {
   size_t received() const { return received_; }
 
  private:
-  void JudgeShared(const std::string& group_filter);
-
   Event event_ = 0;
   size_t received_ = 0;
   bool outbox_used_ = false;

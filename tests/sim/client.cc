@@ -74,6 +74,8 @@ void Client::Connect(ShardId at, bool with_will) {
   if (durable_)
     options.properties =
         PropertyBlock().FourByte(PropertyId::kSessionExpiryInterval, session_expiry_s).bytes();
+  if (window > 0)
+    options.properties += PropertyBlock().TwoByte(PropertyId::kReceiveMaximum, window).bytes();
   if (with_will) {
     testing_support::WillOptions will;
     will.topic = "w/" + id_;

@@ -29,6 +29,7 @@ class Client {
   bool trace = false;
   size_t payload_bytes = 0;  // what it publishes is padded to so many
   uint32_t session_expiry_s = UINT32_MAX;
+  uint16_t window = 0;  // its Receive Maximum; 0: it names none
   Client(shard::Node* node, Books* books, std::string id, int number, bool durable)
       : node_(*node), books_(*books), id_(std::move(id)), number_(number), durable_(durable) {}
 

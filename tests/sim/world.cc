@@ -39,6 +39,18 @@ bool HasBacklog(const WorldOptions& world) {
   return world.seed % 17 < 4 && world.mutation == Mutation::kNone;
 }
 
+bool HasWorkQueue(const WorldOptions& world) {
+  return world.seed % 23 < 9 && world.mutation == Mutation::kNone;
+}
+
+bool HasDeclaredQueue(const WorldOptions& world) {
+  return HasWorkQueue(world) && world.seed % 23 % 2 == 0;
+}
+
+bool HasOrderedJobs(const WorldOptions& world) {
+  return HasWorkQueue(world) && world.seed % 23 < 2;
+}
+
 Machines::Options Options(const WorldOptions& world) {
   const uint64_t seed = world.seed;
   shard::NodeOptions options;
@@ -54,6 +66,9 @@ Machines::Options Options(const WorldOptions& world) {
   options.keep_connections = seed % 11 > 2;
   options.drain_rate = seed % 13 > 6 ? 4 : 0;
   if (HasBacklog(world)) options.limits.max_total_queued_bytes = Backlog::kQuota;
+  if (HasDeclaredQueue(world)) options.queues = {{WorkQueue::kName, WorkQueue::kTopic}};
+  if (HasOrderedJobs(world))
+    options.shares.groups[WorkQueue::kName] = shard::ShareStrategy::kHashTopic;
   if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up
   // Long enough for faults to come between; what a node has missed meanwhile is mended in the end.
   options.digest_interval_ms = world.mutation == Mutation::kGhostRoutes ? 0 : 10'000;
@@ -92,13 +107,17 @@ World::World(const WorldOptions& options)
   node_->disk_runs = node_->mail_runs = true;
   if (options_.presence) WatchPresence(node_);
   if (options_.route_stream && !options_.faults) requests_ = std::make_unique<Requests>(node_);
+  const auto pass = [this] {
+    machines_.TickMembership();
+    node_->Settle();
+  };
   if (HasBacklog(options_)) {
     backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
-                                         /*session_expiry_s=*/UINT32_MAX, [this] {
-                                           machines_.TickMembership();
-                                           node_->Settle();
-                                         });
+                                         /*session_expiry_s=*/UINT32_MAX, pass);
   }
+  if (HasWorkQueue(options_))
+    work_queue_ = std::make_unique<WorkQueue>(node_, &books_, options_.seed,
+                                              HasDeclaredQueue(options_), pass);
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)
     node_->on_mail = [this](ShardId from, ShardId to, Mail* mail) {
@@ -216,6 +235,10 @@ void World::ConnectSomewhere(Client* client) {
 }
 
 void World::ClientActs() {
+  if (work_queue_ != nullptr && OneIn(2)) {
+    const auto at = static_cast<ShardId>(Chance(node_->shards()));
+    if (machines_.Serves(at / kShards)) work_queue_->Act(at);
+  }
   Client& client = *clients_[Chance(clients_.size())];
   if (!client.connected()) {
     if (!client.connecting() || OneIn(10)) ConnectSomewhere(&client);
@@ -400,6 +423,7 @@ void World::Settle() {
     quiet = faults == faults_ && machines_.IsWhole(nodes()) ? quiet + 50 : 0;
   }
   if (backlog_ != nullptr) backlog_->Collect(0);
+  if (work_queue_ != nullptr) work_queue_->Finish(HasOrderedJobs(options_));
   last_fault_ = books_.Next();
   Say("the last word");
   for (const auto& client : clients_) {

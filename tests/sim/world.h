@@ -18,6 +18,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/requests.h"
+#include "tests/sim/work_queue.h"
 
 namespace skein::sim {
 
@@ -112,9 +113,10 @@ class World {
   shard::Node* const node_ = &machines_.node();
   Books books_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::unique_ptr<Requests> requests_;  // null: there are none
-  std::unique_ptr<Backlog> backlog_;    // the same
-  std::vector<bool> stopping_;          // by node: it is started again as soon as it has ended
+  std::unique_ptr<Requests> requests_;     // null: there are none
+  std::unique_ptr<Backlog> backlog_;       // the same
+  std::unique_ptr<WorkQueue> work_queue_;  // the same
+  std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
   Event last_fault_ = 0;
   int faults_ = 0;
   // Mail that is late during a takeover, from the session's owner to the old connection's edge.

@@ -10,44 +10,15 @@
 
 #include "broker/clients/lifecycle.h"
 #include "tests/support/client_packets.h"
+#include "tests/unit/groups/layouts.h"
 #include "tests/unit/shard/crew.h"
 #include "tests/unit/shard/queue_scene.h"
 
 namespace skein::shard::groups {
 namespace {
 
-::testing::AssertionResult KeysInOrder(const std::vector<int>& jobs) {
-  std::map<int, int> last;
-  for (const int job : jobs) {
-    const int before = std::exchange(last[job % Crew::kKeys], job);
-    if (before >= job) return ::testing::AssertionFailure() << job << " came after " << before;
-  }
-  return ::testing::AssertionSuccess();
-}
-
-struct Layout {
-  const char* name;
-  NodeNumber nodes;
-  ShardId shards;
-};
-
-class BacklogTest : public ::testing::TestWithParam<Layout> {
- protected:
-  static NodeOptions Options(ShareStrategy strategy = ShareStrategy::kRoundRobin) {
-    NodeOptions options;
-    options.nodes = GetParam().nodes;
-    options.shards = GetParam().shards;
-    options.shares.usual = strategy;
-    return options;
-  }
-  static constexpr std::array kOrdered = {ShareStrategy::kHashTopic, ShareStrategy::kHashClient,
-                                          ShareStrategy::kSticky};
-};
-
-INSTANTIATE_TEST_SUITE_P(Layouts, BacklogTest,
-                         ::testing::Values(Layout{"OneShard", 1, 1}, Layout{"ThreeShards", 1, 3},
-                                           Layout{"ThreeNodes", 3, 2}),
-                         [](const auto& each) { return each.param.name; });
+using BacklogTest = LayoutTest;
+INSTANTIATE_TEST_SUITE_P(Layouts, BacklogTest, ::testing::ValuesIn(kLayouts), NameOfLayout);
 
 TEST_P(BacklogTest, WhoeverReturnsDrainsItWithEveryStrategy) {
   for (size_t strategy = 0; strategy < kShareStrategyNames.size(); ++strategy) {

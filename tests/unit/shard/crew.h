@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -33,7 +34,11 @@ class Crew {
     bool durable = true;
     uint16_t window = 10;
     uint32_t largest = mqtt::kMaxPacketBytes;
-    int appetite = INT_MAX;  // it leaves later messages unacknowledged
+    int appetite = INT_MAX;       // it leaves later messages unacknowledged
+    Qos qos = Qos::kExactlyOnce;  // of its subscriptions
+    TimeMs job_ms = 0;            // it takes one job after the other, and needs so long for each
+    TimeMs busy_until = 0;
+    std::deque<testing_support::ServerPacket> unread;
     int link = -1;
     std::vector<int> done;
     std::set<PacketId> begun;  // of QoS 2
@@ -68,6 +73,7 @@ class Crew {
             .TwoByte(mqtt::PropertyId::kReceiveMaximum, worker.window)
             .FourByte(mqtt::PropertyId::kMaximumPacketSize, worker.largest)
             .bytes();
+    worker.unread.clear();
     worker.link = node_.Open(worker.shard);
     node_.Feed(worker.link, testing_support::EncodeConnect(options));
     node_.Settle();
@@ -75,7 +81,12 @@ class Crew {
   void Join(const std::string& name, const std::string& filter = "$share/g/jobs/#") {
     if (!Connected((*this)[name])) Connect(name);
     node_.Feed((*this)[name].link, testing_support::EncodeSubscribe(mqtt::ProtocolVersion::k5, 1,
-                                                                    {{filter, Qos::kExactlyOnce}}));
+                                                                    {{filter, (*this)[name].qos}}));
+    node_.Settle();
+  }
+  void Unsubscribe(const std::string& name) {
+    node_.Feed((*this)[name].link, testing_support::EncodeUnsubscribe(mqtt::ProtocolVersion::k5, 2,
+                                                                      {"$share/g/jobs/#"}));
     node_.Settle();
   }
   void Leave(const std::string& name) {
@@ -168,8 +179,9 @@ class Crew {
     const auto packets = testing_support::ReadServerPackets(
         std::exchange(node_.link(worker->link).output, {}), mqtt::ProtocolVersion::k5);
     std::string answers;
-    for (const testing_support::ServerPacket& packet : packets.value())
-      answers += Answer(worker, packet);
+    worker->unread.insert(worker->unread.end(), packets.value().begin(), packets.value().end());
+    for (; !worker->unread.empty() && worker->busy_until <= node_.now(); worker->unread.pop_front())
+      answers += Answer(worker, worker->unread.front());
     if (!answers.empty()) node_.Feed(worker->link, answers);
     return !answers.empty();
   }
@@ -191,9 +203,11 @@ class Crew {
     const bool once = packet.qos == Qos::kExactlyOnce;
     if (!once || worker->begun.insert(packet.packet_id).second) {
       --worker->appetite;
+      worker->busy_until = node_.now() + worker->job_ms;
       worker->done.push_back(std::stoi(packet.payload));
       done_.push_back(worker->done.back());
     }
+    if (packet.qos == Qos::kAtMostOnce) return {};
     return ack(once ? PacketType::kPubrec : PacketType::kPuback);
   }
 

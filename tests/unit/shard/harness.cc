@@ -111,6 +111,7 @@ ShardOptions Node::OptionsOf(ShardId index) const {
     options.members.push_back(node);
   options.limits = options_.limits;
   options.shares = options_.shares;
+  options.queues = options_.queues;
   options.topic_limits = options_.topic_limits;
   options.digest_interval_ms = options_.digest_interval_ms;
   options.node_name = "n" + std::to_string(options.node);

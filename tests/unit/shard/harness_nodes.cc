@@ -305,14 +305,17 @@ Node::Routes Node::RoutesOfSessions() const {
   for (ShardId index = 0; index < shards(); ++index) {
     if (!Alive(index)) continue;
     ShardState& state = cores_[index]->state();
-    std::map<Routes::key_type, uint32_t> connected;
+    std::map<Routes::key_type, routing::GroupWeight> groups;
     state.sessions.ForEach([&](const session::Session& session) {
       const routing::Destination to = state.cluster.RouteTo(session.key);
       for (const auto& [filter, handle] : session.subscriptions) {
         const Routes::key_type key(state.subscriptions.text(filter), to);
         const bool shared = key.first.starts_with("$share/");
-        if (shared && session.connected()) ++connected[key];
-        routes[key] = shared ? std::max(1u, 2 * connected[key]) : 1;
+        routing::GroupWeight& group = groups[key];
+        group.connected += session.connected() ? 1 : 0;
+        group.stored |= session.recorded() && state.env.ClusterVersion() >= kWorkQueuesVersion;
+        group.declared |= session.of_queue();
+        routes[key] = shared ? group.Encode() : 1;
       }
     });
   }

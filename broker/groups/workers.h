@@ -1,0 +1,50 @@
+// Which members of a shared group can take a job, and which groups keep their jobs on disk.
+//
+// Purpose: the terms of docs/adr/0045, for delivery and for `explain`. A job is a group's message
+// with QoS 1 or 2, and a worker is a member with QoS 1 or 2. A group is stored if one of its
+// workers is durable. Only workers get the jobs of a stored group. Thread: confined to the shard.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/publish/delivery_policy.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+// A worker gets so many jobs of a backlog beyond its window, so that it does not wait for each.
+inline constexpr uint64_t kPrefetchedJobs = 16;
+
+inline constexpr std::string_view kNoWorkerText =
+    "the group's jobs are stored until a member acknowledges them: subscribe with QoS 1 to get "
+    "them";
+
+inline bool IsWorker(const routing::Subscriber& member) {
+  return member.qos() != Qos::kAtMostOnce;
+}
+
+class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, SubscriptionTable> {
+ public:
+  explicit Workers(Uses uses) : Uses(uses) {}
+
+  // Returns false while the cluster may have nodes that know no work queues.
+  bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
+
+  bool IsStored(const routing::SharedGroup& group);
+
+  // Returns true if a job would be sent to the member at once.
+  bool IsReady(const session::Session& member) const {
+    const Connection* const connection = publish::ServingConnection(connections_, member);
+    return connection != nullptr && publish::HasRoom(*connection, env_.limits) &&
+           member.SendsAtOnce(connection->receive_maximum, env_.limits);
+  }
+
+ private:
+  // Of a single shard, which keeps no routes.
+  absl::flat_hash_map<routing::FilterId, bool> stored_;
+  uint64_t version_ = 0;  // of the subscriptions that stored_ describes
+};
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,97 @@
+"""A group's jobs with real processes, while workers stop, hang or die and nodes are killed. tests/sim has many more faults."""
+
+import contextlib
+import random
+import time
+
+import pytest
+from admin_document import api
+from deployment import unpack
+from job_workers import CONNECTION_LOST, DECLARATION, GROUP, TOPIC, WINDOW, Worker, publish_jobs
+from mqtt_client import DEADLINE
+from support.broker import wait_until
+from support.metrics import value
+from test_declared_queues import Site
+
+pytestmark = pytest.mark.release
+
+
+def longest_pause_until_none(owed):
+    """Returns the longest time in which none of the owed jobs was done."""
+    longest = 0
+    while before := len(owed()):
+        began = time.monotonic()
+        wait_until(lambda before=before: len(owed()) < before, DEADLINE, f"one of {before} jobs is done")
+        longest = max(longest, time.monotonic() - began)
+    return longest
+
+
+@pytest.mark.parametrize("kind", ["single", "etcd"])
+@pytest.mark.parametrize(("jobs", "kills"), [(1_500, 1), pytest.param(100_000, 20, marks=pytest.mark.long)])
+def test_every_job_is_done_and_none_waits_beside_an_idle_worker(tmp_path, kind, jobs, kills):
+    chance, share = random.Random(kills), jobs // kills
+    confirmed, done, workers, pauses = set(), set(), [], []
+
+    def hire(stack, **terms):
+        workers.append(stack.enter_context(Worker(site.node().address, done, durable=chance.random() < 0.5, **terms)))
+
+    def is_published(numbers):
+        with contextlib.suppress(*CONNECTION_LOST):
+            publish_jobs(site.node().address, sorted(numbers - confirmed), confirmed)
+        return numbers <= confirmed
+
+    def churn(stack, numbers):
+        for _ in range(chance.randrange(5) if kills > 1 else 4):
+            hire(stack, jobs=chance.randrange(share // 8), fate=chance.choice(("stop", "hang", "die")), job_seconds=0.001)
+        wait_until(lambda: is_published(set(numbers)), 2 * DEADLINE, "the jobs are acknowledged")
+
+    with Site(tmp_path, kind) as site:
+        site.restart(DECLARATION)
+        for first in range(0, jobs, share):
+            with contextlib.ExitStack() as stack:
+                churn(stack, range(first, first + share // 2))
+                site.kill(victim := chance.choice(site.names))
+                site.wait("the failover", lambda status, victim=victim: not any(
+                    each["partitions"] for each in status["members"] if each["node"] == victim))
+                site.start(victim).wait_whole()
+                churn(stack, range(first + share // 2, first + share))
+                with contextlib.ExitStack() as idle:
+                    site.wait_whole()
+                    hire(idle)
+                    pauses.append(longest_pause_until_none(lambda: confirmed.difference(done, *(each.window for each in workers))))
+        with contextlib.ExitStack() as stack:
+            hire(stack)
+            pauses.append(longest_pause_until_none(lambda: confirmed - done))
+    assert done == set(range(jobs))
+    print(f"longest pause beside an idle worker: {max(pauses):.2f} s")
+
+
+@pytest.mark.asan
+def test_operators_see_why_a_member_gets_no_job(tmp_path):
+    done = set()
+    with Site(tmp_path, "single") as site:
+        node = site.restart("{}").node()
+
+        def reasons():
+            return " ".join(row["why"] for row in api(node, "/api/v1/explain", topic=TOPIC, qos=1)["receivers"])
+
+        with Worker(node.address, done, durable=True, jobs=0) as hung:
+            assert hung.subscribed.wait(DEADLINE)
+            look = site.worker(GROUP, qos=0)
+            site.wait_log("group.member_skipped")
+            publish_jobs(node.address, range(100), set())
+            wait_until(lambda: "the member lags" in reasons(), DEADLINE, "explain names the lagging member")
+            assert "subscribe with QoS 1" in reasons()
+            with Worker(node.address, done, durable=False):
+                wait_until(lambda: len(done) == 100 - WINDOW, DEADLINE, "the idle worker has all but the hung one's window")
+                wait_until(lambda: "keeps the job on disk" in reasons(), DEADLINE, "explain names the copy")
+            assert value(node, "skeinmq_group_jobs_reclaimed_total") >= 100 - WINDOW
+            look.barrier()
+
+
+def test_the_stored_form_opens(tmp_path):
+    """See tests/compat/README.md."""
+    site, facts = unpack("work-queues", tmp_path)
+    done = set()
+    with site, Worker(site.start().wait_whole().nodes["a"].address, done, durable=False):
+        wait_until(lambda: done == set(range(facts["jobs"])), DEADLINE, "all jobs are done")
