@@ -100,14 +100,14 @@ void BacklogOwners::OnQueued(const routing::Subscriber& member, const Session& s
   } else {
     holder.last = session.last_sequence();
   }
-  if (holder.state == State::kUnwanted && as != State::kUnwanted && session.of_queue()) {
-    constexpr TimeMs kRetryMs = 1'000;  // each try rewrites the unwanted jobs
-    TimeMs& retry_at = groups_.find(GroupOf(member.handle))->second.retry_at;
-    retry_at = std::min(retry_at, env_.now + kRetryMs);
+  if (holder.state == State::kIdle) {
+    Set(member.handle, as);
+    if (as == State::kReceiving) holder.present_since = env_.now;
   }
-  if (holder.state != State::kIdle) return;
-  Set(member.handle, as);
-  if (as == State::kReceiving) holder.present_since = env_.now;
+  if (holder.state != State::kUnwanted || !session.of_queue()) return;
+  constexpr TimeMs kRetryMs = 1'000;  // each try rewrites the unwanted jobs
+  TimeMs& retry_at = groups_.find(GroupOf(member.handle))->second.retry_at;
+  retry_at = std::min(retry_at, env_.now + kRetryMs);
 }
 
 // --- states ---
@@ -153,7 +153,8 @@ void BacklogOwners::Enter(Handle member, State state) {
   if (before != State::kIdle) by_state[static_cast<size_t>(before)].erase(member);
   if (state != State::kIdle) by_state[static_cast<size_t>(state)].insert(member);
   if (before == State::kUnwanted) group->second.retry_at = kNever;
-  if (state == State::kUnwanted)
+  // A member that joins during a move has not seen the jobs that were declined before.
+  if (state == State::kMoving || (state == State::kUnwanted && before != State::kMoving))
     group->second.unwanted_by = Survey(text).connected_digest + permissions_.epoch();
   Touch(text);
   if (std::all_of(by_state.begin(), by_state.end(), [](const auto& set) { return set.empty(); }))

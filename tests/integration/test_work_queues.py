@@ -4,6 +4,7 @@ import contextlib
 import random
 import time
 
+import mqtt_wire as wire
 import pytest
 from admin_document import api
 from deployment import unpack
@@ -11,7 +12,7 @@ from job_workers import CONNECTION_LOST, DECLARATION, GROUP, TOPIC, WINDOW, Work
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 from support.metrics import value
-from test_declared_queues import Site
+from test_declared_queues import Site, path_of
 
 pytestmark = pytest.mark.release
 
@@ -87,6 +88,35 @@ def test_operators_see_why_a_member_gets_no_job(tmp_path):
                 wait_until(lambda: "keeps the job on disk" in reasons(), DEADLINE, "explain names the copy")
             assert value(node, "skeinmq_group_jobs_reclaimed_total") >= 100 - WINDOW
             look.barrier()
+
+
+def test_a_worker_that_joins_during_a_move_gets_the_job_that_was_too_large_for_the_others(tmp_path):
+    done = set()
+    with Site(tmp_path, "single") as site:
+        site.restart(DECLARATION).join().publish(TOPIC, b"%500d" % 0, qos=1)
+        site.publish(TOPIC, range(1, 30))
+        small = site.worker(GROUP, props=[(wire.RECEIVE_MAXIMUM, 1), (wire.MAXIMUM_PACKET_SIZE, 200)])
+        small.expect(wire.PUBLISH, payload=b"1")
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 1, DEADLINE, "the large job is back in the queue")
+        with Worker(site.node().address, done, durable=False):
+            wait_until(lambda: done == set(range(30)) - {1}, DEADLINE, "all other jobs are done")
+
+
+def test_a_workers_own_bound_costs_a_declared_queue_no_job(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart(DECLARATION + "queue_rules: [{client_id: worker, max_queued_messages: 2}]")
+        worker = site.worker(GROUP, client_id="worker", props=[(wire.RECEIVE_MAXIMUM, 1)])
+        publish_jobs(site.node().address, range(30), set())
+        assert sorted(int(worker.take().payload) for _ in range(30)) == list(range(30))
+
+
+def test_jobs_follow_a_changed_filter_and_a_purge_drops_them(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart(DECLARATION).publish(TOPIC, [1])
+        api(site.node(), path_of("jobs") + "/session", "DELETE")
+        site.publish(TOPIC, [2])
+        site.restart(DECLARATION.replace("+/job", "#"))
+        assert site.worker("$queue/jobs").take().payload == b"2"
 
 
 def test_the_stored_form_opens(tmp_path):

@@ -320,17 +320,6 @@ TEST_P(WorkQueueTest, AJobThatIsTooLargeForTheWorkersHoldsUpNoOther) {
   EXPECT_EQ(crew.Sorted(), Numbers(1, 102));
 }
 
-TEST_P(WorkQueueTest, AWorkersOwnBoundCostsADeclaredQueueNoJob) {
-  NodeOptions options = Declaring(Options());
-  options.queue_rules = {{.client_id = "worker*", .max_queued_messages = 2}};
-  Crew crew(options);
-  crew["worker"].job_ms = 10;
-  crew.Join("worker");
-  crew.Publish(60);
-  crew.Run(2'000);
-  EXPECT_EQ(crew.Sorted(), Numbers(1, 60));
-}
-
 TEST_P(WorkQueueTest, KeysOfADeclaredQueueStayInOrderWhileWorkersComeAndGo) {
   for (const bool durable : {true, false}) {
     Crew crew(Declaring(Options(ShareStrategy::kHashTopic)));
