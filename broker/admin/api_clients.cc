@@ -45,6 +45,7 @@ Json ClientJson(const inspect::ClientRow& row, const ClusterStatus& cluster) {
   json["queued_messages"] = row.queued_messages;
   json["queued_bytes"] = row.queued_bytes;
   json["queued_since"] = TimeOf(row.queued_since);
+  json["queue_qos0"] = row.queue_qos0;
   json["inflight"] = row.inflight;
   json["dropped_messages"] = row.dropped_messages;
   const auto if_connected = [&](uint64_t count) { return row.connected ? Json(count) : Json(); };

@@ -37,6 +37,7 @@ Json ConnectorJson(const connectors::Status& status, const std::string& node) {
   json["last_notice_at"] = TimeOf(status.notice_at);
   json["queued_messages"] = status.queued_messages;
   json["queued_bytes"] = status.queued_bytes;
+  json["queue_qos0"] = status.queue_qos0;
   json["oldest_seconds"] = status.oldest_ms / 1'000;
   json["dead_letters"] = status.dead_letters;
   for (size_t i = 0; i < status.tally.size(); ++i)

@@ -26,7 +26,10 @@ struct QueueRule {
   uint64_t max_queued_bytes = 0;     // 0: as Limits says
   Drop queue_drop = Drop::kDefault;
   WhenFull when_full = WhenFull::kDefault;
+  bool queue_qos0 = false;    // durable sessions only
+  bool of_connector = false;  // derived from a connector's settings; no other rule applies to one
 
+  bool names_one_client() const { return !client_id.empty() && !client_id.ends_with('*'); }
   bool Matches(std::string_view user, std::string_view client) const {
     return Fits(user_name, user) && Fits(client_id, client);
   }
@@ -44,9 +47,9 @@ using QueueRules = std::vector<QueueRule>;
 
 // Null: none matches.
 inline const QueueRule* FindQueueRule(const QueueRules& rules, std::string_view user,
-                                      std::string_view client) {
+                                      std::string_view client, bool connector = false) {
   const auto found = std::find_if(rules.begin(), rules.end(), [&](const QueueRule& rule) {
-    return rule.Matches(user, client);
+    return rule.of_connector == connector && rule.Matches(user, client);
   });
   return found == rules.end() ? nullptr : &*found;
 }

@@ -288,6 +288,7 @@ struct alignas(64) ShardStats {
   Counter mailbox_full;
   Counter publish_rate_limited;  // a client was over its listener's publish_rate or publish_bytes
   Counter reads_paused;          // a connection was not read for a while: too much of it waits
+  Counter qos0_queued;
 
   // --- wills, shared groups, retained messages
   Counter wills_sent;

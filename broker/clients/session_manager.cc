@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/clients/lifecycle.h"
 #include "broker/groups/queue_names.h"
 #include "broker/retained/retained_order.h"
 
@@ -217,14 +218,22 @@ Session& SessionManager::Restore(session::SessionImage& image) {
 }
 
 void SessionManager::FindRule(Session* session) const {
-  session->rule = session->of_connector()
-                      ? nullptr
-                      : FindQueueRule(quota_.rules, session->user_name(), session->client_id());
+  session->rule = FindQueueRule(quota_.rules, session->user_name(), session->client_id(),
+                                session->of_connector());
 }
 
 bool SessionManager::SetQueueRules(const QueueRules& rules) {
   if (rules == quota_.rules) return false;
   quota_.rules = rules;
+  PartitionSet queuing_qos0;
+  for (const QueueRule& rule : rules) {
+    if (!rule.queue_qos0) continue;
+    const session::PartitionId named = PartitionOf(rule.client_id, env_.options.partitions);
+    for (session::PartitionId id = 0; id < env_.options.partitions; ++id) {
+      if (id == named || !rule.names_one_client()) queuing_qos0.Add(id);
+    }
+  }
+  cluster_.SetQueuingQos0(queuing_qos0);
   sessions_.ForEach([this](Session& session) { FindRule(&session); });
   return true;
 }

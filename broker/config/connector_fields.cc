@@ -45,8 +45,11 @@ constexpr Field kConnectorFields[] = {
         .Usually("required but for mqtt"),
     Number<&Spec::qos>(
         "qos", Unit::kCount, {0, 1},
-        "http, kafka, postgres: of the subscriptions; with 0 nothing is queued on disk. "
+        "http, kafka, postgres: of the subscriptions; with 0 all messages count as QoS 0. "
         "kafka_consumer: of what it publishes."),
+    Flag<&Spec::queue_qos0>(
+        "queue_qos0",
+        "mqtt, http, kafka, postgres: QoS 0 messages wait for the target on disk, too."),
     Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
                           "Messages under way, and so the most that a failure repeats. With "
                           "`format: lines` the default is 60000."),
@@ -142,13 +145,15 @@ struct FieldNames {
 constexpr FieldNames kFieldsOfType[] = {
     {"url topics client_id",
      "max_refusals username password version try_private keep_alive retained_from alpn "
-     "clean_session outgoing_retain max_rate timeout"},
+     "clean_session outgoing_retain max_rate timeout queue_qos0"},
     {"url from",
-     "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher"},
-    {"brokers from topic", "max_refusals qos headers properties key payload publisher timeout"},
+     "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher "
+     "queue_qos0"},
+    {"brokers from topic",
+     "max_refusals qos headers properties key payload publisher timeout queue_qos0"},
     {"brokers from topic group", "qos properties payload retain"},
     {"url from",
-     "max_refusals qos username password batch concurrency timeout sql table publisher"},
+     "max_refusals qos username password batch concurrency timeout sql table publisher queue_qos0"},
 };
 constexpr const char* kFieldsOfAll = "name type window ca_file cert_file key_file";
 

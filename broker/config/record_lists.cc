@@ -282,6 +282,9 @@ constexpr Field kQueueRuleFields[] = {
         "At a bound of the queue, and at the node's quota. drop: messages are dropped. refuse: "
         "publishers are throttled, then refused (0x97), and nothing is dropped. default: drop, and "
         "at the node's quota what limits.when_node_full says."),
+    Flag<&QueueRule::queue_qos0>(
+        "queue_qos0",
+        "A durable session queues QoS 0 messages while its client is offline or slow."),
 };
 
 constexpr Field kAdminTokenFields[] = {

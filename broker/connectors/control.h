@@ -47,6 +47,7 @@ struct Status {
   std::vector<std::string> topics = {};
   std::string sql = {};
   std::string table = {};
+  bool queue_qos0 = false;
 };
 
 // What a connector that is running has to tell all the same; empty: nothing.

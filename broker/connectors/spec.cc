@@ -1,6 +1,7 @@
 #include "broker/connectors/spec.h"
 
 #include "absl/algorithm/container.h"
+#include "broker/connectors/local_sessions.h"
 #include "broker/connectors/statement.h"
 #include "broker/connectors/template.h"
 #include "broker/routing/topic.h"
@@ -51,6 +52,15 @@ std::vector<std::string> OriginFilters(const std::vector<Spec>& specs) {
       filters.emplace_back(routing::ParseFilter(from).topic_filter);
   }
   return filters;
+}
+
+QueueRules WithConnectorRules(QueueRules rules, const std::vector<Spec>& specs) {
+  for (const Spec& spec : specs) {
+    if (spec.queue_qos0)
+      rules.push_back(
+          {.client_id = QueueIdOf(spec.name), .queue_qos0 = true, .of_connector = true});
+  }
+  return rules;
 }
 
 bool Subscribes(const Spec& spec, std::string_view topic) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/base/queue_rule.h"
 #include "broker/base/types.h"
 
 namespace skein::connectors {
@@ -41,6 +42,7 @@ struct Spec {
   Lines from;
   uint16_t window = 1'000;
   uint32_t max_refusals = 20;
+  bool queue_qos0 = false;
   std::string ca_file;
   std::string cert_file;
   std::string key_file;
@@ -89,6 +91,8 @@ struct Spec {
 bool WantsOrigin(const Spec& spec);
 // The topic filters of all that do.
 std::vector<std::string> OriginFilters(const std::vector<Spec>& specs);
+// Returns the rules, and one more for each connector that has queue_qos0.
+QueueRules WithConnectorRules(QueueRules rules, const std::vector<Spec>& specs);
 // Whether one of `from` matches.
 bool Subscribes(const Spec& spec, std::string_view topic);
 

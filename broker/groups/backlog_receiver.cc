@@ -97,7 +97,7 @@ Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candid
   Member member{MemberState::kUnfit, session.client_hash()};
   const bool fit = session.connected() ? !publish::TooLarge(connections_[session.connection],
                                                             message, qos, IdentifiersOf(subscriber))
-                                       : qos != Qos::kAtMostOnce;
+                                       : qos != Qos::kAtMostOnce || session.queues_qos0();
   if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
   member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
   if (session.of_queue()) member.state = MemberState::kQueue;

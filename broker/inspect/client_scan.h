@@ -71,6 +71,7 @@ struct ClientRow {
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
   TimeMs queued_since = kNever;
+  bool queue_qos0 = false;
   uint64_t inflight = 0;
   uint64_t dropped_messages = 0;               // see QueueNotes
   std::optional<session::LastSeen> last_seen;  // of an offline client

@@ -255,6 +255,10 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
   if (judgement.verdict == publish::Verdict::kQueue) {
     say(Would::kQueue, session.connected() ? "others wait before it, or the client reads too slowly"
                                            : "offline: it waits until the client comes back");
+    if (session.queues_qos0() && std::min(query_.qos, merged.qos) == Qos::kAtMostOnce) {
+      if (session.of_connector()) row->why = "it stays on disk until the target has it";
+      row->why += " (queue_qos0)";
+    }
     if (query_.retain && retained::FollowsRetained(session, *message_, merged.qos))
       row->why = "an older retained message of its topic may be on its way: it waits behind that";
     if (!row->share.empty()) row->why += "; members that can have it at once come first";
@@ -306,7 +310,7 @@ void Explain::Away(const ShardState& state, std::string_view filter, uint32_t pa
   row.share = parsed.share_name;
   row.durable = true;
   const auto waiting = static_cast<uint64_t>(state.env.stats.outbox_bytes.value());
-  if (query_.qos == Qos::kAtMostOnce) {
+  if (query_.qos == Qos::kAtMostOnce && !state.cluster.queuing_qos0().Has(partition)) {
     row.would = Would::kDrop;
     row.why = "QoS 0, and the node cannot be reached";
     if (query_.retain) row.why += "; it is kept only behind older messages that wait for that node";

@@ -163,6 +163,8 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
   sheet->Counter("skeinmq_presence_unreported_total",
                  "Connections for which no presence event could be kept.",
                  totals.presence_unreported);
+  sheet->Counter("skeinmq_qos0_queued_total", "QoS 0 messages that were put into a queue.",
+                 Value(totals.qos0_queued));
   sheet->Counter("skeinmq_messages_redispatched_total",
                  "Messages of a member of a shared group that went to another one.",
                  totals.messages_redispatched);

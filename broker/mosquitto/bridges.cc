@@ -137,7 +137,9 @@ std::vector<YamlRecord> ImportBridges(const MosquittoConf& conf, std::string_vie
   for (const MosquittoSettings& bridge : conf.bridges) {
     for (const MosquittoSetting& setting : bridge.all())
       Carry(setting, result);
-    if (bridge.Find("bridge_psk") == nullptr) records.push_back(ImportBridge(bridge, host, result));
+    if (bridge.Find("bridge_psk") != nullptr) continue;
+    records.push_back(ImportBridge(bridge, host, result));
+    if (conf.node.IsTrue("queue_qos0_messages")) records.back().push_back({"queue_qos0", {"true"}});
   }
   return records;
 }

@@ -103,6 +103,8 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
   if (!import.errors.empty()) return import;
   import.yaml =
       "# From " + file.name + ", by skeinmqctl import.\n" + ToYaml(result.keys, imported, bridges);
+  if (conf.node.IsTrue("queue_qos0_messages"))
+    import.yaml += "queue_rules:\n  - queue_qos0: true\n";
   import.errors = ErrorsOfResult(import.yaml, &import.config);
   if (!import.errors.empty()) import.yaml.clear();
   return import;

@@ -41,6 +41,7 @@ class Core : private Parts {
   bool stopped() const {
     return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out();
   }
+  bool has_publishes_under_way() const { return tracker_.size() > 0; }
 
   clients::Clients& clients() { return clients_; }
   const groups::EndedSessions& ended_sessions() const { return ended_; }

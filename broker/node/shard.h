@@ -84,6 +84,7 @@ class Shard {
   bool stopping() const { return stop_.load(std::memory_order_acquire); }
 
   void Stop();
+  void AwaitQueuedQos0();
 
   void Turn(int timeout_ms);
   void LookAtMemory();

@@ -35,6 +35,15 @@ bool LeavesWithQos0(const Connection& connection, const mqtt::Message& message) 
   return message.qos() == Qos::kAtMostOnce && !connection.internal;
 }
 
+// For the queue of a subscription with QoS 0, see LeavesWithQos0().
+mqtt::MessagePtr WithQos0(const mqtt::MessagePtr& message) {
+  if (message->qos() == Qos::kAtMostOnce) return message;
+  mqtt::Message::Init init = message->ToInit();
+  init.qos = Qos::kAtMostOnce;
+  return mqtt::Message::Make(init, message->origin(),
+                             message->has_large_payload() ? message->large_payload() : nullptr);
+}
+
 }  // namespace
 
 void Deliverer::Drop(DropReason reason, const Session& session, const mqtt::Message& message) {
@@ -92,7 +101,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
       JudgeDelivery(session, connection, *message, granted, ids, env_.limits, disk_full);
   if (judgement.room != Room::kFree) [[unlikely]]
     judgement = JudgeAgain(session, *message, granted, ids, disk_full, judgement);
-  if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, judgement);
+  if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, qos, judgement);
   if (qos == Qos::kAtMostOnce) {
     if (judgement.verdict != Verdict::kSend) [[unlikely]]
       return Postpone(*publication, session, retain, ids, judgement);
@@ -128,7 +137,10 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     return session.outbound().Buffer(std::move(delivery));
   }
   if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
-  Queue(session, std::move(delivery), nullptr);
+  if (session.has_queued()) NoteWhyQueued(session, ServingConnection(connections_, session));
+  env_.stats.qos0_queued.Add();
+  delivery.message = WithQos0(delivery.message);
+  Queue(session, std::move(delivery), publication.gate);
   Pump(session);
 }
 
@@ -146,16 +158,18 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   return first;
 }
 
-void Deliverer::Refuse(Publication* publication, Session& session, const Judgement& judgement) {
+void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
+                       const Judgement& judgement) {
   const mqtt::Message& message = *publication->message;
   const bool bound = judgement.room != Room::kFree;
-  if (bound && !session.Refuses(judgement.room, env_.limits))
+  const bool may_refuse = qos != Qos::kAtMostOnce;
+  if (bound && !(may_refuse && session.Refuses(judgement.room, env_.limits)))
     return report_.Dropped(session, judgement.room, message);
   if (judgement.reason == DropReason::kOutputFull) env_.stats.Hit(LimitHit::kMaxOutputBytes);
   if (judgement.reason == DropReason::kDiskFull) env_.stats.Hit(LimitHit::kReserveBytes);
   if (bound) env_.stats.Hit(WhyFull(judgement.room).limit);
   if (judgement.room == Room::kFullTotal) quota_.budgets.NoteMessage(message.cost());
-  const bool told = bound || judgement.reason == DropReason::kDiskFull;
+  const bool told = may_refuse && (bound || judgement.reason == DropReason::kDiskFull);
   if (told && publication->gate != nullptr) publication->gate->refused = true;
   if (told && session.recorded()) publication->refused.Add(session.key.partition);
   const bool by_rule = bound && judgement.room != Room::kFullTotal;
@@ -235,6 +249,8 @@ void Deliverer::TraceQueued(const Session& session, const mqtt::Message& message
     why = !HasRoom(*connection, env_.limits) ? "the client does not read fast enough"
           : session.has_queued()             ? "others wait before it"
                                              : "the client's Receive Maximum is in flight";
+    if (connection->internal && message.qos() == Qos::kAtMostOnce && session.queues_qos0())
+      why = "queue_qos0 keeps it until the target has it";
     if (message.retain() && retained::FollowsRetained(session, message, Qos::kExactlyOnce))
       why = "an older retained message of its topic may be on its way";
   } else if (session.connected()) {

@@ -113,7 +113,8 @@ class Deliverer final
                 session::Outbound::InFlight* sent);
   // A bound costs the session a message; or, where it refuses or the disk is full, the publisher
   // its acknowledgement.
-  void Refuse(Publication* publication, session::Session& session, const Judgement& judgement);
+  void Refuse(Publication* publication, session::Session& session, Qos qos,
+              const Judgement& judgement);
   bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
   void Overflow(const session::Session& session);
   void Queue(session::Session& session, session::Delivery delivery, Gate* gate);

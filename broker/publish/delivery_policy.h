@@ -126,6 +126,27 @@ inline bool Displaces(const session::Session& session, session::Room bound, uint
   return {Verdict::kQueue, {}, left};
 }
 
+// Of QoS 0 for a session with queue_qos0. A connector's always goes through the queue, which keeps
+// it until the target has it.
+inline bool MustQueueQos0(const session::Session& session, const Connection* connection,
+                          const Limits& limits) {
+  return connection == nullptr || connection->internal || connection->waiting_sends > 0 ||
+         !HasRoom(*connection, limits) || !session.SendsAtOnce(connection->receive_maximum, limits);
+}
+
+// No publisher of QoS 0 can be refused, so the margin of a queue that refuses is not for QoS 0.
+[[gnu::noinline]] inline Judgement JudgeQueueingQos0(const session::Session& session,
+                                                     const mqtt::Message& message,
+                                                     const Limits& limits) {
+  const session::QueueBounds bounds = session.Bounds(limits);
+  session::Room room = session::Room::kFree;
+  if (session.fullness == routing::Fullness::kNode) room = session::Room::kFullTotal;
+  if (bounds.refuses && session.held_bytes() >= bounds.bytes) room = bounds.bytes_bound;
+  if (bounds.refuses && session.unsent_messages() >= bounds.messages) room = session::Room::kFull;
+  if (room != session::Room::kFree) return {Verdict::kDrop, WhyFull(room).reason, room};
+  return JudgeQueueing(session, message, limits, /*disk_full=*/false);
+}
+
 // connection: as ServingConnection() has it. granted: the QoS of the subscription. disk_full: the
 // session is recorded, and nothing more may be.
 [[gnu::always_inline]] inline Judgement JudgeDelivery(const session::Session& session,
@@ -141,6 +162,10 @@ inline bool Displaces(const session::Session& session, session::Room bound, uint
   }
   const bool room = connection != nullptr && HasRoom(*connection, limits);
   if (qos == Qos::kAtMostOnce) {
+    if (session.queues_qos0() && MustQueueQos0(session, connection, limits)) [[unlikely]] {
+      if (!disk_full) return JudgeQueueingQos0(session, message, limits);
+      if (connection == nullptr) return {Verdict::kDrop, DropReason::kDiskFull};
+    }
     if (connection == nullptr) return {Verdict::kDrop, DropReason::kOffline};
     if (!room && !MayBuffer(session, *connection, message.cost(), limits.max_output_bytes))
       return {Verdict::kDrop, DropReason::kOutputFull};

@@ -93,7 +93,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, &plan);
   outcome.matched = plan.leaves();
-  std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages
+  std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages, or is queued
   if (message->retain() && !options.retained) {
     const mqtt::MessagePtr kept = RetainHere(message, gate);
     if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
@@ -102,6 +102,8 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   }
   PublicationId number = options.number;
   const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
+  if (plan.queues_qos0 && gate == nullptr && FollowsQos0(plan, *message)) [[unlikely]]
+    gate = &unanswered.emplace();
   const bool waits =
       doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
   if (waits && number == kNoPublication) number = tracker_.Open(message, options.dedup.id);
@@ -123,6 +125,17 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   outcome.matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
   if (number != kNoPublication && options.number == kNoPublication) tracker_.Leave(number, gate);
   return outcome;
+}
+
+[[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,
+                                               const mqtt::Message& message) {
+  if (!plan.waits() && !plan.unrouted) return forwarder_.MayAwaitQos0();
+  if (forwarder_.MayHoldQos0()) return true;
+  Gate nobody;
+  Refuse(message, journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull, &nobody);
+  if (env_.client_log.Admits(ClientLog::Kind::kPublish, {}, env_.now))
+    env_.Log(LogLevel::kWarn, "outbox.qos0_dropped", {{"topic", message.topic()}});
+  return false;
 }
 
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const Options& options,

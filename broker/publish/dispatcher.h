@@ -104,6 +104,9 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
   // False: no member can have it.
   bool SendToGroup(const groups::PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  // Returns true if QoS 0 can be followed to its queues like QoS 1, so that a partition that moves
+  // loses none. Reports the loss if the message would have to wait and cannot.
+  bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);
   void LogNotRetained(const mqtt::Message& message);
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);

@@ -123,7 +123,8 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   deliverer_.Offer(&own, session, member->qos(), message.retain() && member->retain_as_published(),
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
-  if (waits) owners_.OnGiven(*member, session, groups::BacklogOwners::State::kHolding);
+  if (waits || session.queues_qos0())
+    owners_.OnGiven(*member, session, groups::BacklogOwners::State::kHolding);
   return true;
 }
 
@@ -164,7 +165,7 @@ groups::Member Fanout::Look(const routing::SharedGroup& group,
   } else if (waits && routing::Refuses(session.fullness) && subscriber.qos() != Qos::kAtMostOnce) {
     member.state = groups::MemberState::kFull;
   } else if (connection == nullptr) {
-    if (waits) member.state = groups::MemberState::kAway;
+    if (waits || session.queues_qos0()) member.state = groups::MemberState::kAway;
   } else if (workers_.IsReady(session)) {
     member.state = groups::MemberState::kReady;
   } else {

@@ -12,6 +12,7 @@ using session::PartitionId;
 
 // How often it is looked whether something has been held for too long.
 constexpr TimeMs kLookMs = 250;
+constexpr size_t kMostAwaitedForQos0 = 65'536;
 
 }  // namespace
 
@@ -44,7 +45,11 @@ Forwarder::Plan& Forwarder::MakePlan(const mqtt::Message& message, bool node_onl
   }
   for (const routing::RouteTable::SharedRoute* route : matches_.shared)
     PlanGroup(*route, message);
-  if (cluster_.keeps_unrouted() && !node_only && message.qos() != Qos::kAtMostOnce) PlanUnrouted();
+  if (cluster_.keeps_unrouted() && !node_only) {
+    const bool queues_qos0 = cluster_.routes_missing().Intersects(cluster_.queuing_qos0());
+    plan_.queues_qos0 |= queues_qos0;
+    if (message.qos() != Qos::kAtMostOnce || queues_qos0) PlanUnrouted();
+  }
   return plan_;
 }
 
@@ -70,6 +75,7 @@ void Forwarder::CheckUnrouted() {
 
 void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& message) {
   plan_.starved |= cluster_.starved().Has(partition);
+  plan_.queues_qos0 |= cluster_.queuing_qos0().Has(partition);
   if (cluster_.IsOpen(partition)) {
     PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
     return;
@@ -78,11 +84,16 @@ void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& messag
   // An older retained message of the topic may be among those that wait.
   const PartitionView& each = cluster_.partition(partition);
   const bool follows = message.retain() && (each.held > 0 || each.hinted || each.unanswered > 0);
-  if (message.qos() != Qos::kAtMostOnce || follows) plan_.held.Add(partition);
+  if (WaitsFor(partition, message) || follows) plan_.held.Add(partition);
 }
 
 bool Forwarder::MayHoldQos0() const {
   return hints_.HasRoom(hold_.bytes() + env_.PartOf(env_.limits.max_outbox_bytes) / 2);
+}
+
+bool Forwarder::MayAwaitQos0() const {
+  return tracker_.size() - hold_.entries().size() < kMostAwaitedForQos0 &&
+         mail_.unanswered_bytes <= env_.limits.max_waiting_bytes;
 }
 
 void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
@@ -93,11 +104,13 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
     plan_.here.groups.emplace_back(route.text);  // and waits here
     return;
   }
-  plan_.starved |=
-      ClusterMap::IsPartition(*to) && cluster_.starved().Has(ClusterMap::PartitionOf(*to));
+  if (ClusterMap::IsPartition(*to)) {
+    plan_.starved |= cluster_.starved().Has(ClusterMap::PartitionOf(*to));
+    plan_.queues_qos0 |= cluster_.queuing_qos0().Has(ClusterMap::PartitionOf(*to));
+  }
   if (cluster_.IsReady(*to)) {
     PartFor(cluster_.ShardOf(*to)).groups.emplace_back(route.text);
-  } else if (message.qos() != Qos::kAtMostOnce) {
+  } else if (WaitsFor(ClusterMap::PartitionOf(*to), message)) {
     plan_.held_groups.push_back({ClusterMap::PartitionOf(*to), std::string(route.text)});
   }
 }
@@ -206,7 +219,7 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     part.to = cluster_.ShardOf(*to);
     part.groups.emplace_back(group);
     SendPart(part, message, dedup, number, std::move(tried));
-  } else if (number != kNoPublication && message->qos() != Qos::kAtMostOnce) {
+  } else if (number != kNoPublication && WaitsFor(ClusterMap::PartitionOf(*to), *message)) {
     hold_.Add(&tracker_.Hold(number), {ClusterMap::PartitionOf(*to), std::string(group)});
   }
   return true;

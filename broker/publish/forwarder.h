@@ -55,8 +55,9 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
     PartitionSet held;
     std::vector<HoldQueue::Group> held_groups;
 
-    bool starved = false;   // a partition with subscribers has too few copies
-    bool unrouted = false;  // it is kept for ClusterMap::routes_missing()
+    bool starved = false;      // a partition with subscribers has too few copies
+    bool unrouted = false;     // it is kept for ClusterMap::routes_missing()
+    bool queues_qos0 = false;  // a destination is in ClusterMap::queuing_qos0()
 
     // Resets what MakePlan() sets; `parts` keeps its memory.
     void Clear() {
@@ -67,7 +68,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
       all_here = true;
       held.Clear();
       held_groups.clear();
-      starved = unrouted = false;
+      starved = unrouted = queues_qos0 = false;
     }
     bool leaves() const { return !parts.empty() || waits() || unrouted; }
     bool waits() const { return !held.empty() || !held_groups.empty(); }
@@ -95,6 +96,8 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   }
   // Half of the outbox is left to messages that are acknowledged.
   bool MayHoldQos0() const;
+  // No Receive Maximum bounds the QoS 0 messages whose answers are awaited, so this function does.
+  bool MayAwaitQos0() const;
   // Sends the parts of others, and holds what has to wait; the gate, for what goes to the disk at
   // once. number: the publication that they answer for; none: nobody waits, and what would have to
   // is dropped.
@@ -127,6 +130,10 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   void PlanPartition(session::PartitionId partition, const mqtt::Message& message);
   void PlanGroup(const routing::RouteTable::SharedRoute& route, const mqtt::Message& message);
   void PlanUnrouted();
+  // True if the message is held while the partition is not served.
+  bool WaitsFor(session::PartitionId partition, const mqtt::Message& message) const {
+    return message.qos() != Qos::kAtMostOnce || cluster_.queuing_qos0().Has(partition);
+  }
   session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Decides ClusterMap::keeps_unrouted().
   void CheckUnrouted();

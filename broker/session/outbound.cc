@@ -214,14 +214,14 @@ std::vector<Outbound::InFlight*> Outbound::ReviewQos0(size_t written) {
   for (size_t i = 0; i < written; ++i) {
     InFlight& entry = window_[i];
     const mqtt::MessagePtr& message = entry.delivery.message;
-    if (!message || !message->retain()) continue;
+    if (!message) continue;
     if (entry.delivery.qos != Qos::kAtMostOnce) {
-      followers.try_emplace(message->topic(), nullptr);
+      if (message->retain()) followers.try_emplace(message->topic(), nullptr);
       continue;
     }
     if (std::exchange(entry.outstanding, false)) --outstanding_;
     const auto follower = followers.find(message->topic());
-    if (follower == followers.end()) {
+    if (follower == followers.end() || !message->retain()) {
       needless.push_back(&entry);
     } else if (InFlight* const older = std::exchange(follower->second, &entry)) {
       needless.push_back(older);

@@ -253,6 +253,7 @@ class Session {
   const QueueRule* rule = nullptr;  // one of ShardState::queue_rules; null: none matches
 
   bool recorded() const { return key.number != 0; }
+  bool queues_qos0() const { return recorded() && rule != nullptr && rule->queue_qos0; }
 
  private:
   uint64_t MaxQueuedBytes(const Limits& limits) const {

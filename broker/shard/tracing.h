@@ -33,7 +33,7 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "the session's node cannot be reached, and limits.max_outbox_bytes wait for it; the publish is "
     "refused",
     "no subscription on any node matches",
-    "QoS 0, and the client is not connected",
+    "QoS 0, and the client is not connected; queue_qos0 would keep it",
     "the queues of the session's user are full: limits.max_user_queued_percent",
     "clients use too much memory: limits.max_client_memory; the publish is refused",
     "the node's queues are full, and this is the largest: limits.max_total_queued_bytes",

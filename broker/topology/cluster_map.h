@@ -194,6 +194,9 @@ class ClusterMap {
   // Those for which nothing can be promised now, see PlacedRow::starved.
   const PartitionSet& starved() const { return starved_; }
   void SetStarved(session::PartitionId id, bool starved) { starved_.Set(id, starved); }
+  // Partitions that may have a session with queue_qos0, by this node's rules.
+  const PartitionSet& queuing_qos0() const { return queuing_qos0_; }
+  void SetQueuingQos0(const PartitionSet& partitions) { queuing_qos0_ = partitions; }
 
   // A row with a higher epoch. False: nothing new.
   bool SetRow(session::PartitionId id, const PartitionRow& row);
@@ -266,6 +269,7 @@ class ClusterMap {
   std::vector<PartitionView> partitions_;  // empty: there is no cluster
   PartitionSet unserved_;
   PartitionSet starved_;
+  PartitionSet queuing_qos0_;
   PartitionSet stopped_;         // since something was sent for them
   PartitionSet routes_missing_;  // of a partition whose owner is not there to tell them
   uint64_t route_sequence_ = 0;

@@ -14,6 +14,7 @@ struct NodeProgress {
   std::atomic<uint32_t> recovered{0};  // the shard has ended the last process's connections
   std::atomic<uint32_t> serving{0};    // the shard admits clients
   std::atomic<uint32_t> emptied{0};    // the shard has finished a planned drain
+  std::atomic<uint32_t> stopped{0};    // the shard stops, and has passed on what it has read
   // Linked peers may have retained messages that this node has missed. The first shard sets it.
   std::atomic<bool> lacks_retained{false};
 };

@@ -95,7 +95,8 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
   options.has_users = !config.authentication.empty();
-  options.queue_rules = config.queue_rules;
+  options.queue_rules =
+      skein::connectors::WithConnectorRules(config.queue_rules, config.connectors);
   options.origin_filters = connectors::OriginFilters(config.connectors);
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
@@ -397,7 +398,8 @@ int Node::WaitForStop() {
 void Node::Reload(std::string_view why, bool by_operator) {
   std::optional<std::vector<PreparedConnector>> connectors;
   const auto apply = [&](auto prepared) {
-    broker_->SetQueueRules(reloader_.running().queue_rules);
+    broker_->SetQueueRules(skein::connectors::WithConnectorRules(reloader_.running().queue_rules,
+                                                                 reloader_.running().connectors));
     broker_->SetOriginFilters(connectors::OriginFilters(reloader_.running().connectors));
     admin_.SetOperators(reloader_.running());
     broker_->SetRules(security_.rules());

@@ -28,6 +28,7 @@ Status FirstStatus(const Spec& spec, std::string target, TimeMs now) {
   status.topics = spec.from.empty() ? spec.topics : spec.from;
   status.sql = spec.sql;
   status.table = spec.table;
+  status.queue_qos0 = spec.queue_qos0;
   return status;
 }
 

@@ -123,6 +123,7 @@ export interface Client {
   subscriptions: number;
   queued_messages: number;
   queued_bytes: number;
+  queue_qos0?: boolean;
   inflight: number;
   queued_since?: string | null;
   dropped_messages?: number;
@@ -271,6 +272,7 @@ export interface Connector {
   last_error_at: string | null;
   queued_messages: number;
   queued_bytes: number;
+  queue_qos0?: boolean;
   oldest_seconds: number;
   dead_letters: number;
   sent: number;

@@ -62,6 +62,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
         [client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"],
         ["Session ends", expiry(client.session_expiry_seconds)],
         ["Queued", `${count(client.queued_messages)} (${bytes(client.queued_bytes)})`],
+        ["Queues QoS 0", client.queue_qos0 ? "yes" : "no"],
         ["In flight", count(client.inflight)],
         ["Dropped", count(client.dropped_messages)],
       ]}

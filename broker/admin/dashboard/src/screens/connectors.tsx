@@ -124,6 +124,7 @@ export function ConnectorScreen({ name }: { name: string }) {
                 ["Topics", data.topics?.map((topic) => <p key={topic} class="mono">{topic}</p>) ?? "–"],
                 ...(data.table ? [["Table", data.table] as [string, string]] : []),
                 ["Queued", `${count(data.queued_messages)} (${bytes(data.queued_bytes)})`],
+                ["Queues QoS 0", data.queue_qos0 ? "yes" : "no"],
                 ["Oldest", oldestOf(data)],
                 ["Sent", count(data.sent)],
                 ...(typeof data.rows === "number" ? [["Rows", count(data.rows)] as [string, string]] : []),
