@@ -11,7 +11,8 @@ skein_library(shard_core UNIT core
     publish/hint_queue.cc publish/hint_target.cc publish/promises.cc publish/publish_handler.cc publish/sender.cc
     queues/full_queues.cc queues/queue_trimmer.cc queues/quota_enforcer.cc queues/stored_queues.cc
     groups/backlog_owners.cc groups/backlog_receiver.cc groups/ended_sessions.cc groups/group_backlogs.cc groups/group_offers.cc
-    groups/job_copies.cc groups/job_range.cc groups/job_reclaimer.cc groups/paused_groups.cc groups/share_picker.cc groups/workers.cc
+    groups/job_copies.cc groups/job_range.cc groups/job_reclaimer.cc groups/member_chooser.cc
+    groups/paused_groups.cc groups/share_picker.cc groups/workers.cc
     groups/declared_queues.cc
     retained/retained_feed.cc retained/retained_replay.cc
     routes/route_counts.cc routes/route_order.cc routes/route_replica.cc

@@ -1,17 +1,9 @@
 #include "broker/groups/backlog_receiver.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 namespace skein::shard::groups {
-namespace {
-
-std::span<const uint32_t> IdentifiersOf(const routing::Subscriber& subscriber) {
-  return {&subscriber.identifier, subscriber.identifier == 0 ? size_t{0} : size_t{1}};
-}
-
-}  // namespace
 
 void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
   using Answer = GroupAnswer::Verdict;
@@ -81,7 +73,7 @@ GroupAnswer::Verdict BacklogReceiver::Accept(const GroupOffer& offer,
   if (tracing_.on()) [[unlikely]]
     tracing_.Note(trace::Step::kPicked, session, message, "from the backlog of " + offer.group);
   deliverer_.Offer(&publication, session, member->qos(),
-                   message.retain() && member->retain_as_published(), IdentifiersOf(*member));
+                   message.retain() && member->retain_as_published(), member->identifiers());
   deliverer_.Remember(&publication);
   using State = BacklogOwners::State;
   const State holds = candidates->ordered ? State::kReceiving : State::kHolding;
@@ -96,7 +88,7 @@ Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candid
   const Qos qos = std::min(message.qos(), subscriber.qos());
   Member member{MemberState::kUnfit, session.client_hash()};
   const bool fit = session.connected() ? !publish::TooLarge(connections_[session.connection],
-                                                            message, qos, IdentifiersOf(subscriber))
+                                                            message, qos, subscriber.identifiers())
                                        : qos != Qos::kAtMostOnce || session.queues_qos0();
   if (!fit || !access_.MayReceive(session, message.topic(), &candidates.group.name)) return member;
   member.state = session.connected() ? MemberState::kReady : MemberState::kAway;
@@ -132,7 +124,7 @@ bool BacklogReceiver::HasRoomFor(const routing::Subscriber& subscriber,
   const session::Session& session = sessions_[subscriber.session];
   const publish::Judgement judgement = publish::JudgeDelivery(
       session, publish::ServingConnection(connections_, session), message,
-      std::min(message.qos(), subscriber.qos()), IdentifiersOf(subscriber), env_.limits,
+      std::min(message.qos(), subscriber.qos()), subscriber.identifiers(), env_.limits,
       session.recorded() && journal_.disk_full() && !workers_.enabled());
   if (judgement.verdict != publish::Verdict::kQueue)
     return judgement.verdict == publish::Verdict::kSend;

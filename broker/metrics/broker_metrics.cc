@@ -164,13 +164,13 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
                  "Connections for which no presence event could be kept.",
                  totals.presence_unreported);
   sheet->Counter("skeinmq_qos0_queued_total", "QoS 0 messages that were put into a queue.",
-                 Value(totals.qos0_queued));
+                 totals.qos0_queued);
   sheet->Counter("skeinmq_messages_redispatched_total",
                  "Messages of a member of a shared group that went to another one.",
                  totals.messages_redispatched);
   sheet->Counter("skeinmq_group_jobs_reclaimed_total",
                  "Messages that a shared group took back from a lagging or unsubscribed member.",
-                 Value(totals.jobs_reclaimed));
+                 totals.jobs_reclaimed);
   sheet->Counter("skeinmq_trace_events_total", "Steps that were written down for traces.",
                  totals.trace_events);
   sheet->Counter("skeinmq_trace_events_lost_total",

@@ -125,8 +125,8 @@ class Parts {
   groups::BacklogReceiver receiver_{uses_,    &access_, &deliverer_, &tracker_,
                                     &picker_, &owners_, &workers_,   &job_copies_};
   groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
-  publish::Fanout fanout_{uses_,    &access_, &deliverer_, &tracker_,
-                          &picker_, &owners_, &workers_,   &job_copies_};
+  groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
+  publish::Fanout fanout_{uses_, &deliverer_, &tracker_, &chooser_, &owners_, &workers_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_};
   publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_, &hold_,  &hints_,

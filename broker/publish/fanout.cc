@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 
 namespace skein::shard::publish {
@@ -90,103 +89,19 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   const DedupId dedup{GroupDedupId(publication->dedup.id, group->text()),
                       publication->dedup.repeated};
   if (deliverer_.AnybodyHas(dedup)) return true;
-  const bool waits = message.qos() != Qos::kAtMostOnce;
-  const bool backlog = waits && owners_.HasBacklog(group->text());
-  std::optional<bool> stored;  // looked up only for members that are no durable workers
-  const auto look = [&](const routing::Subscriber& each) {
-    if (waits && (!groups::IsWorker(each) || !sessions_[each.session].recorded())) {
-      if (!stored) stored = workers_.IsStored(*group);
-      if (*stored && !MayHaveStoredJob(each)) return groups::Member();
-    }
-    groups::Member member = Look(*group, each, message.topic(), waits);
-    if (waits && WouldDrop(each, member.state, message) &&
-        owners_.Survey(group->text()).traits.declared)
-      return groups::Member();
-    if (backlog && member.state != groups::MemberState::kUnfit)
-      member.precedence = owners_.PrecedenceOf(each.handle);
-    return member;
-  };
-  const routing::Subscriber* member = waits && !backlog ? QueueBefore(*group) : nullptr;
-  if (member == nullptr) member = picker_.PickMember(group, message, look, backlog);
-  if (member == nullptr) {
-    if (tracing_.on()) [[unlikely]]
-      TraceNoMember(message, *group);
-    return false;
-  }
+  const auto [member, needs_copy] = chooser_.Choose(group, message);
+  if (member == nullptr) return false;
   Session& session = sessions_[member->session];
-  if (tracing_.on()) [[unlikely]]
-    TracePicked(message, *group, session);
   // The group has its own copy, whoever of its members has one by a subscription of its own.
   Publication own{publication->message, publication->gate, publication->images, &group->name};
   own.dedup = dedup;
-  own.stored_job = stored.value_or(false) && !session.recorded();
+  own.stored_job = needs_copy;
   deliverer_.Offer(&own, session, member->qos(), message.retain() && member->retain_as_published(),
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
-  if (waits || session.queues_qos0())
+  if (message.qos() != Qos::kAtMostOnce || session.queues_qos0())
     owners_.OnGiven(*member, session, groups::BacklogOwners::State::kHolding);
   return true;
-}
-
-const routing::Subscriber* Fanout::QueueBefore(const routing::SharedGroup& group) const {
-  const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
-  if (queue == nullptr || group.members.size() == 1 || owners_.PrecedenceOf(*queue) == 0 ||
-      !owners_.Survey(group.text()).traits.backlog_first())
-    return nullptr;
-  const routing::Subscriber& member = subscriptions_.At(*queue);
-  return cluster_.Serves(sessions_[member.session].key) ? &member : nullptr;
-}
-
-bool Fanout::WouldDrop(const routing::Subscriber& member, groups::MemberState state,
-                       const mqtt::Message& job) const {
-  const Session& session = sessions_[member.session];
-  if (!session.connected()) return false;
-  return TooLarge(connections_[session.connection], job, job.qos(), IdsOf(member.identifier)) ||
-         (state != groups::MemberState::kReady &&
-          session.RoomFor(job.cost(), env_.limits, &job) != session::Room::kFree);
-}
-
-bool Fanout::MayHaveStoredJob(const routing::Subscriber& member) const {
-  return groups::IsWorker(member) && !journal_.disk_full() &&
-         copies_.CanKeep(sessions_[member.session]);
-}
-
-groups::Member Fanout::Look(const routing::SharedGroup& group,
-                            const routing::Subscriber& subscriber, std::string_view topic,
-                            bool waits) {
-  Session& session = sessions_[subscriber.session];
-  groups::Member member{groups::MemberState::kUnfit, session.client_hash()};
-  if (!access_.MayReceive(session, topic, &group.name)) return member;
-  // It is about to be somewhere else, or not all here yet.
-  if (!cluster_.Serves(session.key)) return member;
-  const Connection* connection = ServingConnection(connections_, session);
-  if (waits && connection == nullptr && session.of_queue()) {
-    member.state = groups::MemberState::kQueue;
-  } else if (waits && routing::Refuses(session.fullness) && subscriber.qos() != Qos::kAtMostOnce) {
-    member.state = groups::MemberState::kFull;
-  } else if (connection == nullptr) {
-    if (waits || session.queues_qos0()) member.state = groups::MemberState::kAway;
-  } else if (workers_.IsReady(session)) {
-    member.state = groups::MemberState::kReady;
-  } else {
-    member.state = session.lagging ? groups::MemberState::kLagging : groups::MemberState::kBusy;
-  }
-  return member;
-}
-
-void Fanout::TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group) {
-  const std::string why = absl::StrCat("no member of ", std::string(group.text()),
-                                       " here is connected, or waits for it, and may have it");
-  tracing_.NoteStep(trace::Step::kDropped, message, {.why = why, .retain = message.retain()});
-}
-
-void Fanout::TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
-                         const Session& member) {
-  const ShareStrategy strategy = env_.options.shares.Of(group.share_name());
-  const std::string why =
-      absl::StrCat("one of ", group.members.size(), " members of ", std::string(group.text()),
-                   " here, by ", std::string(kShareStrategyNames[static_cast<size_t>(strategy)]));
-  tracing_.Note(trace::Step::kPicked, member, message, why);
 }
 
 bool Fanout::IsOwn(const routing::Subscriber& subscriber, const Session& session,

@@ -17,7 +17,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/groups/backlog_owners.h"
-#include "broker/groups/share_picker.h"
+#include "broker/groups/member_chooser.h"
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/deliverer.h"
 #include "broker/publish/publication.h"
@@ -33,17 +33,14 @@ class Fanout final : public Module,
   // A message with so many bytes of properties has smaller slices, which wait for the disk.
   static constexpr size_t kBulkyBytes = size_t{4} << 10;
 
-  Fanout(Uses uses, clients::Access* access, Deliverer* deliverer, AckTracker* tracker,
-         groups::SharePicker* picker, groups::BacklogOwners* owners, groups::Workers* workers,
-         const groups::JobCopies* copies)
+  Fanout(Uses uses, Deliverer* deliverer, AckTracker* tracker, groups::MemberChooser* chooser,
+         groups::BacklogOwners* owners, groups::Workers* workers)
       : Uses(uses),
-        access_(*access),
         deliverer_(*deliverer),
         tracker_(*tracker),
-        picker_(*picker),
+        chooser_(*chooser),
         owners_(*owners),
-        workers_(*workers),
-        copies_(*copies) {}
+        workers_(*workers) {}
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
@@ -112,14 +109,6 @@ class Fanout final : public Module,
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.
   bool DeliverToGroup(Publication* publication, routing::SharedGroup* group);
-  // Returns the declared queue if a new job has to get behind its backlog, else null.
-  const routing::Subscriber* QueueBefore(const routing::SharedGroup& group) const;
-  // The job is too large for the connected member, or for the rest of its queue.
-  bool WouldDrop(const routing::Subscriber& member, groups::MemberState state,
-                 const mqtt::Message& job) const;
-  bool MayHaveStoredJob(const routing::Subscriber& member) const;
-  groups::Member Look(const routing::SharedGroup& group, const routing::Subscriber& subscriber,
-                      std::string_view topic, bool waits);
   // The subscription matches and does not bring the message all the same: No Local.
   bool IsOwn(const routing::Subscriber& subscriber, const session::Session& session,
              const mqtt::Message& message);
@@ -131,17 +120,12 @@ class Fanout final : public Module,
   std::shared_ptr<const TargetList> ListFor(const Publication& publication);
   session::PartitionId PartitionOf(const Target& target) const;
   void RunSlice(Job* job, size_t end);
-  void TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group);
-  void TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
-                   const session::Session& member);
 
-  clients::Access& access_;
   Deliverer& deliverer_;
   AckTracker& tracker_;
-  groups::SharePicker& picker_;
+  groups::MemberChooser& chooser_;
   groups::BacklogOwners& owners_;
   groups::Workers& workers_;
-  const groups::JobCopies& copies_;
   ImageCache images_;
   routing::SubscriptionTable::Matches matches_;
   size_t receivers_ = 0;  // of the plain ones

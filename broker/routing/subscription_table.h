@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -53,6 +54,7 @@ struct Subscriber {
   uint8_t flags = 0;  // as the Subscription Options byte on the wire
 
   Qos qos() const { return static_cast<Qos>(flags & 0x03); }
+  std::span<const uint32_t> identifiers() const { return {&identifier, identifier == 0 ? 0U : 1U}; }
   bool no_local() const { return (flags & 0x04) != 0; }
   bool retain_as_published() const { return (flags & 0x08) != 0; }
   uint8_t retain_handling() const { return flags >> 4 & 0x03; }

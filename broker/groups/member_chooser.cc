@@ -1,0 +1,107 @@
+#include "broker/groups/member_chooser.h"
+
+#include <optional>
+#include <string>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+
+namespace skein::shard::groups {
+
+using session::Session;
+
+MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
+                                            const mqtt::Message& message) {
+  const bool job = message.qos() != Qos::kAtMostOnce;
+  const bool backlog = job && owners_.HasBacklog(group->text());
+  std::optional<bool> stored;  // looked up only for members that are no durable workers
+  const auto look = [&](const routing::Subscriber& each) {
+    const Session& session = sessions_[each.session];
+    if (job && (!IsWorker(each) || !session.recorded())) {
+      if (!stored) stored = workers_.IsStored(*group);
+      if (*stored && (!IsWorker(each) || journal_.disk_full() || !copies_.CanKeep(session)))
+        return Member();
+    }
+    Member member{StateOf(*group, each, message), session.client_hash()};
+    if (backlog && member.state != MemberState::kUnfit)
+      member.precedence = owners_.PrecedenceOf(each.handle);
+    return member;
+  };
+  const routing::Subscriber* member = job && !backlog ? QueueBefore(*group) : nullptr;
+  if (member == nullptr) member = picker_.PickMember(group, message, look, backlog);
+  if (member == nullptr) {
+    if (tracing_.on()) [[unlikely]]
+      TraceNoMember(message, *group);
+    return {};
+  }
+  const Session& session = sessions_[member->session];
+  if (tracing_.on()) [[unlikely]]
+    TracePicked(message, *group, session);
+  return {member, stored.value_or(false) && !session.recorded()};
+}
+
+const routing::Subscriber* MemberChooser::QueueBefore(const routing::SharedGroup& group) const {
+  const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
+  if (queue == nullptr || group.members.size() == 1 || owners_.PrecedenceOf(*queue) == 0 ||
+      !owners_.Survey(group.text()).traits.backlog_first())
+    return nullptr;
+  const routing::Subscriber& member = subscriptions_.At(*queue);
+  return cluster_.Serves(sessions_[member.session].key) ? &member : nullptr;
+}
+
+MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
+                                   const routing::Subscriber& member,
+                                   const mqtt::Message& message) const {
+  const Session& session = sessions_[member.session];
+  if (!access_.MayReceive(session, message.topic(), &group.name)) return MemberState::kUnfit;
+  // It is about to be somewhere else, or not all here yet.
+  if (!cluster_.Serves(session.key)) return MemberState::kUnfit;
+  const bool job = message.qos() != Qos::kAtMostOnce;
+  const bool full = job && routing::Refuses(session.fullness) && IsWorker(member);
+  if (publish::ServingConnection(connections_, session) == nullptr) {
+    if (!job && !session.queues_qos0()) return MemberState::kUnfit;
+    if (session.of_queue()) return MemberState::kQueue;
+    return full ? MemberState::kFull : MemberState::kAway;
+  }
+  const bool ready = workers_.IsReady(session);
+  if (!env_.options.queues.empty() && IsSaferInQueue(group, member, message, ready))
+    return MemberState::kUnfit;
+  if (full) return MemberState::kFull;
+  if (ready) return MemberState::kReady;
+  return session.lagging ? MemberState::kLagging : MemberState::kBusy;
+}
+
+bool MemberChooser::IsSaferInQueue(const routing::SharedGroup& group,
+                                   const routing::Subscriber& member, const mqtt::Message& message,
+                                   bool ready) const {
+  const Session& session = sessions_[member.session];
+  bool at_risk = publish::TooLarge(connections_[session.connection], message, message.qos(),
+                                   member.identifiers());
+  if (message.qos() == Qos::kAtMostOnce) {
+    const auto keeps_it = [&group](const DeclaredQueue& queue) {
+      return queue.queue_qos0 && queue.name == group.share_name();
+    };
+    at_risk =
+        (at_risk || !ready || !IsWorker(member)) && absl::c_any_of(env_.options.queues, keeps_it);
+  } else if (!ready) {
+    at_risk |= session.RoomFor(message.cost(), env_.limits, &message) != session::Room::kFree;
+  }
+  return at_risk && owners_.Survey(group.text()).traits.declared;
+}
+
+void MemberChooser::TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group) {
+  const std::string why = absl::StrCat("no member of ", std::string(group.text()),
+                                       " here is connected, or waits for it, and may have it");
+  tracing_.NoteStep(trace::Step::kDropped, message, {.why = why, .retain = message.retain()});
+}
+
+void MemberChooser::TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
+                                const Session& member) {
+  const ShareStrategy strategy = env_.options.shares.Of(group.share_name());
+  const std::string why =
+      absl::StrCat("one of ", group.members.size(), " members of ", std::string(group.text()),
+                   " here, by ", std::string(kShareStrategyNames[static_cast<size_t>(strategy)]));
+  tracing_.Note(trace::Step::kPicked, member, message, why);
+}
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,54 @@
+// Chooses the member of a shared group on this shard that gets a new message.
+//
+// Purpose: tells SharePicker what each member can do with the message. If no member here is fit,
+// the caller passes the message on to the group's other shards. Thread: confined to the shard.
+#pragma once
+
+#include "broker/clients/access.h"
+#include "broker/groups/backlog_owners.h"
+#include "broker/groups/job_copies.h"
+#include "broker/groups/share_picker.h"
+#include "broker/groups/workers.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+class MemberChooser : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                   SubscriptionTable, Tracing> {
+ public:
+  struct Chosen {
+    const routing::Subscriber* member = nullptr;  // null: no member here is fit
+    bool needs_copy = false;                      // see JobCopies
+  };
+
+  MemberChooser(Uses uses, const clients::Access* access, SharePicker* picker,
+                const BacklogOwners* owners, Workers* workers, const JobCopies* copies)
+      : Uses(uses),
+        access_(*access),
+        picker_(*picker),
+        owners_(*owners),
+        workers_(*workers),
+        copies_(*copies) {}
+
+  Chosen Choose(routing::SharedGroup* group, const mqtt::Message& message);
+
+ private:
+  // Returns the declared queue if a new job has to get behind its backlog, else null.
+  const routing::Subscriber* QueueBefore(const routing::SharedGroup& group) const;
+  MemberState StateOf(const routing::SharedGroup& group, const routing::Subscriber& member,
+                      const mqtt::Message& message) const;
+  // The message could be lost with this connected member, and a declared queue would keep it.
+  bool IsSaferInQueue(const routing::SharedGroup& group, const routing::Subscriber& member,
+                      const mqtt::Message& message, bool ready) const;
+  void TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group);
+  void TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
+                   const session::Session& member);
+
+  const clients::Access& access_;
+  SharePicker& picker_;
+  const BacklogOwners& owners_;
+  Workers& workers_;
+  const JobCopies& copies_;
+};
+
+}  // namespace skein::shard::groups
