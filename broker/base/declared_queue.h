@@ -20,6 +20,7 @@ struct DeclaredQueue {
   uint64_t max_bytes = 0;
   QueueRule::Drop queue_drop = QueueRule::Drop::kDefault;
   QueueRule::WhenFull when_full = QueueRule::WhenFull::kDefault;
+  bool queue_qos0 = false;
 
   // The shared subscription of the queue and of its workers.
   std::string Group() const { return "$share/" + name + "/" + from; }

@@ -261,6 +261,7 @@ constexpr Field kDeclaredQueueFields[] = {
         .OrUnlimited(),
     Word<&DeclaredQueue::queue_drop>("queue_drop", kRuleDrops, "Instead of limits.queue_drop."),
     Word<&DeclaredQueue::when_full>("when_full", kRuleWhenFull, "As in queue_rules."),
+    Flag<&DeclaredQueue::queue_qos0>("queue_qos0", "QoS 0 messages wait for a worker, too."),
 };
 
 constexpr Field kQueueRuleFields[] = {

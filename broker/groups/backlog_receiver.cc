@@ -114,6 +114,7 @@ bool BacklogReceiver::Takes(const GroupOffer& offer, const Candidates& candidate
   if (workers_.IsReady(session)) return true;
   if (candidates.stored && journal_.disk_full()) return false;
   if (candidates.ordered || !session.connected()) return true;
+  if (message.qos() == Qos::kAtMostOnce) return false;  // it would be sent, and could not return
   const session::Outbound* const outbound = session.outbound_if_any();
   if (outbound == nullptr || outbound->moved_at() <= env_.now - kHungMs) return false;
   return !offer.paced || session.waiting_messages() < kPrefetchedJobs;

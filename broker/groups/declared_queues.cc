@@ -17,6 +17,7 @@ QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
     rule.max_queued_bytes = queue.max_bytes;
     rule.queue_drop = queue.queue_drop;
     rule.when_full = queue.when_full;
+    rule.queue_qos0 = queue.queue_qos0;
   }
   all.insert(all.end(), rules.begin(), rules.end());
   return all;

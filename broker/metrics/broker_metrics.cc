@@ -88,10 +88,10 @@ void AddDeclaredQueues(const shard::inspect::CensusFigures& census, TimeMs now, 
   Family messages = sheet->Gauge("skeinmq_work_queue_messages",
                                  "Jobs that wait in a declared queue of this node.");
   for (const auto& [name, queue] : census.declared_queues)
-    messages.Set({{"queue", name}}, Value(queue.messages));
+    messages.Set({{"queue", name}}, queue.messages);
   Family bytes = sheet->Gauge("skeinmq_work_queue_bytes", "Bytes of the jobs that wait.");
   for (const auto& [name, queue] : census.declared_queues)
-    bytes.Set({{"queue", name}}, Value(queue.bytes));
+    bytes.Set({{"queue", name}}, queue.bytes);
   Family age = sheet->Gauge("skeinmq_work_queue_oldest_age_seconds",
                             "About how long the oldest job has waited on this node.");
   for (const auto& [name, queue] : census.declared_queues)

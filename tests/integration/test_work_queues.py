@@ -110,6 +110,22 @@ def test_a_workers_own_bound_costs_a_declared_queue_no_job(tmp_path):
         assert sorted(int(worker.take().payload) for _ in range(30)) == list(range(30))
 
 
+@pytest.mark.parametrize("kind", ["single", "etcd"])
+def test_a_declared_queue_keeps_qos0_beside_a_hung_worker_and_a_watcher(tmp_path, kind):
+    with Site(tmp_path, kind) as site:
+        site.restart("queues: [{name: jobs, from: plant/+/job, queue_qos0: true}]")
+        site.publish(TOPIC, range(10), qos=0)
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 10, DEADLINE, "the messages are queued")
+        look, hung = site.worker(GROUP, qos=0), site.worker(GROUP, props=[(wire.RECEIVE_MAXIMUM, 1)])
+        assert [int(hung.take().payload) for _ in range(10)] == list(range(10))
+        site.publish(TOPIC, [10])
+        hung.expect(wire.PUBLISH)
+        site.publish(TOPIC, range(11, 20), qos=0)
+        idle = site.worker(GROUP)
+        assert sorted(int(idle.take().payload) for _ in range(9)) == list(range(11, 20))
+        look.barrier()
+
+
 def test_jobs_follow_a_changed_filter_and_a_purge_drops_them(tmp_path):
     with Site(tmp_path, "single") as site:
         site.restart(DECLARATION).publish(TOPIC, [1])
