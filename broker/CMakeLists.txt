@@ -30,6 +30,7 @@ skein_library(shard_core UNIT core
     topology/connected_users.cc topology/holdings.cc
     shard/client_log.cc shard/diagnostics.cc shard/heavy_users.cc shard/tracing.cc
     queues/drop_report.cc queues/user_scale.cc
+    receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/sys_topics.cc
     routes/route_check.cc
     clients/client_drain.cc clients/client_events.cc clients/listeners.cc clients/presence.cc clients/resumption.cc

@@ -255,7 +255,7 @@ run_sim() { # SECONDS
   step "release: build" - build release skein_sim
   say "first seed $seed"
   local options
-  for options in "" --presence --route-stream "--route-stream --presence" --payloads --outage --catalog; do
+  for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --outage --catalog; do
     # shellcheck disable=SC2086
     step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 6) / 7))" --seed "$seed" $options
   done

@@ -16,6 +16,8 @@
 #include "broker/admin/subscription_json.h"
 #include "broker/base/base64.h"
 #include "broker/base/status.h"
+#include "broker/mqtt/client_codec.h"
+#include "broker/receipts/receipt.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
@@ -65,9 +67,13 @@ Json SubscriptionRow(const std::string& filter, const routing::SubscriptionOptio
   return json;
 }
 
-Json QueuedJson(const session::StoredDelivery& delivery) {
+Json QueuedJson(const session::SessionKey& queue, const session::StoredDelivery& delivery) {
   Json json;
   const bool there = static_cast<bool>(delivery.message);  // PUBREC has come: it is not needed
+  const bool has_id = there && queue.number != 0 && !delivery.share;
+  json["id"] = has_id
+                   ? Json(shard::receipts::MessageId(queue, delivery.sequence, *delivery.message))
+                   : Json();
   json["topic"] = there ? Json(delivery.message->topic()) : Json();
   json["qos"] = static_cast<int>(delivery.qos);
   json["retain"] = delivery.retain;
@@ -75,6 +81,8 @@ Json QueuedJson(const session::StoredDelivery& delivery) {
   json["payload_bytes"] = there ? Json(delivery.message->payload().size()) : Json();
   json["payload_base64"] =
       there ? Json(Base64(delivery.message->payload().substr(0, kShownPayload))) : Json();
+  json["correlation_base64"] =
+      there ? OrNull(Base64(mqtt::PropertiesOf(*delivery.message).correlation_data)) : Json();
   json["received_at"] = there ? TimeOf(delivery.message->received_at()) : Json();
   json["expires_at"] = there ? TimeOf(delivery.message->expires_at()) : Json();
   return json;
@@ -234,9 +242,18 @@ Reply ShowQueue(const ApiOptions& api, const Request& request, const std::string
   Json json;
   json["messages"] = Json::array();
   for (const session::StoredDelivery& delivery : queue->messages)
-    json["messages"].push_back(QueuedJson(delivery));
+    json["messages"].push_back(QueuedJson(queue->key, delivery));
   json["total"] = queue->total;
   return Ok(json);
+}
+
+Response WithdrawMessage(const ApiOptions& api, const Request& request,
+                         const std::string& client_id) {
+  const std::string id = ParameterOf(request, "id").value_or("");
+  if (shard::receipts::SequenceOf(id) == 0)
+    return Fail(400, "id: the id of a message, as the client's queue lists it");
+  const absl::Status status = api.clients->Withdraw(client_id, id);
+  return FirstOf(request, api.peers, status.ok() ? Ok({{"withdrawn", true}}) : Fail(status));
 }
 
 Reply MySubscriptions(const ApiOptions& api, const Request& request) {
@@ -347,6 +364,8 @@ void AddClientRoutes(const ApiOptions& api, Router* router) {
               &api, ListClients);
   router->Add("GET", "/api/v1/clients/{client_id}", Role::kRead, {}, &api, FindClient);
   router->Add("GET", "/api/v1/clients/{client_id}/queue", Role::kRead, {"limit"}, &api, ShowQueue);
+  router->Add("DELETE", "/api/v1/clients/{client_id}/queue", Role::kOperate, {"id"}, &api,
+              WithdrawMessage);
   router->Add("DELETE", "/api/v1/clients/{client_id}/connection", Role::kOperate, {}, &api,
               KickClient);
   router->Add("DELETE", "/api/v1/clients/{client_id}/session", Role::kAdmin, {}, &api, EndSession);

@@ -34,6 +34,7 @@ struct DepartedClient {
 struct ClientQueue {
   std::vector<session::StoredDelivery> messages;  // the first of them
   uint64_t total = 0;                             // in flight or waiting
+  session::SessionKey key = {};
 };
 
 struct EventQuery {
@@ -68,6 +69,8 @@ class Clients {
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.
   virtual absl::Status EndSession(const std::string& client_id) = 0;
+  // Returns when the message is gone permanently. FailedPrecondition: it does not wait any more.
+  virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id) = 0;
   // Adds this node's sessions to the passwords that *uses names.
   virtual absl::Status CountPasswords(auth::PasswordUses* uses) = 0;
 };

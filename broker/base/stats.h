@@ -67,6 +67,18 @@ constexpr bool IsLoss(DropReason reason) {
          reason != DropReason::kExpired && reason != DropReason::kNotAuthorized;
 }
 
+// How a message ended, as its receipt says.
+enum class ReceiptOutcome : uint8_t {
+  kAcknowledged,
+  kExpired,
+  kDropped,
+  kWithdrawn,
+  kSessionEnded,
+  kNoSubscriber,
+};
+inline constexpr auto kReceiptOutcomeNames = std::to_array<std::string_view>(
+    {"acknowledged", "expired", "dropped", "withdrawn", "session_ended", "no_subscriber"});
+
 // Why the connection of a client ended.
 enum class EndReason : uint8_t {
   kClient,          // DISCONNECT
@@ -270,6 +282,10 @@ struct alignas(64) ShardStats {
   Counter keep_alive_timeouts;
   Counter takeovers;
   Counter presence_unreported;
+  CountersBy<ReceiptOutcome, kReceiptOutcomeNames.size()> receipts;
+  Counter receipts_lost;
+  Gauge receipts_pending_bytes;
+  Counter messages_withdrawn;
   Counter sessions_expired;
   CountersBy<EndReason, kEndReasonNames.size()> disconnects;
   std::vector<ListenerStats> listeners;  // made before the shard runs

@@ -50,6 +50,8 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
     return Refuse(connection, *error);
   Session& session = sessions_[connection.session];
   if (ack.type == PacketType::kPubrel) return publishes_.OnPubrel(connection, ack);
+  if (any_receipts_ && AckWithReceipt(connection, session, ack)) [[unlikely]]
+    return;
   if (ack.type == PacketType::kPubrec) return OnPubrec(connection, session, ack);
   Outbound* outbound = session.outbound_if_any();
   if (outbound == nullptr) return;  // an acknowledgement of nothing is ignored
@@ -68,6 +70,27 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
     journal_.RecordFinished(session, finished);
   }
   deliverer_.Pump(session);
+}
+
+[[gnu::noinline]] bool PacketHandler::AckWithReceipt(Connection& connection, Session& session,
+                                                     const mqtt::Ack& ack) {
+  Outbound* const outbound = session.outbound_if_any();
+  Outbound::InFlight* const sent = outbound == nullptr ? nullptr : outbound->Find(ack.packet_id);
+  if (sent == nullptr || !receipts_.Covers(session, sent->delivery)) return false;
+  const bool once = sent->delivery.qos == Qos::kExactlyOnce;
+  if (ack.type != (once ? PacketType::kPubrec : PacketType::kPuback)) return false;
+  if (tracing_.on()) TraceAck(session, ack);
+  const bool error = mqtt::IsError(ack.reason);
+  const receipts::Ending ending = receipts::EndingOfAnswer(error);
+  if (once && !error) {
+    const Gate gate{.lsn = receipts_.Release(session, sent, ending)};
+    promises_.Ack(connection, gate, PacketType::kPubrel, ack.packet_id, ReasonCode::kSuccess);
+  } else {
+    outbound->NoteMove(env_.now);
+    receipts_.EndInFlight(session, sent, ending);
+    deliverer_.Pump(session);
+  }
+  return true;
 }
 
 void PacketHandler::TraceAck(Session& session, const mqtt::Ack& ack) {

@@ -11,6 +11,7 @@
 #include "broker/publish/deliverer.h"
 #include "broker/publish/promises.h"
 #include "broker/publish/publish_handler.h"
+#include "broker/receipts/receipts.h"
 
 namespace skein::shard::clients {
 
@@ -18,14 +19,16 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
  public:
   PacketHandler(Uses uses, publish::Sender* sender, publish::Deliverer* deliverer,
                 publish::Promises* promises, Lifecycle* lifecycle,
-                publish::PublishHandler* publishes, SubscribeHandler* subscriptions)
+                publish::PublishHandler* publishes, SubscribeHandler* subscriptions,
+                receipts::Receipts* receipts)
       : Uses(uses),
         sender_(*sender),
         deliverer_(*deliverer),
         promises_(*promises),
         lifecycle_(*lifecycle),
         publishes_(*publishes),
-        subscribes_(*subscriptions) {}
+        subscribes_(*subscriptions),
+        receipts_(*receipts) {}
 
   // A packet on a connection that has a session. CONNECT and AUTH are the ConnectHandler's.
   void Handle(Connection& connection, const mqtt::Frame& frame);
@@ -33,6 +36,9 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
  private:
   void OnAck(Connection& connection, const mqtt::Frame& frame);
   void OnPubrec(Connection& connection, session::Session& session, const mqtt::Ack& ack);
+  // Returns false, and does nothing, unless `ack` is the awaited answer to a message that gets a
+  // receipt.
+  bool AckWithReceipt(Connection& connection, session::Session& session, const mqtt::Ack& ack);
   void AckMismatch(Connection& connection);
   void TraceAck(session::Session& session, const mqtt::Ack& ack);
   void OnDisconnect(Connection& connection, const mqtt::Frame& frame);
@@ -46,6 +52,8 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
   Lifecycle& lifecycle_;
   publish::PublishHandler& publishes_;
   SubscribeHandler& subscribes_;
+  receipts::Receipts& receipts_;
+  const bool any_receipts_ = receipts_.on();
 };
 
 }  // namespace skein::shard::clients

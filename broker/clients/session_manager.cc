@@ -91,14 +91,16 @@ void SessionManager::End(Session& session, std::string_view why) {
   DropSubscriptions(session);
   const bool outlived = ended_.TakeOver(&session);
   const uint64_t lost = stored_.Forget(&session);
-  if (!outlived) {
+  if (!outlived || !session.shares) {
     if (lost > 0 && tracing_.on()) [[unlikely]] {
       tracing_.NoteClient(trace::Step::kDropped, session.client_id(), nullptr,
                           absl::StrCat("the session ended with ", lost, " messages in its queue"));
     }
-    env_.stats.Drop(DropReason::kSessionEnded, lost);
     if (lost > 0 && (why == "expired" || why == "clean_start") && session.durable())
       diagnostics_.NoteLoss(session, DropReason::kSessionEnded, lost);
+  }
+  if (!outlived) {
+    env_.stats.Drop(DropReason::kSessionEnded, lost);
     journal_.Record(session, session::Ended{}, nullptr);
   }
   Free(session);

@@ -9,6 +9,7 @@
 #include "broker/clients/claims.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/origins.h"
+#include "broker/receipts/receipt.h"
 #include "broker/session/connect_rules.h"
 
 namespace skein::shard::clients {
@@ -201,7 +202,7 @@ void Wills::SendDurable() {
 }
 
 void Wills::RestoreEntry(const session::ClientEntry& entry) {
-  if (entry.kind != EntryKind::kWill) return;
+  if (entry.kind != EntryKind::kWill || receipts::IsReceipt(*entry.will)) return;
   if (entry.claim != 0) return persisted_.Restore(entry);
   Park({entry.key, entry.will, DedupIdOf(entry.client_id, *entry.will, entry.key.number),
         entry.due});

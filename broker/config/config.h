@@ -169,6 +169,12 @@ struct Ban {
   bool operator==(const Ban&) const = default;
 };
 
+struct ReceiptRule {
+  std::vector<std::string> topics;
+
+  bool operator==(const ReceiptRule&) const = default;
+};
+
 // How much all clients of the node together may publish a second to some topics.
 struct TopicLimit {
   std::string filter;
@@ -269,6 +275,7 @@ struct Config {
   uint32_t sys_interval = 10;
   bool sys_client_events = false;
   bool presence_events = false;
+  std::vector<ReceiptRule> receipts;
   std::vector<connectors::Spec> connectors;
   std::string secrets_dir;
   // Users whose passwords are Secrets of Kubernetes, and where these are put. Empty: none.

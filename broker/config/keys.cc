@@ -227,6 +227,8 @@ constexpr Field kKeys[] = {
         "presence.events",
         "Whether one QoS 1 event for each client that connects, disconnects or loses its session "
         "is published below $events/clients. The same on all nodes."),
+    Records("receipts", kMaps, &kReceipts,
+            "Topics whose messages get receipts, see below. The same on all nodes."),
     Records("connectors", kMaps, &kConnectors,
             "Bridges, webhooks, Kafka and PostgreSQL, see below. The same on all nodes.")
         .Reloads(),

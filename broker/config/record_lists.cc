@@ -233,6 +233,20 @@ constexpr Field kBanFields[] = {
     Text<&Ban::note>("note", "a text", "For people.", IsGiven),
 };
 
+bool AreReceiptFilters(std::string_view text) {
+  const std::vector<std::string> filters = SplitList(text);
+  return !filters.empty() && std::all_of(filters.begin(), filters.end(), [](const auto& filter) {
+    return IsTopicFilter(filter) && auth::ClientMayPublishTo(filter);
+  });
+}
+
+constexpr Field kReceiptFields[] = {
+    Text<&ReceiptRule::topics>(
+        "topics", "a list of topic filters, none for the broker's own topics",
+        "QoS 1 and 2 messages on these topics get receipts.", AreReceiptFilters)
+        .Usually("required"),
+};
+
 constexpr Field kTopicLimitFields[] = {
     Text<&TopicLimit::filter>("filter", "a topic filter",
                               "Which topics; + and # as in a subscription.", IsTopicFilter)
@@ -309,6 +323,7 @@ constinit const RecordList kAuthenticators =
     ListOf<&Config::authentication>(kAuthenticatorFields, "a map of these");
 constinit const RecordList kBans =
     ListOf<&Config::bans>(kBanFields, "a map with one of the first three of these");
+constinit const RecordList kReceipts = ListOf<&Config::receipts>(kReceiptFields, "a map of these");
 constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");
 constinit const RecordList kDeclaredQueues =

@@ -15,6 +15,7 @@ extern const RecordList kListeners;  // in listener_url.cc
 extern const RecordList kAuthenticators;
 extern const RecordList kConnectors;  // in connector_fields.cc
 extern const RecordList kBans;
+extern const RecordList kReceipts;
 extern const RecordList kTopicLimits;
 extern const RecordList kDeclaredQueues;
 extern const RecordList kQueueRules;

@@ -28,7 +28,8 @@ uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
 // --- what comes ---
 
 bool EndedSessions::TakeOver(Session* session) {
-  if (!session->shares || session->of_queue()) return false;
+  if (session->of_queue()) return false;  // it is purged
+  if (!session->shares && !receipts_.Watches(*session)) return false;
   if (!session->recorded()) {
     if (Outbound* const outbound = session->outbound_if_any())
       Adopt(session, outbound->TakeShared());
@@ -155,8 +156,7 @@ void EndedSessions::Adopt(Session* session, const std::vector<Delivery>& deliver
       continue;
     }
     Store({++sequence, each.message, {}, each.qos, false, 0, each.share, each.cost}, &queue);
-    // Without its LSN: if the old record were cancelled, a PUBACK would wait for neither record.
-    stored_.RemoveLoaded(session, {.cost = each.cost, .sequence = each.sequence});
+    stored_.RemoveLoaded(session, each);
     if (queue.of_transient && sequence <= kPageMessages && bytes < kPageBytes)
       queue.items.push_back({each.message, each.share, each.cost, sequence});
     bytes += each.cost;
@@ -313,6 +313,13 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
   Queue& queue = queues_.at(id);
   queue.read_all = page->end;
   for (session::StoredDelivery& entry : page->entries) {
+    const bool covered = !session::IsConnectorId(queue.client_id) && !entry.released &&
+                         !entry.share && receipts_.Covers(*entry.message);
+    if (covered && (!cluster_.Serves(queue.key) || (receipts_.congested() && !queue.being_cut()))) {
+      queue.cursor.Seek(entry.sequence);
+      queue.read_all = false;
+      return Schedule(id, env_.now + kMostRestMs);
+    }
     const bool begun = entry.packet_id != 0 && entry.qos == Qos::kExactlyOnce;
     Item item{std::move(entry.message), std::move(entry.share), static_cast<uint32_t>(entry.cost),
               entry.sequence};
@@ -320,6 +327,10 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
       Release(queue, item);
     } else if (!item.group || begun) {
       Drop(queue, item, DropReason::kSessionEnded);
+      if (covered) {
+        receipts_.Write({queue.key, queue.client_id, item.sequence}, *item.message,
+                        {ReceiptOutcome::kSessionEnded, {}, /*sent=*/entry.packet_id != 0});
+      }
     } else {
       queue.items.push_back(std::move(item));
     }

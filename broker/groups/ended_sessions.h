@@ -31,6 +31,7 @@
 #include "broker/publish/dispatcher.h"
 #include "broker/queues/drop_report.h"
 #include "broker/queues/stored_queues.h"
+#include "broker/receipts/receipts.h"
 #include "broker/session/queue_charge.h"
 #include "broker/shard/services.h"
 
@@ -57,11 +58,12 @@ class EndedSessions final : public Module,
   };
 
   EndedSessions(Uses uses, publish::Dispatcher* dispatcher, queues::StoredQueues* stored,
-                BacklogOwners* owners, GroupOffers* offers, queues::DropReport* report,
-                JobCopies* copies, Alarm* alarm)
+                receipts::Receipts* receipts, BacklogOwners* owners, GroupOffers* offers,
+                queues::DropReport* report, JobCopies* copies, Alarm* alarm)
       : Uses(uses),
         dispatcher_(*dispatcher),
         stored_(*stored),
+        receipts_(*receipts),
         owners_(*owners),
         offers_(*offers),
         report_(*report),
@@ -69,7 +71,8 @@ class EndedSessions final : public Module,
         alarm_(*alarm) {}
 
   // A session ends; its subscriptions are gone. Takes what others are to have out of its memory.
-  // True: its store has such messages; Ended is appended here, not by the caller.
+  // True: its store may have such messages, or messages that get a receipt; Ended is appended here,
+  // not by the caller.
   bool TakeOver(session::Session* session);
   // A connected session has left a group.
   void OnUnsubscribed(session::Session* session, std::string_view filter);
@@ -177,6 +180,7 @@ class EndedSessions final : public Module,
 
   publish::Dispatcher& dispatcher_;
   queues::StoredQueues& stored_;
+  receipts::Receipts& receipts_;
   BacklogOwners& owners_;
   GroupOffers& offers_;
   queues::DropReport& report_;

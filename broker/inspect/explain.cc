@@ -6,6 +6,7 @@
 #include "broker/groups/queue_names.h"
 #include "broker/groups/workers.h"
 #include "broker/publish/delivery_policy.h"
+#include "broker/receipts/receipt.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/state.h"
 
@@ -181,6 +182,11 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   if (group != nullptr && query_.qos != Qos::kAtMostOnce)
     JudgeMember(state, subscriber, *group, &row);
   if (session.of_connector()) JudgeConnector(state, session, &row);
+  if (group != nullptr || !receipts::WantsReceipt(state.env.options.receipt_filters, *message_))
+    return;
+  row.why += receipts::GivesReceipts(session) && row.qos != Qos::kAtMostOnce
+                 ? "; receipts are on"
+                 : "; no receipt: that needs a client with a durable session and QoS 1 or 2";
 }
 
 void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& member,

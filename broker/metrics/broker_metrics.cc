@@ -165,6 +165,14 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
                  totals.presence_unreported);
   sheet->Counter("skeinmq_qos0_queued_total", "QoS 0 messages that were put into a queue.",
                  totals.qos0_queued);
+  SetEach(sheet->Counter("skeinmq_receipts_total", "Receipts that were issued."), "outcome",
+          totals.receipts, kReceiptOutcomeNames);
+  sheet->Counter("skeinmq_receipts_lost_total", "Receipts for which there was no room.",
+                 totals.receipts_lost);
+  sheet->Gauge("skeinmq_receipts_pending_bytes",
+               "Receipts that have not reached their subscribers.", totals.receipts_pending_bytes);
+  sheet->Counter("skeinmq_messages_withdrawn_total", "Messages that operators removed from queues.",
+                 totals.messages_withdrawn);
   sheet->Counter("skeinmq_messages_redispatched_total",
                  "Messages of a member of a shared group that went to another one.",
                  totals.messages_redispatched);

@@ -177,7 +177,10 @@ void Core::OnDurable() {
   const session::Lsn durable = copies_.OnStore();
   state_.journal.set_durable(durable);
   const session::Lsn last = state_.journal.last();
-  WithModules([&](auto&... modules) { ((more_work_ |= modules.OnDurable(durable)), ...); });
+  const auto tell = [&](auto& module) {
+    if (module.OnDurable(durable)) more_work_ = true;
+  };
+  WithModules([&](auto&... modules) { (tell(modules), ...); });
   if (!replay_.idle()) more_work_ |= replay_.Run();  // those that waited for their SUBACK
   more_work_ |= reader_.CanResume() || state_.journal.last() != last;
 }

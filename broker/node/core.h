@@ -49,6 +49,7 @@ class Core : private Parts {
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }
   const partition::Copies& copies() const { return copies_; }
   inspect::OperatorDesk& desk() { return desk_; }
+  receipts::Withdrawals& withdrawals() { return withdrawals_; }
   catalog::CatalogKeeper& catalog_keeper() { return catalog_; }
   publish::HintQueue& hints() { return hints_; }
   // Between turns. It takes time in proportion to what is under way, so a shard calls it once a

@@ -48,6 +48,8 @@
 #include "broker/queues/queue_trimmer.h"
 #include "broker/queues/quota_enforcer.h"
 #include "broker/queues/stored_queues.h"
+#include "broker/receipts/receipts.h"
+#include "broker/receipts/withdrawals.h"
 #include "broker/retained/retained_feed.h"
 #include "broker/retained/retained_replay.h"
 #include "broker/routes/route_check.h"
@@ -72,7 +74,7 @@ class Parts {
         // Partitions arrive and leave before the modules run that have waited for them.
         copies_, handover_, window_, hints_, job_copies_, ended_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
-        publish_handler_, wills_, presence_, manager_, groups_,
+        publish_handler_, wills_, pending_receipts_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
         forwarder_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
@@ -92,8 +94,12 @@ class Parts {
   Modules modules_;
   clients::Access access_{uses_};
   publish::Sender sender_{uses_};
-  queues::StoredQueues stored_{uses_,
+  clients::ClientEntries entries_{uses_};
+  receipts::PendingReceipts pending_receipts_{uses_, &entries_, &dispatcher_};
+  receipts::Receipts receipts_{uses_, &pending_receipts_};
+  queues::StoredQueues stored_{uses_, &receipts_,
                                [this](session::Session& session) { deliverer_.Pump(session); }};
+  receipts::Withdrawals withdrawals_{uses_, &stored_};
   publish::DedupWindow window_{uses_};
   queues::DropReport report_{uses_};
   queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
@@ -114,6 +120,7 @@ class Parts {
                                 &trimmer_,
                                 &report_,
                                 &job_copies_,
+                                &receipts_,
                                 [this](const auto& session, const auto& delivery) {
                                   return ended_.Return(session, delivery);
                                 }};
@@ -129,14 +136,14 @@ class Parts {
   publish::Fanout fanout_{uses_, &deliverer_, &tracker_, &chooser_, &owners_, &workers_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_};
-  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_, &hold_,  &hints_,
-                                &window_, &picker_, &feed_,    &paused_};
-  publish::Dispatcher dispatcher_{uses_, &fanout_, &forwarder_, &tracker_, &feed_, &paused_};
+  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_,
+                                &window_, &picker_, &receipts_, &feed_, &paused_};
+  publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
+                                  &receipts_, &feed_,   &paused_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_};
-  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &owners_,
+  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,
                                &offers_, &report_,     &job_copies_, &groups_alarm_};
-  clients::ClientEntries entries_{uses_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
   clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
@@ -177,8 +184,8 @@ class Parts {
                                                &reclaimer_, &workers_, &job_copies_, &promises_,
                                                &lifecycle_, &replay_};
   clients::PacketHandler packet_handler_{
-      uses_,       &sender_,          &deliverer_,        &promises_,
-      &lifecycle_, &publish_handler_, &subscribe_handler_};
+      uses_,       &sender_,          &deliverer_,         &promises_,
+      &lifecycle_, &publish_handler_, &subscribe_handler_, &receipts_};
   clients::PacketReader reader_{uses_,
                                 &fanout_,
                                 &lifecycle_,

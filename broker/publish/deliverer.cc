@@ -90,10 +90,16 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
                       std::span<const uint32_t> ids) {
   const mqtt::MessagePtr& message = publication->message;
   if (!access_.MayReceive(session, message->topic(), publication->share))
-    return Drop(DropReason::kNotAuthorized, session, *message);
-  if ((publication->scope != nullptr || publication->dedup.id != 0) &&
-      !Admits(publication, session))
-    return;
+    return Deny(publication, session, granted);
+  if (publication->scope != nullptr || publication->dedup.id != 0) {
+    if (!Admits(publication, session)) return;
+    // See HintQueue::DropExpired(). With an interval of 0, only a message that has waited is late.
+    if (receipts_.Covers(*message) && message->expired(env_.ExpiryNow()) &&
+        (message->expiry_seconds() > 0 || publication->dedup.repeated)) [[unlikely]] {
+      Drop(DropReason::kExpired, session, *message);
+      return EndUnqueued(*publication, session, granted, DropReason::kExpired);
+    }
+  }
   const Qos qos = std::min(message->qos(), granted);
   Connection* const connection = ServingConnection(connections_, session);
   const bool disk_full = session.recorded() && journal_.disk_full() && !publication->frees_disk;
@@ -119,7 +125,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
                         publication->gate);
   }
   NoteWhyQueued(session, connection);
-  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room))
+    return EndUnqueued(*publication, session, qos, WhyFull(judgement.room).reason);
   if (publication->stored_job) [[unlikely]]
     copies_.Keep(&session, &delivery, publication->gate);
   Queue(session, std::move(delivery), publication->gate);
@@ -153,9 +160,31 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   }
   const bool own = first.room != Room::kFullUser && first.room != Room::kFullTotal;
   if (own && !disk_full && !session.Refuses(first.room, env_.limits) &&
-      trimmer_.Defer(session, first.room))
+      !OutrunsTrimmer(session, message) && trimmer_.Defer(session, first.room))
     return {Verdict::kQueue};
   return first;
+}
+
+// A wildcard filter that the rules narrow is denied the messages of all other clients. Those were
+// not meant for this session, so they get no receipt from it.
+[[gnu::noinline]] void Deliverer::Deny(Publication* publication, const Session& session,
+                                       Qos granted) {
+  const mqtt::Message& message = *publication->message;
+  Drop(DropReason::kNotAuthorized, session, message);
+  if (receipts_.Covers(message) &&
+      session.subscriptions.contains(subscriptions_.Find(message.topic())) &&
+      Admits(publication, session))
+    EndUnqueued(*publication, session, granted, DropReason::kNotAuthorized);
+}
+
+[[gnu::noinline]] void Deliverer::EndUnqueued(const Publication& publication,
+                                              const Session& session, Qos qos, DropReason reason) {
+  if (!receipts_.Watches(session) || qos == Qos::kAtMostOnce || publication.share != nullptr ||
+      !receipts_.Covers(*publication.message))
+    return;
+  const session::Lsn lsn = receipts_.Write({session.key, session.client_id()}, *publication.message,
+                                           receipts::EndingOf(reason));
+  if (publication.gate != nullptr) publication.gate->lsn = lsn;
 }
 
 void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
@@ -163,8 +192,10 @@ void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
   const mqtt::Message& message = *publication->message;
   const bool bound = judgement.room != Room::kFree;
   const bool may_refuse = qos != Qos::kAtMostOnce;
-  if (bound && !(may_refuse && session.Refuses(judgement.room, env_.limits)))
-    return report_.Dropped(session, judgement.room, message);
+  if (bound && !(may_refuse && session.Refuses(judgement.room, env_.limits))) {
+    report_.Dropped(session, judgement.room, message);
+    return EndUnqueued(*publication, session, qos, judgement.reason);
+  }
   if (judgement.reason == DropReason::kOutputFull) env_.stats.Hit(LimitHit::kMaxOutputBytes);
   if (judgement.reason == DropReason::kDiskFull) env_.stats.Hit(LimitHit::kReserveBytes);
   if (bound) env_.stats.Hit(WhyFull(judgement.room).limit);
@@ -174,6 +205,7 @@ void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
   if (told && session.recorded()) publication->refused.Add(session.key.partition);
   const bool by_rule = bound && judgement.room != Room::kFullTotal;
   Drop(by_rule ? DropReason::kQueueRefuses : judgement.reason, session, message);
+  if (!told) EndUnqueued(*publication, session, qos, judgement.reason);
 }
 
 // What comes behind other messages waits for the same reason as they do.
@@ -189,6 +221,10 @@ void Deliverer::NoteWhyQueued(const Session& session, Connection* connection) {
   }
 }
 
+bool Deliverer::OutrunsTrimmer(const Session& session, const mqtt::Message& message) const {
+  return receipts_.Watches(session) && session.RoomToSend(message, env_.limits) != Room::kFree;
+}
+
 // The oldest go until the message fits. More than a few only go when a large one takes the place of
 // small ones, or when the queue is above its bound.
 bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) {
@@ -199,7 +235,13 @@ bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) 
       Overflow(session);
       break;
     }
-    const bool made = dropped < kMostAtOnce && stored_.DropOldest(&session);
+    const bool must_read = receipts_.Watches(session) && session.stored.messages > 0;
+    if (must_read && !OutrunsTrimmer(session, *delivery.message)) {
+      trimmer_.CutBack(session, room);  // it reads what it drops
+      break;
+    }
+    const bool made =
+        !must_read && dropped < kMostAtOnce && stored_.DropOldest(&session, WhyFull(room).reason);
     if (!made && session.held_bytes() + delivery.cost <= held_before) break;  // nothing grows
     if (dropped == kMostAtOnce && session::IsOwnBound(room)) {
       trimmer_.Cut(session, std::max(held_before, session.Bounds(env_.limits).bytes), room);
@@ -270,9 +312,9 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
   if (session.recorded()) {
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is
-    // repeated.
-    const bool waits =
-        d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 || connection.internal;
+    // repeated. So does a message that gets a receipt, which must know whether it was sent.
+    const bool waits = d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 ||
+                       connection.internal || receipts_.Covers(session, d);
     const Journal::Deferral deferral =
         queued || waits ? Journal::Deferral::kNone : journal_.OnSent(connection, session, &sent);
     session::Lsn lsn = session::kNoLsn;
@@ -373,7 +415,7 @@ void Deliverer::Pump(Session& session) {
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
       Abandon(*reason, session, delivery);
-      journal_.RecordFinished(session, {delivery.sequence, delivery.lsn, delivery.cost});
+      receipts_.End(session, delivery, receipts::EndingOf(*reason));
       continue;
     }
     // Once it is sent, no other member may get a QoS 2 job [MQTT-4.8.2-5]: its copy goes.
@@ -423,22 +465,21 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
     return;
   }
   Drop(DropReason::kPacketTooLarge, session, *d.message);
-  journal_.RecordFinished(session, session.outbound().Discard(sent));
+  receipts_.EndInFlight(session, sent,
+                        receipts::EndingOf(DropReason::kPacketTooLarge, /*sent=*/true));
 }
 
 void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InFlight* sent) {
+  const receipts::Ending ending = receipts::EndingOf(DropReason::kNotAuthorized, /*sent=*/true);
   if (sent->delivery.qos != Qos::kExactlyOnce) {
     Abandon(DropReason::kNotAuthorized, session, sent->delivery);
-    return journal_.RecordFinished(session, session.outbound().Discard(sent));
+    return receipts_.EndInFlight(session, sent, ending);
   }
   // The client may have the message: no other member gets it [MQTT-4.8.2-5], and PUBREL frees its
   // packet id there.
   access_.NoteWithheld(session, sent->delivery);
   Drop(DropReason::kNotAuthorized, session, *sent->delivery.message);
-  session::Finished unfinished;
-  session.outbound().OnPubrec(sent->id, /*error=*/false, &unfinished);
-  const session::Lsn lsn =
-      journal_.Record(session, session::Released{sent->delivery.sequence}, nullptr);
+  const session::Lsn lsn = receipts_.Release(session, sent, ending);
   ++connection.waiting_sends;
   waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
                             connection.generation, sent->id, /*release=*/true});

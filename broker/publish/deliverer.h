@@ -23,13 +23,14 @@
 #include "broker/queues/drop_report.h"
 #include "broker/queues/queue_trimmer.h"
 #include "broker/queues/stored_queues.h"
+#include "broker/receipts/receipts.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::publish {
 
-class Deliverer final
-    : public Module,
-      private Uses<Env, Journal, ConnectionTable, SessionTable, Quota, Tracing, Diagnostics> {
+class Deliverer final : public Module,
+                        private Uses<Env, Journal, ConnectionTable, SessionTable, SubscriptionTable,
+                                     Quota, Tracing, Diagnostics> {
  public:
   // Takes a message that the session may not have any more, for the other members of its shared
   // group. It gives nothing to anybody during the call. False: there are none.
@@ -37,7 +38,8 @@ class Deliverer final
 
   Deliverer(Uses uses, clients::Access* access, Sender* sender, AckTracker* tracker,
             queues::StoredQueues* stored, DedupWindow* window, queues::QueueTrimmer* trimmer,
-            queues::DropReport* report, groups::JobCopies* copies, ReturnToGroup return_to_group)
+            queues::DropReport* report, groups::JobCopies* copies, receipts::Receipts* receipts,
+            ReturnToGroup return_to_group)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -47,6 +49,7 @@ class Deliverer final
         trimmer_(*trimmer),
         report_(*report),
         copies_(*copies),
+        receipts_(*receipts),
         return_to_group_(std::move(return_to_group)) {}
 
   // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
@@ -115,7 +118,14 @@ class Deliverer final
   // its acknowledgement.
   void Refuse(Publication* publication, session::Session& session, Qos qos,
               const Judgement& judgement);
+  // The access rules deny the session a message that has just arrived.
+  void Deny(Publication* publication, const session::Session& session, Qos granted);
+  // Writes the receipt of a message that is dropped before it enters the session's queue.
+  void EndUnqueued(const Publication& publication, const session::Session& session, Qos qos,
+                   DropReason reason);
   bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
+  // A queue that must be read before it is cut is far over a quota, so it drops new messages.
+  bool OutrunsTrimmer(const session::Session& session, const mqtt::Message& message) const;
   void Overflow(const session::Session& session);
   void Queue(session::Session& session, session::Delivery delivery, Gate* gate);
   void NoteWhyQueued(const session::Session& session, Connection* connection);
@@ -134,6 +144,7 @@ class Deliverer final
   queues::QueueTrimmer& trimmer_;
   queues::DropReport& report_;
   groups::JobCopies& copies_;
+  receipts::Receipts& receipts_;
   const ReturnToGroup return_to_group_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
   std::vector<SessionRef> resumed_;

@@ -6,18 +6,55 @@
 #include <vector>
 
 namespace skein::shard::publish {
+namespace {
+
+// Out of line, because its log fields would give Publish() a stack protector.
+[[gnu::noinline]] bool IsForgedOutOfLine(Env& env, const mqtt::Message& message) {
+  return clients::IsForged(env, message);
+}
+
+}  // namespace
 
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
                                         const Options& options) {
-  if (clients::IsForged(env_, *message)) return {};
+  if (message->topic().starts_with('$') && IsForgedOutOfLine(env_, *message)) return {};
   if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
     return Refuse(*message, DropReason::kDiskFull, gate);
   const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
                                                 : PublishHere(message, gate, options);
-  if (!outcome.matched && !outcome.refused && tracing_.on()) [[unlikely]]
+  if (!outcome.matched && !outcome.refused) OnUnmatched(message, gate, options);
+  return outcome;
+}
+
+// This shard may own no partition that could store the receipt. So the receipt is published in the
+// message's place, and the publisher's acknowledgement waits for it.
+[[gnu::noinline]] void Dispatcher::OnUnmatched(const mqtt::MessagePtr& message, Gate* gate,
+                                               const Options& options) {
+  if (tracing_.on()) [[unlikely]]
     tracing_.NoteStep(trace::Step::kNoRoute, *message,
                       {.why = "no subscription on any node matches"});
-  return outcome;
+  if (gate == nullptr || message->retain() || !receipts_.Covers(*message)) return;
+  const PublicationId open = options.number != kNoPublication ? options.number : gate->publication;
+  const PublicationId number =
+      open != kNoPublication ? open : tracker_.Open(message, options.dedup.id);
+  const auto done = [this, asker = tracker_.Await(number)](bool refused) {
+    tracker_.Answer(asker, session::kNoLsn, refused);
+  };
+  // The first attempt of a repeated message may have found a subscriber.
+  const receipts::Ending ending{ReceiptOutcome::kNoSubscriber, {}, options.dedup.repeated};
+  Publish(receipts_.Issue({}, *message, ending), Options{.anyhow = options.anyhow}, done);
+  if (open == kNoPublication) tracker_.Leave(number, gate);
+}
+
+// A second copy would have an outcome of its own. So the message gets a deduplication id, and an
+// edge leaves it to the owner, which would repeat it after a failure.
+[[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishOnce(const mqtt::MessagePtr& message,
+                                                              Gate* gate, Options options) {
+  if (options.at_edge) return {.refused = true};
+  options.dedup.id = NewDedupId();
+  if (options.number != kNoPublication) tracker_.Find(options.number)->dedup_id = options.dedup.id;
+  gate->may_defer = false;
+  return PublishEverywhere(message, gate, options);
 }
 
 Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason reason,
@@ -85,6 +122,8 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   Outcome outcome;
   Forwarder::Plan& plan = forwarder_.MakePlan(*message, options.node_only);
   if (gate != nullptr && !options.anyhow) {
+    if (receipts_.Covers(*message) && options.dedup.id == 0 && cluster_.clustered()) [[unlikely]]
+      return PublishOnce(message, gate, options);
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
     if (options.at_edge && (reason || !forwarder_.LeavesAtOnce(plan))) return {.refused = true};
     if (reason) return Refuse(*message, *reason, gate);

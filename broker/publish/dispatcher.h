@@ -15,6 +15,7 @@
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/fanout.h"
 #include "broker/publish/forwarder.h"
+#include "broker/receipts/receipts.h"
 #include "broker/retained/retained_feed.h"
 #include "broker/shard/services.h"
 
@@ -23,11 +24,13 @@ namespace skein::shard::publish {
 class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quota, Tracing> {
  public:
   Dispatcher(Uses uses, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
-             retained::RetainedFeed* feed, groups::PausedGroups* paused)
+             receipts::Receipts* receipts, retained::RetainedFeed* feed,
+             groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         forwarder_(*forwarder),
         tracker_(*tracker),
+        receipts_(*receipts),
         feed_(*feed),
         paused_(*paused),
         dedup_salt_(env_.ports.random()) {}
@@ -107,6 +110,9 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
   // Returns true if QoS 0 can be followed to its queues like QoS 1, so that a partition that moves
   // loses none. Reports the loss if the message would have to wait and cannot.
   bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);
+  // PublishEverywhere() for a QoS 1 message that gets receipts.
+  Outcome PublishOnce(const mqtt::MessagePtr& message, Gate* gate, Options options);
+  void OnUnmatched(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   void LogNotRetained(const mqtt::Message& message);
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);
@@ -114,6 +120,7 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
   Fanout& fanout_;
   Forwarder& forwarder_;
   AckTracker& tracker_;
+  receipts::Receipts& receipts_;
   retained::RetainedFeed& feed_;
   groups::PausedGroups& paused_;
   uint64_t dedup_salt_;

@@ -20,6 +20,7 @@
 #include "broker/publish/fanout.h"
 #include "broker/publish/hint_queue.h"
 #include "broker/publish/hold_queue.h"
+#include "broker/receipts/receipts.h"
 #include "broker/retained/retained_feed.h"
 #include "broker/shard/services.h"
 
@@ -28,8 +29,8 @@ namespace skein::shard::publish {
 class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
  public:
   Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
-            DedupWindow* window, groups::SharePicker* picker, retained::RetainedFeed* feed,
-            groups::PausedGroups* paused)
+            DedupWindow* window, groups::SharePicker* picker, receipts::Receipts* receipts,
+            retained::RetainedFeed* feed, groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         tracker_(*tracker),
@@ -37,6 +38,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
         hints_(*hints),
         window_(*window),
         picker_(*picker),
+        receipts_(*receipts),
         feed_(*feed),
         paused_(*paused) {}
 
@@ -148,6 +150,9 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // Sends on what is for groups that no member here can have; the opener's answer of what it
   // returns stands for this shard's own part. `unserved` goes back to the asker with the answer.
   Asker PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved);
+  // The subscription that a message was routed to has ended since. Writes the receipt
+  // `no_subscriber`, unless the message has or had another receiver.
+  void OnUnmatched(const ForwardedPublish& mail, Gate* gate);
   bool RunWaiting();
   void RunHeld();
   // What of an entry can go, goes. late: partitions whose messages go to the disk now.
@@ -165,6 +170,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   HintQueue& hints_;
   DedupWindow& window_;
   groups::SharePicker& picker_;
+  receipts::Receipts& receipts_;
   retained::RetainedFeed& feed_;
   groups::PausedGroups& paused_;
   Plan plan_;

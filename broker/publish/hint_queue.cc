@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/publish/dedup_name.h"
+#include "broker/receipts/receipt.h"
 
 namespace skein::shard::publish {
 
@@ -299,8 +300,10 @@ bool HintQueue::Take(Queue* queue, Hint* hint) {
   return true;
 }
 
+// A message that gets receipts expires where its sessions are.
 void HintQueue::DropExpired(Queue* queue) {
   while (!queue->page.empty() && queue->page.front().message->expired(env_.ExpiryNow())) {
+    if (receipts::WantsReceipt(env_.options.receipt_filters, *queue->page.front().message)) return;
     const session::StoredDelivery& entry = queue->page.front();
     env_.stats.Drop(DropReason::kExpired);
     Finish(queue, entry.sequence, entry.message->cost());

@@ -22,15 +22,10 @@ constexpr uint64_t kMessagesAMs = 1'000;
 constexpr TimeMs kRestAtMostHolesMs = 60'000;
 constexpr size_t kJobsATurn = 256;
 
-// The lowest sequence that waits in the store only.
-uint64_t FirstStored(const Session& session) {
-  return std::max(session.stored.cursor.next(), session.stored.oldest);
-}
+constexpr receipts::Ending kExpired{ReceiptOutcome::kExpired};
 
-// The client may have received the message since the page was read.
-bool StillWaits(const Session& session, const StoredDelivery& entry) {
-  return entry.packet_id == 0 && session.stored.messages > 0 &&
-         entry.sequence >= FirstStored(session);
+receipts::Ending EndingAt(Room bound) {
+  return receipts::EndingOf(publish::WhyFull(bound).reason);
 }
 
 }  // namespace
@@ -69,14 +64,21 @@ bool QueueTrimmer::Defer(Session& session, Room bound) {
                               ? bounds.drops_oldest || found->second.phase != Job::Phase::kCut
                               : SweepDue(session, false) <= env_.now;
   if (!(known && makes_room) && !(bounds.drops_oldest && session.stored.holes > 0)) return false;
+  CutBack(session, bound);
+  return true;
+}
+
+void QueueTrimmer::CutBack(Session& session, Room bound) {
+  if (bound == Room::kFullUser || bound == Room::kFullTotal)
+    return Cut(session, session.held_bytes(), bound);
   Job& job = JobOf(session);
   job.thorough = true;
-  if (job.bound != Room::kFree) return true;
+  if (job.bound != Room::kFree) return;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
   job.bound = bound;
   // Messages that were queued before the bound was lowered stay.
   job.keep_messages = std::max(bounds.messages, session.unsent_messages());
   job.keep_bytes = std::max(bounds.bytes, session.held_bytes());
-  return true;
 }
 
 void QueueTrimmer::Sweep(Session& session, bool thorough) {
@@ -174,7 +176,7 @@ QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
     Delivery delivery = outbound->TakeFront();
     if (delivery.message->expired(env_.ExpiryNow())) {
       ReportExpired(session, *delivery.message);
-      stored_.RemoveLoaded(&session, delivery);
+      stored_.EndLoaded(&session, delivery, kExpired);
     } else {
       left.Append(delivery.message->expires_at(), delivery.sequence);
       outbound->Enqueue(std::move(delivery));
@@ -224,7 +226,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const CursorPage& page)
     if (expired) {
       stored.holes += makes_hole ? 1 : 0;
       ReportExpired(session, *entry.message);
-      stored_.Remove(&session, entry);
+      stored_.End(&session, entry, kExpired);
     } else {
       job->left.Append(at, entry.sequence);
       at_head &= !waits;
@@ -293,7 +295,7 @@ void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
   while (outbound != nullptr && !outbound->queue_empty() && IsOver(job, session)) {
     const Delivery delivery = oldest ? outbound->TakeFront() : outbound->TakeBack();
     report_.Dropped(session, job.bound, *delivery.message);
-    stored_.RemoveLoaded(&session, delivery);
+    stored_.EndLoaded(&session, delivery, EndingAt(job.bound));
   }
 }
 
@@ -307,7 +309,7 @@ void QueueTrimmer::CutOldest(Job* job, Session& session, const CursorPage& page)
     stored_.SkipTo(&session, entry.sequence);
     if (!IsOver(*job, session)) return;
     report_.Dropped(session, job->bound, *entry.message);
-    stored_.Remove(&session, entry);
+    stored_.End(&session, entry, EndingAt(job->bound));
   }
 }
 
@@ -324,7 +326,7 @@ void QueueTrimmer::CutNewest(Job* job, Session& session, const CursorPage& page)
     if (!IsOver(*job, session)) return;
     if (!std::exchange(any, true) && session.stored.holes == 0) session.stored.holes = 1;
     report_.Dropped(session, job->bound, *entry->message);
-    stored_.Remove(&session, *entry);
+    stored_.End(&session, *entry, EndingAt(job->bound));
   }
   job->span = any ? 0 : 2 * (job->below - page.from);
   job->below = page.from;

@@ -37,6 +37,8 @@ class QueueTrimmer final : public Module,
   // The same for a queue with stored messages. Returns true if the caller should queue the message;
   // a job soon trims the queue to its bound.
   bool Defer(session::Session& session, session::Room bound);
+  // Call before a message is queued beyond `bound`. A job soon takes the excess away again.
+  void CutBack(session::Session& session, session::Room bound);
 
   // Sweep() and Cut() count in awaited() until they are done. Without `thorough`, the first sweep
   // of a loaded queue stops if no message in its first page has an expiry.

@@ -34,13 +34,13 @@ void StoredQueues::Uncount(Session* session, uint64_t cost) {
   if (session->stored.messages > 0) --session->stored.messages;
 }
 
-bool StoredQueues::DropOldest(Session* session) {
+bool StoredQueues::DropOldest(Session* session, DropReason reason) {
   Outbound* outbound = session->outbound_if_any();
   if (outbound != nullptr && !outbound->queue_empty()) {
     const session::Delivery oldest = outbound->TakeFront();
     if (tracing_.on()) [[unlikely]]
       tracing_.NoteDrop(DropReason::kQueueFull, *session, *oldest.message);
-    journal_.RecordFinished(*session, {oldest.sequence, oldest.lsn, oldest.cost});
+    receipts_.End(*session, oldest, receipts::EndingOf(reason));
     return true;
   }
   StoredQueue& stored = session->stored;
@@ -80,9 +80,36 @@ void StoredQueues::OutdatePages(Session* session) {
   journal_.queues().MarkStale(session->key);
 }
 
+// Its record is not cancelled: the publisher's PUBACK would then wait for no record at all.
 void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& delivery) {
-  journal_.RecordFinished(*session, {delivery.sequence, delivery.lsn, delivery.cost});
+  journal_.RecordFinished(*session, {delivery.sequence, session::kNoLsn, delivery.cost});
   session->stored.holes = std::max(session->stored.holes, 1U);
+}
+
+void StoredQueues::End(Session* session, const session::StoredDelivery& entry,
+                       const receipts::Ending& ending) {
+  Remove(session, entry);
+  if (receipts_.Covers(*session, entry))
+    receipts_.Write({session->key, session->client_id(), entry.sequence}, *entry.message, ending);
+}
+
+void StoredQueues::EndLoaded(Session* session, const session::Delivery& delivery,
+                             const receipts::Ending& ending) {
+  receipts_.End(*session, delivery, ending);
+  session->stored.holes = std::max(session->stored.holes, 1U);
+}
+
+bool StoredQueues::EndIfWaiting(Session* session, const session::StoredDelivery& entry,
+                                const receipts::Ending& ending) {
+  if (StillWaits(*session, entry)) {
+    if (entry.sequence > FirstStored(*session)) ++session->stored.holes;
+    End(session, entry, ending);
+    return true;
+  }
+  Outbound* const outbound = session->outbound_if_any();
+  const auto loaded = outbound == nullptr ? std::nullopt : outbound->Take(entry.sequence);
+  if (loaded) EndLoaded(session, *loaded, ending);
+  return loaded.has_value();
 }
 
 void StoredQueues::SkipTo(Session* session, uint64_t sequence) {

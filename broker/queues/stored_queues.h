@@ -7,32 +7,55 @@
 // session.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
+#include "broker/receipts/receipts.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::queues {
+
+// The lowest sequence that waits in the store only.
+inline uint64_t FirstStored(const session::Session& session) {
+  return std::max(session.stored.cursor.next(), session.stored.oldest);
+}
+
+// The client may have received the message since the page was read.
+inline bool StillWaits(const session::Session& session, const session::StoredDelivery& entry) {
+  return entry.packet_id == 0 && session.stored.messages > 0 &&
+         entry.sequence >= FirstStored(session);
+}
 
 class StoredQueues : private Uses<Env, Journal, Tracing> {
  public:
   // Called when a page of the session's queue has been put into memory.
   using OnLoaded = std::function<void(session::Session& session)>;
 
-  StoredQueues(Uses uses, OnLoaded on_loaded) : Uses(uses), on_loaded_(std::move(on_loaded)) {}
+  StoredQueues(Uses uses, receipts::Receipts* receipts, OnLoaded on_loaded)
+      : Uses(uses), receipts_(*receipts), on_loaded_(std::move(on_loaded)) {}
 
   // Whether a recorded delivery has to stay in the store only.
   bool MustStore(const session::Session& session) const;
   // Counts such a delivery; its record is `lsn`.
   void Add(session::Session* session, const session::Delivery& delivery, session::Lsn lsn);
 
-  // The queue is full: its oldest waiting message goes. False if there is none.
-  bool DropOldest(session::Session* session);
+  // The queue is full: its oldest waiting message goes. False if there is none. A message that is
+  // in the store only goes unread, and so without a receipt.
+  bool DropOldest(session::Session* session, DropReason reason);
 
-  // A message goes: one that is in the store only, as a page has shown it; a waiting one that was
-  // taken out of memory.
+  // A message that is in the store only, as a page has shown it, moves to another queue.
   void Remove(session::Session* session, const session::StoredDelivery& entry);
+  // The same for a message that was taken out of memory.
   void RemoveLoaded(session::Session* session, const session::Delivery& delivery);
+  // Such messages end.
+  void End(session::Session* session, const session::StoredDelivery& entry,
+           const receipts::Ending& ending);
+  void EndLoaded(session::Session* session, const session::Delivery& delivery,
+                 const receipts::Ending& ending);
+  // Ends a message of a page that is not stale, wherever it waits. False: it waits no more.
+  bool EndIfWaiting(session::Session* session, const session::StoredDelivery& entry,
+                    const receipts::Ending& ending);
   // No message before this one waits in the store only.
   static void SkipTo(session::Session* session, uint64_t sequence);
 
@@ -52,6 +75,7 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
   void TakeEntry(session::Session* session, session::StoredDelivery* entry);
   void Uncount(session::Session* session, uint64_t cost);
 
+  receipts::Receipts& receipts_;
   const OnLoaded on_loaded_;
   PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};
 };

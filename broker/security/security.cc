@@ -95,10 +95,11 @@ void WarnOfRules(const config::Config& config, const std::string& file,
                      admits_anonymous ? "" : ", and no listener with these rules admits any",
                      "; for a file of VerneMQ, set authorization.acl_format: vernemq"));
   }
-  if (config.presence_events && rules.default_allow() && !summary.names_events) {
+  const bool has_events = config.presence_events || !config.receipts.empty();
+  if (has_events && rules.default_allow() && !summary.names_events) {
     warnings->push_back(file +
                         ": 'default: allow' does not reach $events; add a rule for the clients "
-                        "that read presence events");
+                        "that read presence events or receipts");
   }
 }
 

@@ -281,6 +281,13 @@ void Outbound::TakeQueued(Pick pick, std::vector<Delivery>* taken) {
   }
 }
 
+std::optional<Delivery> Outbound::Take(uint64_t sequence) {
+  std::vector<Delivery> taken;
+  TakeQueued([sequence](const Delivery& each) { return each.sequence == sequence; }, &taken);
+  if (taken.empty()) return std::nullopt;
+  return std::move(taken.front());
+}
+
 std::vector<Delivery> Outbound::TakeWaiting(std::string_view group) {
   std::vector<Delivery> taken;
   const auto pick = [group](const Delivery& each) { return each.share.text() == group; };

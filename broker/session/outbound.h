@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -125,6 +126,8 @@ class Outbound {
   const Delivery& front() const { return queue_[0]; }
   Delivery TakeFront();
   Delivery TakeBack();
+  // Returns nothing if no message with this sequence waits here.
+  std::optional<Delivery> Take(uint64_t sequence);
 
   // --- what other clients may have ---
   // Takes out what waits and came through the shared group.

@@ -143,7 +143,8 @@ void Journal::AppendHeld() {
 
 session::Lsn Journal::AppendDeferred(const session::SessionKey& key) {
   AppendPubacks(key.partition);
-  ack_wait_.TakeAllOf(key, &due_);
+  // No held record may come between the end of a message and the entry with its receipt.
+  if (key.number != 0) ack_wait_.TakeAllOf(key, &due_);
   AppendHeld();
   return last_;
 }

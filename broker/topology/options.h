@@ -79,6 +79,8 @@ struct CommonOptions {
   std::vector<DeclaredQueue> queues;
   bool queue_prefix = true;  // see groups::GroupMeantBy()
   std::vector<TopicLimit> topic_limits;
+  // See Receipts. None matches the broker's own topics, so a receipt gets no receipt.
+  std::vector<std::string> receipt_filters;
   std::string node_name;       // in topics of $SYS
   bool client_events = false;  // see ClientEvents
   bool presence = false;       // see Presence

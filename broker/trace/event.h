@@ -41,15 +41,17 @@ enum class Step : uint8_t {
   kRedelivered,
   kAcknowledged,  // by its receiver
   kDeadLetter,    // a connector has given up on it
+  kReceipt,       // its outcome is published
   kAnswered,      // to its publisher
 };
 inline constexpr size_t kSteps = static_cast<size_t>(Step::kAnswered) + 1;
 
 inline constexpr std::array<std::string_view, kSteps> kStepNames = {
-    "connected", "refused",   "disconnected", "subscribed",   "unsubscribed", "received",
-    "allowed",   "denied",    "repeated",     "retained",     "matched",      "no_route",
-    "held",      "forwarded", "taken",        "outbox",       "picked",       "queued",
-    "dropped",   "sent",      "redelivered",  "acknowledged", "dead_letter",  "answered"};
+    "connected",   "refused",      "disconnected", "subscribed", "unsubscribed",
+    "received",    "allowed",      "denied",       "repeated",   "retained",
+    "matched",     "no_route",     "held",         "forwarded",  "taken",
+    "outbox",      "picked",       "queued",       "dropped",    "sent",
+    "redelivered", "acknowledged", "dead_letter",  "receipt",    "answered"};
 static_assert(!kStepNames.back().empty());
 
 inline std::string_view NameOf(Step step) {

@@ -17,6 +17,7 @@ namespace {
 struct ClientLine {
   ListOptions list;
   std::string subject;  // a client or a user
+  std::string message_id;
   size_t peeked = 20;
   bool connected = false;
   bool offline = false;
@@ -188,12 +189,17 @@ int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
                 {"QOS", "qos"},
                 {"PACKET", "packet_id"},
                 {"BYTES", "payload_bytes"},
-                {"TOPIC", "topic"}},
+                {"TOPIC", "topic"},
+                {"ID", "id"}},
                queue["messages"], node.out);
     const std::string total = TextOf(queue, "total");
     node.out << total << (total == "1" ? " message\n" : " messages\n");
     return true;
   });
+}
+
+int WithdrawMessage(AskedNode& node, const std::string& client_id, const std::string& message_id) {
+  return Do(node, {"DELETE", PathOf(client_id, "/queue"), {{"id", message_id}}}, "withdrawn");
 }
 
 // follow: goes on until the process is ended.
@@ -337,6 +343,11 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   queue->add_option("CLIENT", line->subject, "Its client id")->required();
   AddOption(queue, "--limit", "N", &line->peeked, "Show at most N rows (default: 20)")
       ->check(CLI::Range(1, 100));
+  CLI::App* const withdraw = commands->Add(
+      app, "withdraw", "Remove a message that has not been sent from a client's queue",
+      [line](AskedNode& node) { return WithdrawMessage(node, line->subject, line->message_id); });
+  withdraw->add_option("CLIENT", line->subject, "Its client id")->required();
+  withdraw->add_option("ID", line->message_id, "The message's id, as `queue` shows it")->required();
   CLI::App* const subscriptions = commands->Add(
       app, "subscriptions", "Show subscriptions with their clients", [line](AskedNode& node) {
         return ShowList(node, "/api/v1/subscriptions", "subscriptions", line->list,

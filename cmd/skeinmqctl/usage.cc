@@ -46,6 +46,7 @@ constexpr std::string_view kExamples[] = {
     "clients delete-all --username pump-7",
     "queues",
     "queue pump-7 --limit 5",
+    "withdraw pump-7 5c1e0f6b9a7d3e42-17",
     "subscriptions --client pump-7",
     "events --kind client.refused --follow",
     "retained list 'plant/#'",

@@ -103,6 +103,9 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.presence = config.presence_events;
   options.queues = config.queues;
   options.queue_prefix = config.queue_prefix;
+  for (const skein::config::ReceiptRule& rule : config.receipts)
+    options.receipt_filters.insert(options.receipt_filters.end(), rule.topics.begin(),
+                                   rule.topics.end());
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
   for (const config::TopicLimit& limit : config.topic_limits)

@@ -167,6 +167,27 @@ test("topics are tried over WebSocket; what is retained is seen and deleted", as
   await visit.close();
 });
 
+test("a message that waits is withdrawn on the client's page", async () => {
+  const valve = broker.client(0, "valve", { clean: false, properties: { sessionExpiryInterval: 300 } });
+  await connected(valve);
+  await valve.subscribeAsync("valve/+", { qos: 1 });
+  await valve.endAsync();
+  const visit = await signedIn("#/clients/valve");
+  const { page } = visit;
+  await visit.text("Offline since");
+  const sender = broker.client(0, "valve-sender");
+  await connected(sender);
+  for (const topic of ["valve/open", "valve/close"]) await sender.publishAsync(topic, "now", { qos: 1 });
+  await page.getByRole("button", { name: /^valve\/close/ }).click();
+  await page.getByRole("button", { name: "Withdraw" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Withdraw" }).click();
+  await visit.text("1 message. They stay in the queue.");
+  await page.getByRole("button", { name: /^valve\/open/ }).waitFor();
+  await sender.endAsync();
+  await visit.close();
+  await broker.ask("clients/valve/session", "DELETE");
+});
+
 test("explain says what would become of a message, and publishes nothing", async () => {
   const present = broker.client(0, "here");
   await connected(present);

@@ -52,6 +52,10 @@ const char* NameOf(Mutation mutation) {
       return "taken is delivered";
     case Mutation::kRetainedOnOneDisk:
       return "retained on one disk";
+    case Mutation::kReceiptsInMemory:
+      return "receipts in memory";
+    case Mutation::kRepeatsCommands:
+      return "repeats commands";
     case Mutation::kIgnoresMarkers:
       return "ignores markers";
     case Mutation::kAnyShardFirst:
@@ -72,13 +76,17 @@ shard::CopyAnswer World::AnswerFor(ShardId to, const shard::CopiedFrame& copied)
 void World::MutateRecords() {
   const Mutation mutation = options_.mutation;
   if (mutation == Mutation::kAnswersBeforeDisk) node_->LieAboutDisk();
-  if (mutation != Mutation::kWillDoneEarly && mutation != Mutation::kTakenIsDelivered) return;
+  if (mutation != Mutation::kWillDoneEarly && mutation != Mutation::kTakenIsDelivered &&
+      mutation != Mutation::kReceiptsInMemory)
+    return;
   const auto on_record = [mutation](session::RecordBody* body) {
     if (auto* const taken = std::get_if<session::InboundTaken>(body);
         taken != nullptr && mutation == Mutation::kTakenIsDelivered)
       taken->once = 0;
     // The record that keeps a will while it is under way, see Wills::Keep().
     const auto* const kept = std::get_if<session::PutEntry>(body);
+    if (mutation == Mutation::kReceiptsInMemory)
+      return kept == nullptr || !kept->message || !shard::receipts::IsReceipt(*kept->message);
     if (kept == nullptr || mutation != Mutation::kWillDoneEarly || !kept->message) return true;
     return session::DecodeClientEntry(0, {{kept->kind}, std::string(kept->value)})->claim != 0;
   };
@@ -125,6 +133,9 @@ bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
       if (forward == nullptr || forward->token == shard::kNoToken || !OneIn(4)) return true;
       node_->Bring(to, from, shard::PublishDone{forward->token, false, {}});
       return false;
+    case Mutation::kRepeatsCommands:
+      if (forward != nullptr && forward->message->topic().starts_with("cmd/")) forward->dedup = {};
+      return true;
     case Mutation::kDoublesForwards: {
       if (forward == nullptr || !forward->groups.empty() || !OneIn(4)) return true;
       shard::ForwardedPublish copy;

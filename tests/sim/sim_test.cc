@@ -35,6 +35,16 @@ TEST(SimTest, KeepsItsPromisesWhenFaultsOverlap) {
     EXPECT_EQ(World({.seed = seed, .calm = 6}).Run(), std::vector<std::string>{}) << seed;
 }
 
+TEST(SimTest, EachCommandHasOneOutcome) {
+  std::set<std::string> outcomes;
+  for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 40); ++seed) {
+    World world({.seed = seed, .calm = 12, .receipts = true});
+    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--receipts --calm 12 --seed " << seed;
+    outcomes.insert(world.commands().outcomes().begin(), world.commands().outcomes().end());
+  }
+  EXPECT_EQ(outcomes.size(), kReceiptOutcomeNames.size());
+}
+
 // While a copy's note waited for the disk, its owner read one snapshot after the other.
 TEST(SimTest, NoSnapshotIsReadThatCannotBeSent) {
   EXPECT_EQ(World({.seed = 401'518, .calm = 6}).Run(), std::vector<std::string>{});

@@ -29,6 +29,8 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
   if (options.nodes == 0)
     options.nodes = options.mutation == Mutation::kNone ? kCounts[options.seed / 10 % 4] : 3;
   if (options.mutation == Mutation::kGhostRoutes) options.faults = false;
+  options.receipts |= options.mutation == Mutation::kReceiptsInMemory ||
+                      options.mutation == Mutation::kRepeatsCommands;
   if (OrderBugOf(options.mutation) == shard::OrderBug::kNone) return options;
   options.route_stream = true;
   options.faults = false;
@@ -36,7 +38,7 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
 }
 
 bool HasBacklog(const WorldOptions& world) {
-  return world.seed % 17 < 4 && world.mutation == Mutation::kNone;
+  return world.seed % 17 < 4 && world.mutation == Mutation::kNone && !world.receipts;
 }
 
 bool HasWorkQueue(const WorldOptions& world) {
@@ -55,6 +57,7 @@ Machines::Options Options(const WorldOptions& world) {
   const uint64_t seed = world.seed;
   shard::NodeOptions options;
   options.presence = world.presence;
+  if (world.receipts) Commands::Configure(&options);
   options.route_stream = world.route_stream;
   options.payloads = world.payloads;
   options.order_bug = OrderBugOf(world.mutation);
@@ -111,6 +114,7 @@ World::World(const WorldOptions& options)
     machines_.TickMembership();
     node_->Settle();
   };
+  if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, options_.seed);
   if (HasBacklog(options_)) {
     backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
                                          /*session_expiry_s=*/UINT32_MAX, pass);
@@ -204,6 +208,7 @@ void World::Step() {
     const uint64_t dice = random_();
     if (OneIn(4)) requests_->Ask(dice, dice >> 16, dice >> 32);
   }
+  if (commands_ != nullptr) commands_->Step();
   Traffic();
   if (OneIn(2)) machines_.TickMembership();
   for (NodeNumber node = 0; node < nodes(); ++node) {
@@ -381,6 +386,7 @@ void World::Heal(NodeNumber node) {
 void World::OnDeath(NodeNumber node) {
   CountFault(NodeName(node) + " ends, or sends its clients away");
   books_.NoteDeath();
+  if (commands_ != nullptr) commands_->OnDeath();
   for (ShardId shard = node * kShards; shard < (node + 1) * kShards; ++shard) {
     if (node_->stats(shard).outbox_messages.value() > 0) books_.NoteHintsOrphaned(node);
   }
@@ -399,6 +405,7 @@ void World::Rest(int ticks) {
       client->Turn(SIZE_MAX);
     }
     if (requests_ != nullptr) requests_->Turn();
+    if (commands_ != nullptr) commands_->Rest();
     if (options_.mutation == Mutation::kTwoOwners) {
       node_->Step();  // two owners pass messages to and fro without end
     } else {
@@ -462,6 +469,7 @@ void World::Judge() {
   }
   for (const std::string& wrong : node_->CompareRoutes())
     books_.Broken(wrong);
+  if (commands_ != nullptr) commands_->Judge(&books_);
   if (!options_.presence) return;
   std::set<std::string> online;
   for (const auto& client : clients_) {

@@ -16,6 +16,7 @@
 #include "tests/sim/backlog.h"
 #include "tests/sim/books.h"
 #include "tests/sim/client.h"
+#include "tests/sim/commands.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/requests.h"
 #include "tests/sim/work_queue.h"
@@ -47,6 +48,8 @@ enum class Mutation : uint8_t {
   kWillDoneEarly,       // a will is recorded as done before its subscribers have it
   kTakenIsDelivered,    // the next owner takes a QoS 2 message that was only taken for delivered
   kRetainedOnOneDisk,   // a retained message is acknowledged before other nodes have stored it
+  kReceiptsInMemory,    // a receipt is not stored with the end of its message
+  kRepeatsCommands,     // a command that is forwarded again is not recognized
   // These two run with a route stream and without faults.
   kIgnoresMarkers,  // mail does not wait for the routes before it
   kAnyShardFirst,   // a publish for another shard leaves before the routes of its turn
@@ -62,6 +65,7 @@ struct WorldOptions {
   bool faults = true;
   uint64_t calm = 25;     // steps from one attempt at a fault to the next, on average
   bool presence = false;  // its events are published, and judged
+  bool receipts = false;  // Commands are sent, and judged
   // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
   // routes are mail, and each pair of shards has its own pace.
   bool route_stream = false;
@@ -77,6 +81,7 @@ class World {
   // What was broken; nothing: all promises were kept.
   std::vector<std::string> Run();
   const Books& books() const { return books_; }
+  const Commands& commands() const { return *commands_; }
   int faults() const { return faults_; }
   shard::NodeNumber nodes() const { return node_->nodes(); }
   const shard::StreamedLinks& streamed() const { return node_->streamed(); }
@@ -116,6 +121,7 @@ class World {
   std::unique_ptr<Requests> requests_;     // null: there are none
   std::unique_ptr<Backlog> backlog_;       // the same
   std::unique_ptr<WorkQueue> work_queue_;  // the same
+  std::unique_ptr<Commands> commands_;     // the same
   std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
   Event last_fault_ = 0;
   int faults_ = 0;

@@ -46,7 +46,7 @@ BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "
 # The kernel of a shard knows no subject but by its ports. Subjects know each other, and only broker/node knows all parts.
 RETAINED_PORTS = ("broker/retained/retained_digest.h", "broker/retained/retained_store.h", "broker/retained/sys_topics.h")
 KERNEL = (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology", "broker/shard")
-SUBJECTS = tuple(f"broker/{name}" for name in ("clients", "publish", "queues", "groups", "retained", "routes", "partition"))
+SUBJECTS = tuple(f"broker/{name}" for name in ("clients", "publish", "queues", "groups", "receipts", "retained", "routes", "partition"))
 
 # The catalog is below the shard, but its keeper is a module.
 KEEPER_USERS = ("broker/catalog/keeper", "broker/partition", "broker/node", "broker")

@@ -28,6 +28,7 @@ struct QueueLook {
       if (session == nullptr) return Left::kNothing;
       const inspect::ClientRow row = inspect::RowOf(*session, core->state());
       total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
+      key = session->key;
       peek = core->desk().PeekQueue(client_id, limit, &busy);
       if (peek == nullptr) return Left::kNothing;
     }
@@ -37,6 +38,7 @@ struct QueueLook {
   const std::string client_id;
   const size_t limit;
   uint64_t total = 0;
+  session::SessionKey key = {};
   bool busy = false;
   std::shared_ptr<inspect::OperatorDesk::Peek> peek = {};
 };
@@ -61,6 +63,17 @@ struct EndOrder {
   bool begun = false;
   session::Lsn lsn = {};
   Result result = Result::kUnknown;
+};
+
+struct WithdrawOrder {
+  Left Step(shard::Core* core) {
+    if (withdrawal == nullptr) withdrawal = core->withdrawals().Begin(client_id, message_id);
+    return core->withdrawals().IsDone(*withdrawal) ? Left::kNothing : Left::kWaits;
+  }
+
+  const std::string client_id;
+  const std::string message_id;
+  std::shared_ptr<const shard::receipts::Withdrawal> withdrawal = {};
 };
 
 struct EventScan {
@@ -138,6 +151,7 @@ absl::StatusOr<ClientQueue> AdminClients::Queue(const std::string& client_id, si
     ClientQueue queue;
     queue.messages = std::move(look->peek->messages);
     queue.total = std::max<uint64_t>(look->total, queue.messages.size());
+    queue.key = look->key;
     return queue;
   }
   return Unknown(client_id);
@@ -214,6 +228,28 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
     if (order->result == Result::kDone) status = absl::OkStatus();
   }
   return status;
+}
+
+absl::Status AdminClients::Withdraw(const std::string& client_id, const std::string& message_id) {
+  using State = shard::receipts::Withdrawal::State;
+  const WithdrawOrder wanted{client_id, message_id};
+  ASSIGN_OR_RETURN(const auto orders,
+                   AskShards<WithdrawOrder>(node_.serving(), wanted, &WithdrawOrder::Step));
+  for (const auto& order : orders) {
+    switch (order->withdrawal->state) {
+      case State::kNoSession:
+        continue;
+      case State::kWithdrawn:
+        return absl::OkStatus();
+      case State::kSent:
+        return absl::FailedPreconditionError("too late: the message has been sent");
+      case State::kNotQueued:
+        return absl::FailedPreconditionError("no message with this id waits for the client");
+      default:
+        return absl::UnavailableError("the session is moving, or its queue is busy; try again");
+    }
+  }
+  return Unknown(client_id);
 }
 
 absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {

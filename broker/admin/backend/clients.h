@@ -29,6 +29,7 @@ class AdminClients final : public Clients {
       const inspect::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
+  absl::Status Withdraw(const std::string& client_id, const std::string& message_id) override;
   absl::Status CountPasswords(auth::PasswordUses* uses) override;
 
  private:

@@ -119,6 +119,7 @@ ShardOptions Node::OptionsOf(ShardId index) const {
   options.drain_rate = options_.drain_rate;
   options.defer_acks_ms = options_.defer_acks_ms;
   options.presence = options_.presence;
+  options.receipt_filters = options_.receipt_filters;
   options.client_events = options_.client_events;
   options.listeners = {{"test", true}, {.name = "$connectors", .internal = true}};
   options.listeners[0].publish_rate = options_.publish_rate;

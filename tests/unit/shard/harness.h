@@ -46,6 +46,7 @@ struct NodeOptions {
   TimeMs digest_interval_ms = 0;  // of a cluster
   bool client_events = false;
   bool presence = false;
+  std::vector<std::string> receipt_filters;
   uint32_t cluster_version = kNewestClusterVersion;
   // Between nodes, routes travel apart from mail; see Node::streamed(). Else they are mail.
   bool route_stream = false;

@@ -190,6 +190,7 @@ export interface ClientList {
 }
 
 export interface QueuedMessage {
+  id?: string | null; // null: it cannot be withdrawn
   topic: string | null; // null, with what follows from it: QoS 2, received, waits for PUBCOMP only
   qos: number;
   retain: boolean;

@@ -107,7 +107,32 @@ function Subscriptions({ rows }: { rows: Subscription[] }) {
   );
 }
 
-function Waiting({ message, open, turn }: { message: QueuedMessage; open: boolean; turn: () => void }) {
+function Withdraw({ client, message, done }: { client: string; message: QueuedMessage; done: () => void }) {
+  const id = message.id;
+  if (!id || message.packet_id) return null;
+  return (
+    <div class="payload">
+      <ConfirmButton
+        small needs="DELETE clients/{client_id}/queue" label="Withdraw" question={`Withdraw this message on ${message.topic}?`}
+        text={`${client} will not get it. This cannot be undone.`}
+        act={async () => {
+          await ask(`clients/${segment(client)}/queue`, { method: "DELETE", parameters: { id } });
+          return "The message is withdrawn.";
+        }}
+        done={done}
+      />
+    </div>
+  );
+}
+
+interface WaitingProps {
+  message: QueuedMessage;
+  open: boolean;
+  turn: () => void;
+  children: ComponentChildren;
+}
+
+function Waiting({ message, open, turn, children }: WaitingProps) {
   if (message.topic === null) {
     return <li class="message-head"><span class="quiet">QoS 2, received by the client: PUBCOMP is missing</span></li>;
   }
@@ -121,15 +146,16 @@ function Waiting({ message, open, turn }: { message: QueuedMessage; open: boolea
         </span>
       </button>
       {open && <Payload data={decodeBase64(message.payload_base64 ?? "")} size={message.payload_bytes ?? 0} />}
+      {open && children}
     </li>
   );
 }
 
 function Queue({ id }: { id: string }) {
-  const { data, error } = usePoll(`queue ${id}`, (signal) =>
+  const { data, error, refresh } = usePoll(`queue ${id}`, (signal) =>
     ask<{ messages: QueuedMessage[]; total: number }>(`clients/${segment(id)}/queue`, { parameters: { limit: PEEK }, signal }),
   );
-  const [open, setOpen] = useState<number | null>(null);
+  const [open, setOpen] = useState<string | number | null>(null);
   if (error && !data) return <Problem error={error} />;
   if (!data) return <Loading />;
   if (data.messages.length === 0) return <Empty>Nothing waits.</Empty>;
@@ -141,9 +167,15 @@ function Queue({ id }: { id: string }) {
           : `${plural(data.messages.length, "message")}. They stay in the queue.`}
       </p>
       <ul class="messages panel">
-        {data.messages.map((message, index) => (
-          <Waiting key={index} message={message} open={open === index} turn={() => setOpen(open === index ? null : index)} />
-        ))}
+        {data.messages.map((message, index) => {
+          // By id, so that an open dialog stays with its message while the queue moves.
+          const key = message.id ?? index;
+          return (
+            <Waiting key={key} message={message} open={open === key} turn={() => setOpen(open === key ? null : key)}>
+              <Withdraw client={id} message={message} done={refresh} />
+            </Waiting>
+          );
+        })}
       </ul>
     </>
   );

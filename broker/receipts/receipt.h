@@ -1,0 +1,50 @@
+// A receipt: the event that says how a message ended (docs/receipts.md).
+//
+// Purpose: which messages get a receipt, what names a message, and the event's topic and JSON.
+// Thread: pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/base/stats.h"
+#include "broker/session/session.h"
+
+namespace skein::shard::receipts {
+
+inline constexpr std::string_view kTopicRoot = "$events/receipts/";
+
+struct Ending {
+  ReceiptOutcome outcome = ReceiptOutcome::kAcknowledged;
+  std::string_view reason = {};  // of kDropped
+  bool sent = false;             // the client may have the message
+};
+Ending EndingOf(DropReason reason, bool sent = false);
+// The client has answered with PUBACK or PUBREC. error: with a reason code of 0x80 or more.
+Ending EndingOfAnswer(bool error);
+
+// filters: ShardOptions::receipt_filters.
+bool WantsReceipt(const std::vector<std::string>& filters, const mqtt::Message& message);
+// A connector's acknowledgement says nothing of its target: it acknowledges dead letters, too.
+inline bool GivesReceipts(const session::Session& session) {
+  return session.recorded() && !session.of_connector();
+}
+
+// Names a stored message in its receipt and in the admin API. Every owner computes the same id.
+std::string MessageId(const session::SessionKey& queue, uint64_t sequence,
+                      const mqtt::Message& message);
+// Names a message that has entered no queue.
+std::string UnqueuedId(uint64_t random);
+// Returns 0 if `id` is not the id of a stored message.
+uint64_t SequenceOf(std::string_view id);
+
+// client_id: empty if the message was for no session.
+mqtt::MessagePtr MakeReceipt(std::string_view id, std::string_view client_id,
+                             const mqtt::Message& message, const Ending& ending, TimeMs now);
+inline bool IsReceipt(const mqtt::Message& message) {
+  return message.from_broker() && message.topic().starts_with(kTopicRoot);
+}
+
+}  // namespace skein::shard::receipts

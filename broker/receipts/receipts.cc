@@ -1,0 +1,57 @@
+#include "broker/receipts/receipts.h"
+
+#include <string>
+
+namespace skein::shard::receipts {
+
+using session::Delivery;
+using session::Outbound;
+using session::Session;
+
+void Receipts::End(Session& session, const Delivery& delivery, const Ending& ending) {
+  const bool covered = Covers(session, delivery);
+  // A cancelled record would release the publisher's PUBACK before the receipt is durable.
+  const session::Lsn to_cancel = covered ? session::kNoLsn : delivery.lsn;
+  journal_.RecordFinished(session, {delivery.sequence, to_cancel, delivery.cost});
+  if (covered)
+    Write({session.key, session.client_id(), delivery.sequence}, *delivery.message, ending);
+}
+
+void Receipts::EndInFlight(Session& session, Outbound::InFlight* sent, const Ending& ending) {
+  End(session, sent->delivery, ending);
+  session.outbound().Discard(sent);
+}
+
+session::Lsn Receipts::Release(Session& session, Outbound::InFlight* sent, const Ending& ending) {
+  const Delivery& delivery = sent->delivery;
+  session::Lsn lsn = journal_.Record(session, session::Released{delivery.sequence}, nullptr);
+  if (Covers(session, delivery))
+    lsn = Write({session.key, session.client_id(), delivery.sequence}, *delivery.message, ending);
+  session::Finished unfinished;
+  session.outbound().OnPubrec(sent->id, /*error=*/false, &unfinished);
+  return lsn;
+}
+
+session::Lsn Receipts::Write(const Position& position, const mqtt::Message& message,
+                             const Ending& ending) {
+  // Else the record was discarded too, and the partition's next owner ends the message.
+  if (journal_.MayWrite(position.queue.partition))
+    pending_.Add(position.queue.partition, position.client_id, Issue(position, message, ending));
+  return journal_.last();
+}
+
+mqtt::MessagePtr Receipts::Issue(const Position& position, const mqtt::Message& message,
+                                 const Ending& ending) {
+  const std::string id = position.sequence == 0
+                             ? UnqueuedId(env_.ports.random())
+                             : MessageId(position.queue, position.sequence, message);
+  env_.stats.receipts.Add(ending.outcome);
+  if (tracing_.on()) {
+    const std::string why =
+        std::string(kReceiptOutcomeNames[static_cast<size_t>(ending.outcome)]) + ", id " + id;
+    tracing_.NoteStep(trace::Step::kReceipt, message, {.client = position.client_id, .why = why});
+  }
+  return MakeReceipt(id, position.client_id, message, ending, env_.now);
+}
+
+}  // namespace skein::shard::receipts

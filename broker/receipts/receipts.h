@@ -1,0 +1,65 @@
+// Ends the messages of durable sessions with an outcome.
+//
+// Purpose: whoever removes a message from a session says here how it ended. On the configured
+// topics, the receipt is written in the same frame as the record that removes the message, so a
+// crash keeps both or neither (docs/adr/0046). Thread: confined to the shard. Limits: those of
+// PendingReceipts.
+#pragma once
+
+#include <string_view>
+
+#include "broker/receipts/pending_receipts.h"
+#include "broker/receipts/receipt.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::receipts {
+
+class Receipts : private Uses<Env, Journal, Tracing> {
+ public:
+  // Where a message was.
+  struct Position {
+    session::SessionKey queue;
+    std::string_view client_id;
+    uint64_t sequence = 0;  // 0: the message has not entered the queue
+  };
+
+  Receipts(Uses uses, PendingReceipts* pending) : Uses(uses), pending_(*pending) {}
+
+  bool on() const { return !env_.options.receipt_filters.empty(); }
+  bool Covers(const mqtt::Message& message) const {
+    return on() && WantsReceipt(env_.options.receipt_filters, message);
+  }
+  // The session's queue may hold covered messages, so no message may leave it unread.
+  bool Watches(const session::Session& session) const { return on() && GivesReceipts(session); }
+  // For a Delivery or a StoredDelivery. A message of a shared group can move on to another
+  // session, so its end in this session is no outcome.
+  template <class AnyDelivery>
+  bool Covers(const session::Session& session, const AnyDelivery& delivery) const {
+    return Watches(session) && !delivery.share && delivery.message && Covers(*delivery.message);
+  }
+
+  // Records the end of a delivery that was taken from the session's Outbound, and its receipt if
+  // it is covered. For a message that is in the store only, see StoredQueues::End().
+  void End(session::Session& session, const session::Delivery& delivery, const Ending& ending);
+  // The same for a delivery that is still in the window.
+  void EndInFlight(session::Session& session, session::Outbound::InFlight* sent,
+                   const Ending& ending);
+  // The client has a QoS 2 message, or is to forget its packet id. Records that the message is
+  // released, and its receipt if it is covered. Returns what the PUBREL has to wait for.
+  session::Lsn Release(session::Session& session, session::Outbound::InFlight* sent,
+                       const Ending& ending);
+
+  // Writes the receipt of a covered message. Call it right after the record that ends the message,
+  // if there is one. Returns Journal::last().
+  session::Lsn Write(const Position& position, const mqtt::Message& message, const Ending& ending);
+  // Makes and counts a receipt that the caller publishes itself.
+  mqtt::MessagePtr Issue(const Position& position, const mqtt::Message& message,
+                         const Ending& ending);
+  // Work that can wait, and would make many receipts, should wait.
+  bool congested() const { return pending_.congested(); }
+
+ private:
+  PendingReceipts& pending_;
+};
+
+}  // namespace skein::shard::receipts
