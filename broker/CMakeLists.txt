@@ -32,6 +32,7 @@ skein_library(shard_core UNIT core
     queues/drop_report.cc queues/user_scale.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/sys_topics.cc
+    stamps/stamps.cc
     routes/route_check.cc
     clients/client_drain.cc clients/client_events.cc clients/listeners.cc clients/presence.cc clients/resumption.cc
     partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc

@@ -180,6 +180,7 @@ Response ExplainHere(const ApiOptions& api, const inspect::ExplainQuery& query,
     json["subscriber"] = VerdictJson(told->subscriber, cluster);
     json["subscriber"]["subscribed"] = told->subscriber.subscribed;
   }
+  if (!told->stamps.empty()) json["stamps"] = told->stamps;
   json["retained"] = told->retained;
   json["receivers"] = Json::array();
   for (const inspect::ExplainRow& row : told->rows)
@@ -207,6 +208,8 @@ Reply Explain(const ApiOptions& api, const Request& request) {
   if (json["publisher"].is_object() && json["publisher"]["known"] != json["subscriber"]["known"])
     json["subscriber"] = nullptr;
   json["problems"] = TakeDiagnosis(&parts, query.publisher)["problems"];
+  if (const Json& own = *parts.parts[0].json; own.contains("stamps"))
+    json["stamps"] = own["stamps"];
   json["retained"] = (*parts.parts[0].json)["retained"];
   bool truncated = false;
   for (const Part& part : parts.parts)

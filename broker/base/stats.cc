@@ -56,7 +56,7 @@ void ShardStats::Merge(const ShardStats& other) {
      &S::publish_ack, &S::publish_deliver, &S::loop_lag, &S::forwarded_in, &S::forwarded_out);
   up(&S::connections_accepted, &S::connections_closed, &S::transport_failures, &S::connect_timeouts,
      &S::keep_alive_timeouts, &S::takeovers, &S::sessions_expired, &S::disconnects, &S::sessions,
-     &S::subscriptions, &S::relays, &S::routed_at_edge);
+     &S::subscriptions, &S::relays, &S::routed_at_edge, &S::stamped, &S::stamps_replaced);
   up(&S::messages_dropped, &S::limit_hits, &S::refusals, &S::access_refused, &S::publish_allowed,
      &S::subscribe_allowed, &S::mailbox_full, &S::publish_rate_limited, &S::reads_paused,
      &S::qos0_queued, &S::wills_sent, &S::messages_redispatched, &S::jobs_reclaimed);

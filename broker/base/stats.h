@@ -293,6 +293,8 @@ struct alignas(64) ShardStats {
   Gauge subscriptions;
   Gauge relays;            // clients of other nodes' sessions that are connected here
   Counter routed_at_edge;  // publishes of these clients that did not cross to their owners
+  Counter stamped;
+  Counter stamps_replaced;  // stamped messages that came with a stamp of their own
 
   // --- drops, refusals, limits
   CountersBy<DropReason, kDropReasonNames.size()> messages_dropped;

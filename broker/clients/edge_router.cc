@@ -194,6 +194,8 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   init.client_hash = permit.client_hash;
   const bool timed = std::exchange(env_.timing.next, false);
   if (timed) init.fraction = mqtt::Message::FractionOf(env_.now_micros);
+  if (env_.options.stamps.any())
+    env_.options.stamps.Apply({permit.client_id, permit.user_name}, &init, &stamped_, &env_.stats);
   const mqtt::Origin origin =
       publish::OriginFor(env_, init.topic, init.retain, permit.client_id, permit.user_name);
   ++unanswered_[relay->slot()];

@@ -84,6 +84,7 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   const PacketReader& reader_;
   mqtt::Publish publish_;  // the packet at hand
   std::string scratch_;
+  std::string stamped_;
   uint32_t serial_ = 0;
   uint32_t epoch_ = 0;
   std::vector<Answer> answers_;

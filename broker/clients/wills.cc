@@ -125,17 +125,19 @@ void Wills::Park(Due due) {
   parked_[due.key.partition].push_back(std::move(due));
 }
 
-mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at) {
+mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at, ShardStats* stats) const {
   const mqtt::Message& given = *due.message;
   mqtt::Message::Init init = given.ToInit();
   init.received_at = at;
   init.publisher = due.publisher;
   init.client_hash = due.client_hash;
+  std::string stamped;
+  env_.options.stamps.Apply(given.origin(), &init, &stamped, stats);
   return mqtt::Message::Make(init, given.origin());
 }
 
 void Wills::RetainLate(const Due& due) {
-  const mqtt::MessagePtr message = MessageOf(due, due.since);
+  const mqtt::MessagePtr message = MessageOf(due, due.since, nullptr);
   feed_.Retain(*message, due.since);
   feed_.Announce(message);
 }
@@ -143,7 +145,7 @@ void Wills::RetainLate(const Due& due) {
 Gate Wills::Send(const Due& due) {
   const mqtt::Message& given = *due.message;
   if (!given.from_broker()) env_.stats.wills_sent.Add();
-  const mqtt::MessagePtr message = MessageOf(due, env_.now);
+  const mqtt::MessagePtr message = MessageOf(due, env_.now, &env_.stats);
   publish::Dispatcher::Options options;
   options.anyhow = true;
   // It must not replace what was retained since: it keeps the time when it came due.

@@ -119,8 +119,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
  private:
   // Returns what has to be answered before the will is safe.
   Gate Send(const Due& due);
-  // As it is published at that time.
-  static mqtt::MessagePtr MessageOf(const Due& due, TimeMs at);
+  // As it is published at that time. Its stamps count in `stats`, which may be null.
+  mqtt::MessagePtr MessageOf(const Due& due, TimeMs at, ShardStats* stats) const;
   void Keep(Due* due, std::string_view client_id);
   // A kept will leaves the store when the gate is open.
   void EndBehind(const Gate& gate, const Due& due);

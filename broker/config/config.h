@@ -184,6 +184,13 @@ struct TopicLimit {
   bool operator==(const TopicLimit&) const = default;
 };
 
+struct StampRule {
+  connectors::Lines topics;
+  std::vector<std::string> with = {"client_id", "user_name", "received_at"};
+
+  bool operator==(const StampRule&) const = default;
+};
+
 // What an operator may do; each may what the one before it may.
 enum class AdminRole : uint8_t { kRead, kOperate, kAdmin };
 
@@ -295,6 +302,7 @@ struct Config {
   // Nobody is given the session of another user.
   bool session_keeps_user = true;
   std::vector<Ban> bans;
+  std::vector<StampRule> stamps;
   std::vector<TopicLimit> topic_limits;
   QueueRules queue_rules;
   // A client that connects more often than this within the window is banned for a while; 0: none.

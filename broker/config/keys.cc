@@ -258,6 +258,8 @@ constexpr Field kKeys[] = {
         "with rules. Else they may do nothing.")
         .Reloads(),
     Records("bans", kMaps, &kBans, "Clients that may not connect, see below.").Reloads(),
+    Records("stamps", kMaps, &kStamps,
+            "Topics whose messages say who published them and when, see below."),
     Records("topic_limits", kMaps, &kTopicLimits,
             "How much clients may publish to some topics, see below."),
     Records(

@@ -10,6 +10,7 @@
 #include "broker/config/cluster_peers.h"
 #include "broker/routing/topic.h"
 #include "broker/session/queue_ids.h"
+#include "broker/stamps/stamps.h"
 
 namespace skein::config {
 namespace {
@@ -247,6 +248,21 @@ constexpr Field kReceiptFields[] = {
         .Usually("required"),
 };
 
+bool AreStamps(std::string_view text) {
+  const std::vector<std::string> words = SplitList(text);
+  return !words.empty() && std::ranges::all_of(words, [](std::string_view word) {
+    return std::ranges::count(stamps::kKinds, word, &stamps::Kind::word) > 0;
+  });
+}
+
+constexpr Field kStampFields[] = {
+    Text<&StampRule::topics>("topics", "a list of topic filters",
+                             "A topic gets the stamps of all entries that match it.", IsTopicFilter)
+        .Usually("required"),
+    Text<&StampRule::with>("with", "a list of client_id, user_name, received_at",
+                           "The stamps to add.", AreStamps),
+};
+
 constexpr Field kTopicLimitFields[] = {
     Text<&TopicLimit::filter>("filter", "a topic filter",
                               "Which topics; + and # as in a subscription.", IsTopicFilter)
@@ -324,6 +340,7 @@ constinit const RecordList kAuthenticators =
 constinit const RecordList kBans =
     ListOf<&Config::bans>(kBanFields, "a map with one of the first three of these");
 constinit const RecordList kReceipts = ListOf<&Config::receipts>(kReceiptFields, "a map of these");
+constinit const RecordList kStamps = ListOf<&Config::stamps>(kStampFields, "a map of these");
 constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");
 constinit const RecordList kDeclaredQueues =

@@ -16,6 +16,7 @@ extern const RecordList kAuthenticators;
 extern const RecordList kConnectors;  // in connector_fields.cc
 extern const RecordList kBans;
 extern const RecordList kReceipts;
+extern const RecordList kStamps;
 extern const RecordList kTopicLimits;
 extern const RecordList kDeclaredQueues;
 extern const RecordList kQueueRules;

@@ -57,6 +57,10 @@ bool Explain::Step(const ShardState& state) {
     init.qos = query_.qos;
     init.retain = query_.retain;
     init.received_at = state.env.now;
+    const stamps::Stamps& stamps = state.env.options.stamps;
+    std::string stamped;
+    stamps.Apply({query_.publisher, result_.publisher.user_name}, &init, &stamped, nullptr);
+    result_.stamps = stamps.PropertiesFor(query_.topic);
     message_ = mqtt::Message::Make(init);
     Receivers(state);
     if (Speaks(state)) OutOfReach(state);

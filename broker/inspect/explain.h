@@ -89,6 +89,7 @@ struct Explanation {
   std::vector<ExplainRow> rows;
   bool truncated = false;  // there are more
   bool retained = false;
+  std::vector<std::string> stamps = {};  // the names of their user properties
 };
 
 class Explain {

@@ -37,7 +37,13 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
   return Result::kDone;
 }
 
-std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(const mqtt::MessagePtr& message) {
+std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr message) {
+  if (env_.options.stamps.Cover(message->topic())) {
+    mqtt::Message::Init init = message->ToInit();
+    std::string stamped;
+    env_.options.stamps.Apply({}, &init, &stamped, &env_.stats);
+    message = mqtt::Message::Make(init);
+  }
   auto sent = std::make_shared<Sent>();
   sent->refused =
       !Admits(message->topic()) ||

@@ -53,7 +53,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
     bool answered = true;  // by all it went to
   };
   // As from a client without access rules and rates; received now.
-  std::shared_ptr<Sent> Publish(const mqtt::MessagePtr& message);
+  std::shared_ptr<Sent> Publish(mqtt::MessagePtr message);
   // What the broker keeps for itself: retained here and on all nodes, delivered to nobody.
   std::shared_ptr<Sent> Keep(const mqtt::MessagePtr& message);
   bool Arrived(const Sent& sent) const { return sent.answered && sent.lsn <= journal_.durable(); }

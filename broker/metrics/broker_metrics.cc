@@ -72,6 +72,11 @@ void AddConnections(const BrokerFigures& figures, Sheet* sheet) {
   sheet->Counter("skeinmq_edge_routed_messages_total",
                  "Publishes of relayed clients that this node has routed itself.",
                  totals.routed_at_edge);
+  sheet->Counter("skeinmq_stamped_messages_total", "Messages that this node has stamped.",
+                 totals.stamped);
+  sheet->Counter("skeinmq_stamps_replaced_total",
+                 "Stamped messages whose publisher had set a stamp itself.",
+                 totals.stamps_replaced);
   sheet->Counter(
       "skeinmq_reads_paused_total",
       "Times that reading from a connection was paused because too much from it was waiting.",

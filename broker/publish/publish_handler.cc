@@ -271,7 +271,8 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   init.from_broker = connection.internal;
   init.publisher = session.token();
   init.client_hash = session.client_hash();
-  if (env_.timing.next || publish_.retain || !env_.origin_filters.empty()) [[unlikely]]
+  if (env_.timing.next || publish_.retain || !env_.origin_filters.empty() ||
+      env_.options.stamps.any()) [[unlikely]]
     return MakeWithExtras(session, &init);
   return mqtt::Message::Make(init);
 }
@@ -282,6 +283,9 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
     env_.timing.at_hand = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
     init->fraction = mqtt::Message::FractionOf(env_.now_micros);
   }
+  if (env_.options.stamps.any())
+    env_.options.stamps.Apply({session.client_id(), session.user_name()}, init, &stamped_,
+                              &env_.stats);
   return mqtt::Message::Make(
       *init, OriginFor(env_, init->topic, init->retain, session.client_id(), session.user_name()));
 }

@@ -100,6 +100,7 @@ class PublishHandler final : public Module,
   clients::RateLimiter& rates_;
   mqtt::Publish publish_;  // the packet at hand; reused, so that it costs no initialisation
   std::string scratch_;
+  std::string stamped_;
   std::deque<Delayed> delayed_;                         // by lsn
   absl::flat_hash_map<uint64_t, uint32_t> delayed_of_;  // by publisher, how many
 };

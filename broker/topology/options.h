@@ -14,6 +14,7 @@
 #include "broker/base/rate.h"
 #include "broker/base/types.h"
 #include "broker/replication/row.h"
+#include "broker/stamps/stamps.h"
 #include "broker/topology/partition_row.h"
 #include "broker/topology/share_strategy.h"
 
@@ -75,6 +76,7 @@ struct CommonOptions {
   bool keep_connections = false;  // see Resumption
   TimeMs defer_acks_ms = 100;     // see Journal
   Limits limits;
+  stamps::Stamps stamps;
   ShareStrategies shares;
   std::vector<DeclaredQueue> queues;
   bool queue_prefix = true;  // see groups::GroupMeantBy()

@@ -27,6 +27,7 @@ enum class Step : uint8_t {
   kAllowed,   // by an access rule, or since none forbids it
   kDenied,    // by an access rule, or by the broker's own ones
   kRepeated,  // it was taken before: acknowledged, and not delivered again
+  kStamped,
   kRetained,
   kMatched,
   kNoRoute,  // nobody wants it
@@ -47,11 +48,11 @@ enum class Step : uint8_t {
 inline constexpr size_t kSteps = static_cast<size_t>(Step::kAnswered) + 1;
 
 inline constexpr std::array<std::string_view, kSteps> kStepNames = {
-    "connected",   "refused",      "disconnected", "subscribed", "unsubscribed",
-    "received",    "allowed",      "denied",       "repeated",   "retained",
-    "matched",     "no_route",     "held",         "forwarded",  "taken",
-    "outbox",      "picked",       "queued",       "dropped",    "sent",
-    "redelivered", "acknowledged", "dead_letter",  "receipt",    "answered"};
+    "connected", "refused", "disconnected", "subscribed",  "unsubscribed", "received",
+    "allowed",   "denied",  "repeated",     "stamped",     "retained",     "matched",
+    "no_route",  "held",    "forwarded",    "taken",       "outbox",       "picked",
+    "queued",    "dropped", "sent",         "redelivered", "acknowledged", "dead_letter",
+    "receipt",   "answered"};
 static_assert(!kStepNames.back().empty());
 
 inline std::string_view NameOf(Step step) {

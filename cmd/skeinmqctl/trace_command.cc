@@ -94,6 +94,8 @@ bool PrintExplanation(const Json& json, std::ostream& out, std::ostream& err) {
   for (const Json& node : json.value("silent_nodes", Json::array()))
     err << "node " << node << " has not answered: its receivers are missing here\n";
   if (TextOf(json, "topic").find_first_of("+#") != std::string::npos) return true;
+  for (const Json& stamp : json.value("stamps", Json::array()))
+    out << "stamp      " << stamp.get<std::string>() << "\n";
   out << "retained   " << (json.value("retained", false) ? "a message is retained" : "nothing")
       << "\n";
   std::vector<TextRow> rows = {{"CLIENT", "NODE", "FILTER", "QOS", "STATE", "WOULD", "WHY"}};

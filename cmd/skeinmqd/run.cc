@@ -108,6 +108,8 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
                                    rule.topics.end());
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
+  for (const config::StampRule& rule : config.stamps)
+    options.stamps.Add(rule.topics, rule.with);
   for (const config::TopicLimit& limit : config.topic_limits)
     options.topic_limits.push_back({limit.filter, limit.publish_rate, limit.publish_bytes});
   for (size_t i = 0; i < config.listeners.size(); ++i) {

@@ -42,7 +42,7 @@ MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/pa
 
 # What below a shard everybody may know.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
-                "broker/net", "broker/catalog")
+                "broker/net", "broker/catalog", "broker/stamps")
 # The kernel of a shard knows no subject but by its ports. Subjects know each other, and only broker/node knows all parts.
 RETAINED_PORTS = ("broker/retained/retained_digest.h", "broker/retained/retained_store.h", "broker/retained/sys_topics.h")
 KERNEL = (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology", "broker/shard")
@@ -77,6 +77,7 @@ MAY_INCLUDE = {
         "broker/topology/partition_row.h",
     ),
     "broker/trace": ("broker/base", "broker/mqtt", "broker/routing", "broker/trace"),
+    "broker/stamps": ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/stamps"),
     "broker/net": ("broker/base", "broker/mqtt", "broker/net"),
     "broker/topology": (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology"),
     "broker/shard": KERNEL,
@@ -95,7 +96,7 @@ MAY_INCLUDE = {
 }
 
 # Folders that take events and return effects: no I/O, no clock, no thread, no chance.
-PURE = ("broker/mqtt", "broker/routing", "broker/session", "broker/replication")
+PURE = ("broker/mqtt", "broker/routing", "broker/session", "broker/replication", "broker/stamps")
 IMPURE_HEADERS = re.compile(
     r"^(sys/(socket|epoll|eventfd|timerfd|time|stat|un)\.h|netinet/.*|arpa/.*|netdb\.h|unistd\.h|fcntl\.h"
     r"|poll\.h|pthread\.h|time\.h|ctime|chrono|thread|mutex|shared_mutex|condition_variable|future|random"

@@ -20,6 +20,7 @@ void Merge(inspect::Explanation part, inspect::Explanation* whole) {
     whole->publisher = std::move(part.publisher);
     whole->subscriber = std::move(part.subscriber);
   }
+  whole->stamps = std::move(part.stamps);
   whole->retained |= part.retained;
   whole->truncated |= part.truncated;
   for (inspect::ExplainRow& row : part.rows)

@@ -257,6 +257,7 @@ export interface Explanation {
   publisher?: Permission | null;
   subscriber?: Permission | null;
   problems?: ClientProblem[];
+  stamps?: string[];
   retained: boolean;
   receivers: Receiver[];
   silent_nodes?: string[];
