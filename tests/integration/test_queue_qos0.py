@@ -92,6 +92,20 @@ def test_an_offline_session_keeps_them_through_a_crash(tmp_path, granted):
         assert metrics.value(site.running, "skeinmq_qos0_queued_total") == 0, "a client that keeps up costs no write"
 
 
+def test_a_stop_during_a_burst_keeps_what_the_node_has_read(tmp_path):
+    """One of the sessions is on the publisher's shard, so it gets all that was read."""
+    names = [f"app-{number}" for number in range(6)]
+    with Site(tmp_path, queue_rules=[RULE]) as site:
+        for name in names:
+            leave(site.join(name))
+        source = site.guest()
+        source.send(wire.publish(5, "t/a", b"1") * 20_000)
+        wait_until(lambda: metrics.value(site.running, "skeinmq_qos0_queued_total") > 0, DEADLINE, "the node reads")
+        site.again("stop").guest()
+        counts = {api(site.running, f"/api/v1/clients/{name}")["queued_messages"] for name in names}
+        assert len(counts) == 1 and 0 not in counts
+
+
 def test_a_slow_client_gets_all_in_order_behind_a_missing_puback(tmp_path):
     with Site(tmp_path, queue_rules=[RULE], limits={"max_output_bytes": "16KiB", "max_inflight": 10}) as site:
         app, source = site.join("app"), site.guest()
@@ -152,9 +166,6 @@ def test_postgres_is_away_and_the_node_restarts(tmp_path, db, count):
         site.wait(state="running")
         db.server.end()
         numbers = send()
-        for source in [site.join(f"device-{number}") for number in range(4)]:  # a burst on each shard, directly before the stop
-            publish(source, range(1000))
-            numbers += range(1000)
         site.again("stop")
         numbers += send()
         db.server.start()
