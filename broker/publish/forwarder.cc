@@ -296,25 +296,9 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
     publication.scope = mail.scope.all ? nullptr : &mail.scope;
     const bool matched = fanout_.Deliver(&publication, asker, unserved);
     if (matched && sliced) return;
-    if (!matched && receipts_.Covers(*mail.message)) OnUnmatched(mail, &gate);
+    if (!matched && receipts_.Covers(*mail.message)) receipts_.EndUnmatched(mail, &window_, &gate);
   }
   tracker_.Answer(asker, gate, std::move(unserved));
-}
-
-[[gnu::noinline]] void Forwarder::OnUnmatched(const ForwardedPublish& mail, Gate* gate) {
-  PartitionSet partitions = mail.scope.partitions;
-  if (!cluster_.clustered()) partitions.Add(env_.options.id);  // any partition of this shard
-  bool wanted = mail.message->retain() || window_.AnybodyHas(mail.dedup.id);
-  env_.Routes()->ForEachMatch(mail.message->topic(),
-                              [&](std::string_view, auto) { wanted = true; });
-  if (wanted || partitions.empty()) return;
-  PartitionId last = 0;
-  partitions.ForEach([&](PartitionId partition) {
-    // A repetition must not reach a session that has subscribed meanwhile.
-    if (mail.dedup.id != 0) window_.Remember(mail.dedup.id, partition);
-    last = partition;
-  });
-  gate->lsn = receipts_.Write({{last, 0}, {}}, *mail.message, {ReceiptOutcome::kNoSubscriber});
 }
 
 Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved) {

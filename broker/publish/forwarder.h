@@ -150,9 +150,6 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // Sends on what is for groups that no member here can have; the opener's answer of what it
   // returns stands for this shard's own part. `unserved` goes back to the asker with the answer.
   Asker PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved);
-  // The subscription that a message was routed to has ended since. Writes the receipt
-  // `no_subscriber`, unless the message has or had another receiver.
-  void OnUnmatched(const ForwardedPublish& mail, Gate* gate);
   bool RunWaiting();
   void RunHeld();
   // What of an entry can go, goes. late: partitions whose messages go to the disk now.

@@ -32,6 +32,23 @@ session::Lsn Receipts::Release(Session& session, Outbound::InFlight* sent, const
   return lsn;
 }
 
+void Receipts::EndUnmatched(const ForwardedPublish& mail, publish::DedupWindow* window,
+                            Gate* gate) {
+  PartitionSet partitions = mail.scope.partitions;
+  if (!cluster_.clustered()) partitions.Add(env_.options.id);  // any partition of this shard
+  bool wanted = mail.message->retain() || window->AnybodyHas(mail.dedup.id);
+  env_.Routes()->ForEachMatch(mail.message->topic(),
+                              [&](std::string_view, auto) { wanted = true; });
+  if (wanted || partitions.empty()) return;
+  session::PartitionId last = 0;
+  partitions.ForEach([&](session::PartitionId partition) {
+    // A repetition must not reach a session that has subscribed meanwhile.
+    if (mail.dedup.id != 0) window->Remember(mail.dedup.id, partition);
+    last = partition;
+  });
+  gate->lsn = Write({{last, 0}, {}}, *mail.message, {ReceiptOutcome::kNoSubscriber});
+}
+
 session::Lsn Receipts::Write(const Position& position, const mqtt::Message& message,
                              const Ending& ending) {
   // Else the record was discarded too, and the partition's next owner ends the message.

@@ -8,13 +8,14 @@
 
 #include <string_view>
 
+#include "broker/publish/dedup_window.h"
 #include "broker/receipts/pending_receipts.h"
 #include "broker/receipts/receipt.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::receipts {
 
-class Receipts : private Uses<Env, Journal, Tracing> {
+class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
  public:
   // Where a message was.
   struct Position {
@@ -48,6 +49,10 @@ class Receipts : private Uses<Env, Journal, Tracing> {
   // released, and its receipt if it is covered. Returns what the PUBREL has to wait for.
   session::Lsn Release(session::Session& session, session::Outbound::InFlight* sent,
                        const Ending& ending);
+
+  // The subscription that a covered message was routed to has ended since. Writes the receipt
+  // `no_subscriber`, unless the message has or had another receiver.
+  void EndUnmatched(const ForwardedPublish& mail, publish::DedupWindow* window, Gate* gate);
 
   // Writes the receipt of a covered message. Call it right after the record that ends the message,
   // if there is one. Returns Journal::last().

@@ -6,13 +6,11 @@
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
 #include "cluster/wire/record_bytes.h"
+#include "cluster/wire/record_flags.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
 namespace {
-
-constexpr uint8_t kPacedOffer = 1;
-constexpr uint8_t kStoredOffer = 2;
 
 using shard::Decoded;
 using shard::ForwardedPublish;
@@ -23,37 +21,8 @@ using wire::Writer;
 
 static_assert(sizeof(PayloadId) == 36, "a digest and a size");
 
-// Of a publish.
-constexpr uint16_t kQosBits = 3;
-constexpr uint16_t kRetain = 1 << 2;
-constexpr uint16_t kFromBroker = 1 << 3;
-constexpr uint16_t kTransient = 1 << 4;
-constexpr uint16_t kRepeated = 1 << 5;
-constexpr uint16_t kHasProperties = 1 << 6;
-constexpr uint16_t kHasExpiry = 1 << 7;
-constexpr uint16_t kHasToken = 1 << 8;
-constexpr uint16_t kHasDedupId = 1 << 9;
-constexpr uint16_t kHasPartitions = 1 << 10;
-constexpr uint16_t kHasResumed = 1 << 11;
-constexpr uint16_t kHasGroups = 1 << 12;
-constexpr uint16_t kShared = 1 << 13;  // it may be for other shards, too
-constexpr uint16_t kAgain = 1 << 14;   // it is one that was shared
-constexpr uint16_t kRetained = 1 << 15;
-// In the length of its properties: client id and user name follow them (cluster version 2).
-constexpr uint32_t kOriginFollows = uint32_t{1} << 31;
-
 // A smaller message costs less than to look for it.
 constexpr size_t kWorthSharing = 1'024;
-
-// Of an answer and of what is said of a relay.
-constexpr uint8_t kRefused = 1;
-constexpr uint8_t kHasUnserved = 2;
-constexpr uint8_t kHasMore = 4;
-constexpr uint8_t kToOwner = 1;
-constexpr uint8_t kGone = 2;
-// Of a part of a partition's state.
-constexpr uint8_t kFirst = 1;
-constexpr uint8_t kLast = 2;
 
 // No log gets there by itself, and whoever adds to a sequence need not look.
 constexpr uint64_t kMostSequence = uint64_t{1} << 60;
