@@ -21,7 +21,7 @@ namespace skein::shard::clients {
 // QoS 2 and topic aliases need the session. QoS 0 has no answer that would tell when its path may
 // change, and retained messages keep their order with those of QoS 0.
 inline bool IsRoutableAtEdge(const mqtt::Publish& publish) {
-  return publish.qos == Qos::kAtLeastOnce && !publish.retain &&
+  return publish.qos == Qos::kAtLeastOnce && !publish.retain && !publish.topic.starts_with('$') &&
          !publish.properties.Has(mqtt::PropertyId::kTopicAlias);
 }
 

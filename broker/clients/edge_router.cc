@@ -175,7 +175,7 @@ bool EdgeRouter::IsShardCalm() const {
 
 // It passes the checks of PublishHandler that do not depend on the client.
 bool EdgeRouter::IsOrdinary(const mqtt::Publish& publish) const {
-  return IsRoutableAtEdge(publish) && auth::ClientMayPublishTo(publish.topic) &&
+  return IsRoutableAtEdge(publish) &&
          !publish::ExceededLimit(publish, env_.limits, /*internal=*/false) &&
          publish::HasItsFormat(publish) && publish.topic_levels <= dispatcher_.shallow_levels() &&
          (!quota_.tight || dispatcher_.HasAmpleRoom(publish.topic, publish::CostOf(publish)));

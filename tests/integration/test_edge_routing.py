@@ -68,3 +68,14 @@ def test_a_kick_is_confirmed_only_when_the_edge_has_stopped_routing(tmp_path):
         stack.callback(edge.process.send_signal, signal.SIGCONT)
         os.waitid(os.P_PID, edge.pid, os.WSTOPPED)
         assert ask(owner, f"/api/v1/clients/{second}/connection", "DELETE")[0] == 503
+
+
+def test_a_permit_hides_no_prefix_of_another_broker(tmp_path, request):
+    cluster = EtcdCluster(tmp_path)
+    request.addfinalizer(cluster.stop)
+    edge = cluster.nodes["a"]
+    for name in DEVICES:
+        with contextlib.closing(Client(edge.address, 5).handshake(name, clean=False, props=LASTING)) as device:
+            for topic in ("fleet/a", "fleet/a", "$delayed/5/a"):
+                device.publish(topic, qos=1)
+            assert "foreign_prefix" in [each["kind"] for each in ask(edge, f"/api/v1/clients/{name}")[1]["problems"]]
