@@ -180,6 +180,16 @@ bool EndedSessions::HasJobsOfTransient(std::string_view group) const {
   });
 }
 
+bool EndedSessions::DelaysHandover(session::PartitionId partition) {
+  bool delays = false;
+  for (auto& [id, queue] : queues_) {
+    if (!queue.stored() || queue.key.partition != partition) continue;
+    queue.next_offer = env_.now + kMostRestMs;
+    delays |= queue.offered_at > env_.now - kPatienceMs;
+  }
+  return delays;
+}
+
 void EndedSessions::OnPartitionLeft(session::PartitionId partition) {
   std::vector<uint64_t> ids;
   for (const auto& [id, queue] : queues_) {
@@ -340,6 +350,8 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
 
 // An offer is for one group.
 void EndedSessions::Offer(uint64_t id, Queue* queue) {
+  if (env_.now < queue->next_offer) return Schedule(id, queue->next_offer);
+  queue->offered_at = env_.now;
   const std::string group(queue->items.front().group.text());
   std::vector<GroupOffer::Entry> entries;
   uint64_t bytes = 0;
@@ -375,6 +387,7 @@ bool EndedSessions::IsStalled(const Queue& queue) const {
 bool EndedSessions::Settle(Queue* queue) {
   using Fate = GroupOffers::Fate;
   const GroupOffers::Outcome outcome = *std::exchange(queue->outcome, std::nullopt);
+  queue->offered_at = 0;
   if (outcome.answer_lost) queue->doubt_since = env_.now;
   if (outcome.strayed) queue->pace->first.places.clear();
   queue->pace->returned |= outcome.returned;

@@ -87,6 +87,8 @@ class EndedSessions final : public Module,
   bool Return(const session::Session& session, const session::Delivery& delivery);
 
   bool RestoreQueue(const session::SessionImage& image) override;
+  // The next owner would repeat an offer that has no answer yet.
+  bool DelaysHandover(session::PartitionId partition) override;
   // The partition has another owner, who goes on with what is stored.
   void OnPartitionLeft(session::PartitionId partition) override;
   void OnRecovered() override {
@@ -142,6 +144,8 @@ class EndedSessions final : public Module,
     std::deque<Item> unstored;   // behind it, of one that is in memory only
     std::optional<GroupOffers::Outcome> outcome;
     std::shared_ptr<Pace> pace = std::make_shared<Pace>();
+    TimeMs offered_at = 0;  // 0: no offer is open
+    TimeMs next_offer = 0;  // later while a hand-over waits
     TimeMs rest = kLeastRestMs;
     TimeMs stalled_since = kNever;
     TimeMs doubt_since = kNever;  // see GroupOffers::Terms

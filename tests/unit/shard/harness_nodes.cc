@@ -312,8 +312,13 @@ Node::Routes Node::RoutesOfSessions() const {
         const Routes::key_type key(state.subscriptions.text(filter), to);
         const bool shared = key.first.starts_with("$share/");
         routing::GroupWeight& group = groups[key];
-        group.connected += session.connected() ? 1 : 0;
-        group.stored |= session.recorded() && state.env.ClusterVersion() >= kWorkQueuesVersion;
+        const bool flags = state.env.ClusterVersion() >= kWorkQueuesVersion;
+        const bool worker = state.subscriptions.options(handle).qos != Qos::kAtMostOnce;
+        if (session.connected()) {
+          group.watching = flags && !worker && (group.watching || group.connected == 0);
+          ++group.connected;
+        }
+        group.stored |= flags && worker && session.recorded();
         group.declared |= session.of_queue();
         routes[key] = shared ? group.Encode() : 1;
       }
