@@ -131,7 +131,7 @@ void PacketReader::HandleFrame(Connection& connection, const mqtt::Frame& frame,
   }
 }
 
-bool PacketReader::MustPause(const Connection& connection) const {
+[[gnu::always_inline]] inline bool PacketReader::MustPause(const Connection& connection) const {
   if (connection.state != Connection::State::kServing) [[unlikely]] {
     if (connection.state == Connection::State::kAwaitConnect) return false;
     // What a client sends before its CONNACK must not overtake the will of its last connection.

@@ -61,7 +61,8 @@ class Fanout final : public Module,
     return false;
   }
   bool can_run() const { return !jobs_.empty() && !AwaitsDisk(); }
-  bool congested() const { return jobs_.size() >= kMaxJobs; }
+  // Asked for each packet, and the size of a deque takes a dozen instructions.
+  bool congested() const { return !jobs_.empty() && jobs_.size() >= kMaxJobs; }
   // Fan-outs in slices, numbered through.
   uint64_t jobs_begun() const { return jobs_begun_; }
   uint64_t jobs_done() const { return jobs_begun_ - jobs_.size(); }
