@@ -120,7 +120,10 @@ void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
     Fate& fate = round->outcome.fates[i];
     Progress& progress = round->progress[i];
     if (fate != Fate::kOpen || ended == Stage::kFirstMembers) continue;
-    if (progress.busy) {
+    // While a route names a connected member in vain, jobs would circle through the offline ones.
+    const bool outdated =
+        ended == Stage::kConnected && progress.absent && !round->entries[i].unwanted;
+    if (progress.busy || outdated) {
       fate = Fate::kLater;
     } else if (ended == Stage::kAnybody) {
       fate = asked_all && !progress.absent ? Fate::kNobody : Fate::kLater;

@@ -365,6 +365,18 @@ TEST(ClusterWorkQueueTest, ATransientMembersJobsAreNeitherRepeatedNorLostWhenPar
   }
 }
 
+TEST(ClusterWorkQueueTest, ABacklogRestsWhileARouteLeadsToNoMember) {
+  Crew crew({.nodes = 2});
+  crew.AllAway({"offline"});
+  crew.Publish(10);
+  crew.node().core(0).state().env.ports.routes->Set("$share/g/jobs/#",
+                                                    ClusterMap::ToRoute(ShardAddress(1, 0)), 2, 0);
+  crew.Run(500);
+  EXPECT_EQ(crew.Moved(), 0U);
+  crew.Connect("offline");
+  crew.Finish(10);
+}
+
 TEST(ClusterWorkQueueTest, AHungMemberKeepsItsJobsUntilTheClusterIsFinalized) {
   uint32_t version = 2;
   Crew crew({.nodes = 3, .complete = [&version](ShardOptions*, Ports* ports) {
