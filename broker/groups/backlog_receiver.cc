@@ -30,7 +30,8 @@ void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
 BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& offer) const {
   Candidates candidates;
   const routing::SharedGroup* const group = subscriptions_.FindShared(offer.group);
-  if (group == nullptr || offer.kind == GroupOffer::Kind::kAsk) return candidates;
+  if (group == nullptr || offer.entries.empty() || offer.kind == GroupOffer::Kind::kAsk)
+    return candidates;
   candidates.ordered = owners_.IsOrdered(offer.group);
   candidates.group = *group;
   candidates.group.next = turn_;
@@ -44,7 +45,10 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
     if (offer.kind == GroupOffer::Kind::kAnybody) return false;
     const BacklogOwners::State state = owners_.StateOf(member.handle);
     if (offer.kind == GroupOffer::Kind::kIdle) return owners_.PrecedenceOf(member.handle) > 1;
-    if (!session.connected()) return state != BacklogOwners::State::kReceiving;
+    // An offline member's full queue would hold the move up until that member returns.
+    if (!session.connected())
+      return state != BacklogOwners::State::kReceiving ||
+             !HasRoomFor(member, *offer.entries.front().message);
     return candidates.ordered && state == BacklogOwners::State::kMoving;
   };
   routing::Subscribers& members = candidates.group.members;

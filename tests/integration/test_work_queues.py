@@ -10,6 +10,7 @@ from admin_document import api
 from deployment import unpack
 from job_workers import CONNECTION_LOST, DECLARATION, GROUP, TOPIC, WINDOW, Worker, publish_jobs
 from mqtt_client import DEADLINE
+from persistence import LASTING
 from support.broker import wait_until
 from support.metrics import value
 from test_declared_queues import Site, path_of
@@ -133,6 +134,26 @@ def test_jobs_follow_a_changed_filter_and_a_purge_drops_them(tmp_path):
         site.publish(TOPIC, [2])
         site.restart(DECLARATION.replace("+/job", "#"))
         assert site.worker("$queue/jobs").take().payload == b"2"
+
+
+def hung_worker(site, client_id="hung", window=1):
+    return site.worker(GROUP, client_id=client_id, props=[(wire.RECEIVE_MAXIMUM, window), *LASTING])
+
+
+def finish(site, numbers):
+    done = set()
+    with Worker(site.node().address, done, durable=False):
+        wait_until(lambda: done == set(numbers), DEADLINE, "all jobs are done")
+
+
+def test_an_offline_worker_with_a_full_queue_holds_up_no_ordered_move(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart(DECLARATION + "shared_subscriptions: {strategy: hash_topic}\nqueue_rules: [{client_id: hung, max_queued_messages: 5}]")
+        site.publish(TOPIC, range(40))
+        hung = hung_worker(site)
+        hung.expect(wire.PUBLISH)
+        hung.drop()
+        finish(site, range(40))
 
 
 def test_the_stored_form_opens(tmp_path):
