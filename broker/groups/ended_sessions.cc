@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/groups/queue_names.h"
 #include "broker/publish/dedup_window.h"
 
 namespace skein::shard::groups {
@@ -207,7 +208,7 @@ std::vector<EndedSessions::Charged> EndedSessions::charged() const {
     if (!queue.charge) continue;
     const QueueRule* const rule = FindQueueRule(quota_.rules, queue.user_name, queue.client_id);
     all.push_back({id, KeyOfUser(queue.user_name), queue.charge->bytes(), queue.charge->weight(),
-                   session::RefusesAtQuota(rule, env_.limits)});
+                   queue.refuses || session::RefusesAtQuota(rule, env_.limits)});
   }
   return all;
 }
@@ -232,6 +233,8 @@ void EndedSessions::CutItems(Queue* queue) {
   const uint64_t before = queue->cut_messages;
   for (; queue->charge->bytes() > queue->keep_bytes && !queue->items.empty();
        queue->items.pop_front()) {
+    queue->refuses = IsRefusingQueue(env_.options, queue->items.front().group.text());
+    if (queue->refuses) break;
     Drop(*queue, queue->items.front(), DropReason::kLargestQueue);
     ++queue->cut_messages;
   }
@@ -240,7 +243,7 @@ void EndedSessions::CutItems(Queue* queue) {
                                 queue->cut_messages, queue->items.size(), queue->charge->bytes()},
                                &queue->next_warning);
   }
-  if (queue->charge->bytes() > queue->keep_bytes) return;
+  if (queue->charge->bytes() > queue->keep_bytes && !queue->refuses) return;
   queue->keep_bytes = UINT64_MAX;
   --cutting_;
 }

@@ -139,6 +139,7 @@ class EndedSessions final : public Module,
     session::Lsn after = {};
     bool read_all = false;
     bool of_transient = false;
+    bool refuses = false;        // a cut has met a job of a declared queue that refuses
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
     std::deque<Item> items;      // a page
     std::deque<Item> unstored;   // behind it, of one that is in memory only

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/algorithm/container.h"
 #include "broker/session/queue_ids.h"
 #include "broker/topology/options.h"
 
@@ -23,6 +24,14 @@ inline const DeclaredQueue* FindDeclared(const CommonOptions& options, std::stri
     if (queue.name == session::QueueNameOf(client_id)) return &queue;
   }
   return nullptr;
+}
+
+// Returns true if `filter` is the group of a declared queue that never drops a job.
+inline bool IsRefusingQueue(const CommonOptions& options, std::string_view filter) {
+  return absl::c_any_of(options.queues, [filter](const DeclaredQueue& queue) {
+    return queue.when_full == QueueRule::WhenFull::kRefuse && filter.ends_with(queue.from) &&
+           filter == queue.Group();
+  });
 }
 
 // Returns the shared subscription that a client means by `filter`, or nothing if the filter stands

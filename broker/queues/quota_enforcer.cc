@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "broker/groups/queue_names.h"
+
 namespace skein::shard::queues {
 namespace {
 
@@ -153,6 +155,15 @@ void QuotaEnforcer::SweepIfDue(Session& session) {
 
 // --- choosing the queues to cut ---
 
+// A worker with another subscription does not inherit its queue's refusal, or any client could.
+bool QuotaEnforcer::Refuses(const Session& session) const {
+  const auto refuses = [this](const auto& each) {
+    return groups::IsRefusingQueue(env_.options, subscriptions_.text(each.first));
+  };
+  return session.RefusesAtQuota(env_.limits) || (session.shares && !session.subscriptions.empty() &&
+                                                 absl::c_all_of(session.subscriptions, refuses));
+}
+
 void QuotaEnforcer::Weigh(const Session& session) {
   const UserKey user = KeyOfUser(session.user_name());
   scale_.Weigh(session, user, &holdings_);
@@ -165,7 +176,7 @@ void QuotaEnforcer::Weigh(const Session& session) {
       notes && !session.connected())
     queue.sent = std::min(notes->uncut, bytes);
   queue.can_be_cut = session.has_queued() && bytes > queue.sent && cluster_.Serves(session.key);
-  queue.refuses = session.RefusesAtQuota(env_.limits);
+  queue.refuses = Refuses(session);
   Add(queue);
 }
 
@@ -230,7 +241,7 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
     Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
     const UserHolding user = HoldingOf(KeyOfUser(session->user_name()), holdings_, node);
-    if (session->RefusesAtQuota(env_.limits) || IsAbout(user.dropping.bytes, most)) return false;
+    if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return false;
     LiftCap(*session);
     return true;
   });

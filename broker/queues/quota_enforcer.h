@@ -24,7 +24,8 @@
 
 namespace skein::shard::queues {
 
-class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, SessionTable, Quota> {
+class QuotaEnforcer final : public Module,
+                            private Uses<Env, ClusterMap, SessionTable, SubscriptionTable, Quota> {
  public:
   static constexpr size_t kSlice = 2'000;
   static constexpr TimeMs kSweepEveryMs = 20'000;
@@ -89,6 +90,7 @@ class QuotaEnforcer final : public Module, private Uses<Env, ClusterMap, Session
 
   void BeginFindExpired(bool thorough);
   void SweepIfDue(session::Session& session);
+  bool Refuses(const session::Session& session) const;
   void Weigh(const session::Session& session);
   void Add(const Queue& queue);
   void Report();

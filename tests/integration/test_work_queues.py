@@ -156,6 +156,16 @@ def test_an_offline_worker_with_a_full_queue_holds_up_no_ordered_move(tmp_path):
         finish(site, range(40))
 
 
+def test_a_refusing_queue_loses_no_job_with_its_worker_at_the_nodes_quota(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart("queues: [{name: jobs, from: plant/+/job, max_bytes: 256KiB, when_full: refuse}]\n"
+                     "shared_subscriptions: {strategy: hash_topic}\nlimits: {max_total_queued_bytes: 1MiB, when_node_full: drop}")
+        hung, source = hung_worker(site), site.join()
+        accepted = [number for number in range(300) if source.publish(TOPIC, b"%10000d" % number, qos=1, ok=[0, 0x97]).reason == 0]
+        hung.close()
+        finish(site, accepted)
+
+
 def test_the_stored_form_opens(tmp_path):
     """See tests/compat/README.md."""
     site, facts = unpack("work-queues", tmp_path)
