@@ -23,7 +23,7 @@ void BacklogOwners::OnSubscribed(const Session& session, FilterId group) {
   NoteWaiting(member, session);
   if (session.connected()) return Touch(subscriptions_.text(group));
   if (session.of_queue()) declared_[group] = member;
-  HolderOf(member, session);
+  HolderOf(member, session).offline_since = env_.now;
   Enter(member, State::kRestored);
 }
 
@@ -77,6 +77,7 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
   Holder& holder = HolderOf(member, session);
   holder.last = session.last_sequence();
   holder.unwanted = false;
+  holder.offline_since = env_.now;
   if (before == State::kMoving) return;
   State next = session.stored.messages > 0 ? State::kHolding : State::kIdle;
   if (IsOrdered(text)) {

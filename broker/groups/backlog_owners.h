@@ -58,6 +58,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
     State state = State::kIdle;
     // Since when the member has been connected or receiving. kNever: since its last CONNECT.
     TimeMs present_since = kNever;
+    TimeMs offline_since = 0;
     bool pausing = false;   // see GroupWeight
     bool unwanted = false;  // messages after `last` are unwanted by connected members
   };

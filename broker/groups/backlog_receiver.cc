@@ -42,7 +42,8 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
     if (!cluster_.Serves(session.key) || (candidates.stored && !IsWorker(member))) return true;
     if (offer.paced && session.connected() && session.has_queued())
       candidates.behind.insert(member.session);
-    if (offer.kind == GroupOffer::Kind::kAnybody) return false;
+    if (offer.kind == GroupOffer::Kind::kAnybody)
+      return traits.declared && !candidates.ordered && !session.connected() && !session.of_queue();
     const BacklogOwners::State state = owners_.StateOf(member.handle);
     if (offer.kind == GroupOffer::Kind::kIdle) return owners_.PrecedenceOf(member.handle) > 1;
     // An offline member's full queue would hold the move up until that member returns.

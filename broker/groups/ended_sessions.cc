@@ -29,7 +29,10 @@ uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
 // --- what comes ---
 
 bool EndedSessions::TakeOver(Session* session) {
-  if (session->of_queue()) return false;  // it is purged
+  if (session->of_queue()) {
+    Purge(*session);
+    return false;
+  }
   if (!session->shares && !receipts_.Watches(*session)) return false;
   if (!session->recorded()) {
     if (Outbound* const outbound = session->outbound_if_any())
@@ -47,6 +50,16 @@ bool EndedSessions::TakeOver(Session* session) {
   queue.charge->Add(session->stored.bytes);
   if (session->has_payloads()) queue.charge->payloads().AddAll(*session->payloads());
   return true;
+}
+
+void EndedSessions::Purge(const Session& declared) {
+  env_.stats.Drop(DropReason::kSessionEnded, declared.offered_jobs());
+  for (auto next = queues_.begin(); next != queues_.end();) {
+    const auto& [id, queue] = *next++;
+    if (queue.client_id != declared.client_id()) continue;
+    journal_.Append(queue.key, session::Ended{});
+    Erase(id);
+  }
 }
 
 void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
@@ -443,6 +456,8 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
   if (queue.stored()) {
     journal_.Append(queue.key, session::Completed{item.sequence, item.cost});
     if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
+    Session* const source = queue.done ? sessions_.Find(queue.client_id) : nullptr;
+    if (source != nullptr && source->offered_jobs() > 0) --source->notes().offered_jobs;
     return;
   }
   const auto held = unstored_bytes_.find(KeyOfUser(queue.user_name));

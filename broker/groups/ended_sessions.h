@@ -164,6 +164,8 @@ class EndedSessions final : public Module,
   void Store(const session::Enqueued& record, Queue* queue);
   // To a queue that is in memory only.
   void Append(const session::Delivery& delivery, Queue* queue);
+  // Drops the jobs that a declared queue offers.
+  void Purge(const session::Session& declared);
   void ReadPage(uint64_t id, Queue* queue);
   void CutItems(Queue* queue);
   // The group has no member now, but the session that had its jobs lives on.

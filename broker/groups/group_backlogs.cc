@@ -85,15 +85,22 @@ void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) 
   }
 }
 
+bool GroupBacklogs::HasTaker(const std::string& group, const Holder& holder,
+                             const GroupSurvey& survey) const {
+  if (survey.sum.connected > 0) return true;
+  return survey.traits.declared && !sessions_.Find(holder.session)->of_queue() &&
+         !owners_.IsOrdered(group) && holder.offline_since <= env_.now - kReconnectMs;
+}
+
 void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
   const auto found = owners_.groups().find(group);
-  if (found == owners_.groups().end() || survey.sum.connected == 0 || !ended_.begun() ||
-      connections_.draining || !owners_.BacklogsMove())
+  if (found == owners_.groups().end() || (survey.sum.connected == 0 && !survey.traits.declared) ||
+      !ended_.begun() || connections_.draining || !owners_.BacklogsMove())
     return;
   for (const BacklogOwners::Handle member : found->second.in(State::kHolding)) {
     const SessionRef ref = owners_.Find(member)->session;
     Session& session = *sessions_.Find(ref);
-    if (!cluster_.Serves(session.key)) continue;
+    if (!cluster_.Serves(session.key) || !HasTaker(group, *owners_.Find(member), survey)) continue;
     Move& move = moves_[group];
     move.id = ++last_id_;
     move.member = member;
@@ -127,7 +134,8 @@ void GroupBacklogs::Advance(const std::string& group, Move* move, const GroupSur
   const uint64_t left =
       from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
   const bool ready = move->phase == Move::Phase::kReady;
-  const bool in_vain = survey.sum.connected == 0 && (!move->ordered || move->pace->returned);
+  const bool in_vain =
+      !HasTaker(group, *holder, survey) && (!move->ordered || move->pace->returned);
   if (ready && (in_vain || !cluster_.Serves(session.key))) return End(group, State::kHolding);
   const bool over = ready && left == 0;
   if (move->ordered) {
@@ -222,6 +230,10 @@ void GroupBacklogs::MovePage(const std::string& group, Move* move, session::Queu
       HolderOf(*move)->TakeJobs(&session, group, page, /*with_sent=*/true);
   if (taken.empty()) return;
   move->phase = Move::Phase::kGiving;
+  if (session.of_queue()) {
+    session.notes().offered_jobs += taken.size();
+    session.notes().offered_since = taken.front().message->received_at();
+  }
   ended_.Adopt(&session, taken, move->pace, [this, group, id = move->id] {
     const auto found = moves_.find(group);
     if (found == moves_.end() || found->second.id != id) return;

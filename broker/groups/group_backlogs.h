@@ -31,6 +31,8 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
  public:
   static constexpr size_t kReads = 16;
   static constexpr TimeMs kPollMs = 50;
+  // If no worker is connected, an offline one's jobs return to the declared queue after so long.
+  static constexpr TimeMs kReconnectMs = 1'000;
   static constexpr size_t kGroupsATurn = 1'000;
   // An ordered group is paused for its backlog's last kLastMessages. A pause lasts kLeastPauseMs at
   // least, so that publishers learn of it. After kMostPauseMs it is lifted for equally long.
@@ -75,6 +77,7 @@ class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   void CheckGroup(const std::string& group);
   // Sets members whose reason to wait is over to kHolding, or to kIdle if they hold nothing.
   void Review(const std::string& group, const GroupSurvey& survey);
+  bool HasTaker(const std::string& group, const Holder& holder, const GroupSurvey& survey) const;
   void Begin(const std::string& group, const GroupSurvey& survey);
   void Advance(const std::string& group, Move* move, const GroupSurvey& survey);
   // Returns null if the member has left the group.

@@ -41,6 +41,9 @@ struct QueueNotes {
   RetainedTopics retained;
   std::vector<ReplayMark> replays;  // that go on when the client is back
   SessionKey job_copies;            // of a transient session, see groups::JobCopies
+  // Of a declared queue: the jobs that it offers to its workers, and when the oldest one came.
+  uint64_t offered_jobs = 0;
+  TimeMs offered_since = kNever;
 
   // The queue gives way at the node's quota: it may hold so many bytes.
   uint64_t cap = UINT64_MAX;

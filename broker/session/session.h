@@ -135,10 +135,12 @@ class Session {
   const Inbound* inbound_if_any() const { return inbound_.get(); }
   // About when the oldest message that waits came; kNever: none waits.
   TimeMs queued_since() const {
+    if (offered_jobs() > 0) return notes_->offered_since;
     if (outbound_ != nullptr && !outbound_->queue_empty())
       return outbound_->front().message->received_at();
     return stored.messages > 0 ? stored.since : kNever;
   }
+  uint64_t offered_jobs() const { return notes_ == nullptr ? 0 : notes_->offered_jobs; }
   bool has_queued() const {
     return stored.messages > 0 || (outbound_ != nullptr && !outbound_->queue_empty());
   }

@@ -98,7 +98,7 @@ def test_a_worker_that_joins_during_a_move_gets_the_job_that_was_too_large_for_t
         site.publish(TOPIC, range(1, 30))
         small = site.worker(GROUP, props=[(wire.RECEIVE_MAXIMUM, 1), (wire.MAXIMUM_PACKET_SIZE, 200)])
         small.expect(wire.PUBLISH, payload=b"1")
-        wait_until(lambda: site.queue("jobs")["queued_messages"] == 1, DEADLINE, "the large job is back in the queue")
+        wait_until(lambda: api(site.node(), path_of("jobs") + "/queue")["messages"], DEADLINE, "the large job is back in the queue")
         with Worker(site.node().address, done, durable=False):
             wait_until(lambda: done == set(range(30)) - {1}, DEADLINE, "all other jobs are done")
 
@@ -164,6 +164,17 @@ def test_a_refusing_queue_loses_no_job_with_its_worker_at_the_nodes_quota(tmp_pa
         accepted = [number for number in range(300) if source.publish(TOPIC, b"%10000d" % number, qos=1, ok=[0, 0x97]).reason == 0]
         hung.close()
         finish(site, accepted)
+
+
+def test_jobs_that_no_worker_has_taken_are_counted_and_purged(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart(DECLARATION).publish(TOPIC, range(30))
+        hung = hung_worker(site)
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 13, DEADLINE, "all but the window and 16 more are counted")
+        api(site.node(), path_of("jobs") + "/session", "DELETE")
+        hung.close()
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 17, DEADLINE, "the offline worker's jobs are back")
+        finish(site, range(17))
 
 
 def test_the_stored_form_opens(tmp_path):
