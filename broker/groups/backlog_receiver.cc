@@ -122,7 +122,9 @@ bool BacklogReceiver::Takes(const GroupOffer& offer, const Candidates& candidate
   if (message.qos() == Qos::kAtMostOnce) return false;  // it would be sent, and could not return
   const session::Outbound* const outbound = session.outbound_if_any();
   if (outbound == nullptr || outbound->moved_at() <= env_.now - kHungMs) return false;
-  return !offer.paced || session.waiting_messages() < kPrefetchedJobs;
+  const session::QueueNotes* const notes = session.notes_if_any();
+  const bool slow = notes != nullptr && notes->slow_until > env_.now;
+  return !offer.paced || (!slow && session.waiting_messages() < kPrefetchedJobs);
 }
 
 bool BacklogReceiver::HasRoomFor(const routing::Subscriber& subscriber,

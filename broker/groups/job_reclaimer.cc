@@ -186,6 +186,8 @@ void JobReclaimer::Reclaim(Session* session, const std::string& group, Stock* st
   if (outbound != nullptr && std::exchange(stock->searched_at, cursor) != cursor) {
     const std::vector<session::Delivery> jobs = outbound->TakeWaiting(group);
     if (!jobs.empty()) {
+      if (outbound->moved_at() <= env_.now - kPollMs)
+        session->notes().slow_until = env_.now + kSlowMs;
       ended_.Adopt(session, jobs, BeginGiving(*session, group, stock, jobs));
       return deliverer_.Pump(*session);
     }

@@ -30,6 +30,8 @@ class JobReclaimer : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   static constexpr TimeMs kLagMs = 100;  // a member lags when it has had no room for so long
   // In an ordered group, the jobs behind a leaving member's window wait so long for its DISCONNECT.
   static constexpr TimeMs kLeavingMs = 1'000;
+  // A slow worker that had to give jobs back prefetches none for so long, or they would circle.
+  static constexpr TimeMs kSlowMs = 30'000;
   static constexpr size_t kReads = 16;
   static constexpr int kMostLeft = 256;
 

@@ -41,6 +41,7 @@ struct QueueNotes {
   RetainedTopics retained;
   std::vector<ReplayMark> replays;  // that go on when the client is back
   SessionKey job_copies;            // of a transient session, see groups::JobCopies
+  TimeMs slow_until = 0;            // of a worker that gets no jobs of a backlog beyond its window
   // Of a declared queue: the jobs that it offers to its workers, and when the oldest one came.
   uint64_t offered_jobs = 0;
   TimeMs offered_since = kNever;

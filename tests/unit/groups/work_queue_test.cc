@@ -284,6 +284,19 @@ TEST_P(WorkQueueTest, TheOnlyWorkerOfADeclaredQueueGetsTheBacklogBeforeNewJobs) 
   EXPECT_TRUE(KeysInOrder(crew.done()));
 }
 
+TEST_P(WorkQueueTest, JobsDoNotCircleBetweenSlowWorkers) {
+  Crew crew(Declaring(Options()));
+  crew.Publish(100);
+  for (const std::string name : {"a", "b", "c"}) {
+    crew[name].window = 1;
+    crew[name].job_ms = 500;
+    crew.Join(name);
+    crew.Run(170);
+  }
+  crew.Finish(100);
+  EXPECT_LE(crew.Moved(), 300U);
+}
+
 TEST_P(WorkQueueTest, ADeclaredQueueDrainsWhileTheDiskIsFull) {
   for (const bool durable : {true, false}) {
     Crew crew(Declaring(Options()));
