@@ -143,11 +143,15 @@ void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEnt
                                 bool existed) {
   if (existed) routes_.OnGroup(entry.filter, cluster_.RouteTo(session.key));
   reclaimer_.OnSubscribed(session, entry.filter);
+  const ClientLog::Source client{{}, session.user_name(), session.client_id()};
+  if (!env_.options.queues.empty() && entry.filter.starts_with("$share/$queue/") &&
+      env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now))
+    env_.Log(LogLevel::kWarn, "queue.unknown",
+             {{"client_id", session.client_id()}, {"group", entry.filter}});
   const bool worker = entry.qos != Qos::kAtMostOnce;
   if ((worker && (session.recorded() || copies_.CanKeep(session))) ||
       !workers_.IsStored(*subscriptions_.FindShared(entry.filter)) ||
-      !env_.client_log.Admits(ClientLog::Kind::kQueue,
-                              {{}, session.user_name(), session.client_id()}, env_.now))
+      !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now))
     return;
   constexpr std::string_view kNoPartitionText =
       "the member's thread serves no partition to store its jobs in: use a durable session";

@@ -51,6 +51,10 @@ void JobCopies::Keep(Session* member, session::Delivery* delivery, Gate* gate) {
 }
 
 void JobCopies::Discard(Session* member) {
+  member->outbound().ForEach([this](const session::Delivery& delivery, PacketId) {
+    if (delivery.share && delivery.message) env_.stats.Drop(DropReason::kSessionEnded);
+    return true;
+  });
   if (KeyOf(*member).number == 0) return;
   const session::SessionKey key = std::exchange(member->notes().job_copies, {});
   journal_.Append(key, session::Ended{});

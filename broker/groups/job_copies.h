@@ -39,7 +39,8 @@ class JobCopies final : public Module,
   bool CanKeep(const session::Session& member) const;
   // Needs CanKeep(). Gives the delivery its sequence; `gate`, if any, waits for the record.
   void Keep(session::Session* member, session::Delivery* delivery, Gate* gate);
-  // The member ends, and its jobs have been written elsewhere in this commit.
+  // The member ends, and its jobs have been written elsewhere in this commit. Counts the QoS 2 jobs
+  // that end with it [MQTT-4.8.2-5].
   void Discard(session::Session* member);
 
   bool DelaysHandover(session::PartitionId partition) override;

@@ -177,6 +177,17 @@ def test_jobs_that_no_worker_has_taken_are_counted_and_purged(tmp_path):
         finish(site, range(17))
 
 
+def test_a_misspelt_queue_and_a_lost_qos2_job_are_reported(tmp_path):
+    with Site(tmp_path, "single") as site:
+        worker = site.restart(DECLARATION).worker(GROUP, qos=2)
+        site.publish(TOPIC, [1], qos=2)
+        worker.expect(wire.PUBLISH)
+        worker.drop()
+        wait_until(lambda: value(site.node(), "skeinmq_messages_dropped_total", reason="session_ended") == 1, DEADLINE, "it is counted")
+        site.worker("$queue/job")
+        site.wait_log("queue.unknown")
+
+
 def test_the_stored_form_opens(tmp_path):
     """See tests/compat/README.md."""
     site, facts = unpack("work-queues", tmp_path)
