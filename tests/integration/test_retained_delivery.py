@@ -237,6 +237,9 @@ def test_the_newest_retained_value_is_the_last(site, name, version, will_qos, su
     site.join(version).publish(f"{name}/end", qos=2)
     if subscriber == "offline":
         reader = site.join(version, name, durable=True)
-    got = [(each.topic, each.payload, each.qos) for each in take_until(reader, f"{name}/end")]
+    got = take_until(reader, f"{name}/end")
     for topic, payload in wanted.items():
-        assert [each[1:] for each in got if each[0] == topic] == [(b"offline", will_qos), (payload, 0)], topic
+        values = [each for each in got if each.topic == topic]
+        # The subscription's replay may still be under way. Its messages have the retain flag.
+        assert [(each.payload, each.qos) for each in values if not each.retain] == [(b"offline", will_qos), (payload, 0)], topic
+        assert values[-1].payload == payload, topic
