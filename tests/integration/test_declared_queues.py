@@ -67,7 +67,11 @@ class Site(Deployment):
         return worker
 
     def queue(self, name):
-        return api(self.node(), path_of(name))
+        """A session is not listed while its partition moves."""
+        def listed():
+            status, answer = ask(self.node(), path_of(name))
+            return status == 200 and answer
+        return wait_until(listed, DEADLINE, f"the queue {name} is listed")
 
     def log(self):
         return "".join(node.log() for node in self.nodes.values())
@@ -176,7 +180,7 @@ def test_the_first_jobs_of_a_new_installation_outlive_a_crash(kind, tmp_path):
         assert "queue.awaits_finalize" not in site.wait_whole().log()
         if kind == "etcd":
             site.kill(site.queue("jobs")["owner"])
-            wait_until(lambda: ask(site.node(), path_of("jobs"))[0] == 200, DEADLINE, "another node has the queue")
+            site.queue("jobs")
             site.wait("it has failed over", lambda status: status["ready"] and not status["offline"] and not status["moving"])
         else:
             site.restart(JOBS)
