@@ -140,6 +140,11 @@ def test_queues(cluster, node, name):
         api(node, f"/api/v1/clients/{name}-long/queue")), DEADLINE, "all are in flight")
     assert queue["total"] == 5
     assert api(node, f"/api/v1/clients/{name}-long")["inflight"] == 5
+    api(node, f"/api/v1/clients/{name}-long/queue", "DELETE", status=409, id=queue["messages"][0]["id"])
+    short = f"/api/v1/clients/{name}-short/queue"
+    first, second = api(node, short)["messages"]
+    api(node, short, "DELETE", id=first["id"])
+    assert [message["id"] for message in api(node, short)["messages"]] == [second["id"]]
     taker.close()
     # One that is not recorded has its queue in memory.
     transient = cluster.join("a", f"{name}-transient")
