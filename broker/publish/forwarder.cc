@@ -214,7 +214,7 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   }
   if (!to) return false;
   // Not behind what is held: it may come from there, and two would wait for each other for ever.
-  if (!ClusterMap::IsPartition(*to) || cluster_.TakesHeld(ClusterMap::PartitionOf(*to))) {
+  if (Answers(*to)) {
     Part part;
     part.to = cluster_.ShardOf(*to);
     part.groups.emplace_back(group);
@@ -231,6 +231,7 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   tried.push_back(cluster_.self());
   if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
   if (window_.AnybodyHas(GroupDedupId(dedup.id, group))) return true;
+  if (HoldForFailover(number, group)) return true;
   const std::optional<ShardAddress> next = NextOf(group, tried);
   if (!next) return false;
   if (!*next) return SendToGroup(message, {dedup.id, false}, number, group, {});
@@ -241,6 +242,19 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   return true;
 }
 
+bool Forwarder::HoldForFailover(PublicationId number, std::string_view group) {
+  const NodeRoutes::View routes = env_.Routes();
+  const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
+  if (route == nullptr || number == kNoPublication || env_.ports.placement == nullptr) return false;
+  for (const routing::RouteTable::Share& share : route->shares) {
+    if (Answers(share.destination)) continue;
+    const PartitionId partition = ClusterMap::PartitionOf(share.destination);
+    hold_.Add(&tracker_.Hold(number), {partition, std::string(group)});
+    return true;
+  }
+  return false;
+}
+
 std::optional<ShardAddress> Forwarder::NextOf(std::string_view group,
                                               const std::vector<ShardAddress>& tried) const {
   const NodeRoutes::View routes = env_.Routes();
@@ -248,8 +262,7 @@ std::optional<ShardAddress> Forwarder::NextOf(std::string_view group,
   if (route == nullptr) return std::nullopt;
   for (const routing::RouteTable::Share& share : route->shares) {
     const ShardAddress to = cluster_.ShardOf(share.destination);
-    if (cluster_.IsReady(share.destination) && cluster_.IsUp(to) &&
-        std::find(tried.begin(), tried.end(), to) == tried.end())
+    if (Answers(share.destination) && cluster_.IsUp(to) && !absl::c_linear_search(tried, to))
       return to;
   }
   return ShardAddress();

@@ -139,6 +139,13 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Decides ClusterMap::keeps_unrouted().
   void CheckUnrouted();
+  // False for a partition that cannot be asked now.
+  bool Answers(routing::Destination to) const {
+    return !ClusterMap::IsPartition(to) || cluster_.TakesHeld(ClusterMap::PartitionOf(to));
+  }
+  // Holds a repeated job if the partition of a member, which may have the job, awaits its next
+  // owner. Without a coordinator no next owner comes, so the job is not held.
+  bool HoldForFailover(PublicationId number, std::string_view group);
   // The first shard with members that was not tried; none: all were. Nothing: there is no member.
   std::optional<ShardAddress> NextOf(std::string_view group,
                                      const std::vector<ShardAddress>& tried) const;

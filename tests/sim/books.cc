@@ -78,7 +78,10 @@ void Books::Received(size_t session, const std::string& topic, const std::string
   const bool shared =
       std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
                   [&](auto& s) { return IsShared(s.filter) && Matches(s.filter, topic); });
-  if (shared) return;  // when nobody knows who has it, another member may get it as well
+  if (shared && qos == Qos::kExactlyOnce && !jobs_received_.insert(payload).second &&
+      !HasFailedTwiceSince(publication.sent))
+    return Broken(who + ", a QoS 2 job that a member had before");
+  if (shared) return;
   if (qos == Qos::kExactlyOnce && times > 1) return Broken(who + ", QoS 2, twice");
   if (times > 1) return;
   // What was sent before somebody subscribed, and comes again after it, comes late; so does what

@@ -6,6 +6,7 @@
 // orders them.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -92,6 +93,10 @@ class Books {
   void SetAllIsPlanned() { all_is_planned_ = true; }
   bool all_is_planned() const { return all_is_planned_; }
   void NoteDeath() { last_death_ = Next(); }
+  // A node has died, or its network has failed.
+  void NoteFailure() { last_failures_ = {last_failures_[1], Next()}; }
+  // A job that meets a second failure may repeat.
+  bool HasFailedTwiceSince(Event event) const { return last_failures_[0] > event; }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
   size_t AddWill(std::string payload, bool durable);
@@ -122,6 +127,7 @@ class Books {
   bool outbox_used_ = false;
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
+  std::array<Event, 2> last_failures_ = {};
   bool refusing_ = false;
   bool all_is_planned_ = false;
   std::map<int, int> orphaned_;  // by node
@@ -130,6 +136,7 @@ class Books {
   std::vector<SessionBook> sessions_;
   std::vector<WillBook> wills_;
   std::map<std::string, int> wills_received_;
+  std::set<std::string> jobs_received_;  // with QoS 2
   std::vector<std::string> broken_;
 };
 
