@@ -24,6 +24,12 @@ uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
       sequence, absl::StrCat(queue.partition, "/", queue.number, "/", message.received_at()));
 }
 
+// For a Delivery or a StoredDelivery.
+template <class Job>
+session::Enqueued RecordOf(uint64_t sequence, const Job& job) {
+  return {sequence, job.message, {}, job.qos, false, 0, job.share, static_cast<uint32_t>(job.cost)};
+}
+
 }  // namespace
 
 // --- what comes ---
@@ -31,12 +37,13 @@ uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
 bool EndedSessions::TakeOver(Session* session) {
   if (session->of_queue()) {
     Purge(*session);
-    return false;
+    if (!receipts_.on()) return false;
   }
   if (!session->shares && !receipts_.Watches(*session)) return false;
   if (!session->recorded()) {
     if (Outbound* const outbound = session->outbound_if_any())
       Adopt(session, outbound->TakeShared());
+    receipts_.EndWithWorker(*session);
     copies_.Discard(session);
     return false;
   }
@@ -46,6 +53,7 @@ bool EndedSessions::TakeOver(Session* session) {
   journal_.Record(*session, session::Disconnected{env_.now, 0, kNever}, nullptr);
   Queue& queue =
       Add(session->key, session->stored.cursor.next(), session->client_id(), session->user_name());
+  queue.purged = session->of_queue();
   if (!queue.charge) return true;
   queue.charge->Add(session->stored.bytes);
   if (session->has_payloads()) queue.charge->payloads().AddAll(*session->payloads());
@@ -53,10 +61,12 @@ bool EndedSessions::TakeOver(Session* session) {
 }
 
 void EndedSessions::Purge(const Session& declared) {
-  env_.stats.Drop(DropReason::kSessionEnded, declared.offered_jobs());
+  if (!receipts_.on()) env_.stats.Drop(DropReason::kSessionEnded, declared.offered_jobs());
   for (auto next = queues_.begin(); next != queues_.end();) {
-    const auto& [id, queue] = *next++;
+    auto& [id, queue] = *next++;
     if (queue.client_id != declared.client_id()) continue;
+    queue.purged = true;
+    if (receipts_.on()) continue;
     journal_.Append(queue.key, session::Ended{});
     Erase(id);
   }
@@ -90,8 +100,7 @@ void EndedSessions::Adopt(Session* session, const std::vector<session::StoredDel
   Queue& queue = AddFor(*session, /*stored=*/true);
   uint64_t sequence = 0;
   for (const session::StoredDelivery& entry : entries) {
-    const auto cost = static_cast<uint32_t>(entry.cost);
-    Store({++sequence, entry.message, {}, entry.qos, false, 0, entry.share, cost}, &queue);
+    Store(RecordOf(++sequence, entry), &queue);
     stored_.Remove(session, entry);
   }
   quota_.Review(*session);
@@ -107,15 +116,7 @@ bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
   }
   Queue& queue = queues_.at(returns_.queue);
   if (queue.stored()) {
-    Store({++returns_.sequence,
-           delivery.message,
-           {},
-           delivery.qos,
-           false,
-           0,
-           delivery.share,
-           delivery.cost},
-          &queue);
+    Store(RecordOf(++returns_.sequence, delivery), &queue);
   } else {
     Append(delivery, &queue);
   }
@@ -126,7 +127,8 @@ bool EndedSessions::RestoreQueue(const session::SessionImage& image) {
   if (image.disconnected_at == kNever || image.expiry_seconds != 0) return false;
   Queue& queue = Add(image.key, image.first_sequence, image.client_id, image.user_name);
   queue.doubt_since = env_.now;
-
+  // Unlike the pages that it offers, a declared queue has a subscription.
+  queue.purged = session::IsQueueId(image.client_id) && !image.subscriptions.empty();
   if (!queue.charge) return true;
   queue.charge->Add(image.queued_bytes);
   for (const session::QueuedPayload& payload : image.payloads)
@@ -169,7 +171,7 @@ void EndedSessions::Adopt(Session* session, const std::vector<Delivery>& deliver
       Append(each, &queue);
       continue;
     }
-    Store({++sequence, each.message, {}, each.qos, false, 0, each.share, each.cost}, &queue);
+    Store(RecordOf(++sequence, each), &queue);
     stored_.RemoveLoaded(session, each);
     if (queue.of_transient && sequence <= kPageMessages && bytes < kPageBytes)
       queue.items.push_back({each.message, each.share, each.cost, sequence});
@@ -316,9 +318,12 @@ void EndedSessions::Advance(uint64_t id, Queue* queue) {
        queue->unstored.pop_front())
     queue->items.push_back(std::move(queue->unstored.front()));
   std::erase_if(queue->items, [&](const Item& item) {
-    const bool expired = item.message->expired(env_.ExpiryNow());
-    if (expired) Drop(*queue, item, DropReason::kExpired);
-    return expired;
+    // A member may have the job, so the offer's receiver has to write the receipt.
+    const bool in_doubt = queue->doubt_since != kNever && GetsReceipt(*queue, *item.message);
+    const bool expired = item.message->expired(env_.ExpiryNow()) && !in_doubt;
+    if (!expired && !queue->purged) return false;
+    Drop(*queue, item, expired ? DropReason::kExpired : DropReason::kSessionEnded);
+    return true;
   });
   if (!queue->items.empty()) return Offer(id, queue);
   if (!queue->unstored.empty()) return Schedule(id, env_.now);
@@ -339,24 +344,20 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
   Queue& queue = queues_.at(id);
   queue.read_all = page->end;
   for (session::StoredDelivery& entry : page->entries) {
-    const bool covered = !session::IsConnectorId(queue.client_id) && !entry.released &&
-                         !entry.share && receipts_.Covers(*entry.message);
+    const bool sent = entry.packet_id != 0;
+    const bool ends = !entry.share || queue.purged || (sent && entry.qos == Qos::kExactlyOnce);
+    const bool covered = ends && !entry.released && GetsReceipt(queue, *entry.message);
     if (covered && (!cluster_.Serves(queue.key) || (receipts_.congested() && !queue.being_cut()))) {
       queue.cursor.Seek(entry.sequence);
       queue.read_all = false;
       return Schedule(id, env_.now + kMostRestMs);
     }
-    const bool begun = entry.packet_id != 0 && entry.qos == Qos::kExactlyOnce;
     Item item{std::move(entry.message), std::move(entry.share), static_cast<uint32_t>(entry.cost),
-              entry.sequence};
+              entry.sequence, sent};
     if (entry.released) {
       Release(queue, item);
-    } else if (!item.group || begun) {
+    } else if (ends) {
       Drop(queue, item, DropReason::kSessionEnded);
-      if (covered) {
-        receipts_.Write({queue.key, queue.client_id, item.sequence}, *item.message,
-                        {ReceiptOutcome::kSessionEnded, {}, /*sent=*/entry.packet_id != 0});
-      }
     } else {
       queue.items.push_back(std::move(item));
     }
@@ -376,7 +377,8 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
     if (item.group.text() != group) continue;
     item.offered = true;
     bytes += item.cost;
-    const bool named = queue->stored() && item.message->qos() == Qos::kExactlyOnce;
+    const bool named = queue->stored() && (item.message->qos() == Qos::kExactlyOnce ||
+                                           receipts_.Covers(*item.message));
     entries.push_back(
         {item.message, named ? DedupIdOfEntry(queue->key, item.sequence, *item.message) : 0});
   }
@@ -456,7 +458,7 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
   if (queue.stored()) {
     journal_.Append(queue.key, session::Completed{item.sequence, item.cost});
     if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
-    Session* const source = queue.done ? sessions_.Find(queue.client_id) : nullptr;
+    Session* const source = queue.done && !queue.purged ? sessions_.Find(queue.client_id) : nullptr;
     if (source != nullptr && source->offered_jobs() > 0) --source->notes().offered_jobs;
     return;
   }
@@ -467,6 +469,9 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
 void EndedSessions::Drop(Queue& queue, const Item& item, DropReason reason) {
   env_.stats.Drop(reason);
   Release(queue, item);
+  if (!GetsReceipt(queue, *item.message)) return;
+  receipts_.Write({queue.key, queue.client_id, item.sequence, item.group.text()}, *item.message,
+                  receipts::EndingOf(reason, item.sent));
 }
 
 void EndedSessions::FreePage(Queue* queue) {

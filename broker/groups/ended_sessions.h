@@ -123,7 +123,8 @@ class EndedSessions final : public Module,
     routing::ShareRef group;
     uint32_t cost = 0;
     uint64_t sequence = 0;  // in the stored queue
-    bool offered = false;   // in the round at hand
+    bool sent = false;
+    bool offered = false;  // in the round at hand
   };
   // It is on the agenda, or waits for one of: a page's room, a page, the outcome of an offer.
   struct Queue {
@@ -139,6 +140,7 @@ class EndedSessions final : public Module,
     session::Lsn after = {};
     bool read_all = false;
     bool of_transient = false;
+    bool purged = false;         // its jobs are read only for their receipts
     bool refuses = false;        // a cut has met a job of a declared queue that refuses
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
     std::deque<Item> items;      // a page
@@ -180,6 +182,9 @@ class EndedSessions final : public Module,
   bool IsStalled(const Queue& queue) const;
   // The message is with another member, or lost: it need not be kept.
   void Release(Queue& queue, const Item& item);
+  bool GetsReceipt(const Queue& queue, const mqtt::Message& message) const {
+    return queue.stored() && !session::IsConnectorId(queue.client_id) && receipts_.Covers(message);
+  }
   void Drop(Queue& queue, const Item& item, DropReason reason);
   void FreePage(Queue* queue);
   void Erase(uint64_t id);

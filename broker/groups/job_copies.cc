@@ -33,9 +33,10 @@ std::optional<PartitionId> JobCopies::PickHome(const Session& member) const {
   return std::nullopt;
 }
 
-bool JobCopies::CanKeep(const Session& member) const {
+std::optional<PartitionId> JobCopies::HomeOf(const Session& member) const {
   const session::SessionKey key = KeyOf(member);
-  return key.number != 0 ? IsWritable(key.partition) : PickHome(member).has_value();
+  if (key.number == 0) return PickHome(member);
+  return IsWritable(key.partition) ? std::optional(key.partition) : std::nullopt;
 }
 
 void JobCopies::Open(Session* member, PartitionId partition) {
@@ -48,6 +49,15 @@ void JobCopies::Keep(Session* member, session::Delivery* delivery, Gate* gate) {
   delivery->sequence = member->NextSequence();
   const session::Lsn lsn = journal_.Append(KeyOf(*member), EnqueuedOf(*delivery, 0));
   if (gate != nullptr) gate->lsn = lsn;
+}
+
+void JobCopies::OnSent(Session* member, session::Outbound::InFlight* job, bool awaits_receipt) {
+  session::Delivery& delivery = job->delivery;
+  if (awaits_receipt && KeyOf(*member).number != 0) {
+    journal_.Append(KeyOf(*member), session::Sent{delivery.sequence, job->id});
+  } else {
+    journal_.RecordFinished(*member, {std::exchange(delivery.sequence, 0), {}, delivery.cost});
+  }
 }
 
 void JobCopies::Discard(Session* member) {
@@ -76,8 +86,9 @@ void JobCopies::Move(Session* member, Home* from) {
   from->members.erase(member->token());
   from->moved.push_back(KeyOf(*member));
   Open(member, *to);
-  member->outbound().ForEach([&](const session::Delivery& delivery, PacketId) {
-    if (delivery.sequence != 0) journal_.Append(KeyOf(*member), EnqueuedOf(delivery, 0));
+  member->outbound().ForEach([&](const session::Delivery& delivery, PacketId id) {
+    const PacketId sent_as = delivery.qos == Qos::kExactlyOnce ? id : 0;
+    if (delivery.sequence != 0) journal_.Append(KeyOf(*member), EnqueuedOf(delivery, sent_as));
     return true;
   });
   moved_at_ = journal_.last();

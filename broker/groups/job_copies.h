@@ -36,9 +36,14 @@ class JobCopies final : public Module,
     return notes == nullptr ? session::SessionKey() : notes->job_copies;
   }
 
-  bool CanKeep(const session::Session& member) const;
+  // Returns the partition that would get the member's next copy, if any can.
+  std::optional<session::PartitionId> HomeOf(const session::Session& member) const;
+  bool CanKeep(const session::Session& member) const { return HomeOf(member).has_value(); }
   // Needs CanKeep(). Gives the delivery its sequence; `gate`, if any, waits for the record.
   void Keep(session::Session* member, session::Delivery* delivery, Gate* gate);
+  // No other member may get a QoS 2 job that was sent [MQTT-4.8.2-5]. Its copy is removed, or
+  // marked as sent if the job awaits a receipt.
+  void OnSent(session::Session* member, session::Outbound::InFlight* job, bool awaits_receipt);
   // The member ends, and its jobs have been written elsewhere in this commit. Counts the QoS 2 jobs
   // that end with it [MQTT-4.8.2-5].
   void Discard(session::Session* member);

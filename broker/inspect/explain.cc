@@ -186,9 +186,10 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   if (group != nullptr && query_.qos != Qos::kAtMostOnce)
     JudgeMember(state, subscriber, *group, &row);
   if (session.of_connector()) JudgeConnector(state, session, &row);
-  if (group != nullptr || !receipts::WantsReceipt(state.env.options.receipt_filters, *message_))
-    return;
-  row.why += receipts::GivesReceipts(session) && row.qos != Qos::kAtMostOnce
+  if (!receipts::WantsReceipt(state.env.options.receipt_filters, *message_)) return;
+  const bool copied =
+      group != nullptr && !session.recorded() && groups::Workers(state.services).IsStored(*group);
+  row.why += (receipts::GivesReceipts(session) || copied) && row.qos != Qos::kAtMostOnce
                  ? "; receipts are on"
                  : "; no receipt: that needs a client with a durable session and QoS 1 or 2";
 }

@@ -119,7 +119,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   }
   Delivery delivery = MakeDelivery(*publication, qos, retain, ids);
   if (judgement.verdict == Verdict::kSend) {
-    if (publication->stored_job && qos == Qos::kAtLeastOnce) [[unlikely]]
+    if (publication->stored_job && (qos == Qos::kAtLeastOnce || receipts_.Covers(*message)))
+        [[unlikely]]
       copies_.Keep(&session, &delivery, publication->gate);
     return SendInFlight(session, *connection, std::move(delivery), publication->images,
                         publication->gate);
@@ -179,11 +180,12 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
 
 [[gnu::noinline]] void Deliverer::EndUnqueued(const Publication& publication,
                                               const Session& session, Qos qos, DropReason reason) {
-  if (!receipts_.Watches(session) || qos == Qos::kAtMostOnce || publication.share != nullptr ||
-      !receipts_.Covers(*publication.message))
-    return;
-  const session::Lsn lsn = receipts_.Write({session.key, session.client_id()}, *publication.message,
-                                           receipts::EndingOf(reason));
+  const bool stored = receipts_.Watches(session) || publication.stored_job;
+  if (!stored || qos == Qos::kAtMostOnce || !receipts_.Covers(*publication.message)) return;
+  receipts::Position at{session.key, session.client_id()};
+  if (publication.stored_job) at.queue.partition = copies_.HomeOf(session).value();
+  if (publication.share != nullptr) at.group = publication.share->text();
+  const session::Lsn lsn = receipts_.Write(at, *publication.message, receipts::EndingOf(reason));
   if (publication.gate != nullptr) publication.gate->lsn = lsn;
 }
 
@@ -331,6 +333,8 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
                                 connection.generation, sent.id});
       return;
     }
+  } else if (queued && d.qos == Qos::kExactlyOnce) [[unlikely]] {
+    copies_.OnSent(&session, &sent, /*awaits_receipt=*/receipts_.Covers(session, d));
   }
   sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, sent.id, d.ids.view()},
                       images);
@@ -380,14 +384,19 @@ void Deliverer::Resume(Session& session) {
   return std::nullopt;
 }
 
-[[gnu::noinline]] void Deliverer::Abandon(DropReason reason, const Session& session,
-                                          const Delivery& delivery) {
-  if (reason != DropReason::kNotAuthorized) return Drop(reason, session, *delivery.message);
+[[gnu::noinline]] std::optional<receipts::Ending> Deliverer::Abandon(DropReason reason,
+                                                                     const Session& session,
+                                                                     const Delivery& delivery) {
+  if (reason != DropReason::kNotAuthorized) {
+    Drop(reason, session, *delivery.message);
+    return receipts::EndingOf(reason);
+  }
   access_.NoteWithheld(session, delivery);
   if (tracing_.on()) tracing_.NoteDrop(reason, session, *delivery.message, delivery.share.text());
   const bool acknowledged = std::min(delivery.qos, delivery.message->qos()) != Qos::kAtMostOnce;
-  if (!delivery.share || !acknowledged || !return_to_group_(session, delivery))
-    env_.stats.Drop(reason);
+  if (delivery.share && acknowledged && return_to_group_(session, delivery)) return std::nullopt;
+  env_.stats.Drop(reason);
+  return receipts::EndingOf(reason);
 }
 
 void Deliverer::Pump(Session& session) {
@@ -414,13 +423,9 @@ void Deliverer::Pump(Session& session) {
     if (message.retain() && retained::AwaitsQos2(*outbound, message, outbound->front().qos)) break;
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
-      Abandon(*reason, session, delivery);
-      receipts_.End(session, delivery, receipts::EndingOf(*reason));
+      receipts_.End(session, delivery, Abandon(*reason, session, delivery));
       continue;
     }
-    // Once it is sent, no other member may get a QoS 2 job [MQTT-4.8.2-5]: its copy goes.
-    if (delivery.qos == Qos::kExactlyOnce && !session.recorded())
-      journal_.RecordFinished(session, {std::exchange(delivery.sequence, 0), {}, delivery.cost});
     if (LeavesWithQos0(*connection, message)) outbound->LowerToQos0(&delivery);
     SendInFlight(session, *connection, std::move(delivery), nullptr, nullptr);
   }
@@ -472,8 +477,8 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
 void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InFlight* sent) {
   const receipts::Ending ending = receipts::EndingOf(DropReason::kNotAuthorized, /*sent=*/true);
   if (sent->delivery.qos != Qos::kExactlyOnce) {
-    Abandon(DropReason::kNotAuthorized, session, sent->delivery);
-    return receipts_.EndInFlight(session, sent, ending);
+    const bool ends = Abandon(DropReason::kNotAuthorized, session, sent->delivery).has_value();
+    return receipts_.EndInFlight(session, sent, ends ? std::optional(ending) : std::nullopt);
   }
   // The client may have the message: no other member gets it [MQTT-4.8.2-5], and PUBREL frees its
   // packet id there.

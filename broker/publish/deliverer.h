@@ -108,9 +108,10 @@ class Deliverer final : public Module,
   // Why a message that has waited is not sent any more.
   std::optional<DropReason> WhyNotSent(session::Session& session, const Connection& connection,
                                        const session::Delivery& delivery);
-  // Drops it; but what the access rules deny to a member goes back to its group.
-  void Abandon(DropReason reason, const session::Session& session,
-               const session::Delivery& delivery);
+  // Drops it; but what the access rules deny to a member goes back to its group, and has no
+  // ending.
+  std::optional<receipts::Ending> Abandon(DropReason reason, const session::Session& session,
+                                          const session::Delivery& delivery);
   // Ends the handshake of a message that was in flight, and that the access rules deny now.
   void Withhold(session::Session& session, Connection& connection,
                 session::Outbound::InFlight* sent);

@@ -89,8 +89,9 @@ void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& deliv
 void StoredQueues::End(Session* session, const session::StoredDelivery& entry,
                        const receipts::Ending& ending) {
   Remove(session, entry);
-  if (receipts_.Covers(*session, entry))
-    receipts_.Write({session->key, session->client_id(), entry.sequence}, *entry.message, ending);
+  if (!receipts_.Covers(*session, entry)) return;
+  receipts_.Write({session->key, session->client_id(), entry.sequence, entry.share.text()},
+                  *entry.message, ending);
 }
 
 void StoredQueues::EndLoaded(Session* session, const session::Delivery& delivery,

@@ -78,7 +78,7 @@ uint64_t SequenceOf(std::string_view id) {
   return valid ? sequence : 0;
 }
 
-mqtt::MessagePtr MakeReceipt(std::string_view id, std::string_view client_id,
+mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
                              const mqtt::Message& message, const Ending& ending, TimeMs now) {
   const std::string_view outcome = kReceiptOutcomeNames[static_cast<size_t>(ending.outcome)];
   const mqtt::Properties properties = mqtt::PropertiesOf(message);
@@ -86,8 +86,10 @@ mqtt::MessagePtr MakeReceipt(std::string_view id, std::string_view client_id,
   json["id"] = id;
   json["outcome"] = outcome;
   json["reason"] = TextOrNull(ending.reason);
-  json["sent"] = ending.sent;
-  json["client_id"] = TextOrNull(client_id);
+  // A job does not record whether an earlier worker had it.
+  json["sent"] = ending.sent || !position.group.empty();
+  json["client_id"] = TextOrNull(position.client_id);
+  json["group"] = TextOrNull(position.group);
   json["topic"] = message.topic();
   json["received_at"] = TimeText(message.received_at());
   json["time"] = TimeText(now);
@@ -96,7 +98,7 @@ mqtt::MessagePtr MakeReceipt(std::string_view id, std::string_view client_id,
   mqtt::ForEachUserProperty(properties, [&pairs](std::string_view key, std::string_view value) {
     pairs.push_back(Json::array({key, value}));
   });
-  return mqtt::Message::Make({.topic = TopicOf(client_id, outcome),
+  return mqtt::Message::Make({.topic = TopicOf(position.client_id, outcome),
                               .payload = JsonText(json),
                               .qos = Qos::kAtLeastOnce,
                               .from_broker = true,

@@ -40,8 +40,15 @@ std::string UnqueuedId(uint64_t random);
 // Returns 0 if `id` is not the id of a stored message.
 uint64_t SequenceOf(std::string_view id);
 
-// client_id: empty if the message was for no session.
-mqtt::MessagePtr MakeReceipt(std::string_view id, std::string_view client_id,
+// Where a message was.
+struct Position {
+  session::SessionKey queue;
+  std::string_view client_id;   // empty: the message was for no session
+  uint64_t sequence = 0;        // 0: the message has not entered the queue
+  std::string_view group = {};  // of a job
+};
+
+mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
                              const mqtt::Message& message, const Ending& ending, TimeMs now);
 inline bool IsReceipt(const mqtt::Message& message) {
   return message.from_broker() && message.topic().starts_with(kTopicRoot);

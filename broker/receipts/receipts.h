@@ -6,7 +6,7 @@
 // PendingReceipts.
 #pragma once
 
-#include <string_view>
+#include <optional>
 
 #include "broker/publish/dedup_window.h"
 #include "broker/receipts/pending_receipts.h"
@@ -17,13 +17,6 @@ namespace skein::shard::receipts {
 
 class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
  public:
-  // Where a message was.
-  struct Position {
-    session::SessionKey queue;
-    std::string_view client_id;
-    uint64_t sequence = 0;  // 0: the message has not entered the queue
-  };
-
   Receipts(Uses uses, PendingReceipts* pending) : Uses(uses), pending_(*pending) {}
 
   bool on() const { return !env_.options.receipt_filters.empty(); }
@@ -32,19 +25,24 @@ class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
   }
   // The session's queue may hold covered messages, so no message may leave it unread.
   bool Watches(const session::Session& session) const { return on() && GivesReceipts(session); }
-  // For a Delivery or a StoredDelivery. A message of a shared group can move on to another
-  // session, so its end in this session is no outcome.
+  // For a Delivery or a StoredDelivery. A transient session's delivery has a sequence if it is a
+  // job with a copy on disk (groups::JobCopies).
   template <class AnyDelivery>
   bool Covers(const session::Session& session, const AnyDelivery& delivery) const {
-    return Watches(session) && !delivery.share && delivery.message && Covers(*delivery.message);
+    return on() && delivery.sequence != 0 && !session.of_connector() && delivery.message &&
+           Covers(*delivery.message);
   }
 
   // Records the end of a delivery that was taken from the session's Outbound, and its receipt if
-  // it is covered. For a message that is in the store only, see StoredQueues::End().
-  void End(session::Session& session, const session::Delivery& delivery, const Ending& ending);
+  // it is covered. A job that returns to its group has no `ending`. For a message that is in the
+  // store only, see StoredQueues::End().
+  void End(session::Session& session, const session::Delivery& delivery,
+           const std::optional<Ending>& ending);
   // The same for a delivery that is still in the window.
   void EndInFlight(session::Session& session, session::Outbound::InFlight* sent,
-                   const Ending& ending);
+                   const std::optional<Ending>& ending);
+  // Ends the covered jobs that a transient worker takes with it [MQTT-4.8.2-5].
+  void EndWithWorker(session::Session& worker);
   // The client has a QoS 2 message, or is to forget its packet id. Records that the message is
   // released, and its receipt if it is covered. Returns what the PUBREL has to wait for.
   session::Lsn Release(session::Session& session, session::Outbound::InFlight* sent,
@@ -64,6 +62,8 @@ class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
   bool congested() const { return pending_.congested(); }
 
  private:
+  void WriteFor(session::Session& session, const session::Delivery& delivery, const Ending& ending);
+
   PendingReceipts& pending_;
 };
 

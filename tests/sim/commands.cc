@@ -16,25 +16,33 @@ using mqtt::PropertyId;
 using testing_support::EncodeClientAck;
 
 constexpr uint64_t kReceivers = 4;
+constexpr uint64_t kDurableQueue = 4;
+constexpr uint64_t kTransientQueue = 5;
 constexpr const char* kAuditor = "auditor";
 
 }  // namespace
 
 void Commands::Configure(shard::NodeOptions* options) {
   options->receipt_filters = {"cmd/+"};
+  options->queues = {{.name = "durable", .from = "cmd/4", .max_messages = 8},
+                     {.name = "transient", .from = "cmd/5"}};
   options->queue_rules = {
       {.client_id = "d0", .max_queued_messages = 3, .queue_drop = QueueRule::Drop::kOldest},
       {.client_id = "d1", .max_queued_messages = 3, .queue_drop = QueueRule::Drop::kNewest}};
 }
 
-Commands::Commands(Machines* machines, uint64_t seed)
+Commands::Commands(Machines* machines, Books* books, uint64_t seed)
     : machines_(*machines),
+      books_(*books),
       node_(machines->node()),
       random_(seed),
       parties_{{"d0", "cmd/0"},
                {"d1", "cmd/1"},
                {"d2", "cmd/2"},
                {"d3", "cmd/3", 2},
+               {"w0", "$queue/durable"},
+               {"w1", "$queue/durable"},
+               {"w2", "$queue/transient", 0},
                {"relayed", ""},
                {"local", "", 0},
                {kAuditor, "$events/receipts/#"}} {
@@ -53,10 +61,11 @@ void Commands::Connect(Party* party, bool clean) {
   party->link = node_.Open(at);
   // A sender repeats nothing, so a second copy of a command is the broker's doing.
   node_.Feed(party->link,
-             testing_support::EncodeConnect({.clean_start = clean || party->filter.empty(),
-                                             .keep_alive = 0,
-                                             .client_id = party->id,
-                                             .properties = properties.bytes()}));
+             testing_support::EncodeConnect(
+                 {.clean_start = clean || party->filter.empty() || party->expiry_s == 0,
+                  .keep_alive = 0,
+                  .client_id = party->id,
+                  .properties = properties.bytes()}));
 }
 
 void Commands::Drop(Party* party) {
@@ -95,7 +104,11 @@ void Commands::OnPacket(Party* party, const testing_support::ServerPacket& packe
     case PacketType::kPublish:
       if (party->id == kAuditor) {
         const std::string number = nlohmann::json::parse(packet.payload)["user_properties"][0][1];
-        commands_.at(std::stoi(number)).receipts.insert(packet.payload);
+        Command& command = commands_.at(std::stoi(number));
+        if (command.receipts.insert(packet.payload).second)
+          command.may_repeat =
+              command.receiver == kTransientQueue ||
+              (command.receiver == kDurableQueue && books_.HasFailedTwiceSince(command.sent));
       } else {
         commands_.at(std::stoi(packet.payload)).seen = true;
       }
@@ -116,7 +129,9 @@ void Commands::OnPacket(Party* party, const testing_support::ServerPacket& packe
 void Commands::Send(const Party& sender) {
   const auto number = static_cast<PacketId>(commands_.size() + 1);
   const bool expires = OneIn(4);
-  const std::string topic = "cmd/" + std::to_string(random_() % kReceivers);
+  const uint64_t receiver = commands_[number].receiver = random_() % (kTransientQueue + 1);
+  const std::string topic = "cmd/" + std::to_string(receiver);
+  commands_[number].sent = books_.Next();
   const bool once = OneIn(4);
   commands_[number].text =
       absl::StrCat("command ", number, " of ", sender.id, " to ", topic, once ? ", QoS 2" : "",
@@ -175,7 +190,7 @@ void Commands::Step() {
   for (Party& party : parties_) {
     const bool sends = party.filter.empty();
     if (party.link < 0) {
-      if (OneIn(sends ? 3 : 40)) Connect(&party, party.id != kAuditor && OneIn(3));
+      if (OneIn(sends ? 3 : 40)) Connect(&party, party.filter.starts_with("cmd/") && OneIn(3));
     } else if (OneIn(sends ? 200 : 60)) {
       Drop(&party);
     } else if (OneIn(3)) {
@@ -196,9 +211,11 @@ void Commands::Rest() {
 }
 
 std::string Commands::WhatIsWrong(const Command& command) {
-  if (command.receipts.size() > 1) return "has several outcomes";
+  if (command.receipts.size() > 1 && !command.may_repeat) return "has several outcomes";
   if (command.receipts.empty()) {
-    const bool owed = command.seen || command.withdrawn || (command.confirmed && !command.unrouted);
+    // A transient worker gets a job before it is durable.
+    const bool stored = command.seen && command.receiver != kTransientQueue;
+    const bool owed = stored || command.withdrawn || (command.confirmed && !command.unrouted);
     return owed ? "has no outcome" : "";
   }
   const auto receipt = nlohmann::json::parse(*command.receipts.begin());
@@ -211,11 +228,11 @@ std::string Commands::WhatIsWrong(const Command& command) {
   return "";
 }
 
-void Commands::Judge(Books* books) {
+void Commands::Judge() {
   for (const auto& [number, command] : commands_) {
     const std::string wrong = WhatIsWrong(command);
     if (wrong.empty()) continue;
-    books->Broken(command.text + (command.seen ? ", seen, " : ", ") + wrong + " " +
+    books_.Broken(command.text + (command.seen ? ", seen, " : ", ") + wrong + " " +
                   absl::StrJoin(command.receipts, " "));
   }
   for (Party& party : parties_)

@@ -1,7 +1,8 @@
 // Commands to devices that answer, stay offline, overflow and start clean; and their receipts.
 //
 // Purpose: judges docs/receipts.md. Each acknowledged command has exactly one outcome, no command
-// has two, and an outcome agrees with what the device saw and what the operator was told. Thread:
+// has two, and an outcome agrees with what the device saw and what the operator was told. Two
+// declared queues get jobs, one for durable workers and one for a transient worker. Thread:
 // confined to the run.
 #pragma once
 
@@ -23,7 +24,7 @@ class Commands {
  public:
   static void Configure(shard::NodeOptions* options);
   // Needs a node on which everything runs.
-  Commands(Machines* machines, uint64_t seed);
+  Commands(Machines* machines, Books* books, uint64_t seed);
 
   // Clients and the operator act by chance.
   void Step();
@@ -31,7 +32,7 @@ class Commands {
   void Rest();
   void OnDeath() { order_ = {}; }
   // When all has come to rest. It ends the connections.
-  void Judge(Books* books);
+  void Judge();
   const std::set<std::string>& outcomes() const { return outcomes_; }
 
  private:
@@ -48,6 +49,9 @@ class Commands {
     bool confirmed = false;  // to its sender
     bool seen = false;       // by its device
     bool withdrawn = false;
+    bool may_repeat = false;  // see docs/receipts.md#jobs
+    Event sent = 0;
+    uint64_t receiver = 0;
     bool unrouted = false;  // the sender's node did not know all subscriptions
     std::set<std::string> receipts;
   };
@@ -75,6 +79,7 @@ class Commands {
   bool OneIn(uint64_t n) { return random_() % n == 0; }
 
   Machines& machines_;
+  Books& books_;
   shard::Node& node_;
   std::mt19937_64 random_;
   std::vector<Party> parties_;

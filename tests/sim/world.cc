@@ -69,7 +69,7 @@ Machines::Options Options(const WorldOptions& world) {
   options.keep_connections = seed % 11 > 2;
   options.drain_rate = seed % 13 > 6 ? 4 : 0;
   if (HasBacklog(world)) options.limits.max_total_queued_bytes = Backlog::kQuota;
-  if (HasDeclaredQueue(world)) options.queues = {{WorkQueue::kName, WorkQueue::kTopic}};
+  if (HasDeclaredQueue(world)) options.queues.push_back({WorkQueue::kName, WorkQueue::kTopic});
   if (HasOrderedJobs(world))
     options.shares.groups[WorkQueue::kName] = shard::ShareStrategy::kHashTopic;
   if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up
@@ -114,7 +114,7 @@ World::World(const WorldOptions& options)
     machines_.TickMembership();
     node_->Settle();
   };
-  if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, options_.seed);
+  if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, &books_, options_.seed);
   if (HasBacklog(options_)) {
     backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
                                          /*session_expiry_s=*/UINT32_MAX, pass);
@@ -367,6 +367,7 @@ void World::HurtNetwork(NodeNumber node) {
   const std::string link = "the link from " + NodeName(node) + " to " + NodeName(peer);
   Machines::Condition& is = machines_.condition(node);
   const uint64_t dice = Chance(12);
+  books_.NoteFailure();
   if (dice < 2) {
     CountFault(link + (dice == 0 ? " drops" : " rejects"));
     is.to[peer] = dice == 0 ? Wire::kDrops : Wire::kRejects;
@@ -386,6 +387,7 @@ void World::Heal(NodeNumber node) {
 void World::OnDeath(NodeNumber node) {
   CountFault(NodeName(node) + " ends, or sends its clients away");
   books_.NoteDeath();
+  books_.NoteFailure();
   if (commands_ != nullptr) commands_->OnDeath();
   for (ShardId shard = node * kShards; shard < (node + 1) * kShards; ++shard) {
     if (node_->stats(shard).outbox_messages.value() > 0) books_.NoteHintsOrphaned(node);
@@ -469,7 +471,7 @@ void World::Judge() {
   }
   for (const std::string& wrong : node_->CompareRoutes())
     books_.Broken(wrong);
-  if (commands_ != nullptr) commands_->Judge(&books_);
+  if (commands_ != nullptr) commands_->Judge();
   if (!options_.presence) return;
   std::set<std::string> online;
   for (const auto& client : clients_) {

@@ -239,6 +239,80 @@ TEST_F(ReceiptsTest, AMessageOfAGroupThatMovesHasNotEnded) {
   EXPECT_THAT(Collect(), ElementsAre("c/1 session_ended")) << "the copy of its own subscription";
 }
 
+// The declared queue `q` gets the commands instead of the device.
+class JobReceiptsTest : public ReceiptsTest {
+ protected:
+  JobReceiptsTest() {
+    NodeOptions options;
+    options.queues = {{.name = "q", .from = "c/+", .max_messages = 3}};
+    Begin(options);
+    Play("d> unsubscribe 2 c/#\nd< unsuback 2 0x00");
+  }
+  void Join(const std::string& worker, const std::string& session) {
+    t_->PlayAndCount(worker + "> connect " + session);
+    t_->PlayAndCount(worker + "> subscribe 1 $queue/q q2");
+    t_->PlayAndCount("wait 200");
+  }
+};
+
+TEST_F(JobReceiptsTest, AJobEndsOnceWithTheWorkerThatAnswers) {
+  Queue("1");
+  Queue("2");
+  Join("durable", "keep expiry=100");
+  Play("durable> puback 1\ndurable drops");
+  Join("quitter", "");
+  Play("quitter drops");
+  EXPECT_THAT(Collect(), ElementsAre("c/1 acknowledged sent"));
+  Join("transient", "");
+  Play("transient> puback 1 0x80");
+  node().Crash();
+  EXPECT_THAT(Collect(), ElementsAre("c/2 dropped rejected sent"));
+}
+
+TEST_F(JobReceiptsTest, AQos2JobOfATransientWorkerEndsWithItsAnswerOrItsSession) {
+  Join("w", "");
+  for (const char* line :
+       {"p> publish 1 c/1 m q2", "p> publish 2 c/2 m q2", "w> pubrec 1", "w drops"})
+    t_->PlayAndCount(line);
+  EXPECT_THAT(Collect(), ElementsAre("c/1 acknowledged sent", "c/2 session_ended sent"));
+  Join("v", "");
+  t_->PlayAndCount("p> publish 3 c/3 m q2");
+  node().Crash();
+  EXPECT_THAT(Collect(), ElementsAre("c/3 session_ended sent"));
+  EXPECT_EQ(node().session("$queue/q")->waiting_messages(), 0U);
+}
+
+TEST_F(JobReceiptsTest, JobsExpireOverflowAndArePurged) {
+  Queue("late", "m expiry=1");
+  Play("wait 30000");
+  EXPECT_THAT(Collect(), ElementsAre("c/late expired sent"));
+  for (const char* name : {"1", "2", "3", "4"})
+    Queue(name);
+  EXPECT_THAT(Collect(), ElementsAre("c/4 dropped queue_full sent"));
+  Join("w", "rm=1");
+  session::Lsn lsn = {};
+  node().core().desk().EndSession("$queue/q", &lsn);
+  t_->PlayAndCount("w drops");
+  Play("wait 2000");
+  node().core().desk().EndSession("$queue/q", &lsn);
+  Play("wait 2000");
+  EXPECT_THAT(Collect(), UnorderedElementsAre("c/1 session_ended sent", "c/2 session_ended sent",
+                                              "c/3 session_ended sent"));
+}
+
+TEST_F(JobReceiptsTest, APurgeGoesOnAfterACrash) {
+  Queue("1");
+  Play("hold disk");
+  session::Lsn lsn = {};
+  node().core().desk().EndSession("$queue/q", &lsn);
+  Play("step\ndisk");
+  node().Crash();
+  t_->PlayAndCount("release disk");
+  node().Advance(2'000);
+  EXPECT_THAT(Collect(), ElementsAre("c/1 session_ended sent"));
+  EXPECT_EQ(node().session("$queue/q")->waiting_messages(), 0U);
+}
+
 TEST_F(ReceiptsTest, NoSubscriberIsReportedAlsoIfTheSubscriptionEndsOnTheWay) {
   Begin({.shards = 2});
   std::string sender = "s";
