@@ -172,6 +172,17 @@ std::optional<routing::Destination> SharePicker::PickDestination(
   return best->destination;
 }
 
+std::optional<routing::Destination> SharePicker::PickAgain(
+    const routing::RouteTable::SharedRoute& route, std::span<const ShardAddress> tried) const {
+  for (const Share& share : route.shares) {
+    const ShardAddress shard = cluster_.ShardOf(share.destination);
+    if (ClusterMap::IsPartition(share.destination) && shard != cluster_.self() &&
+        std::ranges::count(tried, shard) == 1)
+      return share.destination;
+  }
+  return std::nullopt;
+}
+
 const routing::Subscriber* SharePicker::PickMember(
     routing::SharedGroup* group, const mqtt::Message& message,
     absl::FunctionRef<Member(const routing::Subscriber&)> look, bool ranked) {

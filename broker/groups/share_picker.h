@@ -63,6 +63,11 @@ class SharePicker {
   std::optional<routing::Destination> PickDestination(const routing::RouteTable::SharedRoute& route,
                                                       const mqtt::Message& message,
                                                       std::span<const ShardAddress> tried = {});
+  // Call when all destinations have been tried. A shard may have passed the message on because a
+  // member's partition was leaving, which this shard need not know yet. So each shard with durable
+  // members is asked once more before the message is given up.
+  std::optional<routing::Destination> PickAgain(const routing::RouteTable::SharedRoute& route,
+                                                std::span<const ShardAddress> tried) const;
 
   // Null: no member is fit. `look` is asked about members of the group. ranked: some may have
   // a precedence.

@@ -211,6 +211,7 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     const NodeRoutes::View routes = env_.Routes();
     const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
     if (route != nullptr) to = picker_.PickDestination(*route, *message, tried);
+    if (route != nullptr && !to && number != kNoPublication) to = picker_.PickAgain(*route, tried);
   }
   if (!to) return false;
   // Not behind what is held: it may come from there, and two would wait for each other for ever.

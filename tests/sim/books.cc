@@ -79,7 +79,7 @@ void Books::Received(size_t session, const std::string& topic, const std::string
       std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
                   [&](auto& s) { return IsShared(s.filter) && Matches(s.filter, topic); });
   if (shared && qos == Qos::kExactlyOnce && !jobs_received_.insert(payload).second &&
-      !HasFailedTwiceSince(publication.sent))
+      FailuresSince(publication.sent) < 2)
     return Broken(who + ", a QoS 2 job that a member had before");
   if (shared) return;
   if (qos == Qos::kExactlyOnce && times > 1) return Broken(who + ", QoS 2, twice");

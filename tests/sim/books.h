@@ -6,7 +6,7 @@
 // orders them.
 #pragma once
 
-#include <array>
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -94,9 +94,10 @@ class Books {
   bool all_is_planned() const { return all_is_planned_; }
   void NoteDeath() { last_death_ = Next(); }
   // A node has died, or its network has failed.
-  void NoteFailure() { last_failures_ = {last_failures_[1], Next()}; }
-  // A job that meets a second failure may repeat.
-  bool HasFailedTwiceSince(Event event) const { return last_failures_[0] > event; }
+  void NoteFailure() { failures_.push_back(Next()); }
+  int64_t FailuresSince(Event event) const {
+    return failures_.end() - std::ranges::upper_bound(failures_, event);
+  }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
   size_t AddWill(std::string payload, bool durable);
@@ -127,7 +128,7 @@ class Books {
   bool outbox_used_ = false;
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
-  std::array<Event, 2> last_failures_ = {};
+  std::vector<Event> failures_;
   bool refusing_ = false;
   bool all_is_planned_ = false;
   std::map<int, int> orphaned_;  // by node

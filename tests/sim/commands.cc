@@ -106,9 +106,9 @@ void Commands::OnPacket(Party* party, const testing_support::ServerPacket& packe
         const std::string number = nlohmann::json::parse(packet.payload)["user_properties"][0][1];
         Command& command = commands_.at(std::stoi(number));
         if (command.receipts.insert(packet.payload).second)
-          command.may_repeat =
-              command.receiver == kTransientQueue ||
-              (command.receiver == kDurableQueue && books_.HasFailedTwiceSince(command.sent));
+          command.may_repeat = command.receiver == kTransientQueue ||
+                               (command.receiver == kDurableQueue &&
+                                books_.FailuresSince(command.sent) >= command.failures_to_repeat);
       } else {
         commands_.at(std::stoi(packet.payload)).seen = true;
       }
@@ -132,6 +132,7 @@ void Commands::Send(const Party& sender) {
   const uint64_t receiver = commands_[number].receiver = random_() % (kTransientQueue + 1);
   const std::string topic = "cmd/" + std::to_string(receiver);
   commands_[number].sent = books_.Next();
+  commands_[number].failures_to_repeat = machines_.IsWhole(node_.nodes()) ? 2 : 1;
   const bool once = OneIn(4);
   commands_[number].text =
       absl::StrCat("command ", number, " of ", sender.id, " to ", topic, once ? ", QoS 2" : "",

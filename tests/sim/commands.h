@@ -51,6 +51,7 @@ class Commands {
     bool withdrawn = false;
     bool may_repeat = false;  // see docs/receipts.md#jobs
     Event sent = 0;
+    int failures_to_repeat = 0;  // 1 if a fault or a hand-over was under way
     uint64_t receiver = 0;
     bool unrouted = false;  // the sender's node did not know all subscriptions
     std::set<std::string> receipts;

@@ -50,6 +50,18 @@ TEST(SimTest, NoSnapshotIsReadThatCannotBeSent) {
   EXPECT_EQ(World({.seed = 401'518, .calm = 6}).Run(), std::vector<std::string>{});
 }
 
+// The only durable member's partition leaves, and its shard passes jobs on by an outdated route.
+TEST(SimTest, AJobThatIsPassedOnDuringAHandoverIsNotLost) {
+  for (const uint64_t seed : {66'000'688U, 66'000'736U})
+    EXPECT_EQ(World({.seed = seed, .receipts = true}).Run(), std::vector<std::string>{}) << seed;
+}
+
+// A member has a QoS 2 job, and its node fails before it has said so.
+TEST(SimTest, AFailoverGivesNoQos2JobToASecondMember) {
+  for (const uint64_t seed : {64'000'025U, 64'000'051U})
+    EXPECT_EQ(World({.seed = seed}).Run(), std::vector<std::string>{}) << seed;
+}
+
 TEST(SimTest, WithoutFaultsNothingIsRefused) {
   for (uint64_t seed = 1; seed <= test::Rounds(20); ++seed) {
     WorldOptions options;

@@ -165,6 +165,10 @@ void World::TellMail(ShardId from, ShardId to, const Mail& mail) const {
     if (done->more > 0) text += " and " + std::to_string(done->more) + " more";
     if (!done->unserved.empty()) text += " unserved";
     list(done->unserved);
+  } else if (const auto* offer = std::get_if<shard::GroupOffer>(&mail)) {
+    text = "offer to " + offer->group + ", kind " + std::to_string(static_cast<int>(offer->kind));
+    for (const auto& entry : offer->entries)
+      text += " " + std::string(entry.message->payload());
   } else if (const auto* row = std::get_if<shard::RowChange>(&mail)) {
     const bool moves = row->row.epoch > 1 || !row->serving;
     if (moves)
