@@ -1,5 +1,5 @@
 skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors config security mosquitto admin
-  process)
+  process rules)
 
 # One shard: its kernel and its subjects, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core
@@ -42,7 +42,7 @@ skein_library(shard_core UNIT core
     inspect/question_queue.cc inspect/route_scan.cc
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
-    skein::catalog skein::net
+    skein::catalog skein::net skein::rules
     absl::btree absl::flat_hash_set absl::node_hash_map
   DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 

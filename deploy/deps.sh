@@ -21,7 +21,7 @@ set -euo pipefail
 # Tools run on this machine; libraries are of the machine that is compiled for.
 tools="cmake ninja-build git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcrypt-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
-  libpq-dev librdkafka-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
+  libpq-dev librdkafka-dev libsqlite3-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"
 databases="influxdb pgbouncer postgresql" # the tests start their own; each has a service of that name
 
@@ -31,7 +31,7 @@ system=$([[ ! -r /etc/os-release ]] || (. /etc/os-release && echo "${ID-}-${VERS
 
 # Their names have the version of the library.
 run_libraries() {
-  echo libargon2-1 libcrypt1 libpq5 libprometheus-cpp-core1.0 librdkafka1 zlib1g
+  echo libargon2-1 libcrypt1 libpq5 libprometheus-cpp-core1.0 librdkafka1 libsqlite3-0 zlib1g
   case $system in
     debian-12) echo libabsl20220623 libcurl4 libfmt9 libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libssl3 libyaml-cpp0.7 ;;
     debian-13)

@@ -133,6 +133,7 @@ Api::Api(ApiOptions options)
   AddRoutes();
   AddClientRoutes(options_, &router_);
   AddConnectorRoutes(options_, &router_);
+  AddRuleRoutes(options_, &router_);
   AddCopyRoutes(options_, &router_);
   AddMessageRoutes(options_, &router_);
   AddProblemRoutes(options_, &router_);

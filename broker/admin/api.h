@@ -67,6 +67,7 @@ void AddConnectorRoutes(const ApiOptions& api, Router* router);
 void AddCopyRoutes(const ApiOptions& api, Router* router);
 void AddMessageRoutes(const ApiOptions& api, Router* router);
 void AddProblemRoutes(const ApiOptions& api, Router* router);
+void AddRuleRoutes(const ApiOptions& api, Router* router);
 void AddSettingsRoutes(const ApiOptions& api, Router* router);
 void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);

@@ -6,13 +6,12 @@
 
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/api_rules.h"
 #include "broker/admin/gather.h"
-#include "broker/admin/publish_body.h"
 #include "broker/base/base64.h"
 #include "broker/base/status.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/connectors/template.h"
-#include "broker/mqtt/utf8.h"
 
 namespace skein::admin {
 namespace {
@@ -27,6 +26,7 @@ Json ConnectorJson(const connectors::Status& status, const std::string& node) {
   json["target"] = status.target;
   json["topics"] = status.topics;
   json["sql"] = OrNull(status.sql);
+  json["select"] = OrNull(status.select);
   json["table"] = OrNull(status.table);
   json["node"] = here ? Json(node) : Json();
   json["state"] = here ? connectors::kStateNames[static_cast<size_t>(status.state)] : "offline";
@@ -57,16 +57,6 @@ Json TrialJson(const connectors::Trial& trial) {
   json["body"] = trial.body ? Json(*trial.body) : Json();
   json["warnings"] = trial.warnings;
   return json;
-}
-
-// Removes the field from the body; empty: it is not there.
-absl::StatusOr<std::string> TakePublisherField(const char* field, Json* body) {
-  const Json value = body->value(field, Json(""));
-  body->erase(field);
-  if (value.is_string() && value.get<std::string>().size() <= UINT16_MAX &&
-      mqtt::IsUtf8(value.get<std::string>()))
-    return value.get<std::string>();
-  return absl::InvalidArgumentError(std::string(field) + ": a text of at most 65535 bytes");
 }
 
 Json LetterJson(const connectors::DeadLetter& letter, TimeMs refused_at) {
@@ -134,12 +124,8 @@ Reply ListDeadLetters(const ApiOptions& api, const Request& request, const std::
 Reply TryConnector(const ApiOptions& api, const Request& request, const std::string& name) {
   if (api.connectors == nullptr) return NoConnector(name);
   ASSIGN_OR_RETURN(Json body, BodyOf(request));
-  ASSIGN_OR_RETURN(const std::string client_id, TakePublisherField("client_id", &body));
-  ASSIGN_OR_RETURN(const std::string user_name, TakePublisherField("user_name", &body));
-  if (client_id.empty() && !user_name.empty()) return Fail(400, "user_name: it needs client_id");
-  ASSIGN_OR_RETURN(const PublishBody message, ReadPublish(body, /*any_topic=*/true));
-  const absl::StatusOr<connectors::Trial> trial = api.connectors->Try(
-      name, mqtt::Message::Make(message.init(), mqtt::Origin{client_id, user_name}));
+  ASSIGN_OR_RETURN(const mqtt::MessagePtr message, ReadTrialMessage(std::move(body)));
+  const absl::StatusOr<connectors::Trial> trial = api.connectors->Try(name, message);
   return trial.ok() ? Ok(TrialJson(*trial)) : Fail(trial.status());
 }
 

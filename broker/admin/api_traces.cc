@@ -13,6 +13,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/api.h"
+#include "broker/admin/api_rules.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/problem_json.h"
 #include "broker/admin/render.h"
@@ -69,6 +70,8 @@ absl::StatusOr<inspect::ExplainQuery> ExplainQueryOf(const Request& request) {
   ASSIGN_OR_RETURN(const auto qos, NumberParameter(request, "qos", 1, 2));
   query.qos = static_cast<Qos>(qos);
   ASSIGN_OR_RETURN(query.payload_bytes, NumberParameter(request, "payload_bytes", 0, 16u << 20));
+  query.payload = ParameterOf(request, "payload");
+  if (query.payload) query.payload_bytes = static_cast<uint32_t>(query.payload->size());
   ASSIGN_OR_RETURN(const auto retain, FlagOf(request, "retain"));
   query.retain = retain.value_or(false);
   ASSIGN_OR_RETURN(query.limit, LimitOf(request));
@@ -181,6 +184,7 @@ Response ExplainHere(const ApiOptions& api, const inspect::ExplainQuery& query,
     json["subscriber"]["subscribed"] = told->subscriber.subscribed;
   }
   if (!told->stamps.empty()) json["stamps"] = told->stamps;
+  if (query.as_publisher && !query.subscribes) ExplainRules(api, query, *told, &json);
   json["retained"] = told->retained;
   json["receivers"] = Json::array();
   for (const inspect::ExplainRow& row : told->rows)
@@ -197,6 +201,8 @@ Reply Explain(const ApiOptions& api, const Request& request) {
   // Any node can judge a user, and older releases do not know the parameter.
   Request told = request;
   if (!query.subscribes) told.query.erase("username");
+  if (told.query.erase("payload") > 0)
+    told.query.emplace("payload_bytes", std::to_string(query.payload_bytes));
   Parts parts = Gather(told, api.peers, cluster.node, mine);
   AddRefusals(&parts);
   Json json;
@@ -208,8 +214,9 @@ Reply Explain(const ApiOptions& api, const Request& request) {
   if (json["publisher"].is_object() && json["publisher"]["known"] != json["subscriber"]["known"])
     json["subscriber"] = nullptr;
   json["problems"] = TakeDiagnosis(&parts, query.publisher)["problems"];
-  if (const Json& own = *parts.parts[0].json; own.contains("stamps"))
-    json["stamps"] = own["stamps"];
+  for (const char* const field : {"stamps", "checks", "refused_by", "rules"}) {
+    if (const Json& own = *parts.parts[0].json; own.contains(field)) json[field] = own[field];
+  }
   json["retained"] = (*parts.parts[0].json)["retained"];
   bool truncated = false;
   for (const Part& part : parts.parts)
@@ -223,6 +230,11 @@ Reply Explain(const ApiOptions& api, const Request& request) {
       row["would"] = "drop";
       row["why"] = "the publisher may not publish it";
       row["rule"] = json["publisher"]["rule"];
+    }
+  } else if (json.contains("refused_by")) {
+    for (Json& row : rows) {
+      row["would"] = "drop";
+      row["why"] = "it fails the check " + json.value("refused_by", "");
     }
   }
   json["receivers"] = std::move(rows);
@@ -387,10 +399,10 @@ Response ListTraces(const ApiOptions& api, const Request& /*request*/) {
 }  // namespace
 
 void AddTraceRoutes(const ApiOptions& api, Router* router) {
-  router->Add(
-      "GET", "/api/v1/explain", Role::kRead,
-      {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit", "subscribe"},
-      &api, Explain);
+  router->Add("GET", "/api/v1/explain", Role::kRead,
+              {"topic", "client_id", "username", "qos", "retain", "payload_bytes", "limit",
+               "subscribe", "payload"},
+              &api, Explain);
   router->Add("POST", "/api/v1/traces", Role::kOperate, {}, &api, StartTrace);
   router->Add("GET", "/api/v1/traces", Role::kOperate, {}, &api, ListTraces);
   router->Add("GET", "/api/v1/traces/{id}", Role::kOperate, {"after"}, &api, ReadTrace);

@@ -70,6 +70,7 @@ std::optional<Response> ReadLength(std::string_view value, size_t most, size_t* 
 size_t LargestBodyFor(std::string_view path) {
   if (path == "/api/v1/publish") return kMaxPublishBodyBytes;
   if (path == "/api/v1/user-import") return kMaxImportBodyBytes;
+  if (path == "/api/v1/rules/try") return kMaxTrialBodyBytes;
   const bool of_users = path.starts_with("/api/v1/user") || path.starts_with("/api/v1/roles/");
   return of_users ? kMaxUserBodyBytes : kMaxBodyBytes;
 }

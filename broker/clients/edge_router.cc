@@ -190,6 +190,10 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
     return false;
   const RelayPermit& permit = bypass.permit;
   mqtt::Message::Init init = publish::InitOf(publish_, env_.now, &scratch_);
+  // The owner counts and answers a message that fails.
+  if (env_.checks.any() &&
+      !env_.checks.Judge({init, {permit.client_id, permit.user_name}}, &env_.steps).failed.empty())
+    return false;
   init.publisher = permit.publisher;
   init.client_hash = permit.client_hash;
   const bool timed = std::exchange(env_.timing.next, false);

@@ -154,6 +154,11 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
     return false;
   }
   if (!connect.will.has_value()) return true;
+  if (connection.v5() && wills_.FailsCheck(connect, {grant.client_id, grant.user_name})) {
+    RefuseConnect(connection, ReasonCode::kPayloadFormatInvalid, "the will fails a check",
+                  grant.client_id, grant.user_name);
+    return false;
+  }
   const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
   const mqtt::Will& will = *connect.will;
   if (access_.JudgeWill(client.get(), will.topic, will.retain) != Access::WillFate::kRefused)

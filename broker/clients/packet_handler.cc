@@ -102,7 +102,8 @@ void PacketHandler::TraceAck(Session& session, const mqtt::Ack& ack) {
                                                       : "PUBCOMP ";
   why += mqtt::ReasonCodeName(ack.reason);
   if (tracing_.connectors.TakeDeadLetterMark(session.token(), sent->delivery.sequence)) return;
-  if (session.of_connector()) why = "the connector has finished with it";
+  if (session.of_connector())
+    why = ack.reason_string.empty() ? "the connector has finished with it" : ack.reason_string;
   trace::Detail detail;
   detail.client = session.client_id();
   detail.why = why;

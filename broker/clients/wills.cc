@@ -9,6 +9,7 @@
 #include "broker/clients/claims.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/origins.h"
+#include "broker/publish/payload_checks.h"
 #include "broker/receipts/receipt.h"
 #include "broker/session/connect_rules.h"
 
@@ -136,7 +137,16 @@ mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at, ShardStats* stats) 
   return mqtt::Message::Make(init, given.origin());
 }
 
+bool Wills::IsRefusedByCheck(const rules::Input& will) {
+  return env_.checks.Judge(will, &env_.steps).refused && publish::RunChecks(env_, will).refused;
+}
+
+bool Wills::FailsCheck(const mqtt::Connect& connect, const mqtt::Origin& client) {
+  return env_.checks.any() && IsRefusedByCheck({WillOf(connect, env_.now)->ToInit(), client});
+}
+
 void Wills::RetainLate(const Due& due) {
+  if (IsRefusedByCheck({due.message->ToInit(), due.message->origin()})) return;
   const mqtt::MessagePtr message = MessageOf(due, due.since, nullptr);
   feed_.Retain(*message, due.since);
   feed_.Announce(message);
@@ -144,6 +154,8 @@ void Wills::RetainLate(const Due& due) {
 
 Gate Wills::Send(const Due& due) {
   const mqtt::Message& given = *due.message;
+  if (env_.checks.any() && publish::RunChecks(env_, {given.ToInit(), given.origin()}).refused)
+    return {};
   if (!given.from_broker()) env_.stats.wills_sent.Add();
   const mqtt::MessagePtr message = MessageOf(due, env_.now, &env_.stats);
   publish::Dispatcher::Options options;

@@ -75,6 +75,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   void PublishWithoutOwner(const Due& due) { Send(due); }
   // A late will is retained as of Due::since; that needs no subscribers, and may be repeated.
   void RetainLate(const Due& due);
+  // True if a check refuses the will of this CONNECT. Every will is also checked when it is due.
+  bool FailsCheck(const mqtt::Connect& connect, const mqtt::Origin& client);
   // See PersistedWills; the same for a claim.
   void Persist(const session::Session& session) {
     persisted_.Persist(session);
@@ -117,6 +119,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   }
 
  private:
+  // Unlike RunChecks(), it counts and logs only a refusal.
+  bool IsRefusedByCheck(const rules::Input& will);
   // Returns what has to be answered before the will is safe.
   Gate Send(const Due& due);
   // As it is published at that time. Its stamps count in `stats`, which may be null.

@@ -191,6 +191,15 @@ struct StampRule {
   bool operator==(const StampRule&) const = default;
 };
 
+struct PayloadCheck {
+  std::string name;
+  connectors::Lines topics;
+  std::string require;
+  bool refuses = true;
+
+  bool operator==(const PayloadCheck&) const = default;
+};
+
 // What an operator may do; each may what the one before it may.
 enum class AdminRole : uint8_t { kRead, kOperate, kAdmin };
 
@@ -303,6 +312,7 @@ struct Config {
   bool session_keeps_user = true;
   std::vector<Ban> bans;
   std::vector<StampRule> stamps;
+  std::vector<PayloadCheck> checks;
   std::vector<TopicLimit> topic_limits;
   QueueRules queue_rules;
   // A client that connects more often than this within the window is banned for a while; 0: none.

@@ -31,25 +31,25 @@ constexpr Field kConnectorFields[] = {
                       IsNodeId)
         .Usually("required"),
     Word<&Spec::type>("type", connectors::kTypeNames,
-                      "A bridge, a webhook, to Kafka, from Kafka, or to PostgreSQL.")
+                      "A bridge, a webhook, to Kafka, from Kafka, to PostgreSQL, or a rule.")
         .Usually("required"),
     Text<&Spec::url>(
         "url", "mqtt://, mqtts://, http://, https:// or postgresql://...",
         "mqtt: the remote broker, or a list of the nodes of one cluster. http: where to POST. "
         "postgres: the database.",
         IsGiven)
-        .Usually("required but for Kafka"),
-    Text<&Spec::from>("from", "a list",
-                      "http, kafka, postgres: topic filters. kafka_consumer: Kafka topics.",
-                      IsGiven)
+        .Usually("required but for Kafka and republish"),
+    Text<&Spec::from>(
+        "from", "a list",
+        "http, kafka, postgres, republish: topic filters. kafka_consumer: Kafka topics.", IsGiven)
         .Usually("required but for mqtt"),
-    Number<&Spec::qos>(
-        "qos", Unit::kCount, {0, 1},
-        "http, kafka, postgres: of the subscriptions; with 0 all messages count as QoS 0. "
-        "kafka_consumer: of what it publishes."),
+    Number<&Spec::qos>("qos", Unit::kCount, {0, 1},
+                       "http, kafka, postgres, republish: of the subscriptions; with 0 all "
+                       "messages count as QoS 0. "
+                       "kafka_consumer: of what it publishes."),
     Flag<&Spec::queue_qos0>(
         "queue_qos0",
-        "mqtt, http, kafka, postgres: QoS 0 messages wait for the target on disk, too."),
+        "mqtt, http, kafka, postgres, republish: QoS 0 messages wait for the target on disk, too."),
     Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
                           "Messages under way, and so the most that a failure repeats. With "
                           "`format: lines` the default is 60000."),
@@ -135,6 +135,17 @@ constexpr Field kConnectorFields[] = {
     Flag<&Spec::publisher>("publisher",
                            "http, kafka, postgres: messages carry the client id and the user name "
                            "of their publisher."),
+    Text<&Spec::select>("select", "one SELECT statement",
+                        "republish, http, kafka: it is run for each message, and each row is sent.",
+                        IsGiven)
+        .Usually("required for republish"),
+    Text<&Spec::publish_to>("publish_to", "a list of topic filters",
+                            "republish: a row for any other topic makes its message a dead letter.",
+                            IsGiven)
+        .Usually("required for republish"),
+    Number<&Spec::delay_ms>("delay", Unit::kMilliseconds, {0, 2'592'000'000},
+                            "republish: each message waits so long after it was received. It "
+                            "switches `queue_qos0` on."),
 };
 
 // By connectors::Type.
@@ -148,12 +159,13 @@ constexpr FieldNames kFieldsOfType[] = {
      "clean_session outgoing_retain max_rate timeout queue_qos0"},
     {"url from",
      "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher "
-     "queue_qos0"},
+     "queue_qos0 select"},
     {"brokers from topic",
-     "max_refusals qos headers properties key payload publisher timeout queue_qos0"},
+     "max_refusals qos headers properties key payload publisher timeout queue_qos0 select"},
     {"brokers from topic group", "qos properties payload retain"},
     {"url from",
      "max_refusals qos username password batch concurrency timeout sql table publisher queue_qos0"},
+    {"from select publish_to", "qos queue_qos0 delay"},
 };
 constexpr const char* kFieldsOfAll = "name type window ca_file cert_file key_file";
 
@@ -176,6 +188,7 @@ std::string_view DefaultOfType(const Field& field, const void* record) {
   const bool lines = spec.format == connectors::Format::kLines;
   if (field.name == "max_refusals" && (postgres || lines)) return "unlimited";
   if (field.name == "timeout" && spec.type == connectors::Type::kKafka) return "5m";
+  if (field.name == "queue_qos0" && spec.delay_ms > 0) return "true";
   if (field.name == "window" && lines) return "60000";
   if (field.name == "batch" && lines) return "5000";
   if (field.name == "batch" && postgres) return "500";

@@ -260,6 +260,9 @@ constexpr Field kKeys[] = {
     Records("bans", kMaps, &kBans, "Clients that may not connect, see below.").Reloads(),
     Records("stamps", kMaps, &kStamps,
             "Topics whose messages say who published them and when, see below."),
+    Records("checks", kMaps, &kChecks,
+            "Conditions that the messages of some topics must meet, see below.")
+        .Reloads(),
     Records("topic_limits", kMaps, &kTopicLimits,
             "How much clients may publish to some topics, see below."),
     Records(

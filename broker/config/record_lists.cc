@@ -9,6 +9,7 @@
 #include "broker/base/typed_text.h"
 #include "broker/config/cluster_peers.h"
 #include "broker/routing/topic.h"
+#include "broker/rules/checks.h"
 #include "broker/session/queue_ids.h"
 #include "broker/stamps/stamps.h"
 
@@ -263,6 +264,24 @@ constexpr Field kStampFields[] = {
                            "The stamps to add.", AreStamps),
 };
 
+bool IsCheckFilter(std::string_view text) {
+  return IsTopicFilter(text) && auth::ClientMayPublishTo(text);
+}
+
+constexpr Field kCheckFields[] = {
+    Text<&PayloadCheck::name>("name", kNodeIdAllowed, "Names it in logs and metrics.", IsNodeId)
+        .Usually("required"),
+    Text<&PayloadCheck::topics>(
+        "topics", "a list of topic filters, none for the broker's own topics",
+        "A message must pass all checks that match its topic.", IsCheckFilter)
+        .Usually("required"),
+    Text<&PayloadCheck::require>("require", "an SQL condition",
+                                 "A message fails unless it is true.", IsGiven)
+        .Usually("required"),
+    Word<&PayloadCheck::refuses>("action", rules::kCheckActions,
+                                 "With count, a message that fails is delivered all the same."),
+};
+
 constexpr Field kTopicLimitFields[] = {
     Text<&TopicLimit::filter>("filter", "a topic filter",
                               "Which topics; + and # as in a subscription.", IsTopicFilter)
@@ -340,6 +359,7 @@ constinit const RecordList kAuthenticators =
 constinit const RecordList kBans =
     ListOf<&Config::bans>(kBanFields, "a map with one of the first three of these");
 constinit const RecordList kReceipts = ListOf<&Config::receipts>(kReceiptFields, "a map of these");
+constinit const RecordList kChecks = ListOf<&Config::checks>(kCheckFields, "a map of these");
 constinit const RecordList kStamps = ListOf<&Config::stamps>(kStampFields, "a map of these");
 constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");

@@ -17,6 +17,7 @@ extern const RecordList kConnectors;  // in connector_fields.cc
 extern const RecordList kBans;
 extern const RecordList kReceipts;
 extern const RecordList kStamps;
+extern const RecordList kChecks;
 extern const RecordList kTopicLimits;
 extern const RecordList kDeclaredQueues;
 extern const RecordList kQueueRules;

@@ -117,7 +117,8 @@ class Reader {
                                     "' is not for the type " + Text(map["type"]));
       }
     }
-    if (lines_ != nullptr && list.use != nullptr) (*lines_)[name] = map.Mark().line + 1;
+    if (lines_ != nullptr && (list.use != nullptr || name.starts_with("checks[")))
+      (*lines_)[name] = map.Mark().line + 1;
   }
 
   // A field may stand behind the '?' of the URL or in the map; in both only with one value.
@@ -167,6 +168,7 @@ class Reader {
               const std::string& text) {
     const std::string key = At(value) + ": key '" + name + "'";
     const bool connector = name.starts_with("connectors[");
+    if (IsOneOf(field.name, {"select", "require"})) return true;
     if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers", "sql"}))
       return true;
     const std::string rest = connector ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
@@ -190,7 +192,7 @@ class Reader {
         ReviewRestriction(name.substr(0, name.find(']')) + "]." + part, part, value, given);
     }
     const bool has_star = text.find("/*") != text.npos || text.starts_with("*/");
-    if (has_star && IsOneOf(field.name, {"filter", "from", "topics"}))
+    if (has_star && IsOneOf(field.name, {"filter", "from", "topics", "publish_to"}))
       problems_->warnings.push_back(key + " has '*', which is no wildcard; use + or #");
     if (text.find(", ") != text.npos &&
         IsOneOf(field.name, {"origins", "admin.tls.client_roles", "shared_subscriptions.groups"}))

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/utf8.h"
+#include "broker/mqtt/wire.h"
+
 namespace skein::connectors {
 
 using mqtt::PacketType;
@@ -71,6 +74,7 @@ void Client::Fail(Result why) {
 }
 
 void Client::Tick(TimeMs now) {
+  ticked_at_ = now;
   if (state_ == State::kConnecting && now - heard_at_ > kConnackMs)
     return Fail({Verdict::kLater, "no answer to CONNECT"});
   if (!connected() || keep_alive_ms_ == 0) return;
@@ -232,7 +236,8 @@ void Client::SendUnsent() {
     unsent_.pop_front();
     const Qos qos = std::min(message->qos(), Qos::kAtLeastOnce);
     mqtt::PublishShape shape{version_, false, qos, message->retain(), NextId()};
-    if (message->has_expiry()) shape.expiry_left = message->expiry_left(heard_at_);
+    if (message->has_expiry())
+      shape.expiry_left = message->expiry_left(std::max(heard_at_, ticked_at_));
     Forward(*message, shape);
     if (qos == Qos::kAtMostOnce) {
       done(ReasonCode::kSuccess);
@@ -246,6 +251,20 @@ void Client::Acknowledge(PacketType type, PacketId id) {
   if (!connected()) return;
   char packet[mqtt::kMaxAckSize];
   output_.append(packet, mqtt::EncodeAck(type, id, ReasonCode::kSuccess, version_, packet));
+}
+
+void Client::AcknowledgeWithText(PacketId id, std::string_view text) {
+  if (!connected()) return;
+  constexpr size_t kLongestText = 120;  // so that both lengths take one byte
+  text = text.substr(0, kLongestText);
+  while (!mqtt::IsUtf8(text))
+    text.remove_suffix(1);
+  const size_t property_bytes = 3 + text.size();
+  const auto byte = [](auto value) { return static_cast<char>(value); };
+  output_.append({byte(byte(PacketType::kPuback) << 4), byte(4 + property_bytes)});
+  output_.append({byte(id >> 8), byte(id), byte(ReasonCode::kSuccess)});
+  output_.append({byte(property_bytes), byte(PropertyId::kReasonString)});
+  mqtt::wire::AddBinary(&output_, text);
 }
 
 }  // namespace skein::connectors

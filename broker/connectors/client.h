@@ -60,6 +60,8 @@ class Client {
   // QoS 0 or 1, in order, within the server's Receive Maximum.
   void Publish(mqtt::MessagePtr message, OnAnswer done);
   void Acknowledge(mqtt::PacketType type, PacketId id);
+  // A PUBACK of MQTT 5 with the start of `text` as its Reason String, which traces show.
+  void AcknowledgeWithText(PacketId id, std::string_view text);
   // Sends PINGREQ, and returns its number on this connection, from 1.
   uint64_t Ping();
   uint64_t next_ping() const { return pings_ + 1; }
@@ -109,6 +111,7 @@ class Client {
   mqtt::Publish publish_;  // the packet at hand
   TimeMs keep_alive_ms_ = 0;
   TimeMs heard_at_ = 0;
+  TimeMs ticked_at_ = 0;
   TimeMs pinged_at_ = 0;
   uint64_t pings_ = 0;
   uint64_t pongs_ = 0;

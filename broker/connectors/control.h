@@ -48,6 +48,8 @@ struct Status {
   std::string sql = {};
   std::string table = {};
   bool queue_qos0 = false;
+  std::string select = {};
+  Lines publish_to = {};
 };
 
 // What a connector that is running has to tell all the same; empty: nothing.
@@ -62,7 +64,7 @@ inline std::string_view WarningOf(const Status& status) {
 struct Trial {
   Result result;
   std::optional<uint64_t> rows = {};     // of a database
-  std::optional<std::string> body = {};  // that a webhook would send
+  std::optional<std::string> body = {};  // that a webhook would send, or a rule's rows
   std::vector<std::string> warnings = {};
 };
 

@@ -3,12 +3,15 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "broker/mqtt/message.h"
 
 namespace skein::connectors {
+
+struct RowSource;
 
 struct Delivery {
   mqtt::MessagePtr message;  // with the QoS and the RETAIN flag that it came with
@@ -21,6 +24,9 @@ struct Delivery {
   uint64_t id_salt = 0;      // sets its id apart from those of other connectors, see IdOf()
 
   uint64_t doubted_since = 0;  // the number of a request, see Blame::Doubt(); 0: not in doubt
+
+  uint32_t row = 0;                        // from 1, if a Rule has made it
+  std::shared_ptr<RowSource> source = {};  // see Selection
 };
 
 // In the order of how much an operator has to care.
@@ -55,7 +61,9 @@ enum class Outcome : uint8_t {
   kDead,
   kDropped,  // QoS 0 that found no room
   kExpired,
-  kFiltered,  // by a bridge: it fits no pattern, has come round, or the other side retains it
+  // By a bridge: it fits no pattern, has come round, or the other side retains it. By a rule: no
+  // row.
+  kFiltered,
 };
 inline constexpr std::array<std::string_view, 7> kOutcomeNames = {
     "sent", "received", "retried", "dead", "dropped", "expired", "filtered"};

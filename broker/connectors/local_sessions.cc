@@ -38,6 +38,14 @@ std::string DeadIdOf(const std::string& connector) {
   return QueueIdOf(connector) + "/dead";
 }
 
+std::vector<mqtt::SubscribeEntry> SubscriptionsOf(const Spec& spec) {
+  std::vector<mqtt::SubscribeEntry> entries;
+  for (const std::string& filter : spec.from)
+    entries.push_back(
+        {.filter = filter, .qos = spec.qos, .retain_as_published = true, .retain_handling = 2});
+  return entries;
+}
+
 const char* ObjectionToTopic(std::string_view topic) {
   if (topic.empty() || topic.size() > UINT16_MAX) return "the topic is empty or too long";
   const mqtt::TextScan scan = mqtt::ScanText(topic);

@@ -22,6 +22,8 @@ namespace skein::connectors {
 
 std::string QueueIdOf(const std::string& connector);
 std::string DeadIdOf(const std::string& connector);
+// To the filters in `from`; views into the spec.
+std::vector<mqtt::SubscribeEntry> SubscriptionsOf(const Spec& spec);
 
 // What the broker knows of a session.
 struct SessionFacts {

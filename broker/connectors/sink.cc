@@ -24,6 +24,7 @@ Sink::Sink(const Spec& spec, LocalSessions* local, std::vector<std::unique_ptr<C
       batch_(batch),
       lanes_(channels.size()),
       blame_(spec, Sink::Subscriptions()) {
+  if (!spec.select.empty()) selection_ = std::make_unique<Selection>(spec, local);
   for (size_t i = 0; i < lanes_.size(); ++i) {
     lanes_[i].channel = std::move(channels[i]);
     lanes_[i].batch = batch;
@@ -37,16 +38,17 @@ Sink::~Sink() {
 }
 
 std::vector<mqtt::SubscribeEntry> Sink::Subscriptions() const {
-  std::vector<mqtt::SubscribeEntry> entries;
-  for (const std::string& filter : spec_.from)
-    entries.push_back(
-        {.filter = filter, .qos = spec_.qos, .retain_as_published = true, .retain_handling = 2});
-  return entries;
+  return SubscriptionsOf(spec_);
 }
 
 void Sink::OnDelivery(Delivery delivery) {
+  if (selection_) return selection_->Add(std::move(delivery));
   if (delivery.packet_id == 0 && bytes_ >= kMaxHeldQos0Bytes)
     return local_.tally().Add(Outcome::kDropped);
+  Enqueue(std::move(delivery));
+}
+
+void Sink::Enqueue(Delivery delivery) {
   bytes_ += delivery.message->cost();
   const std::string_view topic = delivery.message->topic();
   Lane& lane = lanes_[std::hash<std::string_view>()(topic) % lanes_.size()];
@@ -64,10 +66,12 @@ bool Sink::Run(TimeMs now, bool sending) {
     if (auto results = lane.channel->TakeResults()) OnResults(&lane, *std::move(results), now);
   }
   if (!sending || now < paused_until_) return false;
+  for (Delivery& row : selection_ ? selection_->TakeRows(now) : Batch())
+    Enqueue(std::move(row));
   for (Lane& lane : lanes_) {
     if (lane.under_way.empty() && lane.backoff.Over(now)) Send(&lane, now);
   }
-  return false;
+  return selection_ && selection_->HasWork(now);
 }
 
 // --- sending ---
@@ -346,11 +350,16 @@ void Sink::BuryFirst(Lane* lane, Suspects::iterator suspect, std::string_view wh
 }
 
 void Sink::Bury(const Delivery& delivery, std::string_view why) {
+  if (selection_) {
+    bytes_ -= delivery.message->cost();
+    return selection_->Finish(delivery, why.empty() ? "refused" : why);
+  }
   local_.dead_letters().Add(delivery, why, [this, delivery] { Finish(delivery); });
 }
 
 void Sink::Finish(const Delivery& delivery) {
   bytes_ -= delivery.message->cost();
+  if (selection_) return selection_->Finish(delivery);
   if (delivery.packet_id != 0)
     local_.queue().Acknowledge(mqtt::PacketType::kPuback, delivery.packet_id);
 }
@@ -394,7 +403,7 @@ void Sink::SkipBatch(Lane* lane) {
 }
 
 uint64_t Sink::CountHeldQos0() const {
-  uint64_t count = 0;
+  uint64_t count = selection_ ? selection_->CountWaitingQos0() : 0;
   const auto add = [&count](const auto& messages) {
     count += static_cast<uint64_t>(std::ranges::count(messages, 0, &Delivery::packet_id));
   };
@@ -409,6 +418,7 @@ uint64_t Sink::CountHeldQos0() const {
 
 Worker::Standing Sink::Look(TimeMs now) const {
   Standing standing;
+  if (selection_) standing.oldest = selection_->due_at();
   const auto note = [&standing](const auto& messages, const Result& trouble) {
     if (trouble.verdict > standing.trouble.verdict) standing.trouble = trouble;
     if (!messages.empty())

@@ -19,6 +19,7 @@
 #include "broker/connectors/backoff.h"
 #include "broker/connectors/blame.h"
 #include "broker/connectors/local_sessions.h"
+#include "broker/connectors/selection.h"
 #include "broker/connectors/target.h"
 #include "broker/connectors/worker.h"
 
@@ -80,6 +81,7 @@ class Sink final : public Worker {
     }
   };
 
+  void Enqueue(Delivery delivery);
   void Send(Lane* lane, TimeMs now);
   void SendBatch(Lane* lane, TimeMs now);
   void ProbeNextSuspect(Lane* lane, TimeMs now);
@@ -113,6 +115,7 @@ class Sink final : public Worker {
   const size_t batch_;
   std::vector<Lane> lanes_;
   Blame blame_;
+  std::unique_ptr<Selection> selection_;  // with `select`; the lanes then hold rows
   bool sending_ = false;
   TimeMs paused_until_ = 0;  // by the target's Retry-After
   size_t bytes_ = 0;

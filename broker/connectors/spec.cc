@@ -39,6 +39,9 @@ bool WantsOrigin(const Spec& spec) {
     return parsed.ok() && parsed->names_origin();
   };
   if (spec.type == Type::kKafkaConsumer) return false;
+  if (spec.type == Type::kRepublish || Mentions(spec.select, "client_id") ||
+      Mentions(spec.select, "username"))
+    return true;
   return spec.publisher || Mentions(spec.sql, "client_id") || Mentions(spec.sql, "username") ||
          names_it(spec.topic) || names_it(spec.key) || names_it(spec.payload) ||
          (spec.type == Type::kKafka && absl::c_any_of(spec.headers, names_it));

@@ -18,9 +18,9 @@
 
 namespace skein::connectors {
 
-enum class Type : uint8_t { kMqtt, kHttp, kKafka, kKafkaConsumer, kPostgres };
-inline constexpr std::array<std::string_view, 5> kTypeNames = {"mqtt", "http", "kafka",
-                                                               "kafka_consumer", "postgres"};
+enum class Type : uint8_t { kMqtt, kHttp, kKafka, kKafkaConsumer, kPostgres, kRepublish };
+inline constexpr std::array<std::string_view, 6> kTypeNames = {
+    "mqtt", "http", "kafka", "kafka_consumer", "postgres", "republish"};
 
 // The body of a webhook's request.
 enum class Format : uint8_t { kJson, kRaw, kLines };
@@ -81,13 +81,17 @@ struct Spec {
   std::string table;
   bool publisher = false;
 
+  std::string select;
+  Lines publish_to;
+  uint32_t delay_ms = 0;
+
   std::vector<std::string> secrets;  // what ResolveSecrets() has put into the fields above
 
   bool operator==(const Spec&) const = default;
 };
 
 // Whether the connector asks for the client id and the user name of publishers: by `publisher`, or
-// by naming them in a template or in its statement.
+// by naming them in a template or in its statement. A republisher needs them to end loops.
 bool WantsOrigin(const Spec& spec);
 // The topic filters of all that do.
 std::vector<std::string> OriginFilters(const std::vector<Spec>& specs);

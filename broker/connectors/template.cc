@@ -26,7 +26,8 @@ std::optional<std::string> LevelOf(std::string_view topic, size_t level) {
 int64_t NanosOf(const Delivery& delivery) {
   constexpr uint64_t kMillion = 1'000'000;
   const bool queued = delivery.sequence <= INT64_MAX;
-  const uint64_t place = queued ? delivery.sequence : kMillion / 2 - delivery.sequence;
+  uint64_t place = queued ? delivery.sequence : kMillion / 2 - delivery.sequence;
+  place += uint64_t{1'000} * delivery.row;  // the rows of one message differ, too
   return static_cast<int64_t>(static_cast<uint64_t>(delivery.message->received_at()) * kMillion +
                               place % kMillion);
 }
@@ -70,8 +71,10 @@ std::string IdOf(const Delivery& delivery) {
   // The numbers of QoS 0 count down from 2^64; its ids rise, above those of the queue.
   const bool mirrored = delivery.id_salt != 0 && delivery.sequence > INT64_MAX;
   const uint64_t place = mirrored ? delivery.sequence ^ uint64_t { INT64_MAX } : delivery.sequence;
-  return absl::StrCat(absl::Hex(high, absl::kZeroPad16),
-                      absl::Hex(first + place, absl::kZeroPad16));
+  std::string id =
+      absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(first + place, absl::kZeroPad16));
+  if (delivery.row > 0) absl::StrAppend(&id, "-", delivery.row);
+  return id;
 }
 
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name) {

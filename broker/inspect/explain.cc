@@ -61,6 +61,7 @@ bool Explain::Step(const ShardState& state) {
     std::string stamped;
     stamps.Apply({query_.publisher, result_.publisher.user_name}, &init, &stamped, nullptr);
     result_.stamps = stamps.PropertiesFor(query_.topic);
+    result_.checks = state.env.checks.ChecksOf(query_.topic);
     message_ = mqtt::Message::Make(init);
     Receivers(state);
     if (Speaks(state)) OutOfReach(state);

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,7 @@
 #include "broker/mqtt/message.h"
 #include "broker/retained/retained_store.h"
 #include "broker/routing/subscription_table.h"
+#include "broker/rules/checks.h"
 #include "broker/session/session.h"
 #include "broker/topology/mail.h"
 
@@ -43,6 +45,7 @@ struct ExplainQuery {
   bool as_publisher = false;
   // The client is judged only as a subscriber, and `topic` may be a filter.
   bool subscribes = false;
+  std::optional<std::string> payload = {};  // for checks and rules, which the admin API runs
 };
 
 enum class Would : uint8_t { kDeliver, kQueue, kDrop };
@@ -90,6 +93,7 @@ struct Explanation {
   bool truncated = false;  // there are more
   bool retained = false;
   std::vector<std::string> stamps = {};  // the names of their user properties
+  rules::Checks checks = {};
 };
 
 class Explain {

@@ -1,4 +1,5 @@
 #include "broker/inspect/operator_desk.h"
+#include "broker/publish/payload_checks.h"
 
 #include <algorithm>
 #include <utility>
@@ -38,6 +39,8 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
 }
 
 std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr message) {
+  if (const auto verdict = publish::RunChecks(env_, {message->ToInit()}); verdict.refused)
+    return std::make_shared<Sent>(Sent{.failed_check = verdict.why});
   if (env_.options.stamps.Cover(message->topic())) {
     mqtt::Message::Init init = message->ToInit();
     std::string stamped;

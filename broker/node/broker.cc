@@ -60,6 +60,7 @@ absl::Status Broker::Start() {
   }
   SetQueueRules(options_.queue_rules);
   SetOriginFilters(options_.origin_filters);
+  SetChecks(options_.checks);
   if (ports_.rules != nullptr) SetRules(ports_.rules);
   for (auto& shard : shared_.shards)
     threads_.emplace_back([runner = shard.get()] { runner->Run(); });
@@ -96,6 +97,17 @@ void Broker::SetQueueRules(const QueueRules& rules) {
 void Broker::SetOriginFilters(const std::vector<std::string>& filters) {
   for (auto& shard : shared_.shards)
     shard->inbox().SetOriginFilters(filters);
+}
+
+void Broker::SetChecks(rules::Checks checks) {
+  for (const rules::Check& old : checks_.Get()) {
+    for (rules::Check& check : checks) {
+      if (check.name == old.name && check.refuses == old.refuses) check.failures = old.failures;
+    }
+  }
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetChecks(checks);
+  checks_.Set(std::move(checks));
 }
 
 void Broker::Stop() {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "broker/base/mutex.h"
 #include "broker/inspect/census.h"
 #include "broker/node/shard.h"
 
@@ -30,6 +31,7 @@ struct BrokerOptions : CommonOptions {
   bool has_users = false;  // some listener has an authenticator
   QueueRules queue_rules;
   std::vector<std::string> origin_filters;  // see broker/publish/origins.h
+  rules::Checks checks;
   std::vector<BrokerListener> listeners;
 };
 
@@ -68,8 +70,11 @@ class Broker {
   void SetQueueRules(const QueueRules& rules);
   // The same for BrokerOptions::origin_filters.
   void SetOriginFilters(const std::vector<std::string>& filters);
+  // The same for checks. A check keeps its counter as long as its name and action stay.
+  void SetChecks(rules::Checks checks);
 
   // Any thread.
+  rules::Checks checks() const { return checks_.Get(); }
   TimeMs Now() const { return shared_.clock.Now(); }
   int64_t NowMicros() const { return shared_.clock.NowMicros(); }
 
@@ -142,6 +147,7 @@ class Broker {
   BrokerPorts ports_;
   BrokerShared shared_;
   std::vector<std::unique_ptr<session::SessionStore>> stores_;
+  Guarded<rules::Checks> checks_;
   std::vector<std::thread> threads_;
 };
 

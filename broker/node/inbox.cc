@@ -40,6 +40,10 @@ void Inbox::SetOriginFilters(std::vector<std::string> filters) {
   Put([&](Contents* contents) { contents->origin_filters = std::move(filters); });
 }
 
+void Inbox::SetChecks(rules::Checks checks) {
+  Put([&](Contents* contents) { contents->checks = std::move(checks); });
+}
+
 Inbox::Contents Inbox::Take(bool peer_events) {
   MutexLock lock(mutex_);
   Contents taken = std::exchange(contents_, {});

@@ -22,6 +22,7 @@
 #include "broker/base/queue_rule.h"
 #include "broker/net/event_loop.h"
 #include "broker/retained/sys_topics.h"
+#include "broker/rules/checks.h"
 #include "broker/shard/connection.h"
 #include "broker/topology/peers.h"
 
@@ -41,6 +42,7 @@ class Inbox {
     std::optional<std::shared_ptr<const auth::AccessRules>> rules;
     std::optional<QueueRules> queue_rules;                   // others than before
     std::optional<std::vector<std::string>> origin_filters;  // others than before
+    std::optional<rules::Checks> checks;
     bool users_changed = false;
     std::vector<AuthAnswer> auth_answers;
     std::vector<net::Fd> connectors;  // their new connections
@@ -58,6 +60,7 @@ class Inbox {
   // They hold when the access rules do that are set next.
   void SetQueueRules(QueueRules rules);
   void SetOriginFilters(std::vector<std::string> filters);
+  void SetChecks(rules::Checks checks);
   // Until the running shard goes by what SetRules() gave it last.
   void AwaitRules() { rules_waiting_.wait(true); }
   // Bytes that peers brought and the shard has not handled yet.

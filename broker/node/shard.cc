@@ -193,6 +193,7 @@ void Shard::TakeMail() {
 void Shard::TakeInbox() {
   if (inbox_.empty()) return;
   Inbox::Contents contents = inbox_.Take(core_.loaded());
+  if (contents.checks) core_.state().env.checks.Set(*contents.checks);
   if (contents.origin_filters) core_.SetOriginFilters(*std::move(contents.origin_filters));
   if (!contents.peer_events.empty()) core_.SetNow(shared_.clock.NowMicros());
   for (PeerEvent& event : contents.peer_events) {

@@ -31,8 +31,9 @@ inline mqtt::Origin OriginFor(const Env& env, std::string_view topic, bool retai
 inline mqtt::MessagePtr WithOrigin(const Env& env, mqtt::MessagePtr will,
                                    std::string_view client_id, std::string_view user_name) {
   if (will->has_origin() || will->from_broker()) return will;
-  if (env.options.stamps.Cover(will->topic()) && env.ClusterVersion() >= kOriginVersion)
-    return will->From({client_id, user_name});  // it is stamped when it is published
+  const bool covered = env.options.stamps.Cover(will->topic()) || env.checks.Covers(will->topic());
+  if (covered && env.ClusterVersion() >= kOriginVersion)
+    return will->From({client_id, user_name});  // it is stamped and checked when it is published
   const mqtt::Origin origin = OriginFor(env, will->topic(), will->retain(), client_id, user_name);
   return origin.known() ? will->From(origin) : will;
 }

@@ -8,6 +8,7 @@
 #include "broker/clients/edge_permits.h"
 #include "broker/publish/message_init.h"
 #include "broker/publish/origins.h"
+#include "broker/publish/payload_checks.h"
 #include "broker/publish/publish_checks.h"
 
 namespace skein::shard::publish {
@@ -133,7 +134,20 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
                   "the payload is not the UTF-8 it says it is");
     return false;
   }
-  return true;
+  return !env_.checks.any() || PassesChecks(connection, session);
+}
+
+[[gnu::noinline]] bool PublishHandler::PassesChecks(Connection& connection,
+                                                    const Session& session) {
+  const mqtt::Origin publisher{session::PartitionKey(session.client_id()), session.user_name()};
+  const rules::Checker::Verdict verdict =
+      RunChecks(env_, {InitOf(publish_, env_.now, &scratch_), publisher});
+  if (verdict.refused) {
+    RefusePublish(connection, ReasonCode::kPayloadFormatInvalid, verdict.why.c_str());
+  } else if (!verdict.failed.empty() && tracing_.on()) {
+    Trace(connection, session, trace::Step::kAllowed, "only counted: " + verdict.why);
+  }
+  return !verdict.refused;
 }
 
 void PublishHandler::RefuseFlood(Connection& connection) {

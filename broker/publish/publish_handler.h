@@ -62,6 +62,7 @@ class PublishHandler final : public Module,
   // False: the connection has been closed.
   bool ResolveAlias(Connection& connection);
   bool Accept(Connection& connection, session::Session& session);
+  bool PassesChecks(Connection& connection, const session::Session& session);
   bool AcceptRepeated(Connection& connection, session::Session& session);
   // Where there is little room. False: the message has been refused, and nobody has been given it.
   bool HasRoomFor(Connection& connection, session::Session& session);

@@ -15,6 +15,7 @@
 #include "broker/base/stats.h"
 #include "broker/retained/retained_store.h"
 #include "broker/retained/sys_topics.h"
+#include "broker/rules/checks.h"
 #include "broker/session/store.h"
 #include "broker/shard/client_log.h"
 #include "broker/shard/connection.h"
@@ -132,6 +133,7 @@ struct Env {
   ShardStats& stats;
   ClientLog client_log;
   std::vector<std::string> origin_filters;  // see broker/publish/origins.h
+  rules::Checker checks;
 
   TimeMs now;                 // of the event being handled
   int64_t now_micros = 0;     // the same time, for latencies

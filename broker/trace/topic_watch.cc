@@ -21,13 +21,14 @@ size_t WatchedBytes(const WatchedTopic& topic) {
 
 }  // namespace
 
-void TopicWatch::Add(const mqtt::Message& message, TimeMs now, std::string_view client_id) {
+void TopicWatch::Add(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+                     size_t payload_bytes) {
   WatchedMessage watched{0,
                          now,
                          message.qos(),
                          message.retain(),
                          message.payload().size(),
-                         std::string(message.payload().substr(0, kPayloadBytes))};
+                         std::string(message.payload().substr(0, payload_bytes))};
   watched.client_id = client_id;
   if (message.properties().size() <= kPayloadBytes) watched.properties = message.properties();
   watched.expiry_seconds = message.expiry_seconds();

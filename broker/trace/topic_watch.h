@@ -51,13 +51,16 @@ class TopicWatch {
  public:
   static constexpr size_t kMessagesATopic = 5;
   static constexpr size_t kPayloadBytes = 1'024;
+  // If the filter has no wildcard. A rule can then be tried on the whole message.
+  static constexpr size_t kOneTopicPayloadBytes = 64u << 10;
   // One Read() may return this much, and the result has to fit into an answer to another node.
   static constexpr size_t kMaxBytes = 4u << 20;
 
   // Numbers begin above those of any earlier watch, so a reader's `after` stays valid.
   explicit TopicWatch(TimeMs now) : last_(static_cast<uint64_t>(now) << 16) {}
 
-  void Add(const mqtt::Message& message, TimeMs now, std::string_view client_id = {});
+  void Add(const mqtt::Message& message, TimeMs now, std::string_view client_id = {},
+           size_t payload_bytes = kPayloadBytes);
   // The topics that have messages with a number above `after`, with only those messages.
   TopicChanges Read(uint64_t after) const;
 

@@ -93,7 +93,9 @@ void Tracer::Published(TimeMs now, const mqtt::Message& message) {
     if (target.watch != nullptr && now < target.ends_at &&
         routing::TopicMatchesFilter(message.topic(), target.filter))
       target.watch->Add(message, now,
-                        publisher != nullptr ? *publisher : message.origin().client_id);
+                        publisher != nullptr ? *publisher : message.origin().client_id,
+                        target.filter == message.topic() ? TopicWatch::kOneTopicPayloadBytes
+                                                         : TopicWatch::kPayloadBytes);
   }
 }
 

@@ -31,6 +31,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddMessageCommands(app, commands);
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);
+  AddRuleCommands(app, commands);
   AddSettingsCommands(app, commands);
   AddUserCommands(app, commands);
   AddTraceCommands(app, commands);

@@ -1,4 +1,4 @@
-// `skeinmqctl retained`, `publish` and `connectors`; see admin_command.h.
+// `skeinmqctl retained`, `publish`, `connectors` and `rules`; see admin_command.h.
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -13,6 +13,7 @@
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/rule_trials.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
@@ -35,6 +36,13 @@ struct PublishOptions {
 struct TrialOptions {
   PublishOptions message;
   std::string client_id, user_name;
+};
+
+struct SqlTrialOptions : TrialOptions {
+  std::string select, require;
+  std::vector<std::string> publish_to;
+  std::string live;  // a topic filter
+  uint32_t seconds = 60;
 };
 
 struct ConnectorOrder {
@@ -222,6 +230,33 @@ int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& t
   return result == "sent" ? kExitOk : kExitProblem;
 }
 
+int TrySql(AskedNode& node, const SqlTrialOptions& trial) {
+  if (trial.select.empty() == trial.require.empty() ||
+      trial.live.empty() == trial.message.topic.empty())
+    return node.Fail("give either --select or --require, and either --topic or --live", kExitUsage);
+  const std::optional<std::string> payload = PayloadOf(node, trial.message);
+  if (!payload) return node.code;
+  Json body = MessageBody(trial.message, *payload);
+  if (!trial.live.empty()) {
+    const std::optional<Json> live = AwaitLiveMessage(node, trial.live, trial.seconds);
+    if (!live) return node.code;
+    body = *live;
+  }
+  if (!trial.client_id.empty()) body["client_id"] = trial.client_id;
+  body["user_name"] = trial.user_name;
+  body["select"] = trial.select;
+  body["require"] = trial.require;
+  body["publish_to"] = trial.publish_to;
+  const auto answer = node.AskJson({"POST", "/api/v1/rules/try", {}, JsonText(body)});
+  if (!answer) return node.code;
+  if (node.json) {
+    node.out << JsonLine(*answer);
+  } else {
+    PrintSqlTrial(*answer, node.out);
+  }
+  return answer->value("error", OrderedJson()).is_null() ? kExitOk : kExitProblem;
+}
+
 void AddMessageOptions(CLI::App* command, PublishOptions* options) {
   auto* const message = command->add_option("--message", options->message, "The payload");
   message->type_name("TEXT");
@@ -303,6 +338,25 @@ void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
   for (const ConnectorOrder& order : kOrders)
     add(order.command, order.help,
         [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });
+}
+
+void AddRuleCommands(CLI::App* app, NodeCommands* commands) {
+  const auto trial = std::make_shared<SqlTrialOptions>();
+  CLI::App* const command =
+      commands->Add(AddGroup(app, "rules", "Rules and checks in SQL"), "try",
+                    "Run SQL on a sample or a live message; nothing is published",
+                    [trial](AskedNode& node) { return TrySql(node, *trial); });
+  AddOption(command, "--select", "SQL", &trial->select, "The statement of a rule");
+  AddOption(command, "--publish-to", "FILTER", &trial->publish_to,
+            "Topics that the rule may publish to; repeatable");
+  AddOption(command, "--require", "SQL", &trial->require, "The condition of a check");
+  AddOption(command, "--topic", "TOPIC", &trial->message.topic, "Of the sample");
+  AddMessageOptions(command, &trial->message);
+  AddOption(command, "--client", "ID", &trial->client_id, "Client id of its publisher");
+  AddOption(command, "--user", "NAME", &trial->user_name, "User name of its publisher");
+  AddOption(command, "--live", "FILTER", &trial->live, "Wait for a message on these topics")
+      ->excludes("--message", "--file");
+  AddOption(command, "--seconds", "N", &trial->seconds, "How long --live waits (default: 60)");
 }
 
 }  // namespace skein::ctl

@@ -66,6 +66,7 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands);
 void AddMessageCommands(CLI::App* app, NodeCommands* commands);
 void AddBanCommands(CLI::App* app, NodeCommands* commands);
 void AddConnectorCommands(CLI::App* app, NodeCommands* commands);
+void AddRuleCommands(CLI::App* app, NodeCommands* commands);
 void AddSettingsCommands(CLI::App* app, NodeCommands* commands);
 void AddUserCommands(CLI::App* app, NodeCommands* commands);
 void AddTraceCommands(CLI::App* app, NodeCommands* commands);

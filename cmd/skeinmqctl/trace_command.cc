@@ -15,6 +15,7 @@
 
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/rule_trials.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
@@ -29,6 +30,7 @@ struct ExplainOptions {
   bool retain = false;
   bool subscribe = false;  // the client is judged only as a subscriber
   uint32_t payload_bytes = 0;
+  std::optional<std::string> message;
   std::optional<uint32_t> limit;
 };
 
@@ -96,6 +98,7 @@ bool PrintExplanation(const Json& json, std::ostream& out, std::ostream& err) {
   if (TextOf(json, "topic").find_first_of("+#") != std::string::npos) return true;
   for (const Json& stamp : json.value("stamps", Json::array()))
     out << "stamp      " << stamp.get<std::string>() << "\n";
+  PrintRulesOfTopic(json, out);
   out << "retained   " << (json.value("retained", false) ? "a message is retained" : "nothing")
       << "\n";
   std::vector<TextRow> rows = {{"CLIENT", "NODE", "FILTER", "QOS", "STATE", "WOULD", "WHY"}};
@@ -204,6 +207,7 @@ int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
   if (options.retain) request.query.emplace_back("retain", "true");
   if (options.payload_bytes > 0)
     request.query.emplace_back("payload_bytes", std::to_string(options.payload_bytes));
+  if (options.message) request.query.emplace_back("payload", *options.message);
   if (options.limit) request.query.emplace_back("limit", std::to_string(*options.limit));
   return node.Show(
       request, [&](const Json& answer) { return PrintExplanation(answer, node.out, node.err); });
@@ -244,6 +248,8 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
   who->add_option("--qos", explain->qos, "Of the message (default: 1)")->check(CLI::Range(0, 2));
   who->add_flag("--retain", explain->retain, "It would have RETAIN set");
   who->add_option("--payload-bytes", explain->payload_bytes, "How large it would be (default: 0)");
+  who->add_option("--message", explain->message, "Run the checks and rules on this payload")
+      ->type_name("TEXT");
   who->add_option("--limit", explain->limit, "Show so many receivers (default: 100)");
 
   const auto trace = std::make_shared<TraceOptions>();

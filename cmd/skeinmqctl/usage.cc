@@ -87,6 +87,7 @@ constexpr std::string_view kExamples[] = {
     "connectors copy head-office",
     "connectors replay head-office",
     "connectors drop head-office",
+    "rules try --require 'payload_size<100' --live plant/+/telemetry",
     "config --changed",
     "reload",
     "log-level debug",

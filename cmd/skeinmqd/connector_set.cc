@@ -11,6 +11,8 @@
 #include "broker/admin/backend/shards.h"
 #include "broker/base/mask_url.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
+#include "broker/config/checks.h"
 #include "broker/connectors/io/kafka_client.h"
 #include "broker/connectors/io/workers.h"
 #include "broker/node/core.h"
@@ -20,6 +22,7 @@ namespace skein {
 namespace {
 
 std::string TargetOf(const connectors::Spec& spec) {
+  if (spec.type == connectors::Type::kRepublish) return absl::StrJoin(spec.publish_to, ",");
   return absl::StrJoin(
       spec.url.empty() ? spec.brokers : spec.url, ",",
       [](std::string* out, const std::string& url) { *out += MaskUrlAndPath(url); });
@@ -52,6 +55,7 @@ shard::ConnectorReport ReportOf(const connectors::Status& status) {
 absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::Config& config,
                                                                  const std::string& config_file,
                                                                  const config::Origins& origins) {
+  RETURN_IF_ERROR(config::ValidateChecks(config, config_file, origins));
   const auto read = [&](const std::string& name) -> absl::StatusOr<std::string> {
     if (config.secrets_dir.empty())
       return absl::InvalidArgumentError("${secret:" + name + "} needs secrets_dir");

@@ -27,7 +27,8 @@ struct PreparedConnector {
   TlsExpiry expiry;
 };
 
-// Reads their secrets and checks them. An error names file, line and field.
+// Reads their secrets and checks them, and all SQL of the configuration, that of `checks` too. An
+// error names file, line and field.
 absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::Config& config,
                                                                  const std::string& config_file,
                                                                  const config::Origins& origins);

@@ -263,6 +263,11 @@ std::vector<prometheus::MetricFamily> NodeMetrics::Collect() const {
   AddCluster(parts, &sheet);
   AddLinks(parts, &sheet);
   parts.connectors->AddMetrics(&sheet);
+  metrics::Family failures =
+      sheet.Counter("skeinmq_check_failures_total", "Messages that have failed a check.");
+  for (const rules::Check& check : parts.broker->checks())
+    failures.Set({{"check", check.name}, {"action", std::string(check.action())}},
+                 check.failures->load());
   return sheet.Take();
 }
 

@@ -15,6 +15,7 @@
 
 #include "broker/base/random.h"
 #include "broker/base/status.h"
+#include "broker/config/checks.h"
 #include "broker/config/listener_url.h"
 #include "broker/config/logging.h"
 #include "broker/connectors/io/postgres_url.h"
@@ -98,6 +99,7 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.queue_rules =
       skein::connectors::WithConnectorRules(config.queue_rules, config.connectors);
   options.origin_filters = connectors::OriginFilters(config.connectors);
+  options.checks = config::ChecksOf(config);
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
   options.presence = config.presence_events;
@@ -406,6 +408,7 @@ void Node::Reload(std::string_view why, bool by_operator) {
     broker_->SetQueueRules(skein::connectors::WithConnectorRules(reloader_.running().queue_rules,
                                                                  reloader_.running().connectors));
     broker_->SetOriginFilters(connectors::OriginFilters(reloader_.running().connectors));
+    broker_->SetChecks(config::ChecksOf(reloader_.running()));
     admin_.SetOperators(reloader_.running());
     broker_->SetRules(security_.rules());
     connectors = std::move(prepared);

@@ -13,7 +13,7 @@ import mqtt_wire as wire
 import yaml
 from admin_document import api
 from mqtt_client import DEADLINE, Client
-from persistence import Node
+from persistence import LASTING, Node
 from support.broker import program, wait_until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
@@ -89,6 +89,7 @@ class Site(Node):
 
 class Device(threading.Thread):
     """A durable session of MQTT 3.1.1 that comes back, at each of `addresses()` in turn, until its context ends."""
+    version = 4
 
     def __init__(self, addresses, client_id):
         super().__init__(daemon=True)
@@ -100,8 +101,8 @@ class Device(threading.Thread):
             attempts += 1
             known = self.addresses()
             with contextlib.suppress(OSError, AssertionError, IndexError), \
-                    contextlib.closing(Client(known[attempts % len(known)] if known else ("127.0.0.1", 1), 4)) as client:
-                self.serve(client.handshake(self.client_id, clean=False))
+                    contextlib.closing(Client(known[attempts % len(known)] if known else ("127.0.0.1", 1), self.version)) as client:
+                self.serve(client.handshake(self.client_id, clean=False, props=LASTING if self.version == 5 else []))
             time.sleep(0.05)
 
     def serve(self, client):
@@ -111,7 +112,7 @@ class Device(threading.Thread):
             if client.buffer or select.select([client.socket], [], [], 0.005)[0]:
                 if (frame := client.read_packet()) is None:
                     return
-                self.on_packet(client, wire.decode(4, *frame))
+                self.on_packet(client, wire.decode(self.version, *frame))
 
     def turn(self, client):
         pass
@@ -173,7 +174,7 @@ class Collector(Device):
         self.root, self.got, self.last, self.subscribed = root, [], {}, threading.Event()
 
     def begin(self, client):
-        client.send(wire.subscribe(4, 1, [(f"{self.root}/#", 2)]))
+        client.send(wire.subscribe(self.version, 1, [(f"{self.root}/#", 2)]))
 
     def on_packet(self, client, packet):
         if packet.kind == wire.SUBACK:

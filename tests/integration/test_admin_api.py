@@ -385,6 +385,16 @@ def test_a_temporary_backup_gives_its_files_and_no_others(node):
     api(node, "/api/v1/backup/brief", node="c", file="FORMAT", status=404)
 
 
+def test_sql_is_tried(node):
+    def tried(status=200, **fields):
+        return api(node, "/api/v1/rules/try", "POST", {"topic": "a", "payload": "%65536d" % 7, **fields}, status=status)
+    assert tried(select="SELECT number() + 1 AS payload")["rows"][0]["payload"] == "8"
+    assert tried(select="SELECT 'b' AS topic", publish_to=["c"])["result"] == "dead"
+    assert [tried(require=sql)["result"] for sql in ("topic = 'a'", "number()", "(")] == ["passed", "failed", "invalid"]
+    for wrong in ({}, {"select": 1}, {"select": "1", "require": "1"}, {"select": "1", "publish_to": [1]}):
+        tried(400, **wrong)
+
+
 def test_topics_are_watched_on_all_nodes(cluster, node, name):
     first = api(node, "/api/v1/topics", filter=f"{name}/#")
     assert first["topics"] == []

@@ -51,6 +51,15 @@ def test_the_example_of_the_documents_waits_for_its_topic(tmp_path, kafka):
                                                                                ("k", b"v")]
 
 
+def test_select_makes_a_record_of_each_row(tmp_path, kafka):
+    kafka.create("rows")
+    select = "SELECT value AS payload FROM messages, json_each(payload) WHERE value > 1"
+    with Site(tmp_path, example("kafka.md", brokers=[kafka.brokers], topic="rows", select=select)) as site:
+        site.guest().publish("fleet/21/telemetry", b"[1, 2, 3]", qos=1)
+        site.wait(sent=2)
+        assert [(each.value(), dict(each.headers())["mqtt.id"][32:]) for each in kafka.records("rows")] == [(b"2", b"-1"), (b"3", b"-2")]
+
+
 def test_the_publisher_in_key_and_headers(tmp_path, kafka):
     kafka.create("by-client")
     with Site(tmp_path, example("kafka.md", brokers=[kafka.brokers], topic="by-client", key="${client_id}", publisher=True)) as site:

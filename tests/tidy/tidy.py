@@ -42,7 +42,7 @@ MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/pa
 
 # What below a shard everybody may know.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
-                "broker/net", "broker/catalog", "broker/stamps")
+                "broker/net", "broker/catalog", "broker/stamps", "broker/rules")
 # The kernel of a shard knows no subject but by its ports. Subjects know each other, and only broker/node knows all parts.
 RETAINED_PORTS = ("broker/retained/retained_digest.h", "broker/retained/retained_store.h", "broker/retained/sys_topics.h")
 KERNEL = (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology", "broker/shard")
@@ -52,7 +52,8 @@ SUBJECTS = tuple(f"broker/{name}" for name in ("clients", "publish", "queues", "
 KEEPER_USERS = ("broker/catalog/keeper", "broker/partition", "broker/node", "broker")
 
 # A connector is a client of the broker.
-FOR_CONNECTORS = ("broker/base", "broker/mqtt", "broker/routing/topic.h", "broker/auth/topic_rules.h", "broker/session/connector_ids.h")
+FOR_CONNECTORS = ("broker/base", "broker/mqtt", "broker/routing/topic.h", "broker/auth/topic_rules.h", "broker/session/connector_ids.h",
+                  "broker/rules")
 
 # Folder -> the folders (or single headers) that it may include. A folder that is not here may include everything.
 MAY_INCLUDE = {
@@ -78,6 +79,7 @@ MAY_INCLUDE = {
     ),
     "broker/trace": ("broker/base", "broker/mqtt", "broker/routing", "broker/trace"),
     "broker/stamps": ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/stamps"),
+    "broker/rules": (*FOR_CONNECTORS, "broker/connectors/payload.h"),
     "broker/net": ("broker/base", "broker/mqtt", "broker/net"),
     "broker/topology": (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology"),
     "broker/shard": KERNEL,

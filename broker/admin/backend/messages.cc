@@ -48,6 +48,7 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
         "why");
   }
   for (const auto& each : order->sent) {
+    if (!each->failed_check.empty()) return absl::InvalidArgumentError(each->failed_check);
     if (each->refused) {
       return absl::ResourceExhaustedError(
           "it is refused: its topic is beyond a limit, the disk is nearly full, or a node with "

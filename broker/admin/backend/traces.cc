@@ -21,6 +21,7 @@ void Merge(inspect::Explanation part, inspect::Explanation* whole) {
     whole->subscriber = std::move(part.subscriber);
   }
   whole->stamps = std::move(part.stamps);
+  whole->checks = std::move(part.checks);
   whole->retained |= part.retained;
   whole->truncated |= part.truncated;
   for (inspect::ExplainRow& row : part.rows)

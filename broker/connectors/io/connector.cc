@@ -28,6 +28,8 @@ Status FirstStatus(const Spec& spec, std::string target, TimeMs now) {
   status.topics = spec.from.empty() ? spec.topics : spec.from;
   status.sql = spec.sql;
   status.table = spec.table;
+  status.select = spec.select;
+  status.publish_to = spec.publish_to;
   status.queue_qos0 = spec.queue_qos0;
   return status;
 }

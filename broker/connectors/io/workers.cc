@@ -13,6 +13,7 @@
 #include "broker/connectors/io/postgres_target.h"
 #include "broker/connectors/io/tcp_link.h"
 #include "broker/connectors/io/threaded_channel.h"
+#include "broker/connectors/republisher.h"
 #include "broker/connectors/sink.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/net/tls_transport.h"
@@ -66,12 +67,44 @@ absl::Status CheckFrom(const Spec& spec) {
   return absl::OkStatus();
 }
 
+// A webhook shows the body for each row, and other connectors the topic and the payload.
+Trial TryRule(const Spec& spec, const Delivery& delivery) {
+  const absl::StatusOr<Batch> rows = Rule(spec).Apply(delivery);
+  if (!rows.ok()) return {{Verdict::kInvalid, std::string(rows.status().message())}};
+  Trial trial{.result = {}, .rows = rows->size()};
+  std::string lines;
+  for (const Delivery& row : *rows) {
+    if (spec.type == Type::kHttp) {
+      Trial one = HttpTarget(spec).Try(row);
+      if (!one.body) return one;
+      lines += *one.body;
+    } else {
+      lines.append(row.message->topic()).append(" ").append(row.message->payload());
+    }
+    lines += '\n';
+  }
+  trial.body = std::move(lines);
+  if (rows->empty()) trial.warnings.emplace_back("`select` gives no rows for this message");
+  return trial;
+}
+
+Trial TryDelivery(const Spec& spec, const Delivery& delivery) {
+  if (!spec.select.empty()) return TryRule(spec, delivery);
+  return spec.type == Type::kPostgres ? PostgresTarget(spec).Try(delivery)
+                                      : HttpTarget(spec).Try(delivery);
+}
+
 }  // namespace
 
 absl::Status CheckSpec(const Spec& spec) {
   if (spec.cert_file.empty() != spec.key_file.empty())
     return absl::InvalidArgumentError("cert_file and key_file go together");
+  // QoS 0 would overtake the queue, and then hold up messages that are due earlier.
+  if (spec.delay_ms > 0 && !spec.queue_qos0)
+    return absl::InvalidArgumentError("delay: it needs queue_qos0");
   absl::Status status = CheckFrom(spec);
+  if (!spec.select.empty()) status.Update(Rule(spec).Check());
+  if (spec.type == Type::kRepublish) return status;
   status.Update(CheckTemplates(spec));
   const bool kafka = spec.type == Type::kKafka || spec.type == Type::kKafkaConsumer;
   if (!kafka && !(spec.ca_file + spec.cert_file).empty())
@@ -91,6 +124,7 @@ std::vector<std::string> SpecWarnings(const Spec& spec) {
 
 std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop) {
   const auto wake = [loop] { loop->Wake(); };
+  if (spec.type == Type::kRepublish) return std::make_unique<Republisher>(spec, local);
   if (spec.type == Type::kMqtt)
     return std::make_unique<Bridge>(spec, local, std::make_unique<TcpLink>(spec, loop));
   if (spec.type == Type::kKafkaConsumer)
@@ -109,13 +143,13 @@ std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::
 }
 
 absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message) {
-  if (spec.type != Type::kPostgres && spec.type != Type::kHttp)
-    return absl::FailedPreconditionError("only connectors of type postgres or http can be tried");
+  if (spec.type != Type::kPostgres && spec.type != Type::kHttp && spec.select.empty())
+    return absl::FailedPreconditionError(
+        "only connectors of type postgres or http can be tried, and those with `select`");
   spec.timeout_ms = std::min(spec.timeout_ms, kTrialMs);
   if (!WantsOrigin(spec)) message = message->From({});
   const Delivery delivery{.message = message, .id_salt = 1};
-  Trial trial = spec.type == Type::kPostgres ? PostgresTarget(spec).Try(delivery)
-                                             : HttpTarget(spec).Try(delivery);
+  Trial trial = TryDelivery(spec, delivery);
   if (!Subscribes(spec, message->topic()))
     trial.warnings.emplace_back(
         "no filter of `from` matches the topic: the connector would not get it");

@@ -1,0 +1,37 @@
+// From the connector's queue, through its rule, back into this broker.
+//
+// Purpose: a row is finished when the broker has acknowledged it. If the broker has no room, it
+// ends the connection, and the next worker gets the messages again. Thread: the connector's.
+#pragma once
+
+#include <vector>
+
+#include "broker/connectors/selection.h"
+#include "broker/connectors/worker.h"
+
+namespace skein::connectors {
+
+class Republisher final : public Worker {
+ public:
+  Republisher(const Spec& spec, LocalSessions* local)
+      : spec_(spec), local_(*local), selection_(spec, local) {}
+
+  std::vector<mqtt::SubscribeEntry> Subscriptions() const override {
+    return SubscriptionsOf(spec_);
+  }
+  void OnDelivery(Delivery delivery) override { selection_.Add(std::move(delivery)); }
+  bool Run(TimeMs now, bool sending) override;
+  bool Skip() override { return false; }
+  uint64_t CountHeldQos0() const override { return selection_.CountWaitingQos0() + open_qos0_; }
+  Standing Look(TimeMs /*now*/) const override { return {.oldest = selection_.due_at()}; }
+
+ private:
+  void Publish(const Delivery& row);
+
+  const Spec& spec_;
+  LocalSessions& local_;
+  Selection selection_;
+  uint64_t open_qos0_ = 0;  // unacknowledged rows of messages that are not in the queue
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,126 @@
+#include "broker/connectors/rule.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "broker/auth/topic_rules.h"
+#include "broker/base/status.h"
+#include "broker/connectors/bridge_routes.h"
+#include "broker/connectors/local_sessions.h"
+#include "broker/connectors/statement.h"
+#include "broker/connectors/template.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/mqtt/wire.h"
+#include "broker/routing/topic.h"
+#include "broker/session/connector_ids.h"
+
+namespace skein::connectors {
+namespace {
+
+bool IsMarkOfRule(std::string_view name, std::string_view value) {
+  return name == BridgeRoutes::kVia && session::IsConnectorId(value);
+}
+
+void AppendUnlessEmpty(mqtt::PropertyId id, std::string_view value, std::string* block) {
+  if (value.empty()) return;
+  block->push_back(static_cast<char>(id));
+  mqtt::wire::AddBinary(block, value);
+}
+
+}  // namespace
+
+Rule::Rule(const Spec& spec)
+    : spec_(spec), mark_(QueueIdOf(spec.name)), query_(rules::Query::Kind::kSelect, spec.select) {}
+
+absl::Status Rule::Check() const {
+  for (const std::string& filter : spec_.publish_to) {
+    if (!IsFilter(filter) || !auth::ClientMayPublishTo(filter))
+      return absl::InvalidArgumentError(
+          absl::StrCat("publish_to: got '", filter,
+                       "'; allowed: a topic filter, none for the broker's own topics"));
+  }
+  if (query_.status().ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("select: ", query_.status().message()));
+}
+
+// Marks count only if the last one names the publisher, so a device cannot skip a rule with them.
+Rule::Trail Rule::TrailOf(const mqtt::Message& message) const {
+  Trail trail;
+  std::string_view last;
+  std::string_view block = message.properties();
+  for (std::string_view name, value; mqtt::NextUserProperty(&block, &name, &value);) {
+    if (name == BridgeRoutes::kVia) last = value;
+    if (!IsMarkOfRule(name, value)) continue;
+    ++trail.rules;
+    trail.has_this_rule |= value == mark_;
+  }
+  const bool from_rule = session::IsConnectorId(last) && last == message.origin().client_id;
+  return from_rule || !message.has_origin() ? trail : Trail();
+}
+
+absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery) {
+  const mqtt::Message& message = *delivery.message;
+  const Trail trail = republishes() ? TrailOf(message) : Trail();
+  if (trail.has_this_rule && message.has_origin()) return Batch();
+  // Without an origin the marks may be forged, so the message is kept.
+  if (trail.has_this_rule || trail.rules >= BridgeRoutes::kMaxHops)
+    return absl::InvalidArgumentError("it has passed this rule before, or 16 others");
+  ASSIGN_OR_RETURN(const std::vector<rules::Row> rows,
+                   query_.Run({message.ToInit(), message.origin(), IdOf(delivery)}));
+  Batch made;
+  size_t bytes = 0;
+  for (const rules::Row& row : rows) {
+    mqtt::Message::Init init = message.ToInit();
+    if (row.topic) init.topic = *row.topic;
+    if (row.payload) init.payload = *row.payload;
+    init.retain = row.retain.value_or(init.retain);
+    init.qos = row.qos.value_or(init.qos);
+    RETURN_IF_ERROR(CheckRow(row, init.topic));
+    Delivery& numbered = made.emplace_back(delivery);
+    numbered.row = static_cast<uint32_t>(made.size());
+    const std::string properties = PropertiesFor(row, numbered, trail);
+    init.properties = properties;
+    numbered.message = mqtt::Message::Make(init, message.origin());
+    bytes += numbered.message->cost();
+    if (bytes > message.cost() + kMaxAddedBytes)
+      return absl::ResourceExhaustedError("the rows add more than 8 MiB to the message");
+  }
+  return made;
+}
+
+absl::Status Rule::CheckRow(const rules::Row& row, std::string_view topic) const {
+  if (const char* const objection = ObjectionToTopic(topic))
+    return absl::InvalidArgumentError(objection);
+  if (row.content_type &&
+      (row.content_type->size() > UINT16_MAX || !mqtt::IsUtf8(*row.content_type)))
+    return absl::InvalidArgumentError("the content type is too long or not UTF-8");
+  const auto matches = [topic](const std::string& filter) {
+    return routing::TopicMatchesFilter(topic, filter);
+  };
+  if (!republishes() || absl::c_any_of(spec_.publish_to, matches)) return absl::OkStatus();
+  return absl::InvalidArgumentError("the topic is outside publish_to: " + PrintableError(topic));
+}
+
+std::string Rule::PropertiesFor(const rules::Row& row, const Delivery& numbered,
+                                Trail trail) const {
+  using mqtt::PropertyId;
+  const mqtt::Properties old = mqtt::PropertiesOf(*numbered.message);
+  std::string block;
+  // These two describe the old payload.
+  if (!row.payload && old.payload_format_indicator == 1)
+    block.append({static_cast<char>(PropertyId::kPayloadFormatIndicator), 1});
+  std::string_view content_type = row.payload ? "" : old.content_type;
+  if (row.content_type) content_type = *row.content_type;
+  AppendUnlessEmpty(PropertyId::kContentType, content_type, &block);
+  AppendUnlessEmpty(PropertyId::kResponseTopic, old.response_topic, &block);
+  AppendUnlessEmpty(PropertyId::kCorrelationData, old.correlation_data, &block);
+  mqtt::ForEachUserProperty(old, [&](std::string_view name, std::string_view value) {
+    const bool replaced = name == kIdProperty || (trail.rules == 0 && IsMarkOfRule(name, value));
+    if (!republishes() || !replaced) mqtt::AppendUserProperty(name, value, &block);
+  });
+  if (!republishes()) return block;
+  mqtt::AppendUserProperty(kIdProperty, IdOf(numbered), &block);
+  mqtt::AppendUserProperty(BridgeRoutes::kVia, mark_, &block);
+  return block;
+}
+
+}  // namespace skein::connectors

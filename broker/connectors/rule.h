@@ -1,0 +1,48 @@
+// What a connector's `select` makes of one message (docs/rules.md).
+//
+// Purpose: turns the rows of a rules::Query into messages. For `type: republish` it also keeps
+// them inside `publish_to`, gives each an id, and ends loops. Thread: one at a time. Limits: those
+// of the query, and kMaxAddedBytes.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "broker/connectors/spec.h"
+#include "broker/connectors/target.h"
+#include "broker/rules/query.h"
+
+namespace skein::connectors {
+
+class Rule {
+ public:
+  static constexpr std::string_view kIdProperty = "skeinmq-id";
+  // So much larger than their message may its rows be together.
+  static constexpr size_t kMaxAddedBytes = 8u << 20;
+
+  // `spec` outlives the rule.
+  explicit Rule(const Spec& spec);
+
+  // A mistake in `select` or `publish_to`. The error begins with the field.
+  absl::Status Check() const;
+  // Returns all rows, or the reason why the message is a dead letter.
+  absl::StatusOr<Batch> Apply(const Delivery& delivery);
+
+ private:
+  // The rules that a message has come through.
+  struct Trail {
+    int rules = 0;
+    bool has_this_rule = false;
+  };
+
+  bool republishes() const { return spec_.type == Type::kRepublish; }
+  Trail TrailOf(const mqtt::Message& message) const;
+  absl::Status CheckRow(const rules::Row& row, std::string_view topic) const;
+  std::string PropertiesFor(const rules::Row& row, const Delivery& numbered, Trail trail) const;
+
+  const Spec& spec_;
+  const std::string mark_;  // its value of BridgeRoutes::kVia
+  rules::Query query_;
+};
+
+}  // namespace skein::connectors

@@ -1,0 +1,64 @@
+// Conditions that the messages of some topics must meet (docs/rules.md).
+//
+// Purpose: a message is checked where it enters the broker: in PublishHandler, EdgeRouter, Wills
+// and OperatorDesk. Thread: each shard has a Checker; the copies of a Check share its counter.
+// Limits: kMaxChecks, whose filters are searched one by one; kCheckBounds for each.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/rules/query.h"
+
+namespace skein::rules {
+
+inline constexpr size_t kMaxChecks = 100;
+inline constexpr std::array<std::string_view, 2> kCheckActions = {"count", "refuse"};
+
+struct Check {
+  std::string name;
+  std::vector<std::string> topics;
+  std::string require;
+  bool refuses = true;
+  std::shared_ptr<std::atomic<uint64_t>> failures = std::make_shared<std::atomic<uint64_t>>(0);
+
+  bool Covers(std::string_view topic) const;
+  std::string_view action() const { return kCheckActions[refuses ? 1 : 0]; }
+};
+using Checks = std::vector<Check>;
+
+// Returns why the message does not meet the condition. The deletion of a retained message meets
+// all.
+absl::Status Require(Query* condition, const Input& input);
+
+class Checker {
+ public:
+  struct Verdict {
+    std::vector<const Check*> failed;  // valid until the next Set()
+    bool refused = false;
+    std::string why;  // names a failed check; one that refuses, if there is one
+
+    void Count() const;
+  };
+
+  void Set(const Checks& checks);
+  bool any() const { return !entries_.empty(); }
+  bool Covers(std::string_view topic) const;
+  Checks ChecksOf(std::string_view topic) const;
+  // Adds the cost to *steps.
+  Verdict Judge(const Input& input, uint64_t* steps);
+
+ private:
+  struct Entry {
+    Check check;
+    std::unique_ptr<Query> condition;  // prepared for the first message
+  };
+
+  std::vector<Entry> entries_;
+};
+
+}  // namespace skein::rules

@@ -1,0 +1,372 @@
+#include "broker/rules/message_table.h"
+
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "broker/base/absl_view.h"
+#include "broker/base/base64.h"
+#include "broker/base/json_reader.h"
+#include "broker/base/json_text.h"
+#include "broker/base/status.h"
+#include "broker/base/time_text.h"
+#include "broker/connectors/payload.h"
+#include "broker/mqtt/client_codec.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/routing/topic.h"
+#include "broker/rules/budget.h"
+
+namespace skein::rules {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr size_t kParsedBytesPerStep = 8;
+constexpr unsigned kJsonSubtype = 'J';  // json_object() embeds such a text without quoting it
+
+constexpr const char* kSchema =
+    "CREATE TABLE messages (id, time, time_ms, n, topic, retain, client_id, username, "
+    "payload_size, content_type, response_topic, correlation_base64, user_properties, payload, "
+    "payload_base64, payload_bytes)";
+enum class Column : uint8_t {
+  kId,
+  kTime,
+  kTimeMs,
+  kN,
+  kTopic,
+  kRetain,
+  kClientId,
+  kUsername,
+  kPayloadSize,
+  kContentType,
+  kResponseTopic,
+  kCorrelationBase64,
+  kUserProperties,
+  kPayload,
+  kPayloadBase64,
+  kPayloadBytes,
+};
+
+// Returns false if the budget is exhausted. The statement then ends.
+bool ChargeResult(sqlite3_context* result, size_t steps) {
+  if (Budget::Charge(steps)) return true;
+  sqlite3_result_error_code(result, SQLITE_INTERRUPT);
+  return false;
+}
+
+void SetText(sqlite3_context* result, std::string_view text) {
+  if (!ChargeResult(result, text.size() / Budget::kBytesPerStep)) return;
+  sqlite3_result_text64(result, text.empty() ? "" : text.data(), text.size(), SQLITE_TRANSIENT,
+                        SQLITE_UTF8);
+}
+
+void SetTextOrNull(sqlite3_context* result, std::string_view text) {
+  if (!text.empty()) SetText(result, text);
+}
+
+void SetError(sqlite3_context* result, const absl::Status& status) {
+  sqlite3_result_error(result, std::string(status.message()).c_str(), -1);
+}
+
+std::string_view TextOf(sqlite3_value* value) {
+  const auto* const text = reinterpret_cast<const char*>(sqlite3_value_text(value));
+  return text == nullptr ? "" : std::string_view(text, sqlite3_value_bytes(value));
+}
+
+void ReadPropertyColumn(Column column, std::string_view block, sqlite3_context* result) {
+  if (block.empty() || !ChargeResult(result, block.size() / 2)) return;
+  const mqtt::MessagePtr holder = mqtt::Message::Make({.properties = block});
+  const mqtt::Properties properties = mqtt::PropertiesOf(*holder);
+  if (column == Column::kContentType) return SetTextOrNull(result, properties.content_type);
+  if (column == Column::kResponseTopic) return SetTextOrNull(result, properties.response_topic);
+  if (column == Column::kCorrelationBase64)
+    return SetTextOrNull(result, Base64(properties.correlation_data));
+  Json pairs;
+  for (std::string_view name, value; mqtt::NextUserProperty(&block, &name, &value);)
+    pairs.push_back(Json::array({name, value}));
+  if (pairs.empty()) return;
+  SetText(result, JsonText(pairs));
+  sqlite3_result_subtype(result, kJsonSubtype);
+}
+
+void ReadHeadColumn(Column column, const Input& input, sqlite3_context* result) {
+  const mqtt::Message::Init& message = input.message;
+  switch (column) {
+    case Column::kId:
+      return SetTextOrNull(result, input.id);
+    case Column::kTime:
+      return SetText(result, TimeText(message.received_at));
+    case Column::kTimeMs:
+      return sqlite3_result_int64(result, message.received_at);
+    case Column::kN:
+      return sqlite3_result_int(result, 1);
+    case Column::kTopic:
+      return SetText(result, message.topic);
+    case Column::kRetain:
+      return sqlite3_result_int(result, message.retain ? 1 : 0);
+    case Column::kClientId:
+      return SetTextOrNull(result, input.origin.client_id);
+    case Column::kUsername:
+      return SetTextOrNull(result, input.origin.user_name);
+    case Column::kPayloadSize:
+      return sqlite3_result_int64(result, std::ssize(message.payload));
+    default:
+      return ReadPropertyColumn(column, message.properties, result);
+  }
+}
+
+// --- the functions; a result that is not set is NULL ---
+
+MessageTable& TableOf(sqlite3_context* call) {
+  return *static_cast<MessageTable*>(sqlite3_user_data(call));
+}
+
+// Follows a path such as a.b[0]."PM2.5". Returns null if the value is missing.
+absl::StatusOr<const Json*> FollowPath(const Json* value, std::string_view path) {
+  if (path == "$" || path.starts_with("$.") || path.starts_with("$[")) path.remove_prefix(1);
+  while (value != nullptr && !path.empty()) {
+    if (path.starts_with('.')) path.remove_prefix(1);
+    const bool indexed = path.starts_with('[');
+    const bool enclosed = indexed || path.starts_with('"');
+    const size_t end = enclosed ? path.find(indexed ? ']' : '"', 1)
+                                : std::min(path.find_first_of(".["), path.size());
+    const std::string name(enclosed ? path.substr(1, end - 1) : path.substr(0, end));
+    size_t index = 0;
+    if (end == std::string_view::npos || (indexed && !absl::SimpleAtoi(name, &index)))
+      return absl::InvalidArgumentError("a path is written like a.b[0].\"PM2.5\"");
+    path.remove_prefix(enclosed ? end + 1 : end);
+    if (indexed) {
+      value = value->is_array() && index < value->size() ? &(*value)[index] : nullptr;
+    } else {
+      const auto member = value->find(name);
+      value = member == value->end() ? nullptr : &*member;
+    }
+  }
+  return value;
+}
+
+// The arguments are (), (path) or (json, path).
+const Json* FindField(sqlite3_context* call, int count, sqlite3_value** arguments) {
+  MessageTable& table = TableOf(call);
+  absl::StatusOr<const Json*> found =
+      count == 2 ? table.ParseArgument(TextOf(arguments[0])) : table.ParsePayload();
+  if (found.ok() && count > 0) {
+    const std::string_view path = TextOf(arguments[count - 1]);
+    if (path.empty() || !ChargeResult(call, path.size() / kParsedBytesPerStep)) return nullptr;
+    found = FollowPath(*found, path);
+  }
+  if (!found.ok()) SetError(call, found.status());
+  return found.value_or(nullptr);
+}
+
+void NumberFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
+  const Json* const field = FindField(call, count, arguments);
+  if (field == nullptr || !field->is_number()) return;
+  const bool huge = field->is_number_unsigned() && field->get<uint64_t>() > INT64_MAX;
+  if (field->is_number_float() || huge) return sqlite3_result_double(call, field->get<double>());
+  sqlite3_result_int64(call, field->get<int64_t>());
+}
+
+void TextFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
+  const Json* const field = FindField(call, count, arguments);
+  if (field != nullptr && field->is_string())
+    SetText(call, connectors::WithNulReplaced(field->get_ref<const std::string&>()));
+}
+
+void LevelFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const int64_t wanted = sqlite3_value_int64(arguments[0]);
+  int64_t number = 0;
+  for (routing::LevelIterator it(TableOf(call).input().message.topic); !it.done(); it.Next()) {
+    if (++number == wanted) return SetText(call, it.level());
+  }
+}
+
+void PropertyFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const std::string_view wanted = TextOf(arguments[0]);
+  std::string_view block = TableOf(call).input().message.properties;
+  for (std::string_view name, value;
+       ChargeResult(call, 1) && mqtt::NextUserProperty(&block, &name, &value);) {
+    if (name == wanted) return SetText(call, value);
+  }
+}
+
+// SQLite's own functions for dates read the clock if a device sends the text 'now'.
+void TimeTextFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const int type = sqlite3_value_type(arguments[0]);
+  if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
+    SetText(call, TimeText(sqlite3_value_int64(arguments[0])));
+}
+
+void UnixMsFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const std::string_view text = TextOf(arguments[0]);
+  absl::Time time;
+  if (text.find("infinite") == std::string_view::npos &&
+      absl::ParseTime(absl::RFC3339_full, AsAbsl(text), &time, nullptr))
+    sqlite3_result_int64(call, absl::ToUnixMillis(time));
+}
+
+struct OwnFunction {
+  const char* name;
+  int arguments;
+  void (*call)(sqlite3_context*, int, sqlite3_value**);
+};
+constexpr OwnFunction kOwnFunctions[] = {
+    {"number", 0, NumberFunction},      {"number", 1, NumberFunction},
+    {"number", 2, NumberFunction},      {"text", 0, TextFunction},
+    {"text", 1, TextFunction},          {"text", 2, TextFunction},
+    {"level", 1, LevelFunction},        {"property", 1, PropertyFunction},
+    {"time_text", 1, TimeTextFunction}, {"unix_ms", 1, UnixMsFunction}};
+
+// --- a virtual table with one row ---
+
+struct VirtualTable : sqlite3_vtab {
+  MessageTable* owner;
+};
+struct Cursor : sqlite3_vtab_cursor {
+  bool at_end;
+};
+
+constexpr sqlite3_module kOneRowModule = [] {
+  sqlite3_module table{};
+  table.xConnect = [](sqlite3* database, void* owner, int, const char* const*, sqlite3_vtab** made,
+                      char**) {
+    const int code = sqlite3_declare_vtab(database, kSchema);
+    if (code == SQLITE_OK) *made = new VirtualTable{{}, static_cast<MessageTable*>(owner)};
+    return code;
+  };
+  table.xDisconnect = [](sqlite3_vtab* made) {
+    delete static_cast<VirtualTable*>(made);
+    return SQLITE_OK;
+  };
+  table.xBestIndex = [](sqlite3_vtab*, sqlite3_index_info* plan) {
+    plan->estimatedCost = 1;
+    plan->estimatedRows = 1;
+    return SQLITE_OK;
+  };
+  table.xOpen = [](sqlite3_vtab*, sqlite3_vtab_cursor** cursor) {
+    *cursor = new Cursor{};
+    return SQLITE_OK;
+  };
+  table.xClose = [](sqlite3_vtab_cursor* cursor) {
+    delete static_cast<Cursor*>(cursor);
+    return SQLITE_OK;
+  };
+  table.xFilter = [](sqlite3_vtab_cursor* cursor, int, const char*, int, sqlite3_value**) {
+    static_cast<Cursor*>(cursor)->at_end = false;
+    return SQLITE_OK;
+  };
+  table.xNext = [](sqlite3_vtab_cursor* cursor) {
+    static_cast<Cursor*>(cursor)->at_end = true;
+    return SQLITE_OK;
+  };
+  table.xEof = [](sqlite3_vtab_cursor* cursor) {
+    return static_cast<Cursor*>(cursor)->at_end ? 1 : 0;
+  };
+  table.xRowid = [](sqlite3_vtab_cursor*, sqlite3_int64* id) {
+    *id = 1;
+    return SQLITE_OK;
+  };
+  table.xColumn = [](sqlite3_vtab_cursor* cursor, sqlite3_context* result, int column) {
+    MessageTable& owner = *static_cast<VirtualTable*>(cursor->pVtab)->owner;
+    if (const absl::Status read = owner.ReadColumn(column, result); !read.ok())
+      SetError(result, read);
+    return SQLITE_OK;
+  };
+  return table;
+}();
+
+}  // namespace
+
+bool MessageTable::AddTo(sqlite3* database) {
+  const auto add = [&](const OwnFunction& function) {
+    return sqlite3_create_function(database, function.name, function.arguments, SQLITE_UTF8, this,
+                                   function.call, nullptr, nullptr) == SQLITE_OK;
+  };
+  return std::ranges::all_of(kOwnFunctions, add) &&
+         sqlite3_create_module(database, "messages", &kOneRowModule, this) == SQLITE_OK;
+}
+
+void MessageTable::SetInput(const Input* input) {
+  input_ = input;
+  payload_ = {};
+  argument_ = {};
+}
+
+absl::Status MessageTable::CheckPayloadSize() const {
+  const size_t size = input_->message.payload.size();
+  if (size <= max_payload_bytes_) return absl::OkStatus();
+  return absl::OutOfRangeError(
+      absl::StrCat("the payload has ", size, " bytes; allowed: ", max_payload_bytes_));
+}
+
+absl::StatusOr<const Json*> MessageTable::ParsePayload() {
+  if (payload_.json != nullptr) return payload_.json.get();
+  RETURN_IF_ERROR(CheckPayloadSize());
+  const std::string_view bytes = input_->message.payload;
+  Budget::Charge(bytes.size() / kParsedBytesPerStep);
+  const std::string_view text = connectors::PayloadText(bytes);
+  absl::StatusOr<Json> json = ReadJson(text, {.subject = "the payload"});
+  if (absl::IsOutOfRange(json.status())) return json.status();
+  if (!json.ok()) {
+    RETURN_IF_ERROR((connectors::Payload{bytes, text, false}.CheckObject()));
+    if (!mqtt::IsUtf8(text)) return nullptr;
+    json = Json(text);
+  }
+  payload_.json = std::make_shared<const Json>(*std::move(json));
+  return payload_.json.get();
+}
+
+absl::StatusOr<const Json*> MessageTable::ParseArgument(std::string_view text) {
+  if (text == argument_.text) return argument_.json.get();
+  constexpr size_t kStepsToBegin = 8;
+  if (!Budget::Charge(kStepsToBegin + (text.size() / kParsedBytesPerStep))) return nullptr;
+  absl::StatusOr<Json> json =
+      ReadJson(text, {.subject = "the argument", .max_bytes = max_payload_bytes_});
+  if (absl::IsOutOfRange(json.status())) return json.status();
+  argument_.text = text;
+  argument_.json = json.ok() ? std::make_shared<const Json>(*std::move(json)) : nullptr;
+  return argument_.json.get();
+}
+
+absl::Status MessageTable::ReadPayloadColumn(sqlite3_context* result) {
+  ASSIGN_OR_RETURN(const Json* const json, ParsePayload());
+  if (json == nullptr) return absl::OkStatus();
+  std::string& text = payload_.text;
+  if (text.empty()) {
+    text = json->is_string() ? JsonText(*json)
+                             : std::string(connectors::PayloadText(input_->message.payload));
+    // SQLite 3.40 does not find a key that has an escape, and ends a text at U+0000.
+    if (const size_t escapes = std::ranges::count(text, '\\'); escapes > 0) {
+      Budget::Charge(escapes);
+      text = absl::StrReplaceAll(connectors::JsonForDatabase(text),
+                                 {{R"(\\)", R"(\\)"}, {R"(\/)", "/"}});
+    }
+  }
+  SetText(result, text);
+  sqlite3_result_subtype(result, kJsonSubtype);
+  return absl::OkStatus();
+}
+
+absl::Status MessageTable::ReadColumn(int column, sqlite3_context* result) {
+  const auto which = static_cast<Column>(column);
+  if (which == Column::kPayload) return ReadPayloadColumn(result);
+  if (which < Column::kPayload) {
+    ReadHeadColumn(which, *input_, result);
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(CheckPayloadSize());
+  const std::string_view bytes = input_->message.payload;
+  if (!ChargeResult(result, bytes.size() / Budget::kBytesPerStep)) return absl::OkStatus();
+  if (which == Column::kPayloadBytes) {
+    sqlite3_result_blob64(result, bytes.empty() ? "" : bytes.data(), bytes.size(), SQLITE_STATIC);
+  } else if (!mqtt::IsUtf8(bytes)) {
+    SetText(result, Base64(bytes));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace skein::rules

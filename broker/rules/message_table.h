@@ -1,0 +1,55 @@
+// One message as SQL sees it: the table `messages`, and functions such as number() and level().
+//
+// Purpose: a value is computed when the statement reads it. SQLite gets only JSON that ReadJson()
+// has accepted, because its versions differ on JSON5, escapes and duplicate keys.
+// docs/reference/sql.md lists columns and functions. Owner and thread: those of its Query.
+#pragma once
+
+#include <memory>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "broker/rules/query.h"
+
+struct sqlite3_context;
+
+namespace skein::rules {
+
+class MessageTable {
+ public:
+  explicit MessageTable(size_t max_payload_bytes) : max_payload_bytes_(max_payload_bytes) {}
+
+  // Adds the table and the functions. Returns false if that fails.
+  bool AddTo(sqlite3* database);
+  // `input` is valid until the next call. Null frees what was computed.
+  void SetInput(const Input* input);
+  const Input& input() const { return *input_; }
+
+  absl::Status ReadColumn(int column, sqlite3_context* result);
+  // Text that is no JSON becomes a JSON string. Returns null for a binary payload.
+  absl::StatusOr<const nlohmann::json*> ParsePayload();
+  // Parses an argument of a function. Returns null if it is no JSON.
+  absl::StatusOr<const nlohmann::json*> ParseArgument(std::string_view text);
+  // True if the statement has read the column `payload`, and got this text.
+  bool IsPayloadColumn(std::string_view text) const {
+    return !payload_.text.empty() && text == payload_.text;
+  }
+
+ private:
+  struct Parsed {
+    std::string text;
+    std::shared_ptr<const nlohmann::json> json;
+  };
+
+  absl::Status CheckPayloadSize() const;
+  absl::Status ReadPayloadColumn(sqlite3_context* result);
+
+  const size_t max_payload_bytes_;
+  const Input* input_ = nullptr;
+  Parsed payload_;
+  Parsed argument_;  // the last one
+};
+
+}  // namespace skein::rules

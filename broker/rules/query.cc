@@ -1,0 +1,185 @@
+#include "broker/rules/query.h"
+
+#include <sqlite3.h>
+
+#include <algorithm>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "broker/base/absl_view.h"
+#include "broker/base/status.h"
+#include "broker/rules/budget.h"
+#include "broker/rules/message_table.h"
+#include "broker/rules/sql_text.h"
+
+namespace skein::rules {
+namespace {
+
+// Each is deterministic, exists in SQLite 3.40, and takes linear time after CheckSqlText().
+constexpr const char* kAllowedFunctions =
+    "number text level property time_text unix_ms "
+    "-> ->> json json_array json_array_length json_extract json_group_array json_group_object "
+    "json_insert json_object json_quote json_remove json_replace json_set json_type "
+    "char glob hex instr length like lower ltrim replace rtrim substr substring trim unicode upper "
+    "abs acos asin atan atan2 ceil cos degrees exp floor ln log10 log2 mod pi pow power radians "
+    "round sign sin sqrt tan trunc "
+    "coalesce ifnull iif nullif typeof avg count group_concat max min sum total";
+constexpr std::string_view kResultColumns[] = {"topic", "payload", "content_type", "retain", "qos"};
+constexpr std::string_view kConditionPrefix = "SELECT 1 FROM messages WHERE (";
+constexpr const char* kOnlySelect =
+    "allowed: a SELECT from messages and json_each, without recursion";
+constexpr int kMaxExpressionDepth = 200;
+constexpr size_t kValueBytesPerPayloadByte = 4;
+
+int Authorize(void* /*unused*/, int action, const char* table, const char* function,
+              const char* /*database*/, const char* /*view*/) {
+  bool allowed = action == SQLITE_SELECT;
+  if (action == SQLITE_READ)
+    allowed = !absl::StartsWithIgnoreCase(table, "sqlite_") &&
+              !absl::StartsWithIgnoreCase(table, "pragma_");
+  if (action == SQLITE_FUNCTION)
+    allowed = absl::c_linear_search(absl::StrSplit(kAllowedFunctions, ' '), function);
+  return allowed ? SQLITE_OK : SQLITE_DENY;
+}
+
+size_t OffsetOrStart(std::string_view sql, std::string_view name) {
+  const size_t offset = sql.find(name);
+  return offset == std::string_view::npos ? 0 : offset;
+}
+
+}  // namespace
+
+Query::Query(Kind kind, std::string_view sql)
+    : bounds_(kind == Kind::kSelect ? kRuleBounds : kCheckBounds),
+      table_(std::make_unique<MessageTable>(bounds_.payload_bytes)) {
+  status_.Update(Prepare(kind, sql));
+}
+
+Query::~Query() {
+  sqlite3_finalize(statement_);
+  sqlite3_close(database_);
+}
+
+absl::Status Query::Open() {
+  // The first use of a virtual table declares it, which the authorizer would refuse.
+  constexpr const char* kSetUp =
+      "PRAGMA temp_store = MEMORY; SELECT 1 FROM messages, json_each('[]')";
+  const char* kept_modules[] = {"json_each", nullptr};
+  database_ = Budget::OpenDatabase();
+  if (database_ == nullptr || sqlite3_drop_modules(database_, kept_modules) != SQLITE_OK ||
+      !table_->AddTo(database_) ||
+      sqlite3_exec(database_, kSetUp, nullptr, nullptr, nullptr) != SQLITE_OK)
+    return absl::InternalError(absl::StrCat("SQLite does not start: ", sqlite3_errmsg(database_)));
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);  // else "topik" is a text
+  sqlite3_limit(database_, SQLITE_LIMIT_LENGTH,
+                static_cast<int>(kValueBytesPerPayloadByte * bounds_.payload_bytes));
+  sqlite3_limit(database_, SQLITE_LIMIT_EXPR_DEPTH, kMaxExpressionDepth);
+  sqlite3_limit(database_, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, kMaxPatternBytes);
+  sqlite3_set_authorizer(database_, Authorize, nullptr);
+  return absl::OkStatus();
+}
+
+absl::Status Query::Prepare(Kind kind, std::string_view sql) {
+  RETURN_IF_ERROR(CheckSqlText(sql));
+  RETURN_IF_ERROR(Open());
+  const bool condition = kind == Kind::kCondition;
+  const std::string text =
+      condition ? absl::StrCat(AsAbsl(kConditionPrefix), AsAbsl(sql), "\n)") : std::string(sql);
+  const Budget budget(kRuleBounds.steps);
+  const int code = sqlite3_prepare_v2(database_, text.c_str(), -1, &statement_, nullptr);
+  RETURN_IF_ERROR(budget.status());
+  if (code != SQLITE_OK) return PrepareError(sql, condition ? kConditionPrefix.size() : 0);
+  // The authorizer is not asked about VACUUM, which has no columns.
+  if (sqlite3_column_count(statement_) == 0) return ErrorAt(sql, 0, kOnlySelect);
+  return condition ? absl::OkStatus() : NameColumns(sql);
+}
+
+absl::Status Query::PrepareError(std::string_view sql, size_t prefix_bytes) const {
+  if (sqlite3_errcode(database_) == SQLITE_AUTH) return ErrorAt(sql, 0, kOnlySelect);
+  std::string cause = sqlite3_errmsg(database_);
+  const int known = sqlite3_error_offset(database_);
+  // An error without an offset mostly ends with the name that it is about.
+  const size_t offset =
+      known >= 0 ? known - prefix_bytes : OffsetOrStart(sql, cause.substr(cause.rfind(' ') + 1));
+  if (cause == "incomplete input" || offset > sql.size())
+    return ErrorAt(sql, sql.size(), "the SQL is incomplete");
+  if (cause.starts_with("no such table"))
+    cause += "; write FROM messages, and the topics in `from`";
+  if (cause.starts_with("no such column"))
+    cause += "; read a field with number('name') or text('name'), and columns FROM messages";
+  return ErrorAt(sql, offset, cause);
+}
+
+absl::Status Query::NameColumns(std::string_view sql) {
+  for (int i = 0; i < sqlite3_column_count(statement_); ++i) {
+    const std::string written(absl::NullSafeStringView(sqlite3_column_name(statement_, i)));
+    const std::string name = absl::AsciiStrToLower(written);
+    if (!absl::c_linear_search(kResultColumns, name) || absl::c_linear_search(columns_, name))
+      return ErrorAt(sql, OffsetOrStart(sql, " " + written) + 1,
+                     "the result has the column '" + written +
+                         "'; allowed, once each: AS topic, payload, content_type, retain, qos");
+    columns_.push_back(name);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<Row>> Query::Run(const Input& input) {
+  RETURN_IF_ERROR(status_);
+  std::vector<Row> rows;
+  const Budget budget(bounds_.steps);
+  table_->SetInput(&input);
+  const absl::Status read = ReadRows(&rows);
+  sqlite3_reset(statement_);
+  table_->SetInput(nullptr);
+  // Resetting this counter keeps the budget of the next message independent of this one.
+  const size_t instructions = sqlite3_stmt_status(statement_, SQLITE_STMTSTATUS_VM_STEP, 1);
+  steps_ = std::max(budget.steps(), instructions);
+  RETURN_IF_ERROR(budget.status());
+  RETURN_IF_ERROR(read);
+  return rows;
+}
+
+absl::Status Query::ReadRows(std::vector<Row>* rows) {
+  for (int code = sqlite3_step(statement_); code != SQLITE_DONE; code = sqlite3_step(statement_)) {
+    if (code != SQLITE_ROW) return absl::InvalidArgumentError(sqlite3_errmsg(database_));
+    if (rows->size() == kMaxRows)
+      return absl::ResourceExhaustedError(
+          absl::StrCat("the result has more than ", kMaxRows, " rows"));
+    Row& row = rows->emplace_back();
+    for (int i = 0; i < std::ssize(columns_); ++i)
+      RETURN_IF_ERROR(ReadValue(i, &row));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Query::ReadValue(int column, Row* row) {
+  const std::string& name = columns_[column];
+  const int type = sqlite3_column_type(statement_, column);
+  if (type == SQLITE_NULL && name != "content_type")
+    return absl::InvalidArgumentError("the result's " + name + " is NULL");
+  const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(statement_, column));
+  const std::string_view value =
+      bytes == nullptr ? "" : std::string_view(bytes, sqlite3_column_bytes(statement_, column));
+  if (!Budget::Charge(value.size() / Budget::kBytesPerStep))
+    return absl::ResourceExhaustedError("the result is too large");
+  if (name == "topic") {
+    row->topic = value;
+  } else if (name == "content_type") {
+    row->content_type = value;
+  } else if (name == "payload") {
+    // `SELECT payload` keeps the device's bytes, also if they are no JSON.
+    if (type == SQLITE_BLOB || !table_->IsPayloadColumn(value)) row->payload = value;
+  } else if (value != "0" && value != "1") {
+    return absl::InvalidArgumentError("the result's " + name + " is neither 0 nor 1");
+  } else if (name == "retain") {
+    row->retain = value == "1";
+  } else {
+    row->qos = value == "1" ? Qos::kAtLeastOnce : Qos::kAtMostOnce;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace skein::rules

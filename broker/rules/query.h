@@ -1,0 +1,85 @@
+// One SQL statement that SQLite evaluates on one message at a time (docs/adr/0050).
+//
+// Purpose: the engine of rules and checks. A statement can only read its message, so the same
+// message always gives the same rows. Thread: one at a time; each query has its own database.
+// Limits: kRuleBounds, kCheckBounds and kMaxRows.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/mqtt/message.h"
+
+struct sqlite3;
+struct sqlite3_stmt;
+
+namespace skein::rules {
+
+class MessageTable;
+
+struct Bounds {
+  size_t payload_bytes;  // applies if the statement reads the payload
+  size_t steps;          // see Budget
+};
+inline constexpr Bounds kRuleBounds = {64u << 10, 100'000};
+inline constexpr Bounds kCheckBounds = {4u << 10, 4'000};  // a check runs on a shard
+inline constexpr size_t kMaxRows = 1'000;
+
+struct Input {
+  mqtt::Message::Init message;
+  mqtt::Origin origin = {};
+  std::string_view id = {};  // empty in a check
+};
+
+// A member without a value stays as it is in the message.
+struct Row {
+  std::optional<std::string> topic;
+  std::optional<std::string> payload;
+  std::optional<std::string> content_type;
+  std::optional<bool> retain;
+  std::optional<Qos> qos;
+  bool operator==(const Row&) const = default;
+};
+
+class Query {
+ public:
+  enum class Kind : uint8_t {
+    kSelect,     // a statement whose columns are members of Row
+    kCondition,  // an expression; it gives one row if it is true
+  };
+
+  // A mistake in `sql` is kept in status().
+  Query(Kind kind, std::string_view sql);
+  Query(const Query&) = delete;
+  Query& operator=(const Query&) = delete;
+  ~Query();
+
+  // An error begins with the line and the column, where it has a position.
+  const absl::Status& status() const { return status_; }
+  absl::StatusOr<std::vector<Row>> Run(const Input& input);
+  // The cost of the last Run().
+  size_t steps() const { return steps_; }
+
+ private:
+  absl::Status Open();
+  absl::Status Prepare(Kind kind, std::string_view sql);
+  absl::Status PrepareError(std::string_view sql, size_t prefix_bytes) const;
+  absl::Status NameColumns(std::string_view sql);
+  absl::Status ReadRows(std::vector<Row>* rows);
+  absl::Status ReadValue(int column, Row* row);
+
+  const Bounds bounds_;
+  const std::unique_ptr<MessageTable> table_;
+  sqlite3* database_ = nullptr;
+  sqlite3_stmt* statement_ = nullptr;
+  std::vector<std::string> columns_;
+  absl::Status status_;
+  size_t steps_ = 0;
+};
+
+}  // namespace skein::rules

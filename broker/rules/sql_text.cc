@@ -1,0 +1,123 @@
+#include "broker/rules/sql_text.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
+#include "broker/mqtt/utf8.h"
+
+namespace skein::rules {
+namespace {
+
+using Tokens = std::span<const std::string_view>;
+
+bool IsWordByte(unsigned char c) {
+  return absl::ascii_isalnum(c) || c == '_';
+}
+
+// A token is a comment, a quoted text, a word, or one other byte.
+size_t TokenSize(std::string_view rest) {
+  const auto through = [rest](std::string_view closing, size_t from) {
+    const size_t at = rest.find(closing, from);
+    return at == std::string_view::npos ? rest.size() : at + closing.size();
+  };
+  if (rest.starts_with("--")) return through("\n", 2);
+  if (rest.starts_with("/*")) return through("*/", 2);
+  size_t size = 0;
+  if (rest[0] == '\'' || rest[0] == '"' || rest[0] == '`') {
+    while (size < rest.size() && rest[size] == rest[0])  // a doubled quote continues the text
+      size = through(rest.substr(0, 1), size + 1);
+    return size;
+  }
+  while (size < rest.size() && IsWordByte(rest[size]))
+    ++size;
+  return std::max<size_t>(size, 1);
+}
+
+std::vector<std::string_view> Tokenize(std::string_view sql) {
+  std::vector<std::string_view> tokens;
+  while (!sql.empty()) {
+    const std::string_view token = sql.substr(0, TokenSize(sql));
+    sql.remove_prefix(token.size());
+    if (!absl::ascii_isspace(token[0]) && !token.starts_with("--") && !token.starts_with("/*"))
+      tokens.push_back(token);
+  }
+  return tokens;
+}
+
+bool IsAmong(std::string_view token, std::initializer_list<const char*> words) {
+  if (token[0] == '"' || token[0] == '`') token = token.substr(1, token.size() - 2);
+  return std::ranges::any_of(
+      words, [token](const char* word) { return absl::EqualsIgnoreCase(AsAbsl(token), word); });
+}
+
+int DepthChange(std::string_view token) {
+  if (token == "(") return 1;
+  return token == ")" ? -1 : 0;
+}
+
+// The operators that could turn a literal into another text are ||, -> and ->>.
+bool BeginsWithShortLiteral(Tokens rest) {
+  return !rest.empty() && rest[0].starts_with('\'') && rest[0].size() <= kMaxPatternBytes + 2 &&
+         (rest.size() == 1 || !IsAmong(rest[1], {"|", "-", "collate"}));
+}
+
+// `call` begins behind the name of a function.
+bool HasComputedSecondArgument(Tokens call) {
+  int depth = 0;
+  for (size_t i = 0; i + 2 < call.size(); ++i) {
+    depth += DepthChange(call[i]);
+    if (depth <= 0) break;
+    if (depth == 1 && call[i] == ",")
+      return !BeginsWithShortLiteral(call.subspan(i + 1)) || !IsAmong(call[i + 2], {",", ")"});
+  }
+  return false;
+}
+
+// Returns null if the token is allowed in front of `rest`.
+const char* FlawOfToken(std::string_view token, Tokens rest) {
+  if (token == "[") return "[...] is no subscript here; write level(2) or number('list[0]')";
+  if (token == ";" && !rest.empty()) return "only one statement is allowed";
+  if (IsAmong(token, {"$", "?", ":", "@", "#"}))
+    return "placeholders are not replaced here; use the columns of `messages`";
+  if (!absl::ascii_isascii(token[0]))
+    return "only ASCII is allowed outside quotes; is this a typographic quote or space?";
+  if (IsAmong(token, {"like", "glob"}) && !BeginsWithShortLiteral(rest))
+    return "the pattern must be a literal of up to 64 bytes";
+  if (IsAmong(token, {"instr", "replace", "trim", "ltrim", "rtrim"}) &&
+      HasComputedSecondArgument(rest))
+    return "the second argument must be a literal of up to 64 bytes";
+  return nullptr;
+}
+
+}  // namespace
+
+absl::Status CheckSqlText(std::string_view sql) {
+  if (sql.size() > kMaxStatementBytes || !mqtt::IsUtf8(sql))
+    return absl::InvalidArgumentError("allowed: up to 16 KiB of UTF-8");
+  const std::vector<std::string_view> tokens = Tokenize(sql);
+  int depth = 0;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    depth += DepthChange(tokens[i]);
+    const char* const flaw =
+        depth < 0 ? "this ) closes nothing" : FlawOfToken(tokens[i], Tokens(tokens).subspan(i + 1));
+    if (flaw != nullptr) return ErrorAt(sql, tokens[i].data() - sql.data(), flaw);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ErrorAt(std::string_view sql, size_t offset, std::string_view cause) {
+  const std::string_view before = sql.substr(0, offset);
+  const std::string_view in_line = before.substr(before.rfind('\n') + 1);
+  const auto begins_character = [](char c) { return (c & 0xC0) != 0x80; };
+  return absl::InvalidArgumentError(
+      absl::StrCat("line ", std::ranges::count(before, '\n') + 1, ", column ",
+                   std::ranges::count_if(in_line, begins_character) + 1, ": ", AsAbsl(cause)));
+}
+
+}  // namespace skein::rules

@@ -1,0 +1,21 @@
+// Mistakes in the text of a statement that SQLite would accept. Thread: pure.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "absl/status/status.h"
+
+namespace skein::rules {
+
+inline constexpr size_t kMaxStatementBytes = 16u << 10;
+inline constexpr size_t kMaxPatternBytes = 64;
+
+// Refuses level[2], which SQLite reads as an alias; parameters; a second statement; and search
+// patterns that are not short literals, because one search with those can take seconds.
+absl::Status CheckSqlText(std::string_view sql);
+
+// Returns INVALID_ARGUMENT with the text "line 2, column 7: cause". offset: in bytes.
+absl::Status ErrorAt(std::string_view sql, size_t offset, std::string_view cause);
+
+}  // namespace skein::rules

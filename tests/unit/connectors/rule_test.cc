@@ -1,0 +1,190 @@
+// The SQL of rules and checks: values, mistakes and bounds.
+#include "broker/connectors/rule.h"
+
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/connectors/selection.h"
+#include "broker/rules/checks.h"
+
+namespace skein::connectors {
+namespace {
+
+using testing::HasSubstr;
+using SqlCases = std::vector<std::tuple<std::string, std::string, std::string>>;
+
+Spec RuleSpec(const std::string& sql, const std::string& name = "r") {
+  return {.name = name, .type = Type::kRepublish, .select = sql, .publish_to = {"a/+"}};
+}
+
+Delivery RuleInput(std::string_view payload, std::string_view properties = {},
+                   std::string_view client_id = "d") {
+  return {mqtt::Message::Make({"a/b", properties, payload}, mqtt::Origin{client_id, {}}), 1};
+}
+
+// The payloads of the rows, or the error.
+std::string Selected(const std::string& sql, std::string_view payload) {
+  const Spec spec = RuleSpec(sql);
+  const absl::StatusOr<Batch> rows = Rule(spec).Apply(RuleInput(payload));
+  if (!rows.ok()) return std::string(rows.status().message());
+  std::string text;
+  for (const Delivery& row : *rows)
+    text += row.message->payload();
+  return text;
+}
+
+std::string ListOfOnes(size_t count) {
+  std::string list = "[1";
+  for (size_t i = 1; i < count; ++i)
+    list += ",1";
+  return list + "]";
+}
+
+TEST(RuleSql, GivesValues) {
+  for (const auto& [expression, payload, wanted] : SqlCases{
+           {"typeof(number('t'))", R"({"t":"99"})", "null"},
+           {"typeof(text('t'))", R"({"t":99})", "null"},
+           {R"(number('$.a[1]."PM2.5"'))", R"({"a":[0,{"PM2.5":7}]})", "7"},
+           {"number() * 1.8 + 32", "21.3", "70.34"},
+           {"number() / 3.0", "1", "0.333333333333333"},
+           {"number() > 0", "18446744073709551615", "1"},
+           {"number('t')", std::string("\xEF\xBB\xBF{\"t\":1}\0", 11), "1"},
+           {"text() || '!'", "ON", "ON!"},
+           {"payload", "ON", "ON"},
+           {"payload", "", ""},
+           {"json_type(payload)", "[1,]", "text"},
+           {"json_object('p', payload)", R"({"a": 1})", R"({"p":{"a": 1}})"},
+           {"json_object('p', text())", R"(","x":"1)", R"({"p":"\",\"x\":\"1"})"},
+           {"payload->>'t'", R"({"\u0074":5})", "5"},
+           {R"(payload->>'$."m/s"')", R"({"m\/s":5})", "5"},
+           {"payload->>'s' = 'ok'", R"({"s":"ok\u0000no"})", "0"},
+           {"hex(payload_bytes) || payload_base64 || typeof(payload)", "\xFF", "FF/w==null"},
+           {"level(2) || client_id || n || retain || payload_size || time_ms", "x", "bd1010"},
+           {"time_text(unix_ms(text()))", "2030-01-01T01:00:00+01:00", "2030-01-01T00:00:00.000Z"},
+           {"typeof(unix_ms(text()))", "now", "null"},
+           {"replace(trim(text()), '''[', '?') /* [ */", " a'[ ", "a?"},
+           {"(SELECT sum(value) FROM json_each(payload))", ListOfOnes(5'000), "5000"}})
+    EXPECT_EQ(Selected("SELECT " + expression + " AS payload FROM messages;", payload), wanted)
+        << expression;
+}
+
+TEST(RuleSql, NamesAMistakeAndItsPosition) {
+  const std::string where = "SELECT topic FROM messages WHERE\n";
+  for (const auto& [sql, position, cause] :
+       SqlCases{{where + "level[2] = 'a'", "line 2, column 6", "level(2)"},
+                {where + "'ü' = payload.t", "line 2, column 7", "number('name')"},
+                {where + "\"topik\" = 1", "line 2", "no such column"},
+                {where + "random()", "line 2, column 1", "random"},
+                {where + "datetime('now')", "line 2", "datetime"},
+                {where + "CURRENT_TIME", "line 2", "not authorized"},
+                {where + "printf('%d', 1)", "line 2", "printf"},
+                {where + "topic LIKE text()", "line 2, column 7", "literal"},
+                {where + "topic GLOB '*' || text()", "line 2", "literal"},
+                {where + "like(text(), topic)", "line 2", "literal"},
+                {where + "\"instr\"(substr(topic, '1'), text())", "line 2", "literal"},
+                {where + "${topic}", "line 2", "placeholders"},
+                {where + "topic = ‘a’", "line 2, column 9", "typographic"},
+                {where + "1; SELECT 2", "line 2, column 2", "one statement"},
+                {where, "line 2", "incomplete"},
+                {"SELECT topic FROM \"a/#\"", "line 1", "FROM messages"},
+                {"SELECT 1 AS topik", "column 13", "AS topic"},
+                {"SELECT name AS topic FROM sqlite_master", "line 1", "allowed"},
+                {"SELECT name AS topic FROM pragma_function_list", "line 1", ""},
+                {"WITH c(i) AS (SELECT 1 UNION SELECT i + 1 FROM c) SELECT i AS qos FROM c", "",
+                 "recursion"},
+                {"ATTACH ':memory:' AS a", "", "allowed"},
+                {"VACUUM", "", "allowed"},
+                {"-- nothing", "", "allowed"}}) {
+    const Spec spec = RuleSpec(sql);
+    EXPECT_THAT(Rule(spec).Check().ToString(), AllOf(HasSubstr(position), HasSubstr(cause))) << sql;
+  }
+}
+
+TEST(RuleSql, BadAndCostlyMessagesAreErrors) {
+  const std::string field = "SELECT number('t') AS payload";
+  const std::string each = " FROM messages, json_each(payload)";
+  for (const auto& [sql, payload, cause] :
+       SqlCases{{field, "{t: 1}", "is not JSON"},
+                {field, R"({"t":1,"\u0074":2})", "twice"},
+                {field, std::string(5'000, '['), "nested"},
+                {field, std::string(65'537, ' '), "allowed: 65536"},
+                {field, "{}", "payload is NULL"},
+                {"SELECT number() AS qos", "2", "neither 0 nor 1"},
+                {"SELECT 'a/' || text() AS topic", "b/c", "outside publish_to"},
+                {"SELECT 'a/' || text() AS topic", "#", "wildcard"},
+                {"SELECT 1 AS payload" + each, ListOfOnes(1'001), "1000 rows"},
+                {"SELECT topic" + each, ListOfOnes(999) + std::string(9'000, ' '), "8 MiB"},
+                {"SELECT count(*) AS payload" + each + " a, json_each(payload) b", ListOfOnes(300),
+                 "steps"},
+                {"SELECT sum(payload->>0) AS payload" + each, ListOfOnes(3'000), "steps"},
+                {"SELECT hex(hex(hex(text()))) AS payload", std::string(60'000, 'a'), "too big"},
+                {"SELECT count(hex((SELECT payload FROM messages))) AS payload" + each,
+                 ListOfOnes(2'000), "steps"},
+                {"SELECT sum(instr((SELECT payload FROM messages), '1,2')) AS payload" + each,
+                 ListOfOnes(30'000), "100 ms"}})
+    EXPECT_THAT(Selected(sql, payload), HasSubstr(cause)) << sql;
+}
+
+TEST(RuleSql, SplitsTheLargestBatch) {
+  std::string batch = R"({"site":"s","all":[)";
+  for (int i = 0; i < 1'000; ++i)
+    batch += R"({"unit":"degrees Celsius","t":21.5,"id":"sensor-)" + std::to_string(i) + "\"},";
+  batch.back() = ']';
+  EXPECT_THAT(
+      Selected("SELECT 'a/' || text('site') || text(value, 'id') AS topic, value AS payload FROM "
+               "messages, json_each(payload, '$.all') WHERE number(value, 't') > 0",
+               batch + "}"),
+      testing::EndsWith("sensor-999\"}"));
+}
+
+TEST(RuleSql, ACheckWorksAfterItHasRunOutOfSteps) {
+  rules::Query condition(rules::Query::Kind::kCondition,
+                         "(SELECT count(DISTINCT key) FROM json_each(payload)) IN (1, 2, 3)");
+  for (size_t count = 1'000; count < 2'000; count += 100) {
+    EXPECT_TRUE(absl::IsResourceExhausted(Require(&condition, {{"a", {}, ListOfOnes(count)}})));
+    EXPECT_TRUE(Require(&condition, {{"a", {}, "[1]"}}).ok());
+  }
+}
+
+TEST(RuleLoops, OnlyMarksFromARuleCount) {
+  const Spec spec = RuleSpec("SELECT topic FROM messages");
+  Rule rule(spec);
+  const std::string marked(rule.Apply(RuleInput("x"))->at(0).message->properties());
+  EXPECT_EQ(rule.Apply(RuleInput("x", marked, "$connector/r"))->size(), 0u);
+  EXPECT_EQ(rule.Apply(RuleInput("x", marked, "$connector/bridge"))->size(), 1u);
+  EXPECT_EQ(rule.Apply(RuleInput("x", marked, "device"))->at(0).message->properties(), marked);
+  EXPECT_FALSE(rule.Apply(RuleInput("x", marked, "")).ok());
+}
+
+TEST(RuleLoops, AChainEndsAsADeadLetter) {
+  Delivery delivery = RuleInput("x");
+  for (int i = 0; i <= 16; ++i) {
+    const Spec spec = RuleSpec("SELECT topic FROM messages", std::to_string(i));
+    const absl::StatusOr<Batch> rows = Rule(spec).Apply(delivery);
+    ASSERT_EQ(rows.ok(), i < 16);
+    if (rows.ok()) delivery = {rows->at(0).message->From({QueueIdOf(spec.name), {}})};
+  }
+}
+
+TEST(RuleSelection, HoldsABoundedAmountOfRows) {
+  const Spec spec = RuleSpec("SELECT topic FROM messages, json_each(payload)");
+  const Limits limits;
+  Tally tally = {};
+  LocalSessions local(spec, limits, &tally);
+  Selection selection(spec, &local);
+  for (int i = 0; i < 20; ++i)
+    selection.Add(RuleInput(ListOfOnes(100) + std::string(60'000, ' ')));
+  const Batch rows = selection.TakeRows(0);
+  EXPECT_EQ(rows.size(), 1'200u);
+  EXPECT_FALSE(selection.HasWork(0));
+  for (const Delivery& row : rows)
+    selection.Finish(row);
+  EXPECT_EQ(selection.TakeRows(0).size(), 800u);
+}
+
+}  // namespace
+}  // namespace skein::connectors
