@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/numbers.h"
@@ -209,6 +210,30 @@ void UnixMsFunction(sqlite3_context* call, int /*count*/, sqlite3_value** argume
     sqlite3_result_int64(call, absl::ToUnixMillis(time));
 }
 
+// SQLite 3.40 rounds 27.95 up, and 3.46 down.
+void RoundFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
+  const double scale = std::pow(10.0, std::clamp(sqlite3_value_int(arguments[1]), 0, 15));
+  const double value = sqlite3_value_double(arguments[0]);
+  const double rounded = std::round(value * scale) / scale;
+  sqlite3_result_double(call, std::isfinite(rounded) ? rounded : value);
+}
+
+// Charges the worst case of a search first. The arguments are pattern, text and LIKE's ESCAPE.
+template <bool kGlob>
+void MatchFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
+  constexpr size_t kComparisonsPerStep = 32;
+  if (sqlite3_value_type(arguments[1]) == SQLITE_NULL) return;
+  const std::string pattern(TextOf(arguments[0]));
+  const std::string text(TextOf(arguments[1]));
+  const std::string escape(count == 3 ? TextOf(arguments[2]) : "");
+  if (escape.size() > 1) return sqlite3_result_error(call, "ESCAPE takes one ASCII character", -1);
+  if (!ChargeResult(call, text.size() * pattern.size() / kComparisonsPerStep)) return;
+  const int difference = kGlob ? sqlite3_strglob(pattern.c_str(), text.c_str())
+                               : sqlite3_strlike(pattern.c_str(), text.c_str(), escape[0]);
+  sqlite3_result_int(call, difference == 0 ? 1 : 0);
+}
+
 struct OwnFunction {
   const char* name;
   int arguments;
@@ -219,7 +244,9 @@ constexpr OwnFunction kOwnFunctions[] = {
     {"number", 2, NumberFunction},      {"text", 0, TextFunction},
     {"text", 1, TextFunction},          {"text", 2, TextFunction},
     {"level", 1, LevelFunction},        {"property", 1, PropertyFunction},
-    {"time_text", 1, TimeTextFunction}, {"unix_ms", 1, UnixMsFunction}};
+    {"time_text", 1, TimeTextFunction}, {"unix_ms", 1, UnixMsFunction},
+    {"round", 2, RoundFunction},        {"glob", 2, MatchFunction<true>},
+    {"like", 2, MatchFunction<false>},  {"like", 3, MatchFunction<false>}};
 
 // --- a virtual table with one row ---
 

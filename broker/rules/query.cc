@@ -77,7 +77,6 @@ absl::Status Query::Open() {
   sqlite3_limit(database_, SQLITE_LIMIT_LENGTH,
                 static_cast<int>(kValueBytesPerPayloadByte * bounds_.payload_bytes));
   sqlite3_limit(database_, SQLITE_LIMIT_EXPR_DEPTH, kMaxExpressionDepth);
-  sqlite3_limit(database_, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, kMaxPatternBytes);
   sqlite3_set_authorizer(database_, Authorize, nullptr);
   return absl::OkStatus();
 }

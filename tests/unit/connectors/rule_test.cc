@@ -50,6 +50,8 @@ TEST(RuleSql, GivesValues) {
            {"typeof(text('t'))", R"({"t":99})", "null"},
            {R"(number('$.a[1]."PM2.5"'))", R"({"a":[0,{"PM2.5":7}]})", "7"},
            {"number() * 1.8 + 32", "21.3", "70.34"},
+           {"round(number() * 1.8 + 32, 1)", "-2.25", "28.0"},
+           {"(text() LIKE 'A!%_' ESCAPE '!') || (text() GLOB 'A*')", "a%b", "10"},
            {"number() / 3.0", "1", "0.333333333333333"},
            {"number() > 0", "18446744073709551615", "1"},
            {"number('t')", std::string("\xEF\xBB\xBF{\"t\":1}\0", 11), "1"},
@@ -124,8 +126,11 @@ TEST(RuleSql, BadAndCostlyMessagesAreErrors) {
                 {"SELECT hex(hex(hex(text()))) AS payload", std::string(60'000, 'a'), "too big"},
                 {"SELECT count(hex((SELECT payload FROM messages))) AS payload" + each,
                  ListOfOnes(2'000), "steps"},
-                {"SELECT sum(instr((SELECT payload FROM messages), '1,2')) AS payload" + each,
-                 ListOfOnes(30'000), "100 ms"}})
+                {"SELECT text() LIKE '%" + std::string(60, 'a') + "b' AS qos",
+                 std::string(60'000, 'a'), "steps"},
+                {"SELECT count(ltrim((SELECT text('[0]')), '" + std::string(63, 'b') +
+                     "a')) AS qos" + each,
+                 "[\"" + std::string(30'000, 'a') + "\"," + ListOfOnes(999).substr(1), "100 ms"}})
     EXPECT_THAT(Selected(sql, payload), HasSubstr(cause)) << sql;
 }
 
