@@ -437,3 +437,24 @@ test("a connector in trouble, and its dead letters", async () => {
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await visit.close();
 });
+
+test("SQL is tried on a sample and on a live message, and explain runs a check", async () => {
+  appendFileSync(join(broker.folder, "broker.yaml"), 'checks: [{name: cool, topics: [alarms/+], require: "number(\'t\') < 90"}]\n');
+  await broker.ask("config/reload", "POST");
+  const visit = await signedIn("#/sql");
+  const { page } = visit;
+  const run = () => page.getByRole("button", { name: "Run" }).click();
+  await run();
+  await page.getByRole("row", { name: /^alarms\/sensor-1/ }).waitFor();
+  await page.getByLabel("Statement").fill("SELECT topic\nFROM messages WHERE numbr('t')");
+  await run();
+  await visit.text(/line 2, column 21: no such function/);
+  await page.getByLabel("Statement").fill("SELECT 'alarms/live' AS topic FROM messages");
+  await page.getByLabel("Use live messages").check();
+  await run();
+  await visit.text(/Waiting for a message/);
+  await broker.ask("publish", "POST", JSON.stringify({ topic: "fleet/sensor-1/telemetry", payload: '{"t": 99}' }));
+  await page.getByRole("link", { name: "alarms/live" }).click();
+  await visit.text(/It fails the check: the condition is not true/);
+  await visit.close();
+});

@@ -24,6 +24,7 @@ import { ProblemsScreen } from "./screens/problems";
 import { RetainedScreen } from "./screens/retained";
 import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
+import { SqlScreen } from "./screens/sql";
 import { SubscriptionsScreen } from "./screens/subscriptions";
 import { TopicsScreen } from "./screens/topics";
 import { TraceScreen, TracesScreen } from "./screens/trace";
@@ -63,6 +64,8 @@ function Screen({ route, history, error }: { route: Route; history: History; err
       return <TopicsScreen overview={history.overview} />;
     case "explain":
       return <ExplainScreen key={query} route={route} />;
+    case "sql":
+      return <SqlScreen key={query} route={route} />;
     case "partitions":
       return <PartitionsScreen />;
     case "connectors":

@@ -258,6 +258,8 @@ export interface Explanation {
   subscriber?: Permission | null;
   problems?: ClientProblem[];
   stamps?: string[];
+  checks?: { name: string; require: string; action: string; trial?: SqlTrial }[];
+  rules?: { name: string; select: string; trial?: SqlTrial }[];
   retained: boolean;
   receivers: Receiver[];
   silent_nodes?: string[];
@@ -267,6 +269,8 @@ export interface Connector {
   name: string;
   type: string;
   target: string;
+  select?: string | null;
+  filtered?: number;
   node: string | null;
   state: "offline" | "starting" | "running" | "retrying" | "failing" | "paused";
   since: string | null;
@@ -402,4 +406,10 @@ export interface Changed {
   silent_nodes?: string[];
   password?: string; // if the node has generated one
   warnings?: string[]; // the user has wider rights than it seems to
+}
+
+export interface SqlTrial {
+  result: "rows" | "dead" | "passed" | "failed" | "invalid";
+  error: string | null;
+  rows: { topic: string; qos: number; retain: boolean; payload: string | null; payload_base64: string }[];
 }

@@ -1,6 +1,7 @@
 // Bridges, webhooks and Kafka: how each is doing, and what its target has refused.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import { useAllowed } from "../lib/caller";
 import { bytes, count, duration, moment, plural } from "../lib/format";
 import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
@@ -105,6 +106,7 @@ function DeadLetters({ name }: { name: string }) {
 
 export function ConnectorScreen({ name }: { name: string }) {
   const { data, error, refresh } = usePoll(`connector ${name}`, (signal) => ask<Connector>(pathOf(name), { signal }));
+  const mayTry = useAllowed("POST rules/try");
   return (
     <>
       <a class="back" href={hashOf("connectors")}>All connectors</a>
@@ -129,6 +131,7 @@ export function ConnectorScreen({ name }: { name: string }) {
                 ["Sent", count(data.sent)],
                 ...(typeof data.rows === "number" ? [["Rows", count(data.rows)] as [string, string]] : []),
                 ["Received", count(data.received)],
+                ["Filtered", count(data.filtered)],
                 ["Retried", count(data.retried)],
                 ["Dropped or expired", count(data.dropped + data.expired)],
                 ["Last error", data.last_error ? `${data.last_error} (${moment(data.last_error_at)})` : "–"],
@@ -137,6 +140,8 @@ export function ConnectorScreen({ name }: { name: string }) {
             />
           </div>
           {data.sql && <><h2>SQL</h2><pre class="panel rules">{data.sql}</pre></>}
+          {data.select && <><h2>Rule</h2><pre class="panel rules">{data.select}</pre></>}
+          {data.select && mayTry && <a href={hashOf("sql", null, { select: data.select, topic: data.topics?.[0] ?? "" })}>Try it</a>}
           <h2>Dead letters</h2>
           <DeadLetters name={name} />
         </>

@@ -1,4 +1,5 @@
 // What would happen to a message of a topic, and why. Nothing is published.
+import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { plural } from "../lib/format";
@@ -8,6 +9,7 @@ import type { Explanation, Permission, Receiver } from "../lib/types";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 import { ProblemSentences } from "./problems";
+import { SqlResult } from "./sql";
 
 const COLUMNS: Column<Receiver>[] = [
   { title: "Client id", head: true, cell: (row) => (row.client_id ? <ClientLink id={row.client_id} /> : "(any)") },
@@ -56,9 +58,19 @@ function Verdict({ answer, retain }: { answer: Explanation; retain: boolean }) {
   );
 }
 
-function Result({ query: { topic, client, username, action } }: { query: Route["query"] }) {
+function ChecksAndRules({ answer: { checks = [], rules = [] } }: { answer: Explanation }) {
+  const all = [
+    ...checks.map((check) => ({ title: `Check ${check.name} (${check.action})`, sql: check.require, trial: check.trial })),
+    ...rules.map((rule) => ({ title: `Rule ${rule.name}`, sql: rule.select, trial: rule.trial })),
+  ];
+  return all.map(({ title, sql, trial }) => (
+    <Fragment key={title}><h2>{title}</h2><pre class="panel rules">{sql}</pre>{trial && <SqlResult trial={trial} />}</Fragment>
+  ));
+}
+
+function Result({ query: { topic, client, username, action, payload } }: { query: Route["query"] }) {
   const flag = (name: string) => (action === name ? "true" : "");
-  const parameters = { topic, client_id: client, username, subscribe: flag("subscribe"), retain: flag("retain") };
+  const parameters = { topic, client_id: client, username, payload, subscribe: flag("subscribe"), retain: flag("retain") };
   const { data, error } = usePoll("explain", (signal) => ask<Explanation>("explain", { parameters, signal }), 2_000);
   if (error) return <Problem error={error} />;
   if (!data) return <Loading />;
@@ -69,6 +81,7 @@ function Result({ query: { topic, client, username, action } }: { query: Route["
       {data.subscriber && !data.publisher ? <SubscriberVerdict subscriber={data.subscriber} /> : (
         <>
           <Verdict answer={data} retain={action === "retain"} />
+          <ChecksAndRules answer={data} />
           <h2>Receivers</h2>
           {data.receivers.length === 0
             ? <Empty>No client would get it.</Empty>
@@ -89,6 +102,7 @@ export function ExplainScreen({ route }: { route: Route }) {
   const [topic, setTopic] = useState(route.query.topic ?? "");
   const [client, setClient] = useState(route.query.client ?? "");
   const [username, setUsername] = useState(route.query.username ?? "");
+  const [payload, setPayload] = useState(route.query.payload ?? "");
   const [action, setAction] = useState(route.query.action ?? "publish");
   return (
     <>
@@ -98,13 +112,14 @@ export function ExplainScreen({ route }: { route: Route }) {
         class="filters"
         onSubmit={(event) => {
           event.preventDefault();
-          location.hash = hashOf("explain", null, { topic, client, username, action });
+          location.hash = hashOf("explain", null, { topic, client, username, action, payload });
         }}
       >
         <Choice id="action" label="Action" value={action} onInput={setAction} options={ACTIONS} />
         <Field id="topic" label="Topic" value={topic} onInput={setTopic} mono required placeholder="plant/3/temperature" />
         <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />
         <Field id="username" label="As user (optional)" value={username} onInput={setUsername} />
+        <Field id="payload" label="Payload (optional)" value={payload} onInput={setPayload} mono />
         <button type="submit" class="button button-full">Explain</button>
       </form>
       {route.query.topic && <Result query={route.query} />}

@@ -23,6 +23,7 @@ const GROUPS: Record<string, Entry[]> = {
     ["live", "Live topics", "GET retained"],
     ["retained", "Retained", "GET retained"],
     ["topics", "Try topics", "GET overview"],
+    ["sql", "Try SQL", "POST rules/try"],
     ["explain", "Explain", "GET explain"],
     ["trace", "Trace", "GET traces"],
   ],

@@ -1,0 +1,100 @@
+// Runs the SQL of a rule or a check on a sample or a live message. Nothing is published.
+import { useState } from "preact/hooks";
+import { ask } from "../lib/api";
+import { asText, decodeBase64, preview } from "../lib/payload";
+import { usePoll } from "../lib/poll";
+import { hashOf, type Route } from "../lib/route";
+import type { SqlTrial, TopicRow } from "../lib/types";
+import { Check, Choice, Empty, Field, Problem, TextArea, Title } from "../ui/parts";
+import { Table, type Column } from "../ui/table";
+
+type Row = SqlTrial["rows"][number];
+type Sql = Record<string, string>;
+
+const KINDS: [string, string][] = [["select", "Rule"], ["require", "Check"]];
+const FAILURES: Record<string, string> = { invalid: "The SQL is wrong", dead: "It would be a dead letter", failed: "It fails the check" };
+const EXAMPLE = "SELECT 'alarms/' || level(2) AS topic\nFROM messages WHERE number('t') > 80";
+
+const COLUMNS: Column<Row>[] = [
+  {
+    title: "Topic", head: true,
+    cell: ({ topic, payload }) => <a class="mono" href={hashOf("explain", null, { topic, payload: payload ?? "" })}>{topic}</a>,
+  },
+  { title: "QoS", number: true, cell: (row) => row.qos },
+  { title: "Retain", cell: (row) => (row.retain ? "yes" : "no") },
+  { title: "Payload", class: "words", cell: (row) => <span class="mono">{row.payload ?? preview(decodeBase64(row.payload_base64))}</span> },
+];
+
+export function SqlResult({ trial: { result, error, rows } }: { trial: SqlTrial }) {
+  if (error) return <div class="notice notice-bad" role="alert">{FAILURES[result]}: {error}</div>;
+  if (result === "passed") return <div class="notice notice-good" role="status">It passes the check.</div>;
+  if (rows.length === 0) return <Empty>No rows: the rule would skip this message.</Empty>;
+  return <Table cards label="Rows" columns={COLUMNS} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
+}
+
+const trySql = (body: object) => ask<SqlTrial>("rules/try", { method: "POST", body });
+
+async function newestMessage(filter: string, signal: AbortSignal) {
+  const { topics } = await ask<{ topics: TopicRow[] }>("topics", { parameters: { filter }, signal });
+  const all = topics.flatMap(({ topic, messages }) => messages.map((message) => ({ topic, ...message })));
+  return all.sort((a, b) => a.time.localeCompare(b.time)).pop();
+}
+
+function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
+  const { data, error } = usePoll("live sql", async (signal) => {
+    const message = await newestMessage(filter, signal);
+    if (!message) return { note: `Waiting for a message on ${filter}.` };
+    const { topic, payload_base64, qos, retain, properties } = message;
+    const bytes = decodeBase64(payload_base64);
+    if (bytes.length < message.payload_bytes || !properties) {
+      return { note: `The message on ${topic} is too large to watch. Without wildcards, the limit is 64 KiB.` };
+    }
+    const trial = await trySql({ ...sql, ...properties, topic, payload_base64, qos, retain, client_id: message.client_id ?? "" });
+    return { note: `${topic} ${asText(bytes) ?? preview(bytes)}`, trial };
+  }, 2_000);
+  return (
+    <>
+      <Problem error={error} />
+      <p class="mono break">{data?.note}</p>
+      {data?.trial && <SqlResult trial={data.trial} />}
+    </>
+  );
+}
+
+export function SqlScreen({ route }: { route: Route }) {
+  const [kind, setKind] = useState("select");
+  const [text, setText] = useState(route.query.select ?? EXAMPLE);
+  const [topic, setTopic] = useState(route.query.topic ?? "fleet/sensor-1/telemetry");
+  const [live, setLive] = useState(Boolean(route.query.topic));
+  const [payload, setPayload] = useState('{"t": 85}');
+  const [client, setClient] = useState("");
+  const [shown, setShown] = useState<{ trial?: SqlTrial; error?: unknown; watch?: { sql: Sql; filter: string } }>({});
+  const run = (event: Event) => {
+    event.preventDefault();
+    const sql = { [kind]: text };
+    if (live) setShown({ watch: { sql, filter: topic } });
+    else trySql({ ...sql, topic, payload, client_id: client }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
+  };
+  return (
+    <>
+      <Title>Try SQL</Title>
+      <p class="quiet">What a rule or a check would do with a message. Nothing is published.</p>
+      <form class="panel form-grid" onSubmit={run}>
+        <Choice id="kind" label="Kind" value={kind} onInput={setKind} options={KINDS} />
+        <Field id="topic" label={live ? "Topic filter" : "Topic"} value={topic} onInput={setTopic} mono required />
+        {!live && <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />}
+        <div class="form-wide">
+          <TextArea id="sql" label={kind === "select" ? "Statement" : "Condition"} value={text} onInput={setText} />
+        </div>
+        {!live && <div class="form-wide"><TextArea id="payload" label="Payload" value={payload} onInput={setPayload} rows={2} /></div>}
+        <div class="row form-wide">
+          <button type="submit" class="button button-full">Run</button>
+          <Check label="Use live messages" checked={live} onInput={setLive} />
+        </div>
+      </form>
+      <Problem error={shown.error} />
+      {shown.trial && <SqlResult trial={shown.trial} />}
+      {shown.watch && <LiveTrial key={JSON.stringify(shown.watch)} {...shown.watch} />}
+    </>
+  );
+}
