@@ -148,6 +148,8 @@ BOARDS = {
          graph("Oldest queued message", of_connectors("skeinmq_connector_oldest_seconds"), "s")],
         [graph("Queued bytes", of_connectors("skeinmq_connector_queue_bytes"), "bytes"),
          graph("Dead letters of each connector", of_connectors("skeinmq_connector_dead_letters"))],
+        [graph("Messages that fail a check", [(or_zero(total("skeinmq_check_failures_total", "check, action", rate=True)),
+                                               "{{check}} {{action}}")], "mps")],
     ]),
 }
 

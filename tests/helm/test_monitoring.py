@@ -84,6 +84,8 @@ CASES = {
     "ConnectorQueueFull": ({"skeinmq_connector_queue_bytes{%s}": "70x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"},
                            {"skeinmq_connector_queue_bytes{%s}": "90x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"}, 20),
     "ConnectorDeadLetters": ({"skeinmq_connector_dead_letters{%s}": "0x60"}, {"skeinmq_connector_dead_letters{%s}": "1x60"}, 20),
+    "CheckRefuses": ({'skeinmq_check_failures_total{%s,action="count"}': "0+5x60"},
+                     {'skeinmq_check_failures_total{%s,action="refuse"}': "0+5x60"}, 20),
     "ReloadRefused": ({"skeinmq_config_last_reload_successful{%s}": "1x9 0x2 1x60"},
                       {"skeinmq_config_last_reload_successful{%s}": "1x9 0x60"}, 30),
     "CertExpiry": ({'skeinmq_tls_certificate_not_after_timestamp_seconds{%s,listener="mqtts"}': "2592000x200"},

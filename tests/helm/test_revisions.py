@@ -62,6 +62,8 @@ def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values):
 
 @pytest.mark.parametrize("mistake, named", [
     (TYPO, "limits.max_inflite"), (("--set", "listeners.mqtt.options.max_connections=many"), "max_connections"),
+    (("--set-json", 'config.checks=[{"name": "c", "topics": ["a"], "require": "numbr()"}]'), "no such function"),
+    (("--set-json", 'config.connectors=[{"name": "r", "type": "republish", "from": "a", "publish_to": "b", "select": "SELEC"}]'), "syntax"),
     (("--set", "auth.rules.defualt=deny"), "defualt"), (("--set-json", f"config.connectors={HOOK}"), "a/#/b")])
 def test_it_finds_a_mistake_without_a_view_of_the_cluster(tmp_path, mistake, named):
     assert named in complaints(tmp_path, render(*ARGO, *mistake))

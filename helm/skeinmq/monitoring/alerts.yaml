@@ -270,3 +270,10 @@ groups:
         annotations:
           summary: Connector {{ $labels.connector }} has {{ $value }} dead letters
           runbook_url: docs/monitoring.md#skeinmqconnectordeadletters
+      - alert: SkeinMQCheckRefuses
+        expr: sum by (namespace, job, check) (rate(skeinmq_check_failures_total{action="refuse"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Check {{ $labels.check }} keeps refusing messages
+          runbook_url: docs/monitoring.md#skeinmqcheckrefuses

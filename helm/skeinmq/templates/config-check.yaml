@@ -22,7 +22,7 @@
 checks the parts that need no file of others. */ -}}
 {{- if not $whole -}}
   {{- $printed := deepCopy $mq.config -}}
-  {{- $fileless := pick $mq.config "bans" "limits" "data_dir" -}}
+  {{- $fileless := pick $mq.config "bans" "checks" "limits" "data_dir" -}}
   {{- if $v.auth.rules }}{{ $_ := set $fileless "authorization" (dict "file" "/etc/skeinmq/config/acl.yaml") }}{{ end -}}
   {{- range $connector := $printed.connectors -}}
     {{- if not (regexMatch `_file"|\$\{` (toJson .)) -}}
