@@ -23,6 +23,7 @@ skein_fuzzer(credentials_fuzzer
   CORPUS corpus/credentials)
 skein_fuzzer(rules_fuzzer SOURCES rules_fuzzer.cc DEPS skein::auth CORPUS corpus/rules)
 skein_fuzzer(bridge_fuzzer SOURCES bridge_fuzzer.cc DEPS skein::connectors_core skein_test_support CORPUS corpus/bridge)
+skein_fuzzer(sql_fuzzer SOURCES sql_fuzzer.cc DEPS skein::connectors_core skein::routing CORPUS corpus/sql)
 skein_fuzzer(template_fuzzer SOURCES template_fuzzer.cc DEPS skein::connectors_core CORPUS corpus/template)
 target_compile_options(template_fuzzer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>) # g++ 12 sees it in its own <regex>
 skein_fuzzer(admin_http_fuzzer SOURCES admin_http_fuzzer.cc DEPS skein::admin nlohmann_json::nlohmann_json CORPUS corpus/admin_http)
