@@ -24,7 +24,7 @@ import mqtt_wire as wire  # noqa: E402
 from connectors import Site, example  # noqa: E402
 
 TOPIC = "fleet/sensor-1/telemetry"
-READING = json.dumps({"t": 85.5, "humidity": 41, "battery": 97, "place": {"lat": 52.52, "lon": 13.4}, "note": "x" * 107}).encode()
+READING = json.dumps({"t": 85.5, "humidity": 41, "battery": 97, "place": {"lat": 52.52, "lon": 13.4}, "note": "x" * 108}).encode()
 ONES = b"[" + b"1," * 2040 + b"1]"
 BURST, PUBACK_BYTES = 500, 4
 CHECKS = {

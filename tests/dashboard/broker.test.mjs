@@ -441,11 +441,13 @@ test("a connector in trouble, and its dead letters", async () => {
 test("SQL is tried on a sample and on a live message, and explain runs a check", async () => {
   appendFileSync(join(broker.folder, "broker.yaml"), 'checks: [{name: cool, topics: [alarms/+], require: "number(\'t\') < 90"}]\n');
   await broker.ask("config/reload", "POST");
-  const visit = await signedIn("#/sql");
+  const visit = await signedIn("#/connectors");
   const { page } = visit;
+  await page.getByRole("link", { name: "Try SQL" }).click();
   const run = () => page.getByRole("button", { name: "Run" }).click();
   await run();
   await page.getByRole("row", { name: /^alarms\/sensor-1/ }).waitFor();
+  await visit.pictures("sql");
   await page.getByLabel("Statement").fill("SELECT topic\nFROM messages WHERE numbr('t')");
   await run();
   await visit.text(/line 2, column 21: no such function/);

@@ -25,7 +25,8 @@ KINDS = sorted({kind for release in RELEASES.values() for kind in release["names
 REWORDED = {("300s", "5m"), ("for good", "permanent"),
             # The same for every configuration that a release accepted.
             ("required", "required without users"), ("ignore", "ignore; deny for builtin"),
-            ("required for mqtt and http", "required but for Kafka")}
+            ("required for mqtt and http", "required but for Kafka and republish"),
+            ("required but for Kafka", "required but for Kafka and republish")}
 # A new key in these sections may refuse what a release allowed.
 RESTRICTING = ("limits.", "security.")
 

@@ -34,12 +34,13 @@ const COLUMNS: Column<Connector>[] = [
 ];
 
 export function ConnectorsScreen() {
+  const mayTry = useAllowed("POST rules/try");
   const { data, error } = usePoll("connectors", (signal) =>
     ask<{ connectors: Connector[]; silent_nodes: string[] }>("connectors", { signal }),
   );
   return (
     <>
-      <Title>Connectors</Title>
+      <Title aside={mayTry && <a class="button" href={hashOf("sql")}>Try SQL</a>}>Connectors</Title>
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}

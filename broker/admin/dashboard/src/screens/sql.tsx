@@ -77,6 +77,7 @@ export function SqlScreen({ route }: { route: Route }) {
   };
   return (
     <>
+      <a class="back" href={hashOf("connectors")}>All connectors</a>
       <Title>Try SQL</Title>
       <p class="quiet">What a rule or a check would do with a message. Nothing is published.</p>
       <form class="panel form-grid" onSubmit={run}>

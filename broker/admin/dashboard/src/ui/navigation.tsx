@@ -23,7 +23,6 @@ const GROUPS: Record<string, Entry[]> = {
     ["live", "Live topics", "GET retained"],
     ["retained", "Retained", "GET retained"],
     ["topics", "Try topics", "GET overview"],
-    ["sql", "Try SQL", "POST rules/try"],
     ["explain", "Explain", "GET explain"],
     ["trace", "Trace", "GET traces"],
   ],
@@ -39,7 +38,8 @@ const GROUPS: Record<string, Entry[]> = {
   ],
 };
 
-export const SCREENS = Object.values(GROUPS).flat();
+// Connectors links to Try SQL, because a longer menu would not fit a laptop's screen.
+export const SCREENS = Object.values(GROUPS).flat().concat([["sql", "Try SQL", "POST rules/try"]]);
 
 export const screensOf = (caller: Caller | null, entries = SCREENS) => entries.filter(([, , needs]) => allows(caller, needs));
 
