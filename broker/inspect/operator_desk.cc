@@ -1,8 +1,9 @@
 #include "broker/inspect/operator_desk.h"
-#include "broker/publish/payload_checks.h"
 
 #include <algorithm>
 #include <utility>
+
+#include "broker/publish/payload_checks.h"
 
 namespace skein::shard::inspect {
 namespace {

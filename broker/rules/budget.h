@@ -18,7 +18,7 @@ namespace skein::rules {
 class Budget {
  public:
   static constexpr size_t kBytesPerStep = 80;
-  static constexpr int64_t kMaxCpuMs = 100;
+  static constexpr int64_t kMaxCpuMs = 1'000;
 
   // Opens an empty database in memory that obeys budgets. Returns null if that fails.
   static sqlite3* OpenDatabase();

@@ -109,28 +109,28 @@ TEST(RuleSql, NamesAMistakeAndItsPosition) {
 TEST(RuleSql, BadAndCostlyMessagesAreErrors) {
   const std::string field = "SELECT number('t') AS payload";
   const std::string each = " FROM messages, json_each(payload)";
-  for (const auto& [sql, payload, cause] :
-       SqlCases{{field, "{t: 1}", "is not JSON"},
-                {field, R"({"t":1,"\u0074":2})", "twice"},
-                {field, std::string(5'000, '['), "nested"},
-                {field, std::string(65'537, ' '), "allowed: 65536"},
-                {field, "{}", "payload is NULL"},
-                {"SELECT number() AS qos", "2", "neither 0 nor 1"},
-                {"SELECT 'a/' || text() AS topic", "b/c", "outside publish_to"},
-                {"SELECT 'a/' || text() AS topic", "#", "wildcard"},
-                {"SELECT 1 AS payload" + each, ListOfOnes(1'001), "1000 rows"},
-                {"SELECT topic" + each, ListOfOnes(999) + std::string(9'000, ' '), "8 MiB"},
-                {"SELECT count(*) AS payload" + each + " a, json_each(payload) b", ListOfOnes(300),
-                 "steps"},
-                {"SELECT sum(payload->>0) AS payload" + each, ListOfOnes(3'000), "steps"},
-                {"SELECT hex(hex(hex(text()))) AS payload", std::string(60'000, 'a'), "too big"},
-                {"SELECT count(hex((SELECT payload FROM messages))) AS payload" + each,
-                 ListOfOnes(2'000), "steps"},
-                {"SELECT text() LIKE '%" + std::string(60, 'a') + "b' AS qos",
-                 std::string(60'000, 'a'), "steps"},
-                {"SELECT count(ltrim((SELECT text('[0]')), '" + std::string(63, 'b') +
-                     "a')) AS qos" + each,
-                 "[\"" + std::string(30'000, 'a') + "\"," + ListOfOnes(999).substr(1), "100 ms"}})
+  for (const auto& [sql, payload, cause] : SqlCases{
+           {field, "{t: 1}", "is not JSON"},
+           {field, R"({"t":1,"\u0074":2})", "twice"},
+           {field, std::string(5'000, '['), "nested"},
+           {field, std::string(65'537, ' '), "allowed: 65536"},
+           {field, "{}", "payload is NULL"},
+           {"SELECT number() AS qos", "2", "neither 0 nor 1"},
+           {"SELECT 'a/' || text() AS topic", "b/c", "outside publish_to"},
+           {"SELECT 'a/' || text() AS topic", "#", "wildcard"},
+           {"SELECT 1 AS payload" + each, ListOfOnes(1'001), "1000 rows"},
+           {"SELECT topic" + each, ListOfOnes(999) + std::string(9'000, ' '), "8 MiB"},
+           {"SELECT count(*) AS payload" + each + " a, json_each(payload) b", ListOfOnes(300),
+            "steps"},
+           {"SELECT sum(payload->>0) AS payload" + each, ListOfOnes(3'000), "steps"},
+           {"SELECT hex(hex(hex(text()))) AS payload", std::string(60'000, 'a'), "too big"},
+           {"SELECT count(hex((SELECT payload FROM messages))) AS payload" + each,
+            ListOfOnes(2'000), "steps"},
+           {"SELECT text() LIKE '%" + std::string(60, 'a') + "b' AS qos", std::string(60'000, 'a'),
+            "steps"},
+           {"SELECT count(ltrim(a.value, '" + std::string(63, 'b') + "a')) AS qos" + each +
+                " a CROSS JOIN json_each(payload)",
+            "[\"" + std::string(10'000, 'a') + "\"," + ListOfOnes(5'000).substr(1), "1000 ms"}})
     EXPECT_THAT(Selected(sql, payload), HasSubstr(cause)) << sql;
 }
 
