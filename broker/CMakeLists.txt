@@ -1,5 +1,5 @@
 skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors config security mosquitto admin
-  process rules)
+  logins process rules)
 
 # One shard: its kernel and its subjects, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core

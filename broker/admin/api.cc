@@ -26,6 +26,19 @@ std::string Unknown(const Request& request, const Route& route) {
   return {};
 }
 
+// The dashboard learns from this answer where operators sign in.
+Response AskToSignIn(const absl::Status& why, const Oidc* oidc) {
+  Json json = {{"error", std::string(why.message())}};
+  if (oidc != nullptr && !oidc->options().client_id.empty()) {
+    const OidcOptions& options = oidc->options();
+    json["oidc"] = {{"issuer", options.issuer},
+                    {"client_id", options.client_id},
+                    {"audience", options.audience},
+                    {"scope", options.scope}};
+  }
+  return Ok(json, 401);
+}
+
 Response ProbeLive(const ApiOptions& api, const Request& /*request*/) {
   const Health health = api.node->Alive();
   return Ok({{"ok", health.ok()}, {"reasons", health.reasons}, {"live", health.ok()}},
@@ -240,7 +253,7 @@ Response Api::Admit(const Request& request, const Route& route, std::string* who
                     Role* role) const {
   const absl::StatusOr<Caller> caller = gate_.Admit(request);
   if (absl::IsUnauthenticated(caller.status()))
-    return Fail(401, std::string(caller.status().message()));
+    return AskToSignIn(caller.status(), gate_.oidc().get());
   if (!caller.ok()) return Fail(caller.status());
   *who = caller->who;
   *role = caller->role;

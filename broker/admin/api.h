@@ -26,6 +26,9 @@
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
 
+namespace skein::logins {
+class ExternalLogins;
+}  // namespace skein::logins
 namespace skein::users {
 class Directory;
 }  // namespace skein::users
@@ -53,6 +56,7 @@ struct ApiOptions {
   connectors::Control* connectors = nullptr;  // null: there are none
   users::Directory* users = nullptr;          // null: there are no built-in users
   bool on_disk = false;                       // the node has a data directory
+  const logins::ExternalLogins* logins = nullptr;
 };
 
 // The requests about built-in users also share these. Without `users`, each of them answers 409.

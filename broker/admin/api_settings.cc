@@ -18,6 +18,7 @@
 #include "broker/base/status.h"
 #include "broker/base/time_text.h"
 #include "broker/base/typed_text.h"
+#include "broker/logins/external_logins.h"
 
 namespace skein::admin {
 namespace {
@@ -264,6 +265,40 @@ Response RemoveBackup(const ApiOptions& api, const Request& request, const std::
   return OnAll(api, request, status.ok() ? Ok({{"done", true}}) : Fail(status));
 }
 
+// Returns the body, all of whose fields must be texts with one of these names.
+absl::StatusOr<Json> LoginNamesIn(const Request& request, const std::vector<std::string>& known) {
+  ASSIGN_OR_RETURN(Json body, BodyOf(request));
+  for (const auto& [name, value] : body.items()) {
+    if (!value.is_string() || std::ranges::count(known, name) == 0)
+      return absl::InvalidArgumentError(name + ": allowed: texts in " + absl::StrJoin(known, ", "));
+  }
+  return body;
+}
+
+Reply TryLogin(const ApiOptions& api, const Request& request, const std::string& name) {
+  ASSIGN_OR_RETURN(const Json body,
+                   LoginNamesIn(request, {"user_name", "client_id", "cert_common_name"}));
+  logins::LoginNames names{StringOf(body, "user_name"), StringOf(body, "client_id"), {}};
+  if (body.contains("cert_common_name"))
+    names.cert_common_name = StringOf(body, "cert_common_name");
+  const auto database = api.logins == nullptr ? nullptr : api.logins->FindDatabase(name);
+  if (database == nullptr) return Fail(404, "there is no postgres authenticator '" + name + "'");
+  ASSIGN_OR_RETURN(const nlohmann::json trial, database->Try(names));
+  return Ok(trial);
+}
+
+Reply RecheckLogins(const ApiOptions& api, const Request& request, const std::string& name) {
+  ASSIGN_OR_RETURN(const Json body, LoginNamesIn(request, {"user_name"}));
+  if (api.logins == nullptr) return Fail(404, "there are no authenticators");
+  ASSIGN_OR_RETURN(const size_t own, api.logins->Recheck(name, StringOf(body, "user_name")));
+  Parts parts = Gather(request, api.peers, api.node->name(), Ok({{"connections", own}}));
+  AddRefusals(&parts);
+  uint64_t connections = 0;
+  for (const Part& part : parts.parts)
+    connections += CountOf(*part.json, "connections");
+  return Ok({{"connections", connections}, {"silent_nodes", parts.silent}});
+}
+
 }  // namespace
 
 void AddSettingsRoutes(const ApiOptions& api, Router* router) {
@@ -272,6 +307,9 @@ void AddSettingsRoutes(const ApiOptions& api, Router* router) {
   router->Add("DELETE", "/api/v1/bans", Role::kOperate, {"client_id", "user_name", "address"}, &api,
               RemoveBan);
   router->Add("GET", "/api/v1/config", Role::kRead, {"node"}, &api, ShowConfig);
+  router->Add("POST", "/api/v1/authentication/{name}/try", Role::kOperate, {}, &api, TryLogin);
+  router->Add("POST", "/api/v1/authentication/{name}/recheck", Role::kOperate, {}, &api,
+              RecheckLogins);
   router->Add("POST", "/api/v1/config/reload", Role::kOperate, {}, &api, Reload);
   router->Add("GET", "/api/v1/log-level", Role::kRead, {}, &api, ShowLogLevel);
   router->Add("PUT", "/api/v1/log-level", Role::kOperate, {}, &api, SetLogLevel);

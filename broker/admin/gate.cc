@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/token.h"
+#include "broker/auth/token.h"
 
 namespace skein::admin {
 namespace {
@@ -21,7 +22,7 @@ bool IsHere(std::string_view host) {
 }
 
 bool KnowsNobody(const GateOptions& options) {
-  return options.tokens.empty() && options.certificates.empty();
+  return options.tokens.empty() && options.certificates.empty() && options.oidc == nullptr;
 }
 
 }  // namespace
@@ -56,8 +57,12 @@ absl::StatusOr<Caller> Gate::Admit(const Request& request) const {
   if (known != options->certificates.end() && !request.certificate.empty() &&
       request.authorization.empty())
     return Caller{absl::StrCat("certificate ", known->first), known->second};
-  if (!options->tokens.empty() || options->certificates.empty())
-    return ByToken(options->tokens, request);
+  if (!options->tokens.empty() || options->certificates.empty() || options->oidc != nullptr) {
+    absl::StatusOr<Caller> caller = ByToken(options->tokens, request);
+    const std::string_view bearer = BearerOf(request.authorization);
+    if (caller.ok() || options->oidc == nullptr || !auth::LooksLikeToken(bearer)) return caller;
+    return options->oidc->Admit(bearer);
+  }
   if (request.certificate.empty())
     return absl::UnauthenticatedError("a client certificate is needed");
   return absl::PermissionDeniedError(

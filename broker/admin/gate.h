@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/admin/http.h"
+#include "broker/admin/oidc.h"
 #include "broker/admin/router.h"
 #include "broker/base/log.h"
 #include "broker/base/mutex.h"
@@ -32,6 +33,7 @@ struct GateOptions {
   std::vector<GateToken> tokens;
   std::map<std::string, Role> certificates;  // by the common name of their subject
   std::string listen_host;                   // as configured
+  std::shared_ptr<const Oidc> oidc = {};     // null: there is no provider
 };
 
 struct Caller {
@@ -51,6 +53,7 @@ class Gate {
   void Replace(GateOptions options);
 
   absl::StatusOr<Caller> Admit(const Request& request) const;
+  std::shared_ptr<const Oidc> oidc() const { return options_.Get()->oidc; }
 
  private:
   absl::Status CheckOrigin(const Request& request) const;

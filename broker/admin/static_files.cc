@@ -18,11 +18,18 @@ bool Names(std::string_view if_none_match, std::string_view etag) {
   return if_none_match == "*" || if_none_match.find(etag) != if_none_match.npos;
 }
 
-Response Serve(const StaticFile& file, const Request& request) {
+std::string PolicyWith(std::string_view issuer) {
+  std::string policy(kPolicy);
+  if (issuer.empty()) return policy;
+  const std::string origin(issuer.substr(0, issuer.find('/', issuer.find("//") + 2)));
+  return policy.insert(policy.find(" ws:"), " " + origin);
+}
+
+Response Serve(const StaticFile& file, const Request& request, std::string_view issuer) {
   Response response;
   response.content_type = file.content_type;
   response.headers = {
-      {"Content-Security-Policy", std::string(kPolicy)},
+      {"Content-Security-Policy", PolicyWith(issuer)},
       {"X-Content-Type-Options", "nosniff"},
       {"Referrer-Policy", "no-referrer"},
       {"Cross-Origin-Opener-Policy", "same-origin"},
@@ -44,7 +51,7 @@ Response Serve(const StaticFile& file, const Request& request) {
 
 }  // namespace
 
-std::optional<Response> StaticFiles::Answer(const Request& request) const {
+std::optional<Response> StaticFiles::Answer(const Request& request, std::string_view issuer) const {
   const std::string_view path = request.path;
   const bool root = path == "/" || path == kPath.substr(0, kPath.size() - 1);
   if (files_.empty() || (!root && !path.starts_with(kPath))) return std::nullopt;
@@ -58,7 +65,7 @@ std::optional<Response> StaticFiles::Answer(const Request& request) const {
   const auto found = std::find_if(files_.begin(), files_.end(),
                                   [&](const StaticFile& file) { return file.name == name; });
   if (found == files_.end()) return Fail(404, "there is no such file");
-  return Serve(*found, request);
+  return Serve(*found, request, issuer);
 }
 
 }  // namespace skein::admin

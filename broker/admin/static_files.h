@@ -29,8 +29,8 @@ class StaticFiles {
   // What they point to outlives this.
   explicit StaticFiles(std::span<const StaticFile> files) : files_(files) {}
 
-  // Nothing: the request is about something else.
-  std::optional<Response> Answer(const Request& request) const;
+  // Nothing: the request is about something else. issuer: an OpenID provider that the page may ask.
+  std::optional<Response> Answer(const Request& request, std::string_view issuer = {}) const;
 
  private:
   const std::span<const StaticFile> files_;

@@ -46,11 +46,15 @@ absl::StatusOr<std::string> ReadToken(const std::string& file) {
   return token;
 }
 
+std::string_view BearerOf(std::string_view authorization) {
+  if (!absl::StartsWithIgnoreCase(AsAbsl(authorization), AsAbsl(kScheme))) return {};
+  return authorization.substr(kScheme.size());
+}
+
 bool ShowsToken(std::string_view authorization, std::string_view token) {
-  if (authorization.size() <= kScheme.size() ||
-      !absl::StartsWithIgnoreCase(AsAbsl(authorization), AsAbsl(kScheme)))
-    return false;
-  const Hash shown = HashOf(authorization.substr(kScheme.size()));
+  const std::string_view bearer = BearerOf(authorization);
+  if (bearer.empty()) return false;
+  const Hash shown = HashOf(bearer);
   const Hash wanted = HashOf(token);
   return CRYPTO_memcmp(shown.data(), wanted.data(), wanted.size()) == 0;
 }

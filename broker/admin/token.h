@@ -20,4 +20,7 @@ absl::StatusOr<std::string> ReadToken(const std::string& file);
 // Whether an Authorization header ("Bearer ...") shows the token.
 bool ShowsToken(std::string_view authorization, std::string_view token);
 
+// Returns the token of an Authorization header, or an empty text.
+std::string_view BearerOf(std::string_view authorization);
+
 }  // namespace skein::admin

@@ -8,6 +8,7 @@
 // end does not answer) denies; one that is not competent (the user is not its own) ignores.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -41,6 +42,12 @@ struct ConnectRequest {
   bool again = false;
 };
 
+// A login that its source is asked about again, see login_watch.h. The node that has the client's
+// socket holds it, and closes the connection once it is revoked.
+struct WatchedLogin {
+  std::atomic<bool> revoked = false;
+};
+
 // What an authenticator grants with kAllow. The caller completes it to a Principal.
 struct Grant {
   // The proven user name; empty: the client counts as anonymous, whatever CONNECT says.
@@ -57,6 +64,7 @@ struct Grant {
   Account account = {};  // of a built-in user, see StandingOf()
   // The user is tied to its client id, so another user's session with that id ends.
   bool owns_client_id = false;
+  std::shared_ptr<const WatchedLogin> watched = {};  // null: it is not rechecked
 };
 
 // Of a stored credential's text: another password, another proof. Always odd.
@@ -71,6 +79,12 @@ inline constexpr uint64_t kAnonymousProof = 4;
 // Of an authenticator that stores no credentials. Even, and neither 0 nor kAnonymousProof.
 inline uint64_t ProofOfAuthenticator(std::string_view name) {
   return ProofOf(name) << 1;
+}
+
+// Of a watched login that has been revoked. No authenticator holds it.
+inline constexpr uint64_t kRevokedProof = 8;
+inline uint64_t CurrentProof(uint64_t proof, const std::shared_ptr<const WatchedLogin>& watched) {
+  return watched != nullptr && watched->revoked ? kRevokedProof : proof;
 }
 
 // Decision::why if no authenticator of the listener knows the client; the log adds the name.

@@ -67,16 +67,22 @@ std::optional<uint8_t> Retained(const json& rule, bool allow, uint8_t actions) {
 
 absl::Status ReadRule(const json& rule, AccessRules* rules) {
   for (const auto& [name, value] : rule.items()) {
-    if (name != "permission" && name != "action" && name != "topic" && name != "retain")
-      return NotUnderstood("acl: a rule has permission, action, topic and retain");
+    if (name != "permission" && name != "action" && name != "topic" && name != "retain" &&
+        name != "shared")
+      return NotUnderstood("acl: a rule has permission, action, topic, retain and shared");
   }
   const std::string permission = TextMember(rule, "permission"), topic = TextMember(rule, "topic");
   const std::optional<uint8_t> actions = ActionsOf(TextMember(rule, "action"));
   if ((permission != "allow" && permission != "deny") || topic.empty() || !actions.has_value())
     return NotUnderstood("acl: permission, action or topic is missing or unknown");
   const bool allow = permission == "allow";
-  const std::optional<uint8_t> left = Retained(rule, allow, *actions);
+  std::optional<uint8_t> left = Retained(rule, allow, *actions);
   if (!left.has_value()) return NotUnderstood("acl: retain cannot be had this way");
+  if (rule.contains("shared")) {
+    if (!allow || !rule["shared"].is_boolean())
+      return NotUnderstood("acl: shared is true or false, in a rule that allows");
+    if (rule["shared"] == false) left = static_cast<uint8_t>(*left & ~kShare);
+  }
   if (*left == 0) return absl::OkStatus();
   if (rules->size() >= kMaxClaimRules) return NotUnderstood("acl: too many rules");
   const Rule made = MakeRule(allow, *left, topic);

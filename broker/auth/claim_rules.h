@@ -5,9 +5,9 @@
 //   [{"permission": "allow", "action": "publish", "topic": "a/#"}, ...]
 // in the second with action publish, subscribe or all, a topic that may begin with "eq " (the
 // filter itself, no wildcards), and retain (false with allow: not retained; true with deny: only
-// retained). What the rules do not name is denied. For .cc files only. Thread: pure. Limits:
-// kMaxClaimRules. Errors: INVALID_ARGUMENT for what is not understood; then nobody should be let
-// in.
+// retained). With "shared": false it allows no shared subscription. What the rules do not name is
+// denied. For .cc files only. Thread: pure. Limits: kMaxClaimRules. Errors: INVALID_ARGUMENT for
+// what is not understood; then nobody should be let in.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

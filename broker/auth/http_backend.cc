@@ -1,5 +1,7 @@
 #include "broker/auth/http_backend.h"
 
+#include <algorithm>
+#include <future>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -36,7 +38,12 @@ std::string BodyOf(const ConnectRequest& request) {
   return JsonText(body);
 }
 
-// {"result": ...}. Nothing: not understood.
+Fingerprint FingerprintOfBody(const FetchAnswer& answer) {
+  return FingerprintOf(ReadJson(answer.body).value_or(json::object()));
+}
+
+}  // namespace
+
 std::optional<Decision> ReadAnswer(const json& answer, const std::string& user) {
   const auto result = answer.find("result");
   if (result == answer.end()) return std::nullopt;
@@ -71,7 +78,17 @@ std::optional<Decision> ReadAnswer(const json& answer, const std::string& user) 
   return Decision::Allow(std::move(grant));
 }
 
-}  // namespace
+Fingerprint FingerprintOf(const json& answer, std::string more) {
+  for (const std::string_view name : kGrantFields) {
+    json value = answer.value(std::string(name), json(false));
+    if (value.is_array()) std::sort(value.begin(), value.end());
+    for (json& part : value) {
+      if (part.is_array()) std::sort(part.begin(), part.end());
+    }
+    more += JsonText(value);
+  }
+  return ProofOf(more);
+}
 
 Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed) {
   *failed = false;
@@ -129,9 +146,10 @@ void HttpBackend::Probe() {
     bool failed = false;
     const Decision decision = DecideByAnswer(answer, {}, &failed);
     if (!self->breaker_.Probed(failed, self->clocks_.steady()) || self->log_ == nullptr) return;
-    self->log_->Log(
-        LogLevel::kError, "http_backend.open",
-        {{"url", MaskUrl(self->options_.url)}, {"why", decision.why}, {"error", answer.error}});
+    self->log_->Log(LogLevel::kError, "http_backend.open",
+                    {{"url", MaskUrlAndPath(self->options_.url)},
+                     {"why", decision.why},
+                     {"error", answer.error}});
   });
 }
 
@@ -140,12 +158,57 @@ Decision HttpBackend::OnAnswer(const FetchAnswer& answer, const std::string& use
   bool failed = false;
   Decision decision = DecideByAnswer(answer, user, &failed);
   if (answer.crowded_out) return decision;
+  if (options_.watching.watch != nullptr && decision.kind == Kind::kAllow)
+    decision.grant.proof = FingerprintOfBody(answer);
   const TimeMs now = clocks_.steady();
   if (breaker_.Answered(failed, now)) Probe();
   const TimeMs keep =
       decision.kind == Kind::kAllow ? options_.cache_allowed_ms : options_.cache_denied_ms;
   if (!failed && keep > 0 && decision.kind != Kind::kIgnore) cache_.Keep(key, decision, now + keep);
   return decision;
+}
+
+Decision HttpBackend::Watch(Decision decision, std::string body, TimeMs asked_at) const {
+  Grant& grant = decision.grant;
+  if (const Fingerprint fingerprint = std::exchange(grant.proof, 0)) {
+    grant.watched =
+        options_.watching.watch->Add({grant.user_name, std::move(body), fingerprint}, asked_at);
+  }
+  return decision;
+}
+
+absl::StatusOr<Fingerprint> HttpBackend::OnRecheck(const FetchAnswer& answer,
+                                                   const std::string& body) {
+  bool failed = false;
+  const Decision decision = DecideByAnswer(answer, {}, &failed);
+  if (failed || answer.crowded_out)
+    return absl::UnavailableError(decision.why + (answer.error.empty() ? "" : ": " + answer.error));
+  const bool holds = decision.kind == Kind::kAllow && decision.grant.expires_at > clocks_.wall();
+  const Fingerprint fingerprint = holds ? FingerprintOfBody(answer) : kNotGranted;
+  // An outdated answer in the cache would let the client back in.
+  const std::string key = cache_.KeyOf({body});
+  const std::optional<Decision> cached = Remembered(key);
+  if (cached && cached->grant.proof != fingerprint) cache_.Keep(key, {}, /*until=*/0);
+  return fingerprint;
+}
+
+LoginSource::Answers HttpBackend::AskAgain(std::span<const std::string> questions) {
+  std::vector<std::shared_ptr<std::promise<FetchAnswer>>> promises;
+  std::vector<std::future<FetchAnswer>> futures;
+  for (const std::string& body : questions) {
+    const auto promise = promises.emplace_back(std::make_shared<std::promise<FetchAnswer>>());
+    futures.push_back(promise->get_future());
+    fetcher_->Send(Question(R"({"recheck":true,)" + body.substr(1)),
+                   [promise](FetchAnswer answer) { promise->set_value(std::move(answer)); });
+  }
+  Answers answers(questions.size(), absl::CancelledError("the node stops"));
+  for (size_t i = 0; i < questions.size(); ++i) {
+    while (futures[i].wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
+      if (*options_.watching.stopping) return answers;
+    }
+    answers[i] = OnRecheck(futures[i].get(), questions[i]);
+  }
+  return answers;
 }
 
 std::optional<Decision> HttpBackend::Remembered(const std::string& key) {
@@ -165,19 +228,20 @@ Decision HttpBackend::Begin(const ConnectRequest& request, const Done& done,
   std::string body = BodyOf(request);
   const bool caching = options_.cache_allowed_ms > 0 || options_.cache_denied_ms > 0;
   const std::string key = caching ? cache_.KeyOf({body}) : std::string();
+  const TimeMs now = clocks_.steady();
   if (caching) {
-    if (auto known = Remembered(key)) return *std::move(known);
+    if (auto known = Remembered(key)) return Watch(*std::move(known), std::move(body), now);
   }
-  const Breaker::Verdict verdict = breaker_.Judge(clocks_.steady());
+  const Breaker::Verdict verdict = breaker_.Judge(now);
   if (verdict == Breaker::Verdict::kRefuse)
     return Unavailable("http: the back end has failed; no requests for breaker_pause");
   if (verdict == Breaker::Verdict::kProbe) Probe();
-  FetchRequest ask = Question(std::move(body));
+  FetchRequest ask = Question(body);
   ask.turn = {SourceOf(request.address), caching && cache_.Knows(key)};
-  fetcher_->Send(std::move(ask),
-                 [self = shared_from_this(), key, done, user](const FetchAnswer& answer) {
-                   done(self->OnAnswer(answer, user, key));
-                 });
+  fetcher_->Send(std::move(ask), [self = shared_from_this(), key, done, user, now,
+                                  sent = std::move(body)](const FetchAnswer& answer) {
+    done(self->Watch(self->OnAnswer(answer, user, key), sent, now));
+  });
   return Decision::Pending();
 }
 

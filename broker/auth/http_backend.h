@@ -15,6 +15,7 @@
 #pragma once
 
 #include <memory>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "broker/auth/authenticator.h"
 #include "broker/auth/breaker.h"
 #include "broker/auth/fetcher.h"
+#include "broker/auth/login_watch.h"
 #include "broker/base/clocks.h"
 #include "broker/base/log.h"
 
@@ -36,10 +38,13 @@ struct HttpBackendOptions {
   TimeMs cache_denied_ms = 0;
   uint32_t breaker_failures = 5;  // within breaker_pause_ms, see breaker.h
   TimeMs breaker_pause_ms = 10'000;
+  Watching watching;  // a recheck repeats the request, with "recheck": true
 };
 
 // Must be owned by a shared_ptr: an open request keeps the object alive.
-class HttpBackend final : public Authenticator, public std::enable_shared_from_this<HttpBackend> {
+class HttpBackend final : public Authenticator,
+                          public LoginSource,
+                          public std::enable_shared_from_this<HttpBackend> {
  public:
   static constexpr size_t kCached = 100'000;
   static constexpr size_t kMaxNameBytes = 1'024;
@@ -52,12 +57,17 @@ class HttpBackend final : public Authenticator, public std::enable_shared_from_t
 
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;
+  size_t largest_batch() const override { return Fetcher::kMaxInFlight / 4; }
+  Answers AskAgain(std::span<const std::string> questions) override;
 
  private:
   FetchRequest Question(std::string body) const;
   // With a question that no client can spoil.
   void Probe();
   Decision OnAnswer(const FetchAnswer& answer, const std::string& user, const std::string& key);
+  // Turns the fingerprint, which OnAnswer() has left in Grant::proof, into a watched login.
+  Decision Watch(Decision decision, std::string body, TimeMs asked_at) const;
+  absl::StatusOr<Fingerprint> OnRecheck(const FetchAnswer& answer, const std::string& body);
   std::optional<Decision> Remembered(const std::string& key);
 
   const HttpBackendOptions options_;
@@ -70,5 +80,12 @@ class HttpBackend final : public Authenticator, public std::enable_shared_from_t
 
 // What an answer says. `user`: of CONNECT. *failed: it is no decision; the back end may be down.
 Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed);
+// The same for the JSON object of an answer. Nothing: it is not understood.
+std::optional<Decision> ReadAnswer(const nlohmann::json& answer, const std::string& user);
+
+// The fields of an answer that go into its Grant, other than expire_at.
+inline constexpr std::string_view kGrantFields[] = {"is_superuser", "client_id", "acl"};
+// Of these fields and `more`. The order of the rules does not count: it can change by itself.
+Fingerprint FingerprintOf(const nlohmann::json& answer, std::string more = {});
 
 }  // namespace skein::auth

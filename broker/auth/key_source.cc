@@ -1,14 +1,26 @@
 #include "broker/auth/key_source.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "broker/base/json_reader.h"
 #include "broker/base/mask_url.h"
 
 namespace skein::auth {
 namespace {
 
 constexpr size_t kMaxSetBytes = 1u << 20;
+
+absl::StatusOr<std::string> DiscoverKeys(const std::string& text, const std::string& issuer) {
+  const nlohmann::json document = ReadJson(text).value_or(nullptr);
+  if (const std::string named = TextMember(document, "issuer"); named != issuer)
+    return absl::NotFoundError("the document names the issuer '" + named.substr(0, 200) + "'");
+  std::string url = TextMember(document, "jwks_uri");
+  if (url.starts_with("https://") || (url.starts_with("http://") && issuer.starts_with("http://")))
+    return url;
+  return absl::NotFoundError("the document has no jwks_uri with https");
+}
 
 }  // namespace
 
@@ -69,22 +81,29 @@ std::shared_ptr<KeySource::Waiting> KeySource::BeginFetch(TimeMs now) {
   return waiting;
 }
 
-void KeySource::Fetch(std::shared_ptr<Waiting> waiting) {
+void KeySource::Fetch(std::shared_ptr<Waiting> waiting, const std::string& discovered) {
+  const bool discovers = !url_.issuer.empty() && discovered.empty();
   FetchRequest request;
-  request.url = url_.url;
+  request.url = discovered.empty() ? url_.url : discovered;
   request.tls = url_.tls;
   request.headers = {"Accept: application/json"};
   request.timeout_ms = url_.timeout_ms;
   request.max_bytes = kMaxSetBytes;
   request.turn.first = true;
   request.use_proxy = true;
-  fetcher_->Send(std::move(request),
-                 [weak = weak_from_this(), logins = std::move(waiting)](const FetchAnswer& answer) {
-                   const auto self = weak.lock();
-                   const bool current = self != nullptr && self->OnAnswer(answer);
-                   for (const Refreshed& done : *logins)  // OnAnswer() has closed the list
-                     done(current);
-                 });
+  fetcher_->Send(std::move(request), [weak = weak_from_this(), logins = std::move(waiting),
+                                      discovers](FetchAnswer answer) {
+    const auto self = weak.lock();
+    if (self != nullptr && discovers && answer.status == 200) {
+      const absl::StatusOr<std::string> url = DiscoverKeys(answer.body, self->url_.issuer);
+      if (url.ok()) return self->Fetch(logins, *url);
+      answer.status = 0;
+      answer.error = std::string(url.status().message());
+    }
+    const bool current = self != nullptr && self->OnAnswer(answer);
+    for (const Refreshed& done : *logins)  // OnAnswer() has closed the list
+      done(current);
+  });
 }
 
 bool KeySource::OnAnswer(const FetchAnswer& answer) {

@@ -28,6 +28,8 @@ struct KeyUrl {
   TimeMs min_refresh_ms = 10'000;
   TimeMs max_age_ms = 86'400'000;
   TimeMs timeout_ms = 5'000;
+  // If set, `url` is this OpenID provider's discovery document, which names the URL of the keys.
+  std::string issuer = {};
 };
 
 class KeySource : public std::enable_shared_from_this<KeySource> {
@@ -57,7 +59,8 @@ class KeySource : public std::enable_shared_from_this<KeySource> {
   using Waiting = std::vector<Refreshed>;
 
   std::shared_ptr<Waiting> BeginFetch(TimeMs now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void Fetch(std::shared_ptr<Waiting> waiting);
+  // discovered: the URL of the keys, once the discovery document has named it.
+  void Fetch(std::shared_ptr<Waiting> waiting, const std::string& discovered = {});
   // True: the server has answered with a key set.
   bool OnAnswer(const FetchAnswer& answer);
 

@@ -248,6 +248,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   connection.topic_alias_maximum_out = terms.topic_alias_maximum;
   connection.problem_information = terms.problem_information;
   connection.expires_at = grant.expires_at;
+  connection.watched = grant.watched;
   connection.anonymous = grant.proof == auth::kAnonymousProof;
   if (connection.auth != nullptr && connection.auth->method.empty()) connection.auth.reset();
   ScheduleTimer(connection);
@@ -259,7 +260,8 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   const auth::Grant& grant = decision.grant;
   const std::string& client_id = grant.client_id;
   // It may have waited for its claim or its partition.
-  if (const auto found = access_.CheckLogin(connection, client_id, grant.user_name, grant.proof)) {
+  const uint64_t proof = auth::CurrentProof(grant.proof, grant.watched);
+  if (const auto found = access_.CheckLogin(connection, client_id, grant.user_name, proof)) {
     RefuseConnect(connection, ReasonCode::kNotAuthorized, found->why, client_id, grant.user_name);
     return false;
   }

@@ -175,6 +175,7 @@ struct Relay {
   uint64_t sent = 0;               // bytes that have gone to the owner
   uint64_t inserted = 0;  // bytes of `out` that the edge has added, and that earn no credit
   std::unique_ptr<Bypass> bypass;
+  std::shared_ptr<const auth::WatchedLogin> watched;
   ClientSide client_side = ClientSide::kConnected;
   OwnerSide owner_side = OwnerSide::kServing;
   bool read_armed = true;

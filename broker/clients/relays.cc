@@ -57,6 +57,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   if (open.login != nullptr) {
     relay.user_name = open.login->grant.user_name;
     relay.proof = std::exchange(open.login->grant.proof, 0);
+    relay.watched = std::move(open.login->grant.watched);
   }
   const uint64_t opening = open.unread.size();
   relay.sent = opening;
@@ -74,7 +75,8 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
 void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
   if (relay == nullptr) return;
-  if (env_.IsOutdated(relay->listener, relay->user_name, relay->proof) ||
+  const uint64_t proof = auth::CurrentProof(relay->proof, relay->watched);
+  if (env_.IsOutdated(relay->listener, relay->user_name, proof) ||
       listeners_.Revokes(relay->listener, relay->transport.get()))
     Close(relay, true);
 }
@@ -245,6 +247,7 @@ std::unique_ptr<MovedConnection> Relays::OnReturn(ShardAddress from, RelayOpen* 
     return nullptr;
   }
   open->login->grant.proof = relay->proof;
+  open->login->grant.watched = std::move(relay->watched);
   if (!relay->left()) sockets_.Unwatch(relay->fd);
   auto client = std::make_unique<MovedConnection>(
       MovedConnection{relay->fd, std::move(relay->transport), relay->listener, env_.now,

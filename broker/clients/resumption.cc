@@ -39,6 +39,7 @@ std::unique_ptr<auth::Decision> ResumingLogin(const Connection& connection,
   auto login = std::make_unique<auth::Decision>(auth::Decision::Allow());
   login->grant.client_id = session.client_id();
   login->grant.expires_at = connection.expires_at;
+  login->grant.watched = connection.watched;
   if (const auth::Principal* const client = session.principal.get()) {
     login->grant.user_name = client->user_name;
     login->grant.superuser = client->superuser;

@@ -103,8 +103,13 @@ enum class AuthenticatorType : uint8_t {
   kScramFile,
   kJwt,
   kHttp,
-  kBuiltin
+  kBuiltin,
+  kPostgres
 };
+enum class RowHash : uint8_t { kAuto, kPlain, kMd5, kSha1, kSha256, kSha512 };
+inline constexpr std::string_view kRowHashes[] = {"auto", "plain",  "md5",
+                                                  "sha1", "sha256", "sha512"};
+enum class SaltPosition : uint8_t { kSuffix, kPrefix, kDisable };
 enum class CertificateName : uint8_t { kCommonName, kDns, kUri, kEmail, kSubject };
 
 // One of the authenticators that listeners name.
@@ -145,6 +150,14 @@ struct Authenticator {
   uint32_t cache_denied_seconds = 0;
   uint32_t breaker_failures = 5;
   uint32_t breaker_pause_seconds = 10;
+  uint32_t recheck_seconds = 0;
+  // postgres, which also has most of the above
+  std::string password;
+  std::string query;
+  std::string acl_query;
+  RowHash hash = RowHash::kAuto;
+  SaltPosition salt_position = SaltPosition::kSuffix;
+  uint32_t concurrency = 4;
   // certificate
   CertificateName from = CertificateName::kCommonName;
   bool client_id_must_match = false;
@@ -284,6 +297,14 @@ struct Config {
   std::string admin_tls_key_file;
   std::string admin_tls_client_ca_file;
   AdminRoles admin_client_roles;  // by common name
+  std::string oidc_issuer;
+  std::string oidc_audience;
+  std::string oidc_client_id;
+  std::string oidc_scope = "openid profile email";
+  std::string oidc_name_claim = "email";
+  std::string oidc_roles_claim = "groups";
+  AdminRoles oidc_roles;  // by a value of that claim
+  std::string oidc_ca_file;
   // Where backups are made; empty: nowhere.
   std::string backup_directory;
   MetricsAccess metrics = MetricsAccess::kOpen;

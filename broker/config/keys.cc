@@ -213,6 +213,31 @@ constexpr Field kKeys[] = {
         "What operators may do, by the common name of their certificate; other names have "
         "no role. A reload lowers and removes roles.")
         .Of(kAdminRoles),
+    Text<&Config::oidc_issuer>("admin.oidc.issuer", "https://...",
+                               "The provider of operators, exactly as in its tokens.")
+        .Reloads(),
+    Text<&Config::oidc_audience>("admin.oidc.audience", "a text",
+                                 "What `aud` must be or hold; not that of devices.")
+        .Reloads(),
+    Text<&Config::oidc_roles>("admin.oidc.roles", kRoles,
+                              "Roles by the values of roles_claim; the highest counts.")
+        .Of(kAdminRoles)
+        .Reloads(),
+    Text<&Config::oidc_roles_claim>("admin.oidc.roles_claim", "a claim, or a path with dots",
+                                    "The claim with an operator's groups.", IsGiven)
+        .Reloads(),
+    Text<&Config::oidc_name_claim>("admin.oidc.name_claim", "a claim",
+                                   "The operator's name in the log; `sub` if a token lacks it.")
+        .Reloads(),
+    Text<&Config::oidc_client_id>("admin.oidc.client_id", "a text",
+                                  "The dashboard's public client. Empty: it asks only for tokens.")
+        .Reloads(),
+    Text<&Config::oidc_scope>("admin.oidc.scope", "words with blanks between them",
+                              "The scopes that the dashboard asks for.", IsGiven)
+        .Reloads(),
+    Text<&Config::oidc_ca_file>("admin.oidc.ca_file", kPath,
+                                "PEM: the issuer's authorities. Empty: the system's.")
+        .Reloads(),
     Text<&Config::backup_directory>(
         "backup.directory", kPath,
         "Folder, on the file system of data_dir to be quick, where "
@@ -234,7 +259,7 @@ constexpr Field kKeys[] = {
         .Reloads(),
     Text<&Config::secrets_dir>(
         "secrets_dir", "a path",
-        "The folder with a file NAME for each `${secret:NAME}` of the connectors.")
+        "The folder with a file NAME for each `${secret:NAME}` of connectors and authenticators.")
         .Reloads(),
     Records("listeners", kUrls, &kListeners, "Where clients connect, see below."),
     Records("authentication", kMaps, &kAuthenticators, "Authenticators, see below.").Reloads(),

@@ -177,6 +177,20 @@ void CheckAuthenticator(const Authenticator& each, Problems* problems) {
   }
 }
 
+void CheckLoginSource(const Authenticator& each, Problems* problems) {
+  const std::string at = "authentication '" + each.name + "': ";
+  if (each.type == AuthenticatorType::kPostgres) {
+    if (each.query.empty()) problems->errors.push_back(at + "query is missing");
+    if (each.cache_allowed_seconds > 0 || each.cache_denied_seconds > 0)
+      problems->errors.push_back(at + "cache_allowed and cache_denied are for the type http");
+    return;
+  }
+  if (!(each.query + each.acl_query + each.password).empty())
+    problems->errors.push_back(at + "query, acl_query and password are for the type postgres");
+  if (each.recheck_seconds > 0 && each.type != AuthenticatorType::kHttp)
+    problems->errors.push_back(at + "recheck is for the types http and postgres");
+}
+
 void CheckBuiltinUsers(const Config& config, const Authenticator& each, Problems* problems) {
   const std::string at = "authentication '" + each.name + "': ";
   if (each.registered && each.type != AuthenticatorType::kCertificate)
@@ -238,6 +252,7 @@ void CheckListeners(const Config& config, Problems* problems) {
     if (!used.contains(each.name))
       problems->warnings.push_back("authentication '" + each.name + "': no listener names it");
     CheckAuthenticator(each, problems);
+    CheckLoginSource(each, problems);
     CheckBuiltinUsers(config, each, problems);
   }
 }
@@ -322,15 +337,45 @@ void CheckAdminFields(const Config& config, Problems* problems) {
     problems->errors.push_back("admin.tls: client_ca_file and client_roles go together");
 }
 
+// It becomes a part of the dashboard's content security policy, so it has no special characters.
+bool IsIssuer(const std::string& url) {
+  if (url.find_first_of(" \t\r\n;,'\"*?#@") != url.npos) return false;
+  if (url.starts_with("https://")) return url.size() > 8;
+  if (!url.starts_with("http://")) return false;
+  const std::string host = url.substr(7, url.find_first_of(":/", 7) - 7);
+  return host == "localhost" || host == "127.0.0.1";
+}
+
+void CheckOidc(const Config& config, Problems* problems) {
+  const auto refuse = [&](const std::string& why) {
+    problems->errors.push_back("admin.oidc: " + why);
+  };
+  const std::string& issuer = config.oidc_issuer;
+  if ((issuer + config.oidc_audience + config.oidc_client_id).empty() && config.oidc_roles.empty())
+    return;
+  if (issuer.empty() || config.oidc_audience.empty() || config.oidc_roles.empty())
+    return refuse("issuer, audience and roles are all needed");
+  if (!IsIssuer(issuer)) refuse("issuer: allowed: https://HOST[/PATH]; http only for localhost");
+  for (const Authenticator& each : config.authentication) {
+    if (each.type != AuthenticatorType::kJwt) continue;
+    const bool same_issuer =
+        each.secret_file.empty() && (each.issuer.empty() || each.issuer == issuer);
+    if (each.audience == config.oidc_audience || (each.audience.empty() && same_issuer))
+      refuse("authentication '" + each.name +
+             "' accepts the audience of operators; give devices an audience of their own");
+  }
+}
+
 void CheckAdmin(const Config& config, Problems* problems) {
   for (const AdminToken& token : config.admin_tokens) {
     if (problems->errors.empty() && !token.role_given && !token.users)
       problems->errors.push_back("admin.tokens '" + token.name + "': key 'role' is missing");
   }
   CheckAdminFields(config, problems);
+  CheckOidc(config, problems);
   if (!config.admin_listen || IsLoopback(config.admin_listen->host)) return;
   if (config.admin_token_file.empty() && config.admin_tokens.empty() &&
-      config.admin_client_roles.empty()) {
+      config.admin_client_roles.empty() && config.oidc_issuer.empty()) {
     problems->errors.push_back(
         "admin.listen: other machines reach " + FormatAddress(*config.admin_listen) +
         "; that needs admin.token_file, admin.tokens or admin.tls.client_roles, or an address on "
@@ -348,10 +393,12 @@ void CheckAuthorization(const Config& config, Problems* problems) {
   const bool own_rules =
       std::none_of(config.listeners.begin(), config.listeners.end(),
                    [](const Listener& listener) { return listener.authorization_file.empty(); });
-  // Built-in users bring their rules.
-  const bool all_bring_rules =
-      std::all_of(config.authentication.begin(), config.authentication.end(),
-                  [](const Authenticator& each) { return each.uses_builtin_users(); });
+  // Built-in users bring their rules, and a database may.
+  const bool all_bring_rules = std::all_of(
+      config.authentication.begin(), config.authentication.end(), [](const Authenticator& each) {
+        return each.uses_builtin_users() || !each.acl_query.empty() ||
+               each.query.find(" acl") != std::string::npos;
+      });
   if (all_bring_rules || !config.authorization_file.empty() || own_rules ||
       config.allow_without_rules)
     return;

@@ -16,8 +16,9 @@
 namespace skein::config {
 namespace {
 
-constexpr std::string_view kTypes[] = {"password_file", "certificate", "scram_file",
-                                       "jwt",           "http",        "builtin"};
+constexpr std::string_view kTypes[] = {"password_file", "certificate", "scram_file", "jwt",
+                                       "http",          "builtin",     "postgres"};
+constexpr std::string_view kSaltPlaces[] = {"suffix", "prefix", "disable"};
 constexpr std::string_view kUserKeys[] = {"user_name", "client_id"};
 constexpr std::string_view kWhenUnsure[] = {"refuse", "serve"};
 constexpr std::string_view kTokenPlaces[] = {"password", "user_name"};
@@ -37,6 +38,18 @@ bool IsAuthenticatorName(std::string_view text) {
 
 bool IsUrl(std::string_view text) {
   return text.starts_with("https://") || text.starts_with("http://");
+}
+
+bool IsBackendUrl(std::string_view text) {
+  return IsUrl(text) || text.starts_with("postgres") || text.starts_with("${secret:");
+}
+
+constexpr RecordList WithDatabaseDefaults(RecordList list) {
+  list.own_default = [](const Field& field, const void* record) -> std::string_view {
+    if (static_cast<const Authenticator*>(record)->type != AuthenticatorType::kPostgres) return "";
+    return field.name == "recheck" ? "1m" : field.name == "unknown_user" ? "deny" : "";
+  };
+  return list;
 }
 
 bool AreAlgorithms(std::string_view text) {
@@ -129,11 +142,11 @@ constexpr Field kAuthenticatorFields[] = {
                                "with a file for each user, which has the password.",
                                IsGiven)
         .Usually("required for password_file and scram_file"),
-    UnknownUserField(
-        Word<&Authenticator::unknown_user_denied>("unknown_user", kUnknownUser,
-                                                  "password_file, builtin: an unknown user is "
-                                                  "left to the next authenticator, or denied."))
-        .Usually("ignore; deny for builtin"),
+    UnknownUserField(Word<&Authenticator::unknown_user_denied>(
+                         "unknown_user", kUnknownUser,
+                         "password_file, builtin, postgres: an unknown user is "
+                         "left to the next authenticator, or denied."))
+        .Usually("ignore; deny for builtin and postgres"),
     Word<&Authenticator::key_is_client_id>("key", kUserKeys,
                                            "builtin: which field of CONNECT names the user."),
     Word<&Authenticator::serves_when_unsure>(
@@ -142,7 +155,7 @@ constexpr Field kAuthenticatorFields[] = {
         "0x88. serve: it goes by the users that it has, and may let a revoked one in."),
     Number<&Authenticator::remember_seconds>(
         "remember", Unit::kSeconds, {0, 86'400},
-        "password_file, builtin: for how long the same login, good or "
+        "password_file, builtin, postgres: for how long the same login, good or "
         "bad, is not hashed again; 0: always hashed."),
     Word<&Authenticator::from>("from", kNames, "certificate: which name in it is the user name."),
     Flag<&Authenticator::client_id_must_match>(
@@ -194,20 +207,22 @@ constexpr Field kAuthenticatorFields[] = {
     Number<&Authenticator::max_key_age_seconds>(
         "max_key_age", Unit::kSeconds, {60, 31'536'000},
         "jwt: for how long keys of jwks_url are used when it does not answer."),
-    Text<&Authenticator::url>("url", "http://... or https://...",
-                              "http: the authentication server; it gets a POST.", IsUrl)
-        .Usually("required for http"),
+    Text<&Authenticator::url>(
+        "url", "http://... or https://..., or postgresql://USER@HOST/DATABASE",
+        "http: the authentication server; it gets a POST. postgres: the database.", IsBackendUrl)
+        .Usually("required for http and postgres"),
     Text<&Authenticator::headers>("headers", "lines of the form Name: value",
                                   "http: sent with each request.", AreHeaders),
     Text<&Authenticator::headers_file>(
         "headers_file", "a path", "http: more of them, one a line: for those that are secret."),
-    Text<&Authenticator::ca_file>("ca_file", "a path",
-                                  "http, jwks_url: authorities that the server is checked by.")
+    Text<&Authenticator::ca_file>(
+        "ca_file", "a path", "http, postgres, jwks_url: authorities that the server is checked by.")
         .Usually("the system's"),
-    Text<&Authenticator::cert_file>("cert_file", "a path", "http: a client certificate to show."),
-    Text<&Authenticator::key_file>("key_file", "a path", "http: its key."),
+    Text<&Authenticator::cert_file>("cert_file", "a path",
+                                    "http, postgres: a client certificate to show."),
+    Text<&Authenticator::key_file>("key_file", "a path", "http, postgres: its key."),
     Number<&Authenticator::timeout_ms>("timeout", Unit::kMilliseconds, {10, 60'000},
-                                       "http, jwks_url: a later answer is none."),
+                                       "http, postgres, jwks_url: a later answer is none."),
     Number<&Authenticator::cache_allowed_seconds>(
         "cache_allowed", Unit::kSeconds, {0, 86'400},
         "http: how long a yes to the same CONNECT is remembered."),
@@ -215,10 +230,27 @@ constexpr Field kAuthenticatorFields[] = {
                                                  "http: the same for a no."),
     Number<&Authenticator::breaker_failures>(
         "breaker_failures", Unit::kCount, {1, 1'000'000},
-        "http: so many failures within breaker_pause, and half of all: the broker sends a test "
+        "http, postgres: so many failures within breaker_pause, and half of all: the broker sends "
+        "a test "
         "request; if that fails, too, clients are refused at once for breaker_pause."),
     Number<&Authenticator::breaker_pause_seconds>("breaker_pause", Unit::kSeconds, {1, 3'600},
-                                                  "http: see breaker_failures."),
+                                                  "http, postgres: see breaker_failures."),
+    Number<&Authenticator::recheck_seconds>(
+        "recheck", Unit::kSeconds, {0, 86'400},
+        "http, postgres: how often each connected client is asked about again; 0: never. The "
+        "default for postgres is 1m."),
+    Text<&Authenticator::password>("password", "a text", "postgres: best as `${secret:NAME}`."),
+    Text<&Authenticator::query>("query", "one SELECT", "postgres: finds the row of a client.",
+                                IsGiven)
+        .Usually("required for postgres"),
+    Text<&Authenticator::acl_query>(
+        "acl_query", "one SELECT", "postgres: finds its rules, which replace the node's.", IsGiven),
+    Word<&Authenticator::hash>("hash", kRowHashes,
+                               "postgres: of password_hash. auto: it names its own kind."),
+    Word<&Authenticator::salt_position>("salt_position", kSaltPlaces,
+                                        "postgres: where the salt was added to the password."),
+    Number<&Authenticator::concurrency>("concurrency", Unit::kCount, {1, 64},
+                                        "postgres: connections, plus one for the recheck."),
 };
 
 constexpr Field kBanFields[] = {
@@ -355,7 +387,7 @@ constexpr Field kAdminTokenFields[] = {
 }  // namespace
 
 constinit const RecordList kAuthenticators =
-    ListOf<&Config::authentication>(kAuthenticatorFields, "a map of these");
+    WithDatabaseDefaults(ListOf<&Config::authentication>(kAuthenticatorFields, "a map of these"));
 constinit const RecordList kBans =
     ListOf<&Config::bans>(kBanFields, "a map with one of the first three of these");
 constinit const RecordList kReceipts = ListOf<&Config::receipts>(kReceiptFields, "a map of these");

@@ -131,6 +131,10 @@ ReloadPlan PlanRevocations(const Config& running, const Origins& running_origins
   plan.config.admin_token_file = next.admin_token_file;
   plan.config.admin_tokens = next.admin_tokens;
   plan.config.admin_client_roles = next.admin_client_roles;
+  std::erase_if(plan.config.oidc_roles,
+                [&](const auto& each) { return !next.oidc_roles.contains(each.first); });
+  for (auto& [value, role] : plan.config.oidc_roles)
+    role = std::min(role, next.oidc_roles.at(value));
   for (size_t i = 0; i < next.listeners.size(); ++i)
     plan.config.listeners[i].allow_anonymous = next.listeners[i].allow_anonymous;
   for (const char* key : {"bans", "admin.token_file", "admin.tokens"}) {

@@ -171,7 +171,11 @@ class Reader {
     if (IsOneOf(field.name, {"select", "require"})) return true;
     if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers", "sql"}))
       return true;
-    const std::string rest = connector ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
+    const bool authenticator = name.starts_with("authentication[");
+    if (authenticator && IsOneOf(field.name, {"query", "acl_query"})) return true;
+    const bool secrets =
+        connector || (authenticator && IsOneOf(field.name, {"url", "password", "headers"}));
+    const std::string rest = secrets ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
     const std::string placeholder(FindPlaceholder(rest));
     const bool free = IsOneOf(field.name, {"password", "signing_secret", "properties", "headers"});
     if (!placeholder.empty() && free) {

@@ -1,6 +1,7 @@
 #include "broker/connectors/spec.h"
 
 #include "absl/algorithm/container.h"
+#include "broker/base/read_file.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/connectors/statement.h"
 #include "broker/connectors/template.h"
@@ -70,6 +71,14 @@ bool Subscribes(const Spec& spec, std::string_view topic) {
   return absl::c_any_of(spec.from, [topic](const std::string& from) {
     return routing::TopicMatchesFilter(topic, routing::ParseFilter(from).topic_filter);
   });
+}
+
+ReadSecret SecretsIn(const std::string& folder) {
+  return [folder](const std::string& name) -> absl::StatusOr<std::string> {
+    if (folder.empty())
+      return absl::InvalidArgumentError("${secret:" + name + "} needs secrets_dir");
+    return skein::ReadLine(folder + "/" + name);
+  };
 }
 
 absl::Status ResolveSecrets(const ReadSecret& read, Spec* spec) {

@@ -103,5 +103,7 @@ bool Subscribes(const Spec& spec, std::string_view topic);
 // Replaces each ${secret:NAME} by what `read` gives for NAME. An error names no secret's value.
 using ReadSecret = std::function<absl::StatusOr<std::string>(const std::string& name)>;
 absl::Status ResolveSecrets(const ReadSecret& read, Spec* spec);
+// Reads the files of secrets_dir.
+ReadSecret SecretsIn(const std::string& folder);
 
 }  // namespace skein::connectors

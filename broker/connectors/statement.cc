@@ -34,27 +34,6 @@ bool IsNameCharacter(char c) {
          static_cast<unsigned char>(c) >= 0x80;
 }
 
-// Where the next token begins: behind blanks and comments, which may be nested.
-size_t SkipToToken(std::string_view sql, size_t at) {
-  for (size_t depth = 0; at < sql.size();) {
-    const std::string_view rest = sql.substr(at);
-    if (rest.starts_with("/*")) {
-      ++depth;
-      at += 2;
-    } else if (depth > 0 && rest.starts_with("*/")) {
-      --depth;
-      at += 2;
-    } else if (depth == 0 && rest.starts_with("--")) {
-      at = std::min(sql.find('\n', at), sql.size());
-    } else if (depth > 0 || absl::ascii_isspace(static_cast<unsigned char>(rest[0]))) {
-      ++at;
-    } else {
-      break;
-    }
-  }
-  return at;
-}
-
 // Overwrites the first token with blanks if it is that keyword, so that the rest keeps its place.
 bool BlankOutKeyword(std::string_view keyword, std::string* sql) {
   const size_t at = SkipToToken(*sql, 0);
@@ -89,6 +68,26 @@ bool ReadsJsonKeys(std::string_view sql) {
 }
 
 }  // namespace
+
+size_t SkipToToken(std::string_view sql, size_t at) {
+  for (size_t depth = 0; at < sql.size();) {
+    const std::string_view rest = sql.substr(at);
+    if (rest.starts_with("/*")) {
+      ++depth;
+      at += 2;
+    } else if (depth > 0 && rest.starts_with("*/")) {
+      --depth;
+      at += 2;
+    } else if (depth == 0 && rest.starts_with("--")) {
+      at = std::min(sql.find('\n', at), sql.size());
+    } else if (depth > 0 || absl::ascii_isspace(static_cast<unsigned char>(rest[0]))) {
+      ++at;
+    } else {
+      break;
+    }
+  }
+  return at;
+}
 
 bool Mentions(std::string_view sql, std::string_view name) {
   const std::string lower = absl::AsciiStrToLower(AsAbsl(sql));

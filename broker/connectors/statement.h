@@ -56,6 +56,9 @@ class Statement {
 // What the error suggests until Blame has evidence.
 Verdict VerdictOfSqlState(std::string_view state);
 
+// Where the next token begins: behind blanks and comments, which may be nested.
+size_t SkipToToken(std::string_view sql, size_t at);
+
 // Whether `name` occurs in the SQL, ignoring case. A quoted key, as in payload->>'name', does not
 // count.
 bool Mentions(std::string_view sql, std::string_view name);

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "broker/auth/certificate_authenticator.h"
 #include "broker/auth/http_backend.h"
@@ -127,7 +128,8 @@ Security::Security(const config::Config& config, catalog::Catalog* catalog, Logg
       log_(log),
       bans_(std::make_shared<auth::Bans>(clocks_.wall)),
       users_(std::make_shared<users::Directory>(
-          catalog, users::UserLimits{config.max_users, config.max_user_bytes})) {}
+          catalog, users::UserLimits{config.max_users, config.max_user_bytes})),
+      external_(config.worker_queue, log, clocks_) {}
 
 Security::~Security() = default;
 
@@ -161,7 +163,15 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
 }
 
 absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator(
-    const config::Authenticator& authenticator) {
+    config::Authenticator authenticator, const std::string& secrets_dir) {
+  RETURN_IF_ERROR(logins::ResolveSecrets(connectors::SecretsIn(secrets_dir), &authenticator));
+  if (authenticator.type == config::AuthenticatorType::kPostgres) {
+    RETURN_IF_ERROR(ReadTls(authenticator).status());
+    const auth::PasswordCheck check(&workers_, &passwords_,
+                                    static_cast<int>(authenticator.remember_seconds),
+                                    "postgres: too many logins at once");
+    return external_.MakePostgres(authenticator, check, &remarks_.warnings);
+  }
   const users::LoginOptions login{authenticator.key_is_client_id, authenticator.unknown_user_denied,
                                   authenticator.serves_when_unsure};
   if (authenticator.type == config::AuthenticatorType::kBuiltin) {
@@ -255,7 +265,10 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
 
 absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
     const config::Authenticator& given) {
+  if (!given.url.starts_with("http://") && !given.url.starts_with("https://"))
+    return absl::InvalidArgumentError("url: allowed: http://... or https://...");
   auth::HttpBackendOptions options;
+  options.watching = external_.WatchingOf(given);
   options.url = given.url;
   options.headers = given.headers;
   if (!given.headers_file.empty()) {
@@ -279,7 +292,20 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
   return std::make_shared<auth::HttpBackend>(std::move(options), fetcher_, log_, clocks_);
 }
 
+absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeOperatorKeys(
+    const config::Config& config) {
+  if (config.oidc_issuer.empty()) return nullptr;
+  ASSIGN_OR_RETURN(auto texts, net::ReadPemFiles({config.oidc_ca_file, "", ""}));
+  auth::KeyUrl url;
+  url.issuer = config.oidc_issuer;
+  url.url = absl::StrCat(absl::StripSuffix(url.issuer, "/"), "/.well-known/openid-configuration");
+  url.tls = std::make_shared<const PemTexts>(std::move(texts));
+  return std::make_shared<auth::KeySource>(url, fetcher_, log_, clocks_.steady,
+                                           operator_keys_.get());
+}
+
 void Security::Tick() {
+  if (operator_keys_ != nullptr) operator_keys_->Tick();
   clock_watch_.Tick();
   users_->census().Settle();
   for (const std::string& warning : users_->TakeWarnings())
@@ -313,7 +339,7 @@ Security::Loaded Security::Read(const config::Config& config) {
                                      : KeepDoor(listener, previous));
   }
   for (const config::Authenticator& each : config.authentication) {
-    auto made = MakeAuthenticator(each);
+    auto made = MakeAuthenticator(each, config.secrets_dir);
     if (made.ok()) {
       loaded.authenticators[each.name] = *std::move(made);
       continue;
@@ -322,6 +348,9 @@ Security::Loaded Security::Read(const config::Config& config) {
     if (authenticators_.contains(each.name))
       loaded.authenticators[each.name] = authenticators_.at(each.name);
   }
+  const auto keys = MakeOperatorKeys(config);
+  if (!keys.ok()) loaded.mistakes.push_back(At("admin.oidc", keys.status()));
+  loaded.operator_keys = keys.value_or(operator_keys_);
   loaded.rules = config::LoadNodeRules(config, rule_files_, &remarks_);
   for (const absl::Status& mistake : loaded.rules.mistakes)
     loaded.mistakes.push_back(At("authorization", mistake));
@@ -360,6 +389,8 @@ std::vector<std::string> Security::Refresh(const config::Config& config) {
 }
 
 void Security::Install(const config::Config& config, Loaded loaded) {
+  external_.Install(config, loaded.authenticators);
+  operator_keys_ = std::move(loaded.operator_keys);
   keys_.swap(next_keys_);
   tls_.swap(next_tls_);
   expiries_.clear();

@@ -27,6 +27,7 @@
 #include "broker/clients/listeners.h"
 #include "broker/config/config.h"
 #include "broker/config/node_rules.h"
+#include "broker/logins/external_logins.h"
 #include "broker/net/clock.h"
 #include "broker/net/clock_watch.h"
 #include "broker/net/proxy_header.h"
@@ -53,6 +54,7 @@ class Security final : public shard::clients::ConnectionFilter {
 
   // No answer comes after this: to be called while the shards are still there.
   void Stop() {
+    external_.Stop();
     fetcher_->Stop();
     workers_.Stop();
   }
@@ -65,6 +67,10 @@ class Security final : public shard::clients::ConnectionFilter {
   // Logins that were refused since security.worker_queue others waited. Any thread.
   uint64_t refused_logins() const { return workers_.refused(); }
   users::Directory* users() const { return users_.get(); }
+  logins::ExternalLogins& external_logins() { return external_; }
+  const logins::ExternalLogins& external_logins() const { return external_; }
+  // Those of admin.oidc.issuer; null without one. On main.
+  std::shared_ptr<auth::KeySource> operator_keys() const { return operator_keys_; }
   auth::Bans* bans() { return bans_.get(); }
   // Of the last Load(), which has logged the warnings.
   const Remarks& remarks() const { return remarks_; }
@@ -102,6 +108,7 @@ class Security final : public shard::clients::ConnectionFilter {
     std::vector<std::shared_ptr<const Door>> doors;
     Authenticators authenticators;
     config::NodeRules rules;
+    std::shared_ptr<auth::KeySource> operator_keys;
     std::vector<absl::Status> mistakes;
   };
 
@@ -112,7 +119,8 @@ class Security final : public shard::clients::ConnectionFilter {
                                               std::shared_ptr<const Door> previous);
   absl::StatusOr<Door> MakeDoor(const config::Listener& listener, const Door* previous) const;
   absl::StatusOr<std::shared_ptr<auth::Authenticator>> MakeAuthenticator(
-      const config::Authenticator& authenticator);
+      config::Authenticator authenticator, const std::string& secrets_dir);
+  absl::StatusOr<std::shared_ptr<auth::KeySource>> MakeOperatorKeys(const config::Config& config);
   auth::AdmitSource AdmitProxied(const config::Config& config,
                                  const std::vector<std::shared_ptr<const Door>>& doors);
   std::shared_ptr<const Door> DoorOf(size_t listener) const;
@@ -139,6 +147,8 @@ class Security final : public shard::clients::ConnectionFilter {
   Expiries expiries_;
   const std::shared_ptr<auth::Bans> bans_;
   const std::shared_ptr<users::Directory> users_;
+  logins::ExternalLogins external_;
+  std::shared_ptr<auth::KeySource> operator_keys_;
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
   Authenticators authenticators_;

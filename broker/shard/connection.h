@@ -110,6 +110,7 @@ struct Connection {
   std::unique_ptr<HeldReplies> held;
   std::unique_ptr<TopicAliases> aliases;
   std::unique_ptr<AuthState> auth;
+  std::shared_ptr<const auth::WatchedLogin> watched;
   std::unique_ptr<AllowedPublish> allowed_publish;
   std::unique_ptr<PublishRates> rates;  // of a listener that limits them
 

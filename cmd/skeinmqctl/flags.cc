@@ -29,6 +29,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddBackupCommand(app, commands);
   AddClientCommands(app, commands);
   AddMessageCommands(app, commands);
+  AddAuthCommands(app, commands);
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);
   AddRuleCommands(app, commands);

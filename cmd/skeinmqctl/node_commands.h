@@ -64,6 +64,7 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands);
 void AddBackupCommand(CLI::App* app, NodeCommands* commands);
 void AddClientCommands(CLI::App* app, NodeCommands* commands);
 void AddMessageCommands(CLI::App* app, NodeCommands* commands);
+void AddAuthCommands(CLI::App* app, NodeCommands* commands);
 void AddBanCommands(CLI::App* app, NodeCommands* commands);
 void AddConnectorCommands(CLI::App* app, NodeCommands* commands);
 void AddRuleCommands(CLI::App* app, NodeCommands* commands);

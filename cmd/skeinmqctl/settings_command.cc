@@ -1,4 +1,4 @@
-// Commands about bans, settings and backups; see admin_command.h.
+// Commands about bans, logins, settings and backups; see admin_command.h.
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -106,7 +106,62 @@ int RemoveBan(AskedNode& node, const BanOptions& ban) {
   return Do(node, request, "no longer banned");
 }
 
+struct AuthLine {
+  std::string user_name, client_id, common_name;
+  std::string authenticator = "*";
+};
+
+HttpRequest AuthRequest(const AuthLine& line, const char* action) {
+  nlohmann::json body = {{"user_name", line.user_name}};
+  if (!line.client_id.empty()) body["client_id"] = line.client_id;
+  if (!line.common_name.empty()) body["cert_common_name"] = line.common_name;
+  const std::string path = "/api/v1/authentication/" + EscapeSegment(line.authenticator) + action;
+  return {"POST", path, {}, JsonText(body)};
+}
+
+int TryAuthenticator(AskedNode& node, const AuthLine& line) {
+  const std::optional<HttpAnswer> answer = node.Ask(AuthRequest(line, "/try"));
+  if (!answer) return node.code;
+  nlohmann::json trial = nlohmann::json::parse(answer->body, nullptr, false);
+  if (!trial.contains("warnings")) return node.NotUnderstood();
+  if (node.json) {
+    node.out << answer->body;
+  } else {
+    PrintFields(trial, node.out);
+    if (trial["rules"].is_structured()) node.out << "rules: " << TextOf(trial, "rules") << "\n";
+  }
+  for (const nlohmann::json& warning : trial["warnings"])
+    node.err << "skeinmqctl: warning: " << TextOf({{"text", warning}}, "text") << "\n";
+  return trial["refusal"].is_null() ? kExitOk : kExitProblem;
+}
+
+int RecheckConnections(AskedNode& node, const AuthLine& line) {
+  const auto answer = node.AskJson(AuthRequest(line, "/recheck"));
+  if (!answer) return node.code;
+  if (!answer->contains("silent_nodes")) return node.NotUnderstood();
+  node.Print(JsonText(*answer) + "\n", "connections to recheck: " + TextOf(*answer, "connections"));
+  if ((*answer)["silent_nodes"].empty()) return kExitOk;
+  return node.Fail("these nodes did not answer: " + TextOf(*answer, "silent_nodes"));
+}
+
 }  // namespace
+
+void AddAuthCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<AuthLine>();
+  CLI::App* const group = AddGroup(app, "auth", "Logins by a database or a web server");
+  CLI::App* const try_it =
+      commands->Add(group, "try", "Show what the database says about a user",
+                    [line](AskedNode& node) { return TryAuthenticator(node, *line); });
+  try_it->add_option("NAME", line->authenticator, "Of the authenticator")->required();
+  try_it->add_option("USER", line->user_name, "The user name")->required();
+  AddOption(try_it, "--client", "ID", &line->client_id, "The client id");
+  AddOption(try_it, "--common-name", "NAME", &line->common_name, "Of its certificate");
+  CLI::App* const recheck =
+      commands->Add(group, "recheck", "Ask about connected clients again, on all nodes",
+                    [line](AskedNode& node) { return RecheckConnections(node, *line); });
+  recheck->add_option("USER", line->user_name, "Only this user's connections");
+  AddOption(recheck, "--authenticator", "NAME", &line->authenticator, "Only this one's");
+}
 
 int Backup(AskedNode& node, const std::string& name) {
   HttpRequest request{"POST", "/api/v1/backup"};

@@ -77,6 +77,8 @@ constexpr std::string_view kExamples[] = {
     "roles set sensor --file sensor.yaml",
     "roles show sensor",
     "roles delete sensor",
+    "auth try devices sensor-17",
+    "auth recheck sensor-17",
     "connectors list",
     "connectors show head-office",
     "connectors dead head-office --limit 5",

@@ -12,7 +12,8 @@
 namespace skein {
 namespace {
 
-admin::GateOptions GateOf(const config::Config& config) {
+admin::GateOptions GateOf(const config::Config& config,
+                          std::shared_ptr<auth::KeySource> oidc_keys = nullptr) {
   const auto role = [](config::AdminRole from) {
     constexpr admin::Role kRoles[] = {admin::Role::kRead, admin::Role::kOperate,
                                       admin::Role::kAdmin};
@@ -29,6 +30,15 @@ admin::GateOptions GateOf(const config::Config& config) {
   for (const auto& [name, its] : config.admin_client_roles)
     gate.certificates[name] = role(its);
   if (config.admin_listen) gate.listen_host = config.admin_listen->host;
+  if (config.oidc_issuer.empty()) return gate;
+  admin::OidcOptions oidc{config.oidc_issuer, config.oidc_audience,   config.oidc_client_id,
+                          config.oidc_scope,  config.oidc_name_claim, config.oidc_roles_claim};
+  for (const auto& [value, its] : config.oidc_roles)
+    oidc.roles[value] = role(its);
+  for (const config::Authenticator& each : config.authentication) {
+    if (!each.audience.empty()) oidc.device_audiences.push_back(each.audience);
+  }
+  gate.oidc = std::make_shared<const admin::Oidc>(std::move(oidc), std::move(oidc_keys));
   return gate;
 }
 
@@ -63,8 +73,9 @@ absl::Status CheckAdminFiles(const config::Config& config) {
 }
 
 AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connectors,
-                     users::Directory* users, Logger* log)
+                     security::Security* security, Logger* log)
     : config_(config),
+      security_(*security),
       log_(log),
       node_(config, connectors),
       clients_(&node_),
@@ -74,10 +85,12 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       metrics_(config),
       api_({GateOf(config), &node_, &clients_, &messages_, &settings_, &traces_, &node_, log,
             static_cast<admin::MetricsAccess>(config.metrics), [this] { return metrics_.Text(); },
-            connectors, users, !config.data_dir.empty()}),
+            connectors, security->users(), !config.data_dir.empty(), &security->external_logins()}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
-        if (std::optional<admin::Response> file = dashboard_.Answer(head)) return {std::move(file)};
+        const std::shared_ptr<const admin::Oidc> oidc = api_.gate().oidc();
+        const std::string issuer = oidc == nullptr ? "" : oidc->options().issuer;
+        if (auto file = dashboard_.Answer(head, issuer)) return {std::move(file)};
         return api_.Judge(head);
       }) {
   metrics_.SetAdmin(&server_);
@@ -95,13 +108,14 @@ absl::Status AdminDoor::LoadTls() {
 }
 
 void AdminDoor::SetOperators(const config::Config& config) {
-  api_.gate().Replace(GateOf(config));
+  api_.gate().Replace(GateOf(config, security_.operator_keys()));
 }
 
 absl::Status AdminDoor::Open() {
   if (!config_.admin_listen) return absl::OkStatus();
   if (absl::Status status = CheckAdminFiles(config_); !status.ok()) return status;
   if (absl::Status status = LoadTls(); !status.ok()) return status;
+  SetOperators(config_);
   config::Address address = *config_.admin_listen;
   // [::] is every address of both families.
   const absl::StatusOr<uint16_t> port =

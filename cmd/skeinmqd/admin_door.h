@@ -24,8 +24,8 @@ absl::Status CheckAdminFiles(const config::Config& config);
 
 class AdminDoor {
  public:
-  AdminDoor(const config::Config& config, connectors::Control* connectors, users::Directory* users,
-            Logger* log);
+  AdminDoor(const config::Config& config, connectors::Control* connectors,
+            security::Security* security, Logger* log);
 
   // Nothing, if there is no address to listen on.
   absl::Status Open();
@@ -48,6 +48,7 @@ class AdminDoor {
 
  private:
   const config::Config& config_;
+  const security::Security& security_;
   Logger* const log_;
   admin::ConfigBoard board_;
   security::Expiries expiries_;

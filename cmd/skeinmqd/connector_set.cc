@@ -56,11 +56,7 @@ absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::C
                                                                  const std::string& config_file,
                                                                  const config::Origins& origins) {
   RETURN_IF_ERROR(config::ValidateChecks(config, config_file, origins));
-  const auto read = [&](const std::string& name) -> absl::StatusOr<std::string> {
-    if (config.secrets_dir.empty())
-      return absl::InvalidArgumentError("${secret:" + name + "} needs secrets_dir");
-    return ReadLine(config.secrets_dir + "/" + name);
-  };
+  const connectors::ReadSecret read = connectors::SecretsIn(config.secrets_dir);
   std::vector<PreparedConnector> prepared;
   std::set<std::string> names;
   for (connectors::Spec spec : config.connectors) {

@@ -33,6 +33,22 @@ Rows CountRows(const cluster::ClusterView& view, const std::vector<shard::NodeNu
   return rows;
 }
 
+void AddRechecks(const security::Security* security, Sheet* sheet) {
+  std::map<std::string, auth::LoginWatch::Figures> all;
+  if (security != nullptr) all = security->external_logins().figures();
+  const auto fill = [&](metrics::Family family, auto figure) {
+    for (const auto& [name, each] : all)
+      family.Set({{"authenticator", name}}, figure(each));
+  };
+  fill(sheet->Gauge("skeinmq_recheck_logins", "Open logins that the node rechecks."),
+       [](const auto& each) { return each.logins; });
+  fill(sheet->Counter("skeinmq_recheck_revoked_total", "Logins that a recheck has ended."),
+       [](const auto& each) { return each.revoked; });
+  fill(sheet->Gauge("skeinmq_recheck_age_seconds",
+                    "Time since all due rechecks last had their answers."),
+       [](const auto& each) { return each.behind_ms / 1'000; });
+}
+
 }  // namespace
 
 void NodeMetrics::NoteReload(bool done) {
@@ -221,6 +237,7 @@ void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {
                    "When a certificate expires or a revocation list is due, seconds since 1970.");
   for (const auto& [name, time] : expiries_.Get())
     expiry.Set({{"listener", name}}, time);
+  AddRechecks(parts.security, sheet);
   sheet->Counter("skeinmq_worker_queue_full_total",
                  "Logins refused because security.worker_queue was full.",
                  parts.security == nullptr ? 0 : parts.security->refused_logins());

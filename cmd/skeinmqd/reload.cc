@@ -21,7 +21,12 @@ std::vector<std::string> FilesOf(const Config& config, const std::string& config
   files.insert(files.end(), {config.cluster_ca_file, config.cluster_cert_file,
                              config.cluster_key_file, config.cluster_etcd_ca_file,
                              config.cluster_etcd_cert_file, config.cluster_etcd_key_file});
-  for (const config::Authenticator& each : config.authentication) {
+  files.push_back(config.oidc_ca_file);
+  const auto note = [&](const std::string& name) {
+    return files.emplace_back(config.secrets_dir + "/" + name);
+  };
+  for (config::Authenticator each : config.authentication) {
+    logins::ResolveSecrets(note, &each).IgnoreError();
     files.insert(files.end(), {each.file, each.jwks_file, each.public_key_file, each.secret_file,
                                each.ca_file, each.cert_file, each.key_file, each.headers_file});
     std::error_code no_folder;

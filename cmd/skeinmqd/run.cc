@@ -171,7 +171,7 @@ class Node {
         security_(options.config, &catalog_, log),
         initial_users_(options.config.initial_users_file, security_.users(), log),
         connectors_(log),
-        admin_(options.config, &connectors_, security_.users(), log),
+        admin_(options.config, &connectors_, &security_, log),
         versions_(VersionOptions(options.config, &stores_, log)),
         catalog_bans_(&catalog_, security_.bans(), log),
         bans_(security_.bans(), log, [this] { return versions_.current(); }) {}
@@ -386,6 +386,7 @@ int Node::WaitForStop() {
     const bool asked = signal_number == SIGHUP;
     if (signal_number > 0 && !asked) return signal_number;
     security_.Tick();
+    if (security_.external_logins().Tick()) broker_->SetRules(security_.rules());
     initial_users_.Tick();
     sys.Tick();
     admin_.node().Tick();

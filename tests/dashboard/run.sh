@@ -36,4 +36,4 @@ NODE_PATH=$modules "$modules/.bin/esbuild" "$here/unit/lib.test.ts" --bundle --p
 
 node --test --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
-  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs"
+  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs"

@@ -46,6 +46,15 @@ def kinds_of(events, client_id):
     return [event["kind"] for event in events if event["client_id"] == client_id]
 
 
+def test_an_authenticator_that_is_not_there(node):
+    """test_database_logins.py asks one that is."""
+    for action in ("try", "recheck"):
+        path = f"/api/v1/authentication/devices/{action}"
+        assert "'devices'" in api(node, path, "POST", {"user_name": "ann"}, status=404)["error"]
+        for body in ({"username": "ann"}, {"user_name": 7}):
+            api(node, path, "POST", body, status=400)
+
+
 def test_clients_of_all_nodes(cluster, name):
     ids = sorted(f"{name}-{number:02}" for number in range(9))
     clients = {client_id: cluster.join(NAMES[i % 3], client_id, lasting=i % 2 == 0) for i, client_id in enumerate(ids)}

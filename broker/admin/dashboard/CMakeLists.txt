@@ -29,6 +29,7 @@ if(SKEINMQ_DASHBOARD)
     src/lib/freshness.ts
     src/lib/history.ts
     src/lib/live.ts
+    src/lib/oidc.ts
     src/lib/payload.ts
     src/lib/plot.ts
     src/lib/poll.ts

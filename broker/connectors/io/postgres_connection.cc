@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/deleter.h"
+#include "broker/base/status.h"
 
 namespace skein::connectors {
 namespace {
@@ -27,6 +28,10 @@ using PgResult = std::unique_ptr<PGresult, Deleter<PGresult, PQclear>>;
 constexpr const char* kSetTimeout =
     "SELECT set_config('statement_timeout', $1, true), "
     "set_config('client_min_messages', 'warning', true)";
+// Compiling a batch of index lookups takes far longer than running it.
+constexpr const char* kBeginRead =
+    "SELECT set_config('statement_timeout', $1, true), "
+    "set_config('transaction_read_only', 'on', true), set_config('jit', 'off', true)";
 constexpr const char* kHasWritten =
     "SELECT txid_current_if_assigned() IS NOT NULL, "
     "current_setting('synchronous_standby_names', true) <> ''";
@@ -212,15 +217,11 @@ bool PostgresConnection::IsOpen() {
 // All statements up to the sync form one transaction. The server commits it at the sync, unless it
 // began with BEGIN. The flush request makes it send the results before it commits.
 bool PostgresConnection::Send(const char* sql, const std::string& parameter, End end) {
-  const auto send = [this](const char* text, const char* value = nullptr) {
-    return PQsendQueryParams(connection_.get(), text, value == nullptr ? 0 : 1, nullptr, &value,
-                             nullptr, nullptr, 0) == 1;
-  };
-  if (end == End::kRollback && !send("BEGIN")) return false;
-  if (!send(kSetTimeout, std::to_string(timeout_ms_).c_str()) || !send(sql, parameter.c_str()) ||
-      !send(kHasWritten))
+  if (end == End::kRollback && !Send({"BEGIN"})) return false;
+  if (!Send({kSetTimeout, {std::to_string(timeout_ms_)}}) || !Send({sql, {parameter}}) ||
+      !Send({kHasWritten}))
     return false;
-  if (end == End::kRollback && !(send("SET CONSTRAINTS ALL IMMEDIATE") && send("ROLLBACK")))
+  if (end == End::kRollback && !(Send({"SET CONSTRAINTS ALL IMMEDIATE"}) && Send({"ROLLBACK"})))
     return false;
   return PQsendFlushRequest(connection_.get()) == 1 && PQpipelineSync(connection_.get()) == 1;
 }
@@ -320,6 +321,57 @@ Result PostgresConnection::Run(const Statement& statement, const std::string& me
   const bool usable = answers.complete && PQtransactionStatus(connection_.get()) == PQTRANS_IDLE;
   if (!usable || !MayBeCausedByMessage(result) || (result.ambiguous && Over(renew_at_))) Close();
   return result;
+}
+
+bool PostgresConnection::Send(const Query& query) {
+  std::vector<const char*> values;
+  for (const std::optional<std::string>& each : query.parameters)
+    values.push_back(each ? each->c_str() : nullptr);
+  return PQsendQueryParams(connection_.get(), query.sql.c_str(), static_cast<int>(values.size()),
+                           nullptr, values.data(), nullptr, nullptr, 0) == 1;
+}
+
+absl::Status PostgresConnection::FinishRead(bool sent, Answers* answers) {
+  const Deadline deadline = steady_clock::now() + milliseconds(timeout_ms_ + kGraceMs);
+  if (!sent || PQpipelineSync(connection_.get()) != 1 || !Receive(deadline, answers) ||
+      (!answers->error && answers->good.empty())) {
+    Close();
+    return absl::UnavailableError(Over(deadline) ? NoAnswer().why : "the connection was lost");
+  }
+  if (!answers->error) return absl::OkStatus();
+  const std::string text = PrintableError(answers->error->state + ": " + answers->error->message);
+  // An error with a position is about the SQL. The others may quote a value that is secret.
+  if (text.starts_with("22") && answers->error->position == 0)
+    return absl::InvalidArgumentError(text.substr(0, std::min(text.find(": \""), text.find('"'))));
+  return absl::FailedPreconditionError(text);
+}
+
+PostgresConnection::Cells PostgresConnection::Read(const std::vector<Query>& queries) {
+  const bool sent = Send({kBeginRead, {std::to_string(timeout_ms_)}}) &&
+                    absl::c_all_of(queries, [this](const Query& each) { return Send(each); });
+  Answers answers;
+  RETURN_IF_ERROR(FinishRead(sent, &answers));
+  const PGresult* const result = answers.good.back().get();
+  std::vector<std::string> cells;
+  for (int row = 0; row < PQntuples(result); ++row) {
+    for (int column = 0; column < PQnfields(result); ++column)
+      cells.emplace_back(PQgetvalue(result, row, column));
+  }
+  return cells;
+}
+
+PostgresConnection::Cells PostgresConnection::ParameterTypes(const std::string& sql) {
+  const bool sent = Send({kBeginRead, {std::to_string(timeout_ms_)}}) &&
+                    PQsendPrepare(connection_.get(), "", sql.c_str(), 0, nullptr) == 1 &&
+                    PQsendDescribePrepared(connection_.get(), "") == 1;
+  Answers answers;
+  RETURN_IF_ERROR(FinishRead(sent, &answers));
+  const PGresult* const description = answers.good.back().get();
+  Query names{"SELECT "};
+  for (int i = 0; i < PQnparams(description); ++i)
+    absl::StrAppend(&names.sql, i == 0 ? "" : ", ", "format_type(", PQparamtype(description, i),
+                    ", -1)");
+  return Read({names});
 }
 
 }  // namespace skein::connectors

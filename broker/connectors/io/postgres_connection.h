@@ -11,6 +11,7 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,18 @@ class PostgresConnection {
   // Any thread: why Run() has not returned, if that is known.
   Result Trouble() const;
 
+  struct Query {
+    std::string sql;
+    std::vector<std::optional<std::string>> parameters = {};
+  };
+  // The values of a result, row after row. INVALID_ARGUMENT: a value has caused the error (SQLSTATE
+  // class 22). UNAVAILABLE: the connection is lost. FAILED_PRECONDITION: the server's other errors.
+  using Cells = absl::StatusOr<std::vector<std::string>>;
+  // Needs IsOpen(). Runs the queries in one read-only transaction, and returns the last result.
+  Cells Read(const std::vector<Query>& queries);
+  // Needs IsOpen(). Returns the types that the server gives to the parameters, as SQL writes them.
+  Cells ParameterTypes(const std::string& sql);
+
  private:
   using Deadline = std::chrono::steady_clock::time_point;
   using Addresses = absl::StatusOr<std::vector<std::string>>;
@@ -64,6 +77,8 @@ class PostgresConnection {
   bool AwaitSocket(int events, Deadline deadline) const;
   Answers Transact(const char* sql, const std::string& parameter, End end);
   bool Send(const char* sql, const std::string& parameter, End end);
+  bool Send(const Query& query);
+  absl::Status FinishRead(bool sent, Answers* answers);
   // False: the connection is lost, or the time is over.
   bool Receive(Deadline deadline, Answers* answers);
   void AwaitCommit(Answers* answers);

@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, setToken, token } from "./lib/api";
 import { allows, CallerContext } from "./lib/caller";
 import { NO_HISTORY, remember, type History } from "./lib/history";
+import { endSignOn, finishSignOn } from "./lib/oidc";
 import { EVERY_MS, usePoll } from "./lib/poll";
 import { useRoute, type Route } from "./lib/route";
 import { GAP_MS } from "./lib/scale";
@@ -134,9 +135,9 @@ function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) 
   );
 }
 
-function App() {
+function App({ refusal }: { refusal: string | null }) {
   const route = useRoute();
-  const [wanted, setWanted] = useState<string | null>(null); // a token is; why the last one was not right
+  const [wanted, setWanted] = useState(refusal); // a token is; why the last one was not right
   const [signedIn, setSignedIn] = useState(token() !== "");
   useEffect(() => onUnauthorized(setWanted), []);
   const signIn = (value: string) => {
@@ -148,6 +149,7 @@ function App() {
     setToken("");
     setSignedIn(false);
     setWanted("");
+    endSignOn();
   };
   const skip = (event: Event) => {
     event.preventDefault(); // the address has the screen in it
@@ -167,5 +169,5 @@ if (root) {
   root.textContent = "";
   followSystem();
   showInvisibleCharacters();
-  render(<App />, root);
+  void finishSignOn().then((refusal) => render(<App refusal={refusal} />, root));
 }

@@ -15,6 +15,7 @@ export class ApiError extends Error {
 type Parameters = Record<string, string | number | boolean | null | undefined>;
 
 const TOKEN = "skeinmq.token";
+export const PROVIDER = "skeinmq.provider"; // for single sign-on, as the last 401 named it
 const READ_PATIENCE_MS = 10_000;
 const CHANGE_PATIENCE_MS = 120_000; // an import hashes passwords, and generated passwords are sent only once
 
@@ -93,7 +94,9 @@ export async function ask<T>(
   }
   const error = await errorOf(response);
   if (options.signal?.aborted) throw new ApiError(0, "given up");
-  if (response.status === 401) unauthorized(shown ? error.message : "");
+  if (response.status !== 401) throw error;
+  sessionStorage.setItem(PROVIDER, JSON.stringify(error.body.oidc ?? null));
+  unauthorized(shown ? `The node says: ${error.message}` : "");
   throw error;
 }
 
