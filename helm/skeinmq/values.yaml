@@ -45,7 +45,7 @@ configCheck:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {cpu: 500m, memory: 512Mi}
 
-# -- A Secret whose keys are the NAMEs of `${secret:NAME}` in `config.connectors`; mounted at /etc/skeinmq/connectors.
+# -- A Secret whose keys are the NAMEs of `${secret:NAME}` in `config.connectors`, and in `url` and `password` of `auth.authenticators`; mounted at /etc/skeinmq/connectors.
 connectorSecret: ""
 
 # Where clients connect. More can be added under other names; a Service each. Remove one by `enabled: false`.

@@ -43,6 +43,21 @@ def test_the_broker_takes_it(tmp_path, values):
     assert "refuse every client" not in done.stderr
 
 
+def test_logins_from_a_database_and_single_sign_on(tmp_path):
+    database = {"name": "db", "type": "postgres", "url": "postgresql://mq@db/fleet", "password": "${secret:db}",
+                "query": "SELECT password_hash\nFROM devices WHERE name = ${username} AND kind <> ''\n"}
+    oidc = {"issuer": "https://login.example", "audience": "ops", "roles": ["on-call=operate"]}
+    (values := tmp_path / "values.yaml").write_text(yaml.safe_dump({
+        "connectorSecret": "mine", "auth": {"authenticators": [database]}, "config": {"admin": {"oidc": oidc}}}))
+    documents = render("-f", str(CHART / "ci/single-values.yaml"), "-f", str(values))
+    config = yaml.safe_load(config_of(documents, "mq-skeinmq"))
+    assert database in config["authentication"] and config["admin"]["oidc"] == oidc and config["admin"]["token_file"]
+    documents["Secret", "mq-skeinmq-connectors"] = {"data": {"db": base64.b64encode(b"password")}}
+    assert check(tmp_path, documents, "mq-skeinmq", {}).returncode == 0
+    printing = str(documents["Pod", "mq-skeinmq-check"])
+    assert "--print-config" in printing and "secret:db" not in printing and "mq@db" not in printing
+
+
 def test_connectors_find_their_secrets(tmp_path):
     hook = {"name": "crm", "type": "http", "url": "https://crm.example/", "from": ["#"], "headers": {"Authorization": "${secret:crm}"}}
     (values := tmp_path / "values.yaml").write_text(yaml.safe_dump({"connectorSecret": "mine", "config": {"connectors": [hook]}}))

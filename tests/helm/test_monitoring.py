@@ -86,6 +86,7 @@ CASES = {
     "ConnectorDeadLetters": ({"skeinmq_connector_dead_letters{%s}": "0x60"}, {"skeinmq_connector_dead_letters{%s}": "1x60"}, 20),
     "CheckRefuses": ({'skeinmq_check_failures_total{%s,action="count"}': "0+5x60"},
                      {'skeinmq_check_failures_total{%s,action="refuse"}': "0+5x60"}, 20),
+    "RecheckBehind": ({"skeinmq_recheck_age_seconds{%s}": "0x9 60 0x60"}, {"skeinmq_recheck_age_seconds{%s}": "0x9 0+60x60"}, 15),
     "ReloadRefused": ({"skeinmq_config_last_reload_successful{%s}": "1x9 0x2 1x60"},
                       {"skeinmq_config_last_reload_successful{%s}": "1x9 0x60"}, 30),
     "CertExpiry": ({'skeinmq_tls_certificate_not_after_timestamp_seconds{%s,listener="mqtts"}': "2592000x200"},

@@ -228,6 +228,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not applied all changes of its configuration"
           runbook_url: docs/monitoring.md#skeinmqreloadrefused
+      - alert: SkeinMQRecheckBehind
+        expr: skeinmq_recheck_age_seconds > 120
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not rechecked all logins of {{ $labels.authenticator }} for {{ $value }} s"
+          runbook_url: docs/monitoring.md#skeinmqrecheckbehind
       - alert: SkeinMQCatalogGateClosed
         expr: skeinmq_catalog_gate_open == 0 and on (namespace, job) sum by (namespace, job) (skeinmq_catalog_entries{kind="user"}) > 0
         for: 1m

@@ -33,6 +33,9 @@ checks the parts that need no file of others. */ -}}
       {{- $_ := set $connector "url" (regexReplaceAll `^(\w+://)([^/@]*@)?([^/?]*).*` (toString .) "${1}${3}") -}}
     {{- end -}}
   {{- end -}}
+  {{- range $printed.authentication }}{{ if eq (toString .type) "postgres" -}}
+    {{- $_ := set (unset . "password") "url" (regexReplaceAll `://.*` (default "" .url) "://hidden") -}}
+  {{- end }}{{ end -}}
   {{- $files = dict "skeinmq.yaml" (toYaml $printed) "without-files.yaml" (toYaml $fileless) "acl.yaml" $mq.rules -}}
   {{- $checks = dict "config" (list "--print-config" "--config=/etc/skeinmq/config/skeinmq.yaml")
     "rules" (list "--check-config" "--config=/etc/skeinmq/config/without-files.yaml") -}}
