@@ -145,8 +145,8 @@ constexpr Field kAuthenticatorFields[] = {
     UnknownUserField(Word<&Authenticator::unknown_user_denied>(
                          "unknown_user", kUnknownUser,
                          "password_file, builtin, postgres: an unknown user is "
-                         "left to the next authenticator, or denied."))
-        .Usually("ignore; deny for builtin and postgres"),
+                         "left to the next authenticator, or denied. postgres denies by default."))
+        .Usually("ignore; deny for builtin"),
     Word<&Authenticator::key_is_client_id>("key", kUserKeys,
                                            "builtin: which field of CONNECT names the user."),
     Word<&Authenticator::serves_when_unsure>(
@@ -209,8 +209,8 @@ constexpr Field kAuthenticatorFields[] = {
         "jwt: for how long keys of jwks_url are used when it does not answer."),
     Text<&Authenticator::url>(
         "url", "http://... or https://..., or postgresql://USER@HOST/DATABASE",
-        "http: the authentication server; it gets a POST. postgres: the database.", IsBackendUrl)
-        .Usually("required for http and postgres"),
+        "http: the authentication server; it gets a POST. postgres requires it, too.", IsBackendUrl)
+        .Usually("required for http"),
     Text<&Authenticator::headers>("headers", "lines of the form Name: value",
                                   "http: sent with each request.", AreHeaders),
     Text<&Authenticator::headers_file>(

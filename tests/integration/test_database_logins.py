@@ -130,7 +130,8 @@ def test_a_changed_row_refuses_at_once_and_disconnects_at_the_recheck(server, tm
     db = Devices(server, *FLAWS, "narrowed", "stays")
     db.ask("INSERT INTO rules (name, topic) VALUES ('stays', 'fleet/#')")
     query = QUERY.replace("salt", "salt, extract(epoch FROM now())::bigint + coalesce(extra::int, 900) AS expire_at")
-    with LoginNode(tmp_path, db.fields(query=query, acl_query=ACL_QUERY.replace("BY id", "BY random()"), recheck="1s")) as node:
+    unsteady = {"query": query, "acl_query": ACL_QUERY.replace("BY id", "BY random()")}
+    with LoginNode(tmp_path, db.fields(**unsteady, recheck="1s")) as node:
         stays = node.join("stays")
         stays.subscribe("fleet/#")
         clients = [node.join(name, will=wire.will(f"fleet/{name}/gone", b"")) for name in FLAWS]

@@ -155,9 +155,10 @@ authentication:
 }
 
 TEST(ReadYaml, WrongAuthentication) {
-  EXPECT_THAT(ErrorsOf("authentication: [{name: a, type: pam}]"),
-              ElementsAre(HasSubstr(
-                  "allowed: password_file, certificate, scram_file, jwt, http or builtin")));
+  EXPECT_THAT(
+      ErrorsOf("authentication: [{name: a, type: pam}]"),
+      ElementsAre(HasSubstr(
+          "allowed: password_file, certificate, scram_file, jwt, http, builtin or postgres")));
   EXPECT_THAT(ErrorsOf("authentication: [{name: a}]"),
               ElementsAre("c.yaml:1:18: key 'authentication[0].type' is missing"));
   EXPECT_THAT(ErrorsOf("authentication: users.txt"), ElementsAre(HasSubstr("a list of maps")));
