@@ -41,7 +41,7 @@ def fill(server, rows):
 
 
 def hellos(many, rows):
-    return [wire.connect(5, f"c{number}", user=f"d{number * 7919 % rows}", password="secret") for number in range(many)]
+    return [wire.connect(5, f"c{number % 1000}", user=f"d{number * 7919 % rows}", password="secret") for number in range(many)]
 
 
 def p99_beside(client, address, packets, per_second):
