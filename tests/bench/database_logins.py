@@ -30,8 +30,6 @@ from statefulset import Pods
 from support.metrics import value
 from test_kept_connections import address_for_users
 
-RECHECK = 5
-
 
 def fill(server, rows):
     db = Devices(server, "probe")
@@ -79,7 +77,7 @@ def rate(server, folder, options):
 def revoke(server, folder, options):
     """Two nodes and durable sessions, so half of the clients are relayed. Each change is for one client in 20."""
     db, pods = fill(server, options.clients), Pods(folder, shards=2)
-    (folder / "config.yaml").write_text(config_of(db.fields(recheck=RECHECK)))
+    (folder / "config.yaml").write_text(config_of(db.fields(recheck=options.recheck)))
     pods.arguments = ["--config", str(folder / "config.yaml"), "--listen", "tcp://127.0.0.1:0?name=users&authentication=fleet"]
     with contextlib.ExitStack() as stack, selectors.DefaultSelector() as waiting:
         stack.callback(pods.stop)
@@ -93,11 +91,11 @@ def revoke(server, folder, options):
             db.ask(f"{change} WHERE substring(name FROM '[0-9]+')::int % 20 = {rest}")
             began, left = time.monotonic(), set(range(rest, options.clients, 20))
             assert answer_to(addresses[0], f"d{rest}", "secret") == (0 if "rules" in change else 0x86)
-            while left and (ready := waiting.select(4 * RECHECK)):
+            while left and (ready := waiting.select(4 * options.recheck)):
                 for key, _ in ready:
                     left.remove(key.data)  # no other client is disconnected
                     waiting.unregister(key.fileobj)
-            report(f"last disconnect after {change}", time.monotonic() - began, "s", RECHECK + 2)
+            report(f"last disconnect after {change}", time.monotonic() - began, "s", options.recheck + 2)
 
 
 def churn(server, folder, options):
@@ -118,6 +116,7 @@ def main():
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--clients", type=int, default=19_500)
     parser.add_argument("--logins", type=int, default=100_000)
+    parser.add_argument("--recheck", type=int, default=5, help="seconds")
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with Postgres(shared_buffers="512MB") as server, tempfile.TemporaryDirectory() as folder:
