@@ -95,7 +95,8 @@ export async function ask<T>(
   const error = await errorOf(response);
   if (options.signal?.aborted) throw new ApiError(0, "given up");
   if (response.status !== 401) throw error;
-  sessionStorage.setItem(PROVIDER, JSON.stringify(error.body.oidc ?? null));
+  if (error.body.oidc) sessionStorage.setItem(PROVIDER, JSON.stringify(error.body.oidc));
+  else sessionStorage.removeItem(PROVIDER);
   unauthorized(shown ? `The node says: ${error.message}` : "");
   throw error;
 }
