@@ -214,7 +214,6 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     if (route != nullptr && !to && number != kNoPublication) to = picker_.PickAgain(*route, tried);
   }
   if (!to) return false;
-  // Not behind what is held: it may come from there, and two would wait for each other for ever.
   if (Answers(*to)) {
     Part part;
     part.to = cluster_.ShardOf(*to);
@@ -426,7 +425,7 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
     hold_.Release(*entry, partition);
   });
   std::erase_if(entry->groups, [&](const HoldQueue::Group& group) {
-    if (cluster_.TakesHeld(group.partition)) {
+    if (cluster_.IsServed(group.partition)) {
       PartFor(cluster_.OwnerShard(group.partition)).groups.push_back(group.text);
     } else if (late.Has(group.partition)) {
       put_into_outbox(group.partition, group.text);

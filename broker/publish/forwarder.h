@@ -139,9 +139,10 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Decides ClusterMap::keeps_unrouted().
   void CheckUnrouted();
-  // False for a partition that cannot be asked now.
+  // False for a partition that cannot be asked now. A job does not wait behind held or unanswered
+  // messages: it may be a part of one of them, and the two would wait for each other for ever.
   bool Answers(routing::Destination to) const {
-    return !ClusterMap::IsPartition(to) || cluster_.TakesHeld(ClusterMap::PartitionOf(to));
+    return !ClusterMap::IsPartition(to) || cluster_.IsServed(ClusterMap::PartitionOf(to));
   }
   // Holds a repeated job if the partition of a member, which may have the job, awaits its next
   // owner. Without a coordinator no next owner comes, so the job is not held.
