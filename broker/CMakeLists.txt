@@ -1,5 +1,5 @@
-skein_subdirectories(base catalog mqtt session routing replication auth users trace net metrics connectors config security mosquitto admin
-  logins process rules)
+skein_subdirectories(base catalog mqtt session routing replication auth tenants users trace net metrics connectors config security mosquitto
+  logins admin process rules)
 
 # One shard: its kernel and its subjects, see docs/internals/architecture.md.
 skein_library(shard_core UNIT core
@@ -25,6 +25,7 @@ skein_library(shard_core UNIT core
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
     inspect/client_scan.cc inspect/client_search.cc
+    tenants/mount.cc tenants/seats.cc
     node/core.cc node/parts.cc
   COLD_SOURCES
     topology/connected_users.cc topology/holdings.cc
@@ -33,6 +34,7 @@ skein_library(shard_core UNIT core
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/sys_topics.cc
     stamps/stamps.cc
+    tenants/module/tenant_purge.cc tenants/module/tenant_queues.cc
     routes/route_check.cc
     clients/client_drain.cc clients/client_events.cc clients/listeners.cc clients/presence.cc clients/resumption.cc
     partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc
@@ -42,7 +44,7 @@ skein_library(shard_core UNIT core
     inspect/question_queue.cc inspect/route_scan.cc
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
-    skein::catalog skein::net skein::rules
+    skein::catalog skein::net skein::rules skein::tenants
     absl::btree absl::flat_hash_set absl::node_hash_map
   DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
 

@@ -153,6 +153,7 @@ Api::Api(ApiOptions options)
   AddSettingsRoutes(options_, &router_);
   AddTopicRoutes(options_, &router_);
   AddTraceRoutes(options_, &router_);
+  AddTenantRoutes(users_, &router_);
   AddUserRoutes(users_, &router_);
 }
 
@@ -171,7 +172,8 @@ void Api::AddRoutes() {
                .parameters = {},
                .handle = [this](const Request& request,
                                 const Values&) { return ResponseOf(WhoAmI(request)); },
-               .for_users = true});
+               .for_users = true,
+               .for_tenants = true});
   router_.Add("GET", "/api/v1/cluster", Role::kRead, {}, &options_, ShowCluster);
   router_.Add("GET", "/api/v1/partitions", Role::kRead, {}, &options_, ShowPartitions);
   router_.Add("GET", "/api/v1/routes", Role::kRead, {"prefix", "node", "limit"}, &options_,
@@ -192,27 +194,25 @@ Response Api::Handle(const Request& request) {
 
 Verdict Api::Judge(const Request& head) {
   Router::Found found = router_.Find(head.method, head.path);
-  std::string who = head.who;
-  Role role = Role::kAdmin;  // another node has asked about its caller
-  std::optional<Response> answer = Refuse(head, found, &who, &role);
+  Caller caller{head.who, Role::kAdmin};  // another node has asked about its caller
+  std::optional<Response> answer = Refuse(head, found, &caller);
   if (!answer && found.route->at_once) answer = found.route->handle(head, found.values);
   if (answer) {
-    Log(head, who, *answer);
+    Log(head, caller.who, *answer);
     return {std::move(answer)};
   }
-  const bool below_admin = role < Role::kAdmin;
   const bool known = found.route->role != Role::kOpen;
-  return {
-      std::nullopt,
-      [this, found = std::move(found), who = std::move(who), below_admin](const Request& request) {
-        Request named = request;
-        named.who = who;
-        named.below_admin = below_admin;
-        Response response = found.route->handle(named, found.values);
-        Log(request, who, response);
-        return response;
-      },
-      known};
+  return {std::nullopt,
+          [this, found = std::move(found), caller = std::move(caller)](const Request& request) {
+            Request named = request;
+            named.who = caller.who;
+            named.tenant = caller.tenant;
+            named.below_admin = caller.role < Role::kAdmin;
+            Response response = found.route->handle(named, found.values);
+            Log(request, caller.who, response);
+            return response;
+          },
+          known};
 }
 
 void Api::Log(const Request& request, const std::string& who, const Response& response) const {
@@ -228,12 +228,12 @@ void Api::Log(const Request& request, const std::string& who, const Response& re
 }
 
 std::optional<Response> Api::Refuse(const Request& head, const Router::Found& found,
-                                    std::string* who, Role* role) const {
+                                    Caller* who) const {
   // Who may not ask is not told either what there is.
   static const Route unknown;
   const Route& route = found.route == nullptr ? unknown : *found.route;
   if (route.role != Role::kOpen && !head.from_node) {
-    if (Response refusal = Admit(head, route, who, role); refusal.status != 200) return refusal;
+    if (Response refusal = Admit(head, route, who); refusal.status != 200) return refusal;
   }
   if (found.route == nullptr) {
     if (found.allow.empty()) return Fail(404, "there is nothing here");
@@ -249,15 +249,16 @@ std::optional<Response> Api::Refuse(const Request& head, const Router::Found& fo
   return std::nullopt;
 }
 
-Response Api::Admit(const Request& request, const Route& route, std::string* who,
-                    Role* role) const {
+Response Api::Admit(const Request& request, const Route& route, Caller* who) const {
   const absl::StatusOr<Caller> caller = gate_.Admit(request);
   if (absl::IsUnauthenticated(caller.status()))
     return AskToSignIn(caller.status(), gate_.oidc().get());
   if (!caller.ok()) return Fail(caller.status());
-  *who = caller->who;
-  *role = caller->role;
+  *who = *caller;
   if (caller->MayAsk(route)) return {};
+  if (!caller->tenant.empty())
+    return Fail(403,
+                absl::StrCat("'", caller->who, "' may only manage single users of its tenant"));
   if (caller->role == Role::kOpen)
     return Fail(403, absl::StrCat("'", caller->who, "' may only manage users and roles"));
   return Fail(403, absl::StrCat("the role ", std::string(NameOf(route.role)), " is needed; '",

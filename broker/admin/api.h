@@ -25,6 +25,7 @@
 #include "broker/admin/user_writer.h"
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
+#include "broker/tenants/purged.h"
 
 namespace skein::logins {
 class ExternalLogins;
@@ -57,6 +58,8 @@ struct ApiOptions {
   users::Directory* users = nullptr;          // null: there are no built-in users
   bool on_disk = false;                       // the node has a data directory
   const logins::ExternalLogins* logins = nullptr;
+  // One pass over this node, see shard::TenantPurge.
+  std::function<absl::StatusOr<tenants::Purged>(const std::string& tenant)> purge_tenant = {};
 };
 
 // The requests about built-in users also share these. Without `users`, each of them answers 409.
@@ -75,6 +78,7 @@ void AddRuleRoutes(const ApiOptions& api, Router* router);
 void AddSettingsRoutes(const ApiOptions& api, Router* router);
 void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);
+void AddTenantRoutes(UserApi& api, Router* router);
 void AddUserRoutes(UserApi& api, Router* router);
 // Parts of the latter.
 void AddRotationRoutes(UserApi& api, Router* router);
@@ -99,11 +103,11 @@ class Api {
 
  private:
   // What forbids the request; nothing: it may be handled, and *who is known.
-  std::optional<Response> Refuse(const Request& head, const Router::Found& found, std::string* who,
-                                 Role* role) const;
+  std::optional<Response> Refuse(const Request& head, const Router::Found& found,
+                                 Caller* who) const;
   void Log(const Request& request, const std::string& who, const Response& response) const;
   // Whether the caller may ask for this route. Status 200: yes, and *who is known.
-  Response Admit(const Request& request, const Route& route, std::string* who, Role* role) const;
+  Response Admit(const Request& request, const Route& route, Caller* who) const;
 
   void AddRoutes();
   Reply WhoAmI(const Request& request);

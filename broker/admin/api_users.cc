@@ -44,6 +44,40 @@ Json ShownRole(const users::Role& role, users::Census* census) {
   return json;
 }
 
+std::string TenantAskedFor(const Request& request) {
+  return request.tenant.empty() ? ParameterOf(request, "tenant").value_or("") : request.tenant;
+}
+
+uint64_t CountUsersOf(const std::string& tenant, const catalog::Table& table) {
+  uint64_t count = 0;
+  table.Scan(EntryKind::kUser, tenant + ":", {}, [&count](const catalog::Entry&) {
+    ++count;
+    return true;
+  });
+  return count;
+}
+
+// Keeps a tenant's token from using up limits.max_users.
+absl::Status CheckRoomOfTenant(UserApi& api, const std::string& tenant, const catalog::Table& table,
+                               WritePlan* plan) {
+  const auto row = api.users->tenants().Find(tenant);
+  if (!row || row->spec.max_users == 0) return absl::OkStatus();
+  plan->batch.expect = table.revision();
+  if (CountUsersOf(tenant, table) < row->spec.max_users) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("the tenant's max_users (", row->spec.max_users, ") is reached"));
+}
+
+// A tenant's token names its users with or without the tenant.
+void OpenToTenants(Route* route) {
+  route->for_tenants = true;
+  route->handle = [handle = route->handle](const Request& request, Values names) {
+    for (std::string& name : names)
+      name = tenants::WholeUserName(request.tenant, tenants::OwnUserName(request.tenant, name));
+    return handle(request, names);
+  };
+}
+
 // Returns one page of users or roles as {"users" or "roles": [...], "next": ...}. row() returns
 // null for an entry to leave out. `json` holds further fields of the answer.
 Reply PageOfEntries(const Request& request, const catalog::Table& table, catalog::Kind kind,
@@ -54,7 +88,9 @@ Reply PageOfEntries(const Request& request, const catalog::Table& table, catalog
   Json rows = Json::array();
   Json next;
   size_t bytes = 0;
-  const std::string prefix = ParameterOf(request, "prefix").value_or("");
+  std::string prefix = ParameterOf(request, "prefix").value_or("");
+  if (const std::string tenant = TenantAskedFor(request); !tenant.empty())
+    prefix = tenant + ":" + std::string(tenants::OwnUserName(tenant, prefix));
   table.Scan(kind, prefix, from, [&](const catalog::Entry& entry) {
     Json shown = row(entry);
     if (shown.is_null()) return true;
@@ -69,7 +105,7 @@ Reply PageOfEntries(const Request& request, const catalog::Table& table, catalog
   });
   json[kind == EntryKind::kUser ? "users" : "roles"] = std::move(rows);
   json["next"] = std::move(next);
-  json["total"] = table.count(kind);
+  json["total"] = request.tenant.empty() ? table.count(kind) : CountUsersOf(request.tenant, table);
   return Ok(json);
 }
 
@@ -118,6 +154,7 @@ Reply ListUsers(UserApi& api, const Request& request) {
   const std::optional<std::string> role = ParameterOf(request, "role");
   const std::optional<std::string> id_prefix = ParameterOf(request, "client_id_prefix");
   const auto row = [&](const catalog::Entry& entry) {
+    if (!MaySee(request, entry)) return Json();
     if (role && entry.value.find(*role) == entry.value.npos) return Json();
     const std::string_view id = users::TiedIdOf(entry.value);
     if (id_prefix && (id.empty() || !id.starts_with(*id_prefix))) return Json();
@@ -126,22 +163,29 @@ Reply ListUsers(UserApi& api, const Request& request) {
     return wanted ? users::UserJson(user) : Json();
   };
   const catalog::Table table = api.users->catalog().table();
+  if (!request.tenant.empty())
+    return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row);
   return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row,
                        {{"room", RoomJson(table, api.users->limits())},
                         {"open_without_role", api.users->access_config().OpenTo({"any-user"})}});
 }
 
-Response ShowUser(UserApi& api, const Request& /*request*/, const std::string& name) {
+Response ShowUser(UserApi& api, const Request& request, const std::string& name) {
   const catalog::Table table = api.users->catalog().table();
   const std::optional<catalog::Entry> entry = table.Find(EntryKind::kUser, name);
-  if (!entry.has_value()) return Fail(NoSuchEntry(EntryKind::kUser, name));
+  if (!entry.has_value() || !MaySee(request, *entry))
+    return Fail(NoSuchEntry(EntryKind::kUser, name));
   return OkWithRevision(users::UserJson(UserOfEntry(*entry)), entry->revision);
 }
 
 Reply AddUser(UserApi& api, const Request& request) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::User user;
+  user.tenant = request.tenant;
   RETURN_IF_ERROR(users::ReadUser(body, {"name", "password"}, &user));
+  if (!request.tenant.empty() && user.tenant != request.tenant)
+    return Fail(403,
+                "tenant: this token manages only the users of " + auth::Quoted(request.tenant));
   std::string generated;
   if (!body.contains("password_hashes")) {
     ASSIGN_OR_RETURN(NewPassword password, NewPasswordOf(body));
@@ -153,6 +197,7 @@ Reply AddUser(UserApi& api, const Request& request) {
   return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     if (table.Find(EntryKind::kUser, user.name).has_value())
       return absl::AlreadyExistsError("the user " + auth::Quoted(user.name) + " exists already");
+    if (!request.tenant.empty()) RETURN_IF_ERROR(CheckRoomOfTenant(api, user.tenant, table, plan));
     PlanUserWrite("user.add", user, catalog::kAbsent, plan, answer);
     if (!generated.empty()) (*answer)["password"] = generated;
     AddWarning(api.users->WarningAbout(user), answer);
@@ -312,7 +357,7 @@ Reply ExportUsers(UserApi& api, const Request& request) {
 void AddUserRoutes(UserApi& api, Router* router) {
   Router own;
   own.Add("GET", "/api/v1/users", Role::kRead,
-          {"prefix", "role", "client_id_prefix", "limit", "cursor"}, &api, ListUsers);
+          {"prefix", "role", "client_id_prefix", "tenant", "limit", "cursor"}, &api, ListUsers);
   own.Add("POST", "/api/v1/users", Role::kAdmin, {}, &api, AddUser);
   own.Add("GET", "/api/v1/users/{name}", Role::kRead, {}, &api, ShowUser);
   own.Add("PATCH", "/api/v1/users/{name}", Role::kAdmin, {}, &api, ChangeUser);
@@ -329,6 +374,7 @@ void AddUserRoutes(UserApi& api, Router* router) {
   own.Add("GET", kExport, Role::kAdmin, {"cursor"}, &api, ExportUsers);
   for (Route route : own.routes()) {
     route.for_users = route.path != kExport;  // the export contains password hashes
+    if (route.path.starts_with("/api/v1/users")) OpenToTenants(&route);
     if (api.users == nullptr)
       route.handle = [](auto&&...) { return Fail(409, "this node has no built-in users"); };
     router->Add(std::move(route));

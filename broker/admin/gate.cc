@@ -79,7 +79,7 @@ absl::StatusOr<Caller> Gate::ByToken(const std::vector<GateToken>& tokens,
       log_.Log(LogLevel::kError, "admin.no_token",
                {{"token", each.name}, {"error", token.status()}});
     } else if (ShowsToken(request.authorization, *token)) {
-      return Caller{each.name, each.role, each.users};
+      return Caller{each.name, each.role, each.users, each.tenant};
     }
   }
   if (unreadable) return absl::UnavailableError("the node cannot read the file of a token");

@@ -26,7 +26,8 @@ struct GateToken {
   std::string name;  // for the log
   Role role = Role::kRead;
   std::string file;
-  bool users = false;  // it may manage built-in users and roles
+  bool users = false;       // it may manage built-in users and roles
+  std::string tenant = {};  // it may only manage this tenant's users
 };
 
 struct GateOptions {
@@ -40,8 +41,12 @@ struct Caller {
   std::string who;
   Role role = Role::kOpen;
   bool users = false;  // as GateToken
+  std::string tenant = {};
 
-  bool MayAsk(const Route& route) const { return role >= route.role || (users && route.for_users); }
+  bool MayAsk(const Route& route) const {
+    if (!tenant.empty()) return route.for_tenants;
+    return role >= route.role || (users && route.for_users);
+  }
 };
 
 class Gate {

@@ -15,7 +15,7 @@ namespace {
 using CommitResult = catalog::Outcome::Result;
 
 std::string NameOfEntry(catalog::Kind kind, const std::string& name) {
-  return (kind == EntryKind::kRole ? "role " : "user ") + auth::Quoted(name);
+  return std::string(skein::NameOf(kind)) + " " + auth::Quoted(name);
 }
 
 Response RefuseChange(const absl::Status& status) {
@@ -47,10 +47,14 @@ absl::Status NoSuchEntry(catalog::Kind kind, const std::string& name) {
   return absl::NotFoundError("there is no " + NameOfEntry(kind, name));
 }
 
+bool MaySee(const Request& request, const catalog::Entry& user) {
+  return request.tenant.empty() || users::TenantOf(user.value) == request.tenant;
+}
+
 absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
                                              catalog::Kind kind, const std::string& name) {
   const std::optional<catalog::Entry> entry = table.Find(kind, name);
-  if (!entry.has_value()) return NoSuchEntry(kind, name);
+  if (!entry.has_value() || !MaySee(request, *entry)) return NoSuchEntry(kind, name);
   const std::string revision = absl::StrCat(entry->revision);
   const std::string& wanted = request.if_match;
   if (wanted.empty() || wanted == "*" || wanted == revision || wanted == '"' + revision + '"')
@@ -67,7 +71,7 @@ Response OkWithRevision(Json json, catalog::Revision revision, int status) {
 }
 
 Response UserWriter::Write(const Request& request, const Planner& planner) {
-  if (!on_disk_) return Fail(409, "built-in users need a data directory; set data_dir");
+  if (!on_disk_) return Fail(409, "tenants and built-in users need a data directory; set data_dir");
   Response response = ++writers_ <= kWriters
                           ? WriteAlone(request, planner)
                           : Fail(503,

@@ -65,6 +65,8 @@ std::string DescribeRights(const users::User& user);
 // Like DescribeRights(), with the client id.
 std::string DescribeUser(const users::User& user);
 
+// For a tenant's token, no other user exists.
+bool MaySee(const Request& request, const catalog::Entry& user);
 // The entry that a request wants to change. NOT_FOUND: there is none; ABORTED: If-Match differs.
 absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
                                              catalog::Kind kind, const std::string& name);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/auth/principal.h"
 #include "broker/auth/topic_rules.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/address_range.h"
 #include "broker/base/status.h"
 
@@ -148,7 +149,7 @@ class Pattern {
       const bool user = rest.starts_with("%u");
       const bool name = user || rest.starts_with("%c");
       const std::string_view part =
-          name ? std::string_view(user ? client_.user_name : client_.client_id) : rest.substr(0, 1);
+          name ? (user ? client_.own_user_name() : client_.own_client_id()) : rest.substr(0, 1);
       if (!level.starts_with(part)) return false;
       level.remove_prefix(part.size());
       rest.remove_prefix(name ? 2 : 1);
@@ -164,9 +165,9 @@ class Pattern {
       case Level::Kind::kHash:
         return {One::kRest, {}};
       case Level::Kind::kUser:
-        return Name(client_.user_name);
+        return Name(client_.own_user_name());
       case Level::Kind::kClient:
-        return Name(client_.client_id);
+        return Name(client_.own_client_id());
       case Level::Kind::kMixed:
         return Mixed(level.text);
       case Level::Kind::kText:
@@ -183,8 +184,8 @@ class Pattern {
   }
   One Mixed(std::string_view text) const {
     for (const auto& [placeholder, name] :
-         {std::pair("%u", &client_.user_name), std::pair("%c", &client_.client_id)}) {
-      if (text.find(placeholder) != text.npos && !IsOneLevel(*name)) return Name(*name);
+         {std::pair("%u", client_.own_user_name()), std::pair("%c", client_.own_client_id())}) {
+      if (text.find(placeholder) != text.npos && !IsOneLevel(name)) return Name(name);
     }
     return {One::kText, text, true};
   }
@@ -217,21 +218,21 @@ bool MatchesId(const std::string& pattern, std::string_view id) {
 // Whether the rule speaks of this client.
 bool Names(const Compiled& compiled, const Principal& client) {
   const Rule& rule = compiled.rule;
-  if (rule.anonymous_only && !client.user_name.empty()) return false;
+  if (rule.anonymous_only && !client.own_user_name().empty()) return false;
   if (!rule.users.empty() &&
       std::none_of(rule.users.begin(), rule.users.end(), [&](const std::string& user) {
-        if (rule.syntax != Rule::Syntax::kOurs) return user == client.user_name;
-        return !client.user_name.empty() && MatchesId(user, client.user_name);
+        if (rule.syntax != Rule::Syntax::kOurs) return user == client.own_user_name();
+        return !client.own_user_name().empty() && MatchesId(user, client.own_user_name());
       }))
     return false;
   // mosquitto grants no pattern to a client with a wildcard in either of its names.
   if (rule.syntax == Rule::Syntax::kAclPattern && rule.allow &&
-      (client.user_name.find_first_of("+#") != std::string::npos ||
-       client.client_id.find_first_of("+#") != std::string::npos))
+      (client.own_user_name().find_first_of("+#") != std::string::npos ||
+       client.own_client_id().find_first_of("+#") != std::string::npos))
     return false;
   if (!rule.client_ids.empty() &&
       std::none_of(rule.client_ids.begin(), rule.client_ids.end(),
-                   [&](const std::string& id) { return MatchesId(id, client.client_id); }))
+                   [&](const std::string& id) { return MatchesId(id, client.own_client_id()); }))
     return false;
   if (compiled.blocks.empty()) return true;
   const std::optional<IpBytes> address = ParseIp(client.address);
@@ -299,9 +300,9 @@ struct AccessRules::Impl {
   }
 
   static std::span<const uint32_t> Look(const absl::flat_hash_map<std::string, Order>& map,
-                                        const std::string& name) {
+                                        std::string_view name) {
     if (map.empty()) return {};
-    const auto found = map.find(name);
+    const auto found = map.find(AsAbsl(name));
     return found == map.end() ? std::span<const uint32_t>{} : std::span(found->second);
   }
 
@@ -309,8 +310,8 @@ struct AccessRules::Impl {
   // true. Returns whether it has.
   template <typename Visit>
   bool Each(const Principal& client, Action action, std::string_view group, Visit visit) const {
-    std::array<std::span<const uint32_t>, 3> lists = {Look(by_user, client.user_name),
-                                                      Look(by_client, client.client_id), others};
+    std::array<std::span<const uint32_t>, 3> lists = {
+        Look(by_user, client.own_user_name()), Look(by_client, client.own_client_id()), others};
     for (;;) {
       auto* next = &lists[0];
       for (auto& list : lists) {
@@ -407,10 +408,16 @@ void AccessRules::Summarize(const Rule& rule) {
   }
 }
 
+std::string_view AccessRules::AsSeen(const Principal& client, std::string_view topic) const {
+  return whole_topics_ ? topic : topic.substr(std::min<size_t>(client.prefix_bytes, topic.size()));
+}
+
 std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, Action action,
                                                       std::string_view topic,
                                                       std::string_view filter,
                                                       std::string_view group) const {
+  topic = AsSeen(client, topic);
+  filter = AsSeen(client, filter);
   std::optional<Verdict> verdict;
   impl_->Each(client, action, group, [&](const Compiled& compiled) {
     if (!AnyFilter(compiled, client, filter.empty() ? topic : filter,
@@ -451,6 +458,7 @@ AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Act
                                                     std::string_view group) const {
   if (const AccessRules* own = impl_->RulesOf(client))
     return own->CheckFilter(client, action, filter, group);
+  filter = AsSeen(client, filter);
   FilterVerdict verdict{DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
   bool partly_denied = summary_.denies_receive;
   bool partly_allowed = false;

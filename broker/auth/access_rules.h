@@ -125,6 +125,8 @@ class AccessRules {
   // True if the rules that judge this client are from another broker's file.
   bool AreForeignFor(const Principal& client) const;
   void set_foreign() { foreign_ = true; }
+  // These rules see a tenant's topics with their prefix, as those of mosquitto do.
+  void set_whole_topics() { whole_topics_ = true; }
 
   // What the rules have in them, whomever they name.
   struct Summary {
@@ -140,12 +142,14 @@ class AccessRules {
   struct Impl;
   // What the broker says about itself and its clients is for those whom a rule lets have it.
   bool DefaultFor(std::string_view topic) const;
+  std::string_view AsSeen(const Principal& client, std::string_view topic) const;
   void Summarize(const Rule& rule);
 
   std::unique_ptr<Impl> impl_;
   std::string claim_;
   Summary summary_;
   bool foreign_ = false;
+  bool whole_topics_ = false;
   const bool default_allow_;
   const Grants grants_;
 };

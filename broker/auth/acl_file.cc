@@ -55,6 +55,7 @@ class AclFile {
     NoteChangedPatterns();
     auto made = std::make_shared<AccessRules>(false, Grants::kOverlapping);
     made->set_foreign();
+    made->set_whole_topics();
     for (const std::vector<Rule>& rules : stages_) {
       for (const Rule& rule : rules) {
         if (const absl::Status added = made->Add(rule); !added.ok())

@@ -40,6 +40,8 @@ struct ConnectRequest {
   bool listener_allows_anonymous = false;
   // A re-authentication of this user, who must stay the same.
   bool again = false;
+  bool among_tenants = false;    // the node has tenants, so the names above may be anybody's
+  std::string_view tenant = {};  // of the listener; set by the Chain
 };
 
 // A login that its source is asked about again, see login_watch.h. The node that has the client's
@@ -65,6 +67,9 @@ struct Grant {
   // The user is tied to its client id, so another user's session with that id ends.
   bool owns_client_id = false;
   std::shared_ptr<const WatchedLogin> watched = {};  // null: it is not rechecked
+  // Empty: none. An authenticator gives the names as the client knows them; the Chain then puts the
+  // tenant into both (broker/tenants/names.h). A built-in user has it there already.
+  std::string tenant = {};
 };
 
 // Of a stored credential's text: another password, another proof. Always odd.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/mqtt/utf8.h"
+#include "broker/tenants/names.h"
 
 namespace skein::auth {
 namespace {
@@ -15,6 +16,23 @@ using mqtt::ReasonCode;
 uint64_t ProofIn(const ChainOptions& options, const Authenticator& authenticator) {
   const auto found = options.proofs.find(&authenticator);
   return found == options.proofs.end() ? 0 : found->second;
+}
+
+std::string_view TenantOfListener(const ChainOptions& options, std::string_view listener) {
+  const auto found = options.tenants.find(listener);
+  return found == options.tenants.end() ? std::string_view() : found->second;
+}
+
+// Gives the grant of any authenticator its tenant and its whole names. Returns why not, or null.
+const char* SettleTenant(std::string_view of_listener, Grant* grant) {
+  if (grant->tenant.empty() && !grant->account) grant->tenant = of_listener;
+  if (!of_listener.empty() && grant->tenant != of_listener)
+    return "the credentials are not for the listener's tenant";
+  if (grant->tenant.empty() || grant->account) return nullptr;
+  if (!tenants::IsPath(grant->tenant)) return "the credentials' tenant is no valid name";
+  grant->user_name = tenants::WholeUserName(grant->tenant, grant->user_name);
+  grant->client_id = tenants::WholeClientId(grant->tenant, grant->client_id);
+  return nullptr;
 }
 
 // A request that outlives the call.
@@ -75,7 +93,9 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   Done Later() {
     return [self = shared_from_this()](Decision decision) {
-      if (decision.kind == Kind::kIgnore) {
+      if (decision.kind != Kind::kIgnore) {
+        decision = self->Checked(std::move(decision));
+      } else {
         std::unique_ptr<Exchange> none;
         decision = self->Go(&none);
         if (decision.kind == Kind::kPending) return;
@@ -84,17 +104,20 @@ class Walk : public std::enable_shared_from_this<Walk> {
               Decision::Deny(ReasonCode::kImplementationSpecificError,
                              "enhanced authentication has to be first in the listener's list");
       }
-      self->done_(self->Checked(std::move(decision)));
+      self->done_(std::move(decision));
     };
   }
 
-  // What is granted still has to fit the client.
+  // What is granted still has to fit the client. Call it once for each decision.
   Decision Checked(Decision decision) const {
     if (decision.kind != Kind::kAllow) return decision;
+    if (const char* why = SettleTenant(request_.get().tenant, &decision.grant))
+      return Decision::Deny(ReasonCode::kNotAuthorized, why);
     const std::string& user = decision.grant.user_name;
-    const std::string_view id = decision.grant.client_id.empty()
-                                    ? request_.get().client_id
-                                    : std::string_view(decision.grant.client_id);
+    const std::string& tenant = decision.grant.tenant;
+    const std::string id = decision.grant.client_id.empty()
+                               ? tenants::WholeClientId(tenant, request_.get().client_id)
+                               : decision.grant.client_id;
     if (!mqtt::IsUtf8(user) || !mqtt::IsUtf8(id)) {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "[MQTT-1.5.4-2] the credentials have a name that MQTT does not allow");
@@ -107,7 +130,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "the client id is empty (security.require_client_id)");
     }
-    if (options_->user_name_is_client_id && !user.empty() && user != id) {
+    if (options_->user_name_is_client_id && !user.empty() &&
+        tenants::OwnUserName(tenant, user) != tenants::OwnClientId(tenant, id)) {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "the client id is not the user name");
     }
@@ -186,6 +210,7 @@ bool Chain::StillHolds(std::string_view listener, std::string_view user_name, ui
   const std::shared_ptr<const ChainOptions> options = options_.Get();
   if (proof == kAnonymousProof) return !options->closed_to_anonymous.contains(listener);
   const auto found = options->listeners.find(listener);
+  user_name = tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
   return found != options->listeners.end() &&
          std::any_of(found->second.begin(), found->second.end(), [&](const auto& each) {
            return proof == ProofIn(*options, *each) || each->StillHolds(listener, user_name, proof);
@@ -196,8 +221,11 @@ bool Chain::IsRemoved(std::string_view user_name, bool listed) {
   const std::shared_ptr<const ChainOptions> options = options_.Get();
   bool asked = false;
   for (const auto& [listener, list] : options->listeners) {
+    const std::string_view own =
+        tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
     for (const auto& each : list) {
       if (!each->IsRemoved(user_name, listed)) return false;
+      if (own != user_name && !each->IsRemoved(own, listed)) return false;  // a file has this name
       asked = true;
     }
   }
@@ -235,13 +263,17 @@ Decision Chain::Begin(const ConnectRequest& request, const Done& done,
       return Decision::Deny(mqtt::ReasonCode::kConnectionRateExceeded, why);
   }
   if (options->bans != nullptr) {
-    const char* why =
-        options->bans->Find(request.client_id, request.user_name.value_or(""), request.address);
+    const char* why = request.among_tenants
+                          ? options->bans->Find({}, {}, request.address)
+                          : options->bans->Find(request.client_id, request.user_name.value_or(""),
+                                                request.address);
     if (why != nullptr) return Decision::Deny(mqtt::ReasonCode::kBanned, why);
   }
   const auto found = options->listeners.find(request.listener);
   const Walk::List& list = found == options->listeners.end() ? kNobody : found->second;
-  auto walk = std::make_shared<Walk>(std::move(options), list, request, done);
+  ConnectRequest placed = request;
+  placed.tenant = TenantOfListener(*options, request.listener);  // the walk keeps the options
+  auto walk = std::make_shared<Walk>(std::move(options), list, placed, done);
   Decision decision = walk->Go(exchange);
   if (*exchange != nullptr) {
     *exchange = std::make_unique<CheckedExchange>(std::move(walk), std::move(*exchange));

@@ -46,6 +46,7 @@ struct ChainOptions {
   std::map<std::string, std::vector<std::shared_ptr<Authenticator>>, std::less<>> listeners;
   // ProofOfAuthenticator() of each: its clients stay only while their listener asks it.
   std::map<const Authenticator*, uint64_t> proofs;
+  std::map<std::string, std::string, std::less<>> tenants;  // of the listeners that have one
   // Listeners that admit no anonymous client, whatever a request says of them.
   std::set<std::string, std::less<>> closed_to_anonymous;
   std::shared_ptr<Authenticator> accounts;  // knows the built-in users; null: there are none

@@ -63,6 +63,10 @@ std::optional<Decision> ReadAnswer(const json& answer, const std::string& user) 
     if (!client_id->is_string()) return std::nullopt;
     grant.client_id = client_id->get<std::string>();
   }
+  if (answer.contains("tenant")) {
+    grant.tenant = TextMember(answer, "tenant");
+    if (grant.tenant.empty()) return std::nullopt;  // else the client would see all tenants
+  }
   const auto expire_at = answer.find("expire_at");
   if (expire_at != answer.end()) {
     if (!expire_at->is_number_integer() || *expire_at < 0 || *expire_at > int64_t{100'000'000'000})

@@ -9,6 +9,7 @@
 
 #include "broker/auth/account.h"
 #include "broker/base/types.h"
+#include "broker/tenants/names.h"
 
 namespace skein::auth {
 
@@ -24,11 +25,19 @@ struct Principal {
   std::string address;    // numeric, without port; empty: unknown (after a restart)
   std::string listener;
   bool superuser = false;      // no rule is asked
+  uint8_t prefix_bytes = 0;    // of its tenant's topics; 0: it has no tenant
   TimeMs expires_at = kNever;  // the connection ends then (a token that runs out)
   // Rules that came with the credentials (JWT claim, HTTP answer): asked before the node's own.
   std::shared_ptr<const AccessRules> own_rules;
   uint64_t proof = 0;    // see Grant
   Account account = {};  // of a built-in user
+
+  std::string_view tenant() const {
+    return prefix_bytes == 0 ? std::string_view() : tenants::TenantOfId(client_id);
+  }
+  // Without the tenant, as the client and the access rules see them.
+  std::string_view own_client_id() const { return tenants::OwnClientId(tenant(), client_id); }
+  std::string_view own_user_name() const { return tenants::OwnUserName(tenant(), user_name); }
 };
 
 using PrincipalPtr = std::shared_ptr<const Principal>;

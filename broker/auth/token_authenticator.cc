@@ -31,6 +31,10 @@ Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions
     grant.client_id = TextMember(*claims, options.client_id_claim);
     if (grant.client_id.empty()) return Deny("jwt: the claim with the client id is missing");
   }
+  if (!options.tenant_claim.empty()) {
+    grant.tenant = TextMember(*claims, options.tenant_claim);
+    if (grant.tenant.empty()) return Deny("jwt: the claim with the tenant is missing");
+  }
   if (!options.superuser_claim.empty()) {
     const auto found = claims->find(options.superuser_claim);
     grant.superuser = found != claims->end() && *found == true;

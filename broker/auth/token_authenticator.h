@@ -26,6 +26,7 @@ struct TokenAuthenticatorOptions {
   std::string client_id_claim;  // empty: none; else it must be there and be the client id
   std::string superuser_claim;  // empty: none
   std::string acl_claim = "acl";
+  std::string tenant_claim = {};  // empty: tokens name no tenant
 };
 
 // Must be owned by a shared_ptr: a job on the pool keeps the object alive.

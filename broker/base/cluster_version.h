@@ -54,6 +54,8 @@ inline constexpr uint32_t kEdgeRoutingVersion = 3;
 inline constexpr uint32_t kWorkQueuesVersion = 3;
 // From this version on, the rules of built-in users and roles can name shared groups.
 inline constexpr uint32_t kGroupRulesVersion = 3;
+// From this version on, logins and built-in users can have a tenant, and the catalog has tenants.
+inline constexpr uint32_t kTenantsVersion = 3;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -78,6 +80,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kEdgeRoutingVersion, "publishes of relayed clients routed where they arrive"},
     VersionedFeature{kWorkQueuesVersion, "shared groups as work queues, and declared queues"},
     VersionedFeature{kGroupRulesVersion, "rules of users and roles that name shared groups"},
+    VersionedFeature{kTenantsVersion, "tenants"},
 };
 
 // What a node tells its peers.

@@ -25,11 +25,12 @@ enum class EntryKind : uint8_t {
   kUser = 18,
   kRole = 19,
   kReceipt = 20,  // records that a proposal was committed
+  kTenant = 21,
 };
 
 inline constexpr EntryKind kLastClientKind = EntryKind::kWill;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
-inline constexpr EntryKind kLastCatalogKind = EntryKind::kReceipt;
+inline constexpr EntryKind kLastCatalogKind = EntryKind::kTenant;
 
 constexpr bool IsCatalogKind(EntryKind kind) {
   return kind >= kFirstCatalogKind && kind <= kLastCatalogKind;
@@ -56,6 +57,8 @@ constexpr std::string_view NameOf(EntryKind kind) {
       return "role";
     case EntryKind::kReceipt:
       return "receipt";
+    case EntryKind::kTenant:
+      return "tenant";
   }
   return {};
 }

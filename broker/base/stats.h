@@ -39,26 +39,13 @@ enum class DropReason : uint8_t {
   kClientMemory,     // max_client_memory of the node: the publisher is told
   kLargestQueue,     // the queue gives way at max_total_queued_bytes
   kQueueRefuses,     // a queue is full, and its rule says when_full: refuse: the publisher is told
+  kTenantQueues,     // the queue gives way at its tenant's max_queued_bytes
 };
 inline constexpr auto kDropReasonNames = std::to_array<std::string_view>({
-    "qos0_slow",
-    "queue_full",
-    "queue_bytes",
-    "total_queue_bytes",
-    "expired",
-    "too_large",
-    "retained_full",
-    "session_ended",
-    "peer_down",
-    "disk_full",
-    "not_allowed",
-    "outbox_full",
-    "no_subscriber",
-    "qos0_offline",
-    "user_queue_bytes",
-    "client_memory",
-    "largest_queue",
-    "queue_refuses",
+    "qos0_slow",     "queue_full",    "queue_bytes",   "total_queue_bytes",  "expired",
+    "too_large",     "retained_full", "session_ended", "peer_down",          "disk_full",
+    "not_allowed",   "outbox_full",   "no_subscriber", "qos0_offline",       "user_queue_bytes",
+    "client_memory", "largest_queue", "queue_refuses", "tenant_queue_bytes",
 });
 
 // False: MQTT or the access rules ask for this drop, so a healthy broker has it, too.
@@ -169,6 +156,7 @@ enum class LimitHit : uint8_t {
   kQueueRules,
   kMaxWaitingBytes,
   kMaxPropertyBytes,
+  kTenantQueuedBytes,
 };
 inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_packet_size",
@@ -209,6 +197,7 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "queue_rules",
     "max_waiting_bytes",
     "max_property_bytes",
+    "tenant_max_queued_bytes",
 });
 
 // The configuration key of a limit that is below `limits`.

@@ -99,6 +99,9 @@ void Access::CheckClient(Session& session) {
   const uint64_t proof = connection.anonymous ? auth::kAnonymousProof : client.proof;
   if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof))
     unwelcome_.push_back(*found);
+  if (const char* const why = env_.tenants.WhyVoid(client, connection.connected_at))
+    unwelcome_.push_back(
+        {{connection.slot, connection.generation}, mqtt::ReasonCode::kNotAuthorized, why});
 }
 
 std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection,
@@ -194,6 +197,7 @@ Access::WillFate Access::JudgeWill(const Principal* client, std::string_view top
                                    bool retain) const {
   if (!auth::ClientMayPublishTo(topic)) return WillFate::kDropped;
   if (permissions_.IsFree(client)) return WillFate::kKept;
+  if (!env_.tenants.Contains(*client, topic)) return WillFate::kDropped;
   if (permissions_.RuleForPublish(*client, topic, retain).allowed &&
       permissions_.RuleFor(*client, auth::kWill, topic).allowed)
     return WillFate::kKept;
@@ -232,6 +236,9 @@ const char* Access::WhyRevoked(const Session& session) const {
 const char* Access::WhyVoid(const Session& session, const mqtt::Message& will) const {
   if (const char* const why = WhyRevoked(session)) return why;
   const Principal* const client = session.principal.get();
+  if (session.tenant != 0) {
+    if (const char* const why = env_.tenants.WhyVoid(*client, will.received_at())) return why;
+  }
   const bool loaded = client != nullptr && client->account && client->account.revision == 0;
   return loaded && will.received_at() < StandingOf(session).rights.passwords_since
              ? auth::kOtherPassword
@@ -270,8 +277,11 @@ bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
 
 bool Access::MayPublishWillOf(const std::string& client_id, const std::string& user_name,
                               const mqtt::Message& will) {
+  Principal client{client_id, user_name};
+  env_.tenants.Confine(&client);
+  if (const char* const why = env_.tenants.WhyVoid(client, will.received_at()))
+    return RefuseWill(client, will, why);
   if (user_name.empty()) return true;
-  const Principal client{client_id, user_name};
   auth::Authenticator& logins = *env_.ports.authenticator;
   const std::optional<auth::Rights> rights = logins.RightsOf(user_name);
   if (!rights) return !logins.IsRemoved(user_name, false) || RefuseWill(client, will, kUserRemoved);

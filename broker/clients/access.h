@@ -86,7 +86,8 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
   // A message with this topic may be given to the session; group: that it comes through, or null.
   bool MayReceive(const session::Session& session, std::string_view topic,
                   const routing::ShareRef* group) const {
-    if (session.access_epoch == permissions_.epoch() && !session.check_each) [[likely]]
+    if (session.access_epoch == permissions_.epoch() && !session.check_each && session.tenant == 0)
+        [[likely]]
       return true;
     return permissions_.MayDeliver(session, topic, group == nullptr ? "" : group->text());
   }

@@ -23,8 +23,10 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
                       std::string_view bytes) {
   const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
   std::string& client_id = login.grant.client_id;
+  const std::string& tenant = login.grant.tenant;
   if (client_id.empty())
-    client_id = connect.client_id.empty() ? NewClientId() : std::string(connect.client_id);
+    client_id = connect.client_id.empty() ? NewClientId(tenant)
+                                          : tenants::WholeClientId(tenant, connect.client_id);
   const PartitionId partition = PartitionOf(client_id, env_.options.partitions);
   if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
   Arrival arrival{connection, connect, bytes, std::move(login), partition};
@@ -40,9 +42,11 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
 // A relayed connection counts at the node that has its descriptor.
 bool Admission::CountToUser(const Arrival& arrival) {
   const Connection& connection = arrival.connection;
+  const auth::Grant& grant = arrival.login.grant;
   ConnectedUsers* const users = env_.ports.users;
   if (users == nullptr || connection.fd < 0 || connection.internal ||
-      users->LogIn(connection.fd, connection.listener, arrival.login.grant.user_name))
+      users->LogIn(connection.fd, connection.listener,
+                   tenants::HolderOf(grant.client_id, grant.user_name)))
     return true;
   env_.stats.Hit(LimitHit::kMaxConnections);
   Refuse(arrival, ReasonCode::kQuotaExceeded,
@@ -54,7 +58,7 @@ bool Admission::CountToUser(const Arrival& arrival) {
 
 // 128 unpredictable bits, so that nobody can take over a client that was given its id. One that
 // this shard owns, if it owns any: then no other node has to be asked.
-std::string Admission::NewClientId() {
+std::string Admission::NewClientId(std::string_view tenant) {
   bool owns_any = false;
   for (PartitionId id = env_.options.id; id < env_.options.partitions && !owns_any;
        id += env_.options.count)
@@ -64,7 +68,8 @@ std::string Admission::NewClientId() {
     std::snprintf(text, sizeof text, "auto-%016llx%016llx",
                   static_cast<unsigned long long>(env_.ports.random()),
                   static_cast<unsigned long long>(env_.ports.random()));
-    if (!owns_any || cluster_.IsServedHere(PartitionOf(text, env_.options.partitions))) return text;
+    std::string id = tenants::WholeClientId(tenant, text);
+    if (!owns_any || cluster_.IsServedHere(PartitionOf(id, env_.options.partitions))) return id;
   }
 }
 

@@ -80,7 +80,7 @@ class Admission final : public Module,
   }
   // False: the connection is refused, because its user gives way at a bound of connections.
   bool CountToUser(const Arrival& arrival);
-  std::string NewClientId();
+  std::string NewClientId(std::string_view tenant);
   void Claim(Arrival* arrival);
   void FinishClaim(Arrival* arrival, ClaimId claim);
   // until: see Waiting, if it has waited before.

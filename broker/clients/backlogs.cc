@@ -54,7 +54,7 @@ void Backlogs::End(uint64_t least) {
     Connection& connection = connections_[slot];
     if (!connection.open() || BacklogOf(sessions_, connection) < least) continue;
     if (connection.session != kNoSession &&
-        !quota_.LosesBacklogs(sessions_[connection.session].user_name()))
+        !quota_.LosesBacklogs(sessions_[connection.session].holder()))
       continue;
     const bool reads = connection.out.empty();
     env_.stats.Hit(LimitHit::kMaxClientMemory);

@@ -115,6 +115,7 @@ auth::ConnectRequest ConnectHandler::MakeRequest(const Connection& connection,
   request.version = connection.version;
   request.address = peer.address;
   request.certificate = peer.certificate;
+  request.among_tenants = env_.tenants.used();
   return request;
 }
 
@@ -230,8 +231,8 @@ void ConnectHandler::OnAuth(Connection& connection, const mqtt::Frame& frame) {
   const session::Session& session = sessions_[connection.session];
   const Peer peer = connections_.peer(connection);
   auth::ConnectRequest request = MakeRequest(connection, peer);
-  request.client_id = session.client_id();
-  if (!session.user_name().empty()) request.user_name = session.user_name();
+  request.client_id = tenants::OwnClientId(session.tenant_name(), session.client_id());
+  if (!session.user_name().empty()) request.user_name = session.principal->own_user_name();
   request.method = state->method;
   request.data = packet.properties.authentication_data;
   request.again = true;
@@ -278,7 +279,7 @@ void ConnectHandler::DecideConnect(Connection& connection, const mqtt::Connect& 
     return lifecycle_.RefuseConnect(connection, decision.reason, why.c_str(), connect.client_id,
                                     user_name, ToldTo(connect, decision.reason));
   }
-  const std::string& id = decision.grant.client_id;
+  const std::string_view id = tenants::OwnClientId(decision.grant.tenant, decision.grant.client_id);
   if (id.size() > env_.limits.max_client_id_bytes || !mqtt::IsUtf8(id)) {
     return lifecycle_.RefuseConnect(
         connection, ReasonCode::kClientIdentifierNotValid,
@@ -302,7 +303,8 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
                             "[MQTT-4.12.1-2] re-authentication failed");
   }
   session::Session& session = sessions_[connection.session];
-  if (decision.grant.user_name != session.user_name()) {
+  if (decision.grant.user_name != session.user_name() ||
+      decision.grant.tenant != session.tenant_name()) {
     NoteDenied(connection, ReasonCode::kNotAuthorized);
     return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
                             "re-authentication as another user");

@@ -33,6 +33,7 @@ void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
     return;
   connection.permit_due = false;
   const session::Session& session = sessions_[connection.session];
+  if (session.tenant != 0) return;  // the edge adds no prefix, and counts no tenant's rates
   if (MayHaveNoLocal(session)) return;
   const bool free = permissions_.IsFree(session.principal.get());
   const AllowedPublish* const allowed = connection.allowed_publish.get();

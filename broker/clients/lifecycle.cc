@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/base/hash.h"
+#include "broker/clients/end_reason.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/origins.h"
 
@@ -15,34 +16,6 @@ using mqtt::ReasonCode;
 using session::Session;
 
 namespace {
-
-EndReason EndReasonOf(ReasonCode code, std::string_view rule) {
-  switch (code) {
-    case ReasonCode::kKeepAliveTimeout:
-      return EndReason::kKeepAlive;
-    case ReasonCode::kSessionTakenOver:
-      return EndReason::kTakeover;
-    case ReasonCode::kNotAuthorized:
-    case ReasonCode::kBadUserNameOrPassword:
-      return EndReason::kNotAuthorized;
-    case ReasonCode::kAdministrativeAction:
-      return rule == "banned" ? EndReason::kBanned : EndReason::kKicked;
-    case ReasonCode::kServerShuttingDown:
-    case ReasonCode::kUseAnotherServer:
-    case ReasonCode::kServerMoved:
-      return EndReason::kDraining;
-    case ReasonCode::kQuotaExceeded:
-      return EndReason::kQuota;
-    case ReasonCode::kMessageRateTooHigh:
-      return EndReason::kRate;
-    case ReasonCode::kServerBusy:
-    case ReasonCode::kServerUnavailable:
-    case ReasonCode::kSuccess:
-      return EndReason::kOther;
-    default:
-      return EndReason::kProtocolError;
-  }
-}
 
 size_t VersionIndex(mqtt::ProtocolVersion version) {
   return static_cast<size_t>(version) - static_cast<size_t>(mqtt::ProtocolVersion::k31);
@@ -95,7 +68,7 @@ auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
   const bool watched = grant.proof != 0 && grant.proof != auth::kAnonymousProof;
   const bool plain =
       grant.user_name.empty() && !grant.superuser && grant.rules == nullptr && !watched;
-  if (plain && permissions_.rules() == nullptr) return nullptr;
+  if (plain && grant.tenant.empty() && permissions_.rules() == nullptr) return nullptr;
   auth::Principal client;
   client.client_id = client_id;
   client.user_name = grant.user_name;
@@ -106,6 +79,7 @@ auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
   client.own_rules = grant.rules;
   client.proof = grant.proof;
   client.account = grant.account;
+  if (!grant.tenant.empty()) env_.tenants.Confine(&client);
   return std::make_shared<const auth::Principal>(std::move(client));
 }
 
@@ -134,7 +108,12 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
     RefuseConnect(connection, terms.reason, terms.rule, connect.client_id, grant.user_name);
     return false;
   }
-  if (session::IsConnectorId(grant.client_id) != connection.internal) {
+  if (const auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) {
+    RefuseConnect(connection, error->code, error->rule, grant.client_id, grant.user_name);
+    return false;
+  }
+  if (session::IsConnectorId(tenants::OwnClientId(grant.tenant, grant.client_id)) !=
+      connection.internal) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
                   "client ids below $connector/ are the broker's own", grant.client_id,
                   grant.user_name);
@@ -146,7 +125,8 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   grant.user_name);
     return false;
   }
-  if (!connection.internal && !quota_.MemoryAdmits(grant.user_name)) {
+  if (!connection.internal &&
+      !quota_.MemoryAdmits(tenants::HolderOf(grant.client_id, grant.user_name))) {
     env_.stats.Hit(LimitHit::kMaxClientMemory);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,
                   "limits.max_client_memory: this user's clients give way", grant.client_id,
@@ -160,10 +140,10 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
     return false;
   }
   const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
-  const mqtt::Will& will = *connect.will;
-  if (access_.JudgeWill(client.get(), will.topic, will.retain) != Access::WillFate::kRefused)
+  const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
+  if (access_.JudgeWill(client.get(), will->topic(), will->retain()) != Access::WillFate::kRefused)
     return true;
-  access_.NoteRefusedWill(*client, will.topic, will.retain, connection);
+  access_.NoteRefusedWill(*client, will->topic(), will->retain(), connection);
   RefuseConnect(connection, ReasonCode::kNotAuthorized, "the access rules forbid the will",
                 grant.client_id, grant.user_name);
   return false;
@@ -173,9 +153,10 @@ mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt
                                         const auth::Grant& grant) const {
   if (!connect.will.has_value()) return {};
   const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
-  const auto fate = access_.JudgeWill(client.get(), connect.will->topic, connect.will->retain);
+  const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
+  const auto fate = access_.JudgeWill(client.get(), will->topic(), will->retain());
   if (fate != Access::WillFate::kKept) return {};
-  return publish::WithOrigin(env_, WillOf(connect, env_.now), grant.client_id, grant.user_name);
+  return publish::WithOrigin(env_, will, grant.client_id, grant.user_name);
 }
 
 bool Lifecycle::IsOfRemovedUser(const Session& session) const {
@@ -191,7 +172,7 @@ Session* Lifecycle::Create(Connection& connection, const auth::Grant& grant,
   const std::string& client_id = grant.client_id;
   const bool no_disk = terms.expiry_seconds > 0 && journal_.disk_full();
   if (no_disk || !quota_.MayAddOne(Resource::kSessions, sessions_.size(), env_.limits.max_sessions,
-                                   grant.user_name)) {
+                                   tenants::HolderOf(client_id, grant.user_name))) {
     env_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
     RefuseConnect(connection, ReasonCode::kQuotaExceeded,
                   no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id,
@@ -216,6 +197,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   if (session->durable() && !session->recorded()) session->key.number = journal_.NewKeyNumber();
   session->connection = connection.slot;
   session->principal = MakePrincipal(connection, grant.client_id, grant);
+  env_.tenants.Bind(session, grant.tenant);
   session->rules_unknown = false;
   manager_.CountForUser(session);
   session->access_epoch = permissions_.epoch();
@@ -223,9 +205,9 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   std::optional<session::WillRecord> will;
   if (const session::Will* const kept = session->will.get())
     will = {kept->message, kept->delay_seconds, kept->trusted};
-  if (connect.will.has_value() &&
-      access_.MayPublishWill(*session, connect.will->topic, connect.will->retain)) {
-    will = {publish::WithOrigin(env_, WillOf(connect, env_.now), grant.client_id, grant.user_name),
+  const mqtt::MessagePtr given = WillOf(env_, connection, connect, grant.tenant);
+  if (given && access_.MayPublishWill(*session, given->topic(), given->retain())) {
+    will = {publish::WithOrigin(env_, given, grant.client_id, grant.user_name),
             connect.will->properties.will_delay_interval,
             grant.rules != nullptr || (grant.account && grant.superuser)};
     session->will = std::make_unique<session::Will>(
@@ -240,6 +222,9 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
 
   connection.session = session->slot();
   connection.state = Connection::State::kConnecting;
+  connection.prefix_bytes = static_cast<uint8_t>(env_.tenants.PrefixOf(*session).size());
+  connection.mounts_response = env_.options.listeners[connection.listener].mounts_response_topic;
+  if (session->tenant != 0) ++env_.tenants[session->tenant].tenant->connections;
   connection.bridge = connect.bridge;
   connection.keep_alive = terms.keep_alive;
   NoteBegin(connection);
@@ -254,19 +239,27 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   ScheduleTimer(connection);
 }
 
+// The login may have waited for its claim or its partition.
+std::optional<mqtt::Error> Lifecycle::WhyNotNow(const Connection& connection,
+                                                const mqtt::Connect& connect,
+                                                const auth::Grant& grant) {
+  if (const auto found = access_.CheckLogin(connection, grant.client_id, grant.user_name,
+                                            auth::CurrentProof(grant.proof, grant.watched)))
+    return mqtt::Error{ReasonCode::kNotAuthorized, found->why};
+  if (const auto found = access_.CheckAccount(connection, grant))
+    return mqtt::Error{found->reason, found->why};
+  if (auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) return error;
+  if (grant.tenant.empty() || connection.resumes) return std::nullopt;
+  return env_.tenants.JudgeRoom(grant, sessions_.Find(grant.client_id));
+}
+
 bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
                           const auth::Decision& decision) {
   const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
   const auth::Grant& grant = decision.grant;
   const std::string& client_id = grant.client_id;
-  // It may have waited for its claim or its partition.
-  const uint64_t proof = auth::CurrentProof(grant.proof, grant.watched);
-  if (const auto found = access_.CheckLogin(connection, client_id, grant.user_name, proof)) {
-    RefuseConnect(connection, ReasonCode::kNotAuthorized, found->why, client_id, grant.user_name);
-    return false;
-  }
-  if (const auto found = access_.CheckAccount(connection, grant)) {
-    RefuseConnect(connection, found->reason, found->why, client_id, grant.user_name);
+  if (const auto error = WhyNotNow(connection, connect, grant)) {
+    RefuseConnect(connection, error->code, error->rule, client_id, grant.user_name);
     return false;
   }
   const Session* const known = sessions_.Find(client_id);
@@ -290,9 +283,9 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   Attach(connection, session, connect, terms, grant, &gate);
   access_.RenewRights(*session);
   if (present || session->principal != nullptr) access_.Judge(*session);
-  mqtt::Connack packet =
-      session::MakeConnack(connect, terms, env_.limits, present,
-                           terms.assign_client_id ? client_id : std::string_view());
+  mqtt::Connack packet = session::MakeConnack(
+      connect, terms, env_.limits, present,
+      terms.assign_client_id ? tenants::OwnClientId(grant.tenant, client_id) : std::string_view());
   if (connect.properties.Has(PropertyId::kAuthenticationMethod)) {
     packet.properties.authentication_method = connect.properties.authentication_method;
     packet.properties.Mark(PropertyId::kAuthenticationMethod);
@@ -336,6 +329,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
   Session& session = sessions_[connection.session];
+  if (session.tenant != 0) --env_.tenants[session.tenant].tenant->connections;
   if (connection.edge) permits_.Recall(session.client_id());
   if (connection.claim == 0)
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);

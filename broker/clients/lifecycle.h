@@ -120,6 +120,8 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   void Detach(Connection& connection, EndReason why, bool want_will, std::string_view detail = {});
 
  private:
+  std::optional<mqtt::Error> WhyNotNow(const Connection& connection, const mqtt::Connect& connect,
+                                       const auth::Grant& grant);
   void TellEnd(Connection& connection, mqtt::ReasonCode reason, const char* rule);
   // Null: the client has been refused.
   session::Session* Create(Connection& connection, const auth::Grant& grant,

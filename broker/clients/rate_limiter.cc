@@ -44,14 +44,18 @@ void RateLimiter::CountTopicLimits(Connection& connection, std::string_view topi
   if (ready <= env_.now) return;
   NoteRate();
   if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
-  connection.rates->topics_ready_at = ready;
+  connection.rates->topics_ready_at = std::max(connection.rates->topics_ready_at, ready);
 }
 
 void RateLimiter::Throttle(Connection& connection) {
+  ThrottleUntil(connection, env_.now + kThrottleMs);
+}
+
+void RateLimiter::ThrottleUntil(Connection& connection, TimeMs until) {
   env_.stats.publish_rate_limited.Add();
   if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
   TimeMs& ready = connection.rates->topics_ready_at;
-  ready = std::max(ready, env_.now + kThrottleMs);
+  ready = std::max(ready, until);
 }
 
 TimeMs RateLimiter::ReadyAtByRates(const Connection& connection) const {

@@ -33,6 +33,7 @@ class RateLimiter : private Uses<Env> {
   bool any_limit() const { return any_rate_ || !env_.options.topic_limits.empty(); }
   // It has published to a queue that is nearly full.
   void Throttle(Connection& connection);
+  void ThrottleUntil(Connection& connection, TimeMs until);
   // When its next packet may be taken.
   TimeMs ReadyAt(const Connection& connection) const {
     return any_rate_ || connection.rates != nullptr ? ReadyAtByRates(connection) : 0;

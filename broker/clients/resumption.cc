@@ -18,7 +18,7 @@ std::string ResumingConnect(const Connection& connection, const session::Session
   connect.clean_start = false;
   connect.bridge = connection.bridge;
   connect.keep_alive = connection.keep_alive;
-  connect.client_id = session.client_id();
+  connect.client_id = tenants::OwnClientId(session.tenant_name(), session.client_id());
   mqtt::Properties& properties = connect.properties;
   properties.session_expiry_interval = session.expiry_seconds;
   properties.receive_maximum = connection.receive_maximum;
@@ -38,6 +38,7 @@ std::unique_ptr<auth::Decision> ResumingLogin(const Connection& connection,
                                               const session::Session& session) {
   auto login = std::make_unique<auth::Decision>(auth::Decision::Allow());
   login->grant.client_id = session.client_id();
+  login->grant.tenant = session.tenant_name();
   login->grant.expires_at = connection.expires_at;
   login->grant.watched = connection.watched;
   if (const auth::Principal* const client = session.principal.get()) {

@@ -28,6 +28,15 @@ session::PackedLastSeen TakeLastSeen(session::SessionImage& image, TimeMs now) {
   return session::PackedLastSeen(seen);
 }
 
+void RestorePrincipal(tenants::Seats* seats, const session::SessionImage& image, Session* session) {
+  if (tenants::HolderOf(image.client_id, image.user_name).empty()) return;
+  auth::Principal client{image.client_id, image.user_name};
+  client.account = {image.account};
+  seats->Confine(&client);
+  seats->Bind(session, client.tenant());
+  session->principal = std::make_shared<const auth::Principal>(std::move(client));
+}
+
 }  // namespace
 
 void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_waits_until) {
@@ -117,6 +126,7 @@ void SessionManager::Forget(Session& session) {
 void SessionManager::Free(Session& session) {
   wheel_.Cancel(&session.timer());
   if (session.of_client()) env_.stats.sessions.Add(-1);
+  env_.tenants.Bind(&session, {});
   sessions_.Erase(session);
 }
 
@@ -186,10 +196,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     session::Inbound& inbound = session.inbound();
     session::Inbound::IsRefusal(taken) ? inbound.RestoreRefusal(taken) : inbound.Restore(taken);
   }
-  if (!image.user_name.empty()) {
-    session.principal = std::make_shared<const auth::Principal>(auth::Principal{
-        image.client_id, image.user_name, {}, {}, false, kNever, nullptr, 0, {image.account}});
-  }
+  RestorePrincipal(&env_.tenants, image, &session);
   if (image.will.has_value()) {
     session.will = std::make_unique<session::Will>();
     session.will->message = image.will->message;
@@ -244,8 +251,7 @@ void SessionManager::CountForUser(Session* session) {
   FindRule(session);
   quota_.Review(*session);
   if (!session->recorded() || session->of_connector()) return;
-  const auth::Principal* const client = session->principal.get();
-  session->SetBudget(quota_.budgets.Of(client == nullptr ? std::string_view() : client->user_name));
+  session->SetBudget(quota_.budgets.Of(session->holder()));
 }
 
 void SessionManager::BeginRestored() {

@@ -5,6 +5,7 @@
 #include <forward_list>
 #include "broker/groups/queue_names.h"
 #include "broker/routing/topic.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard::clients {
 
@@ -22,6 +23,19 @@ size_t MostFilters(const Limits& limits) {
   return size_t{2} * std::max(limits.max_subscriptions_per_session, 1'000u);
 }
 
+// For a tenant's client, only the declared queues inside its tenant exist.
+std::string FilterOfTenant(const CommonOptions& options, std::string_view prefix,
+                           std::string_view filter) {
+  if (!session::IsQueueId(filter)) return tenants::MountFilter(prefix, filter);
+  const size_t slash = filter.find('/', session::kQueueIdPrefix.size());
+  const DeclaredQueue* const queue = groups::FindDeclared(options, filter.substr(0, slash));
+  if (queue != nullptr && tenants::IsInside(prefix, queue->from) &&
+      (slash == filter.npos || filter.substr(slash + 1) == queue->from.substr(prefix.size())))
+    return queue->Group();
+  return tenants::MountFilter(prefix,
+                              std::string(options.queue_prefix ? "$share/" : "").append(filter));
+}
+
 }  // namespace
 
 void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& frame) {
@@ -33,8 +47,8 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   Session& session = sessions_[connection.session];
   std::forward_list<std::string> meant;  // owns the filters that replace those of the packet
   for (mqtt::SubscribeEntry& entry : packet.entries) {
-    if (auto group = GroupMeantBy(session, entry.filter))
-      entry.filter = meant.emplace_front(*std::move(group));
+    if (auto whole = FilterMeantBy(session, entry.filter))
+      entry.filter = meant.emplace_front(*std::move(whole));
   }
   if (!connection.v5()) {
     for (mqtt::SubscribeEntry& entry : packet.entries) {
@@ -67,8 +81,10 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
 }
 
 // A connector matches topics against its own filters, so these stand for themselves.
-std::optional<std::string> SubscribeHandler::GroupMeantBy(const Session& session,
-                                                          std::string_view filter) const {
+std::optional<std::string> SubscribeHandler::FilterMeantBy(const Session& session,
+                                                           std::string_view filter) const {
+  if (session.tenant != 0)
+    return FilterOfTenant(env_.options, env_.tenants.PrefixOf(session), filter);
   return session.of_connector() ? std::nullopt : groups::GroupMeantBy(env_.options, filter);
 }
 
@@ -81,7 +97,8 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid,
                 "a shared subscription cannot have No Local");
   }
-  if (const std::optional<LimitHit> limit = TooLarge(entry.filter)) {
+  if (const std::optional<LimitHit> limit =
+          TooLarge(env_.tenants.PrefixOf(session), entry.filter)) {
     env_.stats.Hit(*limit);
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
   }
@@ -169,11 +186,12 @@ ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filte
   return reason;
 }
 
-std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view filter) const {
+std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view prefix,
+                                                   std::string_view filter) const {
   const Limits& limits = env_.limits;
-  const std::string_view levels = routing::ParseFilter(filter).topic_filter;
+  const std::string_view levels = routing::ParseFilter(filter).topic_filter.substr(prefix.size());
   const auto count = [levels](char c) { return std::count(levels.begin(), levels.end(), c); };
-  if (filter.size() > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
+  if (filter.size() - prefix.size() > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
   if (count('/') >= limits.max_topic_levels) return LimitHit::kMaxTopicLevels;
   if (count('+') > limits.max_filter_wildcards) return LimitHit::kMaxFilterWildcards;
   return std::nullopt;
@@ -184,12 +202,14 @@ std::optional<LimitHit> SubscribeHandler::TooMany(const Session& session,
   const Limits& limits = env_.limits;
   if (session.subscriptions.size() >= limits.max_subscriptions_per_session)
     return LimitHit::kMaxSubscriptionsPerSession;
-  if (session.subscription_bytes + filter.size() > limits.max_subscription_bytes)
+  const size_t prefixes =
+      (session.subscriptions.size() + 1) * env_.tenants.PrefixOf(session).size();
+  if (session.subscription_bytes + filter.size() > limits.max_subscription_bytes + prefixes)
     return LimitHit::kMaxSubscriptionBytes;
   if (!quota_.MayAddOne(Resource::kSubscriptions, subscriptions_.size(), limits.max_subscriptions,
-                        session.user_name()))
+                        session.holder()))
     return LimitHit::kMaxSubscriptions;
-  if (!session.of_connector() && !quota_.MemoryAdmits(session.user_name()))
+  if (!session.of_connector() && !quota_.MemoryAdmits(session.holder()))
     return LimitHit::kMaxClientMemory;
   return std::nullopt;
 }
@@ -221,10 +241,11 @@ void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& 
   absl::InlinedVector<ReasonCode, 8> reasons;
   Gate gate;
   for (const std::string_view filter : packet.filters) {
-    reasons.push_back(Unsubscribe(session, filter, &gate));
+    reasons.push_back(session.tenant == 0 ? Unsubscribe(session, filter, &gate)
+                                          : ReasonCode::kNoSubscriptionExisted);
     // A stored session can also have "$queue/..." as a plain filter. Both subscriptions end.
-    if (const auto group = GroupMeantBy(session, filter)) {
-      const ReasonCode reason = Unsubscribe(session, *group, &gate);
+    if (const auto whole = FilterMeantBy(session, filter)) {
+      const ReasonCode reason = Unsubscribe(session, *whole, &gate);
       if (reasons.back() != ReasonCode::kSuccess) reasons.back() = reason;
     }
     if (tracing_.on()) [[unlikely]] {

@@ -52,11 +52,12 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
     retained::RetainedReplay::Plan replay;
   };
 
-  // See groups::GroupMeantBy().
-  std::optional<std::string> GroupMeantBy(const session::Session& session,
-                                          std::string_view filter) const;
-  // The bound that the filter is beyond by itself, if any.
-  std::optional<LimitHit> TooLarge(std::string_view filter) const;
+  // Returns the filter with its group (groups::GroupMeantBy()) and its tenant's prefix, or nothing
+  // if it stands for itself.
+  std::optional<std::string> FilterMeantBy(const session::Session& session,
+                                           std::string_view filter) const;
+  // The bound that the filter is beyond by itself, if any. The tenant's prefix does not count.
+  std::optional<LimitHit> TooLarge(std::string_view prefix, std::string_view filter) const;
   // The bound that it is beyond with all that the session or the node has.
   std::optional<LimitHit> TooMany(const session::Session& session, std::string_view filter) const;
   mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,

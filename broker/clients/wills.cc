@@ -12,6 +12,7 @@
 #include "broker/publish/payload_checks.h"
 #include "broker/receipts/receipt.h"
 #include "broker/session/connect_rules.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard::clients {
 namespace {
@@ -24,9 +25,16 @@ uint64_t DedupIdOf(std::string_view client_id, const mqtt::Message& given, uint6
 
 }  // namespace
 
-mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {
+mqtt::MessagePtr WillOf(const Env& env, const Connection& connection, const mqtt::Connect& connect,
+                        std::string_view tenant) {
   if (!connect.will.has_value()) return {};
-  const mqtt::Will& will = *connect.will;
+  mqtt::Will will = *connect.will;
+  tenants::Mounter mounter;
+  if (!tenant.empty()) {
+    mounter.Mount(env.tenants.PrefixOf(tenant),
+                  env.options.listeners[connection.listener].mounts_response_topic, &will.topic,
+                  &will.properties);
+  }
   std::string scratch;
   mqtt::Message::Init init;
   init.topic = will.topic;
@@ -34,7 +42,7 @@ mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now) {
   init.payload = will.payload;
   init.qos = will.qos;
   init.retain = will.retain;
-  init.received_at = now;
+  init.received_at = env.now;
   if (will.properties.Has(mqtt::PropertyId::kMessageExpiryInterval)) {
     init.expiry_seconds =
         std::min(will.properties.message_expiry_interval, mqtt::Message::kNoExpiry - 1);
@@ -52,7 +60,9 @@ mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
   const std::unique_ptr<session::Will> will = std::move(session->will);
   if (will == nullptr) return {};
   const mqtt::Message& given = *will->message;
-  const bool allowed = !IsBeyondBound(given.topic()) && !dispatcher_.CostsTooMuch(given.topic()) &&
+  const size_t prefix = std::min(env_.tenants.PrefixOf(*session).size(), given.topic().size());
+  const bool allowed = !IsBeyondBound(given.topic().substr(prefix)) &&
+                       !dispatcher_.CostsTooMuch(given.topic()) &&
                        access_.MayPublishDueWill(*session, *will);
   if (!allowed) return {};
   return publish::WithOrigin(env_, will->message, session->client_id(), session->user_name());

@@ -26,7 +26,9 @@
 namespace skein::shard::clients {
 
 // Null: the CONNECT has none.
-mqtt::MessagePtr WillOf(const mqtt::Connect& connect, TimeMs now);
+// Its topics get the prefix of `tenant`, unless that is empty.
+mqtt::MessagePtr WillOf(const Env& env, const Connection& connection, const mqtt::Connect& connect,
+                        std::string_view tenant);
 
 class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Journal> {
  public:

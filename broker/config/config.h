@@ -16,6 +16,8 @@
 #include "broker/base/log.h"
 #include "broker/base/queue_rule.h"
 #include "broker/connectors/spec.h"
+#include "broker/tenants/names.h"
+#include "broker/tenants/spec.h"
 #include "broker/topology/share_strategy.h"
 
 namespace skein::config {
@@ -67,6 +69,8 @@ struct Listener {
   // New connections a second, of all and of one source; more are refused. 0: no limit.
   uint32_t connection_rate = 0;
   uint32_t connection_rate_per_source = 0;
+  std::string tenant = {};  // of all its clients; empty: their credentials may name one
+  bool mount_response_topic = true;
   // Names of authenticators, in the order in which they are asked.
   std::vector<std::string> authentication;
   // Load balancers that send a PROXY header, as addresses or ranges; empty: there is none.
@@ -136,6 +140,7 @@ struct Authenticator {
   std::string client_id_claim;
   std::string superuser_claim;
   std::string acl_claim = "acl";
+  std::string tenant_claim;
   uint32_t refresh_seconds = 300;
   uint32_t max_key_age_seconds = 86'400;
   // http, and jwks_url
@@ -222,6 +227,7 @@ struct AdminToken {
   std::string file;
   bool users = false;
   bool role_given = false;  // else it may only do what `users` allows
+  std::string tenant = {};  // it may only manage this tenant's users
 
   bool operator==(const AdminToken&) const = default;
 };
@@ -349,6 +355,9 @@ struct Config {
   std::map<std::string, shard::ShareStrategy> share_groups;
   bool queue_prefix = true;
   std::vector<DeclaredQueue> queues;
+  std::string tenants_root{tenants::kDefaultRoot};
+  std::vector<tenants::Spec> tenant_list;
+  std::string tenants_file;  // Load() reads tenant_list from it
   Limits limits;
   uint64_t max_users = 2'000'000;
   uint64_t max_user_bytes = uint64_t{512} << 20;

@@ -10,6 +10,10 @@
 namespace skein::config {
 namespace {
 
+bool IsTenantsRoot(std::string_view text) {
+  return text.empty() || tenants::IsPath(text);
+}
+
 constexpr std::string_view kLevels[] = {"trace", "debug", "info", "warn", "error"};
 constexpr std::string_view kAclFormats[] = {"mosquitto", "vernemq"};
 constexpr std::string_view kFormats[] = {"text", "json"};
@@ -339,6 +343,17 @@ constexpr Field kKeys[] = {
     Flag<&Config::queue_prefix>("shared_subscriptions.queue_prefix",
                                 "A subscription to `$queue/FILTER` means `$share/$queue/FILTER`. "
                                 "false: it is a plain filter, unless it names a declared queue."),
+    Text<&Config::tenants_root>("tenants.root",
+                                "empty, or up to 64 of A-Z a-z 0-9 . _ - and / between levels",
+                                "A tenant's topics are below ROOT/NAME/; the same on every node. "
+                                "Empty: below NAME/, and only listeners name tenants.",
+                                IsTenantsRoot),
+    Text<&Config::tenants_file>("tenants.file", kPath,
+                                "A file with only `tenants.list`, which replaces the list here.")
+        .Reloads(),
+    Records("tenants.list", kMaps, &kTenantList,
+            "Tenants beside those of `skeinmqctl tenants`; the same on every node. See below.")
+        .Reloads(),
 };
 
 }  // namespace

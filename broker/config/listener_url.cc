@@ -135,6 +135,12 @@ constexpr Field kListenerFields[] = {
                                           "beyond, they are throttled. 0 is no limit."),
     Number<&Listener::total_publish_bytes>("total_publish_bytes", Unit::kBytes, kRates,
                                            "The same in bytes."),
+    Text<&Listener::tenant>("tenant", tenants::kPathAllowed, "The tenant of all its clients.",
+                            tenants::IsPath)
+        .Usually("as the credentials say"),
+    Flag<&Listener::mount_response_topic>("mount_response_topic",
+                                          "A tenant's Response Topics get its prefix. false: a "
+                                          "client can make a responder publish to another tenant."),
     Number<&Listener::connection_rate>(
         "connection_rate", Unit::kCount, kRates,
         "New connections a second; more are closed at accept. 0 is no limit.")

@@ -26,6 +26,16 @@ void ReadConfigFile(const std::string& file, Config* config, Problems* problems,
     (*origins)[key] = "file:" + std::to_string(line);
 }
 
+void ReadTenantsFile(Config* config, Problems* problems) {
+  Config read;
+  Origins keys;
+  ReadConfigFile(config->tenants_file, &read, problems, &keys);
+  if (keys.size() != 1 || !keys.contains("tenants.list"))
+    problems->errors.push_back(config->tenants_file +
+                               ": only tenants.list is expected; [] is none");
+  config->tenant_list = std::move(read.tenant_list);
+}
+
 void Apply(const Assignment& assignment, const char* origin, Config* config, Problems* problems,
            Origins* origins) {
   const Key* const key = FindKey(assignment.key);
@@ -368,8 +378,11 @@ void CheckOidc(const Config& config, Problems* problems) {
 
 void CheckAdmin(const Config& config, Problems* problems) {
   for (const AdminToken& token : config.admin_tokens) {
-    if (problems->errors.empty() && !token.role_given && !token.users)
+    if (problems->errors.empty() && !token.role_given && !token.users && token.tenant.empty())
       problems->errors.push_back("admin.tokens '" + token.name + "': key 'role' is missing");
+    if (!token.tenant.empty() && token.role_given)
+      problems->errors.push_back("admin.tokens '" + token.name +
+                                 "': a token with a tenant has no role");
   }
   CheckAdminFields(config, problems);
   CheckOidc(config, problems);
@@ -383,6 +396,31 @@ void CheckAdmin(const Config& config, Problems* problems) {
   } else if (config.admin_tls_cert_file.empty() && !config.admin_allow_plaintext) {
     problems->warnings.push_back(
         "admin.listen: without admin.tls.cert_file tokens cross the network in the clear");
+  }
+}
+
+void CheckTenants(const Config& config, Problems* problems) {
+  std::set<std::string> names;  // each with a slash, so that an inner one follows its outer one
+  for (const Listener& listener : config.listeners) {
+    if (!listener.tenant.empty()) names.insert(listener.tenant + "/");
+  }
+  if (config.tenant_list.size() > tenants::kMaxTenants)
+    problems->errors.push_back("tenants.list: more than " + std::to_string(tenants::kMaxTenants));
+  std::set<std::string> listed;
+  for (const tenants::Spec& tenant : config.tenant_list) {
+    const std::string place = "tenants.list '" + tenant.name + "': ";
+    if (!listed.insert(tenant.name).second) problems->errors.push_back(place + "it is given twice");
+    if (names.insert(tenant.name + "/").second && config.tenants_root.empty())
+      problems->errors.push_back(place + "tenants.root is empty, so a listener has to name it");
+  }
+  const auto outer = std::ranges::adjacent_find(
+      names, [](const auto& first, const auto& next) { return next.starts_with(first); });
+  if (outer != names.end())
+    problems->errors.push_back("tenants: the topics of " + *std::next(outer) + " are inside " +
+                               *outer);
+  for (const Authenticator& each : config.authentication) {
+    if (!each.tenant_claim.empty() && each.type != AuthenticatorType::kJwt)
+      problems->errors.push_back("authentication '" + each.name + "': tenant_claim needs type jwt");
   }
 }
 
@@ -422,6 +460,7 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
     Apply(assignment, "flag", &config, problems, origins);
   ReplaceListeners(sources.listen, &config, problems);
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
+  if (!config.tenants_file.empty()) ReadTenantsFile(&config, problems);
   CompleteQuota(*origins, &config.limits);
   TellApart(&config);
   CompleteAuthenticators(&config);
@@ -439,6 +478,7 @@ void Check(const Config& config, const Origins& origins, Problems* problems) {
     problems->errors.push_back("user_secrets: file and dir go together");
   // A value that was refused is not there.
   if (problems->errors.empty()) CheckBans(config, problems);
+  if (problems->errors.empty()) CheckTenants(config, problems);
   if (problems->errors.empty()) {
     CheckCluster(config, origins.contains("node.id"), problems);
     CheckListeners(config, problems);

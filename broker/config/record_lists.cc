@@ -200,6 +200,9 @@ constexpr Field kAuthenticatorFields[] = {
     Text<&Authenticator::superuser_claim>("superuser_claim", "a claim",
                                           "jwt: `true` in it puts the client above all rules.")
         .Usually("none"),
+    Text<&Authenticator::tenant_claim>("tenant_claim", "a claim",
+                                       "jwt: the tenant; required in the token then.", IsGiven)
+        .Usually("none"),
     Text<&Authenticator::acl_claim>("acl_claim", "a claim",
                                     "jwt: access rules, which replace the node's."),
     Number<&Authenticator::refresh_seconds>("refresh", Unit::kSeconds, {10, 86'400},
@@ -345,6 +348,27 @@ constexpr Field kDeclaredQueueFields[] = {
     Flag<&DeclaredQueue::queue_qos0>("queue_qos0", "QoS 0 messages wait for a worker, too."),
 };
 
+template <tenants::Quota kWhich>
+constexpr Field TenantQuotaField() {
+  constexpr tenants::QuotaField kQuota = tenants::kQuotas[static_cast<size_t>(kWhich)];
+  return Number<kQuota.value>(kQuota.name, kQuota.in_bytes() ? Unit::kBytes : Unit::kCount,
+                              {0, kQuota.most}, kQuota.help);
+}
+
+constexpr Field kTenantFields[] = {
+    Text<&tenants::Spec::name>("name", tenants::kPathAllowed, "Its level in the topics.",
+                               tenants::IsPath)
+        .Usually("required"),
+    TenantQuotaField<tenants::Quota::kConnections>(),
+    TenantQuotaField<tenants::Quota::kSessions>(),
+    TenantQuotaField<tenants::Quota::kPublishRate>(),
+    TenantQuotaField<tenants::Quota::kPublishBytes>(),
+    TenantQuotaField<tenants::Quota::kQueuedBytes>(),
+    TenantQuotaField<tenants::Quota::kRetainedBytes>(),
+    TenantQuotaField<tenants::Quota::kUsers>(),
+    Flag<&tenants::Spec::disabled>("disabled", "Its clients are disconnected and refused."),
+};
+
 constexpr Field kQueueRuleFields[] = {
     Text<&QueueRule::user_name>("user_name", kNamePattern, "The authenticated user of the session.",
                                 IsNamePattern)
@@ -378,6 +402,10 @@ constexpr Field kAdminTokenFields[] = {
         .Usually("required without users"),
     Flag<&AdminToken::users>(
         "users", "It may read and change built-in users and roles; without a role, nothing else."),
+    Text<&AdminToken::tenant>("tenant", tenants::kPathAllowed,
+                              "It may manage this tenant's built-in users only, and has no role.",
+                              tenants::IsPath)
+        .Usually("none"),
     Text<&AdminToken::file>("file", "a path",
                             "File whose first line is the token. It is read at each request.",
                             IsGiven)
@@ -397,6 +425,8 @@ constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");
 constinit const RecordList kDeclaredQueues =
     ListOf<&Config::queues>(kDeclaredQueueFields, "a map of these");
+constinit const RecordList kTenantList =
+    ListOf<&Config::tenant_list>(kTenantFields, "a map of these");
 constinit const RecordList kQueueRules =
     ListOf<&Config::queue_rules>(kQueueRuleFields, "a map of these");
 constinit const RecordList kAdminTokens =

@@ -24,7 +24,7 @@ const Listener* FindSuccessor(const Listener& listener, const Config& next) {
 
 // True if the same clients reach both listeners, and `b` needs credentials if `a` does.
 bool ServesAlike(const Listener& a, const Listener& b) {
-  return a.scheme == b.scheme && a.address.host == b.address.host &&
+  return a.scheme == b.scheme && a.tenant == b.tenant && a.address.host == b.address.host &&
          (a.allow_anonymous || !b.allow_anonymous) && a.proxy_from.empty() == b.proxy_from.empty();
 }
 

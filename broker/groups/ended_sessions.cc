@@ -144,7 +144,7 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
   queue.client_id = client_id;
   queue.user_name = user_name;
   if (queue.stored() && !session::IsConnectorId(client_id))
-    queue.charge.emplace(quota_.budgets.Of(user_name));
+    queue.charge.emplace(quota_.budgets.Of(queue.holder()));
   queue.after = journal_.last();
   queue.read_all = !queue.stored();
   Schedule(last_id_, env_.now);
@@ -152,7 +152,7 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
 }
 
 void EndedSessions::Append(const Delivery& delivery, Queue* queue) {
-  unstored_bytes_[KeyOfUser(queue->user_name)] += delivery.cost;
+  unstored_bytes_[KeyOfUser(queue->holder())] += delivery.cost;
   queue->unstored.push_back({delivery.message, delivery.share, delivery.cost});
 }
 
@@ -222,7 +222,7 @@ std::vector<EndedSessions::Charged> EndedSessions::charged() const {
   for (const auto& [id, queue] : queues_) {
     if (!queue.charge) continue;
     const QueueRule* const rule = FindQueueRule(quota_.rules, queue.user_name, queue.client_id);
-    all.push_back({id, KeyOfUser(queue.user_name), queue.charge->bytes(), queue.charge->weight(),
+    all.push_back({id, KeyOfUser(queue.holder()), queue.charge->bytes(), queue.charge->weight(),
                    queue.refuses || session::RefusesAtQuota(rule, env_.limits)});
   }
   return all;
@@ -233,12 +233,13 @@ void EndedSessions::WeighUnstored(Tally* memory) const {
     memory->Add(user, bytes);
 }
 
-bool EndedSessions::Cut(uint64_t id, uint64_t keep_bytes) {
+bool EndedSessions::Cut(uint64_t id, uint64_t keep_bytes, LimitHit limit) {
   const auto found = queues_.find(id);
   if (found == queues_.end() || !begun_) return false;
   Queue& queue = found->second;
   if (!queue.being_cut()) ++cutting_;
   queue.keep_bytes = keep_bytes;
+  queue.cut_by = limit;
   // Else its page or the outcome of its offer is on the way.
   if (agenda_.erase({queue.due, id}) == 1 || std::erase(unread_, id) == 1) Schedule(id, env_.now);
   return true;
@@ -254,7 +255,7 @@ void EndedSessions::CutItems(Queue* queue) {
     ++queue->cut_messages;
   }
   if (queue->cut_messages > before) {
-    report_.LostWithoutSession({queue->client_id, queue->user_name, LimitHit::kMaxTotalQueuedBytes,
+    report_.LostWithoutSession({queue->client_id, queue->user_name, queue->cut_by,
                                 queue->cut_messages, queue->items.size(), queue->charge->bytes()},
                                &queue->next_warning);
   }
@@ -270,10 +271,10 @@ bool EndedSessions::AwaitsMember(const Queue& queue, const Item& item) const {
 }
 
 bool EndedSessions::GivesUp(const Queue& queue) const {
-  const auto held = unstored_bytes_.find(KeyOfUser(queue.user_name));
+  const auto held = unstored_bytes_.find(KeyOfUser(queue.holder()));
   if (queue.stored() || held == unstored_bytes_.end()) return false;
   return (IsStalled(queue) && held->second > env_.limits.max_session_memory) ||
-         (quota_.LosesBacklogs(queue.user_name) && held->second > MemoryWatch::kSmallBacklog);
+         (quota_.LosesBacklogs(queue.holder()) && held->second > MemoryWatch::kSmallBacklog);
 }
 
 // --- steps ---
@@ -462,7 +463,7 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
     if (source != nullptr && source->offered_jobs() > 0) --source->notes().offered_jobs;
     return;
   }
-  const auto held = unstored_bytes_.find(KeyOfUser(queue.user_name));
+  const auto held = unstored_bytes_.find(KeyOfUser(queue.holder()));
   if ((held->second -= item.cost) == 0) unstored_bytes_.erase(held);
 }
 

@@ -113,7 +113,7 @@ class EndedSessions final : public Module,
   std::vector<Charged> charged() const;
   void WeighUnstored(Tally* memory) const;
   // The stored queue loses its oldest messages, down to so many bytes. False: it has ended.
-  bool Cut(uint64_t id, uint64_t keep_bytes);
+  bool Cut(uint64_t id, uint64_t keep_bytes, LimitHit limit = LimitHit::kMaxTotalQueuedBytes);
   // Cuts that are not done yet.
   size_t cutting() const { return cutting_; }
 
@@ -134,6 +134,7 @@ class EndedSessions final : public Module,
     std::string user_name;
     std::optional<session::QueueCharge> charge;  // of a stored one, but for a connector's
     uint64_t keep_bytes = UINT64_MAX;            // less while it is being cut
+    LimitHit cut_by = LimitHit::kMaxTotalQueuedBytes;
     uint64_t cut_messages = 0;
     TimeMs next_warning = 0;
     TimeMs due = 0;  // its last place on the agenda
@@ -155,6 +156,7 @@ class EndedSessions final : public Module,
     std::function<void()> done;
     DropReason unwanted = DropReason::kSessionEnded;  // of a message that no member takes
 
+    std::string_view holder() const { return tenants::HolderOf(client_id, user_name); }
     bool stored() const { return key.number != 0; }
     bool being_cut() const { return keep_bytes != UINT64_MAX; }
   };

@@ -98,7 +98,8 @@ void Explain::JudgeClient(const ShardState& state) {
     granted = false;
   }
   const std::string refusal = granted ? "" : TakeRightsOfUser(state, &client, &publisher.why);
-  if (client.client_id.empty()) client.client_id = client.user_name;
+  if (client.client_id.empty()) client.client_id = state.env.tenants.IdLike(client.user_name);
+  state.env.tenants.Confine(&client);
   publisher.client_id = client.client_id;
   publisher.user_name = client.user_name;
   const bool unknown = session == nullptr && departed == nullptr && client.user_name.empty();

@@ -7,6 +7,7 @@
 
 #include "broker/mosquitto/access.h"
 #include "broker/mosquitto/text.h"
+#include "broker/tenants/names.h"
 
 namespace skein::mosquitto {
 namespace {
@@ -80,14 +81,37 @@ class ListenerImport {
     if (settings.Value("protocol") == "http_api") return "see admin.listen";
     if (settings.Find("psk_hint") != nullptr)
       return "TLS is with certificates, not with keys (PSK)";
-    if (settings.Find("mount_point") != nullptr)
-      return "there is no mount_point; access rules can keep clients apart";
+    if (const MosquittoSetting* const mount = settings.Find("mount_point")) {
+      if (const char* const why = WhyNoTenant(mount->value)) return why;
+    }
     if (settings.IsTrue("proxy_protocol_v2_require_tls"))
       return "whether a client speaks TLS to the load balancer is not checked";
     if (!AcceptsAllVersions(settings))
       return "MQTT 3.1, 3.1.1 and 5 are always served; if that is fine, remove "
              "accept_protocol_versions and import again";
     return nullptr;
+  }
+
+  const char* WhyNoTenant(std::string_view mount) const {
+    if (!mount.ends_with('/')) return "a mount_point becomes a tenant only if it ends in /";
+    mount.remove_suffix(1);
+    if (!tenants::IsPath(mount))
+      return "a mount_point becomes a tenant only if it has up to 64 of A-Z a-z 0-9 . _ - and / "
+             "between levels";
+    for (const std::string& other : tenants_) {
+      if (tenants::Overlap(mount, other)) return "its mount_point overlaps an earlier one";
+    }
+    return nullptr;
+  }
+
+  void SetTenant(const MosquittoSetting& mount, YamlRecord* record) {
+    SetText("tenant", tenants_.emplace_back(mount.value, 0, mount.value.size() - 1), record);
+    SetText("mount_response_topic", "false", record);
+    result_.keys["tenants.root"] = "";
+    result_.Differs(
+        mount,
+        "it becomes a tenant: client ids are its own, $share and UNSUBSCRIBE work, and other $ "
+        "topics are refused; remove mount_response_topic to confine Response Topics, too");
   }
 
   void Convert(const MosquittoListener& listener) {
@@ -99,6 +123,8 @@ class ListenerImport {
     SetText("url", Concat(scheme, HostOf(listener), ":", std::to_string(listener.port)), &record);
     SetTls(settings, &record);
     SetAccess(listener, &record);
+    if (const MosquittoSetting* const mount = settings.Find("mount_point"))
+      SetTenant(*mount, &record);
     if (ReadInteger(settings.Value("max_connections")).value_or(0) > 0)
       SetText("max_connections", settings.Value("max_connections"), &record);
     if (const MosquittoSetting* const proxy = settings.Find("enable_proxy_protocol")) {
@@ -365,6 +391,7 @@ class ListenerImport {
   std::vector<MosquittoAccess> access_;       // beside imported_.listeners
   std::map<std::string, std::string> names_;  // of authenticators
   int password_files_ = 0;
+  std::vector<std::string> tenants_;
   bool told_ipv4_ = false;
 };
 

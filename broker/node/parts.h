@@ -55,6 +55,7 @@
 #include "broker/routes/route_check.h"
 #include "broker/routes/route_replica.h"
 #include "broker/shard/state.h"
+#include "broker/tenants/module/tenant_queues.h"
 
 namespace skein::shard {
 
@@ -82,7 +83,7 @@ class Parts {
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, own_mail_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
-        enforcer_, trimmer_, full_queues_, clients_, drain_);
+        tenant_queues_, enforcer_, trimmer_, full_queues_, clients_, drain_);
   }
 
   // Gives the mail to each module that has an OnMail() for its kind.
@@ -174,6 +175,7 @@ class Parts {
                                   &lifecycle_,
                                   &scale_,
                                   [this] { return !loader_.idle(); }};
+  TenantQueues tenant_queues_{uses_, &trimmer_, &ended_};
   clients::Admission admission_{uses_,    &lifecycle_, &backlogs_,
                                 &claims_, &registry_,  &edge_permits_};
   retained::RetainedReplay replay_{uses_, &deliverer_};

@@ -37,7 +37,11 @@ bool PartitionLoader::OnStore() {
     for (size_t i = 0; i < page.sessions.size(); ++i) {
       if (i + kLookAhead < page.sessions.size()) Prefetch(page.sessions[i + kLookAhead]);
       Sort(page.sessions[i]);
-      if (env_.ports.placement != nullptr) quota_.budgets.InheritFor(page.sessions[i].user_name);
+      if (env_.ports.placement == nullptr) continue;
+      const session::SessionImage& image = page.sessions[i];
+      quota_.budgets.InheritFor(tenants::HolderOf(image.client_id, image.user_name));
+      if (tenants::Seat* const seat = env_.tenants.OfClient(image.client_id))
+        seat->inherited_bytes += image.queued_bytes;
     }
     for (const session::StoredEntry& stored : page.entries.entries)
       Sort(page.partition, stored);

@@ -10,6 +10,7 @@
 #include "broker/retained/retained_order.h"
 #include "broker/routing/fullness.h"
 #include "broker/session/session.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard::publish {
 
@@ -43,6 +44,8 @@ inline FullQueue WhyFull(session::Room room) {  // not of kFree
       return {DropReason::kQueueBytes, LimitHit::kMaxConnectorQueued};
     case session::Room::kGivesWay:
       return {DropReason::kLargestQueue, LimitHit::kMaxTotalQueuedBytes};
+    case session::Room::kFullTenant:
+      return {DropReason::kTenantQueues, LimitHit::kTenantQueuedBytes};
     case session::Room::kFullMemory:
       return {DropReason::kQueueBytes, LimitHit::kMaxSessionMemory};
     default:
@@ -87,6 +90,15 @@ inline bool MayBuffer(const session::Session& session, const Connection& connect
   return held.large + connection.out.bytes() < Qos0Buffer::kLargeOutputs * allowance;
 }
 
+// Returns the size of the PUBLISH as the client gets it.
+[[gnu::noinline]] inline size_t SizeFor(const Connection& connection, const mqtt::Message& message,
+                                        const mqtt::PublishShape& shape) {
+  if (connection.prefix_bytes == 0) return MeasurePublish(message, shape).total;
+  const mqtt::MessagePtr own =
+      tenants::Unmount(message, connection.prefix_bytes, connection.mounts_response);
+  return MeasurePublish(*own, shape).total;
+}
+
 // Over the client's Maximum Packet Size [MQTT-3.1.2-24].
 [[gnu::always_inline]] inline bool TooLarge(const Connection& connection,
                                             const mqtt::Message& message, Qos qos,
@@ -101,7 +113,7 @@ inline bool MayBuffer(const session::Session& session, const Connection& connect
   shape.qos = qos;
   shape.subscription_identifiers = ids;
   if (message.has_expiry()) shape.expiry_left = 1;
-  return MeasurePublish(message, shape).total > connection.maximum_packet_size;
+  return SizeFor(connection, message, shape) > connection.maximum_packet_size;
 }
 
 // A message that has met a bound is queued all the same: the oldest ones go instead, or, at

@@ -13,6 +13,16 @@ namespace {
   return clients::IsForged(env, message);
 }
 
+// Only the publisher's node asks: a peer that refused the message would differ for ever.
+bool ExceedsTenantsRetained(Env& env, const mqtt::Message& message) {
+  const std::string_view client_id = message.origin().client_id;
+  tenants::Seat* const seat = env.tenants.OfClient(client_id);
+  const uint64_t most = seat == nullptr ? 0 : seat->tenant->quota(tenants::Quota::kRetainedBytes);
+  if (most == 0 || !env.ports.retained->WouldExceed(message, most)) return false;
+  env.tenants.NoteHit(seat, tenants::Quota::kRetainedBytes, client_id);
+  return true;
+}
+
 }  // namespace
 
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
@@ -279,6 +289,11 @@ mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* g
   if (journal_.disk_full()) {
     Gate nobody;
     Refuse(*message, DropReason::kDiskFull, gate == nullptr ? &nobody : gate);
+    return {};
+  }
+  if (message->has_origin() && ExceedsTenantsRetained(env_, *message)) {
+    env_.stats.Drop(DropReason::kRetainedFull);
+    if (tracing_.on()) TraceDropped(*message, DropReason::kRetainedFull);
     return {};
   }
   mqtt::MessagePtr kept = message;

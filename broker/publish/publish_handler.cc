@@ -28,6 +28,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     return Refuse(connection, excess->error);
   }
   if (publish_.properties.Has(PropertyId::kTopicAlias) && !ResolveAlias(connection)) return;
+  if (connection.prefix_bytes != 0 && !EnterTenant(connection, frame.size)) return;
   rates_.CountTopic(connection, publish_.topic, frame.size);
   Session& session = sessions_[connection.session];
   if (tracing_.on()) [[unlikely]]
@@ -93,6 +94,21 @@ bool PublishHandler::ResolveAlias(Connection& connection) {
     return false;
   }
   publish_.topic = known;  // its limits were checked when it was set
+  return true;
+}
+
+[[gnu::noinline]] bool PublishHandler::EnterTenant(Connection& connection, size_t packet_bytes) {
+  const Session& session = sessions_[connection.session];
+  const std::string_view prefix = env_.tenants.PrefixOf(session);
+  if (!tenants::Fits(prefix.size(), publish_.topic, publish_.properties)) {
+    Refuse(connection, {ReasonCode::kTopicNameInvalid,
+                        "with the tenant's prefix, a topic is longer than 65,535 bytes"});
+    return false;
+  }
+  mounter_.Mount(prefix, connection.mounts_response, &publish_.topic, &publish_.properties);
+  publish_.topic_levels += static_cast<uint16_t>(std::ranges::count(prefix, '/'));
+  const TimeMs ready = env_.tenants.CountPublish(session, packet_bytes, publish_.payload.size());
+  if (ready > env_.now) rates_.ThrottleUntil(connection, ready);
   return true;
 }
 

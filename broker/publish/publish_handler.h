@@ -19,6 +19,7 @@
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/dispatcher.h"
 #include "broker/publish/promises.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard::publish {
 
@@ -61,6 +62,7 @@ class PublishHandler final : public Module,
 
   // False: the connection has been closed.
   bool ResolveAlias(Connection& connection);
+  bool EnterTenant(Connection& connection, size_t packet_bytes);
   bool Accept(Connection& connection, session::Session& session);
   bool PassesChecks(Connection& connection, const session::Session& session);
   bool AcceptRepeated(Connection& connection, session::Session& session);
@@ -102,6 +104,7 @@ class PublishHandler final : public Module,
   mqtt::Publish publish_;  // the packet at hand; reused, so that it costs no initialisation
   std::string scratch_;
   std::string stamped_;
+  tenants::Mounter mounter_;
   std::deque<Delayed> delayed_;                         // by lsn
   absl::flat_hash_map<uint64_t, uint32_t> delayed_of_;  // by publisher, how many
 };

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/client_codec.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard::publish {
 
@@ -120,12 +121,10 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   return SendResult::kSent;
 }
 
-Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& publish,
-                                       ImageCache* images) {
-  const bool plain = publish.ids.empty() && connection.topic_alias_maximum_out == 0;
-  if (plain && images != nullptr && images->worth_it())
-    return SendImage(connection, publish, images);
-  const mqtt::Message& message = *publish.message;
+[[gnu::always_inline]] inline Sender::SendResult Sender::SendEncoded(Connection& connection,
+                                                                     const Publish& publish,
+                                                                     const mqtt::MessagePtr& own) {
+  const mqtt::Message& message = *own;
   mqtt::PublishShape shape;
   shape.version = connection.version;
   shape.dup = publish.dup;
@@ -160,11 +159,35 @@ Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& pu
   if (copied) {
     if (!message.payload().empty()) connection.out.Append(connections_.chunks, message.payload());
   } else {
-    connection.out.AppendPayload(connections_.chunks, publish.message, message.payload());
+    connection.out.AppendPayload(connections_.chunks, own, message.payload());
   }
   CountPublish(connection, publish);
   connections_.MarkDirty(connection);
   return SendResult::kSent;
+}
+
+// Permissions::MayDeliver() has compared the prefix.
+[[gnu::noinline]] Sender::SendResult Sender::SendToTenant(Connection& connection,
+                                                          const Publish& publish) {
+  const std::pair<uint8_t, bool> how{connection.prefix_bytes, bool{connection.mounts_response}};
+  if (unmounted_.whole.get() != publish.message.get() || unmounted_.how != how)
+    unmounted_ = {publish.message, how, tenants::Unmount(*publish.message, how.first, how.second)};
+  const SendResult result = SendEncoded(connection, publish, unmounted_.own);
+  if (result != SendResult::kSent) return result;
+  const tenants::Seat& seat = env_.tenants[sessions_[connection.session].tenant];
+  seat.Count(tenants::kMessagesOut);
+  seat.Count(tenants::kBytesOut, publish.message->payload().size());
+  return result;
+}
+
+Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& publish,
+                                       ImageCache* images) {
+  if (connection.prefix_bytes != 0) [[unlikely]]
+    return SendToTenant(connection, publish);
+  const bool plain = publish.ids.empty() && connection.topic_alias_maximum_out == 0;
+  if (plain && images != nullptr && images->worth_it())
+    return SendImage(connection, publish, images);
+  return SendEncoded(connection, publish, publish.message);
 }
 
 uint16_t Sender::OutboundAlias(Connection& connection, std::string_view topic, bool* send_topic) {

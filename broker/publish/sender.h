@@ -54,6 +54,10 @@ class Sender : private Uses<Env, ConnectionTable, SessionTable, Tracing> {
 
  private:
   SendResult SendImage(Connection& connection, const Publish& publish, ImageCache* images);
+  SendResult SendToTenant(Connection& connection, const Publish& publish);
+  // Sends `own` in place of publish.message, which metrics and traces name.
+  SendResult SendEncoded(Connection& connection, const Publish& publish,
+                         const mqtt::MessagePtr& own);
   SendResult SendWithReceipt(Connection& connection, const Publish& publish);
   // Decides about an outbound alias: returns it, and whether the topic must be sent with it.
   uint16_t OutboundAlias(Connection& connection, std::string_view topic, bool* send_topic);
@@ -62,6 +66,13 @@ class Sender : private Uses<Env, ConnectionTable, SessionTable, Tracing> {
   void TracePublish(const Connection& connection, const Publish& publish);
 
   uint64_t unqueued_ = 0;  // counts down, see SendWithReceipt()
+  // The last message for a tenant, so that a fan-out removes its prefix once.
+  struct Unmounted {
+    mqtt::MessagePtr whole;
+    std::pair<uint8_t, bool> how;  // Connection::prefix_bytes and mounts_response
+    mqtt::MessagePtr own;
+  };
+  Unmounted unmounted_;
 };
 
 }  // namespace skein::shard::publish

@@ -10,6 +10,7 @@ namespace skein::shard::queues {
 using session::Session;
 
 std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
+  if (bound == LimitHit::kTenantQueuedBytes) return "the tenant's max_queued_bytes";
   const bool declared = rule != nullptr && session::IsQueueId(rule->client_id);
   if (rule != nullptr && bound == LimitHit::kMaxQueuedMessages && rule->max_queued_messages != 0)
     return declared ? "queues[].max_messages" : "queue_rules[].max_queued_messages";
@@ -45,6 +46,7 @@ void DropReport::Evicted(Session& session) {
 
 void DropReport::Lost(Session& session, LimitHit limit, uint64_t messages) {
   env_.stats.Hit(limit);
+  env_.tenants.CountDropped(session, messages);
   session::QueueNotes& notes = session.notes();
   notes.dropped += messages;
   notes.dropped_at = env_.now;

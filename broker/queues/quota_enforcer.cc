@@ -165,7 +165,7 @@ bool QuotaEnforcer::Refuses(const Session& session) const {
 }
 
 void QuotaEnforcer::Weigh(const Session& session) {
-  const UserKey user = KeyOfUser(session.user_name());
+  const UserKey user = KeyOfUser(session.holder());
   scale_.Weigh(session, user, &holdings_);
   const uint64_t bytes = session.held_bytes();
   if (!session.budgeted() || bytes == 0) return;
@@ -240,7 +240,7 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
   std::erase_if(capped_, [&](const SessionRef& ref) {
     Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
-    const UserHolding user = HoldingOf(KeyOfUser(session->user_name()), holdings_, node);
+    const UserHolding user = HoldingOf(KeyOfUser(session->holder()), holdings_, node);
     if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return false;
     LiftCap(*session);
     return true;

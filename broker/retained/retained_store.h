@@ -93,6 +93,10 @@ class RetainedStore {
     TimeMs removals_forgotten_until = 0;  // for want of room; 0: none was
   };
   virtual Stats stats() const = 0;
+  // The bytes of the messages whose origin has this tenants::HolderOf().
+  virtual uint64_t BytesOf(std::string_view holder) const = 0;
+  // Returns true if the message needs more room, and its holder would then have more than `bytes`.
+  virtual bool WouldExceed(const mqtt::Message& message, uint64_t bytes) const = 0;
 };
 
 }  // namespace skein::shard

@@ -258,6 +258,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
   options.client_id_claim = given.client_id_claim;
   options.superuser_claim = given.superuser_claim;
   options.acl_claim = given.acl_claim;
+  options.tenant_claim = given.tenant_claim;
   next_keys_[given.name] = keys;
   return std::make_shared<auth::TokenAuthenticator>(std::move(options), std::move(keys), &workers_,
                                                     clocks_);
@@ -416,12 +417,19 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   chain.require_client_id = config.require_client_id;
   chain.session_keeps_user = config.session_keeps_user;
   for (const config::Listener& listener : config.listeners) {
+    if (!listener.tenant.empty()) chain.tenants[listener.name] = listener.tenant;
     if (!listener.allow_anonymous) chain.closed_to_anonymous.insert(listener.name);
     for (const std::string& name : listener.authentication)
       chain.listeners[listener.name].push_back(loaded.authenticators.at(name));
   }
   for (const auto& [name, authenticator] : loaded.authenticators)
     chain.proofs[authenticator.get()] = auth::ProofOfAuthenticator(name);
+  tenants::Configured configured{config.tenants_root};
+  for (const auto& [listener, tenant] : chain.tenants)
+    configured.of_listeners.insert(tenant);
+  for (const tenants::Spec& tenant : config.tenant_list)
+    configured.listed[tenant.name] = tenant;
+  users_->tenants().Configure(std::move(configured));
   rules_ = std::move(loaded.rules.node);
   users_->set_access_config(AccessConfigOf(config, rules_));
   rule_files_ = std::move(loaded.rules.files);

@@ -48,6 +48,7 @@ struct QueueNotes {
 
   // The queue gives way at the node's quota: it may hold so many bytes.
   uint64_t cap = UINT64_MAX;
+  uint64_t tenant_cap = UINT64_MAX;  // the same at its tenant's quota
   // The bytes that the last cut of the offline queue had to leave, because they were in flight.
   uint64_t uncut = 0;
   TimeMs nearly_full_since = kNever;

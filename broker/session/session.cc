@@ -58,6 +58,10 @@ QueueBounds Session::Bounds(const Limits& limits) const {
     bounds.bytes = notes_->cap;
     bounds.bytes_bound = Room::kGivesWay;
   }
+  if (notes_ != nullptr && notes_->tenant_cap < bounds.bytes) {
+    bounds.bytes = notes_->tenant_cap;
+    bounds.bytes_bound = Room::kFullTenant;
+  }
   return bounds;
 }
 

@@ -27,6 +27,7 @@
 #include "broker/session/queue_ids.h"
 #include "broker/session/queue_notes.h"
 #include "broker/session/store.h"
+#include "broker/tenants/names.h"
 
 namespace skein::auth {
 struct Principal;
@@ -76,6 +77,7 @@ enum class Room : uint8_t {
   kFullTotal,      // max_total_queued_bytes: the publisher is to be told
   kGivesWay,       // max_total_queued_bytes: QueueNotes::cap
   kFullMemory,     // max_session_memory: the connection is to be closed
+  kFullTenant,     // the tenant's max_queued_bytes: QueueNotes::tenant_cap
 };
 
 // The bound is set for this queue, and is no quota that other queues share.
@@ -246,10 +248,15 @@ class Session {
   routing::Fullness fullness = routing::Fullness::kNone;  // as its routes say
   bool in_review = false;                                 // see ShardState::Review()
   uint32_t access_epoch = 0;  // of the rules its subscriptions were judged with
+  uint32_t tenant = 0;        // its number in tenants::Seats; 0: it has none
   // Who the client is; null: anonymous. Stays while the session is offline.
   std::shared_ptr<const auth::Principal> principal;
   // Whose session it is; empty: an anonymous client's, which is anybody's.
   std::string_view user_name() const;
+  std::string_view tenant_name() const {
+    return tenant == 0 ? std::string_view() : tenants::TenantOfId(client_id_);
+  }
+  std::string_view holder() const { return tenants::HolderOf(client_id_, user_name()); }
   SessionKey key;  // number 0: the store does not know it
   StoredQueue stored;
   const QueueRule* rule = nullptr;  // one of ShardState::queue_rules; null: none matches

@@ -136,11 +136,13 @@ struct Connection {
   bool bridge = false;    // see mqtt::Connect
   bool internal = false;  // of a connector
   bool problem_information : 1 = true;
-  bool anonymous : 1 = false;     // let in by allow_anonymous; its session may have no Principal
-  bool edge_lost : 1 = false;     // it ends because the link to `edge` has
-  bool permit_due : 1 = false;    // its edge could have routed its last PUBLISH, see EdgePermits
-  bool permits_void : 1 = false;  // its rights have changed, and its edge has not been told
-  bool resumes = false;           // the client has had its CONNACK, see Resumption
+  bool anonymous : 1 = false;        // let in by allow_anonymous; its session may have no Principal
+  bool edge_lost : 1 = false;        // it ends because the link to `edge` has
+  bool permit_due : 1 = false;       // its edge could have routed its last PUBLISH, see EdgePermits
+  bool permits_void : 1 = false;     // its rights have changed, and its edge has not been told
+  bool may_linger : 1 = true;        // false: it is closed as soon as its refusal is written
+  bool mounts_response : 1 = false;  // see ListenerInfo::mounts_response_topic
+  bool resumes = false;              // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;
@@ -148,9 +150,9 @@ struct Connection {
   // would send it as a new message, and they would have it twice.
   bool half_delivered = false;
   uint8_t queued_behind =
-      0;                   // messages that had to wait since it was last in ConnectionTable::behind
-  bool may_linger = true;  // false: it is closed as soon as its refusal is written
-  uint8_t promptness = 0;  // its recent PUBACKs within the wait, less the late ones; see AckWait
+      0;  // messages that had to wait since it was last in ConnectionTable::behind
+  uint8_t prefix_bytes = 0;  // of its tenant's topics; 0: it has no tenant
+  uint8_t promptness = 0;    // its recent PUBACKs within the wait, less the late ones; see AckWait
   bool overflowed = false;   // is in ConnectionTable::overflowed
   bool dirty = false;        // is in ConnectionTable::dirty
   bool read_paused = false;  // the runner must not read

@@ -42,6 +42,7 @@ void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial)
 }
 
 void Diagnostics::NoteLoss(const session::Session& session, DropReason reason, uint64_t messages) {
+  env_.tenants.CountDropped(session, messages);
   Incident& incident = incidents.Count(env_.now, ProblemKind::kDropped, session.client_id(),
                                        kDropReasonNames[static_cast<size_t>(reason)], messages);
   if (!incident.NeedsEvent()) return;

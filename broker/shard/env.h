@@ -19,6 +19,7 @@
 #include "broker/session/store.h"
 #include "broker/shard/client_log.h"
 #include "broker/shard/connection.h"
+#include "broker/tenants/seats.h"
 #include "broker/topology/node_progress.h"
 #include "broker/topology/node_queues.h"
 #include "broker/topology/node_routes.h"
@@ -46,10 +47,11 @@ struct CommonPorts {
   RetainedStore* retained = nullptr;
   SysTopics* sys = nullptr;  // null: the broker says nothing about itself
   auth::Authenticator* authenticator = nullptr;
-  const auth::BanList* bans = nullptr;  // null: nobody is banned
-  catalog::Catalog* catalog = nullptr;  // of the node; null: it has none
-  Placement* placement = nullptr;       // null: no partition moves
-  std::function<void()> deposed;        // see Copies; the process has to restart
+  const auth::BanList* bans = nullptr;   // null: nobody is banned
+  catalog::Catalog* catalog = nullptr;   // of the node; null: it has none
+  tenants::Registry* tenants = nullptr;  // likewise
+  Placement* placement = nullptr;        // null: no partition moves
+  std::function<void()> deposed;         // see Copies; the process has to restart
   // Hears of the bans that other nodes keep as retained messages, below cluster version 2.
   std::function<void(const mqtt::Message&)> on_kept;
   trace::Sink* traces = nullptr;  // null: nothing can be traced
@@ -142,6 +144,7 @@ struct Env {
   // The work that clients' packets have caused so far. One step is a visit to a node of the filter
   // index, or other work that takes about as long. See PacketReader::Process().
   uint64_t steps = 0;
+  tenants::Seats tenants{ports.tenants, options.id, ports.log, &now};
 };
 
 }  // namespace skein::shard

@@ -2,6 +2,7 @@
 
 #include "broker/auth/topic_rules.h"
 #include "broker/routing/topic.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard {
 
@@ -10,6 +11,8 @@ using auth::Principal;
 using session::Session;
 
 constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
+constexpr std::string_view kOutsideTenant =
+    "a tenant's client has only its tenant's topics, and none that begin with $";
 
 AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action action,
                                           std::string_view topic, std::string_view filter,
@@ -17,6 +20,7 @@ AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action 
   const bool reads = action == auth::kSubscribe || action == auth::kShare;
   if (!(reads ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic)))
     return {false, kBrokersTopic};
+  if (!env_.tenants.Contains(client, topic)) return {false, kOutsideTenant};
   if (client.superuser) return {true, "superuser"};
   if (client.own_rules != nullptr) {
     if (const auto verdict = client.own_rules->Find(client, action, topic, filter, share_name))
@@ -81,6 +85,8 @@ AccessRules::Verdict Permissions::RuleForDelivery(const Session& session, std::s
 
 bool Permissions::MayDeliver(const Session& session, std::string_view topic,
                              std::string_view group) const {
+  if (session.tenant != 0 && !tenants::IsInside(env_.tenants.PrefixOf(session), topic))
+    return false;
   if (session.access_epoch == epoch_ && !session.check_each) return true;
   if (IsFree(session.principal.get())) return true;
   // The check is repeated when the message leaves the queue, with the rules and the address of the
@@ -100,6 +106,8 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
                                                       std::string_view filter) const {
   const routing::ParsedFilter split = routing::ParseFilter(filter);
   if (!auth::ClientMayRead(split.topic_filter)) return {auth::Access::kDeny, kBrokersTopic};
+  if (!env_.tenants.Contains(client, split.topic_filter))
+    return {auth::Access::kDeny, kOutsideTenant};
   if (client.superuser) return {auth::Access::kAllow, "superuser"};
   AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
   for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {

@@ -31,10 +31,12 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // Changes with the rules.
   uint32_t epoch() const { return epoch_; }
 
-  // Returns true if no rule applies: there are no rules, or the client is a superuser.
+  // Returns true if no rule applies: there are no rules, or the client is a superuser. A tenant's
+  // client is never free.
   bool IsFree(const auth::Principal* client) const {
-    if (client != nullptr && client->superuser) return true;
-    return rules_ == nullptr && (client == nullptr || client->own_rules == nullptr);
+    if (client == nullptr) return rules_ == nullptr;
+    return client->prefix_bytes == 0 &&
+           (client->superuser || (rules_ == nullptr && client->own_rules == nullptr));
   }
   // Returns the session's principal, or builds one from the client id and the connection.
   auth::Principal PrincipalOf(const session::Session& session) const;

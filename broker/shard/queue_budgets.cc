@@ -69,9 +69,9 @@ void QueueBudgets::Inherit(uint64_t bytes) {
   Exchange();
 }
 
-void QueueBudgets::InheritFor(const std::string& user) {
+void QueueBudgets::InheritFor(std::string_view user) {
   if (own_user_maximum_ == UINT64_MAX) return;
-  const auto known = users_.find(user);
+  const auto known = users_.find(std::string(user));
   const auto budget = known == users_.end() ? nullptr : known->second.lock();
   if (budget == nullptr || JustAbove(*budget) <= budget->maximum) return;
   if (budget->maximum == user_maximum_) raised_.push_back(budget);

@@ -49,7 +49,7 @@ class QueueBudgets {
   // Queues of so many bytes were just loaded with a partition: nothing gives way for them.
   void Inherit(uint64_t bytes);
   // The same for the bound of a user, one of whose sessions was just loaded.
-  void InheritFor(const std::string& user);
+  void InheritFor(std::string_view user);
 
   uint64_t quota() const { return quota_; }
   // Bytes of the whole node.

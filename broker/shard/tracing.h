@@ -24,7 +24,8 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "the node's queues are full: limits.max_total_queued_bytes; the publish is refused",
     "it expired while it waited: the publisher's Message Expiry Interval",
     "it is larger than the client's Maximum Packet Size",
-    "it is not retained: limits.max_retained_messages or limits.max_retained_bytes",
+    "it is not retained: limits.max_retained_messages or limits.max_retained_bytes, or its "
+    "tenant's quota",
     "the session ended",
     "the session's node cannot be reached, and its subscriptions are not known yet; the publish "
     "is refused",
@@ -37,7 +38,8 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "the queues of the session's user are full: limits.max_user_queued_percent",
     "clients use too much memory: limits.max_client_memory; the publish is refused",
     "the node's queues are full, and this is the largest: limits.max_total_queued_bytes",
-    "a queue is full, and queue_rules say when_full: refuse; the publish is refused"};
+    "a queue is full, and queue_rules say when_full: refuse; the publish is refused",
+    "the tenant's queues are full, and this is the largest: its max_queued_bytes"};
 
 inline std::string_view DropText(DropReason reason) {
   return kDropTexts[static_cast<size_t>(reason)];

@@ -51,7 +51,8 @@ struct ListenerInfo {
   uint64_t total_publish_bytes = 0;
   // What they share; set when there is a limit.
   std::shared_ptr<SharedRates> total;
-  bool internal = false;  // of the connectors; it has no socket
+  bool internal = false;              // of the connectors; it has no socket
+  bool mounts_response_topic = true;  // of its clients that have a tenant
 };
 
 // What is the same for a broker and for each of its shards.

@@ -1,7 +1,7 @@
 skein_library(users UNIT adapters
   SOURCES compiled_rules.cc directory.cc ties.cc user.cc
   COLD_SOURCES authenticators.cc census.cc review.cc rotation.cc validators.cc
-  PUBLIC_DEPS skein::auth skein::base skein::catalog absl::status absl::statusor
+  PUBLIC_DEPS skein::auth skein::base skein::catalog skein::tenants absl::status absl::statusor
   DEPS skein::mqtt skein::users_proto absl::strings)
 
 skein_library(user_json UNIT core

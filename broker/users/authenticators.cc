@@ -68,7 +68,7 @@ class PasswordLogin final : public CatalogLogin {
     const std::string_view name =
         options_.by_client_id ? request.client_id : request.user_name.value_or("");
     if (!request.method.empty() || anonymous || name.empty()) return Decision::Ignore();
-    Attempt attempt{std::string(name)};
+    Attempt attempt{tenants::WholeUserName(request.tenant, name)};
     attempt.password = request.password;
     attempt.address = request.address;
     return DecideWhenCurrent(std::move(attempt), done);
@@ -123,7 +123,7 @@ class RegisteredLogin final : public CatalogLogin {
                  std::unique_ptr<auth::Exchange>* exchange) override {
     Decision shown = certificates_->Begin(request, done, exchange);
     if (shown.kind != Decision::Kind::kAllow) return shown;
-    Attempt attempt{std::move(shown.grant.user_name)};
+    Attempt attempt{tenants::WholeUserName(request.tenant, shown.grant.user_name)};
     attempt.client_id = std::move(shown.grant.client_id);
     return DecideWhenCurrent(std::move(attempt), done);
   }
@@ -138,8 +138,9 @@ class RegisteredLogin final : public CatalogLogin {
     if (found->user.disabled)
       return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);
     auth::Grant grant = directory_.GrantFor(*found);
-    if (grant.client_id.empty()) grant.client_id = attempt.client_id;
-    if (!attempt.client_id.empty() && grant.client_id != attempt.client_id) {
+    const std::string required = tenants::WholeClientId(grant.tenant, attempt.client_id);
+    if (grant.client_id.empty()) grant.client_id = required;
+    if (!required.empty() && grant.client_id != required) {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "the user is tied to another client id than its certificate has");
     }

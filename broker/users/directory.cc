@@ -33,7 +33,7 @@ uint64_t DigestOf(const auth::PasswordHash& hash) {
 
 Directory::Directory(catalog::Catalog* catalog, UserLimits limits)
     : catalog_(*catalog), limits_(limits) {
-  catalog_.AddKind(EntryKind::kUser, UserValidator(limits, &ties_));
+  catalog_.AddKind(EntryKind::kUser, UserValidator(limits, &ties_, &tenants_));
   catalog_.AddKind(EntryKind::kRole, RoleValidator(limits));
   catalog_.Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }
@@ -64,6 +64,7 @@ void Directory::OnUpdate(const catalog::Update& update) {
   bool concerns_clients = update.replaced;
   if (update.replaced) all_changed_at_ = next;
   for (const catalog::Write& write : update.writes) {
+    concerns_clients |= write.kind == EntryKind::kTenant;
     if (write.kind != EntryKind::kUser && write.kind != EntryKind::kRole) continue;
     const bool of_role = write.kind == EntryKind::kRole;
     const std::optional<catalog::Entry> old = update.before.Find(write.kind, write.key);
@@ -137,6 +138,7 @@ auth::Grant Directory::GrantFor(const Found& found) {
   auth::Rights rights = RightsOf(found);
   auth::Grant grant;
   grant.user_name = found.user.name;
+  grant.tenant = found.user.tenant;
   grant.owns_client_id = !rights.client_id.empty();
   grant.client_id = std::move(rights.client_id);
   grant.superuser = rights.superuser;

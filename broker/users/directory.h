@@ -23,6 +23,7 @@
 #include "broker/base/mutex.h"
 #include "broker/base/recent_map.h"
 #include "broker/catalog/catalog.h"
+#include "broker/tenants/registry.h"
 #include "broker/users/census.h"
 #include "broker/users/compiled_rules.h"
 #include "broker/users/review.h"
@@ -61,6 +62,7 @@ class Directory final : public auth::Authenticator {
   const UserLimits& limits() const { return limits_; }
   catalog::Catalog& catalog() { return catalog_; }
   Census& census() { return census_; }
+  tenants::Registry& tenants() { return tenants_; }
   const Ties& ties() const { return ties_; }
   RotationLogins& rotation_logins() { return rotation_logins_; }
 
@@ -108,6 +110,7 @@ class Directory final : public auth::Authenticator {
 
   catalog::Catalog& catalog_;
   const UserLimits limits_;
+  tenants::Registry tenants_{&catalog_};  // hears of an update before OnUpdate() does
   Census census_;
   Ties ties_;
   RotationLogins rotation_logins_;

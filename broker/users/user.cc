@@ -8,6 +8,7 @@
 #include "broker/base/typed_text.h"
 #include "broker/base/varint.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/tenants/names.h"
 #include "skein/catalog/v1/users.pb.h"
 
 namespace skein::users {
@@ -128,6 +129,16 @@ std::string_view TiedIdOf(std::string_view value) {
   return FieldOfUser(value, stored::User::kClientIdFieldNumber).value_or("");
 }
 
+std::string_view TenantOf(std::string_view value) {
+  return FieldOfUser(value, stored::User::kTenantFieldNumber).value_or("");
+}
+
+void AddTenant(User* user) {
+  const std::string& tenant = user->tenant;
+  user->name = tenants::WholeUserName(tenant, tenants::OwnUserName(tenant, user->name));
+  user->client_id = tenants::WholeClientId(tenant, tenants::OwnClientId(tenant, user->client_id));
+}
+
 bool HasOwnRules(std::string_view value) {
   return FieldOfUser(value, stored::User::kRulesFieldNumber).has_value();
 }
@@ -145,6 +156,9 @@ std::string SecondTieText(std::string_view client_id, std::string_view tied_user
 }
 
 absl::Status Check(const User& user, bool new_rules) {
+  if (!user.tenant.empty() && !tenants::IsPath(user.tenant))
+    return InvalidField("tenant: ", auth::Quoted(user.tenant),
+                        "; allowed: ", tenants::kPathAllowed);
   absl::Status status = CheckName("name", user.name);
   if (!user.client_id.empty()) status.Update(CheckName("client_id", user.client_id));
   status.Update(CheckNote(user.note));
@@ -186,6 +200,7 @@ std::string Encode(const User& user) {
   out.set_superuser(user.superuser);
   out.set_disabled(user.disabled);
   out.set_note(user.note);
+  out.set_tenant(user.tenant);
   return out.SerializeAsString();
 }
 
@@ -211,6 +226,7 @@ std::optional<User> DecodeUser(std::string_view name, std::string_view value) {
   user.superuser = in.superuser();
   user.disabled = in.disabled();
   user.note = in.note();
+  user.tenant = in.tenant();
   return user;
 }
 

@@ -40,6 +40,7 @@ struct User {
   bool superuser = false;
   bool disabled = false;
   std::string note = {};
+  std::string tenant = {};  // empty: none; else `name` and `client_id` have it, see AddTenant()
 };
 
 struct Role {
@@ -51,6 +52,8 @@ struct Role {
 // Returns what is wrong with a user name, a role name or a client id, or an empty string.
 std::string FlawOfName(std::string_view name);
 
+// Puts the user's tenant into its name and its client id, where it is not there yet.
+void AddTenant(User* user);
 // Why no further user can be tied to that client id.
 std::string SecondTieText(std::string_view client_id, std::string_view tied_user);
 
@@ -67,6 +70,7 @@ std::optional<User> DecodeUser(std::string_view name, std::string_view value);
 std::optional<Role> DecodeRole(std::string_view name, std::string_view value);
 // These read one field of a stored user without decoding the rest.
 std::string_view TiedIdOf(std::string_view value);
+std::string_view TenantOf(std::string_view value);
 bool HasOwnRules(std::string_view value);
 
 }  // namespace skein::users

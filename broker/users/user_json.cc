@@ -134,6 +134,7 @@ Json RulesJson(const std::vector<auth::Rule>& rules) {
 Json UserJson(const User& user) {
   Json json;
   json["name"] = user.name;
+  if (!user.tenant.empty()) json["tenant"] = user.tenant;
   json["client_id"] = user.client_id.empty() ? Json() : Json(user.client_id);
   json["roles"] = user.roles;
   json["rules"] = RulesJson(user.rules);
@@ -149,6 +150,7 @@ Json UserJson(const User& user) {
 Json ExportJson(const User& user) {
   Json json;
   json["name"] = user.name;
+  if (!user.tenant.empty()) json["tenant"] = user.tenant;
   Json& hashes = json["password_hashes"] = Json::array();
   for (const auth::PasswordHash& hash : user.passwords)
     hashes.push_back(hash.ToText());
@@ -173,11 +175,16 @@ absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> 
                       User* user) {
   std::vector<std::string_view> known = {"client_id", "roles", "rules",          "superuser",
                                          "disabled",  "note",  "password_hashes"};
+  if (std::ranges::count(others, "name") > 0) known.emplace_back("tenant");  // of a new user only
   known.insert(known.begin(), others);
   if (absl::Status status = CheckFields(json, known); !status.ok()) return status;
   FieldReader fields(json);
   fields.Read("name", &user->name);
   fields.Read("client_id", &user->client_id);
+  fields.Read("tenant", &user->tenant);
+  if (json.contains("tenant") && user->tenant.empty())
+    fields.Refuse("tenant", "is empty; leave it out for a user who is outside all tenants");
+  AddTenant(user);
   fields.Read("roles", &user->roles);
   ReadRulesField(&fields, &user->rules);
   fields.Read("superuser", &user->superuser);

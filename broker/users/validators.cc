@@ -32,6 +32,11 @@ bool NamesGroups(const catalog::Change& change) {
   return change.kind == EntryKind::kUser && any_in(DecodeUser(change.key, *change.value));
 }
 
+bool NamesTenant(const catalog::Change& change) {
+  if (change.kind == EntryKind::kTenant) return true;
+  return change.kind == EntryKind::kUser && change.value && !TenantOf(*change.value).empty();
+}
+
 }  // namespace
 
 uint64_t BytesOf(const catalog::Table& table) {
@@ -47,15 +52,19 @@ UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits) {
 
 catalog::Batch WithNeededVersion(catalog::Batch batch) {
   if (std::ranges::any_of(batch.changes, NamesGroups)) batch.cluster_version = kGroupRulesVersion;
+  if (std::ranges::any_of(batch.changes, NamesTenant)) batch.cluster_version = kTenantsVersion;
   return batch;
 }
 
-catalog::Validator UserValidator(UserLimits limits, const Ties* ties) {
-  return [limits, ties](const catalog::Change& change, const catalog::Table& before,
-                        const catalog::Table& after) {
+catalog::Validator UserValidator(UserLimits limits, const Ties* ties,
+                                 const tenants::Registry* registry) {
+  return [limits, ties, registry](const catalog::Change& change, const catalog::Table& before,
+                                  const catalog::Table& after) {
     if (!change.value.has_value()) return absl::OkStatus();
     const std::optional<User> user = DecodeUser(change.key, *change.value);
     if (!user.has_value()) return absl::InvalidArgumentError("the user cannot be decoded");
+    if (absl::Status status = registry->CheckUser(user->name, user->tenant, after); !status.ok())
+      return status;
     for (const std::string& role : user->roles) {
       if (after.Find(EntryKind::kRole, role).has_value()) continue;
       return absl::InvalidArgumentError(absl::StrCat("roles: there is no role ", auth::Quoted(role),

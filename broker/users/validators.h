@@ -10,6 +10,7 @@
 #include <cstdint>
 
 #include "broker/catalog/batch.h"
+#include "broker/tenants/registry.h"
 #include "broker/users/ties.h"
 
 namespace skein::users {
@@ -31,10 +32,11 @@ struct UserRoom {
 UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits);
 
 // Returns the batch with the cluster version that its users and roles need. A node that does not
-// know a rule's `groups` would grant more.
+// know a rule's `groups` or a user's tenant would grant more.
 catalog::Batch WithNeededVersion(catalog::Batch batch);
 
-catalog::Validator UserValidator(UserLimits limits, const Ties* ties);
+catalog::Validator UserValidator(UserLimits limits, const Ties* ties,
+                                 const tenants::Registry* registry);
 catalog::Validator RoleValidator(UserLimits limits);
 
 }  // namespace skein::users

@@ -87,6 +87,7 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   net_options_.release = ports_.release;
   net_options_.listen = config::FormatAddress(*config_.cluster_listen);
   net_options_.partitions = options->partitions;
+  net_options_.tenants_root = config_.tenants_root;
   net_options_.shards = options->shards;
   RETURN_IF_ERROR(certificates_.Read(config_));
   net_options_.credentials = certificates_.nodes();

@@ -63,6 +63,7 @@ v1::Hello OwnHello(const PeerNetOptions& options, uint64_t process) {
   hello.set_partitions(options.partitions);
   hello.set_shards(options.shards);
   hello.set_members(MemberDigest(options));
+  if (options.tenants_root != tenants::kDefaultRoot) hello.set_tenants_root(options.tenants_root);
   hello.set_release(options.release);
   hello.set_route_stream(true);
   hello.set_witness(true);
@@ -94,6 +95,10 @@ std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uin
     return why;
   if (hello.partitions() != options.partitions)
     return absl::StrCat(hello.partitions(), " partitions instead of ", options.partitions);
+  const std::string root =
+      hello.has_tenants_root() ? hello.tenants_root() : std::string(tenants::kDefaultRoot);
+  if (root != options.tenants_root && hello.versions().newest() >= kTenantsVersion)
+    return absl::StrCat("tenants.root '", root, "' instead of '", options.tenants_root, "'");
   if (hello.members() != digest) return "another list of nodes";
   if (hello.shards() == 0 || hello.shards() > shard::kMaxShardsANode)
     return absl::StrCat(hello.shards(), " shards");

@@ -27,6 +27,7 @@
 #include "broker/base/cluster_version.h"
 #include "broker/base/counter.h"
 #include "broker/base/log.h"
+#include "broker/tenants/names.h"
 #include "broker/topology/peers.h"
 #include "cluster/link/clog_meter.h"
 #include "cluster/link/credentials.h"
@@ -147,6 +148,7 @@ struct PeerNetOptions {
   // has changed. On that thread; empty: nobody asks.
   std::function<void(std::string state)> on_state;
   std::function<void()> on_links;
+  std::string tenants_root{tenants::kDefaultRoot};  // a peer with another one is refused
 };
 
 class PeerNet final : public shard::Peers {

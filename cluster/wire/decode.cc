@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/auth/claim_rules.h"
+#include "broker/tenants/names.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
 #include "cluster/wire/routes.h"
@@ -91,12 +92,14 @@ std::unique_ptr<auth::Decision> LoginOf(const v1::Login& in) {
   if (!rules.ok() || in.client_id().empty() || !IsName(in.client_id()) || in.expires_at() < 0 ||
       in.data().size() > UINT16_MAX || in.resume_hops() > UINT8_MAX)
     return nullptr;
+  if (!in.tenant().empty() && tenants::TenantOfId(in.client_id()) != in.tenant()) return nullptr;
   auto login = std::make_unique<auth::Decision>(
       auth::Decision::Allow({in.user_name(), in.client_id(), in.superuser(), in.any_session(),
                              in.expires_at(), *rules, in.proof()},
                             in.data()));
   login->grant.account = {in.account(), in.account_revision(), in.account_password()};
   login->grant.owns_client_id = in.owns_client_id();
+  login->grant.tenant = in.tenant();
   login->resume_hops = static_cast<uint8_t>(in.resume_hops());
   login->resume_will = in.resume_will();
   return login;

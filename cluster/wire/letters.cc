@@ -138,6 +138,7 @@ struct Encoder {
     out->set_proof(login.grant.proof);
     const auth::Account& account = login.grant.account;
     out->set_owns_client_id(login.grant.owns_client_id);
+    out->set_tenant(login.grant.tenant);
     out->set_account(account.id);
     out->set_account_revision(account.revision);
     out->set_account_password(account.password);

@@ -35,6 +35,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddRuleCommands(app, commands);
   AddSettingsCommands(app, commands);
   AddUserCommands(app, commands);
+  AddTenantCommands(app, commands);
   AddTraceCommands(app, commands);
 }
 

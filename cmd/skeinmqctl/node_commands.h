@@ -70,6 +70,7 @@ void AddConnectorCommands(CLI::App* app, NodeCommands* commands);
 void AddRuleCommands(CLI::App* app, NodeCommands* commands);
 void AddSettingsCommands(CLI::App* app, NodeCommands* commands);
 void AddUserCommands(CLI::App* app, NodeCommands* commands);
+void AddTenantCommands(CLI::App* app, NodeCommands* commands);
 void AddTraceCommands(CLI::App* app, NodeCommands* commands);
 
 }  // namespace skein::ctl

@@ -247,6 +247,9 @@ class BatchSender {
 
 // False: the node's `code` is set.
 bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) {
+  for (const std::string& tenant : import.named_tenants()) {
+    if (!ProvideTenant(node, tenant)) return false;
+  }
   for (const auto& [name, role] : import.roles()) {
     if (!sender->Add("roles", users::RoleJson(role))) return false;
   }

@@ -130,8 +130,11 @@ int AddUser(AskedNode& node, const UserOptions& user) {
   if (const std::string flaw = users::FlawOfName(user.name); !flaw.empty())
     return node.Fail("the name " + auth::Quoted(user.name) + " " + flaw, kExitUsage);
   (*body)["name"] = user.name;
+  if (user.tenant) (*body)["tenant"] = *user.tenant;
+  users::User added{.name = user.name, .tenant = user.tenant.value_or("")};
+  users::AddTenant(&added);
   return SendChange(node, "POST", "/api/v1/users", *body,
-                    "user " + auth::Quoted(user.name) + " added");
+                    "user " + auth::Quoted(added.name) + " added");
 }
 
 int ChangeUser(AskedNode& node, const UserOptions& user) {
@@ -218,6 +221,8 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
   CLI::App* const create = add("add", "Add a user, and print its generated password",
                                [user](AskedNode& node) { return AddUser(node, *user); });
   AddUserFlags(create, user.get());
+  AddOption(create, "--tenant", "TENANT", &user->tenant,
+            "Its tenant; the user is then called TENANT:USER");
   create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
       ->excludes(AddPasswordFlag(create, user.get()));
   add("show", "Show a user and its own rules",
@@ -306,6 +311,7 @@ void AddUserCommands(CLI::App* app, NodeCommands* commands) {
                     [list](AskedNode& node) { return ListUsers(node, *list); });
   list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
   list->AddQuery(listing, "--role", "role", "TEXT", "Only users with this role");
+  list->AddQuery(listing, "--tenant", "tenant", "TEXT", "Only users of this tenant");
   list->AddRows(listing);
   AddSingleUserCommands(users, commands);
   AddRotationCommands(users, commands);

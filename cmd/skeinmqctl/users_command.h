@@ -27,6 +27,7 @@ struct UserOptions {
   bool no_roles = false;
   RuleOptions rules;
   std::optional<std::string> client_id;
+  std::optional<std::string> tenant;
   std::optional<std::string> note;
   std::optional<bool> superuser;
   std::optional<bool> disabled;
@@ -42,6 +43,9 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands);
 
 CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user);
 int RotatePassword(AskedNode& node, const UserOptions& user);
+
+// Creates the tenant if it does not exist. False: the node's `code` is set.
+bool ProvideTenant(AskedNode& node, const std::string& name);
 
 // If the answer to a change names silent nodes, waits until they have applied the change. Returns
 // the exit code.

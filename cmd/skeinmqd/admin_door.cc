@@ -23,9 +23,9 @@ admin::GateOptions GateOf(const config::Config& config,
   if (!config.admin_token_file.empty())
     gate.tokens.push_back({"admin.token_file", admin::Role::kAdmin, config.admin_token_file});
   for (const config::AdminToken& token : config.admin_tokens) {
-    const bool only_users = token.users && !token.role_given;
-    gate.tokens.push_back(
-        {token.name, only_users ? admin::Role::kOpen : role(token.role), token.file, token.users});
+    const bool only_users = (token.users && !token.role_given) || !token.tenant.empty();
+    gate.tokens.push_back({token.name, only_users ? admin::Role::kOpen : role(token.role),
+                           token.file, token.users, token.tenant});
   }
   for (const auto& [name, its] : config.admin_client_roles)
     gate.certificates[name] = role(its);
@@ -85,7 +85,8 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       metrics_(config),
       api_({GateOf(config), &node_, &clients_, &messages_, &settings_, &traces_, &node_, log,
             static_cast<admin::MetricsAccess>(config.metrics), [this] { return metrics_.Text(); },
-            connectors, security->users(), !config.data_dir.empty(), &security->external_logins()}),
+            connectors, security->users(), !config.data_dir.empty(), &security->external_logins(),
+            [this](const std::string& tenant) { return clients_.Purge(tenant); }}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         const std::shared_ptr<const admin::Oidc> oidc = api_.gate().oidc();

@@ -4,6 +4,7 @@
 
 #include "broker/metrics/broker_metrics.h"
 #include "broker/metrics/process.h"
+#include "broker/metrics/tenant_metrics.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/flags.h"
 
@@ -227,6 +228,7 @@ void NodeMetrics::AddUsers(const Parts& parts, Sheet* sheet) {
   sheet->Gauge("skeinmq_user_bytes",
                "Memory of built-in users and roles, see limits.max_user_bytes.",
                users == nullptr ? 0 : users::BytesOf(users->catalog().table()));
+  metrics::AddTenants(users == nullptr ? nullptr : &users->tenants(), sheet);
 }
 
 void NodeMetrics::AddNode(const Parts& parts, Sheet* sheet) const {

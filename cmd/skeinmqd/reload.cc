@@ -15,9 +15,12 @@ using config::Config;
 using config::Listener;
 
 std::vector<std::string> FilesOf(const Config& config, const std::string& config_file) {
-  std::vector<std::string> files = {config_file, config.authorization_file,
-                                    config.admin_tls_cert_file, config.admin_tls_key_file,
-                                    config.admin_tls_client_ca_file};
+  std::vector<std::string> files = {config_file,
+                                    config.authorization_file,
+                                    config.admin_tls_cert_file,
+                                    config.admin_tls_key_file,
+                                    config.admin_tls_client_ca_file,
+                                    config.tenants_file};
   files.insert(files.end(), {config.cluster_ca_file, config.cluster_cert_file,
                              config.cluster_key_file, config.cluster_etcd_ca_file,
                              config.cluster_etcd_cert_file, config.cluster_etcd_key_file});

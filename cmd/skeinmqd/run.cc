@@ -67,6 +67,7 @@ shard::ListenerInfo InfoOf(const config::Listener& listener) {
   info.name = listener.name;
   info.allow_anonymous = listener.allow_anonymous;
   info.max_connections = listener.max_connections;
+  info.mounts_response_topic = listener.mount_response_topic;
   info.max_handshakes = listener.max_handshakes;
   info.publish_rate = listener.publish_rate;
   info.publish_bytes = listener.publish_bytes;
@@ -95,7 +96,7 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.shards = static_cast<ShardId>(config.shards != 0 ? config.shards : cores);
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
-  options.has_users = !config.authentication.empty();
+  options.has_users = !config.authentication.empty() || security->users()->tenants().used();
   options.queue_rules =
       skein::connectors::WithConnectorRules(config.queue_rules, config.connectors);
   options.origin_filters = connectors::OriginFilters(config.connectors);
@@ -297,6 +298,9 @@ shard::BrokerPorts Node::Ports() {
   ports.on_kept = [this](const mqtt::Message& message) { bans_.Apply(message); };
   ports.bans = security_.bans();
   ports.catalog = &catalog_;
+  ports.tenants = &security_.users()->tenants();
+  ports.tenants->MeasureRetainedWith(
+      std::bind_front(&shard::RetainedStore::BytesOf, ports.retained));
   catalog_.NameNodes([this](uint32_t number) {
     return cluster_ == nullptr ? options_.config.node_id : cluster_->admin()->NameOf(number);
   });

@@ -1,5 +1,7 @@
 #include "storage/log/retained_room.h"
 
+#include "broker/tenants/names.h"
+
 namespace skein::storage {
 namespace {
 
@@ -14,10 +16,16 @@ bool FitsWithin(uint64_t bound, UserLedger* ledger, UserKey user, uint64_t more,
   return ledger->Spares(user, bound);
 }
 
+// A value of the same size may be replaced by any client, however long its names are.
+bool Grows(const RetainedCharge& next, const RetainedCharge& old) {
+  return next.bytes > old.bytes && next.bytes - next.origin_bytes > old.bytes - old.origin_bytes;
+}
+
 }  // namespace
 
 RetainedCharge RetainedCharge::Of(const mqtt::Message& message) {
-  return {static_cast<uint32_t>(KeyOfUser(message.origin().user_name)),
+  const mqtt::Origin origin = message.origin();
+  return {static_cast<uint32_t>(KeyOfUser(tenants::HolderOf(origin.client_id, origin.user_name))),
           static_cast<uint32_t>(message.cost()),
           static_cast<uint32_t>(message.has_origin() ? message.origin_size() : 0)};
 }
@@ -25,14 +33,18 @@ RetainedCharge RetainedCharge::Of(const mqtt::Message& message) {
 bool RetainedRoom::Admits(const RetainedCharge& next, const std::optional<RetainedCharge>& before,
                           Source source) {
   const RetainedCharge old = before.value_or(RetainedCharge());
-  // A value of the same size may be replaced by any client, however long its names are.
-  const bool grows =
-      next.bytes > old.bytes && next.bytes - next.origin_bytes > old.bytes - old.origin_bytes;
   const bool fits =
       (before.has_value() || FitsWithin(max_messages_, &messages_, next.user, 1, source)) &&
-      (!grows || FitsWithin(max_bytes_, &bytes_, next.user, next.bytes - old.bytes, source));
+      (!Grows(next, old) ||
+       FitsWithin(max_bytes_, &bytes_, next.user, next.bytes - old.bytes, source));
   if (!fits) ++refused_;
   return fits;
+}
+
+bool RetainedRoom::WouldExceed(const RetainedCharge& next, const RetainedCharge& old,
+                               uint64_t bytes) const {
+  const uint64_t freed = old.user == next.user ? old.bytes : 0;
+  return Grows(next, old) && bytes_.of(next.user) - freed + next.bytes > bytes;
 }
 
 void RetainedRoom::Add(const RetainedCharge& charge) {

@@ -35,6 +35,11 @@ class RetainedRoom {
   // Whether `next` may be retained in place of `before`. A refusal is counted.
   bool Admits(const RetainedCharge& next, const std::optional<RetainedCharge>& before,
               Source source);
+  // See RetainedStore::WouldExceed() and BytesOf().
+  bool WouldExceed(const RetainedCharge& next, const RetainedCharge& old, uint64_t bytes) const;
+  uint64_t BytesOf(std::string_view holder) const {
+    return bytes_.of(static_cast<uint32_t>(KeyOfUser(holder)));
+  }
   void Add(const RetainedCharge& charge);
   void Remove(const RetainedCharge& charge);
 

@@ -61,6 +61,18 @@ shard::RetainedStore::Stats StampedRetainedStore::stats() const {
   return {room_.messages(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
 }
 
+uint64_t StampedRetainedStore::BytesOf(std::string_view holder) const {
+  MutexLock lock(mutex_);
+  return room_.BytesOf(holder);
+}
+
+bool StampedRetainedStore::WouldExceed(const mqtt::Message& message, uint64_t bytes) const {
+  if (message.payload().empty()) return false;
+  const std::string key = routing::EncodeRetainedKey(message.topic());
+  MutexLock lock(mutex_);
+  return room_.WouldExceed(RetainedCharge::Of(message), ChargeOf(key), bytes);
+}
+
 RetainedStamp StampedRetainedStore::StampOf(const std::string& key) const {
   if (const std::optional<RetainedStamp> stamp = FindStamp(key)) return *stamp;
   return {tombstones_.Find(key).value_or(0), 0};

@@ -27,12 +27,17 @@ class StampedRetainedStore : public shard::RetainedStore {
   std::vector<mqtt::MessagePtr> Removed(const shard::RetainedBuckets& buckets) const override;
   shard::RetainedDigest Digest(TimeMs now) override;
   Stats stats() const override;
+  uint64_t BytesOf(std::string_view holder) const override;
+  bool WouldExceed(const mqtt::Message& message, uint64_t bytes) const override;
 
  protected:
   explicit StampedRetainedStore(const Limits& limits) : room_(limits) {}
 
   // Returns nothing if no message is retained under the key.
   virtual std::optional<RetainedStamp> FindStamp(const std::string& key) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
+  // Returns a charge of 0 bytes then.
+  virtual RetainedCharge ChargeOf(const std::string& key) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
   // Both put the previous message into *replaced, so that it is freed after the lock.
   virtual PutResult Store(const std::string& key, const mqtt::MessagePtr& message,

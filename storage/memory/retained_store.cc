@@ -11,6 +11,11 @@ using routing::RetainedScan;
 
 MemoryRetainedStore::MemoryRetainedStore(const Limits& limits) : StampedRetainedStore(limits) {}
 
+RetainedCharge MemoryRetainedStore::ChargeOf(const std::string& key) const {
+  const auto entry = messages_.find(key);
+  return entry == messages_.end() ? RetainedCharge() : RetainedCharge::Of(*entry->second);
+}
+
 std::optional<RetainedStamp> MemoryRetainedStore::FindStamp(const std::string& key) const {
   if (const auto entry = messages_.find(key); entry != messages_.end())
     return RetainedStamp::Of(*entry->second);

@@ -68,6 +68,11 @@ uint64_t RocksRetainedStore::Hash(std::string_view key) const {
   return StableHash(key, seed_);
 }
 
+RetainedCharge RocksRetainedStore::ChargeOf(const std::string& key) const {
+  const auto entry = index_.find(Hash(key));
+  return entry == index_.end() ? RetainedCharge() : entry->second.charge;
+}
+
 std::optional<RetainedStamp> RocksRetainedStore::FindStamp(const std::string& key) const {
   if (const auto entry = index_.find(Hash(key)); entry != index_.end())
     return RetainedStamp{entry->second.time, entry->second.tie};

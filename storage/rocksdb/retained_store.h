@@ -109,6 +109,8 @@ class RocksRetainedStore : public StampedRetainedStore {
   absl::Status Load();
   std::optional<RetainedStamp> FindStamp(const std::string& key) const override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  RetainedCharge ChargeOf(const std::string& key) const override
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   PutResult Store(const std::string& key, const mqtt::MessagePtr& message,
                   RetainedRoom::Source source, mqtt::MessagePtr* replaced) override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

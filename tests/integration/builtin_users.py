@@ -109,7 +109,8 @@ class EtcdUsers(EtcdCluster):
     def __init__(self, folder, names=("a", "b", "c"), settings=None):
         self.devices = {name: ("127.0.0.1", free_port()) for name in names}
         self.environments = {}
-        super().__init__(folder, names, settings={"cluster.replace_after": "1h", **(settings or {})})
+        settings = {"cluster.replace_after": "1h", **(settings or {})}
+        super().__init__(folder, names, copies=settings.get("cluster.copies", 2), settings=settings)
 
     def where(self, name):
         return {"host": "127.0.0.1", "environment": self.environments.get(name)}

@@ -103,6 +103,12 @@ def test_the_recipe_for_a_work_queue(reader):
     reader.follow(text)
 
 
+def test_two_tenants_and_a_back_end(reader):
+    text = (DOCS / "tenants.md").read_text()
+    reader.save("broker.yaml", yaml_blocks(text)[0])
+    reader.follow(text)
+
+
 def test_a_device_of_the_example_fleet_cannot_take_the_client_id_of_another(fleet):
     fleet.second.paste('! mosquitto_pub -u sensor-1 -P "$SENSOR_PASSWORD" -i sensor-2 -t fleet/sensor-1/telemetry -m x\n', PATIENCE)
     fleet.second.wait("identifier rejected", PATIENCE)

@@ -448,6 +448,17 @@ def test_copies(node):
     assert api(node, "/api/v1/cluster/finalize", "POST")["cluster_version"] == 3
 
 
+def test_tenants(cluster, node):
+    wait_until(lambda: ask(node, "/api/v1/tenants/acme", "PUT", '{"max_sessions": 5}')[0] == 200, DEADLINE, "the catalog has an owner")
+    assert api(node, "/api/v1/tenants/acme", "PATCH", {"note": "x"})["max_sessions"] == 5
+    assert api(node, "/api/v1/tenants/acme", "PUT", {"note": "y"})["max_sessions"] == 0
+    assert api(cluster.nodes["a"], "/api/v1/tenants/acme")["topic_prefix"] == "tenants/acme/"
+    api(node, "/api/v1/tenants/zeta", "PUT", {})
+    assert [row["name"] for row in pages(node, "/api/v1/tenants", "tenants", limit=1)[0]] == ["acme", "zeta"]
+    assert api(node, "/api/v1/tenants/acme", "DELETE")["deleted"]
+    assert api(node, "/api/v1/tenants", prefix="a")["tenants"] == []
+
+
 def test_all_that_is_documented_was_asked():
     """The unit tests check that all the server knows is documented."""
     documented = {(method.upper(), path) for path, item in DOCUMENT["paths"].items() for method in item}

@@ -35,6 +35,7 @@ PORTS = (
     "broker/retained/retained_digest.h",
     "broker/retained/retained_store.h",
     "broker/replication",
+    "broker/tenants/names.h",
 )
 # What cluster/ speaks: mail between shards, and the port it comes through; operators' questions.
 MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/partition_row.h", "broker/admin/http.h",
@@ -42,7 +43,7 @@ MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/pa
 
 # What below a shard everybody may know.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
-                "broker/net", "broker/catalog", "broker/stamps", "broker/rules")
+                "broker/net", "broker/catalog", "broker/stamps", "broker/rules", "broker/tenants")
 # The kernel of a shard knows no subject but by its ports. Subjects know each other, and only broker/node knows all parts.
 RETAINED_PORTS = ("broker/retained/retained_digest.h", "broker/retained/retained_store.h", "broker/retained/sys_topics.h")
 KERNEL = (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology", "broker/shard")
@@ -62,14 +63,17 @@ MAY_INCLUDE = {
     "broker/routing": ("broker/base", "broker/mqtt", "broker/routing"),
     "broker/catalog/keeper": KERNEL,
     "broker/catalog": ("broker/base", "broker/catalog"),
-    "broker/auth": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth"),
-    "broker/users": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/users"),
+    "broker/auth": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/tenants/names.h"),
+    "broker/users": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/users", "broker/tenants"),
+    "broker/tenants/module": (*KERNEL, *SUBJECTS, "broker/inspect", "broker/node/core.h"),
+    "broker/tenants": BELOW_SHARDS,
     "broker/session": (
         "broker/base",
         "broker/mqtt",
         "broker/routing",
         "broker/auth",
         "broker/session",
+        "broker/tenants/names.h",
     ),
     "broker/replication": (
         "broker/base",
@@ -194,6 +198,7 @@ def check_includes(path, lines):
         header = match.group(1)
         local = any(inside(header, top) for top in ("broker", "cluster", "cmd", "storage", "tests", "proto"))
         above = inside(header, "broker/catalog/keeper") and own not in KEEPER_USERS
+        above |= inside(header, "broker/tenants/module") and own not in ("broker/tenants/module", "broker/node", "broker")
         if own and local and (above or not any(inside(header, folder) for folder in MAY_INCLUDE[own])):
             yield number, f"{own} must not include {header}"
         if pure and IMPURE_HEADERS.match(header):

@@ -10,6 +10,7 @@
 #include "broker/admin/backend/shards.h"
 #include "broker/base/status.h"
 #include "broker/inspect/password_scan.h"
+#include "broker/tenants/module/tenant_purge.h"
 
 namespace skein::admin {
 namespace {
@@ -259,6 +260,19 @@ absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {
       (*uses)[password].Merge(use);
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<tenants::Purged> AdminClients::Purge(const std::string& tenant) {
+  ASSIGN_OR_RETURN(const auto passes, AskShards<shard::TenantPurge>(node_.serving(), tenant,
+                                                                    &shard::TenantPurge::Step));
+  tenants::Purged all;
+  for (const auto& pass : passes) {
+    const tenants::Purged& part = pass->result();
+    all.found += part.found;
+    all.covered.insert(all.covered.end(), part.covered.begin(), part.covered.end());
+    all.partitions = part.partitions;
+  }
+  return all;
 }
 
 }  // namespace skein::admin

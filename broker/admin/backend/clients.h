@@ -8,6 +8,7 @@
 
 #include "broker/admin/backend/broker_source.h"
 #include "broker/admin/clients.h"
+#include "broker/tenants/purged.h"
 
 namespace skein::admin {
 
@@ -31,6 +32,7 @@ class AdminClients final : public Clients {
   absl::Status EndSession(const std::string& client_id) override;
   absl::Status Withdraw(const std::string& client_id, const std::string& message_id) override;
   absl::Status CountPasswords(auth::PasswordUses* uses) override;
+  absl::StatusOr<tenants::Purged> Purge(const std::string& tenant);
 
  private:
   BrokerSource& node_;

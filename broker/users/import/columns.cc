@@ -23,7 +23,8 @@ constexpr std::pair<std::string_view, TableColumn> kColumnTitles[] = {
     {"enabled", kEnabledColumn},     {"isenabled", kEnabledColumn},
     {"active", kEnabledColumn},      {"isactive", kEnabledColumn},
     {"note", kNoteColumn},           {"namespace", kTenantColumn},
-    {"mountpoint", kTenantColumn},   {"id", kRowNumberColumn}};
+    {"mountpoint", kTenantColumn},   {"tenant", kTenantColumn},
+    {"id", kRowNumberColumn}};
 constexpr std::string_view kDescriptiveTitles[] = {
     "building",   "city",         "comment",     "comments",     "company",    "contact",
     "country",    "created",      "createdat",   "customer",     "department", "description",

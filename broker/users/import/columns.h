@@ -21,7 +21,7 @@ enum TableColumn : uint8_t {
   kLockedColumn,
   kEnabledColumn,
   kNoteColumn,
-  kTenantColumn,     // EMQX's namespace or VerneMQ's mountpoint, which has to be empty
+  kTenantColumn,     // also EMQX's namespace and VerneMQ's mountpoint
   kRowNumberColumn,  // a database's key, which is left out
   kNoColumn,
 };

@@ -334,6 +334,7 @@ absl::StatusOr<auth::RulesPtr> AnonymousRulesOfDynsec(const SourceFile& file) {
   names.emplace_back(kDefaultsRole);
   auto rules = std::make_shared<auth::AccessRules>(false);
   rules->set_foreign();
+  rules->set_whole_topics();
   std::set<std::string> seen;
   for (const std::string& name : names) {
     if (!import.roles().contains(name) || !seen.insert(name).second) continue;

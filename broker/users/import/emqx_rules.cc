@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/json_reader.h"
+#include "broker/tenants/names.h"
 #include "broker/users/import/foreign_rules.h"
 #include "broker/users/import/row_lines.h"
 
@@ -32,7 +33,7 @@ EmqxRules::EmqxRules(Import* import) : import_(*import) {
   if (import_.settings().emqx_rules.empty()) return;
   for (const SourceFile& file : import_.settings().emqx_rules)
     ReadFile(file);
-  import_.AddRole(0, {kEmqxRole, for_all_, "EMQX's rules for all clients"});
+  import_.AddRole(0, {kEmqxRole, for_all_[""], "EMQX's rules for all clients"});
   import_.Note(0,
                absl::StrCat("what no rule allows is denied, whatever authorization.no_match was; "
                             "to allow it, end the role ",
@@ -45,7 +46,8 @@ void EmqxRules::ReadFile(const SourceFile& file) {
   const nlohmann::json& root = *read;
   if (root.contains("rules")) {
     const std::vector<auth::Rule> rules = ReadRules(file.name, root);
-    for_all_.insert(for_all_.end(), rules.begin(), rules.end());
+    std::vector<auth::Rule>& all = for_all_[TextMember(root, "namespace")];
+    all.insert(all.end(), rules.begin(), rules.end());
     return;
   }
   const nlohmann::json& rows = root.contains("data") ? root["data"] : root;
@@ -58,7 +60,8 @@ void EmqxRules::ReadFile(const SourceFile& file) {
   for (size_t i = 0; i < rows.size(); ++i) {
     const std::string place = absl::StrCat(file.name, ":", lines[i]);
     const bool of_user = rows[i].contains("username");
-    const std::string name = TextMember(rows[i], of_user ? "username" : "clientid");
+    const std::string name = tenants::WholeUserName(
+        TextMember(rows[i], "namespace"), TextMember(rows[i], of_user ? "username" : "clientid"));
     Own own{place, ReadRules(place, rows[i])};
     if (name.empty() || !(of_user ? by_user_ : by_client_).emplace(name, std::move(own)).second)
       import_.RefuseAt(place, "username or clientid is missing, or was given before");
@@ -68,9 +71,6 @@ void EmqxRules::ReadFile(const SourceFile& file) {
 std::vector<auth::Rule> EmqxRules::ReadRules(const std::string& place,
                                              const nlohmann::json& holder) {
   std::vector<auth::Rule> rules;
-  if (!TextMember(holder, "namespace").empty())
-    import_.RefuseAt(place,
-                     "the rules belong to a namespace, but all users share one topic tree here");
   if (!holder.contains("rules") || !holder["rules"].is_array() ||
       holder["rules"].size() > kMaxRules) {
     import_.RefuseAt(place, absl::StrCat("rules: a list is expected, of at most ", kMaxRules));
@@ -123,13 +123,17 @@ void EmqxRules::GiveTo(User* user) {
   if (import_.settings().emqx_rules.empty()) return;
   // Only the first user gets the rules: a second one with that name or client id is refused later.
   const auto give = [user](std::map<std::string, Own>& all, const std::string& name) {
-    const auto found = all.find(name);
+    const auto found = all.find(tenants::WholeUserName(user->tenant, name));
     if (found == all.end() || std::exchange(found->second.used, true)) return;
     user->rules.insert(user->rules.end(), found->second.rules.begin(), found->second.rules.end());
   };
   const bool tied = user->client_id.empty() && import_.settings().tie_client_id;
   give(by_client_, tied ? user->name : user->client_id);
   give(by_user_, user->name);
+  if (!user->tenant.empty()) {
+    const std::vector<auth::Rule>& all = for_all_[user->tenant];
+    user->rules.insert(user->rules.end(), all.begin(), all.end());
+  }
   user->roles.emplace_back(kEmqxRole);
 }
 

@@ -40,7 +40,7 @@ class EmqxRules {
   Import& import_;
   std::map<std::string, Own> by_user_;
   std::map<std::string, Own> by_client_;
-  std::vector<auth::Rule> for_all_;
+  std::map<std::string, std::vector<auth::Rule>> for_all_;  // by namespace
 };
 
 }  // namespace skein::users

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/typed_text.h"
+#include "broker/tenants/names.h"
 
 namespace skein::users {
 
@@ -32,7 +33,9 @@ void Import::AddUser(size_t line, User user, std::string password) {
   for (const std::string& role : settings_.roles) {
     if (std::ranges::count(user.roles, role) == 0) user.roles.push_back(role);
   }
-  if (settings_.tie_client_id && user.client_id.empty()) user.client_id = user.name;
+  if (settings_.tie_client_id && user.client_id.empty())
+    user.client_id = tenants::OwnUserName(user.tenant, user.name);
+  AddTenant(&user);
   if (const absl::Status checked = Check(user); !checked.ok())
     return Refuse(line, std::string(checked.message()));
   if (settings_.passwords == ImportSettings::Passwords::kGenerated) {
@@ -41,6 +44,10 @@ void Import::AddUser(size_t line, User user, std::string password) {
     std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
     if (!made.has_value()) return Refuse(line, "there are no random numbers");
     password = std::move(made->password);
+  }
+  if (!user.tenant.empty() && named_tenants_.insert(user.tenant).second) {
+    Note(line, absl::StrCat("the users of the tenant ", auth::Quoted(user.tenant), " log in as ",
+                            user.tenant, ":NAME, or as NAME on a listener of that tenant"));
   }
   for (const std::string& role : user.roles)
     named_roles_.try_emplace(role, line);

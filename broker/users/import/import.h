@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -98,6 +99,7 @@ class Import {
   const std::map<std::string, Role>& roles() const { return roles_; }
   // The roles that users name, and the first line that does.
   const std::map<std::string, size_t>& named_roles() const { return named_roles_; }
+  const std::set<std::string>& named_tenants() const { return named_tenants_; }
   const std::vector<std::string>& errors() const { return errors_; }
   size_t error_count() const { return error_count_; }
   const std::vector<std::string>& notes() const { return notes_; }
@@ -111,6 +113,7 @@ class Import {
   size_t user_bytes_ = 0;
   std::map<std::string, Role> roles_;
   std::map<std::string, size_t> named_roles_;
+  std::set<std::string> named_tenants_;
   std::vector<std::string> errors_;
   size_t error_count_ = 0;
   std::vector<std::string> notes_;

@@ -39,11 +39,6 @@ std::string ReadJsonCell(TableColumn column, const nlohmann::json& value, std::s
 
 // Checks the columns that have no counterpart in a user.
 std::string FlawOfUnusedCells(const TableRow& row) {
-  if (!row[kTenantColumn].empty()) {
-    return "the user belongs to the namespace or mountpoint " + auth::Quoted(row[kTenantColumn]) +
-           ", but all users share one topic tree here; keep tenants apart with roles, and empty "
-           "that column";
-  }
   if (!std::ranges::all_of(row[kRowNumberColumn], absl::ascii_isdigit))
     return "the column 'id' holds no row number; rename it to client_id, or leave it out with "
            "--ignore-column";
@@ -286,6 +281,7 @@ class TableReader {
       import_.Note(line, "the cell for 'enabled' is empty, so the user is disabled");
     user.disabled |= locked || (Has(kEnabledColumn) && !enabled);
     user.client_id = row[kClientIdColumn];
+    user.tenant = row[kTenantColumn];
     user.note = row[kNoteColumn];
     user.roles = absl::StrSplit(row[kRolesColumn], absl::ByAnyChar(",;|"), absl::SkipWhitespace());
     for (std::string& role : user.roles)

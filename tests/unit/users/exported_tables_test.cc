@@ -104,7 +104,7 @@ TEST(ExportedTablesTest, ADoubtfulCellIsRefusedWithLineAndCause) {
            {"name,password\nann,1.23e+14", "f:2: a spreadsheet has rounded"},
            {"name,password\nann,\\x7077", "f:2: a cell has PostgreSQL's form"},
            {"name\tpassword\nann\ta\\\\b", "f:2: a backslash may be a database's escape"},
-           {"name,password,namespace\nann,pw,acme", "f:2: the user belongs to the namespace"},
+           {"name,password,namespace\nann,pw,a+b", "f:2: tenant: 'a+b'; allowed"},
            {"id,name,password\npump-1,ann,pw", "f:2: the column 'id' holds no row number"},
            {R"([{"name": "ann", "password": 1234.50}])",
             "f:1: the field 'password': allowed: a text"},

@@ -1,0 +1,76 @@
+#include "broker/tenants/tenant.h"
+
+#include <algorithm>
+
+namespace skein::tenants {
+
+void Tenant::Apply(const Spec* spec) {
+  for (size_t i = 0; i < kQuotas.size(); ++i)
+    quotas_[i] = spec == nullptr ? 0 : spec->*kQuotas[i].value;
+  if (spec == nullptr) {
+    state_ = State::kUnknown;
+  } else if (spec->deleting) {
+    state_ = State::kDeleting;
+  } else {
+    state_ = spec->disabled ? State::kDisabled : State::kEnabled;
+  }
+}
+
+void Tenant::NoteDeleted(TimeMs at) {
+  deleted_at_ = at;
+  const Figures counted = figures();
+  const MutexLock lock(mutex_);
+  for (size_t i = 0; i < kCounters; ++i)
+    before_deletion_[i] += counted[i];
+}
+
+Tenant::Counters* Tenant::CountersOf(ShardId shard) {
+  const MutexLock lock(mutex_);
+  return &parts_[shard].counters;
+}
+
+Figures Tenant::figures() const {
+  Figures sum = {};
+  sum[kConnections] = connections;
+  sum[kSessions] = sessions;
+  const MutexLock lock(mutex_);
+  for (const auto& [shard, part] : parts_) {
+    sum[kQueuedBytes] += part.queued;
+    for (size_t i = 0; i < kCounters; ++i)
+      sum[i] += part.counters[i].value();
+  }
+  for (size_t i = 0; i < kCounters; ++i)
+    sum[i] -= before_deletion_[i];
+  return sum;
+}
+
+Tenant::Queues Tenant::ReportQueues(ShardId shard, uint64_t bytes, uint64_t inherited) {
+  const bool known = state() != State::kUnknown;
+  const uint64_t given = quota(Quota::kQueuedBytes);
+  const uint64_t most = given == 0 ? UINT64_MAX : given;
+  const MutexLock lock(mutex_);
+  Part& own = parts_[shard];
+  own.queued = bytes;
+  own.exempt = std::min(own.exempt + inherited, bytes);
+  uint64_t counted = 0;
+  for (const auto& [id, part] : parts_)
+    counted += part.queued - part.exempt;
+  // A cut frees a little more than it must, so that the next one is not due at once.
+  if (counted > most) return {counted - most + (most / 64), false};
+  own.largest = UINT64_MAX;
+  const uint64_t level = most - (most / 8);
+  if (known && counted < level) own.exempt -= std::min(own.exempt, level - counted);
+  return {0, counted <= level};
+}
+
+uint64_t Tenant::ReportLargest(ShardId shard, uint64_t bytes) {
+  const MutexLock lock(mutex_);
+  parts_[shard].largest = bytes;
+  uint64_t others = 0;
+  for (const auto& [id, part] : parts_) {
+    if (id != shard) others = std::max(others, std::min(part.largest, part.queued));
+  }
+  return others;
+}
+
+}  // namespace skein::tenants

@@ -1,0 +1,150 @@
+// skeinmqctl tenants: list, show, set, disable, enable and delete.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <ostream>
+#include <thread>
+
+#include "broker/auth/rule_text.h"
+#include "broker/base/json_text.h"
+#include "broker/config/values.h"
+#include "broker/tenants/spec.h"
+#include "cmd/skeinmqctl/admin_command.h"
+#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/users_command.h"
+
+namespace skein::ctl {
+namespace {
+
+constexpr std::chrono::seconds kDeletePatience(120);
+
+struct TenantOptions {
+  std::string name;
+  std::array<std::optional<std::string>, tenants::kQuotas.size()> quotas;
+  std::optional<std::string> note;
+};
+
+std::string TenantPath(const std::string& name) {
+  return "/api/v1/tenants/" + EscapeSegment(name);
+}
+
+std::string FlagOfQuota(const tenants::QuotaField& quota) {
+  std::string flag = std::string("--") + quota.name;
+  std::ranges::replace(flag, '_', '-');
+  return flag;
+}
+
+int PatchTenant(AskedNode& node, const std::string& name, const nlohmann::ordered_json& body,
+                const char* done) {
+  const auto answer = node.AskJson({"PATCH", TenantPath(name), {}, JsonText(body)});
+  if (!answer || AwaitAllNodes(node, *answer) != kExitOk) return node.code;
+  return node.Print(JsonLine(*answer), "tenant " + auth::Quoted(name) + done);
+}
+
+int SetTenant(AskedNode& node, const TenantOptions& tenant) {
+  auto body = nlohmann::ordered_json::object();
+  if (tenant.note) body["note"] = *tenant.note;
+  for (size_t i = 0; i < tenant.quotas.size(); ++i) {
+    if (!tenant.quotas[i]) continue;
+    const tenants::QuotaField& quota = tenants::kQuotas[i];
+    const config::Unit unit = quota.in_bytes() ? config::Unit::kBytes : config::Unit::kCount;
+    const std::optional<uint64_t> value = config::ParseNumber(*tenant.quotas[i], unit);
+    if (!value || *value > quota.most) {
+      return node.Fail(
+          FlagOfQuota(quota) + ": allowed: " + config::DescribeNumber(unit, {0, quota.most}),
+          kExitUsage);
+    }
+    body[quota.name] = *value;
+  }
+  return PatchTenant(node, tenant.name, body, " set");
+}
+
+int SwitchTenant(AskedNode& node, const std::string& name, bool disabled) {
+  if (!node.Ask({"GET", TenantPath(name)})) return node.code;  // PATCH would create it
+  return PatchTenant(node, name, {{"disabled", disabled}}, disabled ? " disabled" : " enabled");
+}
+
+int DeleteTenant(AskedNode& node, const std::string& name) {
+  const auto until = std::chrono::steady_clock::now() + kDeletePatience;
+  std::string told;
+  for (bool again = false; std::chrono::steady_clock::now() < until; again = true) {
+    const auto answer = AskServer(node.server, {"DELETE", TenantPath(name)});
+    if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+    const auto json = nlohmann::json::parse(answer->body, nullptr, false);
+    if (TextOf(json, "waits_for") == "-" && answer->status != 503) {
+      if (answer->status >= 300 && !(again && answer->status == 404)) return node.Refuse(*answer);
+      return node.Print("{\"deleted\":true}\n", "tenant " + auth::Quoted(name) + " deleted");
+    }
+    const std::string why = TextOf(json, answer->status == 503 ? "error" : "waits_for");
+    if (std::exchange(told, why) != why) node.err << "skeinmqctl: waiting: " << why << "\n";
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+  return node.Fail("the deletion is not finished; run this command again");
+}
+
+int ListTenants(AskedNode& node, const ListOptions& list) {
+  return ShowList(node, "/api/v1/tenants", "tenants", list,
+                  {{"TENANT", "name"},
+                   {"STATE", "state"},
+                   {"CONNECTIONS", "connections"},
+                   {"SESSIONS", "sessions"},
+                   {"QUEUED", "queued_bytes"},
+                   {"RETAINED", "retained_bytes"},
+                   {"DROPPED", "messages_dropped"},
+                   {"NOTE", "note"}});
+}
+
+int ShowTenant(AskedNode& node, const std::string& name) {
+  return node.Show({"GET", TenantPath(name)}, [&node](const nlohmann::json& tenant) {
+    PrintFields(tenant, node.out);
+    TellSilent(tenant, node.err);
+    return tenant.contains("state");
+  });
+}
+
+}  // namespace
+
+bool ProvideTenant(AskedNode& node, const std::string& name) {
+  const auto known = AskServer(node.server, {"GET", TenantPath(name)});
+  if (!known.ok() || known->status != 404) return true;
+  if (!node.Ask({"PATCH", TenantPath(name), {}, "{}"})) return false;
+  node.err << "skeinmqctl: note: tenant " << auth::Quoted(name) << " created, without quotas\n";
+  return true;
+}
+
+void AddTenantCommands(CLI::App* app, NodeCommands* commands) {
+  CLI::App* const group =
+      AddGroup(app, "tenants", "Customers with their own topics, client ids and users");
+  const auto list = std::make_shared<ListOptions>();
+  CLI::App* const listing =
+      commands->Add(group, "list", "Show tenants, and what they use on all nodes",
+                    [list](AskedNode& node) { return ListTenants(node, *list); });
+  list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
+  list->AddRows(listing);
+  const auto tenant = std::make_shared<TenantOptions>();
+  const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
+    CLI::App* const sub = commands->Add(group, name, help, command);
+    sub->add_option("TENANT", tenant->name, "Its name")->required();
+    return sub;
+  };
+  CLI::App* const set = add("set", "Add a tenant, or change what is given of it",
+                            [tenant](AskedNode& node) { return SetTenant(node, *tenant); });
+  for (size_t i = 0; i < tenants::kQuotas.size(); ++i) {
+    const tenants::QuotaField& quota = tenants::kQuotas[i];
+    AddOption(set, FlagOfQuota(quota).c_str(), quota.in_bytes() ? "SIZE" : "N", &tenant->quotas[i],
+              quota.help);
+  }
+  set->add_option("--note", tenant->note, "For people");
+  add("show", "Show a tenant's quotas and figures",
+      [tenant](AskedNode& node) { return ShowTenant(node, tenant->name); });
+  add("disable", "Disconnect its clients and refuse them; its data stays",
+      [tenant](AskedNode& node) { return SwitchTenant(node, tenant->name, true); });
+  add("enable", "Let its clients in again",
+      [tenant](AskedNode& node) { return SwitchTenant(node, tenant->name, false); });
+  add("delete", "Remove a tenant with its users, sessions and retained messages",
+      [tenant](AskedNode& node) { return DeleteTenant(node, tenant->name); });
+}
+
+}  // namespace skein::ctl
