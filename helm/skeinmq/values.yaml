@@ -35,6 +35,8 @@ config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
   shards: 2
   log: {level: info, format: json}
+# -- Tenants by name, with the fields of `tenants.list`: `{acme: {max_connections: 5000}}`. Only the first one restarts the pods.
+tenants: {}
 # The check skips mounted files if a Secret is still missing, or if the values add volumes, containers, objects or pod annotations.
 # A mistake in a skipped file stops the rollout at the first pod. A rollback to a revision whose Secret is deleted needs --no-hooks.
 configCheck:

@@ -58,6 +58,16 @@ def test_logins_from_a_database_and_single_sign_on(tmp_path):
     assert "--print-config" in printing and "secret:db" not in printing and "mq@db" not in printing
 
 
+def test_tenants_change_without_new_pods(tmp_path):
+    def with_tenants(**tenants):
+        (values := tmp_path / f"{len(tenants)}.yaml").write_text(yaml.safe_dump({"tenants": tenants}))
+        documents = render("-f", str(CHART / "ci/single-values.yaml"), "-f", str(values))
+        return documents["StatefulSet", "mq-skeinmq"]["spec"], check(tmp_path, documents, "mq-skeinmq", {"SKEINMQ_NODE_ID": "a"})
+    pods, good = with_tenants(acme={"max_queued_bytes": 200_000_000}, globex={})
+    same, bad = with_tenants(acme={"max_conections": 1})
+    assert good.returncode == 0 and "max_conections" in bad.stderr and same == pods, (good, bad)
+
+
 def test_connectors_find_their_secrets(tmp_path):
     hook = {"name": "crm", "type": "http", "url": "https://crm.example/", "from": ["#"], "headers": {"Authorization": "${secret:crm}"}}
     (values := tmp_path / "values.yaml").write_text(yaml.safe_dump({"connectorSecret": "mine", "config": {"connectors": [hook]}}))

@@ -1,7 +1,8 @@
 {{/* The broker's configuration. */}}
 
 {{/*
-Sets .mq.config, .mq.rules (the text of acl.yaml) and .mq.listeners. Those are the enabled listeners of the values, each
+Sets .mq.config, .mq.rules (the text of acl.yaml), .mq.tenants (that of tenants.yaml) and .mq.listeners.
+Those are the enabled listeners of the values, each
 with `config`, its entry of the configuration, and `certificates`, which is clientTls as it holds for this listener.
 */}}
 {{- define "skeinmq.loadConfig" -}}
@@ -31,6 +32,9 @@ the new revision does, and else stays as it is. */ -}}
   {{- $rules = lookup "v1" "ConfigMap" $mq.namespace (print $mq.name "-access") | dig "data" "acl.yaml" $older -}}
 {{- end -}}
 {{- $_ = set $mq "rules" (trim $rules) -}}
+{{- $tenants := list -}}
+{{- range $name, $fields := .Values.tenants }}{{ $tenants = append $tenants (merge (dict "name" $name) $fields) }}{{ end -}}
+{{- $_ = set $mq "tenants" (toYaml (dict "tenants" (dict "list" $tenants))) -}}
 {{- end -}}
 
 {{/* What the value `config` is merged over. */}}
@@ -65,6 +69,9 @@ authentication: {{ toJson . }}
 authorization: {file: /etc/skeinmq/config/acl.yaml}
 {{- else if $mq.authenticators }}
 authorization: {allow_without_rules: true}
+{{- end }}
+{{- if or $v.tenants (eq (dig "tenants" "file" "" $mq.running.config) "/etc/skeinmq/config/tenants.yaml") }}
+tenants: {file: /etc/skeinmq/config/tenants.yaml}
 {{- end }}
 {{- if $v.connectorSecret }}
 secrets_dir: /etc/skeinmq/connectors

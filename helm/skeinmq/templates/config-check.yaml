@@ -40,6 +40,7 @@ checks the parts that need no file of others. */ -}}
   {{- $checks = dict "config" (list "--print-config" "--config=/etc/skeinmq/config/skeinmq.yaml")
     "rules" (list "--check-config" "--config=/etc/skeinmq/config/without-files.yaml") -}}
 {{- end -}}
+{{- if dig "tenants" "file" "" $mq.config }}{{ $_ := set $files "tenants.yaml" $mq.tenants }}{{ end -}}
 {{- if and $v.auth.users $mq.usersByApi -}}
   {{- /* An older program would ignore the variable, and lock these users out. It refuses the flag. */ -}}
   {{- $_ := set $checks "config" (append $checks.config "--set=user_secrets.dir=/etc/skeinmq/users") -}}

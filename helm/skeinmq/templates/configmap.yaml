@@ -5,6 +5,9 @@ kind: ConfigMap
 {{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-access")) }}
 data:
   acl.yaml: | {{- nindent 4 $mq.rules }}
+  {{- if dig "tenants" "file" "" $mq.config }}
+  tenants.yaml: | {{- nindent 4 $mq.tenants }}
+  {{- end }}
   user-secrets.txt: |
     # user, Secret, key
     {{- range .Values.auth.users }}
