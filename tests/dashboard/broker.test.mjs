@@ -397,6 +397,27 @@ test("roles have pages, and a new one replaces none of another page", async () =
   await visit.close();
 });
 
+test("tenants are listed, and lead to their own clients and users", async () => {
+  const url = [...broker.log().matchAll(/listener\.ready url=(\S+)/g)][3][1];
+  const devices = [];
+  for (const tenant of ["acme", "acme2"]) {
+    await broker.ask(`tenants/${tenant}`, "PUT", JSON.stringify({ max_connections: 50 }));
+    const { name, password } = await (await broker.ask("users", "POST", JSON.stringify({ name: "pump", tenant }))).json();
+    devices.push(mqtt.connect(url, { clientId: "pump", username: name, password, reconnectPeriod: 0 }));
+    await connected(devices.at(-1));
+  }
+  const visit = await signedIn("#/tenants");
+  for (const [link, only] of [["acme", "$tenant/acme:pump"], ["Users", "acme:pump"]]) {
+    await visit.text("quota 50");
+    await visit.page.getByRole("table").getByRole("link", { name: link, exact: true }).first().click();
+    await visit.text(only);
+    assert.deepEqual(await visit.page.getByRole("rowheader").allInnerTexts(), [only]);
+    await visit.page.goBack();
+  }
+  for (const device of devices) device.end(true);
+  await visit.close();
+});
+
 test("the node says what a token may do: one reads, one manages users only", async () => {
   const reader = await signedIn("#/bans", READ_TOKEN);
   await reader.text("Nobody is banned.");

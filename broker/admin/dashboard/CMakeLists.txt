@@ -61,6 +61,7 @@ if(SKEINMQ_DASHBOARD)
     src/screens/roles.tsx
     src/screens/rotation.tsx
     src/screens/subscriptions.tsx
+    src/screens/tenants.tsx
     src/screens/topics.tsx
     src/screens/trace.tsx
     src/screens/user.tsx

@@ -27,6 +27,7 @@ import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
 import { SqlScreen } from "./screens/sql";
 import { SubscriptionsScreen } from "./screens/subscriptions";
+import { TenantsScreen } from "./screens/tenants";
 import { TopicsScreen } from "./screens/topics";
 import { TraceScreen, TracesScreen } from "./screens/trace";
 import { UserScreen } from "./screens/user";
@@ -53,6 +54,8 @@ function Screen({ route, history, error }: { route: Route; history: History; err
       return route.id ? <UserScreen key={route.id} name={route.id} /> : <UsersScreen route={route} />;
     case "roles":
       return route.id ? <RotationScreen key={route.id} role={route.id} /> : <RolesScreen />;
+    case "tenants":
+      return <TenantsScreen route={route} />;
     case "bans":
       return <BansScreen route={route} />;
     case "problems":

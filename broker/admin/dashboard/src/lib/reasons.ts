@@ -24,6 +24,7 @@ const LOSS_REASONS = new Map(Object.entries({
   qos0_slow: "A subscriber read too slowly (QoS 0)",
   queue_full: "A queue reached its limit of messages",
   queue_bytes: "A queue reached its limit of bytes",
+  tenant_queue_bytes: "A tenant's queues reached their quota",
   user_queue_bytes: "A user's queues reached their quota",
   largest_queue: "The largest queue gave way at the node's quota",
   too_large: "The message was larger than the subscriber accepts",

@@ -413,3 +413,25 @@ export interface SqlTrial {
   error: string | null;
   rows: { topic: string; qos: number; retain: boolean; payload: string | null; payload_base64: string }[];
 }
+
+export interface Tenant {
+  name: string;
+  state: string;
+  note: string;
+  topic_prefix: string;
+  connections: number;
+  max_connections: number;
+  sessions: number;
+  max_sessions: number;
+  queued_bytes: number;
+  max_queued_bytes: number;
+  retained_bytes: number;
+  max_retained_bytes: number;
+  messages_dropped: number;
+}
+
+export interface TenantList {
+  tenants: Tenant[];
+  next: string | null;
+  silent_nodes: string[];
+}

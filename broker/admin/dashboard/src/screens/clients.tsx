@@ -64,6 +64,7 @@ function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
       <Field id="search" label="Id, user or address" value={query.search ?? ""} onInput={set("search")} mono />
       {query.prefix && <Field id="prefix" label="Client id begins with" value={query.prefix} onInput={set("prefix")} mono />}
       {query.username && <Field id="username" label="Exactly this user" value={query.username} onInput={set("username")} />}
+      <Field id="tenant" label="Tenant" value={query.tenant ?? ""} onInput={set("tenant")} mono />
       <Field id="listener" label="Listener" value={query.listener ?? ""} onInput={set("listener")} />
       <Choice
         id="connected" label="State" value={query.connected ?? ""} onInput={set("connected")}
@@ -82,7 +83,9 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
   const filters = useSettled(JSON.stringify(route.query));
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1] ?? "";
-  const { search: typed, order, prefix, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
+  const { search: typed, order, prefix: begins, tenant, username, listener, connected, node } =
+    JSON.parse(filters) as Record<string, string>;
+  const prefix = tenant ? `$tenant/${tenant.trim()}:${begins ?? ""}` : begins;
   const search = typed?.trim();
   const parameters = { search, order, prefix, username, listener, connected, node, limit: PAGE, cursor };
   const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask<ClientList>("clients", { parameters, signal }), 2_000);

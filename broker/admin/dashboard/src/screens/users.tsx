@@ -26,11 +26,12 @@ const COLUMNS: Column<User>[] = [
 
 export function UsersScreen({ route }: { route: Route }) {
   const filters = useSettled(JSON.stringify(route.query));
-  const { prefix, role } = JSON.parse(filters) as Record<string, string>;
+  const { prefix, role, tenant } = JSON.parse(filters) as Record<string, string>;
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1];
+  const parameters = { prefix, role, tenant, limit: PAGE, cursor };
   const { data, error, refresh } = usePoll(`users ${filters} ${cursor}`, (signal) =>
-    ask<{ users: User[]; next: string | null; total: number }>("users", { parameters: { prefix, role, limit: PAGE, cursor }, signal }),
+    ask<{ users: User[]; next: string | null; total: number }>("users", { parameters, signal }),
   5_000);
   const [secret, setSecret] = useState<Secret | null>(null);
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
@@ -52,6 +53,7 @@ export function UsersScreen({ route }: { route: Route }) {
       <form class="filters" role="search" aria-label="Users" onSubmit={(event) => event.preventDefault()}>
         <Field id="prefix" label="Name begins with" value={route.query.prefix ?? ""} onInput={set("prefix")} mono />
         <Field id="role" label="Has the role" value={route.query.role ?? ""} onInput={set("role")} />
+        <Field id="tenant" label="Tenant" value={route.query.tenant ?? ""} onInput={set("tenant")} mono />
       </form>
       <Problem error={error} />
       {!data && !error && <Loading />}

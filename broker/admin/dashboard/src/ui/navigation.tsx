@@ -29,6 +29,7 @@ const GROUPS: Record<string, Entry[]> = {
   Access: [
     ["users", "Users", "GET users"],
     ["roles", "Roles", "GET roles"],
+    ["tenants", "Tenants", "GET tenants"],
     ["bans", "Bans", "GET bans"],
   ],
   System: [
