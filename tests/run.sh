@@ -196,6 +196,12 @@ test_conformance_at_edge() {
     run_pytest release "$results/edge.xml" tests/conformance -n "$((jobs + 1))"
 }
 
+# The same as a tenant, beside a second one with the same client ids and topics.
+test_conformance_as_tenant() {
+  CONFORMANCE_TENANT=1 step "release: conformance as a tenant" "$results/tenant.xml" \
+    run_pytest release "$results/tenant.xml" tests/conformance -n "$((jobs + 1))"
+}
+
 test_integration() { # PRESET PYTEST-ARGUMENTS...
   local preset=$1
   shift
@@ -255,7 +261,7 @@ run_sim() { # SECONDS
   step "release: build" - build release skein_sim
   say "first seed $seed"
   local options
-  for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --outage --catalog; do
+  for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --tenants --outage --catalog; do
     # shellcheck disable=SC2086
     step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 7) / 8))" --seed "$seed" $options
   done
@@ -406,6 +412,7 @@ case $mode in
     MARKS=long step "long integration tests" "$results/long.xml" \
       run_pytest release "$results/long.xml" tests/integration -n "$jobs" -o timeout=1800
     test_conformance_at_edge
+    test_conformance_as_tenant
     test_dashboard
     test_cluster release
     test_hostile release 1

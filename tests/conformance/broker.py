@@ -3,6 +3,7 @@
 $SKEINMQD names the program. With $CONFORMANCE_ADDR=host:port an already running broker of any make is tested instead; tests that
 need settings of their own then fail, unless they are deselected with `-m "not settings"`. $CONFORMANCE_SHARDS sets the shards (2).
 With $CONFORMANCE_EDGE=1 clients connect to a node of a cluster that owns none of their client ids (edge.py).
+With $CONFORMANCE_TENANT=1 they belong to a tenant, beside a second one (neighbour.py).
 """
 
 import functools
@@ -22,6 +23,7 @@ class Broker(Process):
 
     report = None
     owner = None  # of the client ids, if that is another node
+    neighbour = None  # the address of the second tenant's listener
 
     @classmethod
     def start(cls, **settings):
@@ -34,6 +36,11 @@ class Broker(Process):
             return cls((host, int(port)))
         shards = int(os.environ.get("CONFORMANCE_SHARDS", "2"))
         start = functools.partial(super().start, shards=shards, settings={key.replace("__", "."): value for key, value in settings.items()})
+        if os.environ.get("CONFORMANCE_TENANT"):
+            ports = {"one": free_port(), "two": free_port()}
+            started = start(arguments=[f"--listen=tcp://127.0.0.1:{port}?tenant={name}" for name, port in ports.items()])
+            started.address, started.neighbour = (("127.0.0.1", port) for port in ports.values())
+            return started
         if not os.environ.get("CONFORMANCE_EDGE"):
             return start()
         import edge
@@ -45,6 +52,8 @@ class Broker(Process):
         if os.environ.get("CONFORMANCE_ADDR"):
             raise BrokerError("an external broker cannot be given settings")
         port = free_port()
+        if listener and os.environ.get("CONFORMANCE_TENANT"):
+            listener += "&tenant=one"
         url = f"tcp://127.0.0.1:{port}?{listener}".rstrip("?")
         started = super().start(shards=2, arguments=["--config", str(file), "--listen", url])
         started.address = (started.host, port)

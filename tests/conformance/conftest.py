@@ -14,9 +14,12 @@ pytest.register_assert_rewrite("mqtt_client")
 
 from broker import Broker  # noqa: E402  (the path above is needed first)
 from mqtt_client import Client  # noqa: E402
+from neighbour import Neighbour  # noqa: E402
 from statements import SPECS  # noqa: E402
 
 _numbers = itertools.count(1)
+# These tests use topics that begin with $, or that leave no room for a prefix. tests/integration/test_tenants.py has what a tenant gets.
+NOT_FOR_TENANTS = ("dollar_topics", "one_character_is_enough[$", "topics_of_65535_bytes", "a_refused_publish_has_an_error_code")
 
 
 def pytest_configure(config):
@@ -28,6 +31,8 @@ def pytest_collection_modifyitems(items):
     """Writes what a test proves into the result file, where report.py reads it."""
     for item in items:
         level = item.callspec.params.get("version") if hasattr(item, "callspec") else None
+        if os.environ.get("CONFORMANCE_TENANT") and any(part in item.name for part in NOT_FOR_TENANTS):
+            item.add_marker(pytest.mark.skip("a tenant has no such topics"))
         if {"broker_with", "broker_from_file"} & set(getattr(item, "fixturenames", ())):
             item.add_marker("settings")
         for mark in item.iter_markers("statement"):
@@ -82,7 +87,16 @@ def name():
 
 
 @pytest.fixture
-def dial(broker):
+def neighbour(broker):
+    """None unless the suite runs as a tenant."""
+    made = broker.neighbour and Neighbour(broker.neighbour)
+    yield made
+    if made:
+        made.check()
+
+
+@pytest.fixture
+def dial(broker, neighbour):
     """Opens a connection without sending CONNECT: dial(5). It is closed with the test."""
     made = []
 
@@ -96,10 +110,14 @@ def dial(broker):
 
 
 @pytest.fixture
-def join(dial):
+def join(dial, neighbour):
     """Opens a connection that is accepted: join(5, "id", keep_alive=1). Further fields as for mqtt_wire.connect()."""
 
     def make(version, client_id="", to=None, **fields):
-        return dial(version, to).handshake(client_id or f"c{os.getpid()}x{next(_numbers)}", **fields)
+        client_id = client_id or f"c{os.getpid()}x{next(_numbers)}"
+        client = dial(version, to).handshake(client_id, **fields)
+        if neighbour and not to:
+            neighbour.mirror(client, client_id)
+        return client
 
     return make

@@ -56,6 +56,8 @@ const char* NameOf(Mutation mutation) {
       return "receipts in memory";
     case Mutation::kRepeatsCommands:
       return "repeats commands";
+    case Mutation::kForgetsTenant:
+      return "forgets the tenant";
     case Mutation::kIgnoresMarkers:
       return "ignores markers";
     case Mutation::kAnyShardFirst:
@@ -125,6 +127,7 @@ bool World::MutateClaims(ShardId from, ShardId to, Mail* mail) {
 
 // False: the mail is lost.
 bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
+  if (options_.mutation == Mutation::kForgetsTenant) Tenancy::ForgetTenant(mail);
   auto* const forward = std::get_if<shard::ForwardedPublish>(mail);
   switch (options_.mutation) {
     case Mutation::kLosesForwards:

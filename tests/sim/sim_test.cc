@@ -45,6 +45,16 @@ TEST(SimTest, EachCommandHasOneOutcome) {
   EXPECT_EQ(outcomes.size(), kReceiptOutcomeNames.size());
 }
 
+TEST(SimTest, NothingCrossesBetweenTenants) {
+  std::set<std::string> seen;
+  for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 16); ++seed) {
+    World world({.seed = seed, .calm = 12, .tenants = true});
+    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--tenants --calm 12 --seed " << seed;
+    seen.insert(world.tenancy().seen().begin(), world.tenancy().seen().end());
+  }
+  EXPECT_EQ(seen, (std::set<std::string>{"alias", "repeated", "retained", "shared", "will"}));
+}
+
 // While a copy's note waited for the disk, its owner read one snapshot after the other.
 TEST(SimTest, NoSnapshotIsReadThatCannotBeSent) {
   EXPECT_EQ(World({.seed = 401'518, .calm = 6}).Run(), std::vector<std::string>{});

@@ -31,6 +31,7 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
   if (options.mutation == Mutation::kGhostRoutes) options.faults = false;
   options.receipts |= options.mutation == Mutation::kReceiptsInMemory ||
                       options.mutation == Mutation::kRepeatsCommands;
+  options.tenants |= options.mutation == Mutation::kForgetsTenant;
   if (OrderBugOf(options.mutation) == shard::OrderBug::kNone) return options;
   options.route_stream = true;
   options.faults = false;
@@ -38,7 +39,8 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
 }
 
 bool HasBacklog(const WorldOptions& world) {
-  return world.seed % 17 < 4 && world.mutation == Mutation::kNone && !world.receipts;
+  return world.seed % 17 < 4 && world.mutation == Mutation::kNone && !world.receipts &&
+         !world.tenants;
 }
 
 bool HasWorkQueue(const WorldOptions& world) {
@@ -58,6 +60,7 @@ Machines::Options Options(const WorldOptions& world) {
   shard::NodeOptions options;
   options.presence = world.presence;
   if (world.receipts) Commands::Configure(&options);
+  if (world.tenants) Tenancy::Configure(&options);
   options.route_stream = world.route_stream;
   options.payloads = world.payloads;
   options.order_bug = OrderBugOf(world.mutation);
@@ -115,6 +118,7 @@ World::World(const WorldOptions& options)
     node_->Settle();
   };
   if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, &books_, options_.seed);
+  if (options_.tenants) tenancy_ = std::make_unique<Tenancy>(&machines_, &books_, options_.seed);
   if (HasBacklog(options_)) {
     backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
                                          /*session_expiry_s=*/UINT32_MAX, pass);
@@ -213,6 +217,7 @@ void World::Step() {
     if (OneIn(4)) requests_->Ask(dice, dice >> 16, dice >> 32);
   }
   if (commands_ != nullptr) commands_->Step();
+  if (tenancy_ != nullptr) tenancy_->Step();
   Traffic();
   if (OneIn(2)) machines_.TickMembership();
   for (NodeNumber node = 0; node < nodes(); ++node) {
@@ -435,6 +440,7 @@ void World::Settle() {
     Rest(50);
     quiet = faults == faults_ && machines_.IsWhole(nodes()) ? quiet + 50 : 0;
   }
+  if (tenancy_ != nullptr) tenancy_->Finish();
   if (backlog_ != nullptr) backlog_->Collect(0);
   if (work_queue_ != nullptr) work_queue_->Finish(HasOrderedJobs(options_));
   last_fault_ = books_.Next();

@@ -19,6 +19,7 @@
 #include "tests/sim/commands.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/requests.h"
+#include "tests/sim/tenancy.h"
 #include "tests/sim/work_queue.h"
 
 namespace skein::sim {
@@ -50,6 +51,7 @@ enum class Mutation : uint8_t {
   kRetainedOnOneDisk,   // a retained message is acknowledged before other nodes have stored it
   kReceiptsInMemory,    // a receipt is not stored with the end of its message
   kRepeatsCommands,     // a command that is forwarded again is not recognized
+  kForgetsTenant,       // a relayed login arrives without its tenant
   // These two run with a route stream and without faults.
   kIgnoresMarkers,  // mail does not wait for the routes before it
   kAnyShardFirst,   // a publish for another shard leaves before the routes of its turn
@@ -66,6 +68,7 @@ struct WorldOptions {
   uint64_t calm = 25;     // steps from one attempt at a fault to the next, on average
   bool presence = false;  // its events are published, and judged
   bool receipts = false;  // Commands are sent, and judged
+  bool tenants = false;   // Tenancy runs beside the other clients
   // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
   // routes are mail, and each pair of shards has its own pace.
   bool route_stream = false;
@@ -82,6 +85,7 @@ class World {
   std::vector<std::string> Run();
   const Books& books() const { return books_; }
   const Commands& commands() const { return *commands_; }
+  const Tenancy& tenancy() const { return *tenancy_; }
   int faults() const { return faults_; }
   shard::NodeNumber nodes() const { return node_->nodes(); }
   const shard::StreamedLinks& streamed() const { return node_->streamed(); }
@@ -122,6 +126,7 @@ class World {
   std::unique_ptr<Backlog> backlog_;       // the same
   std::unique_ptr<WorkQueue> work_queue_;  // the same
   std::unique_ptr<Commands> commands_;     // the same
+  std::unique_ptr<Tenancy> tenancy_;       // the same
   std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
   Event last_fault_ = 0;
   int faults_ = 0;
