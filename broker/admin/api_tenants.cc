@@ -44,11 +44,12 @@ Json WithAllNodes(UserApi& api, const Request& request, std::vector<TenantRow> r
   AddRefusals(&others);
   const auto name_of = [](const TenantRow& row) -> const std::string& { return row.spec.name; };
   for (const Json& other : RowsOf(&others, "tenants")) {
-    for (TenantRow& row : std::ranges::equal_range(rows, StringOf(other, "name"), {}, name_of)) {
-      for (size_t i = 0; i < row.figures.size(); ++i) {
-        if (i != tenants::kRetainedBytes)
-          row.figures[i] += CountOf(other, tenants::kFigures[i].name);
-      }
+    const std::string name = StringOf(other, "name");
+    const auto row = std::ranges::lower_bound(rows, name, {}, name_of);
+    if (row == rows.end() || row->spec.name != name) continue;
+    for (size_t i = 0; i < row->figures.size(); ++i) {
+      if (i != tenants::kRetainedBytes)
+        row->figures[i] += CountOf(other, tenants::kFigures[i].name);
     }
   }
   Json json = {{"tenants", Json::array()}, {"silent_nodes", others.silent}};
