@@ -3,6 +3,7 @@
 #include <set>
 #include <string>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
 #include "broker/connectors/io/workers.h"
@@ -57,6 +58,39 @@ Remarks RemarksOnFiles(const config::Config& config) {
   for (const std::string& file : all)
     ReviewAuthorities(file, of_clients.contains(file), &remarks);
   return remarks;
+}
+
+bool LeavesClientIdOpen(const config::Authenticator& authenticator) {
+  return !authenticator.client_id_must_match && !authenticator.key_is_client_id &&
+         authenticator.client_id_claim.empty();
+}
+
+void WarnOfRules(const config::Config& config, const std::string& file,
+                 const auth::AccessRules& rules, std::vector<std::string>* warnings) {
+  const auth::AccessRules::Summary& summary = rules.summary();
+  if (!summary.trusts_client_id.empty() && !config.user_name_is_client_id &&
+      absl::c_any_of(config.authentication, LeavesClientIdOpen)) {
+    warnings->push_back(summary.trusts_client_id +
+                        ": %c allows by the client id, and a user can connect with another "
+                        "device's; use %u, or set security.user_name_is_client_id: true");
+  }
+  const bool admits_anonymous = absl::c_any_of(config.listeners, [&](const config::Listener& each) {
+    const std::string& own = each.authorization_file;
+    return each.allow_anonymous && (own.empty() ? config.authorization_file : own) == file;
+  });
+  if (!summary.anonymous_topic.empty() && (!admits_anonymous || file.ends_with("vmq.acl"))) {
+    warnings->push_back(
+        absl::StrCat(summary.anonymous_topic,
+                     ": 'topic' lines before the first 'user' are for anonymous clients only",
+                     admits_anonymous ? "" : ", and no listener with these rules admits any",
+                     "; for a file of VerneMQ, set authorization.acl_format: vernemq"));
+  }
+  const bool has_events = config.presence_events || !config.receipts.empty();
+  if (has_events && rules.default_allow() && !summary.names_events) {
+    warnings->push_back(file +
+                        ": 'default: allow' does not reach $events; add a rule for the clients "
+                        "that read presence events or receipts");
+  }
 }
 
 }  // namespace skein::security

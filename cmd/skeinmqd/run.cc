@@ -33,6 +33,7 @@
 #include "cluster/upgrade/old_bans.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/admin_door.h"
+#include "cmd/skeinmqd/broker_options.h"
 #include "cmd/skeinmqd/flags.h"
 #include "cmd/skeinmqd/reload.h"
 #include "cmd/skeinmqd/stores.h"
@@ -60,70 +61,6 @@ sigset_t BlockSignals() {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
   return signals;
-}
-
-shard::ListenerInfo InfoOf(const config::Listener& listener) {
-  shard::ListenerInfo info;
-  info.name = listener.name;
-  info.allow_anonymous = listener.allow_anonymous;
-  info.max_connections = listener.max_connections;
-  info.mounts_response_topic = listener.mount_response_topic;
-  info.max_handshakes = listener.max_handshakes;
-  info.publish_rate = listener.publish_rate;
-  info.publish_bytes = listener.publish_bytes;
-  info.publish_patience_ms = TimeMs{listener.publish_patience} * 1'000;
-  info.total_publish_rate = listener.total_publish_rate;
-  info.total_publish_bytes = listener.total_publish_bytes;
-  if (info.total_publish_rate > 0 || info.total_publish_bytes > 0)
-    info.total = std::make_shared<shard::SharedRates>();
-  return info;
-}
-
-// Without a disk queues and retained messages are in the memory that clients may use, too, and are
-// not to fill it.
-void FitToMemory(bool on_disk, Limits* limits) {
-  if (limits->max_client_memory == 0) limits->max_client_memory = process::MemoryLimit() / 2;
-  if (on_disk) return;
-  const uint64_t part = limits->max_client_memory / 4;
-  limits->max_total_queued_bytes = std::min(limits->max_total_queued_bytes, part);
-  limits->max_connector_queued_bytes = std::min(limits->max_connector_queued_bytes, part / 2);
-  limits->max_retained_bytes = std::min(limits->max_retained_bytes, part);
-}
-
-shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::Security* security) {
-  shard::BrokerOptions options;
-  const unsigned cores = process::CpuLimit();
-  options.shards = static_cast<ShardId>(config.shards != 0 ? config.shards : cores);
-  options.limits = config.limits;
-  FitToMemory(!config.data_dir.empty(), &options.limits);
-  options.has_users = !config.authentication.empty() || security->users()->tenants().used();
-  options.queue_rules =
-      skein::connectors::WithConnectorRules(config.queue_rules, config.connectors);
-  options.origin_filters = connectors::OriginFilters(config.connectors);
-  options.checks = config::ChecksOf(config);
-  options.node_name = config.node_id;
-  options.client_events = config.sys_client_events;
-  options.presence = config.presence_events;
-  options.queues = config.queues;
-  options.queue_prefix = config.queue_prefix;
-  for (const skein::config::ReceiptRule& rule : config.receipts)
-    options.receipt_filters.insert(options.receipt_filters.end(), rule.topics.begin(),
-                                   rule.topics.end());
-  options.shares.usual = config.share_strategy;
-  options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
-  for (const config::StampRule& rule : config.stamps)
-    options.stamps.Add(rule.topics, rule.with);
-  for (const config::TopicLimit& limit : config.topic_limits)
-    options.topic_limits.push_back({limit.filter, limit.publish_rate, limit.publish_bytes});
-  for (size_t i = 0; i < config.listeners.size(); ++i) {
-    const config::Listener& listener = config.listeners[i];
-    shard::BrokerListener made;
-    made.endpoint = {listener.address.host, listener.address.port};
-    made.info = InfoOf(listener);
-    made.make_transport = security->TransportOf(i);
-    options.listeners.push_back(std::move(made));
-  }
-  return options;
 }
 
 cluster::VersionKeeper::Options VersionOptions(const config::Config& config, Stores* stores,
