@@ -84,7 +84,7 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
 std::optional<Decision> ReadAnswer(const nlohmann::json& answer, const std::string& user);
 
 // The fields of an answer that go into its Grant, other than expire_at.
-inline constexpr std::string_view kGrantFields[] = {"is_superuser", "client_id", "acl"};
+inline constexpr std::string_view kGrantFields[] = {"is_superuser", "client_id", "acl", "tenant"};
 // Of these fields and `more`. The order of the rules does not count: it can change by itself.
 Fingerprint FingerprintOf(const nlohmann::json& answer, std::string more = {});
 

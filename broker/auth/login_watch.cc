@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/tenants/names.h"
+
 namespace skein::auth {
 
 // Its destructor takes the watch's lock, so no owner may let go of it under that lock.
@@ -51,9 +53,12 @@ std::shared_ptr<const WatchedLogin> LoginWatch::Add(Login login, TimeMs asked_at
 size_t LoginWatch::Hurry(std::string_view user_name) {
   MutexLock lock(mutex_);
   hurried_at_ = clock_();
+  // A login has its name without the tenant, so namesakes in other tenants are rechecked too.
+  const std::string_view own = tenants::OwnUserName(tenants::TenantOfUser(user_name), user_name);
   std::vector<Entry*> found;
   for (const auto& [due, entry] : schedule_) {
-    if (!entry->revoked && (user_name.empty() || entry->login.user_name == user_name))
+    const std::string& name = entry->login.user_name;
+    if (!entry->revoked && (user_name.empty() || name == user_name || name == own))
       found.push_back(entry);
   }
   for (Entry* const entry : found) {

@@ -134,7 +134,7 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
     return false;
   }
   if (!connect.will.has_value()) return true;
-  if (connection.v5() && wills_.FailsCheck(connect, {grant.client_id, grant.user_name})) {
+  if (connection.v5() && wills_.FailsCheck(connection, connect, grant)) {
     RefuseConnect(connection, ReasonCode::kPayloadFormatInvalid, "the will fails a check",
                   grant.client_id, grant.user_name);
     return false;

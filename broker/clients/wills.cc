@@ -151,8 +151,11 @@ bool Wills::IsRefusedByCheck(const rules::Input& will) {
   return env_.checks.Judge(will, &env_.steps).refused && publish::RunChecks(env_, will).refused;
 }
 
-bool Wills::FailsCheck(const mqtt::Connect& connect, const mqtt::Origin& client) {
-  return env_.checks.any() && IsRefusedByCheck({WillOf(connect, env_.now)->ToInit(), client});
+bool Wills::FailsCheck(const Connection& connection, const mqtt::Connect& connect,
+                       const auth::Grant& grant) {
+  if (!env_.checks.any()) return false;
+  const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
+  return IsRefusedByCheck({will->ToInit(), {grant.client_id, grant.user_name}});
 }
 
 void Wills::RetainLate(const Due& due) {

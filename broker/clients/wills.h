@@ -78,7 +78,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   // A late will is retained as of Due::since; that needs no subscribers, and may be repeated.
   void RetainLate(const Due& due);
   // True if a check refuses the will of this CONNECT. Every will is also checked when it is due.
-  bool FailsCheck(const mqtt::Connect& connect, const mqtt::Origin& client);
+  bool FailsCheck(const Connection& connection, const mqtt::Connect& connect,
+                  const auth::Grant& grant);
   // See PersistedWills; the same for a claim.
   void Persist(const session::Session& session) {
     persisted_.Persist(session);

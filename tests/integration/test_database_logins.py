@@ -78,6 +78,29 @@ def test_the_tables_of_emqx(server, tmp_path):
             assert (node.knock(user), node.knock(user, "wrong")) == (0, BAD_PASSWORD)
 
 
+def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_path):
+    db = Devices(server, "ann", "bob", "nobody")
+    db.ask("UPDATE devices SET extra = 'acme' WHERE name <> 'nobody'")
+    check = {"name": "reading", "topics": ["tenants/acme/fleet/+/t"], "require": "number('t') > 0"}
+    rule = {"name": "echo", "type": "republish", "from": ["tenants/+/fleet/+/t"], "publish_to": ["tenants/#"],
+            "select": "SELECT topic || '/echo' AS topic FROM messages"}
+    with LoginNode(tmp_path, db.fields(query=QUERY.replace("salt", "salt, extra AS tenant")), checks=[check], connectors=[rule]) as node:
+        assert node.knock("ann") == NOT_AUTHORIZED
+        ctl(node.running, "tenants", "set", "acme")
+        assert node.knock("nobody") == BAD_PASSWORD
+        with contextlib.closing(Client(node.address, 5)) as bob:
+            bob.send(wire.connect(5, "", user="bob", password=b"secret", will=wire.will("fleet/bob/t", b"{}", 1, False)))
+            bob.expect(wire.CONNACK, reason=0x99)
+        ann = node.join("ann")
+        ann.subscribe("fleet/ann/t/echo")
+        ann.publish("fleet/ann/t", b"{}", qos=1, ok=[0x99])
+        wait_until(lambda: ann.publish("fleet/ann/t", b'{"t":1}', qos=1).reason == 0, DEADLINE, "the rule has subscribed")
+        ann.take(topic="fleet/ann/t/echo")
+        db.ask("UPDATE devices SET extra = 'other'")
+        assert node.ask("recheck", username="acme:ann")["connections"] >= 1
+        expect_revoked(ann)
+
+
 def test_the_table_of_vernemq(server, tmp_path):
     db = Schema(server)
     db.ask("""
