@@ -243,16 +243,11 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
 }
 
 bool Forwarder::HoldForFailover(PublicationId number, std::string_view group) {
-  const NodeRoutes::View routes = env_.Routes();
-  const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
-  if (route == nullptr || number == kNoPublication || env_.ports.placement == nullptr) return false;
-  for (const routing::RouteTable::Share& share : route->shares) {
-    if (Answers(share.destination)) continue;
-    const PartitionId partition = ClusterMap::PartitionOf(share.destination);
-    hold_.Add(&tracker_.Hold(number), {partition, std::string(group)});
-    return true;
-  }
-  return false;
+  if (number == kNoPublication || env_.ports.placement == nullptr) return false;
+  const std::optional<PartitionId> partition =
+      picker_.FindUnserved(env_.Routes()->FindShared(group));
+  if (partition) hold_.Add(&tracker_.Hold(number), {*partition, std::string(group)});
+  return partition.has_value();
 }
 
 std::optional<ShardAddress> Forwarder::NextOf(std::string_view group,

@@ -70,6 +70,8 @@ TEST(SimTest, AJobThatIsPassedOnDuringAHandoverIsNotLost) {
 TEST(SimTest, AFailoverGivesNoQos2JobToASecondMember) {
   for (const uint64_t seed : {64'000'025U, 64'000'051U})
     EXPECT_EQ(World({.seed = seed}).Run(), std::vector<std::string>{}) << seed;
+  // The node is back, and still loads the member's partition.
+  EXPECT_EQ(World({.seed = 66'002'115, .receipts = true}).Run(), std::vector<std::string>{});
 }
 
 TEST(SimTest, WithoutFaultsNothingIsRefused) {
