@@ -3,7 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/publish/origins.h"
+
 namespace skein::shard::clients {
+namespace {
+
+// A will that is older than the check of its topic does not name its client yet.
+mqtt::MessagePtr WillForChecks(const Env& env, mqtt::MessagePtr will, const mqtt::Origin& client) {
+  if (!env.checks.Covers(will->topic())) return will;
+  return publish::WithOrigin(env, std::move(will), client.client_id, client.user_name);
+}
+
+}  // namespace
 
 using session::PartitionId;
 
@@ -224,6 +235,7 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
     EndPersisted(partition, &entry);
   }
   if (!entry.will) return done();
+  entry.will = WillForChecks(env_, entry.will, {place->first, entry.user_name});
   late |= env_.now - entry.ended_at >= kClaimPatienceMs;
   if (entry.will->retain()) {
     persisted_.MarkDue({partition, entry.id, place->first, {}, 0, entry.will}, entry.edge.node(),
@@ -241,8 +253,9 @@ void ClientRegistry::EndFound(PartitionId partition) {
   for (const PersistedWills::Found& found : persisted_.TakeDue(partition))
     EndFound(found);
   for (const PersistedWills::Found& found : persisted_.ListUnretained(partition)) {
+    const auto will = WillForChecks(env_, found.will, {found.client_id, found.user_name});
     if (wills_.IsAllowed(found.client_id, found.user_name, *found.will))
-      wills_.RetainLate({{}, found.will, 0, found.ended_by});
+      wills_.RetainLate({{}, will, 0, found.ended_by});
   }
   waits_ |= persisted_.any_found();
 }
@@ -268,13 +281,14 @@ void ClientRegistry::EndFound(const PersistedWills::Found& found) {
   if (!ended) lost_.try_emplace(found.edge, Lost{env_.now, env_.options.partitions});
   entry.ended_at = found.ended_by;
   entry.persisted = found.key.number;
+  const auto will = WillForChecks(env_, found.will, {found.client_id, found.user_name});
   if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will)) {
     EndPersisted(partition, &entry);
   } else if (persisted_.IsSuperseded(found)) {
-    wills_.RetainLate({{}, found.will, 0, found.ended_by});
+    wills_.RetainLate({{}, will, 0, found.ended_by});
     EndPersisted(partition, &entry);
   } else {
-    entry.will = found.will;
+    entry.will = will;
   }
   End(partition, place, /*late=*/true);
 }

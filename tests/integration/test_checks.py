@@ -1,5 +1,6 @@
 """Checks (docs/rules.md): on each way into the broker, a message that fails reaches nobody."""
 
+import concurrent.futures
 import contextlib
 import re
 
@@ -8,10 +9,12 @@ import pytest
 import yaml
 from admin_document import api
 from connectors import DOCS, Site, write_config
+from deployment import Deployment
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
 from support.broker import wait_until
 from support.metrics import value
+from test_crash_wills import expect_states
 from test_rules import TOPIC, listener, reasons, rule
 
 pytestmark = pytest.mark.asan
@@ -77,6 +80,25 @@ def test_a_will_that_was_stored_before_the_check(tmp_path):
         site.start()
         wait_until(lambda: failures(site.running) == 1, DEADLINE, "the will is due")
         assert api(site.running, "/api/v1/retained", filter="#")["messages"] == []
+
+
+def test_a_will_that_is_older_than_a_check_is_checked_with_its_client_id(tmp_path):
+    good, bad = ({f"{kind}{number}" for number in range(9)} for kind in ("good", "bad"))
+    with Deployment(tmp_path, "fixed") as site:
+        site.arguments = ["--config", write_config(tmp_path, [])]
+        site.start().wait_whole()
+        devices = [site.connect(name, will=wire.will(f"state/{name}", name.encode() if name in good else b"?", 1, True))
+                   for name in sorted(bad | good)]
+        for device in devices:
+            device.publish("z", b"end", 1, retain=True)
+        write_config(tmp_path, [], checks=[{"name": "own", "topics": ["state/+"], "require": "text() = client_id"}])
+        api(site.nodes["c"], "/api/v1/config/reload", "POST")
+        site.kill("a", "b")
+        # The will of a client that is back before its owner is only retained, not published.
+        with concurrent.futures.ThreadPoolExecutor(len(devices)) as pool:
+            devices += pool.map(lambda name: site.connect(name, "c"), [*bad, *sorted(good)[:4]])
+        site.start("a", "b").wait_whole()
+        expect_states(site, {name: name.encode() for name in good})
 
 
 def test_bridges_and_rules_keep_what_fails_as_dead_letters(tmp_path):
