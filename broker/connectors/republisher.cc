@@ -4,6 +4,13 @@
 
 namespace skein::connectors {
 
+void SentRows::Add(const Delivery& row) {
+  if (!IsOfMessage(row)) rows_.reset();
+  sequence_ = row.sequence;
+  received_at_ = row.message->received_at();
+  rows_.set(row.row);
+}
+
 bool Republisher::Run(TimeMs now, bool sending) {
   if (!sending || local_.dead().output().size() >= Client::kFullOutput) return false;
   local_.dead().Tick(now);
@@ -13,6 +20,7 @@ bool Republisher::Run(TimeMs now, bool sending) {
 }
 
 void Republisher::Publish(const Delivery& row) {
+  if (sent_.Has(row)) return selection_.Finish(row);
   if (const auto objection = local_.Objection(*row.message))
     return selection_.Finish(row, *objection);
   if (row.packet_id == 0) ++open_qos0_;
@@ -21,6 +29,7 @@ void Republisher::Publish(const Delivery& row) {
     if (mqtt::IsError(reason))
       return selection_.Finish(row,
                                "PUBLISH is refused: " + std::string(mqtt::ReasonCodeName(reason)));
+    if (row.message->qos() != Qos::kAtMostOnce) sent_.Add(row);
     local_.tally().Add(Outcome::kSent);
     selection_.Finish(row);
   });

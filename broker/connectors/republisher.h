@@ -4,6 +4,7 @@
 // ends the connection, and the next worker gets the messages again. Thread: the connector's.
 #pragma once
 
+#include <bitset>
 #include <vector>
 
 #include "broker/connectors/selection.h"
@@ -11,10 +12,27 @@
 
 namespace skein::connectors {
 
+// The rows of the latest message that the broker has acknowledged. It outlives a worker: if each
+// began with the first row, a message with more rows than a queue has room for would never end.
+class SentRows {
+ public:
+  void Add(const Delivery& row);
+  bool Has(const Delivery& row) const { return row.dup && IsOfMessage(row) && rows_[row.row]; }
+
+ private:
+  bool IsOfMessage(const Delivery& row) const {
+    return row.sequence == sequence_ && row.message->received_at() == received_at_;
+  }
+
+  uint64_t sequence_ = 0;
+  TimeMs received_at_ = 0;
+  std::bitset<rules::kMaxRows + 1> rows_;
+};
+
 class Republisher final : public Worker {
  public:
-  Republisher(const Spec& spec, LocalSessions* local)
-      : spec_(spec), local_(*local), selection_(spec, local) {}
+  Republisher(const Spec& spec, LocalSessions* local, SentRows* sent)
+      : spec_(spec), local_(*local), sent_(*sent), selection_(spec, local) {}
 
   std::vector<mqtt::SubscribeEntry> Subscriptions() const override {
     return SubscriptionsOf(spec_);
@@ -30,6 +48,7 @@ class Republisher final : public Worker {
 
   const Spec& spec_;
   LocalSessions& local_;
+  SentRows& sent_;
   Selection selection_;
   uint64_t open_qos0_ = 0;  // unacknowledged rows of messages that are not in the queue
 };

@@ -132,6 +132,20 @@ def test_a_rule_waits_for_a_queue_that_refuses(tmp_path):
         site.wait(dead=0)
 
 
+@pytest.mark.parametrize("batches", [[list(range(9))], [[number] for number in range(9)]], ids=["rows", "messages"])
+def test_a_refusal_repeats_nothing_that_the_queue_has_taken(tmp_path, batches):
+    site = Site(tmp_path, rule(SPLIT), queues=[{"name": "q", "from": "out/+", "max_messages": 3, "when_full": "refuse"}])
+    site.arguments["shards"] = 1  # another shard would take the whole burst
+    with site:
+        site.control("connectors", "pause", "r")
+        for batch in batches:
+            site.guest().publish("in/1", json.dumps(batch).encode(), 1)
+        api(site.running, "/api/v1/connectors/r/resume", "POST")
+        site.wait(last_error=lambda why: why and "uota" in why)
+        worker = listener(site, "$queue/q")
+        assert [int(worker.take().payload) for _ in range(9)] == list(range(9))
+
+
 def test_trials_explain_and_trace(tmp_path):
     with Site(tmp_path, ALARMS) as site, concurrent.futures.ThreadPoolExecutor() as pool:
         good, bad = re.findall(r"\$ skeinmqctl (.*)\n((?:    [^$].*\n)+)", (DOCS / "rules.md").read_text())

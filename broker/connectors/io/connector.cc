@@ -48,7 +48,7 @@ class Connector::Life {
  public:
   Life(Connector* owner, net::Fd queue, net::Fd dead)
       : local(owner->spec_, owner->host_.limits(), &owner->tally_),
-        worker(MakeWorker(owner->spec_, &local, owner->loop_.get())),
+        worker(MakeWorker(owner->spec_, &local, owner->loop_.get(), &owner->sent_rows_)),
         owner_(*owner),
         queue_(owner->loop_.get(), std::move(queue)),
         dead_(owner->loop_.get(), std::move(dead)) {}
@@ -64,7 +64,11 @@ class Connector::Life {
   bool Turn(TimeMs now, bool stopping) {
     bool more = dead_.Read(&local.dead(), now);
     more |= queue_.Read(&local.queue(), now);
-    if (!local.failure().ok()) return false;
+    if (!local.failure().ok()) {
+      // What the broker took before it refused a message must not come again.
+      if (local.queue().connected()) queue_.Write(&local.queue());
+      return false;
+    }
     begun_ |= local.settled();
     if (local.queue().output().size() + local.dead().output().size() >= Client::kFullOutput)
       Write();

@@ -15,6 +15,7 @@
 #include "broker/base/mutex.h"
 #include "broker/connectors/control.h"
 #include "broker/connectors/local_sessions.h"
+#include "broker/connectors/republisher.h"
 #include "broker/net/event_loop.h"
 
 namespace skein::connectors {
@@ -79,6 +80,7 @@ class Connector {
   const std::unique_ptr<net::EventLoop> loop_;
   std::shared_ptr<void> hold_;
   Tally tally_ = {};
+  SentRows sent_rows_;
   State logged_ = State::kElsewhere;
   TimeMs log_at_ = 0;
   TimeMs warn_at_ = 0;

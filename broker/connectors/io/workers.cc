@@ -122,9 +122,10 @@ std::vector<std::string> SpecWarnings(const Spec& spec) {
   return {};
 }
 
-std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop) {
+std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop,
+                                   SentRows* sent_rows) {
   const auto wake = [loop] { loop->Wake(); };
-  if (spec.type == Type::kRepublish) return std::make_unique<Republisher>(spec, local);
+  if (spec.type == Type::kRepublish) return std::make_unique<Republisher>(spec, local, sent_rows);
   if (spec.type == Type::kMqtt)
     return std::make_unique<Bridge>(spec, local, std::make_unique<TcpLink>(spec, loop));
   if (spec.type == Type::kKafkaConsumer)

@@ -12,14 +12,17 @@
 
 namespace skein::connectors {
 
+class SentRows;
+
 // Of a spec whose fields are each valid, with its secrets in it: what does not fit together, or
 // cannot be read. The error begins with the field.
 absl::Status CheckSpec(const Spec& spec);
 // What is allowed, but hardly works as it was meant. No text has a secret in it.
 std::vector<std::string> SpecWarnings(const Spec& spec);
 
-// Needs a spec that has passed. All three outlive the worker.
-std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop);
+// Needs a spec that has passed. All arguments outlive the worker.
+std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop,
+                                   SentRows* sent_rows);
 
 // Of `timeout` in a trial, at most: an operator waits for it.
 inline constexpr uint32_t kTrialMs = 2'000;
