@@ -9,7 +9,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
@@ -27,7 +26,6 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr size_t kParsedBytesPerStep = 8;
-constexpr unsigned kJsonSubtype = 'J';  // json_object() embeds such a text without quoting it
 
 constexpr const char* kSchema =
     "CREATE TABLE messages (id, time, time_ms, n, topic, retain, client_id, username, "
@@ -195,21 +193,6 @@ void PropertyFunction(sqlite3_context* call, int /*count*/, sqlite3_value** argu
   }
 }
 
-// SQLite's own functions for dates read the clock if a device sends the text 'now'.
-void TimeTextFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
-  const int type = sqlite3_value_type(arguments[0]);
-  if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
-    SetText(call, TimeText(sqlite3_value_int64(arguments[0])));
-}
-
-void UnixMsFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
-  const std::string_view text = TextOf(arguments[0]);
-  absl::Time time;
-  if (text.find("infinite") == std::string_view::npos &&
-      absl::ParseTime(absl::RFC3339_full, AsAbsl(text), &time, nullptr))
-    sqlite3_result_int64(call, absl::ToUnixMillis(time));
-}
-
 // SQLite 3.40 rounds 27.95 up, and 3.46 down.
 void RoundFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
   if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
@@ -240,13 +223,12 @@ struct OwnFunction {
   void (*call)(sqlite3_context*, int, sqlite3_value**);
 };
 constexpr OwnFunction kOwnFunctions[] = {
-    {"number", 0, NumberFunction},      {"number", 1, NumberFunction},
-    {"number", 2, NumberFunction},      {"text", 0, TextFunction},
-    {"text", 1, TextFunction},          {"text", 2, TextFunction},
-    {"level", 1, LevelFunction},        {"property", 1, PropertyFunction},
-    {"time_text", 1, TimeTextFunction}, {"unix_ms", 1, UnixMsFunction},
-    {"round", 2, RoundFunction},        {"glob", 2, MatchFunction<true>},
-    {"like", 2, MatchFunction<false>},  {"like", 3, MatchFunction<false>}};
+    {"number", 0, NumberFunction},     {"number", 1, NumberFunction},
+    {"number", 2, NumberFunction},     {"text", 0, TextFunction},
+    {"text", 1, TextFunction},         {"text", 2, TextFunction},
+    {"level", 1, LevelFunction},       {"property", 1, PropertyFunction},
+    {"round", 2, RoundFunction},       {"glob", 2, MatchFunction<true>},
+    {"like", 2, MatchFunction<false>}, {"like", 3, MatchFunction<false>}};
 
 // --- a virtual table with one row ---
 

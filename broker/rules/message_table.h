@@ -17,6 +17,8 @@ struct sqlite3_context;
 
 namespace skein::rules {
 
+inline constexpr unsigned kJsonSubtype = 'J';  // json_object() embeds such a text unquoted
+
 class MessageTable {
  public:
   explicit MessageTable(size_t max_payload_bytes) : max_payload_bytes_(max_payload_bytes) {}

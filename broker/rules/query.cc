@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/absl_view.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/status.h"
 #include "broker/rules/budget.h"
 #include "broker/rules/message_table.h"
@@ -20,7 +21,7 @@ namespace {
 
 // Each is deterministic, exists in SQLite 3.40, and takes linear time after CheckSqlText().
 constexpr const char* kAllowedFunctions =
-    "number text level property time_text unix_ms "
+    "number text level property "
     "-> ->> json json_array json_array_length json_extract json_group_array json_group_object "
     "json_insert json_object json_quote json_remove json_replace json_set json_type "
     "char glob hex instr length like lower ltrim replace rtrim substr substring trim unicode upper "
@@ -48,6 +49,14 @@ int Authorize(void* /*unused*/, int action, const char* table, const char* funct
 size_t OffsetOrStart(std::string_view sql, std::string_view name) {
   const size_t offset = sql.find(name);
   return offset == std::string_view::npos ? 0 : offset;
+}
+
+// SQLite writes an overflow as Inf or as 9.0e+999, also into JSON.
+bool HasInfinity(sqlite3_value* value, std::string_view text) {
+  if (!absl::StrContains(AsAbsl(text), "Inf") && !absl::StrContains(AsAbsl(text), "e+999"))
+    return false;
+  if (sqlite3_value_type(value) == SQLITE_FLOAT) return true;
+  return sqlite3_value_subtype(value) == kJsonSubtype && !IsJson(text);
 }
 
 }  // namespace
@@ -164,6 +173,8 @@ absl::Status Query::ReadValue(int column, Row* row) {
       bytes == nullptr ? "" : std::string_view(bytes, sqlite3_column_bytes(statement_, column));
   if (!Budget::Charge(value.size() / Budget::kBytesPerStep))
     return absl::ResourceExhaustedError("the result is too large");
+  if (HasInfinity(sqlite3_column_value(statement_, column), value))
+    return absl::InvalidArgumentError("the result's " + name + " has an infinite number");
   if (name == "topic") {
     row->topic = value;
   } else if (name == "content_type") {

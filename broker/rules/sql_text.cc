@@ -67,16 +67,15 @@ bool BeginsWithShortLiteral(Tokens rest) {
          (rest.size() == 1 || !IsAmong(rest[1], {"|", "-", "collate"}));
 }
 
-// `call` begins behind the name of a function.
-bool HasComputedSecondArgument(Tokens call) {
+// `call` begins behind the name of a function. Returns at least two tokens, or none.
+Tokens FromSecondArgument(Tokens call) {
   int depth = 0;
   for (size_t i = 0; i + 2 < call.size(); ++i) {
     depth += DepthChange(call[i]);
     if (depth <= 0) break;
-    if (depth == 1 && call[i] == ",")
-      return !BeginsWithShortLiteral(call.subspan(i + 1)) || !IsAmong(call[i + 2], {",", ")"});
+    if (depth == 1 && call[i] == ",") return call.subspan(i + 1);
   }
-  return false;
+  return {};
 }
 
 // Returns null if the token is allowed in front of `rest`.
@@ -89,8 +88,14 @@ const char* FlawOfToken(std::string_view token, Tokens rest) {
     return "only ASCII is allowed outside quotes; is this a typographic quote or space?";
   if (IsAmong(token, {"like", "glob"}) && !BeginsWithShortLiteral(rest))
     return "the pattern must be a literal of up to 64 bytes";
+  const Tokens second = FromSecondArgument(rest);
+  if (second.empty()) return nullptr;
+  if (IsAmong(token, {"json_array_length", "json_each", "json_extract", "json_insert",
+                      "json_remove", "json_replace", "json_set", "json_type"}) &&
+      second[0].starts_with("'") && !second[0].starts_with("'$"))
+    return "the path must begin with $, as in '$.name'";
   if (IsAmong(token, {"instr", "replace", "trim", "ltrim", "rtrim"}) &&
-      HasComputedSecondArgument(rest))
+      !(BeginsWithShortLiteral(second) && IsAmong(second[1], {",", ")"})))
     return "the second argument must be a literal of up to 64 bytes";
   return nullptr;
 }

@@ -146,6 +146,31 @@ def test_a_refusal_repeats_nothing_that_the_queue_has_taken(tmp_path, batches):
         assert [int(worker.take().payload) for _ in range(9)] == list(range(9))
 
 
+def recipe(name):
+    return next(yaml.safe_load(block)["connectors"][0] for block in RECIPES if f"name: {name}\n" in block)
+
+
+def test_recipes_make_no_value_of_a_deletion(tmp_path):
+    with Site(tmp_path, recipe("fahrenheit"), recipe("tanks")) as site:
+        backend, device = listener(site, "fahrenheit/a"), site.guest()
+        for topic, payload in (("celsius/a", b'{"t": 0}'), ("celsius/a", b""), ("tanks/1", b"")):
+            device.publish(topic, payload, 1, retain=True)
+        assert [backend.take().payload for _ in range(2)] == [b'{"t":32.0}', b""]
+        site.wait("tanks", filtered=1)
+        assert api(site.running, "/api/v1/retained", filter="#")["messages"] == []
+
+
+def test_an_overflow_is_a_dead_letter(tmp_path):
+    with Site(tmp_path, {**recipe("fahrenheit"), "name": "r"}) as site:
+        backend, device = listener(site, "fahrenheit/a"), site.guest()
+        for payload in (b'{"t": 1e308}', b'{"t": 0, "level": "Info"}'):
+            device.publish("celsius/a", payload, 1)
+        backend.take(payload=b'{"t":32.0,"level":"Info"}')
+        site.wait(dead_letters=1)
+        assert reasons(site) == ["the result's payload has an infinite number"]
+        assert "infinite" in site.control("rules", "try", "--select", "SELECT 1e308 * 10 AS payload", "--topic", "a", code=1)
+
+
 def test_trials_explain_and_trace(tmp_path):
     with Site(tmp_path, ALARMS) as site, concurrent.futures.ThreadPoolExecutor() as pool:
         good, bad = re.findall(r"\$ skeinmqctl (.*)\n((?:    [^$].*\n)+)", (DOCS / "rules.md").read_text())
@@ -171,6 +196,7 @@ def test_trials_explain_and_trace(tmp_path):
 @pytest.mark.parametrize(("config", "error"), [
     ({"connectors": [rule("SELECT topic\nFROM messages WHERE level[2]")]}, ":2: connector 'r': select: line 2, column 26: [...] is no"),
     ({"connectors": [rule(SPLIT, publish_to=["$SYS/#"])]}, "publish_to: got '$SYS/#'"),
+    ({"connectors": [rule("SELECT topic FROM messages, json_each(payload, 'list')")]}, "column 29: the path must begin with $"),
     ({"connectors": [rule(SPLIT, publish_to=[])]}, "connectors[0].publish_to"),
     ({"connectors": [rule(SPLIT, delay="1s", queue_qos0=False)]}, "delay: it needs queue_qos0"),
     ({"checks": [{"name": "c", "topics": ["a"], "require": "1 < t"}]}, ":2: check 'c': require: line 1, column 5: no such column: t"),
