@@ -27,17 +27,16 @@ bool ClaimHas(const nlohmann::json& claims, const std::string& name, const std::
 absl::Status Oidc::OnUnknownKey(std::string_view token) const {
   const std::string key = fetched_for_->KeyOf({token});
   if (fetched_for_->Knows(key)) return absl::UnauthenticatedError("jwt: unknown key");
-  if (keys_ != nullptr) {
-    keys_->KeyMissing([tokens = fetched_for_, key](bool current) {
-      if (current) tokens->Keep(key, {}, kNever);
-    });
-  }
+  keys_->KeyMissing([tokens = fetched_for_, key](bool current) {
+    if (current) tokens->Keep(key, {}, kNever);
+  });
   return absl::UnavailableError("the token's key has yet to be fetched from the issuer; try again");
 }
 
 absl::StatusOr<Caller> Oidc::Admit(std::string_view token) const {
+  if (keys_ == nullptr) return absl::UnavailableError("the node has no keys of the issuer");
   uint64_t version = 0;
-  const auto keys = keys_ == nullptr ? nullptr : keys_->Keys(&version);
+  const auto keys = keys_->Keys(&version);
   if (keys == nullptr) return OnUnknownKey(token);
   using enum auth::TokenAlgorithm;
   const auth::TokenOptions wanted{

@@ -86,11 +86,8 @@ inline uint64_t ProofOfAuthenticator(std::string_view name) {
   return ProofOf(name) << 1;
 }
 
-// Of a watched login that has been revoked. No authenticator holds it.
-inline constexpr uint64_t kRevokedProof = 8;
-inline uint64_t CurrentProof(uint64_t proof, const std::shared_ptr<const WatchedLogin>& watched) {
-  return watched != nullptr && watched->revoked ? kRevokedProof : proof;
-}
+// Why a revoked WatchedLogin ends. A connection that is closed for this reason loses its will.
+inline constexpr char kLoginRevoked[] = "the recheck has found the user removed or changed";
 
 // Decision::why if no authenticator of the listener knows the client; the log adds the name.
 inline constexpr char kUnknownUser[] = "unknown user";

@@ -198,19 +198,18 @@ absl::StatusOr<Fingerprint> HttpBackend::OnRecheck(const FetchAnswer& answer,
 
 LoginSource::Answers HttpBackend::AskAgain(std::span<const std::string> questions) {
   std::vector<std::shared_ptr<std::promise<FetchAnswer>>> promises;
-  std::vector<std::future<FetchAnswer>> futures;
   for (const std::string& body : questions) {
     const auto promise = promises.emplace_back(std::make_shared<std::promise<FetchAnswer>>());
-    futures.push_back(promise->get_future());
     fetcher_->Send(Question(R"({"recheck":true,)" + body.substr(1)),
                    [promise](FetchAnswer answer) { promise->set_value(std::move(answer)); });
   }
   Answers answers(questions.size(), absl::CancelledError("the node stops"));
   for (size_t i = 0; i < questions.size(); ++i) {
-    while (futures[i].wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
+    std::future<FetchAnswer> future = promises[i]->get_future();
+    while (future.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
       if (*options_.watching.stopping) return answers;
     }
-    answers[i] = OnRecheck(futures[i].get(), questions[i]);
+    answers[i] = OnRecheck(future.get(), questions[i]);
   }
   return answers;
 }

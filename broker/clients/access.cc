@@ -17,7 +17,6 @@ uint8_t WillActions(bool retain) {
 }
 
 const char* WhyOutdated(uint64_t proof) {
-  if (proof == auth::kRevokedProof) return "the recheck has found the user removed or changed";
   if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
   return proof == auth::kAnonymousProof ? "the listener no longer allows anonymous clients"
                                         : "the listener no longer has the client's authenticator";
@@ -86,15 +85,9 @@ std::optional<Access::Unwelcome> Access::CheckAccount(const Connection& connecti
   return Unwelcome{who, mqtt::ReasonCode::kServerUnavailable, auth::kUsersUnsure};
 }
 
-void Access::CheckClient(Session& session) {
+void Access::CheckClient(const Session& session) {
   if (!session.connected()) return;
   const Connection& connection = connections_[session.connection];
-  // The session keeps the verdict, because its will is judged after the connection has ended.
-  if (connection.watched != nullptr && connection.watched->revoked) {
-    auto revoked = std::make_shared<Principal>(Of(session));
-    revoked->proof = auth::kRevokedProof;
-    session.principal = std::move(revoked);
-  }
   const Principal& client = Of(session);
   const uint64_t proof = connection.anonymous ? auth::kAnonymousProof : client.proof;
   if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof))
@@ -109,6 +102,8 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
                                                     std::string_view user_name,
                                                     uint64_t proof) const {
   const SlotAndGeneration who{connection.slot, connection.generation};
+  if (connection.watched != nullptr && connection.watched->revoked)
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked};
   if (env_.IsOutdated(connection.listener, user_name, proof))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, WhyOutdated(proof)};
   if (!connection.internal && env_.ports.authenticator->IsReserved(client_id, user_name))
@@ -223,7 +218,6 @@ const char* Access::WhyRevoked(const Session& session) const {
   if (logins.IsReserved(session.client_id(), session.user_name())) return auth::kClientIdReserved;
   if (session.user_name().empty()) return nullptr;
   const Principal& client = *session.principal;
-  if (client.proof == auth::kRevokedProof) return WhyOutdated(client.proof);
   if (auth::IsOfStoredCredential(client.proof)) {
     const bool holds = logins.StillHolds(client.listener, client.user_name, client.proof);
     return holds ? nullptr : WhyOutdated(client.proof);

@@ -126,7 +126,7 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
              std::string_view source);
   bool CheckPublish(const auth::Principal& client, uint8_t actions, std::string_view topic,
                     const Connection* connection);
-  void CheckClient(session::Session& session);
+  void CheckClient(const session::Session& session);
   // The session's principal, or one made of what is known.
   const auth::Principal& Of(const session::Session& session) const;
 

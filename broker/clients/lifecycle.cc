@@ -233,7 +233,6 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   connection.topic_alias_maximum_out = terms.topic_alias_maximum;
   connection.problem_information = terms.problem_information;
   connection.expires_at = grant.expires_at;
-  connection.watched = grant.watched;
   connection.anonymous = grant.proof == auth::kAnonymousProof;
   if (connection.auth != nullptr && connection.auth->method.empty()) connection.auth.reset();
   ScheduleTimer(connection);
@@ -243,8 +242,8 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
 std::optional<mqtt::Error> Lifecycle::WhyNotNow(const Connection& connection,
                                                 const mqtt::Connect& connect,
                                                 const auth::Grant& grant) {
-  if (const auto found = access_.CheckLogin(connection, grant.client_id, grant.user_name,
-                                            auth::CurrentProof(grant.proof, grant.watched)))
+  if (const auto found =
+          access_.CheckLogin(connection, grant.client_id, grant.user_name, grant.proof))
     return mqtt::Error{ReasonCode::kNotAuthorized, found->why};
   if (const auto found = access_.CheckAccount(connection, grant))
     return mqtt::Error{found->reason, found->why};
@@ -258,6 +257,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
   const auth::Grant& grant = decision.grant;
   const std::string& client_id = grant.client_id;
+  connection.watched = grant.watched;
   if (const auto error = WhyNotNow(connection, connect, grant)) {
     RefuseConnect(connection, error->code, error->rule, client_id, grant.user_name);
     return false;
@@ -411,9 +411,10 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
   if (!connection.heard()) return;
   if (connection.open()) TellEnd(connection, reason, rule);
   const SessionSlot slot = connection.session;
-  Detach(connection, EndReasonOf(reason, rule), true, rule);
+  const bool want_will = rule != auth::kLoginRevoked;
+  Detach(connection, EndReasonOf(reason, rule), want_will, rule);
   Linger(connection);
-  if (slot != kNoSession) manager_.GoOffline(sessions_[slot], true);
+  if (slot != kNoSession) manager_.GoOffline(sessions_[slot], want_will);
 }
 
 void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& packet) {

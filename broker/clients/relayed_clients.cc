@@ -109,7 +109,9 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   // A client that follows its session believes it is served, and may have sent DISCONNECT.
   const bool follows =
       connection->resumes && connection->session == kNoSession && connection->open();
-  if (!end.gone) {
+  if (end.revoked) {
+    lifecycle_.Close(*connection, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked);
+  } else if (!end.gone) {
     // The edge repeats its request until the connection has reached its session.
     if (follows) return;
     lifecycle_.SendAway(*connection, mqtt::ReasonCode::kServerShuttingDown,

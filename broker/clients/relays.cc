@@ -75,8 +75,12 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
 void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
   if (relay == nullptr) return;
-  const uint64_t proof = auth::CurrentProof(relay->proof, relay->watched);
-  if (env_.IsOutdated(relay->listener, relay->user_name, proof) ||
+  const bool revoked = relay->watched != nullptr && relay->watched->revoked;
+  if (revoked && env_.ClusterVersion() >= kRevokedRelayVersion && cluster_.IsUp(relay->owner)) {
+    mail_.Post(relay->owner, RelayEnd{.relay = relay->id, .to_owner = true, .revoked = true});
+    return router_.EndPermit(relay);
+  }
+  if (revoked || env_.IsOutdated(relay->listener, relay->user_name, relay->proof) ||
       listeners_.Revokes(relay->listener, relay->transport.get()))
     Close(relay, true);
 }

@@ -234,8 +234,7 @@ constexpr Field kAuthenticatorFields[] = {
     Number<&Authenticator::breaker_failures>(
         "breaker_failures", Unit::kCount, {1, 1'000'000},
         "http, postgres: so many failures within breaker_pause, and half of all: the broker sends "
-        "a test "
-        "request; if that fails, too, clients are refused at once for breaker_pause."),
+        "a test request; if that fails, too, clients are refused at once for breaker_pause."),
     Number<&Authenticator::breaker_pause_seconds>("breaker_pause", Unit::kSeconds, {1, 3'600},
                                                   "http, postgres: see breaker_failures."),
     Number<&Authenticator::recheck_seconds>(

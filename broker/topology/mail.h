@@ -331,6 +331,7 @@ struct RelayEnd {
   // The connection has ended. Else, from the owner: nothing more will be sent; from the edge: it
   // stops, and the client has to be told.
   bool gone = false;
+  bool revoked = false;  // from the edge, in place of a stop: the client's login no longer holds
 };
 
 // From the owner: the edge may route the client's QoS 1 publishes itself, if it has relayed no more

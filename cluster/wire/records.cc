@@ -153,7 +153,8 @@ struct RecordEncoder {
   }
   void operator()(const shard::RelayEnd& end) const {
     Writer writer(out, Kind::kRelayEnd, to);
-    writer.Put(static_cast<uint8_t>((end.to_owner ? kToOwner : 0) | (end.gone ? kGone : 0)));
+    writer.Put(static_cast<uint8_t>((end.to_owner ? kToOwner : 0) | (end.gone ? kGone : 0) |
+                                    (end.revoked ? kRevoked : 0)));
     writer.Put(end.relay);
   }
   void operator()(const shard::CopiedFrame& copied) const {
@@ -344,7 +345,7 @@ bool DecodeRelay(Kind kind, Reader* reader, Mail* mail) {
   if (kind == Kind::kRelayCredit) {
     *mail = shard::RelayCredit{relay, to_owner, reader->Take<uint64_t>()};
   } else if (kind == Kind::kRelayEnd) {
-    *mail = shard::RelayEnd{relay, to_owner, (flags & kGone) != 0};
+    *mail = shard::RelayEnd{relay, to_owner, (flags & kGone) != 0, (flags & kRevoked) != 0};
   } else if (reader->ok()) {
     *mail = shard::RelayData{relay, to_owner, std::string(reader->rest())};
   }

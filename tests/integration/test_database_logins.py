@@ -354,18 +354,29 @@ def test_relayed_clients_are_rechecked_after_their_sessions_have_moved(server, t
         stack.callback(pods.stop)
         pods.settle(2)
         edge = pods.nodes["mq-0"]
-        anns, bobs = ([stack.enter_context(contextlib.closing(log_in(address_for_users(edge), user, "secret", f"{user}{n}", lasting=True)))
-                       for n in range(24)] for user in ("ann", "bob"))
+
+        def join(user, client_id, **fields):
+            return stack.enter_context(contextlib.closing(log_in(address_for_users(edge), user, "secret", client_id, **fields)))
+
+        anns, bobs = ([join(user, f"{user}{n}", lasting=True) for n in range(24)] for user in ("ann", "bob"))
         pods.settle(3)
         pods.settle(2)
-        db.ask("DELETE FROM devices")
-        assert ctl(pods.nodes["mq-1"], "auth", "recheck", "ann").stdout == "connections to recheck: 24\n"
         for client in anns:
-            client.expect_closed(NOT_AUTHORIZED, None)
-            client.close()
+            client.barrier()
+        anns += [join("ann", f"late{n}", lasting=n < 12, will=wire.will("fleet/ann/gone", b"")) for n in range(18)]
+        db.ask("INSERT INTO rules (name, action, topic) VALUES ('bob', 'subscribe', 'fleet/+/gone')")
+        watcher, last = join("bob", ""), join("bob", "", will=wire.will("fleet/bob/gone", b""))
+        watcher.subscribe("fleet/+/gone")
+        assert all(may_publish(client, "fleet/ann/1") for client in anns), "the edge may route the next ones"
+        db.ask("DELETE FROM devices")
+        assert ctl(pods.nodes["mq-1"], "auth", "recheck", "ann").stdout == f"connections to recheck: {len(anns)}\n"
+        expect_revoked(*anns)
         for client in bobs:
             assert may_publish(client, "fleet/bob/1") and not may_publish(client, "fleet/ann/1")
             client.close()
+        last.close()
+        watcher.expect(wire.PUBLISH, topic="fleet/bob/gone")  # and no revoked will before it
+        watcher.close()
         wait_value(edge, "skeinmq_recheck_logins", 0, DEADLINE)
 
 
