@@ -60,7 +60,7 @@ class EcKey:
 class Server:
     """A web server whose answer a test sets: answer(request body) -> (status, JSON or bytes)."""
 
-    def __init__(self, answer):
+    def __init__(self, answer, tls=None):
         self.answer, self.asked, self.lock = answer, [], threading.Lock()
         outer = self
 
@@ -85,6 +85,8 @@ class Server:
                 pass
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        if tls:
+            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True)
         self.url = f"http://127.0.0.1:{self.server.server_port}/auth"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 

@@ -110,7 +110,7 @@ def test_the_table_of_vernemq(server, tmp_path):
           ('', 'c', 'ann', '[{"pattern": "a/%c", "allowed_retain": false, "max_qos": 2}]', '[{"pattern": "b/%u/#"}]'),
           ('', 'c', 'small', '[{"pattern": "#", "max_payload_size": 9}]', '[]'),
           ('', 'c', 'qos', '[]', '[{"pattern": "#", "max_qos": 0}]')""")
-    with LoginNode(tmp_path, {**db.login, **VERNEMQ}) as node:
+    with LoginNode(tmp_path, {**db.login, **VERNEMQ, "recheck": 0}) as node:
         ann, other = node.join("ann", client_id="c"), node.join("ann", client_id="d")
         assert may_publish(ann, "a/c") and not may_publish(ann, "a/c", retain=True) and not may_publish(other, "a/d")
         assert [may_subscribe(ann, topic) for topic in ("b/ann/1", "b/#", "a/c", "$share/g/b/ann/1")] == [True, False, False, False]
@@ -209,7 +209,7 @@ def test_a_name_that_fails_the_query_harms_no_other(server, tmp_path):
 def test_reloads_and_wrong_queries_disconnect_nobody(server, tmp_path):
     db = Devices(server, "ann")
     with LoginNode(tmp_path, db.fields()) as node:
-        ann = node.join("ann")
+        ann = node.join("ann", client_id="ann")  # a recheck may meet the query by client id
         for query, error in ((QUERY.replace("salt", "salt, '' AS mountpoint"), "'mountpoint' is unknown"),
                              (QUERY.replace("salt", "salt, NULL AS acl"), "exclude each other"),
                              (QUERY.replace("password_hash,", ""), "password_hash is missing"),
@@ -254,13 +254,17 @@ def test_a_row_that_is_deleted_during_its_login_and_a_full_queue(server, tmp_pat
 @contextlib.contextmanager
 def frozen(database):
     pids = [database.process.pid, *(pid for (pid,) in database.ask("SELECT pid FROM pg_stat_activity WHERE application_name = 'skeinmq'"))]
-    for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
+
+    def send(number):
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):  # the node has just closed its connection
+                os.kill(pid, number)
+
+    send(signal.SIGSTOP)
     try:
         yield
     finally:
-        for pid in pids:
-            os.kill(pid, signal.SIGCONT)
+        send(signal.SIGCONT)
 
 
 @pytest.mark.long

@@ -31,10 +31,9 @@ def config_of(folder, issuer, devices=None, **more):
 def test_which_tokens_open_the_api(tmp_path):
     key, later, pki, document = EcKey(tmp_path, "one"), EcKey(tmp_path, "two"), Certificates(tmp_path / "pki"), {}
     with contextlib.ExitStack() as stack:
-        web = stack.enter_context(contextlib.closing(Server(lambda _: (200, document))))
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(*pki.files("server"))
-        web.server.socket = tls.wrap_socket(web.server.socket, server_side=True)
+        web = stack.enter_context(contextlib.closing(Server(lambda _: (200, document), tls)))
         issuer = web.url.replace("http", "https")
         document.update(issuer="another", jwks_uri=issuer, keys=[key.jwk()])
         broker = stack.enter_context(SecureBroker(tmp_path, {}, config_of(tmp_path, issuer, ca_file=pki.ca)))

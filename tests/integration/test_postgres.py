@@ -15,6 +15,7 @@ import yaml
 from admin_document import api
 from connectors import DOCS, Site, example, write_config
 from databases import PASSWORD, PgBouncer, Postgres, Schema, publish_all, table_of_the_manual
+from login_tables import Devices, LoginNode
 from mqtt_client import DEADLINE
 from secure import Certificates
 from support import metrics
@@ -372,3 +373,13 @@ def test_its_own_defaults_survive_printing(tmp_path):
 def test_a_mistake_names_its_place(tmp_path, changes, error):
     done = run_program(tmp_path, "--check-config", {key: value for key, value in {**PLAIN, **changes}.items() if value is not None})
     assert done.returncode == 2 and error in done.stderr and "skeinmq.yaml:" in done.stderr and "hush" not in done.stderr, done
+
+
+def test_logins_verify_the_certificate_of_the_database(server, certificates, tmp_path):
+    db = Devices(server, "ann")
+    url = db.login["url"] + "?sslmode=verify-full"
+    with LoginNode(tmp_path, db.fields(url=url)) as node:
+        assert node.knock("ann") == 0x88
+        node.wait_log("certificate verify failed")
+        node.reload(db.fields(url=url, ca_file=certificates.ca))
+        assert node.knock("ann") == 0
