@@ -341,10 +341,6 @@ TEST(LettersTest, Relays) {
   const auto end = Cross(shard::RelayEnd{9, true, true});
   EXPECT_TRUE(end.to_owner);
   EXPECT_TRUE(end.gone);
-  EXPECT_FALSE(end.revoked);
-  const shard::RelayEnd revoked{.relay = 9, .to_owner = true, .revoked = true};
-  EXPECT_TRUE(Cross(revoked).revoked);
-  EXPECT_EQ(RecordOf(revoked), std::string("\5\5\5\x09\0\0\0\0\0\0\0", 11));
 }
 
 // What is wrong with a letter, each time one thing.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cluster/wire/letters.h"
+#include "cluster/wire/records.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -32,6 +33,13 @@ TEST(RelayLettersTest, ReturnedPermit) {
 TEST(RelayLettersTest, Traffic) {
   ExpectLetterBytes(shard::RelayTraffic{9, 1, 20, 4, "t"},
                     "\xD2\x02\x0B\x08\x09\x10\x01\x18\x14\x20\x04\x2A\x01t");
+}
+
+TEST(RelayLettersTest, EndOfRevokedLogin) {
+  shard::Mail mail = shard::RelayEnd{.relay = 9, .to_owner = true, .revoked = true};
+  std::string bytes;
+  EncodeRecord(&mail, /*to=*/1, /*now=*/0, nullptr, &bytes);
+  EXPECT_EQ(bytes, std::string("\x0B\0\0\0\x05\x01\x05\x09\0\0\0\0\0\0\0", 15));
 }
 
 }  // namespace
