@@ -127,7 +127,7 @@ MessageTable& TableOf(sqlite3_context* call) {
 // Follows a path such as a.b[0]."PM2.5". Returns null if the value is missing.
 absl::StatusOr<const Json*> FollowPath(const Json* value, std::string_view path) {
   if (path == "$" || path.starts_with("$.") || path.starts_with("$[")) path.remove_prefix(1);
-  while (value != nullptr && !path.empty()) {
+  while (!path.empty()) {
     if (path.starts_with('.')) path.remove_prefix(1);
     const bool indexed = path.starts_with('[');
     const bool enclosed = indexed || path.starts_with('"');
@@ -136,8 +136,9 @@ absl::StatusOr<const Json*> FollowPath(const Json* value, std::string_view path)
     const std::string name(enclosed ? path.substr(1, end - 1) : path.substr(0, end));
     size_t index = 0;
     if (end == std::string_view::npos || (indexed && !absl::SimpleAtoi(name, &index)))
-      return absl::InvalidArgumentError("a path is written like a.b[0].\"PM2.5\"");
+      return absl::InvalidArgumentError(kPathHelp);
     path.remove_prefix(enclosed ? end + 1 : end);
+    if (value == nullptr) continue;
     if (indexed) {
       value = value->is_array() && index < value->size() ? &(*value)[index] : nullptr;
     } else {
@@ -289,6 +290,10 @@ constexpr sqlite3_module kOneRowModule = [] {
 }();
 
 }  // namespace
+
+bool IsFieldPath(std::string_view path) {
+  return FollowPath(nullptr, path).ok();
+}
 
 bool MessageTable::AddTo(sqlite3* database) {
   const auto add = [&](const OwnFunction& function) {

@@ -19,6 +19,10 @@ namespace skein::rules {
 
 inline constexpr unsigned kJsonSubtype = 'J';  // json_object() embeds such a text unquoted
 
+// For number() and text().
+bool IsFieldPath(std::string_view path);
+inline constexpr const char* kPathHelp = "a path is written like a.b[0].\"PM2.5\"";
+
 class MessageTable {
  public:
   explicit MessageTable(size_t max_payload_bytes) : max_payload_bytes_(max_payload_bytes) {}

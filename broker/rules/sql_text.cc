@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/rules/message_table.h"
 
 namespace skein::rules {
 namespace {
@@ -67,15 +68,41 @@ bool BeginsWithShortLiteral(Tokens rest) {
          (rest.size() == 1 || !IsAmong(rest[1], {"|", "-", "collate"}));
 }
 
-// `call` begins behind the name of a function. Returns at least two tokens, or none.
-Tokens FromSecondArgument(Tokens call) {
-  int depth = 0;
-  for (size_t i = 0; i + 2 < call.size(); ++i) {
+// `call` begins behind the name of a function. Returns the arguments that are not empty.
+std::vector<Tokens> ArgumentsOf(Tokens call) {
+  std::vector<Tokens> arguments;
+  if (call.empty() || call[0] != "(") return arguments;
+  int depth = 1;
+  for (size_t begin = 1, i = 1; i < call.size() && depth > 0; ++i) {
     depth += DepthChange(call[i]);
-    if (depth <= 0) break;
-    if (depth == 1 && call[i] == ",") return call.subspan(i + 1);
+    if (depth > 1 || (depth == 1 && call[i] != ",")) continue;
+    if (i > begin) arguments.push_back(call.subspan(begin, i - begin));
+    begin = i + 1;
   }
-  return {};
+  return arguments;
+}
+
+// SQLite would notice these mistakes only when a message arrives, or not at all.
+const char* FlawOfCall(std::string_view name, const std::vector<Tokens>& arguments) {
+  if (arguments.empty()) return nullptr;
+  const std::string_view last = arguments.back().size() == 1 ? arguments.back()[0] : "";
+  if (IsAmong(name, {"number", "text"}) && last.starts_with('\'') &&
+      !IsFieldPath(last.substr(1, last.size() - 2)))
+    return kPathHelp;
+  const bool odd = arguments.size() % 2 == 1;
+  if (odd ? IsAmong(name, {"json_object"})
+          : IsAmong(name, {"json_insert", "json_replace", "json_set"}))
+    return "the function has a key or path without a value";
+  if (arguments.size() == 1) return nullptr;
+  const Tokens second = arguments[1];
+  if (IsAmong(name, {"json_array_length", "json_each", "json_extract", "json_insert", "json_remove",
+                     "json_replace", "json_set", "json_type"}) &&
+      second[0].starts_with("'") && !second[0].starts_with("'$"))
+    return "the path must begin with $, as in '$.name'";
+  if (IsAmong(name, {"instr", "replace", "trim", "ltrim", "rtrim"}) &&
+      (second.size() > 1 || !BeginsWithShortLiteral(second)))
+    return "the second argument must be a literal of up to 64 bytes";
+  return nullptr;
 }
 
 // Returns null if the token is allowed in front of `rest`.
@@ -88,16 +115,7 @@ const char* FlawOfToken(std::string_view token, Tokens rest) {
     return "only ASCII is allowed outside quotes; is this a typographic quote or space?";
   if (IsAmong(token, {"like", "glob"}) && !BeginsWithShortLiteral(rest))
     return "the pattern must be a literal of up to 64 bytes";
-  const Tokens second = FromSecondArgument(rest);
-  if (second.empty()) return nullptr;
-  if (IsAmong(token, {"json_array_length", "json_each", "json_extract", "json_insert",
-                      "json_remove", "json_replace", "json_set", "json_type"}) &&
-      second[0].starts_with("'") && !second[0].starts_with("'$"))
-    return "the path must begin with $, as in '$.name'";
-  if (IsAmong(token, {"instr", "replace", "trim", "ltrim", "rtrim"}) &&
-      !(BeginsWithShortLiteral(second) && IsAmong(second[1], {",", ")"})))
-    return "the second argument must be a literal of up to 64 bytes";
-  return nullptr;
+  return FlawOfCall(token, ArgumentsOf(rest));
 }
 
 }  // namespace
