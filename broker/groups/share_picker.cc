@@ -188,7 +188,7 @@ std::optional<session::PartitionId> SharePicker::FindUnserved(
   for (session::PartitionId id = 0; id < cluster_.partitions(); ++id) {
     if (cluster_.IsServed(id)) continue;
     // As on a node that has just started.
-    if (!cluster_.partition(id).routes_known && !cluster_.routes_missing().Has(id)) return id;
+    if (cluster_.routes_missing().Has(id) && !cluster_.keeps_unrouted()) return id;
     if (route != nullptr &&
         std::ranges::count(route->shares, ClusterMap::ToRoute(id), &Share::destination) > 0)
       return id;

@@ -91,13 +91,13 @@ def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_pa
         with contextlib.closing(Client(node.address, 5)) as bob:
             bob.send(wire.connect(5, "", user="bob", password=b"secret", will=wire.will("fleet/bob/t", b"{}", 1, False)))
             bob.expect(wire.CONNACK, reason=0x99)
-        ann = node.join("ann")
-        ann.subscribe("fleet/ann/t/echo")
+        ann, reader = node.join("ann"), node.join("ann")
+        reader.subscribe("fleet/ann/t/echo")
         ann.publish("fleet/ann/t", b"{}", qos=1, ok=[0x99])
         wait_until(lambda: ann.publish("fleet/ann/t", b'{"t":1}', qos=1).reason == 0, DEADLINE, "the rule has subscribed")
-        ann.take(topic="fleet/ann/t/echo")
+        reader.take(topic="fleet/ann/t/echo")
         db.ask("UPDATE devices SET extra = 'other'")
-        assert node.ask("recheck", username="acme:ann")["connections"] >= 1
+        assert node.ask("recheck", user_name="acme:ann")["connections"] >= 1
         expect_revoked(ann)
 
 
