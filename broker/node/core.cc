@@ -129,7 +129,10 @@ void Core::OnAuthDecision(ConnectionSlot slot, uint32_t generation,
 
 void Core::Tick() {
   more_work_ = false;
-  WithModules([this](auto&... modules) { ((more_work_ |= modules.OnTurn()), ...); });
+  const auto run = [this](auto& module) {
+    if (module.OnTurn()) more_work_ = true;
+  };
+  WithModules([&](auto&... modules) { (run(modules), ...); });
   if (!serving()) RunStartup();
 }
 
