@@ -5,6 +5,7 @@
 #include <forward_list>
 #include "broker/groups/queue_names.h"
 #include "broker/routing/topic.h"
+#include "broker/tenants/group_names.h"
 #include "broker/tenants/mount.h"
 
 namespace skein::shard::clients {
@@ -23,13 +24,15 @@ size_t MostFilters(const Limits& limits) {
   return size_t{2} * std::max(limits.max_subscriptions_per_session, 1'000u);
 }
 
-// For a tenant's client, only the declared queues inside its tenant exist.
+// For a tenant's client, only the declared queues of its tenant exist.
 std::string FilterOfTenant(const CommonOptions& options, std::string_view prefix,
                            std::string_view filter) {
   if (!session::IsQueueId(filter)) return tenants::MountFilter(prefix, filter);
   const size_t slash = filter.find('/', session::kQueueIdPrefix.size());
-  const DeclaredQueue* const queue = groups::FindDeclared(options, filter.substr(0, slash));
-  if (queue != nullptr && tenants::IsInside(prefix, queue->from) &&
+  std::string queue_id(filter.substr(0, slash));
+  queue_id.insert(session::kQueueIdPrefix.size(), tenants::kGroupPrefix);
+  const DeclaredQueue* const queue = groups::FindDeclared(options, queue_id);
+  if (queue != nullptr && tenants::OwnsQueue(prefix, *queue) &&
       (slash == filter.npos || filter.substr(slash + 1) == queue->from.substr(prefix.size())))
     return queue->Group();
   return tenants::MountFilter(prefix,
@@ -161,7 +164,8 @@ void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEnt
   if (existed) routes_.OnGroup(entry.filter, cluster_.RouteTo(session.key));
   reclaimer_.OnSubscribed(session, entry.filter);
   const ClientLog::Source client{{}, session.user_name(), session.client_id()};
-  if (!env_.options.queues.empty() && entry.filter.starts_with("$share/$queue/") &&
+  const std::string_view group = routing::ParseFilter(entry.filter).share_name;
+  if (!env_.options.queues.empty() && tenants::OwnGroupName(group) == "$queue" &&
       env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now))
     env_.Log(LogLevel::kWarn, "queue.unknown",
              {{"client_id", session.client_id()}, {"group", entry.filter}});
@@ -189,9 +193,12 @@ ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filte
 std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view prefix,
                                                    std::string_view filter) const {
   const Limits& limits = env_.limits;
-  const std::string_view levels = routing::ParseFilter(filter).topic_filter.substr(prefix.size());
+  const routing::ParsedFilter parsed = routing::ParseFilter(filter);
+  const std::string_view levels = parsed.topic_filter.substr(prefix.size());
+  size_t own_bytes = filter.size() - prefix.size();
+  if (!prefix.empty() && parsed.shared()) own_bytes -= tenants::kGroupPrefix.size();
   const auto count = [levels](char c) { return std::count(levels.begin(), levels.end(), c); };
-  if (filter.size() - prefix.size() > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
+  if (own_bytes > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
   if (count('/') >= limits.max_topic_levels) return LimitHit::kMaxTopicLevels;
   if (count('+') > limits.max_filter_wildcards) return LimitHit::kMaxFilterWildcards;
   return std::nullopt;

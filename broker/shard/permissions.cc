@@ -2,6 +2,7 @@
 
 #include "broker/auth/topic_rules.h"
 #include "broker/routing/topic.h"
+#include "broker/tenants/group_names.h"
 #include "broker/tenants/mount.h"
 
 namespace skein::shard {
@@ -22,6 +23,7 @@ AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action 
     return {false, kBrokersTopic};
   if (!env_.tenants.Contains(client, topic)) return {false, kOutsideTenant};
   if (client.superuser) return {true, "superuser"};
+  if (client.prefix_bytes != 0) share_name = tenants::OwnGroupName(share_name);
   if (client.own_rules != nullptr) {
     if (const auto verdict = client.own_rules->Find(client, action, topic, filter, share_name))
       return *verdict;
@@ -109,19 +111,21 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
   if (!env_.tenants.Contains(client, split.topic_filter))
     return {auth::Access::kDeny, kOutsideTenant};
   if (client.superuser) return {auth::Access::kAllow, "superuser"};
+  const std::string_view group =
+      client.prefix_bytes == 0 ? split.share_name : tenants::OwnGroupName(split.share_name);
   AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
   for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
     if (action == auth::kShare && !split.shared()) continue;
     AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
     if (client.own_rules != nullptr) {
-      verdict = client.own_rules->CheckFilter(client, action, split.topic_filter, split.share_name);
+      verdict = client.own_rules->CheckFilter(client, action, split.topic_filter, group);
       // If own_rules do not cover the filter, the node's decide. own_rules may still deny a part.
       if (verdict.access == auth::Access::kDeny && verdict.source.empty() && rules_ != nullptr) {
-        verdict = rules_->CheckFilter(client, action, split.topic_filter, split.share_name);
+        verdict = rules_->CheckFilter(client, action, split.topic_filter, group);
         if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
       }
     } else if (rules_ != nullptr) {
-      verdict = rules_->CheckFilter(client, action, split.topic_filter, split.share_name);
+      verdict = rules_->CheckFilter(client, action, split.topic_filter, group);
     }
     if (verdict.access == auth::Access::kDeny) return verdict;
     if (worst.access == auth::Access::kAllow) worst = verdict;

@@ -2,6 +2,7 @@
 
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
+#include "broker/tenants/group_names.h"
 
 namespace skein::tenants {
 namespace {
@@ -23,8 +24,10 @@ std::string_view ReplaceResponseTopic(const mqtt::Properties& properties, std::s
 
 std::string MountFilter(std::string_view prefix, std::string_view filter) {
   std::string whole(filter);
-  if (routing::ValidateTopicFilter(filter, UINT32_MAX) == routing::FilterError::kOk)
-    whole.insert(filter.size() - routing::ParseFilter(filter).topic_filter.size(), prefix);
+  if (routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk) return whole;
+  const routing::ParsedFilter parsed = routing::ParseFilter(filter);
+  whole.insert(filter.size() - parsed.topic_filter.size(), prefix);
+  if (parsed.shared()) whole.insert(filter.find('/') + 1, kGroupPrefix);
   return whole;
 }
 

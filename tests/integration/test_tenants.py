@@ -23,7 +23,8 @@ _numbers = itertools.count()
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    config = config_of(queues=[{"name": "all", "from": "tenants/+/job"}, {"name": "own", "from": "tenants/queued/task"}],
+    config = config_of(queues=[{"name": "all", "from": "tenants/+/job"}, {"name": "tenant.own", "from": "tenants/queued/task"},
+                               {"name": "billing", "from": "tenants/billed/use"}],
                        receipts=[{"topics": ["tenants/+/cmd"]}], stamps=[{"topics": ["tenants/+/stamped"]}], presence={"events": True},
                        queue_rules=[{"user_name": "kept:*", "queue_qos0": True}, {"user_name": "strict:*", "when_full": "refuse"}])
     with start_node(tmp_path_factory.mktemp("tenants"), config) as started:
@@ -117,6 +118,20 @@ def test_groups_and_declared_queues_are_the_tenants_own(node, spy):
     heir.subscribe("$queue/own", qos=1)
     backend.publish("tenants/queued/task", b"new", qos=1)
     heir.take(payload=b"new")
+
+
+def test_a_back_ends_group_and_queue_on_one_tenants_topics_lose_nothing_to_that_tenant(node):
+    tenant, backend = Tenant(node, "billed"), back_end(node)
+    member, payloads = tenant.join(), [b"1", b"2", b"3", b"4"]
+    backend.subscribe("$share/g/tenants/billed/use", qos=1)
+    member.subscribe("$share/g/use", "$share/billing/use", "$queue/billing", "$queue/billing/use", qos=1)
+    burst(tenant.join(), [("use", payload) for payload in payloads])
+    assert sorted(backend.take().payload for _ in payloads) == payloads
+    assert sorted(member.take().payload for _ in payloads * 2) == sorted(payloads * 2)
+    assert member.unsubscribe("$share/g/use").codes == [0]
+    ctl(node, "tenants", "delete", "billed")
+    backend.subscribe("$queue/billing", qos=1)
+    assert sorted(backend.take().payload for _ in payloads) == payloads
 
 
 def test_receipts_presence_and_stamps_name_the_tenant(node, acme, spy):

@@ -2,7 +2,7 @@
 
 #include "broker/groups/queue_names.h"
 #include "broker/node/core.h"
-#include "broker/tenants/mount.h"
+#include "broker/tenants/group_names.h"
 
 namespace skein::shard {
 
@@ -36,10 +36,10 @@ void TenantPurge::Begin(Core* core) {
   phase_ = Phase::kSessions;
 }
 
-// A declared queue inside the tenant is only emptied: the desk makes it anew.
+// A declared queue of the tenant is only emptied: the desk makes it anew.
 bool TenantPurge::IsOfTenant(const Env& env, const session::Session& session) const {
   if (const auto* const queue = groups::FindDeclared(env.options, session.client_id()))
-    return tenants::IsInside(prefix_, queue->from) &&
+    return tenants::OwnsQueue(prefix_, *queue) &&
            (session.has_queued() || session.offered_jobs() > 0);
   return tenants::TenantOfId(session.client_id()) == tenant_;
 }
