@@ -64,6 +64,8 @@ absl::Status CheckRoomOfTenant(UserApi& api, const std::string& tenant, const ca
   if (!row || row->spec.max_users == 0) return absl::OkStatus();
   plan->batch.expect = table.revision();
   if (CountUsersOf(tenant, table) < row->spec.max_users) return absl::OkStatus();
+  api.log->Log(LogLevel::kWarn, "tenant.quota_reached",
+               {{"tenant", tenant}, {"quota", "max_users"}, {"value", row->spec.max_users}});
   return absl::ResourceExhaustedError(
       absl::StrCat("the tenant's max_users (", row->spec.max_users, ") is reached"));
 }

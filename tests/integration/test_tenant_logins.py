@@ -146,6 +146,7 @@ def test_a_tenants_token_manages_its_users_and_nothing_else(tmp_path):
             api(node, "/api/v1/users", "POST", {"name": "x", "tenant": tenant}, token, status)
         assert api(node, "/api/v1/users", "POST", {"name": "ann"}, token, 201)["name"] == "acme:ann"
         assert "max_users" in api(node, "/api/v1/users", "POST", {"name": "bob"}, token, 409)["error"]
+        wait_until(lambda: "tenant.quota_reached tenant=acme quota=max_users" in node.log(), DEADLINE, "the warning")
         api(node, "/api/v1/users/ann", "PATCH", {"tenant": "zeta"}, token, 400)
         assert api(node, "/api/v1/users/ann", "PATCH", {"client_id": "$tenant/zeta:c"}, token)["client_id"] == "$tenant/acme:$tenant/zeta:c"
         listed = api(node, "/api/v1/users", token=token, tenant="zeta")
