@@ -255,7 +255,7 @@ def test_mistakes_are_named(node, acme):
             (("tenants", "set", "x", "--max-queued-bytes", "much"), 2, "--max-queued-bytes: allowed"),
             (("tenants", "disable", "nobody"), 3, "no tenant 'nobody'"), (("tenants", "delete", "nobody"), 3, "no tenant 'nobody'"),
             (("users", "add", "ann", "--tenant", "nobody"), 3, "no tenant 'nobody'"),
-            (("users", "add", "ann", "--tenant", ""), 3, "tenant: is empty"),
+            (("users", "add", "ann", "--tenant", ""), 3, "tenant: is empty"), (("tenants", "set", ".."), 3, "a URL cannot"),
             (("users", "add", f"{acme.name}:ann"), 3, "needs the tenant")]:
         assert cause in ctl(node, *arguments, code=code).stderr
     for body in ({"max_sessions": -1}, {"publish_rate": 10 ** 10}, {"max_session": 1}, {"disabled": "yes"}):
