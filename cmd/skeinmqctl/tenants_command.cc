@@ -66,6 +66,13 @@ int SwitchTenant(AskedNode& node, const std::string& name, bool disabled) {
   return PatchTenant(node, name, {{"disabled", disabled}}, disabled ? " disabled" : " enabled");
 }
 
+int TellTenantDeleted(AskedNode& node, const std::string& name) {
+  const auto known = AskServer(node.server, {"GET", TenantPath(name)});
+  if (known.ok() && known->status == 200)
+    node.err << "skeinmqctl: note: its data is removed, but the configuration still names it\n";
+  return node.Print("{\"deleted\":true}\n", "tenant " + auth::Quoted(name) + " deleted");
+}
+
 int DeleteTenant(AskedNode& node, const std::string& name) {
   const auto until = std::chrono::steady_clock::now() + kDeletePatience;
   std::string told;
@@ -75,7 +82,7 @@ int DeleteTenant(AskedNode& node, const std::string& name) {
     const auto json = nlohmann::json::parse(answer->body, nullptr, false);
     if (TextOf(json, "waits_for") == "-" && answer->status != 503) {
       if (answer->status >= 300 && !(again && answer->status == 404)) return node.Refuse(*answer);
-      return node.Print("{\"deleted\":true}\n", "tenant " + auth::Quoted(name) + " deleted");
+      return TellTenantDeleted(node, name);
     }
     const std::string why = TextOf(json, answer->status == 503 ? "error" : "waits_for");
     if (std::exchange(told, why) != why) node.err << "skeinmqctl: waiting: " << why << "\n";

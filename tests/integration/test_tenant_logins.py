@@ -8,7 +8,7 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask
 from admin_document import DOCUMENT, api
-from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, log_in, start_node, wait_for_users
+from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl, log_in, start_node, wait_for_users
 from mqtt_client import DEADLINE
 from secure import HASH, SecureBroker
 from support.broker import Broker, accepts, free_port, program, wait_until
@@ -113,6 +113,7 @@ def test_a_file_of_tenants_is_watched(tmp_path):
     with start_node(tmp_path, config_of(tenants={"file": str(file)})) as node:
         file.write_text("tenants: {list: [{name: acme}]}")
         wait_until(lambda: ask(node, "/api/v1/tenants/acme")[0] == 200, DEADLINE, "the node has the tenant")
+        assert "the configuration still names it" in ctl(node, "tenants", "delete", "acme").stderr
 
 
 @pytest.mark.parametrize(("text", "cause"), [
