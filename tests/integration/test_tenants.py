@@ -295,9 +295,13 @@ def test_connections_and_sessions(node, acme, other):
 def test_its_publishers_share_a_rate(acme, quota, most):
     acme.set(**{quota: most})
     publishers, began = [acme.join(f"p{number}") for number in range(4)], time.monotonic()
-    for publisher in publishers:
-        assert set(burst(publisher, [("t", b"x" * 1000)] * 35)) == {0x10}
-    assert time.monotonic() - began > 0.35
+
+    def throttled():
+        for publisher in publishers:
+            assert set(burst(publisher, [("t", b"x" * 1000)] * 35)) == {0x10}
+        return acme.figure("quota_hits") > 0
+    wait_until(throttled, DEADLINE, "the rate is exceeded")  # on a busy machine, one round may stay below it
+    assert time.monotonic() - began > (acme.figure("messages_received") - 105) / 100
     acme.wait_warning(quota)
 
 

@@ -29,7 +29,8 @@ def test_relayed_and_kept_connections_stay_in_their_tenant_and_no_queue_is_cut(t
             pump.subscribe("down")
             full.leave_queue(name, "t")
         burst(full.join(), [("t", b"x" * 1000)] * 10)
-        wait_until(lambda: full.figure("queued_bytes") > 120_000, DEADLINE, "the queues are counted")
+        queued = sum(client["queued_bytes"] for client in api(edge, "/api/v1/clients", prefix="$tenant/full:")["clients"])
+        wait_until(lambda: full.figure("queued_bytes") == queued > 120_000, DEADLINE, "all of the queues are counted")
         full.set(max_queued_bytes=int(max(value(node, "skeinmq_tenant_queued_bytes", tenant="full") for node in cluster.nodes.values())))
         acme.set(max_connections=1)
         for leaving in (None, "b", "c"):
@@ -67,6 +68,9 @@ def test_a_tenant_that_is_deleted_during_a_failover_is_empty_when_it_is_made_aga
         new = Tenant(node, "acme", door)
         cluster.start(victim)
         cluster.wait_balanced()
+        wait_until(lambda: all(value(each, "skeinmq_retained_messages") == len(IDS) for each in cluster.nodes.values()), DEADLINE,
+                   "each node has only the other tenant's retained messages")
+        wait_for_users(cluster.nodes[victim])
         assert answer_to(*old.login) == BAD_PASSWORD
         assert [new.figure(name) for name in ("sessions", "queued_bytes", "retained_bytes", "messages_received")] == [0] * 4
         for number, name in enumerate(IDS):
@@ -75,8 +79,6 @@ def test_a_tenant_that_is_deleted_during_a_failover_is_empty_when_it_is_made_aga
                 client.subscribe("#")
                 gets_nothing(client)
             zeta.join(name, lasting=True).take(payload=b"old")
-        for each in cluster.nodes.values():
-            assert value(each, "skeinmq_retained_messages") == len(IDS)
 
 
 def test_a_deletion_waits_for_an_offline_node_and_a_node_with_another_root_is_refused(tmp_path):
