@@ -263,7 +263,7 @@ run_sim() { # SECONDS
   local options
   for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --tenants --outage --catalog; do
     # shellcheck disable=SC2086
-    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 7) / 8))" --seed "$seed" $options
+    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 8) / 9))" --seed "$seed" $options
   done
 }
 

@@ -213,7 +213,8 @@ def test_a_batch_is_all_or_none_and_lists_have_pages(node, name):
 def test_all_routes_of_users_were_asked():
     documented = {(method.upper(), path) for path, item in DOCUMENT["paths"].items() for method in item if "users" in item[method]["tags"]}
     elsewhere = {key for key in documented if key[1].endswith(("-import", "-rotations"))}  # test_users_bulk_api.py
-    assert len(documented) == 15 and documented - elsewhere <= {(method, path) for method, path, _ in ASKED}
+    elsewhere |= {key for key in documented if key[1].startswith("/api/v1/tenants")}  # test_admin_api.py
+    assert len(documented) == 20 and documented - elsewhere <= {(method, path) for method, path, _ in ASKED}
 
 
 def test_a_token_for_users_may_do_nothing_else_and_no_reader_sees_a_secret(tmp_path):

@@ -17,11 +17,11 @@ void ExpectNames(const std::array<std::string_view, N>& names, Enum last) {
 }
 
 TEST(StatsTest, EveryLabelHasItsName) {
-  ExpectNames(kDropReasonNames, DropReason::kQueueRefuses);
+  ExpectNames(kDropReasonNames, DropReason::kTenantQueues);
   ExpectNames(kEndReasonNames, EndReason::kOther);
   ExpectNames(kShedReasonNames, ShedReason::kClientMemory);
   ExpectNames(kAuthResultNames, AuthResult::kError);
-  ExpectNames(kLimitNames, LimitHit::kMaxPropertyBytes);
+  ExpectNames(kLimitNames, LimitHit::kTenantQueuedBytes);
 }
 
 // Whatever is added to ShardStats has to be added up, too: all of it but the list of listeners is
