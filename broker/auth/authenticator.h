@@ -70,6 +70,9 @@ struct Grant {
   // Empty: none. An authenticator gives the names as the client knows them; the Chain then puts the
   // tenant into both (broker/tenants/names.h). A built-in user has it there already.
   std::string tenant = {};
+  // The answer has a tenant that the authenticator was not told to read. A node that has tenants
+  // refuses the client, because it would be outside all of them.
+  bool tenant_ignored = false;
 };
 
 // Of a stored credential's text: another password, another proof. Always odd.

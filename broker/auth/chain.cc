@@ -24,7 +24,10 @@ std::string_view TenantOfListener(const ChainOptions& options, std::string_view 
 }
 
 // Gives the grant of any authenticator its tenant and its whole names. Returns why not, or null.
-const char* SettleTenant(std::string_view of_listener, Grant* grant) {
+const char* SettleTenant(const ConnectRequest& request, Grant* grant) {
+  if (grant->tenant_ignored && request.among_tenants)
+    return "the answer has a tenant, so the authenticator needs read_tenant: true";
+  const std::string_view of_listener = request.tenant;
   if (grant->tenant.empty() && !grant->account) grant->tenant = of_listener;
   if (!of_listener.empty() && grant->tenant != of_listener)
     return "the credentials are not for the listener's tenant";
@@ -111,7 +114,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
   // What is granted still has to fit the client. Call it once for each decision.
   Decision Checked(Decision decision) const {
     if (decision.kind != Kind::kAllow) return decision;
-    if (const char* why = SettleTenant(request_.get().tenant, &decision.grant))
+    if (const char* why = SettleTenant(request_.get(), &decision.grant))
       return Decision::Deny(ReasonCode::kNotAuthorized, why);
     const std::string& user = decision.grant.user_name;
     const std::string& tenant = decision.grant.tenant;

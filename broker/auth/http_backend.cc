@@ -94,7 +94,8 @@ Fingerprint FingerprintOf(const json& answer, std::string more) {
   return ProofOf(more);
 }
 
-Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed) {
+Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed,
+                        bool read_tenant) {
   *failed = false;
   if (answer.status == 204) {
     Grant grant;
@@ -111,9 +112,13 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
   if (answer.status != 200) return Unavailable("http: the back end fails");
   if (!answer.content_type.starts_with("application/json"))
     return Unavailable("http: the answer is not application/json");
-  const absl::StatusOr<json> parsed = ReadJson(answer.body);
+  absl::StatusOr<json> parsed = ReadJson(answer.body);
   std::optional<Decision> decision;
-  if (parsed.ok() && parsed->is_object()) decision = ReadAnswer(*parsed, user);
+  if (parsed.ok() && parsed->is_object()) {
+    const bool tenant_ignored = !read_tenant && parsed->erase("tenant") > 0;
+    decision = ReadAnswer(*parsed, user);
+    if (decision.has_value()) decision->grant.tenant_ignored = tenant_ignored;
+  }
   if (!decision.has_value()) return Unavailable("http: the answer is not understood");
   *failed = false;
   return *std::move(decision);
@@ -160,8 +165,13 @@ void HttpBackend::Probe() {
 Decision HttpBackend::OnAnswer(const FetchAnswer& answer, const std::string& user,
                                const std::string& key) {
   bool failed = false;
-  Decision decision = DecideByAnswer(answer, user, &failed);
+  Decision decision = DecideByAnswer(answer, user, &failed, options_.read_tenant);
   if (answer.crowded_out) return decision;
+  if (decision.grant.tenant_ignored && log_ != nullptr && !warned_of_tenant_.exchange(true)) {
+    log_->Log(LogLevel::kWarn, "http_backend.tenant_ignored",
+              {{"url", MaskUrlAndPath(options_.url)},
+               {"remedy", "set read_tenant: true to put clients into the tenant of the answer"}});
+  }
   if (options_.watching.watch != nullptr && decision.kind == Kind::kAllow)
     decision.grant.proof = FingerprintOfBody(answer);
   const TimeMs now = clocks_.steady();
@@ -184,7 +194,7 @@ Decision HttpBackend::Watch(Decision decision, std::string body, TimeMs asked_at
 absl::StatusOr<Fingerprint> HttpBackend::OnRecheck(const FetchAnswer& answer,
                                                    const std::string& body) {
   bool failed = false;
-  const Decision decision = DecideByAnswer(answer, {}, &failed);
+  const Decision decision = DecideByAnswer(answer, {}, &failed, options_.read_tenant);
   if (failed || answer.crowded_out)
     return absl::UnavailableError(decision.why + (answer.error.empty() ? "" : ": " + answer.error));
   const bool holds = decision.kind == Kind::kAllow && decision.grant.expires_at > clocks_.wall();

@@ -38,6 +38,8 @@ struct HttpBackendOptions {
   TimeMs cache_denied_ms = 0;
   uint32_t breaker_failures = 5;  // within breaker_pause_ms, see breaker.h
   TimeMs breaker_pause_ms = 10'000;
+  bool read_tenant =
+      false;          // servers written for older releases may have such a field of their own
   Watching watching;  // a recheck repeats the request, with "recheck": true
 };
 
@@ -75,11 +77,13 @@ class HttpBackend final : public Authenticator,
   Logger* const log_;
   const Clocks clocks_;
   Breaker breaker_;
+  std::atomic<bool> warned_of_tenant_ = false;
   AnswerCache cache_{kCached};
 };
 
 // What an answer says. `user`: of CONNECT. *failed: it is no decision; the back end may be down.
-Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed);
+Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed,
+                        bool read_tenant = false);
 // The same for the JSON object of an answer. Nothing: it is not understood.
 std::optional<Decision> ReadAnswer(const nlohmann::json& answer, const std::string& user);
 

@@ -153,6 +153,7 @@ struct Authenticator {
   uint32_t timeout_ms = 5'000;
   uint32_t cache_allowed_seconds = 0;
   uint32_t cache_denied_seconds = 0;
+  bool read_tenant = false;
   uint32_t breaker_failures = 5;
   uint32_t breaker_pause_seconds = 10;
   uint32_t recheck_seconds = 0;

@@ -421,6 +421,8 @@ void CheckTenants(const Config& config, Problems* problems) {
   for (const Authenticator& each : config.authentication) {
     if (!each.tenant_claim.empty() && each.type != AuthenticatorType::kJwt)
       problems->errors.push_back("authentication '" + each.name + "': tenant_claim needs type jwt");
+    if (each.read_tenant && each.type != AuthenticatorType::kHttp)
+      problems->errors.push_back("authentication '" + each.name + "': read_tenant needs type http");
   }
 }
 

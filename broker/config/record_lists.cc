@@ -231,6 +231,8 @@ constexpr Field kAuthenticatorFields[] = {
         "http: how long a yes to the same CONNECT is remembered."),
     Number<&Authenticator::cache_denied_seconds>("cache_denied", Unit::kSeconds, {0, 86'400},
                                                  "http: the same for a no."),
+    Flag<&Authenticator::read_tenant>(
+        "read_tenant", "http: `tenant` in the answer puts the client into that tenant."),
     Number<&Authenticator::breaker_failures>(
         "breaker_failures", Unit::kCount, {1, 1'000'000},
         "http, postgres: so many failures within breaker_pause, and half of all: the broker sends "

@@ -252,6 +252,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
   ASSIGN_OR_RETURN(options.tls, ReadTls(given));
   options.timeout_ms = given.timeout_ms;
   options.cache_allowed_ms = TimeMs{given.cache_allowed_seconds} * 1'000;
+  options.read_tenant = given.read_tenant;
   options.cache_denied_ms = TimeMs{given.cache_denied_seconds} * 1'000;
   options.breaker_failures = given.breaker_failures;
   options.breaker_pause_ms = TimeMs{given.breaker_pause_seconds} * 1'000;

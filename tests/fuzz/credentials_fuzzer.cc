@@ -58,7 +58,7 @@ void Claims(std::string_view text) {
   answer.content_type = "application/json";
   answer.body = text;
   bool failed = false;
-  const Decision answered = DecideByAnswer(answer, "u", &failed);
+  const Decision answered = DecideByAnswer(answer, "u", &failed, /*read_tenant=*/true);
   SKEIN_CHECK(!failed || (answered.kind == Kind::kDeny &&
                           answered.reason == mqtt::ReasonCode::kServerUnavailable));
   const auto keys = TokenKeys::FromJwks(text);

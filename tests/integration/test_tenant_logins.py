@@ -1,5 +1,6 @@
 """How a client or an operator's token gets its tenant, and tenants in the configuration."""
 
+import contextlib
 import json
 import signal
 import subprocess
@@ -28,7 +29,8 @@ def site(tmp_path_factory):
         {"name": "zeta", "max_connections": 50, "max_sessions": 60, "publish_rate": 70, "publish_bytes": "1MiB", "max_queued_bytes": "2MiB",
          "max_retained_bytes": "3MiB", "max_users": 4}, {"name": "off", "disabled": True}]}, "authentication": [
         {"name": "jwt", "type": "jwt", "secret_file": str(folder / "secret"), "tenant_claim": "org"},
-        {"name": "web", "type": "http", "url": server.url}, {"name": "file", "type": "password_file", "file": str(folder / "users")},
+        {"name": "web", "type": "http", "url": server.url, "read_tenant": True},
+        {"name": "file", "type": "password_file", "file": str(folder / "users")},
         {"name": "own", "type": "builtin"}]}
     url = "tcp://127.0.0.1:0?authentication=jwt,web,file,own"
     with SecureBroker(folder, {"any": url, "acme": url + "&tenant=acme&allow_anonymous=true",
@@ -60,6 +62,24 @@ def test_each_kind_of_login_names_the_tenant(site):
         client.disconnect()
     log_in(site.at("old"), "filed", "secret").publish("t", qos=1, props=[(wire.RESPONSE_TOPIC, "r")])
     assert wire.value_of(backend.take(topic="of/all/Site/a/t"), wire.RESPONSE_TOPIC) == "r"
+
+
+def test_a_server_with_its_own_field_tenant_works_until_the_broker_has_tenants(tmp_path):
+    """Releases without tenants ignored the field."""
+    server = Server(lambda asked: (200, json.loads(asked["password"])))
+    config = {"authorization.allow_without_rules": True,
+              "authentication": [{"name": "web", "type": "http", "url": server.url, "cache_allowed": "1h"}]}
+    with contextlib.closing(server), SecureBroker(tmp_path, {"any": "tcp://127.0.0.1:0?authentication=web"}, json.dumps(config)) as broker:
+        node, address = broker.running, ("127.0.0.1", broker.port("any"))
+        for tenant in ("acme", 7, None):
+            client = log_in(address, "ann", allow(tenant=tenant), "c")
+            assert api(node, "/api/v1/clients/c")["username"] == "ann"
+            client.disconnect()
+        broker.wait_log("http_backend.tenant_ignored")
+        wait_until(lambda: ask(node, "/api/v1/tenants/acme", "PUT", "{}")[0] == 200, DEADLINE, "the catalog has an owner")
+        assert answer_to(address, "ann", allow(tenant="acme"), "c") == NOT_AUTHORIZED
+        broker.wait_log("the authenticator needs read_tenant")
+        assert answer_to(address, "ann", allow(), "c") == 0
 
 
 def test_a_doubtful_login_is_refused(site):
@@ -122,7 +142,8 @@ def test_a_file_of_tenants_is_watched(tmp_path):
     ("listeners: [{url: 'tcp://127.0.0.1:1', tenant: ''}]", "tenant"), ("listeners: [{url: 'tcp://127.0.0.1:1', tenant: }]", "tenant"),
     ("tenants.file: b.yaml", "only tenants.list"),
     ("admin.tokens: [{name: a, file: f, tenant: a, role: read}]", "has no role"),
-    ("authentication: [{name: a, type: http, url: 'http://127.0.0.1:1', tenant_claim: org}]", "needs type jwt")])
+    ("authentication: [{name: a, type: http, url: 'http://127.0.0.1:1', tenant_claim: org}]", "needs type jwt"),
+    ("authentication: [{name: a, type: builtin, read_tenant: true}]", "needs type http")])
 def test_mistakes_in_the_configuration(tmp_path, text, cause):
     (tmp_path / "b.yaml").write_text(text)
     done = subprocess.run([program(), "--check-config", "--config", "b.yaml"], cwd=tmp_path, capture_output=True, text=True, check=False)
