@@ -273,7 +273,9 @@ def test_a_statement_that_waits_for_a_lock_does_not_outlive_the_timeout(tmp_path
         holder.rollback()
         site.reconfigure(db.connector(INSERT))  # on a busy machine a login takes longer than 300 ms
         site.control("connectors", "resume", "db")
-        site.wait(rows=1, dead=0)
+        # A request that began before the pause may have written the row, and the reload has reset the counters.
+        site.wait(state="running", queued_messages=0, dead_letters=0)
+        assert db.column("SELECT value FROM numbers") == [1]
 
 
 def test_a_server_that_never_answers_holds_up_neither_reload_nor_stop(tmp_path, db):
