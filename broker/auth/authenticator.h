@@ -71,7 +71,7 @@ struct Grant {
   // tenant into both (broker/tenants/names.h). A built-in user has it there already.
   std::string tenant = {};
   // The answer has a tenant that the authenticator was not told to read. A node that has tenants
-  // refuses the client, because it would be outside all of them.
+  // refuses or disconnects the client, because it would be outside all of them.
   bool tenant_ignored = false;
 };
 
@@ -88,6 +88,12 @@ inline constexpr uint64_t kAnonymousProof = 4;
 inline uint64_t ProofOfAuthenticator(std::string_view name) {
   return ProofOf(name) << 1;
 }
+// Takes such a proof. Returns the one of a login with Grant::tenant_ignored.
+inline uint64_t WithTenantIgnored(uint64_t proof) {
+  return proof & ~uint64_t{2};
+}
+inline constexpr char kNeedsReadTenant[] =
+    "the answer has a tenant, so the authenticator needs read_tenant: true";
 
 // Why a revoked WatchedLogin ends. A connection that is closed for this reason loses its will.
 inline constexpr char kLoginRevoked[] = "the recheck has found the user removed or changed";

@@ -23,21 +23,6 @@ std::string_view TenantOfListener(const ChainOptions& options, std::string_view 
   return found == options.tenants.end() ? std::string_view() : found->second;
 }
 
-// Gives the grant of any authenticator its tenant and its whole names. Returns why not, or null.
-const char* SettleTenant(const ConnectRequest& request, Grant* grant) {
-  if (grant->tenant_ignored && request.among_tenants)
-    return "the answer has a tenant, so the authenticator needs read_tenant: true";
-  const std::string_view of_listener = request.tenant;
-  if (grant->tenant.empty() && !grant->account) grant->tenant = of_listener;
-  if (!of_listener.empty() && grant->tenant != of_listener)
-    return "the credentials are not for the listener's tenant";
-  if (grant->tenant.empty() || grant->account) return nullptr;
-  if (!tenants::IsPath(grant->tenant)) return "the credentials' tenant is no valid name";
-  grant->user_name = tenants::WholeUserName(grant->tenant, grant->user_name);
-  grant->client_id = tenants::WholeClientId(grant->tenant, grant->client_id);
-  return nullptr;
-}
-
 // A request that outlives the call.
 class KeptRequest {
  public:
@@ -147,6 +132,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (!options_->session_keeps_user) decision.grant.owns_client_id = false;
     decision.grant.any_session = !options_->session_keeps_user || decision.grant.owns_client_id;
     if (decision.grant.proof == 0) decision.grant.proof = ProofIn(*options_, *list_[next_ - 1]);
+    if (decision.grant.tenant_ignored)
+      decision.grant.proof = WithTenantIgnored(decision.grant.proof);
     return decision;
   }
 
@@ -202,6 +189,19 @@ class CheckedExchange final : public Exchange {
 
 }  // namespace
 
+const char* SettleTenant(const ConnectRequest& request, Grant* grant) {
+  if (grant->tenant_ignored && request.among_tenants) return kNeedsReadTenant;
+  const std::string_view of_listener = request.tenant;
+  if (grant->tenant.empty() && !grant->account) grant->tenant = of_listener;
+  if (!of_listener.empty() && grant->tenant != of_listener)
+    return "the credentials are not for the listener's tenant";
+  if (grant->tenant.empty() || grant->account) return nullptr;
+  if (!tenants::IsPath(grant->tenant)) return "the credentials' tenant is no valid name";
+  grant->user_name = tenants::WholeUserName(grant->tenant, grant->user_name);
+  grant->client_id = tenants::WholeClientId(grant->tenant, grant->client_id);
+  return nullptr;
+}
+
 Chain::Chain(ChainOptions options)
     : options_(std::make_shared<const ChainOptions>(std::move(options))) {}
 
@@ -216,7 +216,9 @@ bool Chain::StillHolds(std::string_view listener, std::string_view user_name, ui
   user_name = tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
   return found != options->listeners.end() &&
          std::any_of(found->second.begin(), found->second.end(), [&](const auto& each) {
-           return proof == ProofIn(*options, *each) || each->StillHolds(listener, user_name, proof);
+           const uint64_t own = ProofIn(*options, *each);
+           if (proof == WithTenantIgnored(own)) return !options->has_tenants();
+           return proof == own || each->StillHolds(listener, user_name, proof);
          });
 }
 

@@ -41,12 +41,16 @@ class BanList {
 // one. Null: may connect; else why not, static storage. Any thread.
 using AdmitSource = std::function<const char*(std::string_view listener, std::string_view address)>;
 
+// Gives the grant of any authenticator its tenant and its whole names. Returns why not, or null.
+const char* SettleTenant(const ConnectRequest& request, Grant* grant);
+
 struct ChainOptions {
   // By listener name; a listener that is not here has none.
   std::map<std::string, std::vector<std::shared_ptr<Authenticator>>, std::less<>> listeners;
   // ProofOfAuthenticator() of each: its clients stay only while their listener asks it.
   std::map<const Authenticator*, uint64_t> proofs;
-  std::map<std::string, std::string, std::less<>> tenants;  // of the listeners that have one
+  std::map<std::string, std::string, std::less<>> tenants;   // of the listeners that have one
+  std::function<bool()> has_tenants = [] { return false; };  // see Grant::tenant_ignored
   // Listeners that admit no anonymous client, whatever a request says of them.
   std::set<std::string, std::less<>> closed_to_anonymous;
   std::shared_ptr<Authenticator> accounts;  // knows the built-in users; null: there are none

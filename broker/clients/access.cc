@@ -16,10 +16,11 @@ uint8_t WillActions(bool retain) {
   return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
 }
 
-const char* WhyOutdated(uint64_t proof) {
+const char* WhyOutdated(uint64_t proof, bool among_tenants) {
   if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
-  return proof == auth::kAnonymousProof ? "the listener no longer allows anonymous clients"
-                                        : "the listener no longer has the client's authenticator";
+  if (proof == auth::kAnonymousProof) return "the listener no longer allows anonymous clients";
+  if (among_tenants && proof == auth::WithTenantIgnored(proof)) return auth::kNeedsReadTenant;
+  return "the listener no longer has the client's authenticator";
 }
 
 }  // namespace
@@ -105,7 +106,8 @@ std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection
   if (connection.watched != nullptr && connection.watched->revoked)
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked};
   if (env_.IsOutdated(connection.listener, user_name, proof))
-    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, WhyOutdated(proof)};
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized,
+                     WhyOutdated(proof, env_.tenants.used())};
   if (!connection.internal && env_.ports.authenticator->IsReserved(client_id, user_name))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kClientIdReserved};
   if (env_.ports.bans != nullptr && env_.ports.bans->Anybody() &&
@@ -220,7 +222,7 @@ const char* Access::WhyRevoked(const Session& session) const {
   const Principal& client = *session.principal;
   if (auth::IsOfStoredCredential(client.proof)) {
     const bool holds = logins.StillHolds(client.listener, client.user_name, client.proof);
-    return holds ? nullptr : WhyOutdated(client.proof);
+    return holds ? nullptr : WhyOutdated(client.proof, env_.tenants.used());
   }
   if (!client.account) return logins.IsRemoved(client.user_name, false) ? kUserRemoved : nullptr;
   const auth::Standing standing = StandingOf(session);

@@ -139,10 +139,13 @@ class Core : private Parts {
     clients_.RecheckCertificates();
   }
 
-  // Built-in users or roles changed.
+  // Built-in users, roles or tenants changed.
   void RecheckUsers() {
     access_.RecheckUsers();
     edge_router_.VoidPermits();
+    // The first tenant also outdates relayed logins, see auth::Grant::tenant_ignored.
+    if (state_.env.tenants.used() && !std::exchange(has_tenants_, true))
+      clients_.RecheckCertificates();
   }
 
   // The rules for queues changed.
@@ -178,6 +181,7 @@ class Core : private Parts {
 
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()
   bool rules_refuse_ = false;
+  bool has_tenants_ = false;
   bool more_work_ = false;
   bool stopping_ = false;
 };

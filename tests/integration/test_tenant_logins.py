@@ -76,10 +76,15 @@ def test_a_server_with_its_own_field_tenant_works_until_the_broker_has_tenants(t
             assert api(node, "/api/v1/clients/c")["username"] == "ann"
             client.disconnect()
         broker.wait_log("http_backend.tenant_ignored")
+        unconfined, backend = log_in(address, "ann", allow(tenant="acme")), log_in(address, "backend", allow())
+        api(node, "/api/v1/config/reload", "POST")
+        unconfined.barrier()
         wait_until(lambda: ask(node, "/api/v1/tenants/acme", "PUT", "{}")[0] == 200, DEADLINE, "the catalog has an owner")
         assert answer_to(address, "ann", allow(tenant="acme"), "c") == NOT_AUTHORIZED
         broker.wait_log("the authenticator needs read_tenant")
         assert answer_to(address, "ann", allow(), "c") == 0
+        unconfined.expect_closed(NOT_AUTHORIZED)
+        backend.barrier()
 
 
 def test_a_doubtful_login_is_refused(site):

@@ -8,9 +8,12 @@ from admin_client import ask, control
 from admin_document import api
 from builtin_users import BAD_PASSWORD, UNAVAILABLE, answer_to, ctl, log_in, start_node, wait_for_users
 from mqtt_client import DEADLINE
+from statefulset import Pods
 from support.broker import free_port, wait_until
 from support.metrics import value
-from tenants import Tenant, back_end, burst, gets_nothing
+from tenants import Tenant, back_end, burst, config_of, gets_nothing
+from test_access_tokens import Server
+from test_kept_connections import address_for_users
 from test_users_cluster import cluster_of
 
 pytestmark = pytest.mark.release
@@ -48,6 +51,22 @@ def test_relayed_and_kept_connections_stay_in_their_tenant_and_no_queue_is_cut(t
         for name in IDS:
             client = full.join(name, lasting=True)
             assert [client.take().topic for _ in range(10)] == ["t"] * 10
+
+
+def test_the_first_tenant_ends_relayed_logins_whose_tenant_was_ignored(tmp_path):
+    with contextlib.ExitStack() as stack:
+        server = stack.enter_context(contextlib.closing(Server(lambda _: (200, {"result": "allow", "tenant": "acme"}))))
+        (config := tmp_path / "config.yaml").write_text(config_of(authentication=[{"name": "web", "type": "http", "url": server.url}]))
+        pods = Pods(tmp_path, shards=2)
+        stack.callback(pods.stop)
+        pods.arguments = ["--config", str(config), "--listen", "tcp://127.0.0.1:0?name=users&authentication=web"]
+        pods.settle(2)
+        edge = pods.nodes["mq-0"]
+        pumps = [log_in(address_for_users(edge), "ann", "secret", name, lasting=True) for name in IDS]
+        assert len({client["owner"] for client in api(edge, "/api/v1/clients")["clients"]}) > 1
+        wait_until(lambda: ask(edge, "/api/v1/tenants/acme", "PUT", "{}")[0] == 200, DEADLINE, "the catalog has an owner")
+        for pump in pumps:
+            assert (last := pump.receive()) is None or last.kind == wire.DISCONNECT
 
 
 @pytest.mark.parametrize("victim", ["a", pytest.param("b", marks=pytest.mark.long), pytest.param("c", marks=pytest.mark.long)])
