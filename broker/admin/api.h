@@ -53,11 +53,11 @@ struct ApiOptions {
   Peers* peers = nullptr;  // null: there are no other nodes
   Logger* log = nullptr;
   MetricsAccess metrics_access = MetricsAccess::kOpen;
-  std::function<std::string()> metrics = {};  // the text of a scrape, on the API's thread
-  connectors::Control* connectors = nullptr;  // null: there are none
-  users::Directory* users = nullptr;          // null: there are no built-in users
-  bool on_disk = false;                       // the node has a data directory
-  const logins::ExternalLogins* logins = nullptr;
+  std::function<std::string()> metrics = {};       // the text of a scrape, on the API's thread
+  connectors::Control* connectors = nullptr;       // null: there are none
+  users::Directory* users = nullptr;               // null: there are no built-in users
+  bool on_disk = false;                            // the node has a data directory
+  const logins::ExternalLogins* logins = nullptr;  // needs `users`
   // One pass over this node, see shard::TenantPurge.
   std::function<absl::StatusOr<tenants::Purged>(const std::string& tenant)> purge_tenant = {};
 };

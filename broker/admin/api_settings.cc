@@ -19,6 +19,7 @@
 #include "broker/base/time_text.h"
 #include "broker/base/typed_text.h"
 #include "broker/logins/external_logins.h"
+#include "broker/users/directory.h"
 
 namespace skein::admin {
 namespace {
@@ -277,13 +278,14 @@ absl::StatusOr<Json> LoginNamesIn(const Request& request, const std::vector<std:
 
 Reply TryLogin(const ApiOptions& api, const Request& request, const std::string& name) {
   ASSIGN_OR_RETURN(const Json body,
-                   LoginNamesIn(request, {"user_name", "client_id", "cert_common_name"}));
-  logins::LoginNames names{StringOf(body, "user_name"), StringOf(body, "client_id"), {}};
+                   LoginNamesIn(request, {"user_name", "client_id", "cert_common_name", "tenant"}));
+  logins::LoginNames names{
+      StringOf(body, "user_name"), StringOf(body, "client_id"), {}, StringOf(body, "tenant")};
   if (body.contains("cert_common_name"))
     names.cert_common_name = StringOf(body, "cert_common_name");
   const auto database = api.logins == nullptr ? nullptr : api.logins->FindDatabase(name);
   if (database == nullptr) return Fail(404, "there is no postgres authenticator '" + name + "'");
-  ASSIGN_OR_RETURN(const nlohmann::json trial, database->Try(names));
+  ASSIGN_OR_RETURN(const nlohmann::json trial, database->Try(names, api.users->tenants()));
   return Ok(trial);
 }
 

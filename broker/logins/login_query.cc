@@ -26,8 +26,8 @@ using nlohmann::json;
 constexpr std::string_view kLoginColumns[] = {"password_hash", "salt", "username", "expire_at"};
 constexpr std::string_view kRuleColumns[] = {"permission", "action", "topic",
                                              "qos",        "retain", "shared"};
-constexpr std::array<std::string_view, 3> kPlaceholders = {"${username}", "${clientid}",
-                                                           "${cert_common_name}"};
+constexpr std::array<std::string_view, 4> kPlaceholders = {"${username}", "${clientid}",
+                                                           "${cert_common_name}", "${tenant}"};
 
 // A quoted text, a quoted name, a placeholder, or else one character.
 std::string_view FirstToken(std::string_view sql) {
@@ -124,9 +124,9 @@ LoginRow ReadGrant(const json& answer, const config::Authenticator& given, TimeM
 absl::Status LoginQuery::AppendSubquery(const std::string& field, std::string_view sql,
                                         size_t most_rows) {
   const auto wrong = [&](const std::string& why) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(field, ": ", why,
-                     "; allowed: one SELECT with ${username}, ${clientid} or ${cert_common_name}"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        field, ": ", why,
+        "; allowed: one SELECT with ${username}, ${clientid}, ${cert_common_name} or ${tenant}"));
   };
   if (!mqtt::IsUtf8(sql)) return wrong("it is not UTF-8");
   texts_.back() += absl::StrCat("(SELECT left(coalesce(json_agg(skeinmq_row)::text, '[]'), ",
@@ -172,14 +172,14 @@ absl::StatusOr<LoginQuery> LoginQuery::Parse(const std::string& query,
 }
 
 std::string LoginQuery::QuestionOf(const LoginNames& names) {
-  json values = json::array({names.user_name, names.client_id});
-  if (names.cert_common_name) values.push_back(*names.cert_common_name);
-  return JsonText(values);
+  const json common_name = names.cert_common_name ? json(*names.cert_common_name) : json();
+  return JsonText(json::array({names.user_name, names.client_id, common_name, names.tenant}));
 }
 
 LoginQuery::Query LoginQuery::ForOne(const LoginNames* names) const {
   std::array<std::optional<std::string>, kPlaceholders.size()> values;
-  if (names != nullptr) values = {names->user_name, names->client_id, names->cert_common_name};
+  if (names != nullptr)
+    values = {names->user_name, names->client_id, names->cert_common_name, names->tenant};
   Query query{texts_[0]};
   for (size_t i = 0; i < placeholders_.size(); ++i) {
     absl::StrAppend(&query.sql, "($", i + 1, ")", texts_[i + 1]);

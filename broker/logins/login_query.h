@@ -25,6 +25,7 @@ struct LoginNames {
   std::string user_name;
   std::string client_id;
   std::optional<std::string> cert_common_name;
+  std::string tenant = {};  // of the listener
 };
 
 struct LoginRow {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/auth/chain.h"
 #include "broker/auth/http_backend.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/status.h"
@@ -19,7 +20,7 @@ bool AreBindable(const LoginNames& names) {
   const auto fits = [](const std::string& name) {
     return name.size() <= auth::HttpBackend::kMaxNameBytes && mqtt::IsUtf8(name);
   };
-  return fits(names.user_name) && fits(names.client_id) &&
+  return fits(names.user_name) && fits(names.client_id) && fits(names.tenant) &&
          fits(names.cert_common_name.value_or(""));
 }
 
@@ -33,6 +34,21 @@ void WarnOfScans(const nlohmann::json& plan, nlohmann::json* warnings) {
   }
   for (const nlohmann::json& part : plan)
     WarnOfScans(part, warnings);
+}
+
+// Adds the user name and the tenant that a login would get, and why that tenant would refuse it.
+void DescribeUser(auth::Grant grant, std::string_view listeners_tenant,
+                  const tenants::Registry& tenants, nlohmann::json* trial) {
+  auth::ConnectRequest request;
+  request.tenant = listeners_tenant;
+  if (const char* const why = auth::SettleTenant(request, &grant)) {
+    (*trial)["refusal"] = why;
+  } else if (const auto error =
+                 tenants.Judge(grant.tenant, grant.client_id, grant.user_name, kNever)) {
+    (*trial)["refusal"] = error->rule;
+  }
+  (*trial)["user_name"] = grant.user_name;
+  if (!grant.tenant.empty()) (*trial)["tenant"] = grant.tenant;
 }
 
 }  // namespace
@@ -159,6 +175,7 @@ Decision PostgresLogins::Begin(const auth::ConnectRequest& request, const Done& 
                   std::optional<std::string>(request.password),
                   std::string(request.address),
                   options_.clocks.steady()};
+  attempt.names.tenant = request.tenant;
   if (request.certificate != nullptr)
     attempt.names.cert_common_name = request.certificate->common_name;
   const bool nameless =
@@ -209,7 +226,8 @@ PostgresLogins::Answers PostgresLogins::AskAgain(std::span<const std::string> qu
   return answers;
 }
 
-absl::StatusOr<nlohmann::json> PostgresLogins::Try(const LoginNames& names) {
+absl::StatusOr<nlohmann::json> PostgresLogins::Try(const LoginNames& names,
+                                                   const tenants::Registry& tenants) {
   if (!AreBindable(names)) return absl::InvalidArgumentError("allowed: names of up to 1,024 bytes");
   const TimeMs begun_at = options_.clocks.steady();
   ASSIGN_OR_RETURN(const LoginRow row, LookUp(&names));
@@ -221,7 +239,7 @@ absl::StatusOr<nlohmann::json> PostgresLogins::Try(const LoginNames& names) {
     const bool as_configured = hash.quick() && options_.given.hash != config::RowHash::kAuto;
     trial["hash"] = as_configured ? config::kRowHashes[static_cast<size_t>(options_.given.hash)]
                                   : NameOf(hash.kind());
-    trial["user_name"] = row.grant.user_name;
+    DescribeUser(row.grant, names.tenant, tenants, &trial);
     trial["superuser"] = row.grant.superuser;
     if (row.grant.rules) trial["rules"] = ReadJson(row.grant.rules->claim()).value_or(nullptr);
   } else {

@@ -16,6 +16,7 @@
 #include "broker/base/clocks.h"
 #include "broker/base/log.h"
 #include "broker/logins/login_query.h"
+#include "broker/tenants/registry.h"
 
 namespace skein::logins {
 
@@ -45,7 +46,7 @@ class PostgresLogins final : public auth::Authenticator,
   size_t largest_batch() const override { return 1'000; }
   Answers AskAgain(std::span<const std::string> questions) override;
   // Blocks. Returns the answer of POST /api/v1/authentication/{name}/try.
-  absl::StatusOr<nlohmann::json> Try(const LoginNames& names);
+  absl::StatusOr<nlohmann::json> Try(const LoginNames& names, const tenants::Registry& tenants);
 
  private:
   using Connection = connectors::PostgresConnection;

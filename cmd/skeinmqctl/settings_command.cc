@@ -107,7 +107,7 @@ int RemoveBan(AskedNode& node, const BanOptions& ban) {
 }
 
 struct AuthLine {
-  std::string user_name, client_id, common_name;
+  std::string user_name, client_id, common_name, tenant;
   std::string authenticator = "*";
 };
 
@@ -115,6 +115,7 @@ HttpRequest AuthRequest(const AuthLine& line, const char* action) {
   nlohmann::json body = {{"user_name", line.user_name}};
   if (!line.client_id.empty()) body["client_id"] = line.client_id;
   if (!line.common_name.empty()) body["cert_common_name"] = line.common_name;
+  if (!line.tenant.empty()) body["tenant"] = line.tenant;
   const std::string path = "/api/v1/authentication/" + EscapeSegment(line.authenticator) + action;
   return {"POST", path, {}, JsonText(body)};
 }
@@ -156,6 +157,7 @@ void AddAuthCommands(CLI::App* app, NodeCommands* commands) {
   try_it->add_option("USER", line->user_name, "The user name")->required();
   AddOption(try_it, "--client", "ID", &line->client_id, "The client id");
   AddOption(try_it, "--common-name", "NAME", &line->common_name, "Of its certificate");
+  AddOption(try_it, "--tenant", "NAME", &line->tenant, "Of the listener");
   CLI::App* const recheck =
       commands->Add(group, "recheck", "Ask about connected clients again, on all nodes",
                     [line](AskedNode& node) { return RecheckConnections(node, *line); });

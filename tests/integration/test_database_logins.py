@@ -12,7 +12,7 @@ import time
 import mqtt_wire as wire
 import pytest
 import yaml
-from builtin_users import BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, ctl, log_in
+from builtin_users import BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl, log_in
 from connectors import DOCS
 from databases import PASSWORD, PgBouncer, Postgres, Schema
 from login_tables import ACL_QUERY, QUERY, Devices, LoginNode, config_of
@@ -86,7 +86,10 @@ def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_pa
             "select": "SELECT topic || '/echo' AS topic FROM messages"}
     with LoginNode(tmp_path, db.fields(query=QUERY.replace("salt", "salt, extra AS tenant")), checks=[check], connectors=[rule]) as node:
         assert node.knock("ann") == NOT_AUTHORIZED
+        assert "there is no such tenant" in ctl(node.running, "auth", "try", "fleet", "ann", code=1).stdout
         ctl(node.running, "tenants", "set", "acme")
+        assert re.search("tenant +acme", ctl(node.running, "auth", "try", "fleet", "ann").stdout)
+        assert "not for the listener's tenant" in node.ask("try", user_name="ann", tenant="zeta")["refusal"]
         assert node.knock("nobody") == BAD_PASSWORD
         with contextlib.closing(Client(node.address, 5)) as bob:
             bob.send(wire.connect(5, "", user="bob", password=b"secret", will=wire.will("fleet/bob/t", b"{}", 1, False)))
@@ -99,6 +102,23 @@ def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_pa
         db.ask("UPDATE devices SET extra = 'other'")
         assert node.ask("recheck", user_name="acme:ann")["connections"] >= 1
         expect_revoked(ann)
+
+
+def test_a_query_tells_namesakes_apart_by_the_listeners_tenant(server, tmp_path):
+    db = Devices(server)
+    db.ask("INSERT INTO devices (name, extra) VALUES ('ann', 'acme'), ('ann', 'zeta'), ('bob', 'acme'), ('backend', '')")
+    url = "tcp://127.0.0.1:0?authentication=fleet"
+    listeners = {"any": url, "acme": url + "&tenant=acme", "zeta": url + "&tenant=zeta"}
+    with SecureBroker(tmp_path, listeners, config_of(db.fields(query=QUERY + " AND extra = ${tenant}"))) as broker:
+        plain, acme, zeta = (("127.0.0.1", broker.port(name)) for name in listeners)
+        assert [answer_to(each, "bob", "secret") for each in (plain, acme, zeta)] == [BAD_PASSWORD, 0, BAD_PASSWORD]
+        assert answer_to(plain, "backend", "secret") == 0
+        assert "zeta:ann" in ctl(broker.running, "auth", "try", "fleet", "ann", "--tenant", "zeta").stdout
+        stays, goes = log_in(acme, "ann", "secret"), log_in(zeta, "ann", "secret")
+        db.ask("DELETE FROM devices WHERE extra = 'zeta'")
+        ctl(broker.running, "auth", "recheck")
+        expect_revoked(goes)
+        stays.barrier()
 
 
 def test_the_table_of_vernemq(server, tmp_path):
