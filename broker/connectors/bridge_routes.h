@@ -18,12 +18,13 @@
 #include "broker/connectors/spec.h"
 #include "broker/connectors/topic_pattern.h"
 #include "broker/mqtt/packets.h"
+#include "broker/session/connector_ids.h"
 
 namespace skein::connectors {
 
 class BridgeRoutes {
  public:
-  static constexpr std::string_view kVia = "skeinmq-via";
+  static constexpr std::string_view kVia = session::kViaProperty;
   static constexpr int kMaxHops = 16;
   static constexpr size_t kMaxRetained = 1'000'000;
 

@@ -16,9 +16,7 @@
 namespace skein::connectors {
 namespace {
 
-bool IsMarkOfRule(std::string_view name, std::string_view value) {
-  return name == BridgeRoutes::kVia && session::IsConnectorId(value);
-}
+using session::IsMarkOfRule;
 
 void AppendUnlessEmpty(mqtt::PropertyId id, std::string_view value, std::string* block) {
   if (value.empty()) return;
@@ -60,7 +58,9 @@ Rule::Trail Rule::TrailOf(const mqtt::Message& message) const {
 absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery) {
   const mqtt::Message& message = *delivery.message;
   const Trail trail = republishes() ? TrailOf(message) : Trail();
-  if (trail.has_this_rule && message.has_origin()) return Batch();
+  // A receipt has no origin. The broker has given it the marks of the result that it is about.
+  if (trail.has_this_rule && (message.has_origin() || auth::IsEventTopic(message.topic())))
+    return Batch();
   // Without an origin the marks may be forged, so the message is kept.
   if (trail.has_this_rule || trail.rules >= BridgeRoutes::kMaxHops)
     return absl::InvalidArgumentError("it has passed this rule before, or 16 others");

@@ -13,6 +13,7 @@
 #include "broker/clients/client_events.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
+#include "broker/session/connector_ids.h"
 
 namespace skein::shard::receipts {
 namespace {
@@ -31,6 +32,21 @@ std::string TopicOf(std::string_view client_id, std::string_view outcome) {
   std::string level = clients::ClientEvents::LevelOf(client_id);
   if (kTopicRoot.size() + level.size() + outcome.size() >= routing::kMaxTopicBytes) level.clear();
   return absl::StrCat(AsAbsl(kTopicRoot), level, "/", AsAbsl(outcome));
+}
+
+// Returns the marks of the rules that have made the message, so that they ignore its receipt.
+// A client's marks may be forged, and so may those before a bridge's own.
+std::string MarksOfRules(const mqtt::Message& message) {
+  std::string marks;
+  std::string_view block = message.from_broker() ? message.properties() : "";
+  for (std::string_view name, value; mqtt::NextUserProperty(&block, &name, &value);) {
+    if (session::IsMarkOfRule(name, value)) {
+      mqtt::AppendUserProperty(name, value, &marks);
+    } else if (name == session::kViaProperty) {
+      marks.clear();
+    }
+  }
+  return marks;
 }
 
 }  // namespace
@@ -99,6 +115,7 @@ mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
     pairs.push_back(Json::array({key, value}));
   });
   return mqtt::Message::Make({.topic = TopicOf(position.client_id, outcome),
+                              .properties = MarksOfRules(message),
                               .payload = JsonText(json),
                               .qos = Qos::kAtLeastOnce,
                               .from_broker = true,

@@ -26,6 +26,13 @@ inline bool IsConnectorId(std::string_view client_id) {
   return client_id.starts_with(kConnectorIdPrefix);
 }
 
+// The user property that names each bridge or rule that a message has passed.
+inline constexpr std::string_view kViaProperty = "skeinmq-via";
+
+inline bool IsMarkOfRule(std::string_view name, std::string_view value) {
+  return name == kViaProperty && IsConnectorId(value);
+}
+
 // What of a client id decides its partition: the sessions of one connector stay together.
 inline std::string_view PartitionKey(std::string_view client_id) {
   if (!IsConnectorId(client_id)) return client_id;
