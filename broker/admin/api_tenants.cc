@@ -119,7 +119,9 @@ Reply SetTenant(UserApi& api, const Request& request, const std::string& name) {
         if (spec.deleting)
           return absl::FailedPreconditionError(
               "the tenant is being deleted; repeat its deletion first");
-        if (request.method == "PUT") spec = {name};
+        if (request.method == "PUT") spec = {.name = name, .created_at = spec.created_at};
+        if (!entry.ok() && !api.users->tenants().Find(name))
+          spec.created_at = api.users->catalog().Now();
         RETURN_IF_ERROR(ReadSpec(body, &spec));
         plan->batch.changes.push_back({EntryKind::kTenant, name, tenants::Encode(spec),
                                        entry.ok() ? entry->revision : catalog::kAbsent});

@@ -62,7 +62,7 @@ enum class Outcome : uint8_t {
   kDropped,  // QoS 0 that found no room
   kExpired,
   // By a bridge: it fits no pattern, has come round, or the other side retains it. By a rule: no
-  // row.
+  // row, or a row for a deleted tenant.
   kFiltered,
 };
 inline constexpr std::array<std::string_view, 7> kOutcomeNames = {

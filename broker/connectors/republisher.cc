@@ -14,13 +14,20 @@ void SentRows::Add(const Delivery& row) {
 bool Republisher::Run(TimeMs now, bool sending) {
   if (!sending || local_.dead().output().size() >= Client::kFullOutput) return false;
   local_.dead().Tick(now);
-  for (const Delivery& row : selection_.TakeRows(now))
-    Publish(row);
+  for (const Delivery& row : selection_.TakeRows(now)) {
+    if (local_.failure().ok()) Publish(row);
+  }
   return selection_.HasWork(now);
 }
 
 void Republisher::Publish(const Delivery& row) {
   if (sent_.Has(row)) return selection_.Finish(row);
+  if (const absl::Status tenant = check_tenant_(*row.message); !tenant.ok()) {
+    if (!absl::IsNotFound(tenant))
+      return local_.queue().Fail({Verdict::kLater, std::string(tenant.message())});
+    local_.tally().Add(Outcome::kFiltered);
+    return selection_.Finish(row);
+  }
   if (const auto objection = local_.Objection(*row.message))
     return selection_.Finish(row, *objection);
   if (row.packet_id == 0) ++open_qos0_;

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <bitset>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "broker/connectors/selection.h"
@@ -29,10 +31,18 @@ class SentRows {
   std::bitset<rules::kMaxRows + 1> rows_;
 };
 
+// Returns NotFound for a row whose tenant has been deleted, and another error while that is
+// unknown.
+using TenantCheck = std::function<absl::Status(const mqtt::Message& row)>;
+
 class Republisher final : public Worker {
  public:
-  Republisher(const Spec& spec, LocalSessions* local, SentRows* sent)
-      : spec_(spec), local_(*local), sent_(*sent), selection_(spec, local) {}
+  Republisher(const Spec& spec, LocalSessions* local, SentRows* sent, TenantCheck check_tenant)
+      : spec_(spec),
+        local_(*local),
+        sent_(*sent),
+        check_tenant_(std::move(check_tenant)),
+        selection_(spec, local) {}
 
   std::vector<mqtt::SubscribeEntry> Subscriptions() const override {
     return SubscriptionsOf(spec_);
@@ -49,6 +59,7 @@ class Republisher final : public Worker {
   const Spec& spec_;
   LocalSessions& local_;
   SentRows& sent_;
+  const TenantCheck check_tenant_;
   Selection selection_;
   uint64_t open_qos0_ = 0;  // unacknowledged rows of messages that are not in the queue
 };

@@ -137,6 +137,7 @@ bool BacklogReceiver::HasRoomFor(const routing::Subscriber& subscriber,
   if (judgement.verdict != publish::Verdict::kQueue)
     return judgement.verdict == publish::Verdict::kSend;
   if (judgement.room != session::Room::kFree || routing::Refuses(session.fullness)) return false;
+  if (!env_.tenants.HasRoomFor(session, message.cost())) return false;
   if (session.budgeted()) return quota_.budgets.used() + message.cost() <= quota_.budgets.level();
   return session.recorded() ||
          session.held_bytes() < session.Bounds(env_.limits).bytes / kMemoryParts;

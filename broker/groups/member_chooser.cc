@@ -84,7 +84,8 @@ bool MemberChooser::IsSaferInQueue(const routing::SharedGroup& group,
     at_risk =
         (at_risk || !ready || !IsWorker(member)) && absl::c_any_of(env_.options.queues, keeps_it);
   } else if (!ready) {
-    at_risk |= session.RoomFor(message.cost(), env_.limits, &message) != session::Room::kFree;
+    at_risk |= session.RoomFor(message.cost(), env_.limits, &message) != session::Room::kFree ||
+               !env_.tenants.HasRoomFor(session, message.cost());
   }
   return at_risk && owners_.Survey(group.text()).traits.declared;
 }

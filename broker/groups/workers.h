@@ -25,6 +25,12 @@ inline bool IsWorker(const routing::Subscriber& member) {
   return member.qos() != Qos::kAtMostOnce;
 }
 
+// No quota cuts such a worker's queue. A worker with another subscription does not inherit its
+// queue's refusal, or any client could.
+bool WorksOnlyForRefusingQueues(const CommonOptions& options,
+                                const SubscriptionTable& subscriptions,
+                                const session::Session& session);
+
 class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
   explicit Workers(Uses uses) : Uses(uses) {}

@@ -15,8 +15,8 @@ namespace {
 
 // Only the publisher's node asks: a peer that refused the message would differ for ever.
 bool ExceedsTenantsRetained(Env& env, const mqtt::Message& message) {
-  const std::string_view client_id = message.origin().client_id;
-  tenants::Seat* const seat = env.tenants.OfClient(client_id);
+  const auto [client_id, user_name] = message.origin();
+  tenants::Seat* const seat = env.tenants.OfClient(tenants::HolderOf(client_id, user_name));
   const uint64_t most = seat == nullptr ? 0 : seat->tenant->quota(tenants::Quota::kRetainedBytes);
   if (most == 0 || !env.ports.retained->WouldExceed(message, most)) return false;
   env.tenants.NoteHit(seat, tenants::Quota::kRetainedBytes, client_id);

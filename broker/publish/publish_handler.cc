@@ -316,8 +316,12 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   if (env_.options.stamps.any())
     env_.options.stamps.Apply({session.client_id(), session.user_name()}, init, &stamped_,
                               &env_.stats);
-  return mqtt::Message::Make(
-      *init, OriginFor(env_, init->topic, init->retain, session.client_id(), session.user_name()));
+  // A connector retains in the name of the topic's tenant, or a rule would evade that one's quota.
+  const std::string tenant =
+      init->retain && session.of_connector() ? env_.tenants.HolderOfTopic(init->topic) : "";
+  const std::string_view user = tenant.empty() ? std::string_view(session.user_name()) : tenant;
+  return mqtt::Message::Make(*init,
+                             OriginFor(env_, init->topic, init->retain, session.client_id(), user));
 }
 
 void PublishHandler::Deliver(Connection& connection, Session& session) {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "broker/groups/queue_names.h"
+#include "broker/groups/workers.h"
 
 namespace skein::shard::queues {
 namespace {
@@ -155,13 +155,9 @@ void QuotaEnforcer::SweepIfDue(Session& session) {
 
 // --- choosing the queues to cut ---
 
-// A worker with another subscription does not inherit its queue's refusal, or any client could.
 bool QuotaEnforcer::Refuses(const Session& session) const {
-  const auto refuses = [this](const auto& each) {
-    return groups::IsRefusingQueue(env_.options, subscriptions_.text(each.first));
-  };
-  return session.RefusesAtQuota(env_.limits) || (session.shares && !session.subscriptions.empty() &&
-                                                 absl::c_all_of(session.subscriptions, refuses));
+  return session.RefusesAtQuota(env_.limits) ||
+         groups::WorksOnlyForRefusingQueues(env_.options, subscriptions_, session);
 }
 
 void QuotaEnforcer::Weigh(const Session& session) {

@@ -208,6 +208,7 @@ class Session {
   void SetBudget(std::shared_ptr<QueueBudget> budget);
   // What it holds counts towards the node's quota.
   bool budgeted() const { return budget_ != nullptr; }
+  const QueueBudget& budget() const { return *budget_; }  // needs budgeted()
 
   QueueNotes& notes();
   const QueueNotes* notes_if_any() const { return notes_.get(); }

@@ -22,6 +22,8 @@ std::string FirstUserOf(const std::string& tenant, const catalog::Table& table) 
   return first;
 }
 
+constexpr char kNotCaughtUp[] = "this node has not caught up with the tenants";
+
 mqtt::Error NotAuthorized(const char* why) {
   return {mqtt::ReasonCode::kNotAuthorized, why};
 }
@@ -121,6 +123,22 @@ std::shared_ptr<Tenant> Registry::Get(std::string_view name) {
   return Provide(name);
 }
 
+std::shared_ptr<const Tenant> Registry::OfTopic(std::string_view topic) const {
+  if (!used()) return nullptr;
+  const MutexLock lock(mutex_);
+  const size_t begin = configured_.root.empty() ? 0 : configured_.root.size() + 1;
+  std::shared_ptr<const Tenant> known;
+  // A name may have levels, and "site/a" may follow a deleted "site".
+  for (size_t end = topic.find('/', begin); end <= begin + kMaxNameBytes;
+       end = topic.find('/', end + 1)) {
+    const auto found = tenants_.find(topic.substr(begin, end - begin));
+    if (found == tenants_.end() || !topic.starts_with(found->second->prefix())) continue;
+    known = found->second;
+    if (known->state() != State::kUnknown) break;
+  }
+  return known;
+}
+
 std::vector<Registry::Row> Registry::List(std::string_view from, size_t limit) const {
   std::vector<Row> rows;
   {
@@ -174,10 +192,28 @@ std::optional<mqtt::Error> Registry::Judge(std::string_view tenant, std::string_
       return NotAuthorized("the tenant is being deleted");
     case State::kUnknown:
       if (current) return NotAuthorized("there is no such tenant; see `skeinmqctl tenants set`");
-      return mqtt::Error{mqtt::ReasonCode::kServerUnavailable,
-                         "this node has not caught up with the tenants"};
+      return mqtt::Error{mqtt::ReasonCode::kServerUnavailable, kNotCaughtUp};
   }
   return std::nullopt;
+}
+
+// --- rules ---
+
+absl::Status Registry::CheckResult(std::string_view topic, std::string_view publisher,
+                                   TimeMs received_at) const {
+  const std::string_view name = TenantOfId(publisher);
+  if (name.empty() && !used()) return absl::OkStatus();
+  const bool current = catalog_ == nullptr || catalog_->IsCurrent();
+  const std::shared_ptr<const Tenant> tenant = OfTopic(topic);
+  const State state = tenant == nullptr ? State::kUnknown : tenant->state();
+  bool deleted =
+      state == State::kDeleting || (tenant != nullptr && received_at < tenant->deleted_at());
+  // A restarted node remembers no deletion. But a tenant existed when its own client published.
+  if (!deleted && !name.empty() && topic.starts_with(PrefixOf(name))) {
+    if (state == State::kUnknown && !current) return absl::UnavailableError(kNotCaughtUp);
+    deleted = state == State::kUnknown || received_at < tenant->created_at() - kClockSkewMs;
+  }
+  return deleted ? absl::NotFoundError("the tenant was deleted") : absl::OkStatus();
 }
 
 // --- what the catalog's owner checks ---

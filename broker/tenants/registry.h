@@ -36,6 +36,7 @@ struct Configured {
 class Registry {
  public:
   static constexpr TimeMs kRememberMs = 3'600'000;
+  static constexpr TimeMs kClockSkewMs = 60'000;  // that a cluster tolerates between its nodes
 
   // catalog: null if there are only configured tenants.
   explicit Registry(catalog::Catalog* catalog);
@@ -51,11 +52,18 @@ class Registry {
   std::string PrefixOf(std::string_view name) const;
   // Never null: a name that is not known gets a tenant in State::kUnknown.
   std::shared_ptr<Tenant> Get(std::string_view name);
+  // Returns the tenant that has this topic, or null. It may be in State::kUnknown.
+  std::shared_ptr<const Tenant> OfTopic(std::string_view topic) const;
 
   // Returns why a login or a will from the time `since` is void. tenant: empty for a client without
   // one, which must not have the names of a tenant's client.
   std::optional<mqtt::Error> Judge(std::string_view tenant, std::string_view client_id,
                                    std::string_view user_name, TimeMs since) const;
+  // For what a rule has made of a message of the client `publisher`. Returns NotFound if the
+  // topic's tenant has been deleted since the message came, and Unavailable if this node cannot
+  // tell yet.
+  absl::Status CheckResult(std::string_view topic, std::string_view publisher,
+                           TimeMs received_at) const;
   // For the catalog's owner: may the table have this user, who belongs to `tenant`?
   absl::Status CheckUser(std::string_view user_name, std::string_view tenant,
                          const catalog::Table& table) const;

@@ -135,6 +135,16 @@ TimeMs Seats::CountPublish(const session::Session& session, size_t packet_bytes,
                   take(seat.tenant->published_bytes, packet_bytes, Quota::kPublishBytes));
 }
 
+bool Seats::HasRoomFor(const session::Session& session, uint64_t cost) const {
+  if (session.tenant == 0 || !session.budgeted()) return true;
+  return seats_[session.tenant - 1].tenant->StaysRoomy(shard_, session.budget().counted() + cost);
+}
+
+std::string Seats::HolderOfTopic(std::string_view topic) const {
+  const auto tenant = registry_ == nullptr ? nullptr : registry_->OfTopic(topic);
+  return tenant == nullptr || tenant->state() == State::kUnknown ? "" : IdPrefixOf(tenant->name());
+}
+
 void Seats::NoteHit(Seat* seat, Quota quota, std::string_view client_id) {
   const auto index = static_cast<size_t>(quota);
   seat->Count(kQuotaHits);

@@ -82,6 +82,11 @@ class Seats {
   // --- quotas
   // Counts a PUBLISH. Returns when the client may be read again.
   TimeMs CountPublish(const session::Session& session, size_t packet_bytes, size_t payload_bytes);
+  // Returns true if a job of this size can wait with the session, and be safe from
+  // max_queued_bytes.
+  bool HasRoomFor(const session::Session& session, uint64_t cost) const;
+  // Returns the HolderOf() the clients of the topic's tenant; empty: the topic has no tenant.
+  std::string HolderOfTopic(std::string_view topic) const;
   void NoteHit(Seat* seat, Quota quota, std::string_view client_id);
 
  private:

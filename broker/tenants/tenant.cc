@@ -3,10 +3,18 @@
 #include <algorithm>
 
 namespace skein::tenants {
+namespace {
+
+uint64_t RoomyLevel(uint64_t quota) {
+  return quota - (quota / 8);
+}
+
+}  // namespace
 
 void Tenant::Apply(const Spec* spec) {
   for (size_t i = 0; i < kQuotas.size(); ++i)
     quotas_[i] = spec == nullptr ? 0 : spec->*kQuotas[i].value;
+  created_at_ = spec == nullptr ? 0 : spec->created_at;
   if (spec == nullptr) {
     state_ = State::kUnknown;
   } else if (spec->deleting) {
@@ -58,9 +66,19 @@ Tenant::Queues Tenant::ReportQueues(ShardId shard, uint64_t bytes, uint64_t inhe
   // A cut frees a little more than it must, so that the next one is not due at once.
   if (counted > most) return {counted - most + (most / 64), false};
   own.largest = UINT64_MAX;
-  const uint64_t level = most - (most / 8);
+  const uint64_t level = RoomyLevel(most);
   if (known && counted < level) own.exempt -= std::min(own.exempt, level - counted);
   return {0, counted <= level};
+}
+
+bool Tenant::StaysRoomy(ShardId shard, uint64_t bytes) const {
+  const uint64_t most = quota(Quota::kQueuedBytes);
+  if (most == 0) return true;
+  const MutexLock lock(mutex_);
+  for (const auto& [id, part] : parts_) {
+    if (id != shard) bytes += part.queued;
+  }
+  return bytes <= RoomyLevel(most);
 }
 
 uint64_t Tenant::ReportLargest(ShardId shard, uint64_t bytes) {

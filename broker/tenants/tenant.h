@@ -69,6 +69,7 @@ class Tenant {
   uint64_t quota(Quota which) const { return quotas_[static_cast<size_t>(which)]; }
   // When this node saw the name's last deletion end. Older logins and wills are void.
   TimeMs deleted_at() const { return deleted_at_; }
+  TimeMs created_at() const { return created_at_; }  // see Spec
 
   // spec: null if the tenant does not exist.
   void Apply(const Spec* spec);
@@ -87,6 +88,8 @@ class Tenant {
   // since the last call. Those count only as far as there is room, so a change of owner cuts no
   // queue.
   Queues ReportQueues(ShardId shard, uint64_t bytes, uint64_t inherited);
+  // Returns true if the node would still be roomy with so many bytes in that shard's queues.
+  bool StaysRoomy(ShardId shard, uint64_t bytes) const;
   // Takes the size of a shard's largest queue. Returns an upper bound for the other shards'.
   uint64_t ReportLargest(ShardId shard, uint64_t bytes);
 
@@ -108,6 +111,7 @@ class Tenant {
   std::atomic<State> state_{State::kUnknown};
   std::array<std::atomic<uint64_t>, kQuotas.size()> quotas_{};
   std::atomic<TimeMs> deleted_at_{0};
+  std::atomic<TimeMs> created_at_{0};
   mutable Mutex mutex_;
   std::map<ShardId, Part> parts_ ABSL_GUARDED_BY(mutex_);
   Figures before_deletion_ ABSL_GUARDED_BY(mutex_) = {};

@@ -191,19 +191,24 @@ std::vector<connectors::Status> ConnectorSet::List() const {
   return list;
 }
 
-absl::StatusOr<uint64_t> ConnectorSet::Carry(const std::string& name, connectors::Order order) {
+absl::StatusOr<std::shared_ptr<connectors::Connector>> ConnectorSet::Find(const std::string& name) {
+  const auto held = HoldOrders();
   const ByName now = all();
   if (!now.contains(name)) return absl::NotFoundError("there is no connector '" + name + "'");
-  return now.at(name)->Carry(order);
+  return now.at(name);
+}
+
+absl::StatusOr<uint64_t> ConnectorSet::Carry(const std::string& name, connectors::Order order) {
+  ASSIGN_OR_RETURN(const auto connector, Find(name));
+  return connector->Carry(order);
 }
 
 absl::StatusOr<connectors::Trial> ConnectorSet::Try(const std::string& name,
                                                     mqtt::MessagePtr message) {
-  const ByName now = all();
-  if (!now.contains(name)) return absl::NotFoundError("there is no connector '" + name + "'");
+  ASSIGN_OR_RETURN(const auto connector, Find(name));
   if (trying_.exchange(true))
     return absl::UnavailableError("another trial is under way; try again");
-  auto trial = connectors::TryMessage(now.at(name)->spec(), message->ReceivedAt(Now()));
+  auto trial = connectors::TryMessage(connector->spec(), message->ReceivedAt(Now()));
   trying_ = false;
   return trial;
 }

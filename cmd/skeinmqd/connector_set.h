@@ -8,6 +8,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "broker/metrics/sheet.h"
 #include "broker/node/broker.h"
 #include "broker/security/expiries.h"
+#include "broker/tenants/registry.h"
 
 namespace skein {
 
@@ -37,7 +39,7 @@ std::vector<std::string> ConnectorFiles(const config::Config& config);
 
 class ConnectorSet final : public connectors::Control, private connectors::Host {
  public:
-  explicit ConnectorSet(Logger* log) : log_(*log) {}
+  ConnectorSet(const tenants::Registry* tenants, Logger* log) : tenants_(*tenants), log_(*log) {}
   ~ConnectorSet() override { Stop(); }
 
   // Before the first Apply().
@@ -45,6 +47,9 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   // One that is as it was goes on undisturbed; one that has changed keeps its queue.
   // hold: see connectors::Connector.
   void Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold = nullptr);
+  // Orders and trials wait while the result lives, so they reach the connectors of the next
+  // Apply().
+  [[nodiscard]] std::unique_lock<std::mutex> HoldOrders() { return std::unique_lock(orders_); }
   void Stop();
   // Of their certificates. On main.
   const security::Expiries& expiries() const { return expiries_; }
@@ -62,14 +67,21 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   const Limits& limits() const override { return broker_->limits(); }
   std::optional<connectors::ConnectorFacts> Look(const std::string& connector) override;
   absl::StatusOr<net::Fd> Attach(const std::string& connector) override;
+  absl::Status CheckTenant(const mqtt::Message& row) const override {
+    return tenants_.CheckResult(row.topic(), row.origin().client_id, row.received_at());
+  }
   session::PartitionId PartitionOf(const std::string& connector) const;
   connectors::Status StatusOf(const std::string& connector) const;
   ByName all() const;
+  // Waits for HoldOrders().
+  absl::StatusOr<std::shared_ptr<connectors::Connector>> Find(const std::string& name);
 
+  const tenants::Registry& tenants_;
   Logger& log_;
   shard::Broker* broker_ = nullptr;
   security::Expiries expiries_;
   std::atomic<bool> trying_ = false;  // a trial holds one of the few threads of the admin API
+  std::mutex orders_;
   mutable Mutex mutex_;
   ByName all_ ABSL_GUARDED_BY(mutex_);
 };

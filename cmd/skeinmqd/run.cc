@@ -108,7 +108,7 @@ class Node {
         reloader_(options, log),
         security_(options.config, &catalog_, log),
         initial_users_(options.config.initial_users_file, security_.users(), log),
-        connectors_(log),
+        connectors_(&security_.users()->tenants(), log),
         admin_(options.config, &connectors_, &security_, log),
         versions_(VersionOptions(options.config, &stores_, log)),
         catalog_bans_(&catalog_, security_.bans(), log),
@@ -366,6 +366,7 @@ void Node::Reload(std::string_view why, bool by_operator) {
   admin_.metrics().NoteReload(whole);
   admin_.board().Post(reloader_.running(), reloader_.origins());
   admin_.node().NoteReload(whole);
+  const auto held = connectors_.HoldOrders();
   if (by_operator)
     admin_.board().Answer(whole ? absl::OkStatus()
                                 : absl::FailedPreconditionError(reloader_.error()));

@@ -74,8 +74,7 @@ def test_a_device_cannot_leave_publish_to_and_a_corrected_rule_gets_the_dead_let
         site.wait(dead_letters=3, queued_messages=0)
         assert reasons(site) == ["the topic is outside publish_to: doors/open", "the topic has a wildcard or is not UTF-8",
                                  "the payload is not JSON"]
-        site.reconfigure(rule(mended := "SELECT 'out/mended' AS topic"))
-        site.wait(select=mended, state="running")
+        site.reconfigure(rule("SELECT 'out/mended' AS topic"))
         site.control("connectors", "replay", "r")
         assert [backend.take(topic="out/mended").payload for _ in range(3)][2] == b"{broken"
 
@@ -88,6 +87,28 @@ def test_two_rules_do_not_loop_and_a_device_skips_neither(tmp_path):
         site.guest().publish("in/1", b"x", 1, props=[(wire.USER_PROPERTY, pair) for pair in forged])
         assert id_of(backend.take()).endswith("-1")
         site.wait(sent=1, filtered=1)
+
+
+def test_a_rule_ignores_the_receipts_of_its_own_results(tmp_path):
+    again = rule("SELECT text('topic') AS topic, 'again' AS payload FROM messages", **{"from": ["$events/receipts/#"]})
+    with Site(tmp_path, again, receipts=[{"topics": ["out/+"]}]) as site:
+        site.wait(state="running")
+        site.guest().publish("out/nobody", b"x", 1, props=[(wire.USER_PROPERTY, ("skeinmq-via", "$connector/r"))])
+        site.wait(sent=1, filtered=1, dead=0)
+        (device := site.join("device")).subscribe("out/device", qos=1)
+        site.guest().publish("out/device", b"x", 1)
+        assert [device.take().payload for _ in range(2)] == [b"x", b"again"]
+        site.wait(sent=2, filtered=2, dead=0)
+
+
+def test_an_order_right_after_a_reload_reaches_the_new_rule(tmp_path):
+    with Site(tmp_path, rule("SELECT 'out/first' AS topic")) as site:
+        for number in range(10):
+            write_config(tmp_path, [rule(select := f"SELECT 'out/{number}' AS topic")])
+            api(site.running, "/api/v1/config/reload", "POST")
+            api(site.running, f"/api/v1/connectors/r/{('pause', 'resume')[number % 2]}", "POST")
+            assert api(site.running, "/api/v1/connectors/r")["select"] == select
+            site.wait(state=("paused", "running")[number % 2])
 
 
 def test_a_delay_outlasts_a_crash_and_counts_against_the_expiry(tmp_path):

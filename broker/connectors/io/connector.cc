@@ -48,7 +48,8 @@ class Connector::Life {
  public:
   Life(Connector* owner, net::Fd queue, net::Fd dead)
       : local(owner->spec_, owner->host_.limits(), &owner->tally_),
-        worker(MakeWorker(owner->spec_, &local, owner->loop_.get(), &owner->sent_rows_)),
+        worker(MakeWorker(owner->spec_, &local, owner->loop_.get(), &owner->sent_rows_,
+                          std::bind_front(&Host::CheckTenant, &owner->host_))),
         owner_(*owner),
         queue_(owner->loop_.get(), std::move(queue)),
         dead_(owner->loop_.get(), std::move(dead)) {}
@@ -172,12 +173,13 @@ Result Connector::Serve(const ConnectorFacts& facts) {
 // --- for operators ---
 
 absl::StatusOr<uint64_t> Connector::Carry(Order order) {
+  // A connector that has just been started or moved here has not posted a state yet.
+  if (status().state == State::kElsewhere && !host_.Look(spec_.name))
+    return absl::NotFoundError("no node runs this connector now");
   const auto pending = std::make_shared<Pending>(Pending{order});
   auto answer = pending->promise.get_future();
   {
     MutexLock lock(mutex_);
-    if (status_.state == State::kElsewhere)
-      return absl::NotFoundError("no node runs this connector now");
     if (!pending_.expired()) return absl::UnavailableError("another order is under way; try again");
     pending_ = pending;
   }

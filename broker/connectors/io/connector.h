@@ -33,6 +33,8 @@ class Host {
   virtual std::optional<ConnectorFacts> Look(const std::string& connector) = 0;
   // A new connection to that shard.
   virtual absl::StatusOr<net::Fd> Attach(const std::string& connector) = 0;
+  // See TenantCheck.
+  virtual absl::Status CheckTenant(const mqtt::Message& row) const = 0;
 };
 
 class Connector {

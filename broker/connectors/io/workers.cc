@@ -123,9 +123,10 @@ std::vector<std::string> SpecWarnings(const Spec& spec) {
 }
 
 std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop,
-                                   SentRows* sent_rows) {
+                                   SentRows* sent_rows, TenantCheck check_tenant) {
   const auto wake = [loop] { loop->Wake(); };
-  if (spec.type == Type::kRepublish) return std::make_unique<Republisher>(spec, local, sent_rows);
+  if (spec.type == Type::kRepublish)
+    return std::make_unique<Republisher>(spec, local, sent_rows, std::move(check_tenant));
   if (spec.type == Type::kMqtt)
     return std::make_unique<Bridge>(spec, local, std::make_unique<TcpLink>(spec, loop));
   if (spec.type == Type::kKafkaConsumer)

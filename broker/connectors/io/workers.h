@@ -8,11 +8,10 @@
 #include "absl/status/status.h"
 #include "broker/connectors/control.h"
 #include "broker/connectors/local_sessions.h"
+#include "broker/connectors/republisher.h"
 #include "broker/net/event_loop.h"
 
 namespace skein::connectors {
-
-class SentRows;
 
 // Of a spec whose fields are each valid, with its secrets in it: what does not fit together, or
 // cannot be read. The error begins with the field.
@@ -22,7 +21,7 @@ std::vector<std::string> SpecWarnings(const Spec& spec);
 
 // Needs a spec that has passed. All arguments outlive the worker.
 std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::EventLoop* loop,
-                                   SentRows* sent_rows);
+                                   SentRows* sent_rows, TenantCheck check_tenant);
 
 // Of `timeout` in a trial, at most: an operator waits for it.
 inline constexpr uint32_t kTrialMs = 2'000;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/groups/workers.h"
+
 namespace skein::shard {
 
 bool TenantQueues::RunSome() {
@@ -50,10 +52,10 @@ bool TenantQueues::CollectSome() {
     if (over == over_.end() || !session->budgeted() || session->unsent_messages() == 0 ||
         !cluster_.Serves(session->key))
       continue;
-    over->second.push_back({{session->slot(), session->token()},
-                            0,
-                            session->held_bytes(),
-                            session->Bounds(env_.limits).refuses});
+    const bool refuses = session->Bounds(env_.limits).refuses ||
+                         groups::WorksOnlyForRefusingQueues(env_.options, subscriptions_, *session);
+    over->second.push_back(
+        {{session->slot(), session->token()}, 0, session->held_bytes(), refuses});
   }
   if (slot_ < sessions_.slots()) return false;
   slot_ = 0;

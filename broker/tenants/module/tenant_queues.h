@@ -15,7 +15,8 @@
 
 namespace skein::shard {
 
-class TenantQueues final : public Module, private Uses<Env, ClusterMap, SessionTable, Quota> {
+class TenantQueues final : public Module,
+                           private Uses<Env, ClusterMap, SessionTable, SubscriptionTable, Quota> {
  public:
   static constexpr size_t kSlice = 2'000;
   // The pause between two looks. It grows with the number of tenants and sessions.

@@ -1,0 +1,99 @@
+"""Tenants beside rules and declared queues, which belong to the whole broker."""
+
+import mqtt_wire as wire
+import pytest
+from admin_document import api, quoted
+from builtin_users import ctl, start_node
+from connectors import wait_for
+from etcd import LASTING
+from mqtt_client import DEADLINE, Client
+from support.broker import wait_until
+from tenants import Tenant, back_end, burst, config_of
+
+pytestmark = pytest.mark.asan
+
+COPY = config_of(connectors=[{
+    "name": "copy", "type": "republish", "from": ["tenants/+/in/+"], "publish_to": ["tenants/+/out/+"],
+    "select": "SELECT 'tenants/' || level(2) || '/out/' || level(4) AS topic, 1 AS retain FROM messages"}])
+JOBS = [b"%4000d" % number for number in range(60)]
+
+
+def pause(node):
+    wait_for(node, "copy", state="running")
+    ctl(node, "connectors", "pause", "copy")
+
+
+def test_a_rule_retains_within_the_tenants_quota(tmp_path):
+    with start_node(tmp_path, COPY) as node:
+        wait_for(node, "copy", state="running")
+        acme = Tenant(node, "acme", max_retained_bytes=2500)
+        for tenant in (acme, Tenant(node, "acme2")):
+            burst(tenant.join(), [(f"in/{number}", b"x" * 1000) for number in range(5)])
+        wait_for(node, "copy", sent=10)
+        assert [len(back_end(node).retained(f"tenants/{name}/#")) for name in ("acme", "acme2")] == [2, 5]
+        assert 2000 < acme.figure("retained_bytes") <= 2500
+        acme.wait_warning("max_retained_bytes")
+
+
+def test_a_rule_gives_a_new_tenant_nothing_of_its_namesake(tmp_path):
+    with start_node(tmp_path, COPY) as node:
+        pause(node)
+        Tenant(node, "acme").join().publish("in/device", b"x", qos=1)
+        for name in ("acme", "no-tenant"):
+            back_end(node).publish(f"tenants/{name}/in/backend", b"x", qos=1)
+        ctl(node, "tenants", "delete", "acme")
+        Tenant(node, "acme").join().publish("in/new", b"x", qos=1)
+        ctl(node, "connectors", "resume", "copy")
+        wait_for(node, "copy", sent=2, filtered=2)
+        assert sorted(back_end(node).retained("tenants/#")) == ["tenants/acme/out/new", "tenants/no-tenant/out/backend"]
+
+
+def test_a_restart_brings_no_deleted_tenant_back_through_a_rule(tmp_path):
+    with start_node(tmp_path, COPY) as node:
+        pause(node)
+        for name in ("acme", "zeta"):
+            Tenant(node, name).join().publish("in/a", b"x", qos=1)
+        ctl(node, "tenants", "delete", "acme")
+    with start_node(tmp_path, COPY) as node:
+        wait_for(node, "copy", state="paused")
+        ctl(node, "connectors", "resume", "copy")
+        wait_for(node, "copy", sent=1, filtered=1)
+        assert list(back_end(node).retained("tenants/#")) == ["tenants/zeta/out/a"]
+
+
+def slow_worker(tenant):
+    worker = Client(tenant.address, 5).handshake("w", user="acme:dev", password=tenant.password,
+                                                 props=[*LASTING, (wire.RECEIVE_MAXIMUM, 2)])
+    worker.subscribe("$queue/q", qos=1)
+    return worker
+
+
+def waiting_jobs(node):
+    return api(node, "/api/v1/clients/" + quoted("$tenant/acme:w"))["queued_messages"]
+
+
+@pytest.mark.parametrize("backlog", [True, False], ids=["backlog", "live"])
+def test_a_worker_is_given_no_more_jobs_than_its_tenant_has_room_for(tmp_path, backlog):
+    with start_node(tmp_path, config_of(queues=[{"name": "tenant.q", "from": "tenants/acme/job"}])) as node:
+        acme = Tenant(node, "acme", max_queued_bytes=30_000)
+        worker = None if backlog else slow_worker(acme)
+        burst(acme.join(), [("job", job) for job in JOBS])
+        worker, done = worker or slow_worker(acme), set()
+        while len(done) < len(JOBS):
+            done.add(worker.take().payload)
+            assert waiting_jobs(node) <= 7 and acme.figure("messages_dropped") == 0
+
+
+def test_the_quota_cuts_no_job_of_a_queue_that_refuses(tmp_path):
+    with start_node(tmp_path, config_of(queues=[{"name": "tenant.q", "from": "tenants/acme/job", "when_full": "refuse"}])) as node:
+        acme = Tenant(node, "acme")
+        burst(acme.join(), [("job", job) for job in JOBS])
+        worker, done = slow_worker(acme), set()
+        while waiting_jobs(node) < 3 and len(done) < len(JOBS):
+            done.add(worker.take().payload)
+        acme.set(max_queued_bytes=1)
+        # On a busy machine the jobs may have returned to the queue already.
+        wait_until(lambda: acme.figure("quota_hits") > 0 or waiting_jobs(node) == 0, DEADLINE, "the quota acts")
+        while len(done) < len(JOBS):
+            assert acme.figure("messages_dropped") == 0
+            done.add(worker.take().payload)
