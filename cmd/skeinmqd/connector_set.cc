@@ -2,6 +2,8 @@
 
 #include <sys/socket.h>
 #include <cerrno>
+#include <chrono>
+#include <future>
 #include <set>
 #include <utility>
 
@@ -132,6 +134,14 @@ void ConnectorSet::Apply(std::vector<PreparedConnector> wanted, const std::share
   all_ = std::move(next);
 }
 
+void ConnectorSet::Reload(std::vector<PreparedConnector> wanted) {
+  const auto released = std::make_shared<std::promise<void>>();
+  const std::future<void> subscribed = released->get_future();
+  Apply(std::move(wanted),
+        std::shared_ptr<void>(nullptr, [released](void*) { released->set_value(); }));
+  subscribed.wait_for(std::chrono::milliseconds(connectors::Connector::kLongestHoldMs));
+}
+
 void ConnectorSet::Stop() {
   const ByName stopping = all();
   for (const auto& [name, connector] : stopping)
@@ -191,8 +201,8 @@ std::vector<connectors::Status> ConnectorSet::List() const {
   return list;
 }
 
-absl::StatusOr<std::shared_ptr<connectors::Connector>> ConnectorSet::Find(const std::string& name) {
-  const auto held = HoldOrders();
+absl::StatusOr<std::shared_ptr<connectors::Connector>> ConnectorSet::Find(
+    const std::string& name) const {
   const ByName now = all();
   if (!now.contains(name)) return absl::NotFoundError("there is no connector '" + name + "'");
   return now.at(name);

@@ -1,14 +1,13 @@
 // The connectors of a node, as its configuration has them.
 //
 // Purpose: starts, replaces and stops them; gives them the broker; shows them to operators. Thread:
-// Apply() and Stop() on main, the rest on any. Life cycle: Stop() before the broker does. Limits:
-// kMaxConnectors.
+// Apply(), Reload() and Stop() on main, the rest on any. Life cycle: Stop() before the broker does.
+// Limits: kMaxConnectors.
 #pragma once
 
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -46,10 +45,9 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   void SetBroker(shard::Broker* broker) { broker_ = broker; }
   // One that is as it was goes on undisturbed; one that has changed keeps its queue.
   // hold: see connectors::Connector.
-  void Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold = nullptr);
-  // Orders and trials wait while the result lives, so they reach the connectors of the next
-  // Apply().
-  [[nodiscard]] std::unique_lock<std::mutex> HoldOrders() { return std::unique_lock(orders_); }
+  void Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold);
+  // The same for a reload. Waits until they have subscribed, for at most Connector::kLongestHoldMs.
+  void Reload(std::vector<PreparedConnector> wanted);
   void Stop();
   // Of their certificates. On main.
   const security::Expiries& expiries() const { return expiries_; }
@@ -73,15 +71,13 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   session::PartitionId PartitionOf(const std::string& connector) const;
   connectors::Status StatusOf(const std::string& connector) const;
   ByName all() const;
-  // Waits for HoldOrders().
-  absl::StatusOr<std::shared_ptr<connectors::Connector>> Find(const std::string& name);
+  absl::StatusOr<std::shared_ptr<connectors::Connector>> Find(const std::string& name) const;
 
   const tenants::Registry& tenants_;
   Logger& log_;
   shard::Broker* broker_ = nullptr;
   security::Expiries expiries_;
   std::atomic<bool> trying_ = false;  // a trial holds one of the few threads of the admin API
-  std::mutex orders_;
   mutable Mutex mutex_;
   ByName all_ ABSL_GUARDED_BY(mutex_);
 };

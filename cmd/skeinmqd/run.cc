@@ -366,14 +366,13 @@ void Node::Reload(std::string_view why, bool by_operator) {
   admin_.metrics().NoteReload(whole);
   admin_.board().Post(reloader_.running(), reloader_.origins());
   admin_.node().NoteReload(whole);
-  const auto held = connectors_.HoldOrders();
+  if (connectors) {
+    connectors_.Reload(*std::move(connectors));
+    ShowExpiries();
+  }
   if (by_operator)
     admin_.board().Answer(whole ? absl::OkStatus()
                                 : absl::FailedPreconditionError(reloader_.error()));
-  if (!connectors) return;
-  // After the answer: one that is replaced may wait seconds for its target.
-  connectors_.Apply(*std::move(connectors));
-  ShowExpiries();
 }
 
 void Node::ShowExpiries() {

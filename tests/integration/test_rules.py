@@ -111,6 +111,30 @@ def test_an_order_right_after_a_reload_reaches_the_new_rule(tmp_path):
             site.wait(state=("paused", "running")[number % 2])
 
 
+def test_a_message_right_after_a_reload_reaches_the_new_rule(tmp_path):
+    with Site(tmp_path) as site:
+        backend, device = listener(site, "out/+"), site.guest()
+        for number in range(6):
+            write_config(tmp_path, [rule(f"SELECT 'out/{number}' AS topic", f"r{number // 2}", **{"from": [f"in/{number}"]})])
+            api(site.running, "/api/v1/config/reload", "POST")
+            device.publish(f"in/{number}", b"x", 1, ok=[0])
+            while backend.take().topic != f"out/{number}":
+                pass
+
+
+def test_a_rule_that_a_full_queue_holds_up_can_be_paused(tmp_path):
+    queue = {"name": "q", "from": "out/1", "max_messages": 1, "when_full": "refuse"}
+    with Site(tmp_path, rule("SELECT 'out/1' AS topic"), queues=[queue]) as site:
+        device = site.guest()
+        wait_until(lambda: device.publish("out/1", b"x", 1, ok=[0, 0x10, 0x97]).reason == 0x97, DEADLINE, "the queue is full")
+        device.publish("in/1", b"x", 1)
+        for _ in range(3):
+            site.wait(state="retrying")
+            site.control("connectors", "pause", "r")
+            site.wait(state="paused", sent=0)
+            site.control("connectors", "resume", "r")
+
+
 def test_a_delay_outlasts_a_crash_and_counts_against_the_expiry(tmp_path):
     select = "SELECT 'out/1' AS topic, json_array(content_type, property('u'), user_properties) AS payload FROM messages"
     with Site(tmp_path, rule(select, delay="2s")) as site:

@@ -62,7 +62,7 @@ class Connector::Life {
   }
 
   // True: there is more to do at once.
-  bool Turn(TimeMs now, bool stopping) {
+  bool Turn(TimeMs now, bool sending) {
     bool more = dead_.Read(&local.dead(), now);
     more |= queue_.Read(&local.queue(), now);
     if (!local.failure().ok()) {
@@ -73,7 +73,7 @@ class Connector::Life {
     begun_ |= local.settled();
     if (local.queue().output().size() + local.dead().output().size() >= Client::kFullOutput)
       Write();
-    return (begun_ && worker->Run(now, !stopping && !paused())) || more;
+    return (begun_ && worker->Run(now, sending && !paused())) || more;
   }
   void Write() {
     dead_.Write(&local.dead());
@@ -118,7 +118,7 @@ void Connector::Run() {
     if (!facts) {
       backoff.Reset();
       Post(State::kElsewhere, {});
-    } else if (const TimeMs began = host_.Now(); backoff.Over(began)) {
+    } else if (const TimeMs began = host_.Now(); backoff.Over(began) || PendingOrder()) {
       Worker::Standing standing{Serve(*facts)};
       if (host_.Now() - began > Backoff::kLongestMs) backoff.Reset();
       backoff.Fail(host_.Now());
@@ -143,7 +143,9 @@ Result Connector::Serve(const ConnectorFacts& facts) {
   for (TimeMs post_at = 0, look_at = 0;;) {
     const TimeMs now = host_.Now();
     const TimeMs stop_by = stop_by_;
-    const bool more = life.Turn(now, stop_by != kNever);
+    // A result that the broker refuses would end the connection before the order is durable.
+    const bool order_first = spec_.type == Type::kRepublish && PendingOrder();
+    const bool more = life.Turn(now, stop_by == kNever && !order_first);
     if (life.begun() || now >= hold_until) hold_.reset();
     refused_ = life.local.refused();
     for (const Notice& notice : life.worker->TakeNotices())
@@ -189,18 +191,25 @@ absl::StatusOr<uint64_t> Connector::Carry(Order order) {
   return absl::UnavailableError("the connector has not confirmed it; look at its state");
 }
 
+std::shared_ptr<Connector::Pending> Connector::PendingOrder() const {
+  MutexLock lock(mutex_);
+  return pending_.lock();
+}
+
 void Connector::FollowOrder(Life* life) {
   if (life->order == nullptr) {
-    {
-      MutexLock lock(mutex_);
-      life->order = std::exchange(pending_, {}).lock();
-    }
+    life->order = PendingOrder();
     if (life->order == nullptr) return;
     life->order->result = Execute(life->order->order, life);
   }
   if (!life->local.settled()) return;
+  {
+    MutexLock lock(mutex_);
+    pending_.reset();
+  }
   life->order->promise.set_value(life->order->result);
   life->order.reset();
+  loop_->Wake();  // the worker may send again
 }
 
 absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {

@@ -70,6 +70,7 @@ class Connector {
   void Run();
   // Until a connection to the broker ends, which it returns, or until it has stopped.
   Result Serve(const ConnectorFacts& facts);
+  std::shared_ptr<Pending> PendingOrder() const;
   void FollowOrder(Life* life);
   absl::StatusOr<uint64_t> Execute(Order order, Life* life);
   void Post(State state, const Worker::Standing& standing);
@@ -92,7 +93,7 @@ class Connector {
   std::atomic<bool> removed_ = false;
   mutable Mutex mutex_;
   Status status_ ABSL_GUARDED_BY(mutex_);
-  std::weak_ptr<Pending> pending_ ABSL_GUARDED_BY(mutex_);
+  std::weak_ptr<Pending> pending_ ABSL_GUARDED_BY(mutex_);  // until it is answered
   std::thread thread_;
 };
 
