@@ -92,6 +92,10 @@ inline uint64_t ProofOfAuthenticator(std::string_view name) {
 inline uint64_t WithTenantIgnored(uint64_t proof) {
   return proof & ~uint64_t{2};
 }
+inline bool HasTenantIgnored(uint64_t proof) {
+  return proof > kAnonymousProof && proof % 4 == 0;
+}
+// Why such a login ends. It loses its will, which could be for any tenant's topic.
 inline constexpr char kNeedsReadTenant[] =
     "the answer has a tenant, so the authenticator needs read_tenant: true";
 

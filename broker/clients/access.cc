@@ -19,7 +19,7 @@ uint8_t WillActions(bool retain) {
 const char* WhyOutdated(uint64_t proof, bool among_tenants) {
   if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
   if (proof == auth::kAnonymousProof) return "the listener no longer allows anonymous clients";
-  if (among_tenants && proof == auth::WithTenantIgnored(proof)) return auth::kNeedsReadTenant;
+  if (among_tenants && auth::HasTenantIgnored(proof)) return auth::kNeedsReadTenant;
   return "the listener no longer has the client's authenticator";
 }
 

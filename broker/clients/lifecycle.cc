@@ -411,7 +411,7 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
   if (!connection.heard()) return;
   if (connection.open()) TellEnd(connection, reason, rule);
   const SessionSlot slot = connection.session;
-  const bool want_will = rule != auth::kLoginRevoked;
+  const bool want_will = rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant;
   Detach(connection, EndReasonOf(reason, rule), want_will, rule);
   Linger(connection);
   if (slot != kNoSession) manager_.GoOffline(sessions_[slot], want_will);

@@ -75,7 +75,8 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
 void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
   if (relay == nullptr) return;
-  const bool revoked = relay->watched != nullptr && relay->watched->revoked;
+  const bool revoked = (relay->watched != nullptr && relay->watched->revoked) ||
+                       (auth::HasTenantIgnored(relay->proof) && env_.tenants.used());
   if (revoked && env_.ClusterVersion() >= kRevokedRelayVersion && cluster_.IsUp(relay->owner)) {
     mail_.Post(relay->owner, RelayEnd{.relay = relay->id, .to_owner = true, .revoked = true});
     return router_.EndPermit(relay);

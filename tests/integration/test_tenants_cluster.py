@@ -6,7 +6,7 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask, control
 from admin_document import api
-from builtin_users import BAD_PASSWORD, UNAVAILABLE, answer_to, ctl, log_in, start_node, wait_for_users
+from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl, log_in, start_node, wait_for_users
 from mqtt_client import DEADLINE
 from statefulset import Pods
 from support.broker import free_port, wait_until
@@ -61,12 +61,14 @@ def test_the_first_tenant_ends_relayed_logins_whose_tenant_was_ignored(tmp_path)
         stack.callback(pods.stop)
         pods.arguments = ["--config", str(config), "--listen", "tcp://127.0.0.1:0?name=users&authentication=web"]
         pods.settle(2)
-        edge = pods.nodes["mq-0"]
-        pumps = [log_in(address_for_users(edge), "ann", "secret", name, lasting=True) for name in IDS]
+        edge, will = pods.nodes["mq-0"], wire.will("tenants/acme/gone", b"x", 1)
+        (backend := back_end(edge)).subscribe("#", qos=1)
+        pumps = [log_in(address_for_users(edge), "ann", "secret", name, lasting=True, will=will) for name in IDS]
         assert len({client["owner"] for client in api(edge, "/api/v1/clients")["clients"]}) > 1
         wait_until(lambda: ask(edge, "/api/v1/tenants/acme", "PUT", "{}")[0] == 200, DEADLINE, "the catalog has an owner")
         for pump in pumps:
-            assert (last := pump.receive()) is None or last.kind == wire.DISCONNECT
+            pump.expect_closed(NOT_AUTHORIZED)
+        gets_nothing(backend)
 
 
 @pytest.mark.parametrize("victim", ["a", pytest.param("b", marks=pytest.mark.long), pytest.param("c", marks=pytest.mark.long)])
