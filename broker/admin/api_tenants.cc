@@ -172,7 +172,8 @@ const char* PurgeEverywhere(UserApi& api, const Request& request, const std::str
   uint64_t partitions = 1;
   for (const Part& part : all.parts) {
     if (CountOf(*part.json, "found") > 0)
-      return "its sessions and retained messages, or messages in a node's outbox";
+      return "its sessions, unacknowledged jobs and retained messages, or messages in a node's "
+             "outbox";
     partitions = std::max(partitions, CountOf(*part.json, "partitions"));
     for (const Json& partition : part.json->value("covered", Json::array()))
       covered.insert(partition);

@@ -223,7 +223,7 @@ std::vector<EndedSessions::Charged> EndedSessions::charged() const {
     if (!queue.charge) continue;
     const QueueRule* const rule = FindQueueRule(quota_.rules, queue.user_name, queue.client_id);
     all.push_back({id, KeyOfUser(queue.holder()), queue.charge->bytes(), queue.charge->weight(),
-                   queue.refuses || session::RefusesAtQuota(rule, env_.limits)});
+                   queue.refuses || session::RefusesAtQuota(rule, env_.limits), queue.declared});
   }
   return all;
 }
@@ -249,8 +249,10 @@ void EndedSessions::CutItems(Queue* queue) {
   const uint64_t before = queue->cut_messages;
   for (; queue->charge->bytes() > queue->keep_bytes && !queue->items.empty();
        queue->items.pop_front()) {
-    queue->refuses = IsRefusingQueue(env_.options, queue->items.front().group.text());
-    if (queue->refuses) break;
+    const std::string_view group = queue->items.front().group.text();
+    queue->declared = FindByGroup(env_.options, group) != nullptr;
+    queue->refuses = IsRefusingQueue(env_.options, group);
+    if (queue->cut_by == LimitHit::kTenantQueuedBytes ? queue->declared : queue->refuses) break;
     Drop(*queue, queue->items.front(), DropReason::kLargestQueue);
     ++queue->cut_messages;
   }

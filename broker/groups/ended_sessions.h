@@ -109,6 +109,7 @@ class EndedSessions final : public Module,
     uint64_t bytes = 0;
     uint64_t weight = 0;  // see Session::weight()
     bool refuses = false;
+    bool declared = false;  // see Queue
   };
   std::vector<Charged> charged() const;
   void WeighUnstored(Tally* memory) const;
@@ -142,7 +143,8 @@ class EndedSessions final : public Module,
     bool read_all = false;
     bool of_transient = false;
     bool purged = false;         // its jobs are read only for their receipts
-    bool refuses = false;        // a cut has met a job of a declared queue that refuses
+    bool declared = false;       // a cut has met a job of a declared queue
+    bool refuses = false;        // that queue refuses
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
     std::deque<Item> items;      // a page
     std::deque<Item> unstored;   // behind it, of one that is in memory only

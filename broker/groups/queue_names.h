@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "absl/algorithm/container.h"
 #include "broker/session/queue_ids.h"
 #include "broker/topology/options.h"
 
@@ -26,12 +25,18 @@ inline const DeclaredQueue* FindDeclared(const CommonOptions& options, std::stri
   return nullptr;
 }
 
+// Returns the declared queue whose group is `filter`, or null.
+inline const DeclaredQueue* FindByGroup(const CommonOptions& options, std::string_view filter) {
+  for (const DeclaredQueue& queue : options.queues) {
+    if (filter.ends_with(queue.from) && filter == queue.Group()) return &queue;
+  }
+  return nullptr;
+}
+
 // Returns true if `filter` is the group of a declared queue that never drops a job.
 inline bool IsRefusingQueue(const CommonOptions& options, std::string_view filter) {
-  return absl::c_any_of(options.queues, [filter](const DeclaredQueue& queue) {
-    return queue.when_full == QueueRule::WhenFull::kRefuse && filter.ends_with(queue.from) &&
-           filter == queue.Group();
-  });
+  const DeclaredQueue* const queue = FindByGroup(options, filter);
+  return queue != nullptr && queue->when_full == QueueRule::WhenFull::kRefuse;
 }
 
 // Returns the shared subscription that a client means by `filter`, or nothing if the filter stands

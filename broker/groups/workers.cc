@@ -3,20 +3,9 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "broker/groups/queue_names.h"
 #include "broker/routing/group_weight.h"
 
 namespace skein::shard::groups {
-
-bool WorksOnlyForRefusingQueues(const CommonOptions& options,
-                                const SubscriptionTable& subscriptions,
-                                const session::Session& session) {
-  const auto refuses = [&](const auto& each) {
-    return IsRefusingQueue(options, subscriptions.text(each.first));
-  };
-  return session.shares && !session.subscriptions.empty() &&
-         absl::c_all_of(session.subscriptions, refuses);
-}
 
 bool Workers::IsStored(const routing::SharedGroup& group) {
   if (cluster_.has_others()) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/flat_hash_map.h"
 #include "broker/publish/delivery_policy.h"
 #include "broker/shard/services.h"
@@ -25,11 +26,15 @@ inline bool IsWorker(const routing::Subscriber& member) {
   return member.qos() != Qos::kAtMostOnce;
 }
 
-// No quota cuts such a worker's queue. A worker with another subscription does not inherit its
-// queue's refusal, or any client could.
-bool WorksOnlyForRefusingQueues(const CommonOptions& options,
-                                const SubscriptionTable& subscriptions,
-                                const session::Session& session);
+// Returns true if `fits` accepts all filters of the session. A worker with another subscription
+// does not inherit its queue's protection from quotas, or any client could.
+template <class Fits>
+bool WorksOnlyFor(const SubscriptionTable& subscriptions, const session::Session& session,
+                  Fits fits) {
+  return session.shares && !session.subscriptions.empty() &&
+         absl::c_all_of(session.subscriptions,
+                        [&](const auto& each) { return fits(subscriptions.text(each.first)); });
+}
 
 class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, SubscriptionTable> {
  public:

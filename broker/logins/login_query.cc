@@ -109,7 +109,7 @@ LoginRow ReadGrant(const json& answer, const config::Authenticator& given, TimeM
     const absl::Status rules = auth::RulesOfClaim(answer.value("acl", json::array())).status();
     if (!rules.ok()) return {"postgres: a rule is not understood", std::string(rules.message())};
     return {"postgres: a column has a wrong type or value",
-            "is_superuser is a boolean, client_id a text, tenant a text and never NULL, "
+            "is_superuser is a boolean, client_id a text, tenant a text and never NULL or empty, "
             "expire_at whole seconds since 1970"};
   }
   if (decision->grant.expires_at <= now) return {"postgres: expire_at has passed"};

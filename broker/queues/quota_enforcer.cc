@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/groups/queue_names.h"
 #include "broker/groups/workers.h"
 
 namespace skein::shard::queues {
@@ -156,8 +157,11 @@ void QuotaEnforcer::SweepIfDue(Session& session) {
 // --- choosing the queues to cut ---
 
 bool QuotaEnforcer::Refuses(const Session& session) const {
+  const auto refuses = [this](std::string_view group) {
+    return groups::IsRefusingQueue(env_.options, group);
+  };
   return session.RefusesAtQuota(env_.limits) ||
-         groups::WorksOnlyForRefusingQueues(env_.options, subscriptions_, session);
+         groups::WorksOnlyFor(subscriptions_, session, refuses);
 }
 
 void QuotaEnforcer::Weigh(const Session& session) {

@@ -65,7 +65,7 @@ Tenant::Queues Tenant::ReportQueues(ShardId shard, uint64_t bytes, uint64_t inhe
     counted += part.queued - part.exempt;
   // A cut frees a little more than it must, so that the next one is not due at once.
   if (counted > most) return {counted - most + (most / 64), false};
-  own.largest = UINT64_MAX;
+  own.survey = {};
   const uint64_t level = RoomyLevel(most);
   if (known && counted < level) own.exempt -= std::min(own.exempt, level - counted);
   return {0, counted <= level};
@@ -81,12 +81,14 @@ bool Tenant::StaysRoomy(ShardId shard, uint64_t bytes) const {
   return bytes <= RoomyLevel(most);
 }
 
-uint64_t Tenant::ReportLargest(ShardId shard, uint64_t bytes) {
+Tenant::Survey Tenant::ReportSurvey(ShardId shard, Survey own) {
   const MutexLock lock(mutex_);
-  parts_[shard].largest = bytes;
-  uint64_t others = 0;
+  parts_[shard].survey = own;
+  Survey others{0, 0};
   for (const auto& [id, part] : parts_) {
-    if (id != shard) others = std::max(others, std::min(part.largest, part.queued));
+    if (id == shard) continue;
+    others.largest = std::max(others.largest, std::min(part.survey.largest, part.queued));
+    others.beyond_caps += std::min(part.survey.beyond_caps, part.queued);
   }
   return others;
 }

@@ -90,8 +90,12 @@ class Tenant {
   Queues ReportQueues(ShardId shard, uint64_t bytes, uint64_t inherited);
   // Returns true if the node would still be roomy with so many bytes in that shard's queues.
   bool StaysRoomy(ShardId shard, uint64_t bytes) const;
-  // Takes the size of a shard's largest queue. Returns an upper bound for the other shards'.
-  uint64_t ReportLargest(ShardId shard, uint64_t bytes);
+  struct Survey {
+    uint64_t largest = UINT64_MAX;  // of the queues, each counted up to its cap
+    uint64_t beyond_caps = 0;
+  };
+  // Takes a shard's survey. Returns that of all other shards, whose `largest` is an upper bound.
+  Survey ReportSurvey(ShardId shard, Survey own);
 
   std::atomic<uint64_t> connections{0};
   std::atomic<uint64_t> sessions{0};
@@ -102,8 +106,8 @@ class Tenant {
   struct Part {
     Counters counters;
     uint64_t queued = 0;
-    uint64_t exempt = 0;            // of `queued`
-    uint64_t largest = UINT64_MAX;  // known only while the tenant is over its quota
+    uint64_t exempt = 0;  // of `queued`
+    Survey survey;        // known only while the tenant is over its quota
   };
 
   const std::string name_;

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.asan
 COPY = config_of(connectors=[{
     "name": "copy", "type": "republish", "from": ["tenants/+/in/+"], "publish_to": ["tenants/+/out/+"],
     "select": "SELECT 'tenants/' || level(2) || '/out/' || level(4) AS topic, 1 AS retain FROM messages"}])
+QUEUE = {"name": "tenant.q", "from": "tenants/acme/job"}
 JOBS = [b"%4000d" % number for number in range(60)]
 
 
@@ -68,13 +69,13 @@ def slow_worker(tenant):
     return worker
 
 
-def waiting_jobs(node):
-    return api(node, "/api/v1/clients/" + quoted("$tenant/acme:w"))["queued_messages"]
+def waiting_jobs(node, name="w"):
+    return api(node, "/api/v1/clients/" + quoted(f"$tenant/acme:{name}"))["queued_messages"]
 
 
 @pytest.mark.parametrize("backlog", [True, False], ids=["backlog", "live"])
 def test_a_worker_is_given_no_more_jobs_than_its_tenant_has_room_for(tmp_path, backlog):
-    with start_node(tmp_path, config_of(queues=[{"name": "tenant.q", "from": "tenants/acme/job"}])) as node:
+    with start_node(tmp_path, config_of(queues=[QUEUE])) as node:
         acme = Tenant(node, "acme", max_queued_bytes=30_000)
         worker = None if backlog else slow_worker(acme)
         burst(acme.join(), [("job", job) for job in JOBS])
@@ -84,8 +85,9 @@ def test_a_worker_is_given_no_more_jobs_than_its_tenant_has_room_for(tmp_path, b
             assert waiting_jobs(node) <= 7 and acme.figure("messages_dropped") == 0
 
 
-def test_the_quota_cuts_no_job_of_a_queue_that_refuses(tmp_path):
-    with start_node(tmp_path, config_of(queues=[{"name": "tenant.q", "from": "tenants/acme/job", "when_full": "refuse"}])) as node:
+@pytest.mark.parametrize("when_full", ["refuse", "drop"])
+def test_the_quota_cuts_no_job_of_a_declared_queue(tmp_path, when_full):
+    with start_node(tmp_path, config_of(queues=[{**QUEUE, "when_full": when_full}])) as node:
         acme = Tenant(node, "acme")
         burst(acme.join(), [("job", job) for job in JOBS])
         worker, done = slow_worker(acme), set()
@@ -97,3 +99,49 @@ def test_the_quota_cuts_no_job_of_a_queue_that_refuses(tmp_path):
         while len(done) < len(JOBS):
             assert acme.figure("messages_dropped") == 0
             done.add(worker.take().payload)
+
+
+def test_the_jobs_of_a_replaced_worker_outlast_the_quota(tmp_path):
+    with start_node(tmp_path, config_of(queues=[QUEUE])) as node:
+        acme = Tenant(node, "acme", max_queued_bytes=20_000)
+        (hung := acme.join("w", lasting=True)).subscribe("$queue/q", qos=1)
+        burst(acme.join(), [("job", job) for job in JOBS])
+        assert [hung.expect(wire.PUBLISH).payload for _ in JOBS] == JOBS
+        worker, done = slow_worker(acme), set()  # its clean start ends the session
+        while len(done) < len(JOBS):
+            done.add(worker.take().payload)
+            assert acme.figure("messages_dropped") == 0
+
+
+@pytest.mark.parametrize("kind", ["in flight", "refusing"])
+def test_small_queues_do_not_pay_for_a_large_one_that_cannot_be_cut(tmp_path, kind):
+    rules = [{"client_id": "$tenant/acme:large", "when_full": "refuse"}] if kind == "refusing" else []
+    with start_node(tmp_path, config_of(queue_rules=rules)) as node:
+        acme, devices = Tenant(node, "acme"), "abcdefgh"  # on both shards
+        for name in devices:
+            acme.leave_queue(name, "command")
+        acme.leave_queue("medium", "medium")
+        (large := acme.join("large", lasting=True)).subscribe("large", qos=1)
+        if rules:
+            large.disconnect()
+        burst(acme.join(), [("command", b"stop"), *(("large", job) for job in JOBS)])
+        acme.set(max_queued_bytes=100_000)
+        acme.wait_warning("max_queued_bytes")
+        for _ in range(20):  # each question wakes both shards
+            assert [waiting_jobs(node, name) for name in devices] == [1] * len(devices)
+        burst(acme.join(), [("medium", job) for job in JOBS[:30]])
+        wait_until(lambda: waiting_jobs(node, "medium") < 15, DEADLINE, "the two large queues share the quota")
+        assert [waiting_jobs(node, name) for name in devices] == [1] * len(devices) and waiting_jobs(node, "medium") > 5
+
+
+def test_a_deletion_waits_for_the_jobs_that_a_back_end_holds(tmp_path):
+    with start_node(tmp_path, config_of(queues=[QUEUE])) as node:
+        (backend := back_end(node)).subscribe("$queue/tenant.q", qos=1)
+        Tenant(node, "acme").join().publish("job", b"old", qos=1)
+        backend.expect(wire.PUBLISH)
+        assert "jobs" in api(node, "/api/v1/tenants/acme", "DELETE", status=202)["waits_for"]
+        backend.close()
+        ctl(node, "tenants", "delete", "acme")
+        acme = Tenant(node, "acme")
+        acme.join().publish("job", b"new", qos=1)
+        slow_worker(acme).take(payload=b"new")

@@ -44,13 +44,27 @@ bool TenantPurge::IsOfTenant(const Env& env, const session::Session& session) co
   return tenants::TenantOfId(session.client_id()) == tenant_;
 }
 
+// A back end that fails would return such a job to the queue, for the next tenant of this name.
+bool TenantPurge::HoldsItsJob(const Env& env, const session::Session& session) const {
+  const session::Outbound* const outbound = session.outbound_if_any();
+  if (outbound == nullptr || env.options.queues.empty()) return false;
+  bool holds = false;
+  outbound->ForEach([&](const session::Delivery& delivery, PacketId) {
+    const auto* const queue = groups::FindByGroup(env.options, delivery.share.text());
+    holds |= queue != nullptr && tenants::OwnsQueue(prefix_, *queue);
+    return !holds;
+  });
+  return holds;
+}
+
 void TenantPurge::EndSessions(Core* core) {
   const ShardState& state = core->state();
   for (const size_t end = std::min(slot_ + kSlice, state.sessions.slots()); slot_ < end; ++slot_) {
     const session::Session* const session = state.sessions.At(static_cast<SessionSlot>(slot_));
-    if (session == nullptr || !IsOfTenant(state.env, *session)) continue;
-    ++result_.found;
-    core->desk().EndSession(std::string(session->client_id()), &last_record_);
+    if (session == nullptr) continue;
+    const bool own = IsOfTenant(state.env, *session);
+    if (own || HoldsItsJob(state.env, *session)) ++result_.found;
+    if (own) core->desk().EndSession(std::string(session->client_id()), &last_record_);
   }
   if (slot_ < state.sessions.slots() && result_.found < kMostRemoved) return;
   if (state.env.options.id != 0) return BeginSync(core);

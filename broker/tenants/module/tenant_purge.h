@@ -32,6 +32,7 @@ class TenantPurge {
 
   void Begin(Core* core);
   bool IsOfTenant(const Env& env, const session::Session& session) const;
+  bool HoldsItsJob(const Env& env, const session::Session& session) const;
   void EndSessions(Core* core);
   inspect::Question::Left RemoveRetained(Core* core);
   void BeginSync(Core* core);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/groups/queue_names.h"
 #include "broker/groups/workers.h"
 
 namespace skein::shard {
@@ -49,46 +50,66 @@ bool TenantQueues::CollectSome() {
   for (const size_t end = std::min(slot_ + kSlice, sessions_.slots()); slot_ < end; ++slot_) {
     session::Session* const session = sessions_.At(static_cast<SessionSlot>(slot_));
     const auto over = session == nullptr ? over_.end() : over_.find(session->tenant);
-    if (over == over_.end() || !session->budgeted() || session->unsent_messages() == 0 ||
+    if (over == over_.end() || !session->budgeted() || session->held_bytes() == 0 ||
         !cluster_.Serves(session->key))
       continue;
-    const bool refuses = session->Bounds(env_.limits).refuses ||
-                         groups::WorksOnlyForRefusingQueues(env_.options, subscriptions_, *session);
-    over->second.push_back(
-        {{session->slot(), session->token()}, 0, session->held_bytes(), refuses});
+    const session::QueueNotes* const notes = session->notes_if_any();
+    const uint64_t held = session->held_bytes();
+    const uint64_t bytes = notes == nullptr ? held : std::min(held, notes->tenant_cap);
+    over->second.push_back({{session->slot(), session->token()}, 0, bytes, held - bytes});
   }
   if (slot_ < sessions_.slots()) return false;
   slot_ = 0;
   return true;
 }
 
+bool TenantQueues::CanBeCut(const session::Session& session) const {
+  const auto is_declared = [this](std::string_view group) {
+    return groups::FindByGroup(env_.options, group) != nullptr;
+  };
+  return session.unsent_messages() > 0 && !session.Bounds(env_.limits).refuses &&
+         !groups::WorksOnlyFor(subscriptions_, session, is_declared);
+}
+
+// The highest level that frees the excess, but hardly below the largest queue of another shard.
+uint64_t TenantQueues::LevelOf(tenants::Seat* seat, uint64_t excess,
+                               const std::vector<Queue>& queues) const {
+  tenants::Tenant::Survey own{queues.empty() ? 0 : queues.front().bytes};
+  for (const Queue& queue : queues)
+    own.beyond_caps += queue.beyond_cap;
+  const tenants::Tenant::Survey others = seat->tenant->ReportSurvey(env_.options.id, own);
+  if (excess <= own.beyond_caps + others.beyond_caps) return UINT64_MAX;
+  excess -= own.beyond_caps + others.beyond_caps;
+  uint64_t level = others.largest - (others.largest / 16);
+  uint64_t sum = 0;
+  uint64_t count = 0;
+  for (const Queue& queue : queues) {
+    sum += queue.bytes;
+    level = std::max(level, (sum - std::min(sum, excess)) / ++count);
+  }
+  return level;
+}
+
 void TenantQueues::CutLargest(tenants::Seat* seat, std::vector<Queue>* queues) {
   const UserKey holder = KeyOfUser(tenants::IdPrefixOf(seat->tenant->name()));
   for (const groups::EndedSessions::Charged& each : ended_.charged()) {
-    if (each.user == holder && !each.refuses) queues->push_back({{}, each.id, each.bytes});
+    if (each.user != holder) continue;
+    const uint64_t kept = each.refuses || each.declared ? each.bytes : 0;
+    queues->push_back({{}, each.id, each.bytes - kept, kept});
   }
   std::ranges::sort(*queues, std::greater<>(), &Queue::bytes);
   const uint64_t excess = Report(seat).excess;
   if (excess == 0) return;
-  const auto largest = std::ranges::find(*queues, false, &Queue::refuses);
-  const uint64_t elsewhere =
-      seat->tenant->ReportLargest(env_.options.id, largest == queues->end() ? 0 : largest->bytes);
-  // The highest level that frees the excess, but hardly below the largest queue of another shard.
-  uint64_t level = elsewhere - (elsewhere / 16);
-  uint64_t sum = 0;
-  uint64_t count = 0;
+  const uint64_t level = LevelOf(seat, excess, *queues);
   for (const Queue& queue : *queues) {
-    sum += queue.bytes;
-    level = std::max(level, (sum - std::min(sum, excess)) / ++count);
-  }
-  for (const Queue& queue : *queues) {
-    if (queue.bytes <= level) break;
+    if (queue.bytes <= level && (queue.beyond_cap == 0 || queue.ended != 0)) continue;
+    const uint64_t keep = std::min(queue.bytes, level);
     if (queue.ended != 0) {
       seat->Count(tenants::kQuotaHits);
-      ended_.Cut(queue.ended, level, LimitHit::kTenantQueuedBytes);
+      ended_.Cut(queue.ended, keep, LimitHit::kTenantQueuedBytes);
     } else if (session::Session* const session = sessions_.Find(queue.session)) {
-      Cap(session, level);
-      if (!queue.refuses) trimmer_.Cut(*session, level, session::Room::kFullTenant);
+      Cap(session, keep);
+      if (CanBeCut(*session)) trimmer_.Cut(*session, keep, session::Room::kFullTenant);
     }
   }
 }

@@ -2,8 +2,9 @@
 //
 // Purpose: tells each tenant what its queues on this shard hold. If a tenant is over its quota on
 // the node, its largest queues are capped and cut to one level, on whichever shards they are. A
-// queue that refuses is only capped. Thread: confined to the shard. Limits: kSlice sessions a turn;
-// a tenant can exceed its quota by what it queues between two looks, and by messages in flight.
+// queue that cannot be cut is only capped, and no other queue pays for what it holds beyond its
+// cap. Thread: confined to the shard. Limits: kSlice sessions a turn; a tenant can exceed its quota
+// by those bytes, and by what it queues between two looks.
 #pragma once
 
 #include <map>
@@ -32,8 +33,8 @@ class TenantQueues final : public Module,
   struct Queue {
     SessionRef session;
     uint64_t ended = 0;  // see EndedSessions::Charged; 0: the queue has a session
-    uint64_t bytes = 0;
-    bool refuses = false;
+    uint64_t bytes = 0;  // up to its cap
+    uint64_t beyond_cap = 0;
   };
 
   bool RunSome();
@@ -42,6 +43,9 @@ class TenantQueues final : public Module,
   tenants::Tenant::Queues Report(tenants::Seat* seat);
   // Adds the next kSlice sessions to over_. Returns true after the last session.
   bool CollectSome();
+  bool CanBeCut(const session::Session& session) const;
+  // queues: the largest first.
+  uint64_t LevelOf(tenants::Seat* seat, uint64_t excess, const std::vector<Queue>& queues) const;
   void CutLargest(tenants::Seat* seat, std::vector<Queue>* queues);
   void Cap(session::Session* session, uint64_t bytes);
   void LiftCaps(uint32_t seat);
