@@ -306,7 +306,8 @@ class SessionStore {
   // A large payload that is enqueued now is kept once, however many queues have it.
   virtual bool shares_payloads() const { return false; }
 
-  // Asks for a page. It comes by TakePages(), any time later.
+  // Asks for a page. It comes by TakePages(), any time later. A read without `after` waits for no
+  // other read.
   virtual void ReadQueue(const QueueRead& request) = 0;
 
   // Appends the pages that have come since.

@@ -207,6 +207,8 @@ JournalStore::State& JournalStore::Apply(PartitionId partition) {
 }
 
 void JournalStore::TakePages(std::vector<session::QueuePage>* pages) {
+  std::stable_partition(queue_reads_.begin(), queue_reads_.end(),
+                        [](const auto& read) { return read.after == session::kNoLsn; });
   for (; !queue_reads_.empty() && ShowsAll(queue_reads_.front().after); queue_reads_.pop_front()) {
     session::QueueRead request = queue_reads_.front();
     State& state = Apply(request.key.partition);
