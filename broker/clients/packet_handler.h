@@ -32,6 +32,10 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
 
   // A packet on a connection that has a session. CONNECT and AUTH are the ConnectHandler's.
   void Handle(Connection& connection, const mqtt::Frame& frame);
+  // For a packet that is ignored, because its client was sent away.
+  void Skip(Connection& connection, const mqtt::Frame& frame) {
+    if (frame.type == mqtt::PacketType::kPublish) publishes_.Skip(connection, frame);
+  }
 
  private:
   void OnAck(Connection& connection, const mqtt::Frame& frame);

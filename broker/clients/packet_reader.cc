@@ -122,7 +122,8 @@ void PacketReader::HandleFrame(Connection& connection, const mqtt::Frame& frame,
     case Connection::State::kAuthenticating:
       return connect_handler_.OnPacketWhileAuthenticating(connection, frame);
     case Connection::State::kSentAway:  // it gets no answer any more
-      if (frame.type != PacketType::kDisconnect && !IsQos0Publish(bytes)) return;
+      if (frame.type != PacketType::kDisconnect && !IsQos0Publish(bytes))
+        return packet_handler_.Skip(connection, frame);
       return packet_handler_.Handle(connection, frame);
     default:
       if (frame.type == PacketType::kAuth && connection.v5())

@@ -45,6 +45,15 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
   Deliver(connection, session);
 }
 
+void PublishHandler::Skip(Connection& connection, const mqtt::Frame& frame) {
+  if (mqtt::DecodePublish(frame, connection.version, &publish_) ||
+      ExceededLimit(publish_, env_.limits, connection.internal)) {
+    if (connection.aliases != nullptr) connection.aliases->inbound.clear();
+  } else if (publish_.properties.Has(PropertyId::kTopicAlias)) {
+    ResolveAlias(connection);
+  }
+}
+
 // A step before there is a message.
 void PublishHandler::Trace(const Connection& connection, const Session& session, trace::Step step,
                            std::string_view why) {

@@ -40,6 +40,8 @@ class PublishHandler final : public Module,
         rates_(*rates) {}
 
   void OnPublish(Connection& connection, const mqtt::Frame& frame);
+  // For a PUBLISH that is ignored. Later ones may use the topic alias that it sets.
+  void Skip(Connection& connection, const mqtt::Frame& frame);
   void OnPubrel(Connection& connection, const mqtt::Ack& ack);
 
   // What waited for that goes on.
