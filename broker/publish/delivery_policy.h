@@ -10,6 +10,7 @@
 #include "broker/retained/retained_order.h"
 #include "broker/routing/fullness.h"
 #include "broker/session/session.h"
+#include "broker/shard/connection_table.h"
 #include "broker/tenants/mount.h"
 
 namespace skein::shard::publish {

@@ -212,9 +212,11 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
     if (route != nullptr) to = picker_.PickDestination(*route, *message, tried);
     if (route != nullptr && !to && number != kNoPublication) to = picker_.PickAgain(*route, tried);
+    if (to && !dedup.repeated && tried.empty())
+      to = search_.Choose(GroupDedupId(dedup.id, group), *route, *to);
   }
   if (!to) return false;
-  if (Answers(*to)) {
+  if (search_.Answers(*to)) {
     Part part;
     part.to = cluster_.ShardOf(*to);
     part.groups.emplace_back(group);
@@ -231,8 +233,9 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   tried.push_back(cluster_.self());
   if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
   if (window_.AnybodyHas(GroupDedupId(dedup.id, group))) return true;
+  search_.NoteSought(GroupDedupId(dedup.id, group));
   if (HoldForFailover(number, group)) return true;
-  const std::optional<ShardAddress> next = NextOf(group, tried);
+  const std::optional<ShardAddress> next = search_.NextOf(group, tried);
   if (!next) return false;
   if (!*next) return SendToGroup(message, {dedup.id, false}, number, group, {});
   Part part;
@@ -248,19 +251,6 @@ bool Forwarder::HoldForFailover(PublicationId number, std::string_view group) {
       picker_.FindUnserved(env_.Routes()->FindShared(group));
   if (partition) hold_.Add(&tracker_.Hold(number), {*partition, std::string(group)});
   return partition.has_value();
-}
-
-std::optional<ShardAddress> Forwarder::NextOf(std::string_view group,
-                                              const std::vector<ShardAddress>& tried) const {
-  const NodeRoutes::View routes = env_.Routes();
-  const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
-  if (route == nullptr) return std::nullopt;
-  for (const routing::RouteTable::Share& share : route->shares) {
-    const ShardAddress to = cluster_.ShardOf(share.destination);
-    if (Answers(share.destination) && cluster_.IsUp(to) && !absl::c_linear_search(tried, to))
-      return to;
-  }
-  return ShardAddress();
 }
 
 // --- from others ---
@@ -281,6 +271,14 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
   return unserved;
 }
 
+[[gnu::noinline]] bool Forwarder::TakeServedGroups(ForwardedPublish* mail) const {
+  const auto is_served = [&](const std::string& group) {
+    const uint64_t job = GroupDedupId(mail->dedup.id, group);
+    return search_.WasSought(job) && window_.AnybodyHas(job);
+  };
+  return std::erase_if(mail->groups, is_served) > 0;
+}
+
 void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
@@ -288,7 +286,8 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
   Gate gate;
   // What it was given before has to be durable, too.
-  if (mail.dedup.repeated) gate.lsn = journal_.last();
+  if (mail.dedup.repeated || (mail.dedup.id != 0 && TakeServedGroups(&mail)))
+    gate.lsn = journal_.last();
   if (mail.retained_at != 0) gate.lsn = feed_.Retain(*mail.message, mail.retained_at);
   PartitionSet unserved = TakeUnserved(from, &mail);
   gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&

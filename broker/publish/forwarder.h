@@ -20,6 +20,7 @@
 #include "broker/publish/fanout.h"
 #include "broker/publish/hint_queue.h"
 #include "broker/publish/hold_queue.h"
+#include "broker/publish/job_search.h"
 #include "broker/receipts/receipts.h"
 #include "broker/retained/retained_feed.h"
 #include "broker/shard/services.h"
@@ -139,17 +140,11 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Decides ClusterMap::keeps_unrouted().
   void CheckUnrouted();
-  // False for a partition that cannot be asked now. A job does not wait behind held or unanswered
-  // messages: it may be a part of one of them, and the two would wait for each other for ever.
-  bool Answers(routing::Destination to) const {
-    return !ClusterMap::IsPartition(to) || cluster_.IsServed(ClusterMap::PartitionOf(to));
-  }
   // Holds a repeated job if the partition of a member, which may have the job, awaits its next
   // owner. Without a coordinator no next owner comes, so the job is not held.
   bool HoldForFailover(PublicationId number, std::string_view group);
-  // The first shard with members that was not tried; none: all were. Nothing: there is no member.
-  std::optional<ShardAddress> NextOf(std::string_view group,
-                                     const std::vector<ShardAddress>& tried) const;
+  // Removes the groups to which another copy of the job has been given here. Returns true if any.
+  bool TakeServedGroups(ForwardedPublish* mail) const;
   void SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
                 PublicationId number, std::vector<ShardAddress> tried = {});
   // Takes out of its scope what this shard does not serve, or not before something that comes
@@ -179,6 +174,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   retained::RetainedFeed& feed_;
   groups::PausedGroups& paused_;
   Plan plan_;
+  JobSearch search_{*this};
   DoubtfulAcks doubtful_{*this, &tracker_};
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at

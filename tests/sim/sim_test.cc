@@ -74,6 +74,20 @@ TEST(SimTest, AFailoverGivesNoQos2JobToASecondMember) {
   EXPECT_EQ(World({.seed = 66'002'115, .receipts = true}).Run(), std::vector<std::string>{});
 }
 
+// A link ends while shards are asked about a job, so two copies of it find that nobody has it.
+TEST(SimTest, TwoSearchesForOneJobGiveItToOneMember) {
+  for (const uint64_t seed : {68'000'185U, 68'001'252U, 68'002'012U})
+    EXPECT_EQ(World({.seed = seed}).Run(), std::vector<std::string>{}) << seed;
+  for (const uint64_t seed : {69'000'384U, 69'000'659U, 69'000'942U})
+    EXPECT_EQ(World({.seed = seed, .receipts = true}).Run(), std::vector<std::string>{}) << seed;
+}
+
+// The client changes an alias with QoS 1, which is ignored, and then uses it with QoS 0.
+TEST(SimTest, AClientThatIsSentAwayPublishesToNoOutdatedAlias) {
+  for (const uint64_t seed : {69'000'397U, 69'000'425U})
+    EXPECT_EQ(World({.seed = seed, .tenants = true}).Run(), std::vector<std::string>{}) << seed;
+}
+
 TEST(SimTest, WithoutFaultsNothingIsRefused) {
   for (uint64_t seed = 1; seed <= test::Rounds(20); ++seed) {
     WorldOptions options;
