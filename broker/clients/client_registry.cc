@@ -363,9 +363,16 @@ void ClientRegistry::OnPeerDown(NodeNumber peer) {
   lost_[peer] = {env_.now, env_.options.id};
   parts_.ForEach([&](PartitionId id, Part& part) {
     part.called.erase(peer);
-    for (Place place = part.entries.begin(); place != part.entries.end(); ++place) {
+    for (Place next = part.entries.begin(); next != part.entries.end();) {
+      const Place place = next++;
       Entry& entry = place->second;
       if (entry.edge.node() != peer) continue;
+      // The edge may have served the client since. An ended entry would ignore the will it brings.
+      if (entry.state == State::kRejected && !entry.will) {
+        EndPersisted(id, &entry);
+        part.entries.erase(place);
+        continue;
+      }
       entry.doubtful = true;
       entry.ended_at = std::min(entry.ended_at, env_.now);
       if (!entry.holds() && !entry.ended()) End(id, place, /*late=*/true);

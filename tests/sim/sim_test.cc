@@ -88,6 +88,11 @@ TEST(SimTest, AClientThatIsSentAwayPublishesToNoOutdatedAlias) {
     EXPECT_EQ(World({.seed = seed, .tenants = true}).Run(), std::vector<std::string>{}) << seed;
 }
 
+// The edge has served the client meanwhile, and its release is lost with a link.
+TEST(SimTest, AClientWhoseClaimWasRejectedKeepsItsWill) {
+  EXPECT_EQ(World({.seed = 69'000'289, .receipts = true}).Run(), std::vector<std::string>{});
+}
+
 TEST(SimTest, WithoutFaultsNothingIsRefused) {
   for (uint64_t seed = 1; seed <= test::Rounds(20); ++seed) {
     WorldOptions options;
