@@ -314,7 +314,12 @@ void Machines::RunShards() {
 void Machines::Tell(Machine* machine, const shard::ClusterEvent& event) {
   if (const auto* probe = std::get_if<shard::LinkProbe>(&event))
     machine->ends[probe->node].padding = shard::kProbeBytes;
-  if (std::holds_alternative<shard::NodeAdmitted>(event)) machine->retired = false;
+  if (std::holds_alternative<shard::NodeAdmitted>(event) &&
+      std::exchange(machine->retired, false)) {
+    // Only a simulated first process serves before it is admitted, and so begins to drain.
+    for (const ShardId shard : ShardsOf(machine->number))
+      node_->core(shard).state().connections.draining = false;
+  }
   if (std::holds_alternative<shard::NodeRetired>(event) && node_->Serves(machine->number) &&
       !std::exchange(machine->retired, true))
     on_death(machine->number);
