@@ -367,7 +367,7 @@ void ClientRegistry::OnPeerDown(NodeNumber peer) {
       const Place place = next++;
       Entry& entry = place->second;
       if (entry.edge.node() != peer) continue;
-      // The edge may have served the client since. An ended entry would ignore the will it brings.
+      // The edge may have served the client. An ended entry would ignore the will in its release.
       if (entry.state == State::kRejected && !entry.will) {
         EndPersisted(id, &entry);
         part.entries.erase(place);

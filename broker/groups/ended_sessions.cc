@@ -247,14 +247,15 @@ bool EndedSessions::Cut(uint64_t id, uint64_t keep_bytes, LimitHit limit) {
 
 void EndedSessions::CutItems(Queue* queue) {
   const uint64_t before = queue->cut_messages;
-  const bool& spared =
-      queue->cut_by == LimitHit::kTenantQueuedBytes ? queue->declared : queue->refuses;
+  const auto is_spared = [queue] {
+    return queue->cut_by == LimitHit::kTenantQueuedBytes ? queue->declared : queue->refuses;
+  };
   for (; queue->charge->bytes() > queue->keep_bytes && !queue->items.empty();
        queue->items.pop_front()) {
     const std::string_view group = queue->items.front().group.text();
     queue->declared = FindByGroup(env_.options, group) != nullptr;
     queue->refuses = IsRefusingQueue(env_.options, group);
-    if (spared) break;
+    if (is_spared()) break;
     Drop(*queue, queue->items.front(), DropReason::kLargestQueue);
     ++queue->cut_messages;
   }
@@ -263,7 +264,7 @@ void EndedSessions::CutItems(Queue* queue) {
                                 queue->cut_messages, queue->items.size(), queue->charge->bytes()},
                                &queue->next_warning);
   }
-  if (queue->charge->bytes() > queue->keep_bytes && !spared) return;
+  if (queue->charge->bytes() > queue->keep_bytes && !is_spared()) return;
   queue->keep_bytes = UINT64_MAX;
   --cutting_;
 }

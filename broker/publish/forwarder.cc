@@ -232,8 +232,9 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
                             std::vector<ShardAddress> tried) {
   tried.push_back(cluster_.self());
   if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
-  if (window_.AnybodyHas(GroupDedupId(dedup.id, group))) return true;
-  search_.NoteSought(GroupDedupId(dedup.id, group));
+  const uint64_t job = GroupDedupId(dedup.id, group);
+  if (window_.AnybodyHas(job)) return true;
+  search_.NoteSought(job);
   if (HoldForFailover(number, group)) return true;
   const std::optional<ShardAddress> next = search_.NextOf(group, tried);
   if (!next) return false;

@@ -325,7 +325,7 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   if (env_.options.stamps.any())
     env_.options.stamps.Apply({session.client_id(), session.user_name()}, init, &stamped_,
                               &env_.stats);
-  // A connector retains in the name of the topic's tenant, or a rule would evade that one's quota.
+  // A connector's retained message counts for the topic's tenant, so no rule evades the quota.
   const std::string tenant =
       init->retain && session.of_connector() ? env_.tenants.HolderOfTopic(init->topic) : "";
   const std::string_view user = tenant.empty() ? std::string_view(session.user_name()) : tenant;

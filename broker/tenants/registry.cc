@@ -206,14 +206,15 @@ absl::Status Registry::CheckResult(std::string_view topic, std::string_view publ
   const bool current = catalog_ == nullptr || catalog_->IsCurrent();
   const std::shared_ptr<const Tenant> tenant = OfTopic(topic);
   const State state = tenant == nullptr ? State::kUnknown : tenant->state();
-  bool deleted =
-      state == State::kDeleting || (tenant != nullptr && received_at < tenant->deleted_at());
+  constexpr char kDeleted[] = "the tenant was deleted";
+  if (state == State::kDeleting || (tenant != nullptr && received_at < tenant->deleted_at()))
+    return absl::NotFoundError(kDeleted);
+  if (state != State::kUnknown && received_at >= tenant->created_at() - kClockSkewMs)
+    return absl::OkStatus();
   // A restarted node remembers no deletion. But a tenant existed when its own client published.
-  if (!deleted && !name.empty() && topic.starts_with(PrefixOf(name))) {
-    if (state == State::kUnknown && !current) return absl::UnavailableError(kNotCaughtUp);
-    deleted = state == State::kUnknown || received_at < tenant->created_at() - kClockSkewMs;
-  }
-  return deleted ? absl::NotFoundError("the tenant was deleted") : absl::OkStatus();
+  if (name.empty() || !topic.starts_with(PrefixOf(name))) return absl::OkStatus();
+  if (state == State::kUnknown && !current) return absl::UnavailableError(kNotCaughtUp);
+  return absl::NotFoundError(kDeleted);
 }
 
 // --- what the catalog's owner checks ---
