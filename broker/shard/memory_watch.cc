@@ -34,10 +34,13 @@ void MemoryWatch::Begin(uint64_t limit, uint64_t largest, Measure measure, Logge
 }
 
 bool MemoryWatch::Look(TimeMs now) {
-  TimeMs due = next_.load(std::memory_order_relaxed);
-  if (now < due) [[likely]]
+  if (now < next_.load(std::memory_order_relaxed)) [[likely]]
     return false;
-  if (!next_.compare_exchange_strong(due, kNever, std::memory_order_acquire)) return false;
+  // If the last measurement is still running, this shard waits for it. With a stale figure it would
+  // accept messages without a bound.
+  const std::lock_guard lock(measuring_);
+  if (now < next_.load(std::memory_order_relaxed)) return false;
+  next_.store(now + kEveryMs, std::memory_order_relaxed);
   const MemoryFigure figure = measure_();
   const Pressure pressure = Judge(figure.bytes, limit_);
   used_.store(figure.bytes, std::memory_order_relaxed);
@@ -53,7 +56,6 @@ bool MemoryWatch::Look(TimeMs now) {
     backlog_.store(largest_, std::memory_order_relaxed);
   }
   Tell(now, pressure, figure.bytes);
-  next_.store(now + kEveryMs, std::memory_order_release);
   return again;
 }
 

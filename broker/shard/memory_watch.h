@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <mutex>
 
 #include "broker/base/log.h"
 #include "broker/base/types.h"
@@ -62,12 +63,12 @@ class MemoryWatch {
   Logger* log_ = nullptr;
   uint64_t limit_ = 0;
   uint64_t largest_ = 0;
-  std::atomic<TimeMs> next_{kNever};  // kNever also while somebody measures
+  std::atomic<TimeMs> next_{kNever};
   std::atomic<Pressure> pressure_{Pressure::kNone};
   std::atomic<uint32_t> round_{0};
   std::atomic<uint64_t> backlog_{0};
   std::atomic<uint64_t> used_{0};
-  // Of who measures.
+  std::mutex measuring_;  // also guards the fields below
   Pressure told_ = Pressure::kNone;
   TimeMs told_at_ = 0;
 };

@@ -46,18 +46,24 @@ bool Checkpointer::due() const {
   return frame_bytes_ >= bytes_ || states_->dirty_bytes() >= bytes_;
 }
 
+uint64_t Checkpointer::MemoryBound() const {
+  constexpr uint64_t kOverhead = 8;  // keys, deletions, and a buffer that grows by doubling
+  return std::min(kOverhead * (frame_bytes_ + states_->dirty_bytes()),
+                  database_->write_buffer_bytes());
+}
+
 void Checkpointer::WriteRows() {
   // Set before the batch is made, so that the mark ends after the batch is freed.
-  database_->set_checkpointing(true);
-  const absl::Cleanup done = [this] { database_->set_checkpointing(false); };
+  database_->set_checkpoint_memory(MemoryBound());
+  const absl::Cleanup done = [this] { database_->set_checkpoint_memory(0); };
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
   Write(&batch);
 }
 
 void Checkpointer::WriteCheckpoint() {
-  database_->set_checkpointing(true);
-  const absl::Cleanup done = [this] { database_->set_checkpointing(false); };
+  database_->set_checkpoint_memory(MemoryBound());
+  const absl::Cleanup done = [this] { database_->set_checkpoint_memory(0); };
   rocksdb::WriteBatch batch;
   states_->Checkpoint(&batch);
   if (deletes_payloads_) states_->payloads()->DeleteUnheld(&batch);

@@ -60,6 +60,8 @@ class Checkpointer {
   void RunAndWait() { WriteAndFlush(/*wait=*/true); }
 
  private:
+  // The most memory that the batch of a checkpoint would take now.
+  uint64_t MemoryBound() const;
   void WriteCheckpoint();
   void WriteAndFlush(bool wait);
 

@@ -89,8 +89,8 @@ class Database {
   // On a small disk less than was asked for.
   uint64_t write_buffer_bytes() const { return write_buffer_bytes_; }
   // The most that the batch of a checkpoint takes now, besides memory(). Any thread.
-  uint64_t checkpoint_memory() const { return checkpointing_ ? write_buffer_bytes_ : 0; }
-  void set_checkpointing(bool on) { checkpointing_ = on; }
+  uint64_t checkpoint_memory() const { return checkpoint_memory_; }
+  void set_checkpoint_memory(uint64_t bytes) { checkpoint_memory_ = bytes; }
 
   // Gives back, in the background, the room of what was deleted. By itself the database does so
   // only while more is written.
@@ -111,7 +111,7 @@ class Database {
   Mutex raising_;
   std::atomic<uint32_t> format_{kFirstClusterVersion};
   uint64_t write_buffer_bytes_ = 0;
-  std::atomic<bool> checkpointing_{false};
+  std::atomic<uint64_t> checkpoint_memory_{0};
   std::shared_ptr<rocksdb::Logger> info_log_;
   ReadsUnderWay reads_;
   std::unique_ptr<rocksdb::Env> env_;

@@ -1,6 +1,9 @@
 // What clients can make the broker keep, and what happens when it is too much.
 #include <gtest/gtest.h>
 
+#include <future>
+#include <thread>
+
 #include "broker/shard/memory_watch.h"
 #include "tests/unit/shard/transcript.h"
 
@@ -298,6 +301,28 @@ TEST(MemoryWatchTest, EachPartAboveTheLimitHasItsAction) {
   EXPECT_EQ(watch.pressure(), Pressure::kNone);
   EXPECT_EQ(watch.backlog(), 4 * MemoryWatch::kSmallBacklog);
   EXPECT_EQ(log.events, std::vector<std::string>{"memory.pressure"}) << "one line a second";
+}
+
+TEST(MemoryWatchTest, NoShardWorksWithAStaleFigureWhileAMeasurementIsStalled) {
+  Lines log;
+  std::promise<void> stalled;
+  std::promise<void> overtaken;
+  bool first = true;
+  const auto measure = [&] {
+    if (std::exchange(first, false)) {
+      stalled.set_value();
+      overtaken.get_future().wait_for(std::chrono::milliseconds(100));
+    }
+    return MemoryFigure{2'000'000};
+  };
+  MemoryWatch watch;
+  watch.Begin(1'000'000, MemoryWatch::kSmallBacklog, measure, &log);
+  const std::future<void> has_stalled = stalled.get_future();
+  const std::jthread other_shard([&] { watch.Look(1); });
+  has_stalled.wait();
+  watch.Look(1 + MemoryWatch::kEveryMs);
+  EXPECT_EQ(watch.pressure(), Pressure::kNoPublishes);
+  overtaken.set_value();
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -49,6 +50,23 @@ TEST(Store, NumbersRecordsFromOneAndMakesThemDurableInOrder) {
   EXPECT_EQ(node.shard().durable(), session::Lsn{2});
   ASSERT_TRUE(node.Settle(node.Enqueue(1, 1, "a")));
   EXPECT_EQ(node.shard().durable(), session::Lsn{3});
+}
+
+// What a checkpoint claims is not counted against limits.max_client_memory for a second.
+TEST(Store, ASmallCheckpointClaimsLittleMemory) {
+  StoreNode node;
+  uint64_t most = 0;
+  {
+    const std::jthread watcher([&](const std::stop_token& stop) {
+      while (!stop.stop_requested())
+        most = std::max(most, node.store().database()->checkpoint_memory());
+    });
+    for (uint64_t number = 1; number <= 50; ++number) {
+      ASSERT_TRUE(node.Settle(node.Connect(number)));
+      EXPECT_THAT(node.Sessions(), SizeIs(number));
+    }
+  }
+  EXPECT_LT(most, 1u << 20);
 }
 
 TEST(Store, NothingIsDurableBeforeItIsCommitted) {
