@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/algorithm/container.h"
+#include "broker/clients/persisted_wills.h"
 
 namespace skein::shard::clients {
 
@@ -61,18 +62,53 @@ void EdgePermits::OnReturned(ShardAddress from, const RelayPermit& permit) {
     End(permit.client_id);
 }
 
+void EdgePermits::OnPeerDown(NodeNumber peer) {
+  const TimeMs patience =
+      env_.ports.placement == nullptr ? PersistedWills::kLinkGraceMs : env_.limits.hold_ms;
+  for (auto& [client_id, permit] : out_) {
+    if (permit.edge.node() != peer) continue;
+    permit.recalled = true;
+    unlinked_.try_emplace(peer, env_.now + patience);
+  }
+}
+
+void EdgePermits::OnPeerUp(NodeNumber peer) {
+  if (unlinked_.erase(peer) == 0) return;
+  // The edge may have restarted with fewer shards.
+  EndIf([&](const Permit& each) { return each.edge.node() == peer && !cluster_.IsUp(each.edge); });
+  for (const std::string& client_id :
+       ListIf([peer](const Permit& each) { return each.edge.node() == peer; })) {
+    out_.at(client_id).recalled = false;
+    Recall(client_id);
+  }
+}
+
+bool EdgePermits::EndOfLostEdges() {
+  const auto lost = absl::c_find_if(unlinked_, [this](const auto& each) {
+    return cluster_.IsGone(each.first) || env_.now >= each.second;
+  });
+  if (lost == unlinked_.end()) return false;
+  const NodeNumber edge = unlinked_.extract(lost).key();
+  EndIf([edge](const Permit& each) { return each.edge.node() == edge; });
+  return true;
+}
+
 void EdgePermits::End(const std::string& client_id) {
   const Permit permit = std::move(out_.extract(client_id).mapped());
   if (permit.send_will) permit.send_will();
   if (cluster_.IsServedHere(permit.partition)) on_back(permit.partition, client_id);
 }
 
-void EdgePermits::EndIf(const std::function<bool(const Permit&)>& is_over) {
-  std::set<std::string> over;
+std::set<std::string> EdgePermits::ListIf(const Test& test) const {
+  std::set<std::string> client_ids;
   for (const auto& [client_id, permit] : out_) {
-    if (is_over(permit)) over.insert(client_id);
+    if (test(permit)) client_ids.insert(client_id);
   }
-  for (const std::string& client_id : over)
+  return client_ids;
+}
+
+void EdgePermits::EndIf(const Test& is_over) {
+  for (const std::string& client_id : ListIf(is_over))
     End(client_id);
 }
 

@@ -4,10 +4,13 @@
 // client's edge to route the next ones (EdgeRouter, docs/adr/0044). A permit leaves only when
 // nothing of the client is under way here, so that no message overtakes another. For the same
 // reason, whatever follows a connection waits until its edge has returned the permit. Thread:
-// confined to the shard. Limits: one permit a client id. A recall ends with the link at the latest.
+// confined to the shard. Limits: one permit a client id. An unlinked edge is awaited until it is
+// evicted, and for limits.hold_ms at most.
 #pragma once
 
 #include <functional>
+#include <map>
+#include <set>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
@@ -51,9 +54,16 @@ class EdgePermits final
   std::function<void(session::PartitionId, const std::string& client_id)> on_back;
 
   void OnReturned(ShardAddress from, const RelayPermit& permit);
-  void OnPeerDown(NodeNumber peer) override {
-    EndIf([peer](const Permit& each) { return each.edge.node() == peer; });
+  // An edge that is unlinked from this node may still reach the subscribers.
+  void OnPeerDown(NodeNumber peer) override;
+  void OnPeerUp(NodeNumber peer) override;
+  TimeMs NextWake() const override {
+    TimeMs next = kNever;
+    for (const auto& [edge, until] : unlinked_)
+      next = std::min(next, until);
+    return next;
   }
+  bool OnTurn() override { return !unlinked_.empty() && EndOfLostEdges(); }
   void OnPartitionLeft(session::PartitionId partition) override {
     EndIf([partition](const Permit& each) { return each.partition == partition; });
   }
@@ -66,15 +76,19 @@ class EdgePermits final
     bool recalled = false;
     std::function<void()> send_will = {};
   };
+  using Test = std::function<bool(const Permit&)>;
 
+  bool EndOfLostEdges();
   void End(const std::string& client_id);
-  void EndIf(const std::function<bool(const Permit&)>& is_over);
+  std::set<std::string> ListIf(const Test& test) const;
+  void EndIf(const Test& is_over);
   bool IsIdle(const Connection& connection, RelayTransport& transport) const;
   bool MayHaveNoLocal(const session::Session& session) const;
 
   const publish::HintQueue& outbox_;
   const bool possible_;
   absl::flat_hash_map<std::string, Permit> out_;  // by client id
+  std::map<NodeNumber, TimeMs> unlinked_;  // edges with permits, and when the wait for each ends
 };
 
 }  // namespace skein::shard::clients

@@ -206,8 +206,8 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   const auto done = [this, slot = relay->slot(), serial = ++serial_](bool refused) {
     answers_.push_back({slot, serial, refused});
   };
-  const publish::Dispatcher::Outcome outcome =
-      dispatcher_.Publish(mqtt::Message::Make(init, origin), {.at_edge = true}, done);
+  const publish::Dispatcher::Outcome outcome = dispatcher_.Publish(
+      mqtt::Message::Make(init, origin), {.client_owner = relay->owner.node()}, done);
   if (outcome.refused) return false;
   bypass.routed.push_back({.serial = serial_,
                            .bytes = static_cast<uint32_t>(packet.size()),

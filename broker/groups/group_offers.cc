@@ -17,17 +17,19 @@ void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries
   round.entries = std::move(entries);
   round.terms = std::move(terms);
   round.done = std::move(done);
-  if (owners_.BacklogsMove()) {
-    Advance(number);
-  } else {
-    Publish(number);
-  }
+  if (owners_.BacklogsMove()) return Advance(number);
+  // Some nodes are too old for offers.
+  round.stage = Stage::kOver;
+  round.unanswered = 1;
+  for (size_t i = 0; i < round.entries.size(); ++i)
+    Publish(number, i, {});
+  CountAnswer(number);
 }
 
 void GroupOffers::Advance(uint64_t number) {
   Round& round = rounds_.at(number);
   const GroupSurvey survey = owners_.Survey(round.group);
-  while (round.stage != Stage::kOver) {
+  while (round.stage != Stage::kOver && !round.interrupted) {
     Wave wave = round.stage == Stage::kAsk ? PlanAsking(&round, survey) : PlanGiving(round, survey);
     for (auto& [index, entries] : wave)
       Send(number, &round, ShardAddress::At(index), std::move(entries));
@@ -37,22 +39,27 @@ void GroupOffers::Advance(uint64_t number) {
   Finish(number);
 }
 
-// Every shard with members is asked, once, for every QoS 2 message.
+// Every shard is asked once for every QoS 2 message, since the member that has it may have left.
 GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const GroupSurvey& survey) const {
   std::vector<size_t> entries;
   for (size_t i = 0; i < round->entries.size(); ++i) {
-    if (round->entries[i].dedup_id != 0 && round->progress[i].tried.empty()) entries.push_back(i);
+    if (round->entries[i].dedup_id != 0) entries.push_back(i);
   }
   if (round->terms.doubt_since == kNever || entries.empty()) return {};
-  Wave wave;
-  bool all = cluster_.KnowsAllRoutes(env_.now);
-  for (const GroupSurvey::Place& place : survey.places) {
-    all &= place.served;
-    if (place.served) wave[cluster_.ShardOf(place.to).index()] = entries;
+  const std::optional<uint64_t> asked_at = std::exchange(round->asked_at, cluster_.moves());
+  const bool reaches_all = cluster_.KnowsAllRoutes(env_.now) &&
+                           !search_.FindAwaited(round->group) &&
+                           std::ranges::all_of(survey.places, &GroupSurvey::Place::served) &&
+                           (!asked_at || asked_at == round->asked_at);
+  if (!reaches_all && env_.now < round->terms.doubt_since + publish::JobSearch::kDoubtMs) {
+    std::ranges::replace(round->outcome.fates, Fate::kOpen, Fate::kLater);
+    return {};
   }
-  if (all || env_.now >= round->terms.doubt_since + kDoubtMs) return wave;
-  round->outcome.fates.assign(round->entries.size(), Fate::kLater);
-  return {};
+  if (asked_at) return {};
+  Wave wave{{cluster_.self().index(), entries}};
+  for (const ShardAddress other : cluster_.others())
+    wave[other.index()] = entries;
+  return wave;
 }
 
 GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey& survey) {
@@ -142,7 +149,8 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   offer.stored = round->terms.stored;
   offer.since = round->terms.first.since;
   for (const size_t entry : entries) {
-    offer.entries.push_back(round->entries[entry]);
+    uint64_t& id = offer.entries.emplace_back(round->entries[entry]).dedup_id;
+    if (search_.has_trails()) id = publish::GroupDedupId(id, offer.group);  // as in a publish
     round->progress[entry].tried.push_back(to);
   }
   ++round->unanswered;
@@ -161,14 +169,27 @@ void GroupOffers::OnMail(ShardAddress from, const GroupAnswer& answer) {
     for (size_t i = 0; i < sent.entries.size(); ++i)
       Note(&round, sent.entries[i], answer.verdicts[i]);
   } else {
+    OnAnswerLost(sent);
+  }
+  CountAnswer(sent.round);
+}
+
+// Without a coordinator, no next owner can be asked whether a member has a QoS 2 job. Such a job
+// waits for the node in an outbox, so that the rest of the backlog can move.
+void GroupOffers::OnAnswerLost(const Sent& sent) {
+  Round& round = rounds_.at(sent.round);
+  round.interrupted = true;
+  if (env_.ports.placement != nullptr || !search_.has_trails() || round.stage == Stage::kAsk) {
     round.outcome.answer_lost = true;
+    return;
   }
-  if (--round.unanswered > 0) return;
-  if (round.outcome.answer_lost) {
-    Finish(sent.round);
-  } else {
-    Advance(sent.round);
+  for (const size_t entry : sent.entries) {
+    if (const uint64_t id = round.entries[entry].dedup_id) Publish(sent.round, entry, {id, true});
   }
+}
+
+void GroupOffers::CountAnswer(uint64_t number) {
+  if (--rounds_.at(number).unanswered == 0) Advance(number);
 }
 
 void GroupOffers::Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const {
@@ -202,21 +223,18 @@ void GroupOffers::OnPeerDown(NodeNumber peer) {
     OnMail(to, {token, {}});
 }
 
-void GroupOffers::Publish(uint64_t number) {
+void GroupOffers::Publish(uint64_t number, size_t entry, const DedupId& dedup) {
   Round& round = rounds_.at(number);
-  round.unanswered = round.entries.size() + 1;
-  const auto answer = [this, number](size_t entry, Fate fate) {
-    Round& answered = rounds_.at(number);
-    answered.outcome.fates[entry] = fate;
-    if (--answered.unanswered == 0) Finish(number);
+  ++round.unanswered;
+  const auto answer = [this, number, entry, dedup](Fate fate) {
+    Outcome& outcome = rounds_.at(number).outcome;
+    outcome.fates[entry] = fate;
+    outcome.answer_lost |= dedup.repeated && fate != Fate::kTaken;
+    CountAnswer(number);
   };
-  for (size_t i = 0; i < round.entries.size(); ++i) {
-    const bool given = dispatcher_.GiveToGroup(
-        round.entries[i].message, round.group,
-        [answer, i](bool refused) { answer(i, refused ? Fate::kLater : Fate::kTaken); });
-    if (!given) answer(i, Fate::kNobody);
-  }
-  if (--round.unanswered == 0) Finish(number);
+  const auto done = [answer](bool refused) { answer(refused ? Fate::kLater : Fate::kTaken); };
+  if (!dispatcher_.GiveToGroup(round.entries[entry].message, dedup, round.group, done))
+    answer(dedup.repeated ? Fate::kLater : Fate::kNobody);
 }
 
 void GroupOffers::Finish(uint64_t number) {

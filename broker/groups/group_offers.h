@@ -30,9 +30,6 @@ struct FirstMembers {
 
 class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> {
  public:
-  // How long a QoS 2 message that may already be taken waits for unreachable members.
-  static constexpr TimeMs kDoubtMs = 10'000;
-
   enum class Fate : uint8_t {
     kOpen,
     kTaken,   // a member has the message safely
@@ -55,12 +52,13 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   using Done = std::function<void(Outcome)>;
 
   GroupOffers(Uses uses, BacklogOwners* owners, SharePicker* picker, BacklogReceiver* receiver,
-              publish::Dispatcher* dispatcher)
+              publish::Dispatcher* dispatcher, const publish::JobSearch* search)
       : Uses(uses),
         owners_(*owners),
         picker_(*picker),
         receiver_(*receiver),
-        dispatcher_(*dispatcher) {}
+        dispatcher_(*dispatcher),
+        search_(*search) {}
 
   void Give(std::string group, std::vector<GroupOffer::Entry> entries, Terms terms, Done done);
   void OnMail(ShardAddress from, const GroupAnswer& answer);
@@ -83,6 +81,8 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
     std::vector<Progress> progress;
     Outcome outcome;
     size_t unanswered = 0;
+    bool interrupted = false;          // a link has ended, so no further offer is sent
+    std::optional<uint64_t> asked_at;  // ClusterMap::moves() when the stage kAsk began
   };
   struct Sent {
     uint64_t round = 0;
@@ -101,14 +101,17 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   void EndStage(Round* round, const GroupSurvey& survey) const;
   void Send(uint64_t number, Round* round, ShardAddress to, std::vector<size_t> entries);
   void Note(Round* round, size_t entry, GroupAnswer::Verdict verdict) const;
-  // Sends the messages as ordinary publishes, for nodes too old for offers.
-  void Publish(uint64_t number);
+  // Sends a message as an ordinary publish. The caller holds a count of Round::unanswered.
+  void Publish(uint64_t number, size_t entry, const DedupId& dedup);
+  void OnAnswerLost(const Sent& sent);
+  void CountAnswer(uint64_t number);
   void Finish(uint64_t number);
 
   BacklogOwners& owners_;
   SharePicker& picker_;
   BacklogReceiver& receiver_;
   publish::Dispatcher& dispatcher_;
+  const publish::JobSearch& search_;
   uint64_t last_number_ = 0;  // of rounds and offers
   std::map<uint64_t, Round> rounds_;
   std::map<uint64_t, Sent> sent_;  // by token

@@ -183,19 +183,6 @@ std::optional<routing::Destination> SharePicker::PickAgain(
   return std::nullopt;
 }
 
-std::optional<session::PartitionId> SharePicker::FindUnserved(
-    const routing::RouteTable::SharedRoute* route) const {
-  for (session::PartitionId id = 0; id < cluster_.partitions(); ++id) {
-    if (cluster_.IsServed(id)) continue;
-    // As on a node that has just started.
-    if (cluster_.routes_missing().Has(id) && !cluster_.keeps_unrouted()) return id;
-    if (route != nullptr &&
-        std::ranges::count(route->shares, ClusterMap::ToRoute(id), &Share::destination) > 0)
-      return id;
-  }
-  return std::nullopt;
-}
-
 const routing::Subscriber* SharePicker::PickMember(
     routing::SharedGroup* group, const mqtt::Message& message,
     absl::FunctionRef<Member(const routing::Subscriber&)> look, bool ranked) {

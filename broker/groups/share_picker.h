@@ -68,9 +68,6 @@ class SharePicker {
   // members is asked once more before the message is given up.
   std::optional<routing::Destination> PickAgain(const routing::RouteTable::SharedRoute& route,
                                                 std::span<const ShardAddress> tried) const;
-  // Returns a partition that is not served, and has or may have a member. route: may be null.
-  std::optional<session::PartitionId> FindUnserved(
-      const routing::RouteTable::SharedRoute* route) const;
 
   // Null: no member is fit. `look` is asked about members of the group. ranked: some may have
   // a precedence.

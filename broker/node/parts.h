@@ -77,7 +77,7 @@ class Parts {
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, pending_receipts_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
-        forwarder_, offers_, receiver_,
+        search_, forwarder_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
@@ -137,12 +137,13 @@ class Parts {
   publish::Fanout fanout_{uses_, &deliverer_, &tracker_, &chooser_, &owners_, &workers_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_};
-  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_,
-                                &window_, &picker_, &receipts_, &feed_, &paused_};
+  publish::JobSearch search_{uses_, &window_};
+  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_, &window_,
+                                &search_, &picker_, &receipts_, &feed_, &paused_};
   publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
                                   &receipts_, &feed_,   &paused_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
-  groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_};
+  groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
   groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,
                                &offers_, &report_,     &job_copies_, &groups_alarm_};
   clients::RateLimiter rates_{uses_};

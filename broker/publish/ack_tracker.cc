@@ -135,6 +135,7 @@ HoldQueue::Entry& AckTracker::Hold(PublicationId number) {
 std::vector<std::pair<PublicationId, AckTracker::Part>> AckTracker::TakePartsOf(NodeNumber peer) {
   std::vector<std::pair<PublicationId, Part>> taken;
   publications_.ForEach([&](PublicationId number, Publication& publication) {
+    publication.orphaned |= publication.client_owner == peer;
     for (Part& part : publication.parts) {
       if (!part.at || part.at.node() != peer) continue;
       Part& copy = taken.emplace_back(number, part).second;

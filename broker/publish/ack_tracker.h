@@ -55,9 +55,10 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     bool unwanted = false;        // nobody has subscribed to it
     // It is sent from the disk, and again if it is not taken (HintQueue).
     bool stored = false;
-    // It is refused where another would enter the outbox, because its publisher's later messages
-    // may take another path (EdgeRouter).
-    bool at_edge = false;
+    // The link to `client_owner` has ended. Parts that have to wait are refused, since they could
+    // arrive after the client's will.
+    bool orphaned = false;
+    NodeNumber client_owner = kNoNode;  // see Dispatcher::Options
     absl::InlinedVector<Part, 1> parts;
     // Who waits:
     ReplyRef reply;
@@ -66,6 +67,10 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     // A QoS 2 message of a client keeps its packet id taken until then.
     SessionRef publisher;
     PacketId packet_id = 0;
+
+    // It is refused where another would enter the outbox, because its publisher's later messages
+    // may take another path (EdgeRouter).
+    bool at_edge() const { return client_owner != kNoNode; }
   };
 
   AckTracker(Uses uses, HoldQueue* hold);

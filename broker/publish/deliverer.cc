@@ -61,6 +61,7 @@ bool Deliverer::Admits(Publication* publication, const Session& session) {
     if (scope != nullptr && !scope->transient) return false;
     if (id != 0 && window_.TransientHave(id)) return false;
     publication->given_to_transient = true;
+    if (publication->stored_job) publication->given.Add(copies_.HomeOf(session).value());
     return true;
   }
   const session::PartitionId partition = session.key.partition;

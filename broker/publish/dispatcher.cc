@@ -60,7 +60,7 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* g
 // edge leaves it to the owner, which would repeat it after a failure.
 [[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishOnce(const mqtt::MessagePtr& message,
                                                               Gate* gate, Options options) {
-  if (options.at_edge) return {.refused = true};
+  if (options.at_edge()) return {.refused = true};
   options.dedup.id = NewDedupId();
   if (options.number != kNoPublication) tracker_.Find(options.number)->dedup_id = options.dedup.id;
   gate->may_defer = false;
@@ -135,7 +135,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     if (receipts_.Covers(*message) && options.dedup.id == 0 && cluster_.clustered()) [[unlikely]]
       return PublishOnce(message, gate, options);
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
-    if (options.at_edge && (reason || !forwarder_.LeavesAtOnce(plan))) return {.refused = true};
+    if (options.at_edge() && (reason || !forwarder_.LeavesAtOnce(plan))) return {.refused = true};
     if (reason) return Refuse(*message, *reason, gate);
   }
   const bool sliced = fanout_.Match(*message);
@@ -193,8 +193,8 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
   known.number = tracker_.Open(message, options.dedup.id);
   AckTracker::Publication& publication = *tracker_.Find(known.number);
   publication.done = std::move(done);
-  publication.at_edge = options.at_edge;
-  Gate gate{.may_defer = options.at_edge};
+  publication.client_owner = options.client_owner;
+  Gate gate{.may_defer = options.at_edge()};
   const Outcome outcome = Publish(message, &gate, known);
   tracker_.Answer(tracker_.Asked(known.number), gate);
   return outcome;
@@ -243,12 +243,12 @@ bool Dispatcher::HasMembers(std::string_view group) const {
                                : subscriptions_.Find(group) != routing::kNoFilter;
 }
 
-bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,
-                             std::function<void(bool refused)> done) {
+bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
+                             std::string_view group, std::function<void(bool refused)> done) {
   if (!HasMembers(group)) return false;
-  const PublicationId number = tracker_.Open(message, 0);
+  const PublicationId number = tracker_.Open(message, dedup.id);
   Gate gate;
-  const bool given = SendToGroup({message, {}, number}, group, &gate);
+  const bool given = SendToGroup({message, dedup, number}, group, &gate);
   AckTracker::Publication* const publication = tracker_.Find(number);
   if (given) publication->done = std::move(done);
   tracker_.Answer(tracker_.Asked(number), gate.lsn, gate.refused);

@@ -41,8 +41,10 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
     bool node_only = false;                 // not for subscribers on other nodes
     bool anyhow = false;    // nobody can be told of a refusal: whoever can have it gets it
     bool retained = false;  // it has been retained already
-    // From EdgeRouter: it is refused, and not counted, unless all its destinations can take it now.
-    bool at_edge = false;
+    NodeNumber client_owner = kNoNode;  // from EdgeRouter: the node of the publisher's session
+
+    // It is refused, and not counted, unless all its destinations can take it now.
+    bool at_edge() const { return client_owner != kNoNode; }
   };
   struct Outcome {
     bool matched = false;        // somebody, here or elsewhere, wants it
@@ -73,7 +75,7 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
 
   // Gives one message to a member of a shared group, wherever it is; done as above. False: the
   // group has no members, and done is not called.
-  bool GiveToGroup(const mqtt::MessagePtr& message, std::string_view group,
+  bool GiveToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, std::string_view group,
                    std::function<void(bool refused)> done);
   bool HasMembers(std::string_view group) const;
   // Sends what has waited for the end of a group's pause.

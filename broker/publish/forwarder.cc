@@ -139,7 +139,7 @@ bool Forwarder::LeavesAtOnce(const Plan& plan) const {
 // --- to others ---
 
 void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
-                         PublicationId number, std::vector<ShardAddress> tried) {
+                         PublicationId number, GroupTrail* trail) {
   if (tracing_.on()) [[unlikely]]
     tracing_.NoteForwarded(part.to, part.groups, *message);
   if (part.to.node() != cluster_.self().node()) {
@@ -149,7 +149,7 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
   const auto fill = [&](ForwardedPublish& mail) {
     mail.message = message;
     mail.dedup = dedup;
-    mail.tried = std::move(tried);
+    if (trail != nullptr) mail.trail = std::make_unique<GroupTrail>(std::move(*trail));
     if (number != kNoPublication)
       mail.token = tracker_.AddPart(number, part.to, part.scope.partitions, part.groups);
     mail.scope = part.scope;
@@ -186,7 +186,7 @@ void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const De
     }
   });
   for (const HoldQueue::Group& group : plan.held_groups)
-    hold_.Add(&entry, group);
+    hold_.Add(&entry, {group.partition, group.text, dedup.repeated});
   if (!entry.empty()) return;
   hold_.entries().erase(number);
   tracker_.Answered(number, false);
@@ -203,55 +203,51 @@ session::Lsn Forwarder::KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& m
   return hints_.PutUnrouted(message, dedup_id, served);
 }
 
+void Forwarder::SendGroupPart(ShardAddress to, std::string_view group,
+                              const mqtt::MessagePtr& message, const DedupId& dedup,
+                              PublicationId number, GroupTrail trail) {
+  SendPart({to, {}, {std::string(group)}}, message, dedup, number,
+           trail.empty() ? nullptr : &trail);
+}
+
 bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
-                            PublicationId number, std::string_view group,
-                            std::vector<ShardAddress> tried) {
+                            PublicationId number, std::string_view group, GroupTrail trail) {
   std::optional<routing::Destination> to;
   {
     const NodeRoutes::View routes = env_.Routes();
     const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
-    if (route != nullptr) to = picker_.PickDestination(*route, *message, tried);
-    if (route != nullptr && !to && number != kNoPublication) to = picker_.PickAgain(*route, tried);
-    if (to && !dedup.repeated && tried.empty())
-      to = search_.Choose(GroupDedupId(dedup.id, group), *route, *to);
+    if (route == nullptr) return false;
+    to = picker_.PickDestination(*route, *message, trail.tried);
+    if (!to && number != kNoPublication) to = picker_.PickAgain(*route, trail.tried);
+    if (!to) return false;
+    if (!dedup.repeated) to = search_.Choose(GroupDedupId(dedup.id, group), *route, trail, *to);
   }
-  if (!to) return false;
+  const PartitionId partition = ClusterMap::PartitionOf(*to);
   if (search_.Answers(*to)) {
-    Part part;
-    part.to = cluster_.ShardOf(*to);
-    part.groups.emplace_back(group);
-    SendPart(part, message, dedup, number, std::move(tried));
-  } else if (number != kNoPublication && WaitsFor(ClusterMap::PartitionOf(*to), *message)) {
-    hold_.Add(&tracker_.Hold(number), {ClusterMap::PartitionOf(*to), std::string(group)});
+    SendGroupPart(cluster_.ShardOf(*to), group, message, dedup, number, std::move(trail));
+  } else if (number != kNoPublication && WaitsFor(partition, *message)) {
+    hold_.Add(&tracker_.Hold(number),
+              {partition, std::string(group), dedup.repeated || trail.concluded});
   }
   return true;
 }
 
 bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
-                            PublicationId number, std::string_view group,
-                            std::vector<ShardAddress> tried) {
-  tried.push_back(cluster_.self());
-  if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(tried));
-  const uint64_t job = GroupDedupId(dedup.id, group);
-  if (window_.AnybodyHas(job)) return true;
-  search_.NoteSought(job);
-  if (HoldForFailover(number, group)) return true;
-  const std::optional<ShardAddress> next = search_.NextOf(group, tried);
+                            PublicationId number, std::string_view group, GroupTrail trail) {
+  trail.tried.push_back(cluster_.self());
+  if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(trail));
+  if (search_.Visit(GroupDedupId(dedup.id, group), &trail)) return true;
+  const std::optional<PartitionId> awaited = search_.FindAwaited(group, trail.searched);
+  if (awaited && number != kNoPublication) {
+    hold_.Add(&tracker_.Hold(number), {*awaited, std::string(group), /*repeated=*/true});
+    return true;
+  }
+  const std::optional<ShardAddress> next = search_.NextOf(group, trail);
   if (!next) return false;
-  if (!*next) return SendToGroup(message, {dedup.id, false}, number, group, {});
-  Part part;
-  part.to = *next;
-  part.groups.emplace_back(group);
-  SendPart(part, message, dedup, number, std::move(tried));
+  if (!*next)
+    return SendToGroup(message, {dedup.id}, number, group, {.concluded = search_.has_trails()});
+  SendGroupPart(*next, group, message, dedup, number, std::move(trail));
   return true;
-}
-
-bool Forwarder::HoldForFailover(PublicationId number, std::string_view group) {
-  if (number == kNoPublication || env_.ports.placement == nullptr) return false;
-  const std::optional<PartitionId> partition =
-      picker_.FindUnserved(env_.Routes()->FindShared(group));
-  if (partition) hold_.Add(&tracker_.Hold(number), {*partition, std::string(group)});
-  return partition.has_value();
 }
 
 // --- from others ---
@@ -272,14 +268,6 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
   return unserved;
 }
 
-[[gnu::noinline]] bool Forwarder::TakeServedGroups(ForwardedPublish* mail) const {
-  const auto is_served = [&](const std::string& group) {
-    const uint64_t job = GroupDedupId(mail->dedup.id, group);
-    return search_.WasSought(job) && window_.AnybodyHas(job);
-  };
-  return std::erase_if(mail->groups, is_served) > 0;
-}
-
 void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
@@ -287,7 +275,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
   Gate gate;
   // What it was given before has to be durable, too.
-  if (mail.dedup.repeated || (mail.dedup.id != 0 && TakeServedGroups(&mail)))
+  if (mail.dedup.repeated || (mail.dedup.id != 0 && search_.MeetsOtherCopy(&mail)))
     gate.lsn = journal_.last();
   if (mail.retained_at != 0) gate.lsn = feed_.Retain(*mail.message, mail.retained_at);
   PartitionSet unserved = TakeUnserved(from, &mail);
@@ -319,7 +307,8 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
     };
   }
   for (const std::string& group : mail->groups) {
-    const bool passed = PassToGroup(mail->message, mail->dedup, number, group, mail->tried);
+    const bool passed = PassToGroup(mail->message, mail->dedup, number, group,
+                                    mail->trail == nullptr ? GroupTrail() : *mail->trail);
     // There may be members whose nodes have not said so yet, as when this one has just started.
     if (!passed && number != kNoPublication && !cluster_.KnowsAllRoutes(env_.now))
       tracker_.Find(number)->refused = true;
@@ -400,8 +389,8 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
   const mqtt::MessagePtr message = publication.message;
   const DedupId dedup{publication.dedup_id, publication.dedup_id != 0};
   const auto put_into_outbox = [&](PartitionId partition, std::string_view group) {
-    publication.refused |= publication.at_edge;
-    if (!publication.at_edge) entry->lsn = hints_.Put(partition, group, message, dedup.id);
+    publication.refused |= publication.at_edge();
+    if (!publication.at_edge()) entry->lsn = hints_.Put(partition, group, message, dedup.id);
   };
   plan_.Clear();
   const PartitionSet partitions = entry->partitions;
@@ -409,7 +398,7 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
     // Behind what is on the disk already.
     const bool hinted = cluster_.partition(partition).hinted;
     if (hinted && (!hints_.CanKeep() || cluster_.partition(partition).settling > 0)) return;
-    if (hinted || late.Has(partition)) {
+    if (hinted || late.Has(partition) || publication.orphaned) {
       put_into_outbox(partition, {});
     } else if (cluster_.TakesHeld(partition)) {
       PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
@@ -419,10 +408,11 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
     entry->partitions.Remove(partition);
     hold_.Release(*entry, partition);
   });
+  std::vector<HoldQueue::Group> ready;
   std::erase_if(entry->groups, [&](const HoldQueue::Group& group) {
-    if (cluster_.IsServed(group.partition)) {
-      PartFor(cluster_.OwnerShard(group.partition)).groups.push_back(group.text);
-    } else if (late.Has(group.partition)) {
+    if (cluster_.IsServed(group.partition) && !publication.orphaned) {
+      ready.push_back(group);
+    } else if (late.Has(group.partition) || publication.orphaned) {
       put_into_outbox(group.partition, group.text);
     } else {
       return false;
@@ -434,6 +424,10 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
   const bool over = entry->empty();
   if (over) hold_.entries().erase(number);
   SendPlanned(message, dedup, number);
+  for (const HoldQueue::Group& group : ready) {
+    const DedupId job{dedup.id, dedup.repeated && (group.repeated || !search_.has_trails())};
+    SendGroupPart(cluster_.OwnerShard(group.partition), group.text, message, job, number, {});
+  }
   // The entry itself counts as an answer; what went to the disk is safe when that has it.
   if (over) tracker_.Answer(tracker_.Asked(number), lsn, false);
 }

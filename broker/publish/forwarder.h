@@ -30,14 +30,16 @@ namespace skein::shard::publish {
 class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
  public:
   Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
-            DedupWindow* window, groups::SharePicker* picker, receipts::Receipts* receipts,
-            retained::RetainedFeed* feed, groups::PausedGroups* paused)
+            DedupWindow* window, JobSearch* search, groups::SharePicker* picker,
+            receipts::Receipts* receipts, retained::RetainedFeed* feed,
+            groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         tracker_(*tracker),
         hold_(*hold),
         hints_(*hints),
         window_(*window),
+        search_(*search),
         picker_(*picker),
         receipts_(*receipts),
         feed_(*feed),
@@ -106,14 +108,15 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // is dropped.
   void Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
             PublicationId number, Gate* gate);
-  // Sends it to a member of a shared group that is not with one of `tried`. False: there is none.
+  // Sends it to a member of a shared group that is not on a shard of the trail. False: there is
+  // none.
   bool SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number,
-                   std::string_view group, std::vector<ShardAddress> tried);
+                   std::string_view group, GroupTrail trail);
 
   // The same when no member here can have it, or when somebody may have it already: then all who
   // can be reached are asked first, one after the other.
   bool PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number,
-                   std::string_view group, std::vector<ShardAddress> tried);
+                   std::string_view group, GroupTrail trail);
 
   // A publish that another shard matched to this one.
   void OnMail(ShardAddress from, ForwardedPublish mail);
@@ -140,13 +143,10 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
   // Decides ClusterMap::keeps_unrouted().
   void CheckUnrouted();
-  // Holds a repeated job if the partition of a member, which may have the job, awaits its next
-  // owner. Without a coordinator no next owner comes, so the job is not held.
-  bool HoldForFailover(PublicationId number, std::string_view group);
-  // Removes the groups to which another copy of the job has been given here. Returns true if any.
-  bool TakeServedGroups(ForwardedPublish* mail) const;
+  void SendGroupPart(ShardAddress to, std::string_view group, const mqtt::MessagePtr& message,
+                     const DedupId& dedup, PublicationId number, GroupTrail trail);
   void SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
-                PublicationId number, std::vector<ShardAddress> tried = {});
+                PublicationId number, GroupTrail* trail = nullptr);
   // Takes out of its scope what this shard does not serve, or not before something that comes
   // again.
   PartitionSet TakeUnserved(ShardAddress from, ForwardedPublish* mail);
@@ -169,12 +169,12 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   HoldQueue& hold_;
   HintQueue& hints_;
   DedupWindow& window_;
+  JobSearch& search_;
   groups::SharePicker& picker_;
   receipts::Receipts& receipts_;
   retained::RetainedFeed& feed_;
   groups::PausedGroups& paused_;
   Plan plan_;
-  JobSearch search_{*this};
   DoubtfulAcks doubtful_{*this, &tracker_};
   routing::RouteTable::Matches matches_;
   uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at

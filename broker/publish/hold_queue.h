@@ -22,6 +22,7 @@ class HoldQueue : private Uses<Env, ClusterMap> {
   struct Group {
     session::PartitionId partition = 0;
     std::string text;
+    bool repeated = false;  // a member may have been given the message
   };
   struct Entry {
     PartitionSet partitions;

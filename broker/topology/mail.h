@@ -164,6 +164,15 @@ inline constexpr PublicationId kNoPublication{0};
 enum class AnswerToken : uint64_t {};
 inline constexpr AnswerToken kNoToken{0};
 
+// Where a shared group's message has been. The last two fields need cluster version 3.
+struct GroupTrail {
+  std::vector<ShardAddress> tried = {};  // they had no member who could have the message
+  PartitionSet searched = {};            // they were not given the repeated job, see JobSearch
+  bool concluded = false;                // the search is over, and no session was given the job
+
+  bool empty() const { return tried.empty() && !concluded; }
+};
+
 // For the receiver's subscribers that match and are in the scope, and for one member of each group
 // named.
 struct ForwardedPublish {
@@ -171,7 +180,7 @@ struct ForwardedPublish {
   AnswerToken token = kNoToken;  // for PublishDone, once every promise is kept
   DeliveryScope scope;
   std::vector<std::string> groups;
-  std::vector<ShardAddress> tried;  // they had no member of the groups who could have it
+  std::unique_ptr<GroupTrail> trail;  // null: it is empty
   // Who has it already says so and does no more, also when it is the first copy that comes second.
   DedupId dedup;
   // The receiver retains it, too, as written at this time; 0: it does not.

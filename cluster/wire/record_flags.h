@@ -23,6 +23,9 @@ inline constexpr uint16_t kAgain = 1 << 14;   // it is one that was shared
 inline constexpr uint16_t kRetained = 1 << 15;
 // In the length of its properties: client id and user name follow them (cluster version 2).
 inline constexpr uint32_t kOriginFollows = uint32_t{1} << 31;
+// In the number of the shards that a group's message has tried (cluster version 3).
+inline constexpr uint32_t kSearchedFollows = uint32_t{1} << 31;
+inline constexpr uint32_t kConcluded = uint32_t{1} << 30;
 
 // Of an answer and of what is said of a relay.
 inline constexpr uint8_t kRefused = 1;

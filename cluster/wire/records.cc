@@ -68,6 +68,15 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
   writer->PutText(message.topic());
 }
 
+void PutTrail(const shard::GroupTrail* trail, Writer* writer) {
+  if (trail == nullptr) return writer->Put(uint32_t{0});
+  writer->Put(static_cast<uint32_t>(trail->tried.size()) | (trail->concluded ? kConcluded : 0) |
+              (trail->searched.empty() ? 0 : kSearchedFollows));
+  for (const shard::ShardAddress address : trail->tried)
+    writer->Put(address.index());
+  if (!trail->searched.empty()) writer->PutSet(trail->searched);
+}
+
 struct RecordEncoder {
   std::string* const out;
   const ShardId to;
@@ -98,9 +107,7 @@ struct RecordEncoder {
       writer.Put(static_cast<uint32_t>(publish.groups.size()));
       for (const std::string& group : publish.groups)
         writer.PutText(group);
-      writer.Put(static_cast<uint32_t>(publish.tried.size()));
-      for (const shard::ShardAddress address : publish.tried)
-        writer.Put(address.index());
+      PutTrail(publish.trail.get(), &writer);
     }
     if ((flags & kRetained) != 0) writer.Put(publish.retained_at);
     if (age > 0) return writer.Put(static_cast<uint8_t>(age));
@@ -212,19 +219,23 @@ struct RecordEncoder {
   }
 };
 
-bool TakeGroups(Reader* reader, ForwardedPublish* publish) {
+bool TakeGroups(Reader* reader, uint32_t partitions, ForwardedPublish* publish) {
   constexpr uint32_t kAddresses = uint32_t{shard::kMaxNodes} * shard::kMaxShardsANode;
   for (auto left = reader->Take<uint32_t>(); left > 0; --left) {
     const std::string_view group = reader->TakeText();
     if (!reader->ok() || !IsGroup(group)) return false;
     publish->groups.emplace_back(group);
   }
-  for (auto left = reader->Take<uint32_t>(); left > 0; --left) {
+  const auto head = reader->Take<uint32_t>();
+  if (head == 0) return reader->ok();
+  publish->trail = std::make_unique<shard::GroupTrail>();
+  publish->trail->concluded = (head & kConcluded) != 0;
+  for (uint32_t left = head & ~(kConcluded | kSearchedFollows); left > 0; --left) {
     const auto index = reader->Take<uint16_t>();
     if (!reader->ok() || index >= kAddresses) return false;
-    publish->tried.push_back(shard::ShardAddress::At(index));
+    publish->trail->tried.push_back(shard::ShardAddress::At(index));
   }
-  return reader->ok();
+  return (head & kSearchedFollows) == 0 || reader->TakeSet(partitions, &publish->trail->searched);
 }
 
 // The rest of DecodeMessage(), from the origin on.
@@ -283,7 +294,7 @@ bool DecodePublish(Reader* reader, uint32_t partitions, TimeMs now, shard::Share
     return false;
   if ((flags & kHasResumed) != 0 && !reader->TakeSet(partitions, &publish.scope.resumed))
     return false;
-  if ((flags & kHasGroups) != 0 && !TakeGroups(reader, &publish)) return false;
+  if ((flags & kHasGroups) != 0 && !TakeGroups(reader, partitions, &publish)) return false;
   if ((flags & kRetained) != 0) {
     publish.retained_at = reader->Take<TimeMs>();
     if ((flags & kRetain) == 0 || !IsRetainedTime(publish.retained_at)) return false;

@@ -1,7 +1,7 @@
 // skein_sim: runs simulated clusters until one breaks a promise.
 //
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
-//             [--route-stream] [--payloads] [--receipts] [--tenants]
+//             [--route-stream] [--payloads] [--receipts] [--tenants] [--leavers]
 //   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
 //   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
 //
@@ -124,7 +124,8 @@ int main(int argc, char** argv) {
       {"--trace", &options.trace},       {"--presence", &options.presence},
       {"--payloads", &options.payloads}, {"--route-stream", &options.route_stream},
       {"--catalog", &catalog},           {"--outage", &outage},
-      {"--receipts", &options.receipts}, {"--tenants", &options.tenants}};
+      {"--receipts", &options.receipts}, {"--tenants", &options.tenants},
+      {"--leavers", &options.leavers}};
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     if (const auto found = switches.find(option); found != switches.end()) {

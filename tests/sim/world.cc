@@ -258,6 +258,13 @@ void World::ClientActs() {
     if (!client.connecting() || OneIn(10)) ConnectSomewhere(&client);
     return;
   }
+  if (options_.leavers && client.durable() && OneIn(2)) {
+    if (!OneIn(4) && client.unacknowledged() < 8)
+      return client.Publish("s/0", Qos::kExactlyOnce, false, false);
+    // One member stays, so that the group is stored.
+    if (!client.IsSubscribed(kGroup)) return client.Subscribe(kGroup);
+    if (client.id() != "c0") return client.Unsubscribe(kGroup);
+  }
   const bool wide = client.id().back() % 2 == 0;
   const std::string filter = wide ? "t/+" : TopicOf("t", Chance(kTopics));
   switch (Chance(16)) {

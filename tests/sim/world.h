@@ -68,6 +68,7 @@ struct WorldOptions {
   uint64_t calm = 25;     // steps from one attempt at a fault to the next, on average
   bool presence = false;  // its events are published, and judged
   bool receipts = false;  // Commands are sent, and judged
+  bool leavers = false;   // clients publish many QoS 2 jobs, and often leave their shared group
   bool tenants = false;   // Tenancy runs beside the other clients
   // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
   // routes are mail, and each pair of shards has its own pace.

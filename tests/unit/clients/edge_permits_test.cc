@@ -67,15 +67,49 @@ TEST(EdgePermitsTest, TheNextConnectionFollowsTheMessagesOfAClosedOne) {
   )");
 }
 
-TEST(EdgePermitsTest, TheWaitEndsWithTheLink) {
+TEST(EdgePermitsTest, TheWillFollowsTheMessagesOfAnEdgeThatIsLinkedAgain) {
   RelayedDevice({.nodes = 3, .fixed = true}).Play(R"(
     hold mail
-    n> connect keep expiry=100 at=1 id=@d1
+    d> publish 2 t/a last q1
     part 0 1
-    n< connack present
+    mail 1 2
+    join 0 1
     release mail
     d< closed
+    s< publish t/a last q1 #2
     s< publish t/will gone
+  )");
+}
+
+TEST(EdgePermitsTest, WithoutACoordinatorTheWaitForAnUnlinkedEdgeIsShort) {
+  RelayedDevice({.nodes = 3, .fixed = true}).Play(R"(
+    part 0 1
+    d< closed
+    n> connect keep expiry=100 at=1 id=@d1
+    wait 2900
+    wait 100
+    n< connack present
+    s< publish t/will gone
+  )");
+}
+
+TEST(EdgePermitsTest, TheWaitEndsWhenTheEdgeIsEvicted) {
+  RelayedDevice().Play("crash 0\n d< closed\n s< publish t/will gone");
+}
+
+TEST(EdgePermitsTest, AMessageThatWaitsAtTheEdgeEndsWithTheLinkToTheOwner) {
+  RelayedDevice({.nodes = 3, .fixed = true}).Play(R"(
+    hold mail
+    d> publish 2 t/a last q1
+    part 0 2
+    part 0 1
+    release mail
+    d< closed
+    wait 3000
+    s< publish t/will gone
+    join 0 1
+    join 0 2
+    wait 1000
   )");
 }
 

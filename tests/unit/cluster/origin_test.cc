@@ -12,7 +12,7 @@ std::string RecordFrom(const mqtt::Origin& origin) {
   shard::ForwardedPublish publish;
   publish.message =
       mqtt::Message::Make({.topic = "t", .properties = "\x01\x01", .payload = "p"}, origin);
-  shard::Mail mail = publish;
+  shard::Mail mail = std::move(publish);
   std::string bytes;
   EncodeRecord(&mail, 0, 0, nullptr, &bytes);
   return bytes.substr(sizeof(uint32_t));
