@@ -83,7 +83,7 @@ void EdgePermits::OnPeerUp(NodeNumber peer) {
   }
 }
 
-bool EdgePermits::EndOfLostEdges() {
+[[gnu::noinline]] bool EdgePermits::EndOfLostEdges() {
   const auto lost = absl::c_find_if(unlinked_, [this](const auto& each) {
     return cluster_.IsGone(each.first) || env_.now >= each.second;
   });

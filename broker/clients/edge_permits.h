@@ -57,12 +57,6 @@ class EdgePermits final
   // An edge that is unlinked from this node may still reach the subscribers.
   void OnPeerDown(NodeNumber peer) override;
   void OnPeerUp(NodeNumber peer) override;
-  TimeMs NextWake() const override {
-    TimeMs next = kNever;
-    for (const auto& [edge, until] : unlinked_)
-      next = std::min(next, until);
-    return next;
-  }
   bool OnTurn() override { return !unlinked_.empty() && EndOfLostEdges(); }
   void OnPartitionLeft(session::PartitionId partition) override {
     EndIf([partition](const Permit& each) { return each.partition == partition; });

@@ -33,9 +33,7 @@ void MemoryWatch::Begin(uint64_t limit, uint64_t largest, Measure measure, Logge
   next_ = 0;
 }
 
-bool MemoryWatch::Look(TimeMs now) {
-  if (now < next_.load(std::memory_order_relaxed)) [[likely]]
-    return false;
+bool MemoryWatch::MeasureIfDue(TimeMs now) {
   // If the last measurement is still running, this shard waits for it. With a stale figure it would
   // accept messages without a bound.
   const std::lock_guard lock(measuring_);

@@ -44,7 +44,9 @@ class MemoryWatch {
   void Begin(uint64_t limit, uint64_t largest, Measure measure, Logger* log);
 
   // Measures if it is time to. True: other shards should look, too.
-  bool Look(TimeMs now);
+  bool Look(TimeMs now) {
+    return now >= next_.load(std::memory_order_relaxed) && MeasureIfDue(now);
+  }
 
   Pressure pressure() const { return pressure_.load(std::memory_order_relaxed); }
   // Moves each time that connections are to be ended, and how much waits for those. It begins with
@@ -57,6 +59,7 @@ class MemoryWatch {
   uint64_t limit() const { return limit_; }
 
  private:
+  bool MeasureIfDue(TimeMs now);
   void Tell(TimeMs now, Pressure pressure, uint64_t used);
 
   Measure measure_;

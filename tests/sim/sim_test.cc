@@ -55,6 +55,13 @@ TEST(SimTest, NothingCrossesBetweenTenants) {
   EXPECT_EQ(seen, (std::set<std::string>{"alias", "repeated", "retained", "shared", "will"}));
 }
 
+TEST(SimTest, NoQos2JobRepeatsWhileMembersLeave) {
+  for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 16); ++seed) {
+    EXPECT_EQ(World({.seed = seed, .leavers = true}).Run(), std::vector<std::string>{})
+        << "--leavers --seed " << seed;
+  }
+}
+
 // While a copy's note waited for the disk, its owner read one snapshot after the other.
 TEST(SimTest, NoSnapshotIsReadThatCannotBeSent) {
   EXPECT_EQ(World({.seed = 401'518, .calm = 6}).Run(), std::vector<std::string>{});

@@ -76,11 +76,9 @@ TEST(LettersTest, ATimedPublishArrivesWithItsTimeByTheReceiversClock) {
   init.topic = "t";
   init.properties = init.payload = {};
   init.fraction = mqtt::Message::FractionOf(400);
-  shard::ForwardedPublish publish;
-  publish.message = mqtt::Message::Make(init);
   const auto cross = [&](int64_t ahead_micros) {
     Mail mail = shard::ForwardedPublish();
-    std::get<shard::ForwardedPublish>(mail).message = publish.message;
+    std::get<shard::ForwardedPublish>(mail).message = mqtt::Message::Make(init);
     std::string bytes;
     EncodeRecord(&mail, kReceiver, kThere, nullptr, &bytes, ahead_micros);
     EXPECT_EQ(Judge(std::string_view(bytes).substr(sizeof(uint32_t)), &mail), Decoded::kOk);
@@ -140,10 +138,7 @@ TEST(LettersTest, AMessageKeepsItsAgeNotItsTime) {
   sent.scope.partitions.Add(255);
   sent.scope.resumed.Add(7);
   sent.groups = {"$share/g/t", "$share/h/t"};
-  sent.trail = std::make_unique<shard::GroupTrail>();
-  sent.trail->tried = {{1, 3}, {511, 63}};
-  sent.trail->searched.Add(7);
-  sent.trail->concluded = true;
+  sent.trail = std::make_unique<shard::GroupTrail>(shard::GroupTrail{{{1, 3}, {511, 63}}});
   sent.dedup = {99, true};
   sent.retained_at = 123;
   const shard::ForwardedPublish got = Cross(std::move(sent));
@@ -164,7 +159,6 @@ TEST(LettersTest, AMessageKeepsItsAgeNotItsTime) {
   EXPECT_TRUE(got.scope.partitions.Has(255));
   EXPECT_TRUE(got.scope.resumed.Has(7) && got.scope.resumed.size() == 1);
   EXPECT_EQ(got.groups, (std::vector<std::string>{"$share/g/t", "$share/h/t"}));
-  EXPECT_TRUE(got.trail->concluded && got.trail->searched.Has(7));
   EXPECT_EQ(got.trail->tried, (std::vector<shard::ShardAddress>{{1, 3}, {511, 63}}));
   EXPECT_EQ(got.dedup.id, 99u);
   EXPECT_TRUE(got.dedup.repeated);
@@ -405,8 +399,7 @@ shard::ForwardedPublish FullPublish() {
   publish.scope.partitions.Add(200);
   publish.scope.resumed.Add(7);
   publish.groups = {"$share/g/t"};
-  publish.trail = std::make_unique<shard::GroupTrail>();
-  publish.trail->tried = {{1, 3}};
+  publish.trail = std::make_unique<shard::GroupTrail>(shard::GroupTrail{{{1, 3}}});
   publish.dedup = {99, true};
   return publish;
 }

@@ -1,0 +1,82 @@
+#include "tests/sim/world_options.h"
+
+#include <array>
+
+#include "tests/sim/backlog.h"
+#include "tests/sim/commands.h"
+#include "tests/sim/tenancy.h"
+#include "tests/sim/work_queue.h"
+
+namespace skein::sim {
+namespace {
+
+shard::OrderBug OrderBugOf(Mutation mutation) {
+  if (mutation == Mutation::kIgnoresMarkers) return shard::OrderBug::kIgnoresMarkers;
+  return mutation == Mutation::kAnyShardFirst ? shard::OrderBug::kAnyShardFirst
+                                              : shard::OrderBug::kNone;
+}
+
+}  // namespace
+
+WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
+  constexpr std::array<shard::NodeNumber, 4> kCounts = {3, 2, 3, 5};
+  if (options.nodes == 0)
+    options.nodes = options.mutation == Mutation::kNone ? kCounts[options.seed / 10 % 4] : 3;
+  if (options.mutation == Mutation::kGhostRoutes) options.faults = false;
+  options.receipts |= options.mutation == Mutation::kReceiptsInMemory ||
+                      options.mutation == Mutation::kRepeatsCommands;
+  options.tenants |= options.mutation == Mutation::kForgetsTenant;
+  if (OrderBugOf(options.mutation) == shard::OrderBug::kNone) return options;
+  options.route_stream = true;
+  options.faults = false;
+  return options;
+}
+
+bool HasBacklog(const WorldOptions& world) {
+  return world.seed % 17 < 4 && world.mutation == Mutation::kNone && !world.receipts &&
+         !world.tenants;
+}
+
+bool HasWorkQueue(const WorldOptions& world) {
+  return world.seed % 23 < 9 && world.mutation == Mutation::kNone;
+}
+
+bool HasDeclaredQueue(const WorldOptions& world) {
+  return HasWorkQueue(world) && world.seed % 23 % 2 == 0;
+}
+
+bool HasOrderedJobs(const WorldOptions& world) {
+  return HasWorkQueue(world) && world.seed % 23 < 2;
+}
+
+Machines::Options MachinesOf(const WorldOptions& world) {
+  const uint64_t seed = world.seed;
+  shard::NodeOptions options;
+  options.presence = world.presence;
+  if (world.receipts) Commands::Configure(&options);
+  if (world.tenants) Tenancy::Configure(&options);
+  options.route_stream = world.route_stream;
+  options.payloads = world.payloads;
+  options.order_bug = OrderBugOf(world.mutation);
+  options.nodes = world.nodes;
+  options.shards = kWorldShards;
+  options.limits.hold_ms = 2'000;
+  if (seed / 7 % 2 == 1) options.limits.ack_wait_ms = 3 * Machines::kTickMs;
+  options.defer_acks_ms = static_cast<TimeMs>(seed / 3 % 4) * Machines::kTickMs;
+  options.keep_connections = seed % 11 > 2;
+  options.drain_rate = seed % 13 > 6 ? 4 : 0;
+  if (HasBacklog(world)) options.limits.max_total_queued_bytes = Backlog::kQuota;
+  if (HasDeclaredQueue(world)) options.queues.push_back({WorkQueue::kName, WorkQueue::kTopic});
+  if (HasOrderedJobs(world))
+    options.shares.groups[WorkQueue::kName] = shard::ShareStrategy::kHashTopic;
+  if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up
+  // Long enough for faults to come between; what a node has missed meanwhile is mended in the end.
+  options.digest_interval_ms = world.mutation == Mutation::kGhostRoutes ? 0 : 10'000;
+  cluster::CopyPolicy policy;
+  policy.copies = seed % 5 == 3 ? 3 : 2;
+  policy.min_copies = seed % 10 == 3 ? 2 : 1;
+  if (seed % 3 == 0) policy.replace_after_ms = 2'000;  // copies move to other nodes
+  return {options, policy, Flaw::kNone, world.trace};
+}
+
+}  // namespace skein::sim

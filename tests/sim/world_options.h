@@ -1,0 +1,73 @@
+// What a simulated world consists of, by its flags and its seed. Thread: values.
+#pragma once
+
+#include <cstdint>
+
+#include "tests/sim/machines.h"
+
+namespace skein::sim {
+
+inline constexpr ShardId kWorldShards = 2;  // of each node
+
+// How a broken protocol would behave: each takes away one thing that a promise rests on. Kept to
+// show that the books find it.
+enum class Mutation : uint8_t {
+  kNone,
+  kAnswersBeforeDisk,   // acknowledged before it is durable
+  kSubackWithoutWait,   // peers say that they know a route, and do not
+  kLosesForwards,       // a message for a peer is lost now and then
+  kAnswersForPeers,     // ... and the publisher is told that it arrived
+  kDoublesForwards,     // a message is forwarded twice
+  kReordersForwards,    // two messages for a peer change places
+  kLosesDurableRoutes,  // peers are not told of an offline session's filter
+  kForgetsUnserved,     // what a partition that moves did not take is not sent again
+  kAnswersForCopies,    // a frame for a copy is lost, and the owner is told that it arrived
+  kCopiesWithoutState,  // a copy is made without what the log began with
+  kLosesRetained,       // peers do not hear of a retained message
+  kForgetsRemovals,     // peers do not hear that a retained message was removed
+  kGhostRoutes,         // routes are never withdrawn
+  kForgetsClaims,       // the owner of a client id does not hear who has it
+  kReleasesEarly,       // ... takes a connection for ended that its edge still serves
+  kWillByBoth,          // the edge publishes a will, too
+  kTwoOwners,           // a node does not hear that a partition has moved
+  kSkipsMissedFrames,   // a copy that catches up is taken in without the frames that it has missed
+  kWillDoneEarly,       // a will is recorded as done before its subscribers have it
+  kTakenIsDelivered,    // the next owner takes a QoS 2 message that was only taken for delivered
+  kRetainedOnOneDisk,   // a retained message is acknowledged before other nodes have stored it
+  kReceiptsInMemory,    // a receipt is not stored with the end of its message
+  kRepeatsCommands,     // a command that is forwarded again is not recognized
+  kForgetsTenant,       // a relayed login arrives without its tenant
+  // These two run with a route stream and without faults.
+  kIgnoresMarkers,  // mail does not wait for the routes before it
+  kAnyShardFirst,   // a publish for another shard leaves before the routes of its turn
+};
+inline constexpr int kMutations = static_cast<int>(Mutation::kAnyShardFirst);
+const char* NameOf(Mutation mutation);
+
+struct WorldOptions {
+  uint64_t seed = 1;
+  shard::NodeNumber nodes = 0;  // 0: 2, 3 or 5, by the seed
+  int steps = 600;
+  int clients = 6;
+  bool faults = true;
+  uint64_t calm = 25;     // steps from one attempt at a fault to the next, on average
+  bool presence = false;  // its events are published, and judged
+  bool receipts = false;  // Commands are sent, and judged
+  bool leavers = false;   // clients publish many QoS 2 jobs, and often leave their shared group
+  bool tenants = false;   // Tenancy runs beside the other clients
+  // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
+  // routes are mail, and each pair of shards has its own pace.
+  bool route_stream = false;
+  bool payloads = false;  // copies have to fetch large payloads before they store a frame
+  Mutation mutation = Mutation::kNone;
+  bool trace = false;  // tell what happens on stdout
+};
+
+WorldOptions WithWhatItsMutationNeeds(WorldOptions options);
+bool HasBacklog(const WorldOptions& world);
+bool HasWorkQueue(const WorldOptions& world);
+bool HasDeclaredQueue(const WorldOptions& world);
+bool HasOrderedJobs(const WorldOptions& world);
+Machines::Options MachinesOf(const WorldOptions& world);
+
+}  // namespace skein::sim
