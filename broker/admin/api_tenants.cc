@@ -10,6 +10,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/base/status.h"
+#include "broker/tenants/deletions.h"
 #include "broker/users/directory.h"
 #include "broker/users/field_reader.h"
 
@@ -119,9 +120,7 @@ Reply SetTenant(UserApi& api, const Request& request, const std::string& name) {
         if (spec.deleting)
           return absl::FailedPreconditionError(
               "the tenant is being deleted; repeat its deletion first");
-        if (request.method == "PUT") spec = {.name = name, .created_at = spec.created_at};
-        if (!entry.ok() && !api.users->tenants().Find(name))
-          spec.created_at = api.users->catalog().Now();
+        if (request.method == "PUT") spec = {.name = name};
         RETURN_IF_ERROR(ReadSpec(body, &spec));
         plan->batch.changes.push_back({EntryKind::kTenant, name, tenants::Encode(spec),
                                        entry.ok() ? entry->revision : catalog::kAbsent});
@@ -189,6 +188,7 @@ Response EraseTenant(UserApi& api, const Request& request, const std::string& na
         if (const auto entry = table.Find(EntryKind::kTenant, name);
             entry && entry->revision == marked) {
           plan->batch.changes.push_back({EntryKind::kTenant, name, std::nullopt, marked});
+          tenants::AddDeletion(name, api.users->catalog().Now(), table, &plan->batch);
           plan->notes.push_back({"tenant.delete", name});
         }
         (*answer)["deleted"] = true;

@@ -26,11 +26,12 @@ enum class EntryKind : uint8_t {
   kRole = 19,
   kReceipt = 20,  // records that a proposal was committed
   kTenant = 21,
+  kDeletedTenant = 22,
 };
 
 inline constexpr EntryKind kLastClientKind = EntryKind::kWill;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
-inline constexpr EntryKind kLastCatalogKind = EntryKind::kTenant;
+inline constexpr EntryKind kLastCatalogKind = EntryKind::kDeletedTenant;
 
 constexpr bool IsCatalogKind(EntryKind kind) {
   return kind >= kFirstCatalogKind && kind <= kLastCatalogKind;
@@ -57,6 +58,8 @@ constexpr std::string_view NameOf(EntryKind kind) {
       return "role";
     case EntryKind::kReceipt:
       return "receipt";
+    case EntryKind::kDeletedTenant:
+      return "deleted_tenant";
     case EntryKind::kTenant:
       return "tenant";
   }

@@ -44,6 +44,7 @@ class Core : private Parts {
   bool has_publishes_under_way() const { return tracker_.size() > 0; }
 
   clients::Clients& clients() { return clients_; }
+  groups::EndedSessions& ended_sessions() { return ended_; }
   const groups::EndedSessions& ended_sessions() const { return ended_; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }

@@ -230,6 +230,7 @@ bool RetainedReplay::Offer(Session& session, const routing::SubscriptionOptions&
                                                routing::EncodeRetainedKey(replay->mark.after);
   if (replay->repeating && std::min(message->qos(), options.qos) != Qos::kAtMostOnce) return false;
   if (options.no_local && message->publisher() == session.token()) return false;
+  if (env_.tenants.IsVoid(*message)) return false;
   publish::Publication publication{message};
   deliverer_.Offer(&publication, session, options.qos, true,
                    std::span(&options.identifier, options.identifier == 0 ? 0 : 1));

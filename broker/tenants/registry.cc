@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
+#include "broker/tenants/deletions.h"
 
 namespace skein::tenants {
 namespace {
@@ -33,6 +34,7 @@ mqtt::Error NotAuthorized(const char* why) {
 Registry::Registry(catalog::Catalog* catalog) : catalog_(catalog) {
   if (catalog == nullptr) return;
   catalog->AddKind(EntryKind::kTenant, std::bind_front(&Registry::Validate, this));
+  catalog->AddKind(EntryKind::kDeletedTenant, [](const auto&...) { return absl::OkStatus(); });
   catalog->Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }
 
@@ -51,33 +53,35 @@ void Registry::Configure(Configured configured) {
 
 void Registry::OnUpdate(const catalog::Update& update) {
   std::set<std::string_view> changed;
-  for (const catalog::Write& write : update.writes) {
-    if (write.kind == EntryKind::kTenant) changed.insert(write.key);
-  }
-  if (update.replaced) {
-    const auto add = [&changed](const catalog::Entry& entry) {
-      changed.insert(entry.key);
-      return true;
-    };
-    update.before.Scan(EntryKind::kTenant, {}, {}, add);
-    update.after.Scan(EntryKind::kTenant, {}, {}, add);
+  const auto add = [&changed](const auto& entry) {
+    changed.insert(entry.key);
+    return true;
+  };
+  for (const EntryKind kind : {EntryKind::kTenant, EntryKind::kDeletedTenant}) {
+    for (const catalog::Write& write : update.writes) {
+      if (write.kind == kind) add(write);
+    }
+    if (!update.replaced) continue;
+    update.before.Scan(kind, {}, {}, add);
+    update.after.Scan(kind, {}, {}, add);
   }
   const TimeMs now = catalog_->Now();
-  const TimeMs changed_at = catalog_->IsCurrent() ? now : 0;  // else it may be long ago
+  const bool current = catalog_->IsCurrent() && !update.replaced;
   const MutexLock lock(mutex_);
   table_ = update.after;
   if (changed.empty()) return;
-  std::erase_if(tenants_, [now](const auto& each) {
-    const std::shared_ptr<Tenant>& tenant = each.second;
+  std::erase_if(tenants_, [&update](const auto& each) {
+    const auto& [name, tenant] = each;
     return tenant->state() == State::kUnknown && tenant.use_count() == 1 &&
-           tenant->deleted_at() < now - kRememberMs;
+           DeletionOf(name, update.after) == 0;
   });
   for (const std::string_view name : changed) {
-    // A node that was cut off may see a deletion and a new tenant of that name as one change.
-    const auto before = update.before.Find(EntryKind::kTenant, name);
-    const auto after = update.after.Find(EntryKind::kTenant, name);
-    if (before && (!after || after->created != before->created))
-      Provide(name)->NoteDeleted(changed_at);
+    if (const TimeMs at = DeletionOf(name, table_);
+        at != 0 && at != DeletionOf(name, update.before)) {
+      // A node that sees the deletion happen need not trust another node's clock.
+      Provide(name)->NoteDeleted(current ? now : at);
+      last_deletion_ = std::max(last_deletion_.load(), Provide(name)->deleted_at());
+    }
     Refresh(name);
     auto inner = tenants_.lower_bound(std::string(name) + "/");
     for (; inner != tenants_.end() && Overlap(name, inner->first); ++inner)
@@ -124,7 +128,7 @@ std::shared_ptr<Tenant> Registry::Get(std::string_view name) {
 }
 
 std::shared_ptr<const Tenant> Registry::OfTopic(std::string_view topic) const {
-  if (!used()) return nullptr;
+  if (!knows_any()) return nullptr;
   const MutexLock lock(mutex_);
   const size_t begin = configured_.root.empty() ? 0 : configured_.root.size() + 1;
   std::shared_ptr<const Tenant> known;
@@ -137,6 +141,12 @@ std::shared_ptr<const Tenant> Registry::OfTopic(std::string_view topic) const {
     if (known->state() != State::kUnknown) break;
   }
   return known;
+}
+
+bool Registry::WasDeleted(std::string_view topic, TimeMs since) const {
+  if (since >= last_deletion_) return false;
+  const std::shared_ptr<const Tenant> tenant = OfTopic(topic);
+  return tenant != nullptr && since < tenant->deleted_at();
 }
 
 std::vector<Registry::Row> Registry::List(std::string_view from, size_t limit) const {
@@ -202,19 +212,18 @@ std::optional<mqtt::Error> Registry::Judge(std::string_view tenant, std::string_
 absl::Status Registry::CheckResult(std::string_view topic, std::string_view publisher,
                                    TimeMs received_at) const {
   const std::string_view name = TenantOfId(publisher);
-  if (name.empty() && !used()) return absl::OkStatus();
+  if (name.empty() && !knows_any()) return absl::OkStatus();
   const bool current = catalog_ == nullptr || catalog_->IsCurrent();
   const std::shared_ptr<const Tenant> tenant = OfTopic(topic);
   const State state = tenant == nullptr ? State::kUnknown : tenant->state();
   constexpr char kDeleted[] = "the tenant was deleted";
-  if (state == State::kDeleting || (tenant != nullptr && received_at < tenant->deleted_at()))
+  if (state == State::kDeleting || WasDeleted(topic, received_at))
     return absl::NotFoundError(kDeleted);
-  if (state != State::kUnknown && received_at >= tenant->created_at() - kClockSkewMs)
-    return absl::OkStatus();
-  // A restarted node remembers no deletion. But a tenant existed when its own client published.
-  if (name.empty() || !topic.starts_with(PrefixOf(name))) return absl::OkStatus();
-  if (state == State::kUnknown && !current) return absl::UnavailableError(kNotCaughtUp);
-  return absl::NotFoundError(kDeleted);
+  if (state != State::kUnknown) return absl::OkStatus();
+  const bool has_existed = (tenant != nullptr && tenant->is_deleted()) ||
+                           (!name.empty() && topic.starts_with(PrefixOf(name)));
+  if (!has_existed) return absl::OkStatus();
+  return current ? absl::NotFoundError(kDeleted) : absl::UnavailableError(kNotCaughtUp);
 }
 
 // --- what the catalog's owner checks ---
@@ -253,9 +262,11 @@ absl::Status Registry::Validate(const catalog::Change& change, const catalog::Ta
   if (after.count(change.kind) > kMaxTenants)
     return absl::ResourceExhaustedError(
         absl::StrCat("there are ", kMaxTenants, " tenants already"));
-  const auto below = tenants_.lower_bound(name + "/");
-  if (below != tenants_.end() && Overlap(name, below->first))
-    return absl::FailedPreconditionError("it would get the topics of '" + below->first + "'");
+  auto below = tenants_.lower_bound(name + "/");
+  for (; below != tenants_.end() && Overlap(name, below->first); ++below) {
+    if (!below->second->is_deleted())
+      return absl::FailedPreconditionError("it would get the topics of '" + below->first + "'");
+  }
   if (user.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError("the user '" + user +
                                        "' would pass for one of its users; delete that user first");

@@ -2,8 +2,7 @@
 //
 // Purpose: says which tenants exist, and judges logins by them. An entry of `tenants.list` comes
 // before the catalog's; a tenant that only a listener names has no quotas. Owner: users::Directory;
-// it outlives the shards. Thread: any. Limits: kMaxTenants in the catalog; a deleted tenant is
-// remembered for kRememberMs.
+// it outlives the shards. Thread: any. Limits: kMaxTenants in the catalog.
 #pragma once
 
 #include <atomic>
@@ -35,9 +34,6 @@ struct Configured {
 
 class Registry {
  public:
-  static constexpr TimeMs kRememberMs = 3'600'000;
-  static constexpr TimeMs kClockSkewMs = 60'000;  // that a cluster tolerates between its nodes
-
   // catalog: null if there are only configured tenants.
   explicit Registry(catalog::Catalog* catalog);
 
@@ -54,14 +50,16 @@ class Registry {
   std::shared_ptr<Tenant> Get(std::string_view name);
   // Returns the tenant that has this topic, or null. It may be in State::kUnknown.
   std::shared_ptr<const Tenant> OfTopic(std::string_view topic) const;
+  // Returns true if the topic's tenant has been deleted after the time `since`.
+  bool WasDeleted(std::string_view topic, TimeMs since) const;
 
   // Returns why a login or a will from the time `since` is void. tenant: empty for a client without
   // one, which must not have the names of a tenant's client.
   std::optional<mqtt::Error> Judge(std::string_view tenant, std::string_view client_id,
                                    std::string_view user_name, TimeMs since) const;
   // For what a rule has made of a message of the client `publisher`. Returns NotFound if the
-  // topic's tenant has been deleted since the message came, and Unavailable if this node cannot
-  // tell yet.
+  // topic's tenant is deleted, or has been since the message came, and Unavailable if this node
+  // cannot tell yet.
   absl::Status CheckResult(std::string_view topic, std::string_view publisher,
                            TimeMs received_at) const;
   // For the catalog's owner: may the table have this user, who belongs to `tenant`?
@@ -80,6 +78,7 @@ class Registry {
   std::optional<Row> Find(std::string_view name) const;
 
  private:
+  bool knows_any() const { return used_ || last_deletion_ != 0; }
   absl::Status Validate(const catalog::Change& change, const catalog::Table& before,
                         const catalog::Table& after) const;
   void OnUpdate(const catalog::Update& update);
@@ -91,6 +90,7 @@ class Registry {
 
   catalog::Catalog* const catalog_;
   std::atomic<bool> used_{false};
+  std::atomic<TimeMs> last_deletion_{0};
   Guarded<std::function<uint64_t(std::string_view)>> retained_bytes_;
   mutable Mutex mutex_;
   Configured configured_ ABSL_GUARDED_BY(mutex_);

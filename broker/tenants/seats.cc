@@ -119,6 +119,10 @@ const char* Seats::WhyVoid(const auth::Principal& client, TimeMs since) const {
   return error && error->code != ReasonCode::kServerUnavailable ? error->rule : nullptr;
 }
 
+bool Seats::IsVoid(const mqtt::Message& message) const {
+  return registry_ != nullptr && registry_->WasDeleted(message.topic(), message.received_at());
+}
+
 TimeMs Seats::CountPublish(const session::Session& session, size_t packet_bytes,
                            size_t payload_bytes) {
   Seat& seat = (*this)[session.tenant];

@@ -78,6 +78,8 @@ class Seats {
   std::optional<mqtt::Error> JudgeRoom(const auth::Grant& grant, const session::Session* known);
   // Returns why a login or a will from the time `since` has become void, or null.
   const char* WhyVoid(const auth::Principal& client, TimeMs since) const;
+  // Returns true if the message is older than a deletion of its topic's tenant.
+  bool IsVoid(const mqtt::Message& message) const;
 
   // --- quotas
   // Counts a PUBLISH. Returns when the client may be read again.

@@ -13,7 +13,6 @@ std::string Encode(const Spec& spec) {
   out.set_disabled(spec.disabled);
   out.set_deleting(spec.deleting);
   out.set_note(spec.note);
-  out.set_created_at(spec.created_at);
   return out.SerializeAsString();
 }
 
@@ -27,7 +26,6 @@ Spec Decode(std::string_view name, std::string_view value) {
   spec.disabled = in.disabled();
   spec.deleting = in.deleting();
   spec.note = in.note();
-  spec.created_at = in.created_at();
   return spec;
 }
 

@@ -28,7 +28,6 @@ struct Spec {
   bool disabled = false;
   bool deleting = false;
   std::string note = {};
-  int64_t created_at = 0;  // milliseconds since 1970; 0: the configuration has created it
 
   bool operator==(const Spec&) const = default;
 };

@@ -14,7 +14,6 @@ uint64_t RoomyLevel(uint64_t quota) {
 void Tenant::Apply(const Spec* spec) {
   for (size_t i = 0; i < kQuotas.size(); ++i)
     quotas_[i] = spec == nullptr ? 0 : spec->*kQuotas[i].value;
-  created_at_ = spec == nullptr ? 0 : spec->created_at;
   if (spec == nullptr) {
     state_ = State::kUnknown;
   } else if (spec->deleting) {

@@ -67,13 +67,13 @@ class Tenant {
   const std::string& prefix() const { return prefix_; }  // of its topics
   State state() const { return state_; }
   uint64_t quota(Quota which) const { return quotas_[static_cast<size_t>(which)]; }
-  // When this node saw the name's last deletion end. Older logins and wills are void.
+  // When the name's last deletion ended, or 0. Older logins, wills and messages are void.
   TimeMs deleted_at() const { return deleted_at_; }
-  TimeMs created_at() const { return created_at_; }  // see Spec
+  bool is_deleted() const { return state_ == State::kUnknown && deleted_at_ != 0; }
 
   // spec: null if the tenant does not exist.
   void Apply(const Spec* spec);
-  void NoteDeleted(TimeMs at);  // 0: the time is not known
+  void NoteDeleted(TimeMs at);
 
   // Only that shard may add to them. They live as long as the tenant.
   Counters* CountersOf(ShardId shard);
@@ -115,7 +115,6 @@ class Tenant {
   std::atomic<State> state_{State::kUnknown};
   std::array<std::atomic<uint64_t>, kQuotas.size()> quotas_{};
   std::atomic<TimeMs> deleted_at_{0};
-  std::atomic<TimeMs> created_at_{0};
   mutable Mutex mutex_;
   std::map<ShardId, Part> parts_ ABSL_GUARDED_BY(mutex_);
   Figures before_deletion_ ABSL_GUARDED_BY(mutex_) = {};

@@ -49,17 +49,30 @@ def test_a_rule_gives_a_new_tenant_nothing_of_its_namesake(tmp_path):
         assert sorted(back_end(node).retained("tenants/#")) == ["tenants/acme/out/new", "tenants/no-tenant/out/backend"]
 
 
-def test_a_restart_brings_no_deleted_tenant_back_through_a_rule(tmp_path):
+@pytest.mark.parametrize("namesake", [False, True])
+def test_a_restart_brings_no_deleted_tenant_back_through_a_rule(tmp_path, namesake):
     with start_node(tmp_path, COPY) as node:
         pause(node)
         for name in ("acme", "zeta"):
             Tenant(node, name).join().publish("in/a", b"x", qos=1)
+        back_end(node).publish("tenants/acme/in/backend", b"x", qos=1)
         ctl(node, "tenants", "delete", "acme")
+        if namesake:
+            Tenant(node, "acme")
     with start_node(tmp_path, COPY) as node:
         wait_for(node, "copy", state="paused")
         ctl(node, "connectors", "resume", "copy")
-        wait_for(node, "copy", sent=1, filtered=1)
+        wait_for(node, "copy", sent=1, filtered=2)
         assert list(back_end(node).retained("tenants/#")) == ["tenants/zeta/out/a"]
+
+
+def test_a_rule_leaves_nothing_under_a_deleted_name(tmp_path):
+    with start_node(tmp_path, COPY) as node:
+        wait_for(node, "copy", state="running")
+        Tenant(node, "acme")
+        ctl(node, "tenants", "delete", "acme")
+        back_end(node).publish("tenants/acme/in/late", b"x", qos=1)
+        wait_for(node, "copy", sent=0, filtered=1)
 
 
 def slow_worker(tenant):

@@ -408,5 +408,25 @@ TEST(ClusterWorkQueueTest, AHungMemberKeepsItsJobsUntilTheClusterIsFinalized) {
   EXPECT_EQ(crew.Sorted(), Numbers(11, 50));
 }
 
+// The node's own quota cuts no queue while any cut is open.
+TEST(TenantCutTest, ItEndsAtTheFirstJobOfADeclaredQueue) {
+  Crew crew(Declaring({}));
+  JoinHung(&crew, "a");
+  crew.Publish(10);
+  crew.node().disk_runs = false;
+  crew["a"].durable = false;
+  crew.Connect("a");  // its clean start ends the session
+  auto& ended = crew.node().core().ended_sessions();
+  ASSERT_EQ(ended.charged().size(), 1U);
+  ASSERT_TRUE(ended.Cut(ended.charged().front().id, 0, LimitHit::kTenantQueuedBytes));
+  crew.node().MakeDurable(0);
+  crew.Run(100);
+  ASSERT_FALSE(ended.charged().empty());
+  EXPECT_EQ(ended.cutting(), 0U);
+  crew.node().disk_runs = true;
+  crew.Join("b");
+  crew.Finish(10);
+}
+
 }  // namespace
 }  // namespace skein::shard::groups

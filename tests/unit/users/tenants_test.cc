@@ -1,6 +1,7 @@
 // The stored form of tenants and their users, their limit, and the sum of a tenant's queues.
 #include <gtest/gtest.h>
 
+#include "broker/tenants/deletions.h"
 #include "broker/tenants/registry.h"
 #include "broker/users/user.h"
 
@@ -8,8 +9,8 @@ namespace skein::tenants {
 namespace {
 
 TEST(TenantsTest, TheEntriesOfClusterVersion3KeepTheirBytes) {
-  const Spec spec{"acme", 1, 2, 3, 4, 5, 6, 7, true, true, "n", 8};
-  const std::string bytes = "\x0a\x07\x01\x02\x03\x04\x05\x06\x07\x10\x01\x18\x01\x22\x01n\x28\x08";
+  const Spec spec{"acme", 1, 2, 3, 4, 5, 6, 7, true, true, "n"};
+  const std::string bytes = "\x0a\x07\x01\x02\x03\x04\x05\x06\x07\x10\x01\x18\x01\x22\x01n";
   EXPECT_EQ(Encode(spec), bytes);
   EXPECT_EQ(Decode("acme", bytes), spec);
   EXPECT_TRUE(Decode("acme", "\xff").disabled);
@@ -28,16 +29,37 @@ TEST(TenantsTest, TheirNumberIsBounded) {
   EXPECT_TRUE(PlanBatch(batch, full.after, catalog.validators(), 2).refusal);
 }
 
-TEST(TenantsTest, AMessageThatIsOlderThanItsPublishersTenantGivesNoResultThere) {
-  Registry registry(nullptr);
-  registry.Configure({.listed = {{"site/a", {.name = "site/a", .created_at = 100'000}}}});
-  const auto passes = [&](const char* topic, const char* publisher, TimeMs received_at) {
-    return registry.CheckResult(topic, publisher, received_at).ok();
+TEST(TenantsTest, TheOldestDeletionIsForgottenFirst) {
+  catalog::Catalog catalog;
+  const Registry registry(&catalog);
+  catalog::Table table;
+  const auto record = [&](size_t from, size_t to) {
+    catalog::Batch batch;
+    for (size_t i = from; i < to; ++i)
+      AddDeletion(std::to_string(i), 1'234, table, &batch);
+    table = PlanBatch(batch, table, catalog.validators(), to).after;
   };
-  EXPECT_FALSE(passes("tenants/site/a/t", "$tenant/site/a:pump", 39'000));
-  EXPECT_TRUE(passes("tenants/site/a/t", "$tenant/site/a:pump", 41'000));  // clocks differ
-  EXPECT_TRUE(passes("tenants/site/a/t", "backend", 39'000));
-  EXPECT_TRUE(passes("archive/site/a/t", "$tenant/site/a:pump", 39'000));
+  record(5, 6);
+  record(6, kMaxTenants + 5);
+  EXPECT_EQ(table.Find(static_cast<EntryKind>(22), "5")->value, "1234");
+  record(0, 1);
+  EXPECT_EQ(table.count(EntryKind::kDeletedTenant), kMaxTenants);
+  EXPECT_EQ(DeletionOf("5", table), 0);
+  EXPECT_EQ(DeletionOf("0", table), 1'234);
+}
+
+TEST(TenantsTest, AMessageThatIsOlderThanADeletionGivesNoResultInThatTenant) {
+  catalog::Catalog catalog;
+  Registry registry(&catalog);
+  registry.Configure({.listed = {{"site/a", {.name = "site/a"}}}});
+  catalog::Batch batch;
+  AddDeletion("site/a", 40'000, {}, &batch);
+  catalog.Replace(PlanBatch(batch, {}, catalog.validators(), 1).after);
+  for (const char* publisher : {"$tenant/site/a:pump", "backend"}) {
+    EXPECT_FALSE(registry.CheckResult("tenants/site/a/t", publisher, 39'999).ok());
+    EXPECT_TRUE(registry.CheckResult("tenants/site/a/t", publisher, 40'000).ok());
+    EXPECT_TRUE(registry.CheckResult("archive/site/a/t", publisher, 39'999).ok());
+  }
   for (const char* outside : {"t", "archive/site/a/t", "tenants/site/ab/t", "tenants/site/a"})
     EXPECT_EQ(registry.OfTopic(outside), nullptr) << outside;
 }
