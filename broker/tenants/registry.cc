@@ -66,7 +66,6 @@ void Registry::OnUpdate(const catalog::Update& update) {
     update.after.Scan(kind, {}, {}, add);
   }
   const TimeMs now = catalog_->Now();
-  const bool current = catalog_->IsCurrent() && !update.replaced;
   const MutexLock lock(mutex_);
   table_ = update.after;
   if (changed.empty()) return;
@@ -78,8 +77,7 @@ void Registry::OnUpdate(const catalog::Update& update) {
   for (const std::string_view name : changed) {
     if (const TimeMs at = DeletionOf(name, table_);
         at != 0 && at != DeletionOf(name, update.before)) {
-      // A node that sees the deletion happen need not trust another node's clock.
-      Provide(name)->NoteDeleted(current ? now : at);
+      Provide(name)->NoteDeleted(now == 0 ? at : std::min(at, now));
       last_deletion_ = std::max(last_deletion_.load(), Provide(name)->deleted_at());
     }
     Refresh(name);
@@ -220,8 +218,10 @@ absl::Status Registry::CheckResult(std::string_view topic, std::string_view publ
   if (state == State::kDeleting || WasDeleted(topic, received_at))
     return absl::NotFoundError(kDeleted);
   if (state != State::kUnknown) return absl::OkStatus();
-  const bool has_existed = (tenant != nullptr && tenant->is_deleted()) ||
-                           (!name.empty() && topic.starts_with(PrefixOf(name)));
+  // Without a root, the topics of a deleted tenant are everybody's again.
+  const bool has_existed =
+      (tenant != nullptr && tenant->is_deleted() && tenant->prefix() != tenant->name() + "/") ||
+      (!name.empty() && topic.starts_with(PrefixOf(name)));
   if (!has_existed) return absl::OkStatus();
   return current ? absl::NotFoundError(kDeleted) : absl::UnavailableError(kNotCaughtUp);
 }

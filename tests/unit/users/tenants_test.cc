@@ -64,6 +64,34 @@ TEST(TenantsTest, AMessageThatIsOlderThanADeletionGivesNoResultInThatTenant) {
     EXPECT_EQ(registry.OfTopic(outside), nullptr) << outside;
 }
 
+TEST(TenantsTest, ADeletionHasItsRecordedTimeUnlessThatIsInTheFuture) {
+  catalog::Catalog catalog;
+  const Registry registry(&catalog);
+  catalog.Attach([] { return TimeMs{5'000}; }, [] {});
+  catalog::Batch batch;
+  AddDeletion("future", 9'000, {}, &batch);
+  catalog.Replace(PlanBatch(batch, {}, catalog.validators(), 1).after);
+  EXPECT_TRUE(registry.WasDeleted("tenants/future/t", 4'999));
+  EXPECT_FALSE(registry.WasDeleted("tenants/future/t", 5'000));
+  catalog.SetCurrentUntil(kNever);
+  AddDeletion("late", 4'000, {}, &batch);
+  const catalog::Write write{EntryKind::kDeletedTenant, "late"};
+  catalog.Publish(PlanBatch(batch, {}, catalog.validators(), 2).after, {&write, 1});
+  EXPECT_TRUE(registry.WasDeleted("tenants/late/t", 3'999));
+  EXPECT_FALSE(registry.WasDeleted("tenants/late/t", 4'000));
+}
+
+TEST(TenantsTest, WithoutARootADeletedNameIsAnOrdinaryTopicAgain) {
+  catalog::Catalog catalog;
+  Registry registry(&catalog);
+  registry.Configure({.root = ""});
+  catalog::Batch batch;
+  AddDeletion("plant", 1'000, {}, &batch);
+  catalog.Replace(PlanBatch(batch, {}, catalog.validators(), 1).after);
+  EXPECT_FALSE(registry.CheckResult("plant/t", "backend", 999).ok());
+  EXPECT_TRUE(registry.CheckResult("plant/t", "backend", 1'000).ok());
+}
+
 TEST(TenantsTest, InheritedQueuesCountOnceThereIsRoom) {
   const Spec spec{.name = "t", .max_queued_bytes = 800};
   Tenant tenant("t", "t/");
