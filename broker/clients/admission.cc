@@ -141,7 +141,8 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
     return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
   if (env_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
     return Wait(arrival, std::min(until, env_.now + kClaimPatienceMs));
-  if (permits_.Recall(grant.client_id)) return Wait(arrival, kNever);
+  if (permits_.DelaysConnect(grant.client_id, arrival->connect.clean_start))
+    return Wait(arrival, kNever);
   lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
 }
 
@@ -191,8 +192,11 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
   connection.auth->pending = true;
   if (connection.timer.deadline() > env_.now + kPartitionPatienceMs)
     wheel_.Schedule(&connection.timer, env_.now + kPartitionPatienceMs);
-  waiting_.push_back(
-      {{connection.slot, connection.generation}, arrival->partition, until, connection.claim});
+  waiting_.push_back({{connection.slot, connection.generation},
+                      arrival->partition,
+                      until,
+                      connection.claim,
+                      arrival->connect.clean_start});
   next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);
 }
 
@@ -202,7 +206,8 @@ bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
   if (waiting.claim != 0) return connection.auth->claim.has_value();
   const auth::Grant& grant = connection.auth->login->grant;
   if (waiting.until == kNever)
-    return !cluster_.IsMoving(waiting.partition) && !permits_.Recall(grant.client_id);
+    return !cluster_.IsMoving(waiting.partition) &&
+           !permits_.DelaysConnect(grant.client_id, waiting.clean_start);
   // The roll call may have brought a holder since.
   return !cluster_.IsServedHere(waiting.partition) ||
          !registry_.Evict(waiting.partition, grant.client_id, grant) ||

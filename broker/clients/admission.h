@@ -65,6 +65,7 @@ class Admission final : public Module,
     session::PartitionId partition = 0;
     TimeMs until = kNever;  // kNever: it waits for the partition
     ClaimId claim = 0;      // 0: it is not transient
+    bool clean_start = false;
   };
   // What the steps pass on. The login has the client id.
   struct Arrival {

@@ -56,6 +56,17 @@ bool EdgePermits::Recall(const std::string& client_id) {
   return true;
 }
 
+bool EdgePermits::DelaysConnect(const std::string& client_id, bool clean_start) {
+  if (!Recall(client_id)) return false;
+  const session::Session* const session = sessions_.Find(client_id);
+  if (clean_start || session == nullptr) return true;
+  constexpr TimeMs kSoonMs = 2'000;  // an idle shard has a turn every second
+  const bool urgent = std::min(session->expires_at, session->will_due) <= env_.now + kSoonMs;
+  if (!urgent && cluster_.IsUp(out_.at(client_id).edge)) return true;
+  End(client_id);
+  return false;
+}
+
 void EdgePermits::OnReturned(ShardAddress from, const RelayPermit& permit) {
   const auto found = out_.find(permit.client_id);
   if (found != out_.end() && found->second.edge == from && found->second.relay == permit.relay)

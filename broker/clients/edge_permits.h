@@ -43,6 +43,10 @@ class EdgePermits final
 
   // Returns true if the edge has a permit for the client, and has yet to return it.
   bool Recall(const std::string& client_id);
+  // The same for a new connection. One that resumes the session resends what the edge has routed,
+  // so the permit is given up if the edge is unlinked, or if a timer of the session is about to
+  // fire.
+  bool DelaysConnect(const std::string& client_id, bool clean_start);
   bool IsRecalled(const std::string& client_id) const {
     return out_.contains(client_id) && out_.at(client_id).recalled;
   }

@@ -85,11 +85,35 @@ TEST(EdgePermitsTest, WithoutACoordinatorTheWaitForAnUnlinkedEdgeIsShort) {
   RelayedDevice({.nodes = 3, .fixed = true}).Play(R"(
     part 0 1
     d< closed
-    n> connect keep expiry=100 at=1 id=@d1
+    n> connect expiry=100 at=1 id=@d1
     wait 2900
     wait 100
-    n< connack present
+    n< connack
     s< publish t/will gone
+  )");
+}
+
+TEST(EdgePermitsTest, AClientThatResumesDoesNotWaitForAnUnlinkedEdge) {
+  RelayedDevice({.nodes = 3, .fixed = true}).Play(R"(
+    hold mail
+    n> connect keep expiry=100 at=1 id=@d1
+    part 0 1
+    n< connack present
+    release mail
+    d< closed
+    s< publish t/will gone
+  )");
+}
+
+TEST(EdgePermitsTest, NoSessionExpiresWhileItsClientWaits) {
+  RelayedDevice().Play(R"(
+    hold mail
+    d> disconnect expiry=3
+    d drops
+    mail 0 1
+    n> connect keep expiry=100 at=1 id=@d1
+    wait 1000
+    n< connack present
   )");
 }
 
