@@ -356,17 +356,17 @@ PartitionSet Forwarder::LatePartitions() const {
   PartitionSet late;
   if (journal_.disk_full() || !hints_.CanKeep()) return late;
   const bool too_much = hold_.bytes() > env_.PartOf(env_.limits.max_held_bytes);
-  const auto check = [&](const HoldQueue::Entry& entry, PartitionId partition) {
+  const auto check = [&](const HoldQueue::Entry& entry, PartitionId partition, bool at_once) {
     const PartitionView& each = cluster_.partition(partition);
     const bool due =
-        too_much || !each.routes_known || env_.now - entry.since >= env_.limits.hold_ms;
+        at_once || too_much || !each.routes_known || env_.now - entry.since >= env_.limits.hold_ms;
     if (due && each.unanswered == 0 && !cluster_.TakesHeld(partition)) late.Add(partition);
   };
   for (const auto& held : hold_.entries()) {
     const HoldQueue::Entry& entry = held.second;
-    entry.partitions.ForEach([&](PartitionId partition) { check(entry, partition); });
+    entry.partitions.ForEach([&](PartitionId partition) { check(entry, partition, false); });
     for (const HoldQueue::Group& group : entry.groups)
-      check(entry, group.partition);
+      check(entry, group.partition, group.repeated && search_.AwaitsRestart(group.partition));
   }
   return late;
 }

@@ -13,9 +13,9 @@ using session::PartitionId;
 
 bool JobSearch::Visit(uint64_t job, GroupTrail* trail) {
   if (window_.AnybodyHas(job)) return true;
-  if (job != 0 && chosen_.try_emplace(job).second) order_.push_back(job);
+  if (job != 0 && sought_.try_emplace(job).second) order_.push_back(job);
   if (order_.size() > kMostJobs) {
-    chosen_.erase(order_.front());
+    sought_.erase(order_.front());
     order_.pop_front();
   }
   if (!has_trails()) return false;
@@ -81,34 +81,42 @@ std::optional<ShardAddress> JobSearch::NextOf(std::string_view group,
 
 routing::Destination JobSearch::Choose(uint64_t job, const routing::RouteTable::SharedRoute& route,
                                        const GroupTrail& trail, routing::Destination picked) {
-  const auto found = chosen_.find(job);
-  if (found == chosen_.end()) return picked;
-  if (const std::optional<routing::Destination> earlier = found->second) {
-    const ShardAddress shard = cluster_.ShardOf(*earlier);
-    const auto refuses = [&](const routing::RouteTable::Share& share) {
-      return share.destination == earlier && routing::Refuses(routing::FullnessOf(share.weight));
-    };
-    if (cluster_.IsUp(shard) && std::ranges::count(trail.tried, shard) == 0 &&
-        std::ranges::none_of(route.shares, refuses))
-      return *earlier;
-  }
-  found->second = picked;
-  return picked;
+  const auto found = sought_.find(job);
+  if (found == sought_.end()) return picked;
+  Sought& sought = found->second;
+  const auto refuses = [&sought](const routing::RouteTable::Share& share) {
+    return share.destination == sought.chosen &&
+           routing::Refuses(routing::FullnessOf(share.weight));
+  };
+  if (!LeadsOn(sought, trail) || std::ranges::any_of(route.shares, refuses)) sought.chosen = picked;
+  return *sought.chosen;
 }
 
-[[gnu::noinline]] bool JobSearch::MeetsOtherCopy(ForwardedPublish* mail) const {
-  bool sought = false;
+bool JobSearch::LeadsOn(const Sought& sought, const GroupTrail& trail) const {
+  const ShardAddress shard = sought.chosen ? cluster_.ShardOf(*sought.chosen) : ShardAddress();
+  return shard && cluster_.IsUp(shard) && std::ranges::count(trail.tried, shard) == 0;
+}
+
+[[gnu::noinline]] bool JobSearch::MeetsOtherCopy(ForwardedPublish* mail) {
+  bool met = false;
+  bool searches = mail->trail == nullptr || !mail->trail->concluded;
   std::erase_if(mail->groups, [&](const std::string& group) {
-    const uint64_t job = GroupDedupId(mail->dedup.id, group);
-    if (!chosen_.contains(job)) return false;
-    sought = true;
+    const auto found = sought_.find(GroupDedupId(mail->dedup.id, group));
+    if (found == sought_.end()) return false;
+    auto& [job, sought] = *found;
+    met = true;
+    if (!searches && sought.rechecks > 0 && LeadsOn(sought, *mail->trail) &&
+        cluster_.ShardOf(*sought.chosen) != cluster_.self()) {
+      --sought.rechecks;
+      searches = true;
+    }
     return window_.AnybodyHas(job);
   });
-  if (sought && has_trails() && (mail->trail == nullptr || !mail->trail->concluded)) {
+  if (met && searches && has_trails()) {
     mail->dedup.repeated = true;
     mail->trail = nullptr;
   }
-  return sought;
+  return met;
 }
 
 }  // namespace skein::shard::publish

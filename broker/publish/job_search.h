@@ -39,6 +39,11 @@ class JobSearch final : public Module, private Uses<Env, ClusterMap> {
   // Returns a partition that may have a repeated job of the group, and cannot be asked now.
   std::optional<session::PartitionId> FindAwaited(std::string_view group,
                                                   const PartitionSet& searched = {}) const;
+  // True if no failover will bring the partition back. Its repeated jobs then enter the outbox at
+  // once, so that their publishers can go on.
+  bool AwaitsRestart(session::PartitionId partition) const {
+    return env_.ports.placement == nullptr && !cluster_.IsOwnerUp(partition);
+  }
   // Returns the next shard to visit, or an empty address if the search ends here. Returns nothing
   // if the group has no member. The trail ends with this shard.
   std::optional<ShardAddress> NextOf(std::string_view group, const GroupTrail& trail) const;
@@ -47,17 +52,24 @@ class JobSearch final : public Module, private Uses<Env, ClusterMap> {
                               const GroupTrail& trail, routing::Destination picked);
 
   // Returns true if another copy has searched here for the mail's job. The mail then loses the
-  // groups that have the job, and becomes a repetition unless its own search is concluded.
-  bool MeetsOtherCopy(ForwardedPublish* mail) const;
+  // groups that have the job, and searches if the other copy may have reached a member elsewhere.
+  bool MeetsOtherCopy(ForwardedPublish* mail);
 
   void OnPeerDown(NodeNumber peer) override { doubt_until_[peer] = env_.now + kDoubtMs; }
 
  private:
+  struct Sought {
+    std::optional<routing::Destination> chosen;  // where this shard has sent a copy
+    uint8_t rechecks = 8;  // so many more searches may look for that copy, which may be lost
+  };
+
+  // True if this shard has sent a copy to a reachable shard that is not on the trail.
+  bool LeadsOn(const Sought& sought, const GroupTrail& trail) const;
   bool AsksAllPartitions(const routing::RouteTable::SharedRoute& route) const;
 
   const DedupWindow& window_;
-  absl::flat_hash_map<uint64_t, std::optional<routing::Destination>> chosen_;
-  std::deque<uint64_t> order_;  // the keys of chosen_, the oldest first
+  absl::flat_hash_map<uint64_t, Sought> sought_;
+  std::deque<uint64_t> order_;  // the keys of sought_, the oldest first
   absl::flat_hash_map<NodeNumber, TimeMs> doubt_until_;
 };
 

@@ -113,10 +113,9 @@ TEST(JobSearchTest, WithoutACoordinatorOnlyTheUnconfirmedJobWaitsForTheNode) {
   scene.Play(R"(
     crash 1
     a< closed
+    p< pubrec 1
     p> publish 2 t next q2
     b< publish t next q2 #1
-    wait 16000
-    p< pubrec 1
     p< pubrec 2
     revive 1
     wait 1000
