@@ -11,7 +11,9 @@ void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
   GroupAnswer answer{offer.token, {}};
   bool stopped = false;  // no message may overtake one that was declined
   for (const GroupOffer::Entry& entry : offer.entries) {
-    if (entry.dedup_id != 0 && deliverer_.AnybodyHas({entry.dedup_id, true})) {
+    const uint64_t job = publish::GroupDedupId(entry.dedup_id, offer.group);
+    if (job != 0 &&
+        (deliverer_.AnybodyHas({job, true}) || deliverer_.AnybodyHas({entry.dedup_id, true}))) {
       answer.verdicts.push_back(Answer::kTaken);
     } else {
       answer.verdicts.push_back(stopped ? Answer::kBusy : Accept(offer, entry, &candidates));
@@ -72,7 +74,10 @@ GroupAnswer::Verdict BacklogReceiver::Accept(const GroupOffer& offer,
   if (!Takes(offer, *candidates, *member, message)) return GroupAnswer::Verdict::kBusy;
   session::Session& session = sessions_[member->session];
   publish::Publication publication{entry.message, nullptr, nullptr, &candidates->group.name};
-  publication.dedup.id = entry.dedup_id;
+  // From cluster version 3 on, a job has the same id as in a publish, so that JobSearch finds it.
+  publication.dedup.id = env_.ClusterVersion() >= kWorkQueuesVersion
+                             ? publish::GroupDedupId(entry.dedup_id, offer.group)
+                             : entry.dedup_id;
   publication.stored_job = candidates->stored && !session.recorded();
   publication.frees_disk = workers_.enabled();
   if (tracing_.on()) [[unlikely]]

@@ -149,8 +149,7 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   offer.stored = round->terms.stored;
   offer.since = round->terms.first.since;
   for (const size_t entry : entries) {
-    uint64_t& id = offer.entries.emplace_back(round->entries[entry]).dedup_id;
-    if (search_.has_trails()) id = publish::GroupDedupId(id, offer.group);  // as in a publish
+    offer.entries.push_back(round->entries[entry]);
     round->progress[entry].tried.push_back(to);
   }
   ++round->unanswered;

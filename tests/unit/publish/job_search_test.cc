@@ -133,6 +133,20 @@ TEST(JobSearchTest, WithoutACoordinatorAJobOfABacklogWaitsForTheNodeThatMayHaveI
   scene.Play("wait 16000\n wait 16000\n revive 1\n wait 1000");
 }
 
+TEST(JobSearchTest, AJobThatMovedBeforeAnUpgradeIsRecognisedAfterIt) {
+  uint32_t version = 2;
+  Scene scene({.nodes = 3, .complete = [&version](ShardOptions* /*shard*/, Ports* ports) {
+                 ports->cluster_version = [&version] { return version; };
+               }});
+  scene.Play("p> publish 1 t job q2\n p< pubrec 1\n wait 1000");
+  scene.Intercept<GroupAnswer>(2);
+  scene.JoinA();
+  scene.Play("wait 200\n a< publish t job q2 #1\n crash 2");
+  scene.node().on_mail = nullptr;
+  version = 3;
+  scene.Play("revive 2\n wait 1000\n wait 1000");
+}
+
 TEST(JobSearchTest, FollowsAPartitionThatMovesToAShardThatWasAsked) {
   Scene scene({.nodes = 3});
   scene.JoinA();
