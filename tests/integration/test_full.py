@@ -1,6 +1,7 @@
 """A disk without room, and a process without descriptors: the node refuses, serves on, loses nothing that it has acknowledged, and
 recovers by itself."""
 
+import contextlib
 import os
 import re
 import socket
@@ -103,9 +104,16 @@ def other_program(disk):
     """Takes all that is left of the disk."""
     other = disk / "other"
 
+    def pin_files():
+        """A flush that is under way would free room by deleting the old log."""
+        for path in (disk / "data/db").iterdir():
+            with contextlib.suppress(FileNotFoundError, FileExistsError):
+                os.link(path, disk / f"pinned-{path.name}")
+
     def fill():
         with open(other, "ab", buffering=0) as file:
             for size in (MIB, 1):
+                pin_files()
                 try:
                     while True:
                         file.write(bytes(size))
