@@ -12,7 +12,7 @@ using routing::GroupWeight;
 using session::Session;
 
 bool BacklogOwners::IsOrdered(std::string_view group) const {
-  return IsHash(env_.options.shares.Of(routing::ParseFilter(group).share_name)) && BacklogsMove();
+  return IsHash(env_.options.shares.OfFilter(group)) && BacklogsMove();
 }
 
 // --- what happens to members ---

@@ -6,7 +6,6 @@
 
 #include "broker/base/hash.h"
 #include "broker/routing/group_weight.h"
-#include "broker/routing/topic.h"
 
 namespace skein::shard::groups {
 namespace {
@@ -76,11 +75,6 @@ SharePicker::SharePicker(ShareStrategies strategies, const ClusterMap* cluster,
       seed_(std::move(random)),
       backlogs_move_(std::move(backlogs_move)) {}
 
-ShareStrategy SharePicker::StrategyOf(std::string_view filter_text) const {
-  if (strategies_.groups.empty()) return strategies_.usual;
-  return strategies_.Of(routing::ParseFilter(filter_text).share_name);
-}
-
 uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog,
                              bool stored_job) const {
   const routing::Destination to = share.destination;
@@ -110,7 +104,7 @@ uint64_t SharePicker::KeyOf(ShareStrategy strategy, const mqtt::Message& message
 std::optional<routing::Destination> SharePicker::PickDestination(
     const routing::RouteTable::SharedRoute& route, const mqtt::Message& message,
     std::span<const ShardAddress> tried) {
-  const ShareStrategy strategy = StrategyOf(route.text);
+  const ShareStrategy strategy = strategies_.OfFilter(route.text);
   const auto is_out = [&](const Share& share) {
     // It is not known here yet that its node has come, or already that it has gone.
     if (!ClusterMap::IsPartition(share.destination) &&

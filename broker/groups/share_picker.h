@@ -83,7 +83,6 @@ class SharePicker {
     uint64_t chosen = 0;
   };
 
-  ShareStrategy StrategyOf(std::string_view filter_text) const;
   // Lower ones are chosen first: who has the backlog, if the message is to get behind it; connected
   // members; the declared queue, lagging members, those that are offline, those that cannot be
   // reached, those whose queues refuse. With local_first: how far away.

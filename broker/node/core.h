@@ -45,7 +45,6 @@ class Core : private Parts {
 
   clients::Clients& clients() { return clients_; }
   groups::EndedSessions& ended_sessions() { return ended_; }
-  const groups::EndedSessions& ended_sessions() const { return ended_; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }
   const partition::Copies& copies() const { return copies_; }

@@ -5,7 +5,6 @@
 #include "broker/base/hash.h"
 #include "broker/routing/fullness.h"
 #include "broker/routing/group_weight.h"
-#include "broker/routing/topic.h"
 
 namespace skein::shard::publish {
 
@@ -27,8 +26,7 @@ bool JobSearch::Visit(uint64_t job, GroupTrail* trail) {
 
 // Later jobs overtake one that travels, so an ordered group with one destination asks only there.
 bool JobSearch::AsksAllPartitions(const routing::RouteTable::SharedRoute& route) const {
-  const ShareStrategy strategy =
-      env_.options.shares.Of(routing::ParseFilter(route.text).share_name);
+  const ShareStrategy strategy = env_.options.shares.OfFilter(route.text);
   return has_trails() && (route.shares.size() > 1 || !IsHash(strategy));
 }
 

@@ -215,7 +215,7 @@ absl::Status Registry::CheckResult(std::string_view topic, std::string_view publ
   const std::shared_ptr<const Tenant> tenant = OfTopic(topic);
   const State state = tenant == nullptr ? State::kUnknown : tenant->state();
   constexpr char kDeleted[] = "the tenant was deleted";
-  if (state == State::kDeleting || WasDeleted(topic, received_at))
+  if (state == State::kDeleting || (tenant != nullptr && received_at < tenant->deleted_at()))
     return absl::NotFoundError(kDeleted);
   if (state != State::kUnknown) return absl::OkStatus();
   // Without a root, the topics of a deleted tenant are everybody's again.

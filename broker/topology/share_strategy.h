@@ -13,6 +13,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/absl_view.h"
 
+#include "broker/routing/topic.h"
+
 namespace skein::shard {
 
 enum class ShareStrategy : uint8_t {
@@ -40,6 +42,10 @@ struct ShareStrategies {
     if (groups.empty()) return usual;
     const auto found = groups.find(AsAbsl(share_name));
     return found == groups.end() ? usual : found->second;
+  }
+  // Takes the group's whole filter, such as "$share/NAME/FILTER".
+  ShareStrategy OfFilter(std::string_view text) const {
+    return groups.empty() ? usual : Of(routing::ParseFilter(text).share_name);
   }
   bool Uses(ShareStrategy strategy) const {
     return usual == strategy ||
