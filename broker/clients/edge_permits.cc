@@ -8,12 +8,37 @@
 
 namespace skein::shard::clients {
 
+EdgePermits::Publisher& EdgePermits::PublisherOf(const Connection& connection) {
+  if (publishers_.size() <= connection.slot) publishers_.resize(connection.slot + 1);
+  Publisher& publisher = publishers_[connection.slot];
+  if (publisher.generation != connection.generation) publisher = {connection.generation};
+  return publisher;
+}
+
+// Fences and a permit cost more than a few QoS 0 messages save. So a client gets none for its only
+// message, and few if it keeps changing its path.
+bool EdgePermits::IsWorthAPermit(const Connection& connection) {
+  constexpr uint64_t kAllowance = 24;  // enough for EdgeRouter::kMostTopics
+  constexpr uint64_t kMessagesForOneMore = 32;
+  const uint64_t messages = connection.traffic.messages_in;
+  return messages > 1 &&
+         PublisherOf(connection).spent < kAllowance + (messages / kMessagesForOneMore);
+}
+
+void EdgePermits::OnPublish(Connection& connection, const mqtt::Publish& publish, bool delayed) {
+  const bool qos0 = publish.qos == Qos::kAtMostOnce;
+  connection.permit_due = !delayed && !sticky_ && IsRoutableAtEdge(publish) &&
+                          !rates_.Applies(connection.listener, publish.topic) &&
+                          (!qos0 || IsWorthAPermit(connection));
+  if (delayed && qos0) FenceOf(connection)->shards = cluster_.others();
+}
+
 // Both streams are at the end of a packet, and each message of the client is with its subscribers.
 bool EdgePermits::IsIdle(const Connection& connection, RelayTransport& transport) const {
   return connection.state == Connection::State::kServing && connection.out.empty() &&
          connection.partial.empty() && transport.unread().empty() &&
          (connection.held == nullptr || connection.held->empty()) && !connection.refusing &&
-         connection.auth == nullptr && outbox_.empty();
+         connection.auth == nullptr && hold_.empty() && outbox_.empty();
 }
 
 // A session has another token after a hand-over, and would get its own routed messages back.
@@ -25,26 +50,53 @@ bool EdgePermits::MayHaveNoLocal(const session::Session& session) const {
          });
 }
 
+bool EdgePermits::MayHavePermit(const Connection& connection) const {
+  const session::Session& session = sessions_[connection.session];
+  const AllowedPublish* const allowed = connection.allowed_publish.get();
+  return env_.ClusterVersion() >= kEdgeRoutingVersion && !MayHaveNoLocal(session) &&
+         (session.tenant == 0 || !env_.tenants[session.tenant].tenant->has_rate()) &&
+         (permissions_.IsFree(session.principal.get()) ||
+          (allowed != nullptr && allowed->epoch == permissions_.epoch()));
+}
+
+// Sends the fence if it is due. Its answer leads to another Update().
+bool EdgePermits::AwaitsFence(const Connection& connection) {
+  Publisher& publisher = PublisherOf(connection);
+  if (!publisher.fence.due()) return publisher.fence.awaited;
+  ++publisher.spent;
+  const auto done = [this, slot = connection.slot, generation = connection.generation](bool) {
+    Connection* const fenced = connections_.Find(slot, generation);
+    if (fenced == nullptr) return;
+    FenceOf(*fenced)->awaited = false;
+    connections_.MarkDirty(*fenced);
+  };
+  dispatcher_.SendFence(&publisher.fence, done);
+  return true;
+}
+
 void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
   if (connection.permits_void && connection.session != kNoSession)
     Recall(sessions_[connection.session].client_id());
   connection.permits_void = false;
-  if (!connection.permit_due || !possible_ || !IsIdle(connection, transport) ||
-      env_.ClusterVersion() < kEdgeRoutingVersion)
+  if (!connection.permit_due || !IsIdle(connection, transport) || !MayHavePermit(connection) ||
+      AwaitsFence(connection))
     return;
   connection.permit_due = false;
+  ++PublisherOf(connection).spent;
   const session::Session& session = sessions_[connection.session];
-  if (session.tenant != 0) return;  // the edge adds no prefix, and counts no tenant's rates
-  if (MayHaveNoLocal(session)) return;
   const bool free = permissions_.IsFree(session.principal.get());
-  const AllowedPublish* const allowed = connection.allowed_publish.get();
-  if (!free && (allowed == nullptr || allowed->epoch != permissions_.epoch())) return;
   const Permit permit{connection.edge, transport.relay(), session.key.partition};
   if (out_.try_emplace(session.client_id(), permit).first->second.recalled) return;
-  mail_.Post(connection.edge,
-             RelayPermit{transport.relay(), transport.received(), free ? "" : allowed->topic,
-                         session.token(), session.client_hash(), session.client_id(),
-                         std::string(session.user_name()), connection.v5()});
+  mail_.Post(connection.edge, RelayPermit{.relay = transport.relay(),
+                                          .received = transport.received(),
+                                          .topic = free ? "" : connection.allowed_publish->topic,
+                                          .publisher = session.token(),
+                                          .client_hash = session.client_hash(),
+                                          .client_id = session.client_id(),
+                                          .user_name = std::string(session.user_name()),
+                                          .v5 = connection.v5(),
+                                          .of_tenant = session.tenant != 0,
+                                          .mounts_response = connection.mounts_response});
 }
 
 bool EdgePermits::Recall(const std::string& client_id) {

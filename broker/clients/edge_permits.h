@@ -12,32 +12,34 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/clients/rate_limiter.h"
 #include "broker/clients/relay.h"
 #include "broker/mqtt/codec.h"
-#include "broker/publish/hint_queue.h"
+#include "broker/publish/dispatcher.h"
 
 namespace skein::shard::clients {
 
-// QoS 2 and topic aliases need the session. QoS 0 has no answer that would tell when its path may
-// change, and retained messages keep their order with those of QoS 0.
+// QoS 2 and topic aliases need the session. A retained message may have to wait behind an older
+// one.
 inline bool IsRoutableAtEdge(const mqtt::Publish& publish) {
-  return publish.qos == Qos::kAtLeastOnce && !publish.retain && !publish.topic.starts_with('$') &&
+  return publish.qos != Qos::kExactlyOnce && !publish.retain && !publish.topic.starts_with('$') &&
          !publish.properties.Has(mqtt::PropertyId::kTopicAlias);
 }
 
-class EdgePermits final
-    : public Module,
-      private Uses<Env, ClusterMap, Postbox, SessionTable, SubscriptionTable, Permissions> {
+class EdgePermits final : public Module,
+                          private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
+                                       SubscriptionTable, Permissions> {
  public:
-  // Rates are counted, and the choices of `sticky` are remembered, on one shard for each client.
-  EdgePermits(Uses uses, const RateLimiter& rates, const publish::HintQueue* outbox)
-      : Uses(uses),
-        outbox_(*outbox),
-        possible_(!rates.any_limit() && !env_.options.shares.Uses(ShareStrategy::kSticky)) {}
+  EdgePermits(Uses uses, const RateLimiter* rates, publish::Dispatcher* dispatcher,
+              const publish::HoldQueue* hold, const publish::HintQueue* outbox)
+      : Uses(uses), rates_(*rates), dispatcher_(*dispatcher), hold_(*hold), outbox_(*outbox) {}
 
+  // Call for each accepted PUBLISH of a relayed client. delayed: it is dispatched later.
+  void OnPublish(Connection& connection, const mqtt::Publish& publish, bool delayed);
+  publish::Fence* FenceOf(const Connection& connection) { return &PublisherOf(connection).fence; }
   // Call after the connection's output was posted to its edge.
   void Update(Connection& connection, RelayTransport& transport);
 
@@ -74,8 +76,17 @@ class EdgePermits final
     bool recalled = false;
     std::function<void()> send_will = {};
   };
+  struct Publisher {
+    uint32_t generation = 0;  // of its connection
+    uint32_t spent = 0;       // fences and permits
+    publish::Fence fence = {};
+  };
   using Test = std::function<bool(const Permit&)>;
 
+  Publisher& PublisherOf(const Connection& connection);
+  bool IsWorthAPermit(const Connection& connection);
+  bool MayHavePermit(const Connection& connection) const;
+  bool AwaitsFence(const Connection& connection);
   bool EndOfLostEdges();
   void End(const std::string& client_id);
   std::set<std::string> ListIf(const Test& test) const;
@@ -83,8 +94,13 @@ class EdgePermits final
   bool IsIdle(const Connection& connection, RelayTransport& transport) const;
   bool MayHaveNoLocal(const session::Session& session) const;
 
+  const RateLimiter& rates_;
+  publish::Dispatcher& dispatcher_;
+  const publish::HoldQueue& hold_;
   const publish::HintQueue& outbox_;
-  const bool possible_;
+  // One shard remembers a client's group members.
+  const bool sticky_ = env_.options.shares.Uses(ShareStrategy::kSticky);
+  std::vector<Publisher> publishers_;             // by connection slot
   absl::flat_hash_map<std::string, Permit> out_;  // by client id
   std::map<NodeNumber, TimeMs> unlinked_;  // edges with permits, and when the wait for each ends
 };

@@ -18,7 +18,6 @@ using mqtt::PacketType;
 namespace {
 
 void BlockPacket(Bypass* bypass, std::string_view packet, bool holds_qos0) {
-  bypass->state = Bypass::State::kDraining;
   bypass->kept.Append(packet);
   bypass->blocked.bytes += packet.size();
   bypass->blocked.holds_qos0 |= holds_qos0;
@@ -35,9 +34,16 @@ bool AnyRouted(const Bypass& bypass, const Test& test) {
 // The routed publishes go on unacknowledged. If a blocked message could overtake one of them, the
 // owner gets them too, as if the client had sent them again.
 void ForgetRouted(Bypass* bypass) {
-  if (!bypass->blocked.follows_routed)
+  if (!bypass->routed.empty() && !bypass->blocked.follows_routed)
     bypass->kept.Consume(bypass->kept.size() - bypass->blocked.bytes);
   bypass->routed.clear();
+}
+
+bool WithdrawsWill(const mqtt::Frame& frame, mqtt::ProtocolVersion version) {
+  mqtt::Disconnect packet;
+  return frame.type == PacketType::kDisconnect &&
+         !mqtt::DecodeDisconnect(frame, version, &packet) &&
+         packet.reason == mqtt::ReasonCode::kSuccess;
 }
 
 }  // namespace
@@ -53,6 +59,12 @@ void EdgeRouter::OnPermit(Relay* relay, const RelayPermit& permit) {
   if (relay->bypass == nullptr) relay->bypass = std::make_unique<Bypass>();
   Bypass& bypass = *relay->bypass;
   if (bypass.state != Bypass::State::kRelaying) return;
+  if (permit.of_tenant) {
+    const tenants::Seat* const seat = env_.tenants.OfClient(permit.client_id);
+    if (seat == nullptr) return;
+    bypass.tenant = seat->tenant;
+    bypass.tenant_counters = seat->counters;
+  }
   bypass.state = Bypass::State::kRouting;
   bypass.output = {};
   bypass.permit = permit;
@@ -71,21 +83,37 @@ bool EdgeRouter::IsPermitted(const Bypass& bypass, std::string_view topic) const
          (bypass.permit.topic.empty() || absl::c_linear_search(bypass.topics, topic));
 }
 
+void EdgeRouter::StopRouting(Relay* relay) {
+  Bypass* const bypass = relay->bypass.get();
+  if (bypass == nullptr || bypass->state != Bypass::State::kRouting) return;
+  bypass->state = Bypass::State::kDraining;
+  if (bypass->fence.due()) dispatcher_.SendFence(&bypass->fence, AwaitAnswer(*relay, kFence));
+}
+
+// The blocked packets are judged again, since QoS 0 must not wait for the routed publishes' disks.
+void EdgeRouter::OnFence(Relay* relay) {
+  Bypass& bypass = *relay->bypass;
+  bypass.fence.awaited = false;
+  if (bypass.routed.empty()) return FinishDraining(relay);
+  const std::string blocked = bypass.kept.TakeLast(std::exchange(bypass.blocked, {}).bytes);
+  OnInput(relay, blocked + bypass.partial.TakeLast(bypass.partial.size()));
+}
+
 void EdgeRouter::EndPermit(Relay* relay) {
   if (relay->bypass == nullptr || relay->bypass->state == Bypass::State::kRelaying) return;
-  relay->bypass->state = Bypass::State::kDraining;
+  StopRouting(relay);
   Acknowledge(relay);
   FinishDraining(relay);
 }
 
 void EdgeRouter::Abandon(Relay* relay) {
-  if (relay->has_routed()) ForgetRouted(relay->bypass.get());
+  if (relay->bypass != nullptr) ForgetRouted(relay->bypass.get());
   EndPermit(relay);
 }
 
 void EdgeRouter::FinishDraining(Relay* relay) {
   Bypass& bypass = *relay->bypass;
-  if (bypass.state != Bypass::State::kDraining || !bypass.routed.empty()) return;
+  if (bypass.state != Bypass::State::kDraining || relay->has_routed()) return;
   bypass.state = Bypass::State::kRelaying;
   bypass.blocked = {};
   Report(relay);
@@ -125,7 +153,7 @@ void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
         mqtt::NextFrame(bytes, env_.limits.max_packet_size, bypass.version());
     if (next.status == mqtt::FrameStatus::kError || next.needed > kRelayStep ||
         env_.steps >= enough)
-      bypass.state = Bypass::State::kDraining;
+      StopRouting(relay);
     if (next.status != mqtt::FrameStatus::kComplete) break;
     OnPacket(relay, next.frame, bytes.substr(0, next.frame.size));
     bytes.remove_prefix(next.frame.size);
@@ -133,7 +161,7 @@ void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
   joined ? bypass.partial.Consume(bypass.partial.size() - bytes.size())
          : bypass.partial.Append(bytes);
   FinishDraining(relay);
-  if (bypass.input_bytes() > 0) ListForReport(relay);
+  if (bypass.input_bytes() > 0 || bypass.unreported.messages_in > 0) ListForReport(relay);
 }
 
 void EdgeRouter::OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_view packet) {
@@ -144,27 +172,45 @@ void EdgeRouter::OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_vi
   if (type == PacketType::kPuback || type == PacketType::kPubrec || type == PacketType::kPubcomp ||
       type == PacketType::kPingreq)
     return SendToOwner(relay, packet);
+  StopRouting(relay);
+  if (WithdrawsWill(frame, bypass.version())) return OnDisconnect(relay, packet);
   BlockPacket(&bypass, packet, /*holds_qos0=*/type != PacketType::kPubrel);
-  // It must reach the owner before the client's next CONNECT, or the will is published.
-  if (type == PacketType::kDisconnect && (frame.body.empty() || frame.body[0] == 0))
-    ForgetRouted(&bypass);
+}
+
+// The owner must hear of it before the client's next CONNECT, or the will is published.
+void EdgeRouter::OnDisconnect(Relay* relay, std::string_view packet) {
+  Bypass& bypass = *relay->bypass;
+  ForgetRouted(&bypass);
+  bypass.unreported.disconnects = bypass.fence.awaited && !bypass.kept.empty();
+  Report(relay);
+  if (bypass.kept.empty()) return SendToOwner(relay, packet);
+  BlockPacket(&bypass, packet, /*holds_qos0=*/true);
 }
 
 void EdgeRouter::OnPublish(Relay* relay, std::string_view packet) {
-  if (Route(relay, packet)) return;
   Bypass& bypass = *relay->bypass;
+  // The limits apply to the topic without a tenant's prefix.
+  const bool allowed = !publish::ExceededLimit(publish_, env_.limits, /*internal=*/false);
+  if (allowed && EnterTenant(bypass) && Route(relay, packet)) return;
+  StopRouting(relay);
   const bool qos0 = publish_.qos == Qos::kAtMostOnce;
   const bool aliased = publish_.properties.Has(mqtt::PropertyId::kTopicAlias);
   const bool may_overtake = !publish_.retain && !aliased && !bypass.blocked.holds_qos0;
-  if (qos0 && (may_overtake || bypass.blocked.bytes == 0)) {
-    bypass.state = Bypass::State::kDraining;  // so that later messages do not overtake this one
+  if (qos0 && !bypass.fence.awaited && (may_overtake || bypass.blocked.bytes == 0))
     return SendToOwner(relay, packet);
-  }
   BlockPacket(&bypass, packet, qos0);
   const size_t hash = std::hash<std::string_view>()(publish_.topic);
   const auto has_topic = [hash](const Bypass::Routed& each) { return each.topic_hash == hash; };
   if (publish_.qos == Qos::kAtLeastOnce && (aliased || AnyRouted(bypass, has_topic)))
     bypass.blocked.follows_routed = true;
+}
+
+// Adds the prefix of the client's tenant, if it has one. Returns false if the owner has to decide.
+bool EdgeRouter::EnterTenant(const Bypass& bypass) {
+  const tenants::Tenant* const tenant = bypass.tenant.get();
+  return tenant == nullptr ||
+         (mounter_.Mount(tenant->prefix(), bypass.permit.mounts_response, &publish_) &&
+          tenant->state() == tenants::State::kEnabled && !tenant->has_rate());
 }
 
 // Nothing would slow down, refuse or trace a PUBLISH of this shard's own clients.
@@ -175,9 +221,8 @@ bool EdgeRouter::IsShardCalm() const {
 
 // It passes the checks of PublishHandler that do not depend on the client.
 bool EdgeRouter::IsOrdinary(const mqtt::Publish& publish) const {
-  return IsRoutableAtEdge(publish) &&
-         !publish::ExceededLimit(publish, env_.limits, /*internal=*/false) &&
-         publish::HasItsFormat(publish) && publish.topic_levels <= dispatcher_.shallow_levels() &&
+  return IsRoutableAtEdge(publish) && publish::HasItsFormat(publish) &&
+         publish.topic_levels <= dispatcher_.shallow_levels() &&
          (!quota_.tight || dispatcher_.HasAmpleRoom(publish.topic, publish::CostOf(publish)));
 }
 
@@ -186,6 +231,7 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   if (bypass.state != Bypass::State::kRouting || bypass.routed.size() >= kMostRouted ||
       relay->out.size() >= kRelayStep || !IsOrdinary(publish_) ||
       !IsPermitted(bypass, publish_.topic) || !IsShardCalm() ||
+      rates_.Applies(relay->listener, publish_.topic) ||
       cluster_.OwnerShard(bypass.partition) != relay->owner)
     return false;
   const RelayPermit& permit = bypass.permit;
@@ -202,30 +248,61 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
     env_.options.stamps.Apply({permit.client_id, permit.user_name}, &init, &stamped_, &env_.stats);
   const mqtt::Origin origin =
       publish::OriginFor(env_, init.topic, init.retain, permit.client_id, permit.user_name);
-  ++unanswered_[relay->slot()];
-  const auto done = [this, slot = relay->slot(), serial = ++serial_](bool refused) {
+  const mqtt::MessagePtr message = mqtt::Message::Make(init, origin);
+  const Outcome outcome = publish_.qos == Qos::kAtMostOnce
+                              ? RouteQos0(relay, message, packet.size())
+                              : RouteQos1(relay, message, packet, timed);
+  if (!outcome.refused) CountRouted(&bypass, packet, outcome.matched);
+  return !outcome.refused;
+}
+
+std::function<void(bool refused)> EdgeRouter::AwaitAnswer(const Relay& relay, uint32_t serial) {
+  ++unanswered_[relay.slot()];
+  return [this, slot = relay.slot(), serial](bool refused) {
     answers_.push_back({slot, serial, refused});
   };
-  const publish::Dispatcher::Outcome outcome = dispatcher_.Publish(
-      mqtt::Message::Make(init, origin), {.client_owner = relay->owner.node()}, done);
-  if (outcome.refused) return false;
-  bypass.routed.push_back({.serial = serial_,
-                           .bytes = static_cast<uint32_t>(packet.size()),
-                           .topic_hash = std::hash<std::string_view>()(publish_.topic),
-                           .packet_id = publish_.packet_id,
-                           .matched = outcome.matched,
-                           .since = timed ? env_.now_micros : 0});
-  bypass.kept.Append(packet);
-  ++bypass.unreported.messages_in;
-  bypass.unreported.bytes_in += packet.size();
-  if (bypass.topics.size() > 1) bypass.unreported.last_topic = publish_.topic;
+}
+
+// Routed QoS 0 uses no credit. A flood goes to the owner, or the client would be read for ever.
+EdgeRouter::Outcome EdgeRouter::RouteQos0(Relay* relay, const mqtt::MessagePtr& message,
+                                          size_t bytes) {
+  Bypass& bypass = *relay->bypass;
+  if (std::exchange(bypass.turn, env_.now_micros) != env_.now_micros) bypass.turn_bytes = 0;
+  bypass.turn_bytes += bytes;
+  if (bypass.turn_bytes > kRelayStep) return {.refused = true};
+  return dispatcher_.Publish(message, nullptr,
+                             {.client_owner = relay->owner.node(), .fence = &bypass.fence});
+}
+
+EdgeRouter::Outcome EdgeRouter::RouteQos1(Relay* relay, const mqtt::MessagePtr& message,
+                                          std::string_view packet, bool timed) {
+  serial_ += 2;
+  const Outcome outcome = dispatcher_.Publish(message, {.client_owner = relay->owner.node()},
+                                              AwaitAnswer(*relay, serial_));
+  if (outcome.refused) return outcome;
+  relay->bypass->routed.push_back({.serial = serial_,
+                                   .bytes = static_cast<uint32_t>(packet.size()),
+                                   .topic_hash = std::hash<std::string_view>()(publish_.topic),
+                                   .packet_id = publish_.packet_id,
+                                   .matched = outcome.matched,
+                                   .since = timed ? env_.now_micros : 0});
+  relay->bypass->kept.Append(packet);
+  return outcome;
+}
+
+void EdgeRouter::CountRouted(Bypass* bypass, std::string_view packet, bool matched) {
+  ++bypass->unreported.messages_in;
+  bypass->unreported.bytes_in += packet.size();
+  if (bypass->topics.size() > 1) bypass->unreported.last_topic = publish_.topic;
   env_.stats.routed_at_edge.Add();
   env_.stats.packets_in.Add(static_cast<uint8_t>(packet[0]));
   env_.stats.bytes_in.Add(packet.size());
   env_.stats.payload_in.Add(publish_.payload.size());
-  if (!permit.topic.empty()) env_.stats.publish_allowed[1].Add();
-  if (!outcome.matched) env_.stats.Drop(DropReason::kNoSubscriber);
-  return true;
+  if (!bypass->permit.topic.empty()) env_.stats.publish_allowed[1].Add();
+  if (!matched) env_.stats.Drop(DropReason::kNoSubscriber);
+  if (bypass->tenant == nullptr) return;
+  (*bypass->tenant_counters)[tenants::kMessagesIn].Add();
+  (*bypass->tenant_counters)[tenants::kBytesIn].Add(publish_.payload.size());
 }
 
 // --- to the client ---
@@ -250,7 +327,7 @@ void EdgeRouter::OnAnswer(Relay* relay, const Answer& answer) {
     if (routed[i].serial != answer.serial) continue;
     routed[i].answer =
         answer.refused ? Bypass::Routed::Answer::kRefused : Bypass::Routed::Answer::kSafe;
-    if (answer.refused) relay->bypass->state = Bypass::State::kDraining;
+    if (answer.refused) StopRouting(relay);
     return Acknowledge(relay);
   }
 }
@@ -259,7 +336,7 @@ void EdgeRouter::OnAnswer(Relay* relay, const Answer& answer) {
 void EdgeRouter::Acknowledge(Relay* relay) {
   Bypass& bypass = *relay->bypass;
   if (!bypass.output.at_end() && !relay->left()) return;
-  while (relay->has_routed() && bypass.routed.front().answer == Bypass::Routed::Answer::kSafe) {
+  while (!bypass.routed.empty() && bypass.routed.front().answer == Bypass::Routed::Answer::kSafe) {
     if (!relay->left()) InsertPuback(relay, bypass.routed.front());
     bypass.kept.Consume(bypass.routed.front().bytes);
     bypass.routed.pop_front();
@@ -267,7 +344,7 @@ void EdgeRouter::Acknowledge(Relay* relay) {
   const auto is_open = [](const Bypass::Routed& each) {
     return each.answer == Bypass::Routed::Answer::kNone;
   };
-  if (relay->has_routed() && !AnyRouted(bypass, is_open)) bypass.routed.clear();
+  if (!bypass.routed.empty() && !AnyRouted(bypass, is_open)) bypass.routed.clear();
   FinishDraining(relay);
 }
 
@@ -315,11 +392,13 @@ void EdgeRouter::Report(Relay* relay) {
 }
 
 void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
-  for (const Answer& answer : answers_) {
+  // NOLINTNEXTLINE(modernize-loop-convert): an answer may lead to a fence, and to its answer
+  for (size_t i = 0; i < answers_.size(); ++i) {
+    const Answer answer = answers_[i];
     --unanswered_[answer.slot];
     Relay* const relay = relays[answer.slot].get();
     if (relay == nullptr || relay->bypass == nullptr) continue;
-    OnAnswer(relay, answer);
+    answer.serial == kFence ? OnFence(relay) : OnAnswer(relay, answer);
     if (changed->empty() || changed->back() != relay->id) changed->push_back(relay->id);
   }
   answers_.clear();
@@ -336,7 +415,7 @@ void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
     Report(relay);
     // A client that is not read while its messages wait has not been silent.
     const bool unread = relay->readable() == 0 && relay->has_routed() && bypass.output.at_end();
-    if (unread) bypass.state = Bypass::State::kDraining;
+    if (unread) StopRouting(relay);
     if (unread || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
       ListForReport(relay);
   }

@@ -1,4 +1,4 @@
-// Routes a relayed client's QoS 1 publishes at its edge, so that they need not cross to its owner.
+// Routes a relayed client's publishes at its edge, so that they need not cross to its owner.
 //
 // Purpose: sees all bytes of a relay. While the owner's permit is in force (EdgePermits), it gives
 // ordinary publishes to this shard's Dispatcher and inserts their PUBACKs into the owner's output.
@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "broker/clients/packet_reader.h"
 #include "broker/clients/relay.h"
 #include "broker/publish/dispatcher.h"
+#include "broker/tenants/mount.h"
 
 namespace skein::shard::clients {
 
@@ -29,8 +31,9 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   // Well within the half second that the shortest keep alive leaves.
   static constexpr TimeMs kReportMs = 200;
 
-  EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const PacketReader* reader)
-      : Uses(uses), dispatcher_(*dispatcher), reader_(*reader) {}
+  EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const PacketReader* reader,
+             const RateLimiter* rates)
+      : Uses(uses), dispatcher_(*dispatcher), reader_(*reader), rates_(*rates) {}
 
   void OnPermit(Relay* relay, const RelayPermit& permit);
   // Returns the permit to its owner when the relay's routed publishes are answered.
@@ -50,8 +53,10 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void OnOutput(Relay* relay, std::string_view bytes);
   // The client's input goes to the owner again, as soon as the routed publishes are answered.
   void EndPermit(Relay* relay);
-  // The same at once, for a client that will get no more PUBACKs.
+  // The same for a client that will get no more PUBACKs. It waits only for the fence.
   void Abandon(Relay* relay);
+  // Ends a permit that is in force, and passes nothing on. Call before the relay is freed.
+  void StopRouting(Relay* relay);
 
   bool has_work() const { return !answers_.empty() || recalled_ || env_.now >= report_at_; }
   TimeMs next_at() const { return report_at_; }
@@ -59,19 +64,30 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void Run(const RelayTable& relays, std::vector<uint64_t>* changed);
 
  private:
+  using Outcome = publish::Dispatcher::Outcome;
+  static constexpr uint32_t kFence = 0;
+
   struct Answer {
     uint32_t slot = 0;
-    uint32_t serial = 0;
+    uint32_t serial = 0;  // or kFence
     bool refused = false;
   };
 
   void SendToOwner(Relay* relay, std::string_view bytes);
   void OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_view packet);
   void OnPublish(Relay* relay, std::string_view packet);
+  void OnDisconnect(Relay* relay, std::string_view packet);
   bool IsShardCalm() const;
+  bool EnterTenant(const Bypass& bypass);
   bool IsOrdinary(const mqtt::Publish& publish) const;
   bool IsPermitted(const Bypass& bypass, std::string_view topic) const;
   bool Route(Relay* relay, std::string_view packet);
+  std::function<void(bool refused)> AwaitAnswer(const Relay& relay, uint32_t serial);
+  Outcome RouteQos0(Relay* relay, const mqtt::MessagePtr& message, size_t bytes);
+  Outcome RouteQos1(Relay* relay, const mqtt::MessagePtr& message, std::string_view packet,
+                    bool timed);
+  void CountRouted(Bypass* bypass, std::string_view packet, bool matched);
+  void OnFence(Relay* relay);
   void FinishDraining(Relay* relay);
   void OnAnswer(Relay* relay, const Answer& answer);
   void Acknowledge(Relay* relay);
@@ -82,10 +98,12 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
 
   publish::Dispatcher& dispatcher_;
   const PacketReader& reader_;
+  const RateLimiter& rates_;
   mqtt::Publish publish_;  // the packet at hand
   std::string scratch_;
   std::string stamped_;
-  uint32_t serial_ = 0;
+  tenants::Mounter mounter_;
+  uint32_t serial_ = 1;  // odd, so never kFence
   uint32_t epoch_ = 0;
   std::vector<Answer> answers_;
   std::vector<uint32_t> unanswered_;  // by slot

@@ -87,6 +87,10 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
 
   // The client's DISCONNECT. expiry: the new Session Expiry Interval or nothing.
   void OnDisconnect(Connection& connection, const mqtt::Disconnect& packet);
+  // For a DISCONNECT that still waits at the client's edge.
+  void WithdrawWill(const Connection& connection) {
+    if (connection.session != kNoSession) wills_.Withdraw(&sessions_[connection.session]);
+  }
 
   // The network connection is gone.
   void OnTransportClosed(Connection& connection, EndReason why = EndReason::kClosed);

@@ -6,6 +6,18 @@
 
 namespace skein::shard::clients {
 
+bool RateLimiter::HasRate(const ListenerInfo& listener) {
+  return listener.total_publish_rate > 0 || listener.total_publish_bytes > 0 ||
+         listener.publish_rate > 0 || listener.publish_bytes > 0;
+}
+
+bool RateLimiter::Applies(uint16_t listener, std::string_view topic) const {
+  return (any_rate_ && HasRate(env_.options.listeners[listener])) ||
+         absl::c_any_of(env_.options.topic_limits, [topic](const TopicLimit& limit) {
+           return routing::TopicMatchesFilter(topic, limit.filter);
+         });
+}
+
 void RateLimiter::NoteRate() {
   env_.stats.publish_rate_limited.Add();
   env_.stats.Hit(LimitHit::kPublishRate);

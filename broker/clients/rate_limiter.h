@@ -29,8 +29,8 @@ class RateLimiter : private Uses<Env> {
   void CountTopic(Connection& connection, std::string_view topic, size_t bytes) {
     if (!env_.options.topic_limits.empty()) CountTopicLimits(connection, topic, bytes);
   }
-  // Some listener or topic has a rate.
-  bool any_limit() const { return any_rate_ || !env_.options.topic_limits.empty(); }
+  // Returns true if the listener or the topic has a rate.
+  bool Applies(uint16_t listener, std::string_view topic) const;
   // It has published to a queue that is nearly full.
   void Throttle(Connection& connection);
   void ThrottleUntil(Connection& connection, TimeMs until);
@@ -40,15 +40,13 @@ class RateLimiter : private Uses<Env> {
   }
 
  private:
+  static bool HasRate(const ListenerInfo& listener);
   bool CountRates(Connection& connection, size_t bytes);
   TimeMs ReadyAtByRates(const Connection& connection) const;
   void CountTopicLimits(Connection& connection, std::string_view topic, size_t bytes);
   void NoteRate();
 
-  const bool any_rate_ = absl::c_any_of(env_.options.listeners, [](const ListenerInfo& each) {
-    return each.total_publish_rate > 0 || each.total_publish_bytes > 0 || each.publish_rate > 0 ||
-           each.publish_bytes > 0;
-  });
+  const bool any_rate_ = absl::c_any_of(env_.options.listeners, HasRate);
 };
 
 }  // namespace skein::shard::clients

@@ -22,6 +22,8 @@
 #include "broker/base/ring.h"
 #include "broker/mqtt/packet_ends.h"
 #include "broker/net/transport.h"
+#include "broker/publish/fence.h"
+#include "broker/tenants/tenant.h"
 #include "broker/topology/mail.h"
 
 namespace skein::shard::clients {
@@ -73,6 +75,11 @@ class RelayBuffer {
     }
     bytes_.append(more);
   }
+  std::string TakeLast(size_t count) {
+    std::string last = bytes_.substr(bytes_.size() - count);
+    bytes_.resize(bytes_.size() - count);
+    return last;
+  }
   void Consume(size_t count) {
     gone_ += count;
     if (gone_ < bytes_.size()) return;
@@ -93,9 +100,9 @@ struct Bypass {
   enum class State : uint8_t {
     kRelaying,  // all bytes go to the owner
     kRouting,   // the permit is in force
-    kDraining,  // it has ended, but some routed publishes still wait for their answers
+    kDraining,  // it has ended, but routed publishes or the fence still wait for answers
   };
-  // A PUBLISH that the edge has routed and not acknowledged.
+  // A QoS 1 PUBLISH that the edge has routed and not acknowledged.
   struct Routed {
     enum class Answer : uint8_t { kNone, kSafe, kRefused };
 
@@ -135,8 +142,13 @@ struct Bypass {
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
   RelayBuffer partial;  // the beginning of a packet
   Blocked blocked;
+  publish::Fence fence;
+  int64_t turn = 0;       // Env::now_micros of the last QoS 0 message
+  size_t turn_bytes = 0;  // of QoS 0, in that turn
   RelayTraffic unreported;
   RelayPermit permit;
+  std::shared_ptr<const tenants::Tenant> tenant;  // null: the client has none
+  tenants::Tenant::Counters* tenant_counters = nullptr;
   std::vector<std::string> topics;
 };
 
@@ -159,7 +171,9 @@ struct Relay {
   uint32_t slot() const { return static_cast<uint32_t>(id); }
   // Bytes that may be read from the client. What the edge keeps may still have to go to the owner.
   uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->input_bytes()); }
-  bool has_routed() const { return bypass != nullptr && !bypass->routed.empty(); }
+  bool has_routed() const {
+    return bypass != nullptr && (!bypass->routed.empty() || bypass->fence.awaited);
+  }
 
   uint64_t id = 0;  // generation and slot
   int fd = -1;

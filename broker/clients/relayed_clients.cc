@@ -128,6 +128,7 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
 void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
   Connection* const connection = Find(from, traffic.relay);
   if (connection == nullptr) return;
+  if (traffic.disconnects && connection->heard()) lifecycle_.WithdrawWill(*connection);
   connection->last_activity = env_.now;
   connection->traffic.messages_in += traffic.messages_in;
   connection->traffic.bytes_in += traffic.bytes_in;

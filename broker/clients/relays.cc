@@ -192,6 +192,7 @@ void Relays::Close(Relay* relay, bool tell) {
 }
 
 void Relays::Free(Relay* relay) {
+  router_.StopRouting(relay);
   env_.stats.relays.Add(-1);
   const auto slot = relay->slot();
   relays_[slot].reset();
@@ -284,7 +285,8 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   if (relay == nullptr) return;
   if (!relay->ending()) relay->owner_side = Relay::OwnerSide::kFinished;
   router_.Abandon(relay);
-  if (relay->client_side == Relay::ClientSide::kLeaving) return Close(relay, !end.gone);
+  if (relay->client_side == Relay::ClientSide::kLeaving && !relay->has_routed())
+    return Close(relay, !end.gone);
   if (!relay->left() && !Write(relay)) return;
   // Output that the client has not read by now is discarded.
   if (end.gone) Close(relay, false);

@@ -147,7 +147,7 @@ class Parts {
   groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,
                                &offers_, &report_,     &job_copies_, &groups_alarm_};
   clients::RateLimiter rates_{uses_};
-  clients::EdgePermits edge_permits_{uses_, rates_, &hints_};
+  clients::EdgePermits edge_permits_{uses_, &rates_, &dispatcher_, &hold_, &hints_};
   clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
                         &feed_, &entries_, &edge_permits_};
   clients::Presence presence_{uses_, &wills_, &entries_};
@@ -182,7 +182,7 @@ class Parts {
   retained::RetainedReplay replay_{uses_, &deliverer_};
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
   publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
-                                           &promises_, &lifecycle_, &rates_};
+                                           &promises_, &lifecycle_, &rates_,      &edge_permits_};
   clients::SubscribeHandler subscribe_handler_{uses_,       &access_,  &routes_,     &ended_,
                                                &reclaimer_, &workers_, &job_copies_, &promises_,
                                                &lifecycle_, &replay_};
@@ -209,7 +209,7 @@ class Parts {
   catalog::CatalogKeeper catalog_{uses_};
   partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
                                            &handover_, &lifecycle_, &catalog_,   &modules_};
-  clients::EdgeRouter edge_router_{uses_, &dispatcher_, &reader_};
+  clients::EdgeRouter edge_router_{uses_, &dispatcher_, &reader_, &rates_};
   clients::Clients clients_{uses_,      &reader_,      &lifecycle_,   &deliverer_,
                             &backlogs_, &edge_router_, &edge_permits_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &clients_.relays()};

@@ -137,6 +137,8 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
     if (options.at_edge() && (reason || !forwarder_.LeavesAtOnce(plan))) return {.refused = true};
     if (reason) return Refuse(*message, *reason, gate);
+  } else if (options.fence != nullptr && !AddToFence(plan, *message, options)) {
+    return {.refused = true};
   }
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
@@ -174,6 +176,34 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   outcome.matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
   if (number != kNoPublication && options.number == kNoPublication) tracker_.Leave(number, gate);
   return outcome;
+}
+
+// A message for a queue may come back and wait, which no fence would notice.
+[[gnu::noinline]] bool Dispatcher::AddToFence(const Forwarder::Plan& plan,
+                                              const mqtt::Message& message,
+                                              const Options& options) {
+  if (options.at_edge() && (plan.queues_qos0 || forwarder_.WhyNoPromise(plan, message) ||
+                            !forwarder_.LeavesAtOnce(plan)))
+    return false;
+  for (const Forwarder::Part& part : plan.parts)
+    options.fence->Add(part.to);
+  return true;
+}
+
+void Dispatcher::SendFence(Fence* fence, std::function<void(bool refused)> done) {
+  fence->awaited = true;
+  const mqtt::MessagePtr message =
+      mqtt::Message::Make({.topic = "$fence", .received_at = env_.now});
+  const PublicationId number = tracker_.Open(message, 0);
+  tracker_.Find(number)->done = std::move(done);
+  for (const ShardAddress to : std::exchange(fence->shards, {})) {
+    if (!cluster_.IsUp(to)) continue;
+    ForwardedPublish mail;
+    mail.message = message;
+    mail.token = tracker_.AddPart(number, to, {}, {});
+    mail_.Post(to, std::move(mail));
+  }
+  tracker_.Answered(number, false);
 }
 
 [[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,

@@ -14,6 +14,7 @@
 #include "broker/groups/paused_groups.h"
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/fanout.h"
+#include "broker/publish/fence.h"
 #include "broker/publish/forwarder.h"
 #include "broker/receipts/receipts.h"
 #include "broker/retained/retained_feed.h"
@@ -21,7 +22,8 @@
 
 namespace skein::shard::publish {
 
-class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quota, Tracing> {
+class Dispatcher
+    : private Uses<Env, ClusterMap, Journal, Postbox, SubscriptionTable, Quota, Tracing> {
  public:
   Dispatcher(Uses uses, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
              receipts::Receipts* receipts, retained::RetainedFeed* feed,
@@ -42,6 +44,7 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
     bool anyhow = false;    // nobody can be told of a refusal: whoever can have it gets it
     bool retained = false;  // it has been retained already
     NodeNumber client_owner = kNoNode;  // from EdgeRouter: the node of the publisher's session
+    Fence* fence = nullptr;  // of a relayed client's QoS 0: the destinations are added to it
 
     // It is refused, and not counted, unless all its destinations can take it now.
     bool at_edge() const { return client_owner != kNoNode; }
@@ -60,6 +63,9 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
   // have it, or refused; maybe before the call returns.
   Outcome Publish(const mqtt::MessagePtr& message, const Options& options,
                   std::function<void(bool refused)> done);
+  // Needs Fence::due(). Calls `done` when each shard has answered or its link has ended; maybe
+  // before the call returns.
+  void SendFence(Fence* fence, std::function<void(bool refused)> done);
 
   struct RoomVerdict {
     std::optional<DropReason> refused;
@@ -109,6 +115,9 @@ class Dispatcher : private Uses<Env, ClusterMap, Journal, SubscriptionTable, Quo
   // False: no member can have it.
   bool SendToGroup(const groups::PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  // Returns false if an edge has to leave the QoS 0 message to the owner.
+  bool AddToFence(const Forwarder::Plan& plan, const mqtt::Message& message,
+                  const Options& options);
   // Returns true if QoS 0 can be followed to its queues like QoS 1, so that a partition that moves
   // loses none. Reports the loss if the message would have to wait and cannot.
   bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);

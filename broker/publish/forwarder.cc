@@ -131,9 +131,8 @@ std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
 }
 
 bool Forwarder::LeavesAtOnce(const Plan& plan) const {
-  return !plan.waits() && !plan.unrouted && absl::c_none_of(plan.parts, [this](const Part& part) {
-    return cluster_.IsSlow(part.to.node());
-  });
+  const auto is_slow = [this](const Part& part) { return cluster_.IsSlow(part.to.node()); };
+  return !plan.waits() && !plan.unrouted && absl::c_none_of(plan.parts, is_slow);
 }
 
 // --- to others ---
@@ -269,9 +268,10 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
 }
 
 void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
+  Asker asker{from, mail.token};
+  if (mail.is_fence()) return tracker_.Answer(asker, session::kNoLsn, false);
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
-  Asker asker{from, mail.token};
   if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
   Gate gate;
   // What it was given before has to be durable, too.
@@ -288,7 +288,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   publication.dedup = mail.dedup;
   if (!mail.dedup.repeated) fanout_.DeliverToGroups(&publication, &mail.groups);
   if (!mail.groups.empty()) asker = PassOn(&mail, asker, std::exchange(unserved, {}));
-  if (mail.scope.all || mail.scope.transient || !mail.scope.partitions.empty()) {
+  if (!mail.scope.empty()) {
     publication.scope = mail.scope.all ? nullptr : &mail.scope;
     const bool matched = fanout_.Deliver(&publication, asker, unserved);
     if (matched && sliced) return;

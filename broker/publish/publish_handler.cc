@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/auth/topic_rules.h"
-#include "broker/clients/edge_permits.h"
 #include "broker/publish/message_init.h"
 #include "broker/publish/origins.h"
 #include "broker/publish/payload_checks.h"
@@ -41,7 +40,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
     return;
   if (connection.refusing && IsBehindRefusal(connection, session)) [[unlikely]]
     return;
-  if (connection.edge) connection.permit_due = clients::IsRoutableAtEdge(publish_);
+  if (connection.edge) permits_.OnPublish(connection, publish_, MustDelay(session));
   Deliver(connection, session);
 }
 
@@ -108,14 +107,11 @@ bool PublishHandler::ResolveAlias(Connection& connection) {
 
 [[gnu::noinline]] bool PublishHandler::EnterTenant(Connection& connection, size_t packet_bytes) {
   const Session& session = sessions_[connection.session];
-  const std::string_view prefix = env_.tenants.PrefixOf(session);
-  if (!tenants::Fits(prefix.size(), publish_.topic, publish_.properties)) {
+  if (!mounter_.Mount(env_.tenants.PrefixOf(session), connection.mounts_response, &publish_)) {
     Refuse(connection, {ReasonCode::kTopicNameInvalid,
                         "with the tenant's prefix, a topic is longer than 65,535 bytes"});
     return false;
   }
-  mounter_.Mount(prefix, connection.mounts_response, &publish_.topic, &publish_.properties);
-  publish_.topic_levels += static_cast<uint16_t>(std::ranges::count(prefix, '/'));
   const TimeMs ready = env_.tenants.CountPublish(session, packet_bytes, publish_.payload.size());
   if (ready > env_.now) rates_.ThrottleUntil(connection, ready);
   return true;
@@ -337,7 +333,8 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
   if (publish_.qos == Qos::kAtMostOnce) {
-    const bool matched = dispatcher_.Publish(message, nullptr).matched;
+    Fence* const fence = connection.edge ? permits_.FenceOf(connection) : nullptr;
+    const bool matched = dispatcher_.Publish(message, nullptr, {.fence = fence}).matched;
     // What is retained is not lost.
     if (!matched && !publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
     return;

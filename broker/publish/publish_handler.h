@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/clients/edge_permits.h"
 #include "broker/clients/lifecycle.h"
 #include "broker/clients/rate_limiter.h"
 #include "broker/mqtt/codec.h"
@@ -30,14 +31,16 @@ class PublishHandler final : public Module,
   static constexpr size_t kMaxDelayed = 16'384;
 
   PublishHandler(Uses uses, clients::Access* access, Dispatcher* dispatcher, AckTracker* tracker,
-                 Promises* promises, clients::Lifecycle* lifecycle, clients::RateLimiter* rates)
+                 Promises* promises, clients::Lifecycle* lifecycle, clients::RateLimiter* rates,
+                 clients::EdgePermits* permits)
       : Uses(uses),
         access_(*access),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         promises_(*promises),
         lifecycle_(*lifecycle),
-        rates_(*rates) {}
+        rates_(*rates),
+        permits_(*permits) {}
 
   void OnPublish(Connection& connection, const mqtt::Frame& frame);
   // For a PUBLISH that is ignored. Later ones may use the topic alias that it sets.
@@ -103,6 +106,7 @@ class PublishHandler final : public Module,
   Promises& promises_;
   clients::Lifecycle& lifecycle_;
   clients::RateLimiter& rates_;
+  clients::EdgePermits& permits_;
   mqtt::Publish publish_;  // the packet at hand; reused, so that it costs no initialisation
   std::string scratch_;
   std::string stamped_;

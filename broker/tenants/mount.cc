@@ -1,5 +1,7 @@
 #include "broker/tenants/mount.h"
 
+#include <algorithm>
+
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
 #include "broker/tenants/group_names.h"
@@ -38,6 +40,13 @@ void Mounter::Mount(std::string_view prefix, bool with_response, std::string_vie
   properties->response_topic =
       ReplaceResponseTopic(*properties, prefix, properties->response_topic, &properties_);
   properties->raw = properties_;
+}
+
+bool Mounter::Mount(std::string_view prefix, bool with_response, mqtt::Publish* publish) {
+  if (!Fits(prefix.size(), publish->topic, publish->properties)) return false;
+  Mount(prefix, with_response, &publish->topic, &publish->properties);
+  publish->topic_levels += static_cast<uint16_t>(std::ranges::count(prefix, '/'));
+  return true;
 }
 
 mqtt::MessagePtr Unmount(const mqtt::Message& message, size_t prefix_bytes, bool with_response) {

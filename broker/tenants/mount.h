@@ -31,6 +31,8 @@ class Mounter {
   // Points *topic, and the Response Topic if `with_response`, at texts with the prefix.
   void Mount(std::string_view prefix, bool with_response, std::string_view* topic,
              mqtt::Properties* properties);
+  // Returns false, and changes nothing, if a topic would become too long.
+  bool Mount(std::string_view prefix, bool with_response, mqtt::Publish* publish);
 
  private:
   std::string topic_;

@@ -67,6 +67,7 @@ class Tenant {
   const std::string& prefix() const { return prefix_; }  // of its topics
   State state() const { return state_; }
   uint64_t quota(Quota which) const { return quotas_[static_cast<size_t>(which)]; }
+  bool has_rate() const { return quota(Quota::kPublishRate) + quota(Quota::kPublishBytes) > 0; }
   // When the name's last deletion ended, or 0. Older logins, wills and messages are void.
   TimeMs deleted_at() const { return deleted_at_; }
   bool is_deleted() const { return state_ == State::kUnknown && deleted_at_ != 0; }

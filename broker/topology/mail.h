@@ -154,6 +154,8 @@ struct DeliveryScope {
   // Of these the receiver has not served some publishes; the sender knows it, and sends all of them
   // again from here on. Until then the receiver takes nothing for them, so that order holds.
   PartitionSet resumed;
+
+  bool empty() const { return !all && !transient && partitions.empty(); }
 };
 
 // A publication that waits for answers, on the shard where it was published. See AckTracker.
@@ -185,6 +187,9 @@ struct ForwardedPublish {
   DedupId dedup;
   // The receiver retains it, too, as written at this time; 0: it does not.
   TimeMs retained_at = 0;
+
+  // See publish::Fence.
+  bool is_fence() const { return scope.empty() && groups.empty() && retained_at == 0; }
 };
 
 struct PublishDone {
@@ -343,7 +348,7 @@ struct RelayEnd {
   bool revoked = false;  // from the edge, in place of a stop: the client's login no longer holds
 };
 
-// From the owner: the edge may route the client's QoS 1 publishes itself, if it has relayed no more
+// From the owner: the edge may route the client's publishes itself, if it has relayed no more
 // than `received` bytes. See EdgeRouter. From cluster version 3 on, as is RelayTraffic.
 struct RelayPermit {
   uint64_t relay = 0;
@@ -354,7 +359,9 @@ struct RelayPermit {
   std::string client_id = {};
   std::string user_name = {};
   bool v5 = false;
-  bool returned = false;  // the edge's answer to a recall: its routed messages have arrived
+  bool returned = false;         // the edge's answer to a recall: its routed messages have arrived
+  bool of_tenant = false;        // `client_id` names the tenant, and `topic` has its prefix
+  bool mounts_response = false;  // see Connection
 };
 
 // From the edge: the client is alive, and this traffic has bypassed the owner.
@@ -364,6 +371,7 @@ struct RelayTraffic {
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
   std::string last_topic = {};  // empty: that of the last permit
+  bool disconnects = false;     // a DISCONNECT that withdraws the will waits behind a fence
 };
 
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.

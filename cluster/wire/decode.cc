@@ -158,9 +158,9 @@ bool DecodeOpen(v1::RelayOpen* relay, TimeMs now, Mail* mail) {
 }
 
 bool DecodePermit(const v1::RelayPermit& in, Mail* mail) {
-  *mail = shard::RelayPermit{in.relay(),     in.received(),    in.topic(),
-                             in.publisher(), in.client_hash(), in.client_id(),
-                             in.user_name(), in.v5(),          in.returned()};
+  *mail = shard::RelayPermit{in.relay(),       in.received(),  in.topic(),          in.publisher(),
+                             in.client_hash(), in.client_id(), in.user_name(),      in.v5(),
+                             in.returned(),    in.of_tenant(), in.mounts_response()};
   return IsOrigin({in.client_id(), in.user_name()}) && IsName(in.topic());
 }
 
@@ -177,8 +177,8 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       return DecodePermit(letter->relay_permit(), mail);
     case v1::Letter::kRelayTraffic: {
       const v1::RelayTraffic& in = letter->relay_traffic();
-      *mail = shard::RelayTraffic{in.relay(), in.messages_in(), in.bytes_in(), in.bytes_out(),
-                                  in.last_topic()};
+      *mail = shard::RelayTraffic{in.relay(),     in.messages_in(), in.bytes_in(),
+                                  in.bytes_out(), in.last_topic(),  in.disconnects()};
       return IsName(in.last_topic());
     }
     case v1::Letter::kClientClaim:

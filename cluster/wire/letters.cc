@@ -67,6 +67,8 @@ struct Encoder {
     out.set_user_name(std::move(permit.user_name));
     out.set_v5(permit.v5);
     out.set_returned(permit.returned);
+    out.set_of_tenant(permit.of_tenant);
+    out.set_mounts_response(permit.mounts_response);
   }
   void operator()(shard::RelayTraffic& traffic) const {
     v1::RelayTraffic& out = *letter.mutable_relay_traffic();
@@ -75,6 +77,7 @@ struct Encoder {
     out.set_bytes_in(traffic.bytes_in);
     out.set_bytes_out(traffic.bytes_out);
     out.set_last_topic(std::move(traffic.last_topic));
+    out.set_disconnects(traffic.disconnects);
   }
   void operator()(shard::ClientClaim& claim) const {
     v1::ClientClaim& out = *letter.mutable_client_claim();

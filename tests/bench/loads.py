@@ -133,6 +133,7 @@ LOADS = {
     "distant devices, 3,000/s": Load(f"pairs --qos 1 --clients 1998 --size 256 --durable {DEVICES} {DISTANT} --rate 3000", "one three",
                                      warmup=0.7),
     WATCHED: Watched("fanin --qos 1 --clients 100 --size 256 --durable --ack-delay-ms 10 --rate 5000", "one three unwaited"),
+    "durable devices, QoS 0": Load(f"fanin --qos 0 --clients 1000 --size 256 --durable {DEVICES} --rate 3000", "one three", warmup=1),
     "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three"),
     "one in flight, QoS 0": Load("pairs --qos 0 --clients 50 --window 1 --same-pace", "one memory"),
     "one in flight, QoS 1": Load("pairs --qos 1 --clients 50 --window 1 --same-pace", "one memory"),

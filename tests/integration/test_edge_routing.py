@@ -1,4 +1,4 @@
-"""Durable devices whose sessions are on other nodes: their edge routes their QoS 1 messages, from cluster version 3 on."""
+"""Durable devices whose sessions are on other nodes: their edge routes their messages, from cluster version 3 on."""
 
 import contextlib
 import os

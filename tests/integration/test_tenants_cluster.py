@@ -39,7 +39,7 @@ def test_relayed_and_kept_connections_stay_in_their_tenant_and_no_queue_is_cut(t
         for leaving in (None, "b", "c"):
             if leaving:
                 cluster.drain(leaving)
-            for pump in pumps * 3:  # after its first message, a client without a tenant has a permit for its edge
+            for pump in pumps * 3:  # after its first message, a client has a permit for its edge
                 pump.send(wire.publish(5, "tenants/zeta/t", b"x", 1, 1))
                 backend.take(topic="tenants/acme/tenants/zeta/t")
                 pump.expect(wire.PUBACK)
@@ -51,6 +51,28 @@ def test_relayed_and_kept_connections_stay_in_their_tenant_and_no_queue_is_cut(t
         for name in IDS:
             client = full.join(name, lasting=True)
             assert [client.take().topic for _ in range(10)] == ["t"] * 10
+
+
+@pytest.mark.parametrize("qos", [0, 1])
+def test_the_edge_routes_a_tenants_messages_until_the_tenant_has_a_rate(tmp_path, qos):
+    with cluster_of("etcd", tmp_path) as cluster:
+        edge = cluster.nodes["a"]
+        acme, backend, sent = Tenant(edge, "acme", cluster.devices["a"]), back_end(edge), []
+        pumps = [acme.join(name, lasting=True) for name in IDS]
+        backend.subscribe("#")
+
+        def routed_of_a_round():
+            before = value(edge, "skeinmq_edge_routed_messages_total")
+            for pump in pumps:
+                pump.publish("t", qos=qos, props=[(wire.RESPONSE_TOPIC, "reply")])
+                sent.append(backend.take(topic="tenants/acme/t"))
+                assert wire.value_of(sent[-1], wire.RESPONSE_TOPIC) == "tenants/acme/reply"
+            return value(edge, "skeinmq_edge_routed_messages_total") - before
+
+        wait_until(lambda: routed_of_a_round() == value(edge, "skeinmq_relayed_connections") > 0, DEADLINE, "the edge routes")
+        wait_until(lambda: acme.figure("messages_received") == len(sent), DEADLINE, "each message counts once")
+        acme.set(publish_rate=1000)
+        wait_until(lambda: routed_of_a_round() + routed_of_a_round() == 0, DEADLINE, "the owner counts the rate")
 
 
 def test_the_first_tenant_ends_relayed_logins_whose_tenant_was_ignored(tmp_path):

@@ -49,6 +49,18 @@ TEST(EdgeRouterTest, AnOlderClusterVersionARateOrStickyGroupsKeepTheOwnerInThePa
   }
 }
 
+TEST(EdgeRouterTest, ATopicsRateKeepsOnlyThatTopicOnTheOwnersPath) {
+  NodeOptions options{.nodes = 3};
+  TopicLimit& limit = options.topic_limits.emplace_back();
+  limit.filter = "limited/#";
+  limit.publish_rate = 100;
+  RelayedDevice test(options);
+  for (const std::string topic : {"nobody", "limited/a", "limited/a"}) {
+    test.Play("d> publish 2 " + topic + " x q1\n d< puback 2 0x10");
+    EXPECT_EQ(test.routed(), 1U);
+  }
+}
+
 TEST(EdgeRouterTest, AMessageForTheOwnerWaitsForThoseThatTheEdgeHasRouted) {
   RelayedDevice test;
   test.PublishWhileTheDiskIsHeld();
@@ -68,7 +80,7 @@ TEST(EdgeRouterTest, AMessageForTheOwnerWaitsForThoseThatTheEdgeHasRouted) {
 TEST(EdgeRouterTest, APermitThatHasCrossedAMessageIsVoid) {
   RelayedDevice test;
   test.Play(R"(
-    d> publish - t/a ends-the-permit
+    d> publish - t/a ends-the-permit retain
     s< publish t/a ends-the-permit
     hold mail
     d> publish 2 nobody x q1
@@ -229,9 +241,8 @@ TEST(EdgeRouterTest, MessagesForAFailedNodeKeepTheirOrderInOneOutbox) {
 
 TEST(EdgeRouterTest, APacketThatArrivesInPiecesIsRouted) {
   RelayedDevice test;
-  const int link = static_cast<int>(test.node().links()) - 1;
   for (const char byte : std::string("\x32\x09\x00\x03t/a\x00\x02\x00x", 11))
-    test.node().Feed(link, {&byte, 1});
+    test.node().Feed(RelayedDevice::kDeviceLink, {&byte, 1});
   test.Play("wait 1\n s< publish t/a x q1 #2\n d< puback 2");
   EXPECT_EQ(test.routed(), 1U);
 }
@@ -281,7 +292,7 @@ TEST(EdgeRouterTest, TheOwnerLearnsTheLastTopic) {
   )");
   const session::Session& session = *test.node().session(shard::IdOf(1, "d"));
   EXPECT_EQ(inspect::RowOf(session, test.node().core(1).state()).last_topic, "t/a");
-  test.Play("d> publish - nobody x");
+  test.Play("d> publish - nobody x retain");
   EXPECT_EQ(inspect::RowOf(session, test.node().core(1).state()).last_topic, "nobody");
 }
 

@@ -12,6 +12,9 @@ namespace skein::shard::clients {
 // The owner has routed the device's first message.
 class RelayedDevice {
  public:
+  static constexpr int kSubscriberLink = 0;
+  static constexpr int kDeviceLink = 1;
+
   explicit RelayedDevice(const NodeOptions& options = {.nodes = 3},
                          std::shared_ptr<const auth::AccessRules> rules = nullptr)
       : transcript_(options) {

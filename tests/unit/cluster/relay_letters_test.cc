@@ -25,6 +25,12 @@ TEST(RelayLettersTest, Permit) {
       "\xCA\x02\x13\x08\x09\x10\x64\x1A\x01t\x20\x07\x28\x05\x32\x01i\x3A\x01u\x40\x01");
 }
 
+TEST(RelayLettersTest, PermitOfATenant) {
+  ExpectLetterBytes(
+      shard::RelayPermit{.relay = 9, .client_id = "i", .of_tenant = true, .mounts_response = true},
+      "\xCA\x02\x09\x08\x09\x32\x01i\x50\x01\x58\x01");
+}
+
 TEST(RelayLettersTest, ReturnedPermit) {
   ExpectLetterBytes(shard::RelayPermit{.relay = 9, .client_id = "i", .returned = true},
                     "\xCA\x02\x07\x08\x09\x32\x01i\x48\x01");
@@ -33,6 +39,11 @@ TEST(RelayLettersTest, ReturnedPermit) {
 TEST(RelayLettersTest, Traffic) {
   ExpectLetterBytes(shard::RelayTraffic{9, 1, 20, 4, "t"},
                     "\xD2\x02\x0B\x08\x09\x10\x01\x18\x14\x20\x04\x2A\x01t");
+}
+
+TEST(RelayLettersTest, TrafficBeforeADisconnect) {
+  ExpectLetterBytes(shard::RelayTraffic{.relay = 9, .disconnects = true},
+                    "\xD2\x02\x04\x08\x09\x30\x01");
 }
 
 TEST(RelayLettersTest, EndOfRevokedLogin) {
