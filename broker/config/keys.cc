@@ -67,7 +67,7 @@ constexpr Field kKeys[] = {
     Number<&Limits::ack_wait_ms>(
         "storage.ack_wait", Unit::kMilliseconds, {0, 100},
         "How long a message's write waits for the PUBACK of a subscriber that answers so fast; "
-        "under load up to 16 times as long. Other writes may wait twice as long to share a sync, "
+        "under load up to 16 times as long. Other writes may wait up to 18 ms to share a sync, "
         "if their publishers send rarely. 0: no write waits."),
     Number<&Config::storage_reserve_bytes>(
         "storage.reserve_bytes", Unit::kBytes, {0, kTiB},

@@ -144,6 +144,7 @@ void Shard::LookAtMemory() {
 void Shard::EndTurn(int64_t began) {
   turn_ended_ = shared_.clock.NowMicros();
   const int64_t took = turn_ended_ - began;
+  core_.state().env.busy_micros += took;
   core_.clients().shedder().set_overloaded(took >
                                            int64_t{state_.env.limits.max_loop_lag_ms} * 1'000);
   stats_.loop_lag.Observe(static_cast<uint64_t>(took));

@@ -20,19 +20,20 @@ constexpr int64_t kShrinkDivisor = 16;
 
 AckWait::Ticket AckWait::Time(size_t payload_bytes, int64_t now_micros) {
   const auto weight = static_cast<uint32_t>(1 + (payload_bytes / kBytesAMessage));
-  sent_.emplace_back(now_micros, weight);
+  sent_.emplace_back(now_micros, busy_micros_, weight);
   in_flight_ += weight;
   const int64_t needed =
       std::min(least_micros_ + (in_flight_ * kWaitMicrosAMessage), kLongestWait * least_micros_);
   const int64_t passed = now_micros - std::exchange(shrunk_at_, now_micros);
   wait_micros_ = std::max(needed, wait_micros_ - (passed / kShrinkDivisor));
-  return first_ + sent_.size() - 1;
+  return end() - 1;
 }
 
-void AckWait::Hold(Held&& held, int64_t until_micros) {
+void AckWait::Hold(Held&& held, bool for_batch) {
   Sent& sent = sent_.back();
-  sent.held_until = until_micros;
-  sent.previous = std::exchange(chain_ends_[held.key.number % kChains], first_ + sent_.size() - 1);
+  sent.for_batch = for_batch;
+  if (!for_batch) ++expiring_;
+  sent.previous = std::exchange(chain_ends_[held.key.number % kChains], end() - 1);
   held_bytes_ += held.delivery.cost;
   sent.held.emplace(std::move(held));
 }
@@ -40,43 +41,62 @@ void AckWait::Hold(Held&& held, int64_t until_micros) {
 AckWait::Acknowledged AckWait::OnPuback(Ticket ticket, int64_t now_micros) {
   if (ticket < first_) return {};
   Sent& sent = sent_[ticket - first_];
+  Acknowledged result{.prompt = now_micros < EndOf(sent)};
   in_flight_ -= std::exchange(sent.weight, 0);
-  Acknowledged result{.prompt = now_micros < sent.sent_at + wait_micros_};
   if (!sent.held) return result;
   result.spared = sent.held->publication;
-  held_bytes_ -= sent.held->delivery.cost;
-  sent.held.reset();
+  Release(&sent);
   return result;
 }
 
+// Answers queue up while the shard works, and longer on a slow machine. So that time counts half.
 int64_t AckWait::EndOf(const Sent& sent) const {
-  return sent.weight == 0 ? 0 : std::max(sent.sent_at + wait_micros_, sent.held_until);
+  if (sent.weight == 0) return 0;
+  const int64_t excused = (busy_micros_ - sent.busy_before) / 2;
+  return sent.sent_at + std::min(wait_micros_ + excused, kLongestWait * least_micros_);
 }
 
-void AckWait::Take(Sent* sent, std::vector<Held>* due) {
+void AckWait::Release(Sent* sent) {
   if (!sent->held) return;
   held_bytes_ -= sent->held->delivery.cost;
-  due->push_back(*std::exchange(sent->held, std::nullopt));
+  if (!sent->for_batch) --expiring_;
+  sent->held.reset();
+}
+
+void AckWait::TakeUpTo(Ticket last, std::vector<Held>* due) {
+  const auto before = static_cast<ptrdiff_t>(due->size());
+  for (Ticket ticket = last; ticket >= first_;) {
+    Sent& sent = sent_[ticket - first_];
+    ticket = std::exchange(sent.previous, 0);
+    if (sent.held) due->push_back(std::move(*sent.held));
+    Release(&sent);
+  }
+  std::reverse(due->begin() + before, due->end());
 }
 
 void AckWait::TakeExpired(int64_t now_micros, std::vector<Held>* due) {
-  for (; !sent_.empty() && EndOf(sent_.front()) <= now_micros; sent_.pop_front(), ++first_) {
-    in_flight_ -= sent_.front().weight;
-    Take(&sent_.front(), due);
+  for (; timed_ < end() && EndOf(sent_[timed_ - first_]) <= now_micros; ++timed_) {
+    Sent& sent = sent_[timed_ - first_];
+    in_flight_ -= std::exchange(sent.weight, 0);
+    if (sent.held && !sent.for_batch) TakeUpTo(timed_, due);
+  }
+  for (; first_ < timed_ && !sent_.front().held; ++first_)
+    sent_.pop_front();
+}
+
+void AckWait::TakeBatch(std::vector<Held>* due) {
+  for (size_t i = 0; i < sent_.size(); ++i) {
+    if (sent_[i].held && sent_[i].for_batch) TakeUpTo(first_ + i, due);
   }
 }
 
 void AckWait::TakeAllOf(const session::SessionKey& key, std::vector<Held>* due) {
-  const auto before = static_cast<ptrdiff_t>(due->size());
-  for (Ticket ticket = std::exchange(chain_ends_[key.number % kChains], 0); ticket >= first_;
-       ticket = sent_[ticket - first_].previous)
-    Take(&sent_[ticket - first_], due);
-  std::reverse(due->begin() + before, due->end());
+  TakeUpTo(std::exchange(chain_ends_[key.number % kChains], 0), due);
 }
 
 void AckWait::TakeAll(std::vector<Held>* due) {
-  for (size_t i = 0; held_bytes_ > 0; ++i)
-    Take(&sent_[i], due);
+  for (Ticket ticket = first_; held_bytes_ > 0; ++ticket)
+    TakeUpTo(ticket, due);
 }
 
 }  // namespace skein::shard

@@ -139,6 +139,7 @@ struct Env {
 
   TimeMs now;                 // of the event being handled
   int64_t now_micros = 0;     // the same time, for latencies
+  int64_t busy_micros = 0;    // the duration of all earlier turns
   bool trusts_clock = false;  // the node is admitted, and its clock is not disputed
   Timing timing;
   // The work that clients' packets have caused so far. One step is a visit to a node of the filter

@@ -59,8 +59,6 @@ void Journal::AppendFinished(session::Session& session, const session::Finished&
 
 Journal::Deferral Journal::OnSent(const Connection& connection, const session::Session& session,
                                   session::Outbound::InFlight* sent) {
-  // With fewer messages within one wait, a batch would spare too few syncs.
-  constexpr size_t kLeastForBatch = 3;
   if (!defers_sent_ || ack_wait_.size() >= env_.limits.max_waiting_records / 2)
     return Deferral::kNone;
   const mqtt::Message& message = *sent->delivery.message;
@@ -68,28 +66,23 @@ Journal::Deferral Journal::OnSent(const Connection& connection, const session::S
   if (ack_wait_.held_bytes() >= env_.limits.max_waiting_bytes / 2 || !cluster_.Serves(session.key))
     return Deferral::kNone;
   if (connection.promptness > 0) return Deferral::kForPuback;
-  const bool paused = pace_.NoteAfterPause(message.client_hash(), env_.now);
-  return paused && ack_wait_.size() >= kLeastForBatch ? Deferral::kForBatch : Deferral::kNone;
+  return pace_.JoinsBatch(message.client_hash(), env_.now, batch_ms_) ? Deferral::kForBatch
+                                                                      : Deferral::kNone;
 }
 
 void Journal::DeferSent(Deferral why, session::Session& session,
                         const session::Outbound::InFlight& sent, PublicationId publication) {
   const session::Delivery& d = sent.delivery;
   if (d.message->has_large_payload()) CountPayloads(EnqueuedOf(d, sent.id), &session);
-  int64_t until_micros = 0;
-  if (why == Deferral::kForBatch) {
-    // All shards and nodes end their batches at the same times, so that they share syncs, too.
-    const TimeMs period = 2 * TimeMs{env_.limits.ack_wait_ms};
-    batch_at_ = std::min(batch_at_, (env_.now / period + 1) * period);
-    batch_.push_back(session.key);
-    until_micros = batch_at_ * 1'000;
-  }
+  const bool for_batch = why == Deferral::kForBatch;
+  // All shards and nodes end their batches at the same times, so that they share syncs, too.
+  if (for_batch) batch_at_ = std::min(batch_at_, (env_.now / batch_ms_ + 1) * batch_ms_);
   ack_wait_.Hold({session.key,
                   {d.message, session::SubscriptionIds(d.ids.view()), d.qos, d.retain, d.cost,
                    d.lsn, d.sequence, d.share},
                   sent.id,
                   publication},
-                 until_micros);
+                 for_batch);
 }
 
 void Journal::RecordPuback(Connection& connection, session::Session& session,
@@ -150,15 +143,15 @@ session::Lsn Journal::AppendDeferred(const session::SessionKey& key) {
 }
 
 void Journal::AppendDue() {
-  ack_wait_.TakeExpired(env_.now_micros, &due_);
-  if (env_.now >= batch_at_) {
-    for (const session::SessionKey& key : batch_)
-      ack_wait_.TakeAllOf(key, &due_);
-    batch_.clear();
+  const bool batch_ends = env_.now >= batch_at_;
+  if (batch_ends) {
+    ack_wait_.TakeBatch(&due_);
     batch_at_ = kNever;
   }
+  ack_wait_.TakeExpired(env_.now_micros, &due_);
   AppendHeld();
-  if (env_.now >= pubacks_at_) AppendAllPubacks();
+  // PUBACKs that cannot wait for the next batch share the sync of this one.
+  if (env_.now + (batch_ends ? batch_ms_ : 0) >= pubacks_at_) AppendAllPubacks();
 }
 
 void Journal::AppendAllPubacks() {

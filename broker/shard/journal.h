@@ -37,6 +37,7 @@ inline session::Enqueued EnqueuedOf(const session::Delivery& d, PacketId packet_
 class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
  public:
   static constexpr size_t kMostPubacks = 256;
+  static constexpr TimeMs kLongestBatchMs = 18;
 
   explicit Journal(Uses uses);
 
@@ -149,10 +150,10 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   PerPartition<std::vector<Puback>> pubacks_{partitions_};
   TimeMs pubacks_at_ = kNever;
   bool defers_sent_ = env_.limits.ack_wait_ms > 0 && store_.waits_for_disk();
-  AckWait ack_wait_{env_.limits.ack_wait_ms};
+  AckWait ack_wait_{env_.limits.ack_wait_ms, &env_.busy_micros};
   std::vector<AckWait::Held> due_;
   PublisherPace pace_;
-  std::vector<session::SessionKey> batch_;  // with records of Deferral::kForBatch
+  const TimeMs batch_ms_ = std::min(6 * TimeMs{env_.limits.ack_wait_ms}, kLongestBatchMs);
   TimeMs batch_at_ = kNever;
 };
 

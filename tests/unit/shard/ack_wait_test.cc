@@ -30,6 +30,7 @@ class AckWaitTest : public testing::Test {
   }
 
   void Play(std::string_view script) { transcript_.Play(script); }
+  TimeMs now() { return transcript_.node().now(); }
 
  private:
   Transcript transcript_;
@@ -157,32 +158,72 @@ TEST_F(AckWaitTest, TheMessageIsWrittenWhenItsSubscriberLeaves) {
   )");
 }
 
-TEST_F(AckWaitTest, OnlyPublishersThatHavePausedWaitForABatch) {
+// A batch has just begun. It holds the message of the second device for a late subscriber.
+class SyncBatchTest : public AckWaitTest {
+ protected:
+  SyncBatchTest() {
+    Play(R"(
+      late> connect keep expiry=100
+      late< connack
+      late> subscribe 1 u q1
+      late< suback 1 0x01
+      first> connect
+      first< connack
+      second> connect
+      second< connack
+    )");
+    Play("wait " + std::to_string((21 * kBatchMs) - (now() % kBatchMs) - 10));
+    Play(R"(
+      first> publish 1 u a q1
+      late< publish u a q1 #1
+      first< puback 1
+      wait 10
+      second> publish 1 u b q1
+      late< publish u b q1 #2
+    )");
+  }
+
+  static constexpr TimeMs kBatchMs = 18;
+};
+
+TEST_F(SyncBatchTest, DevicesThatSendRarelyShareASync) {
   Play(R"(
-    late> connect keep expiry=100
-    late< connack
-    late> subscribe 1 u q1
-    late< suback 1 0x01
-    device> connect
-    device< connack
-    p> publish 2 u a q1
-    late< publish u a q1 #1
-    p< puback 2
-    wait 1
-    p> publish 3 u b q1
-    late< publish u b q1 #2
-    p< puback 3
-    p> publish 4 u c q1
+    wait 17
+    p> publish 2 u c q1
     late< publish u c q1 #3
-    p< puback 4
-    device> publish 1 u d q1
-    late< publish u d q1 #4
     hold disk
-    wait 6
+    wait 1
     disk
-    device< puback 1
+    second< puback 1
+    p< puback 2
   )");
 }
+
+TEST_F(SyncBatchTest, ABusyPublisherDoesNotWait) {
+  Play(R"(
+    first> publish 2 u c q1
+    late< publish u c q1 #3
+    first< puback 2
+    second< puback 1
+  )");
+}
+
+TEST_F(SyncBatchTest, AnotherSubscribersWaitEndsOnTime) {
+  Play(R"(
+    p> publish 2 t x q1
+    s< publish t x q1 #2
+    wait 4
+    p< puback 2
+    wait 14
+    second< puback 1
+  )");
+}
+
+TEST_F(SyncBatchTest, ALatePubackSparesTheWrite) {
+  Play("hold disk\n wait 10\n late> puback 2\n second< puback 1");
+}
+
+constexpr int64_t kNeverBusy = 0;
 
 // Holds so many records, and returns the ticket of the last.
 AckWait::Ticket HoldRecords(AckWait* wait, int count, int64_t now_micros,
@@ -190,14 +231,15 @@ AckWait::Ticket HoldRecords(AckWait* wait, int count, int64_t now_micros,
   AckWait::Ticket ticket = 0;
   for (; count > 0; --count) {
     ticket = wait->Time(payload_bytes, now_micros);
-    wait->Hold({.delivery = {.cost = 1}, .publication = PublicationId{ticket}}, 0);
+    wait->Hold({.delivery = {.cost = 1}, .publication = PublicationId{ticket}},
+               /*for_batch=*/false);
   }
   return ticket;
 }
 
 TEST(AckWaitTimeTest, ManyMessagesGetLongerButNotWithoutEnd) {
   for (const auto& [messages, wait_ms] : {std::pair(100, 14), std::pair(10'000, 32)}) {
-    AckWait wait(2);
+    AckWait wait(2, &kNeverBusy);
     HoldRecords(&wait, messages, 0);
     EXPECT_EQ(wait.next_at(), wait_ms);
     std::vector<AckWait::Held> due;
@@ -207,8 +249,31 @@ TEST(AckWaitTimeTest, ManyMessagesGetLongerButNotWithoutEnd) {
   }
 }
 
+TEST(AckWaitTimeTest, TheShardsWorkCountsHalfWithinTheSameBound) {
+  int64_t busy_micros = 500'000;
+  AckWait wait(2, &busy_micros);
+  HoldRecords(&wait, 100, 0);
+  busy_micros += 10'000;
+  EXPECT_EQ(wait.next_at(), 14 + 5);
+  busy_micros += 100'000;
+  EXPECT_EQ(wait.next_at(), 32);
+}
+
+TEST(AckWaitTimeTest, AnExpiredRecordFollowsItsSessionsRecordsOfTheBatch) {
+  AckWait wait(2, &kNeverBusy);
+  const PublicationId batched{wait.Time(0, 0)};
+  wait.Hold({.delivery = {.cost = 1}, .publication = batched}, /*for_batch=*/true);
+  EXPECT_EQ(wait.next_at(), kNever);
+  HoldRecords(&wait, 1, 0);
+  std::vector<AckWait::Held> due;
+  wait.TakeExpired(3'000, &due);
+  ASSERT_EQ(due.size(), 2U);
+  EXPECT_EQ(due[0].publication, batched);
+  EXPECT_EQ(wait.size(), 0U);
+}
+
 TEST(AckWaitTimeTest, ALargeMessageLengthensTheWaitAndItShrinksSlowly) {
-  AckWait wait(2);
+  AckWait wait(2, &kNeverBusy);
   std::vector<AckWait::Held> due;
   const AckWait::Ticket large = HoldRecords(&wait, 1, 0, size_t{99} * 4'096);
   EXPECT_EQ(wait.next_at(), 14);
