@@ -335,9 +335,8 @@ void ClientIo::SettleLingering(Connection& connection, net::Transport* transport
 void ClientIo::UpdateInterest(Connection& connection, const net::Transport* transport) {
   const bool read = !connection.read_paused;
   const bool write = !connection.out.empty() || (transport != nullptr && transport->wants_write());
-  // The transport still buffers input from before reading was paused.
-  if (read && !connection.read_armed && transport != nullptr && transport->has_input() &&
-      !connection.read_again)
+  // No event announces what the transport has buffered during a pause, however short.
+  if (read && transport != nullptr && transport->has_input() && !connection.read_again)
     ReadLater(connection);
   if (read == connection.read_armed && write == connection.write_armed) return;
   connection.read_armed = read;

@@ -137,6 +137,17 @@ TEST(EdgeRouterTest, ADisconnectBehindALargePacketDoesNotWait) {
   EXPECT_FALSE(test.node().session(shard::IdOf(1, "d"))->connected());
 }
 
+TEST(RelayedPauseTest, InputThatArrivesDuringAShortPauseIsRead) {
+  RelayedDevice test(
+      {.nodes = 3, .limits = {.max_match_steps = 16}, .cluster_version = kEdgeRoutingVersion - 1});
+  std::string burst = "publish - nobody x";
+  for (int i = 0; i < 24; ++i) {
+    burst += " + publish - nobody x";
+    test.Play("hold mail\n d> " + burst + "\n d> ping\n release mail\n d< pingresp");
+  }
+  EXPECT_GT(test.node().stats(1).reads_paused.value(), 0U);
+}
+
 TEST(RelayedResetTest, EndsAClientThatHasNoCredit) {
   RelayedDevice test;
   test.Play(R"(
