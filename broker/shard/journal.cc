@@ -66,8 +66,9 @@ Journal::Deferral Journal::OnSent(const Connection& connection, const session::S
   if (ack_wait_.held_bytes() >= env_.limits.max_waiting_bytes / 2 || !cluster_.Serves(session.key))
     return Deferral::kNone;
   if (connection.promptness > 0) return Deferral::kForPuback;
-  return pace_.JoinsBatch(message.client_hash(), env_.now, batch_ms_) ? Deferral::kForBatch
-                                                                      : Deferral::kNone;
+  const size_t shards = cluster_.others().size() + 1;
+  return pace_.JoinsBatch(message.client_hash(), env_.now, shards) ? Deferral::kForBatch
+                                                                   : Deferral::kNone;
 }
 
 void Journal::DeferSent(Deferral why, session::Session& session,

@@ -152,8 +152,8 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   bool defers_sent_ = env_.limits.ack_wait_ms > 0 && store_.waits_for_disk();
   AckWait ack_wait_{env_.limits.ack_wait_ms, &env_.busy_micros};
   std::vector<AckWait::Held> due_;
-  PublisherPace pace_;
   const TimeMs batch_ms_ = std::min(6 * TimeMs{env_.limits.ack_wait_ms}, kLongestBatchMs);
+  PublisherPace pace_{batch_ms_};
   TimeMs batch_at_ = kNever;
 };
 

@@ -158,7 +158,7 @@ TEST_F(AckWaitTest, TheMessageIsWrittenWhenItsSubscriberLeaves) {
   )");
 }
 
-// A batch has just begun. It holds the message of the second device for a late subscriber.
+// A batch has just begun. It holds the message of the device `second` for a late subscriber.
 class SyncBatchTest : public AckWaitTest {
  protected:
   SyncBatchTest() {
@@ -169,17 +169,22 @@ class SyncBatchTest : public AckWaitTest {
       late< suback 1 0x01
       first> connect
       first< connack
+      early> connect
+      early< connack
       second> connect
       second< connack
     )");
     Play("wait " + std::to_string((21 * kBatchMs) - (now() % kBatchMs) - 10));
     Play(R"(
-      first> publish 1 u a q1
+      early> publish 1 u a q1
       late< publish u a q1 #1
+      early< puback 1
+      first> publish 1 u a q1
+      late< publish u a q1 #2
       first< puback 1
       wait 10
       second> publish 1 u b q1
-      late< publish u b q1 #2
+      late< publish u b q1 #3
     )");
   }
 
@@ -190,7 +195,7 @@ TEST_F(SyncBatchTest, DevicesThatSendRarelyShareASync) {
   Play(R"(
     wait 17
     p> publish 2 u c q1
-    late< publish u c q1 #3
+    late< publish u c q1 #4
     hold disk
     wait 1
     disk
@@ -202,7 +207,7 @@ TEST_F(SyncBatchTest, DevicesThatSendRarelyShareASync) {
 TEST_F(SyncBatchTest, ABusyPublisherDoesNotWait) {
   Play(R"(
     first> publish 2 u c q1
-    late< publish u c q1 #3
+    late< publish u c q1 #4
     first< puback 2
     second< puback 1
   )");
@@ -220,7 +225,20 @@ TEST_F(SyncBatchTest, AnotherSubscribersWaitEndsOnTime) {
 }
 
 TEST_F(SyncBatchTest, ALatePubackSparesTheWrite) {
-  Play("hold disk\n wait 10\n late> puback 2\n second< puback 1");
+  Play("hold disk\n wait 10\n late> puback 3\n second< puback 1");
+}
+
+// Each shard sees only every 24th of its messages.
+TEST(PublisherPaceTest, APublisherThatWaitsForEachBatchDoesNotLookRareOnManyShards) {
+  constexpr TimeMs kBatchMs = 18;
+  constexpr TimeMs kShards = 24;
+  PublisherPace pace(kBatchMs);
+  uint32_t device = 0;
+  for (TimeMs now = 10'000; now < 14'000; now += kShards * kBatchMs) {
+    for (int i = 0; i < 3; ++i)
+      EXPECT_EQ(pace.JoinsBatch(++device << 16, now, kShards), i == 2);
+    EXPECT_EQ(pace.JoinsBatch(0, now, kShards), now == 10'000);
+  }
 }
 
 constexpr int64_t kNeverBusy = 0;
