@@ -249,9 +249,11 @@ bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   const mqtt::Origin origin =
       publish::OriginFor(env_, init.topic, init.retain, permit.client_id, permit.user_name);
   const mqtt::MessagePtr message = mqtt::Message::Make(init, origin);
-  const Outcome outcome = publish_.qos == Qos::kAtMostOnce
-                              ? RouteQos0(relay, message, packet.size())
-                              : RouteQos1(relay, message, packet, timed);
+  const Outcome outcome =
+      publish_.qos == Qos::kAtMostOnce
+          ? dispatcher_.Publish(message, nullptr,
+                                {.client_owner = relay->owner.node(), .fence = &bypass.fence})
+          : RouteQos1(relay, message, packet, timed);
   if (!outcome.refused) CountRouted(&bypass, packet, outcome.matched);
   return !outcome.refused;
 }
@@ -261,17 +263,6 @@ std::function<void(bool refused)> EdgeRouter::AwaitAnswer(const Relay& relay, ui
   return [this, slot = relay.slot(), serial](bool refused) {
     answers_.push_back({slot, serial, refused});
   };
-}
-
-// Routed QoS 0 uses no credit. A flood goes to the owner, or the client would be read for ever.
-EdgeRouter::Outcome EdgeRouter::RouteQos0(Relay* relay, const mqtt::MessagePtr& message,
-                                          size_t bytes) {
-  Bypass& bypass = *relay->bypass;
-  if (std::exchange(bypass.turn, env_.now_micros) != env_.now_micros) bypass.turn_bytes = 0;
-  bypass.turn_bytes += bytes;
-  if (bypass.turn_bytes > kRelayStep) return {.refused = true};
-  return dispatcher_.Publish(message, nullptr,
-                             {.client_owner = relay->owner.node(), .fence = &bypass.fence});
 }
 
 EdgeRouter::Outcome EdgeRouter::RouteQos1(Relay* relay, const mqtt::MessagePtr& message,

@@ -83,7 +83,6 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   bool IsPermitted(const Bypass& bypass, std::string_view topic) const;
   bool Route(Relay* relay, std::string_view packet);
   std::function<void(bool refused)> AwaitAnswer(const Relay& relay, uint32_t serial);
-  Outcome RouteQos0(Relay* relay, const mqtt::MessagePtr& message, size_t bytes);
   Outcome RouteQos1(Relay* relay, const mqtt::MessagePtr& message, std::string_view packet,
                     bool timed);
   void CountRouted(Bypass* bypass, std::string_view packet, bool matched);

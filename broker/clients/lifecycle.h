@@ -87,10 +87,6 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
 
   // The client's DISCONNECT. expiry: the new Session Expiry Interval or nothing.
   void OnDisconnect(Connection& connection, const mqtt::Disconnect& packet);
-  // For a DISCONNECT that still waits at the client's edge.
-  void WithdrawWill(const Connection& connection) {
-    if (connection.session != kNoSession) wills_.Withdraw(&sessions_[connection.session]);
-  }
 
   // The network connection is gone.
   void OnTransportClosed(Connection& connection, EndReason why = EndReason::kClosed);
@@ -110,6 +106,12 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   }
   // The session that this shard has as the owner of the client id; null: there is none.
   session::Session* FindOwned(std::string_view client_id);
+  // The client has sent DISCONNECT, but its last packets still wait at its edge.
+  bool AwaitsDisconnect(std::string_view client_id) {
+    const session::Session* const session = FindOwned(client_id);
+    return session != nullptr && session->connected() &&
+           connections_[session->connection].disconnect_waits;
+  }
   // It does not hold its client id against other users, who end it by connecting.
   bool IsOfRemovedUser(const session::Session& session) const;
   // Null: the CONNECT has none, or one that is dropped.

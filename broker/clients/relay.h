@@ -143,8 +143,6 @@ struct Bypass {
   RelayBuffer partial;  // the beginning of a packet
   Blocked blocked;
   publish::Fence fence;
-  int64_t turn = 0;       // Env::now_micros of the last QoS 0 message
-  size_t turn_bytes = 0;  // of QoS 0, in that turn
   RelayTraffic unreported;
   RelayPermit permit;
   std::shared_ptr<const tenants::Tenant> tenant;  // null: the client has none

@@ -108,6 +108,7 @@ void Relays::OnEvent(uint64_t id, SocketEvents events) {
 
 void Relays::Read(Relay* relay) {
   if (buffer_.empty()) buffer_.resize(kReadBytes);
+  uint64_t taken = 0;
   while (relay->readable() > 0) {
     const size_t wanted = std::min<uint64_t>(kReadBytes, relay->readable());
     const net::IoResult got = SocketOf(*relay).Read(buffer_.data(), wanted);
@@ -115,6 +116,12 @@ void Relays::Read(Relay* relay) {
     if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
     router_.OnInput(relay, {buffer_.data(), got.bytes});
     if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
+    // Routed QoS 0 uses no credit, so a flood needs another bound. No event would announce buffered
+    // input.
+    taken += got.bytes;
+    if (taken <= kRelayWindow) continue;
+    if (relay->transport == nullptr || !relay->transport->has_input()) break;
+    router_.EndPermit(relay);
   }
   Watch(relay);
 }

@@ -101,12 +101,6 @@ void Wills::Publish(session::Session* session) {
   journal_.Record(*session, session::WillDone{}, nullptr);
 }
 
-void Wills::Withdraw(session::Session* session) {
-  if (std::exchange(session->will, nullptr) == nullptr) return;
-  persisted_.End(*session);
-  journal_.Record(*session, session::WillDone{}, nullptr);
-}
-
 void Wills::SendHeld(Due due) {
   due.late = env_.now - due.since >= kClaimPatienceMs;  // a transient client waits no longer
   if (due.key.number == 0 || env_.ports.logs == nullptr) return EndBehind(Send(due), due);

@@ -57,7 +57,6 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
 
   // The session's will is due, if it has one; it has none afterwards.
   void Publish(session::Session* session);
-  void Withdraw(session::Session* session);
 
   // A message of the broker that leaves once, when it is durable under this new key; those of a
   // partition in order.

@@ -84,18 +84,42 @@ TEST(EdgeFenceTest, TheWillFollowsQos0IfTheLinkToTheOwnerBreaks) {
       )"));
 }
 
-TEST(EdgeFenceTest, ADisconnectBehindTheFenceWithdrawsTheWillAtOnce) {
+TEST(EdgeFenceTest, ATransientTakeoverWaitsForWhatPrecedesTheDisconnect) {
   RelayedDevice test;
   test.Play(absl::StrCat(kUnderWay, R"(
-    d> publish - state off retain + disconnect
+    d> publish - t/a late retain + disconnect
     d drops
     mail 0 1
     n> connect at=1 id=@d1
     release mail
     s< publish t/a early
+    s< publish t/a late
+    n< connack
+    n drops
+    n> connect keep expiry=100 at=1 id=@d1
     n< connack
   )"));
   EXPECT_EQ(test.routed(), 1U);
+}
+
+TEST(EdgeFenceTest, NoWillFollowsADisconnectThatWaits) {
+  for (const char* const end : {"wait 4000", "part 0 1\n wait 4000",
+                                "n> connect at=2 id=@d1\n mail 2 1\n wait 1500\n n< connack"}) {
+    RelayedDevice({.nodes = 3, .fixed = true})
+        .Play(absl::StrCat(kUnderWay,
+                           "d> publish - state off retain + disconnect\n d drops\n mail 0 1\n", end,
+                           "\n release mail\n s< publish t/a early\n wait 4000"));
+  }
+}
+
+TEST(EdgeFenceTest, AProtocolErrorBeforeTheDisconnectKeepsTheWill) {
+  RelayedDevice().Play(absl::StrCat(kUnderWay, R"(
+    d> publish - t/# x + disconnect
+    d drops
+    release mail
+    s< publish t/a early
+    s< publish t/will gone
+  )"));
 }
 
 TEST(EdgeFenceTest, AFenceEndsWithItsLink) {
@@ -123,15 +147,19 @@ TEST(EdgeFenceTest, AClientThatKeepsChangingItsPathCausesFewFences) {
   EXPECT_LT(answers, 300);
 }
 
-TEST(EdgeFenceTest, AFloodIsBoundedByTheOwnersCredit) {
+TEST(EdgeFenceTest, AFloodIsRoutedInSeveralTurns) {
   RelayedDevice test;
   std::string flood;
-  while (flood.size() < 4 * kRelayWindow)
-    flood += testing_support::EncodePublish({.topic = "nobody", .payload = "x"});
-  test.Play("hold mail");
-  test.node().Feed(RelayedDevice::kDeviceLink, flood);
+  for (int i = 0; i < 4'000; ++i)
+    flood +=
+        testing_support::EncodePublish({.topic = "nobody", .payload = std::string(1'000, 'x')});
+  test.node().link(RelayedDevice::kDeviceLink).input = flood;
+  test.node().SetReading(RelayedDevice::kDeviceLink, true);  // raises the event
+  test.node().Step(0);
   EXPECT_GT(test.routed(), 0U);
-  EXPECT_GT(test.node().link(RelayedDevice::kDeviceLink).input.size(), 2 * kRelayWindow);
+  EXPECT_LT(test.routed(), 1'000U);
+  test.node().Settle();
+  EXPECT_EQ(test.routed(), 4'000U);
 }
 
 TEST(EdgeFenceTest, Qos0ForAQueueTakesTheOwnersPath) {
