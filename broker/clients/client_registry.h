@@ -100,8 +100,8 @@ class ClientRegistry final
   struct Part {
     Entries entries;
     std::set<NodeNumber> called;  // they have answered the roll call, on their present link
-    std::set<std::string>
-        replaced;  // the sessions of these client ids end when their permits are back
+    // The sessions of these client ids end when their permits are back.
+    std::set<std::string> replaced;
   };
   struct Published {
     session::PartitionId partition = 0;

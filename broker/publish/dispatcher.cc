@@ -131,14 +131,15 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
                                                   const Options& options) {
   Outcome outcome;
   Forwarder::Plan& plan = forwarder_.MakePlan(*message, options.node_only);
+  if (options.at_edge() && !MayRouteAtEdge(plan, *message)) return {.refused = true};
   if (gate != nullptr && !options.anyhow) {
     if (receipts_.Covers(*message) && options.dedup.id == 0 && cluster_.clustered()) [[unlikely]]
       return PublishOnce(message, gate, options);
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
-    if (options.at_edge() && (reason || !forwarder_.LeavesAtOnce(plan))) return {.refused = true};
     if (reason) return Refuse(*message, *reason, gate);
-  } else if (options.fence != nullptr && !AddToFence(plan, *message, options)) {
-    return {.refused = true};
+  } else if (options.fence != nullptr) {
+    for (const Forwarder::Part& part : plan.parts)
+      options.fence->Add(part.to);
   }
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
@@ -178,16 +179,11 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   return outcome;
 }
 
-// A message for a queue may come back and wait, which no fence would notice.
-[[gnu::noinline]] bool Dispatcher::AddToFence(const Forwarder::Plan& plan,
-                                              const mqtt::Message& message,
-                                              const Options& options) {
-  if (options.at_edge() && (plan.queues_qos0 || forwarder_.WhyNoPromise(plan, message) ||
-                            !forwarder_.LeavesAtOnce(plan)))
-    return false;
-  for (const Forwarder::Part& part : plan.parts)
-    options.fence->Add(part.to);
-  return true;
+// QoS 0 for a queue may come back and wait, which no fence would notice.
+[[gnu::noinline]] bool Dispatcher::MayRouteAtEdge(const Forwarder::Plan& plan,
+                                                  const mqtt::Message& message) {
+  return !(plan.queues_qos0 && message.qos() == Qos::kAtMostOnce) &&
+         !forwarder_.WhyNoPromise(plan, message) && forwarder_.LeavesAtOnce(plan);
 }
 
 void Dispatcher::SendFence(Fence* fence, std::function<void(bool refused)> done) {

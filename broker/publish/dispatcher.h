@@ -115,9 +115,7 @@ class Dispatcher
   // False: no member can have it.
   bool SendToGroup(const groups::PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
-  // Returns false if an edge has to leave the QoS 0 message to the owner.
-  bool AddToFence(const Forwarder::Plan& plan, const mqtt::Message& message,
-                  const Options& options);
+  bool MayRouteAtEdge(const Forwarder::Plan& plan, const mqtt::Message& message);
   // Returns true if QoS 0 can be followed to its queues like QoS 1, so that a partition that moves
   // loses none. Reports the loss if the message would have to wait and cannot.
   bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);

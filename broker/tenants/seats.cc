@@ -126,8 +126,7 @@ bool Seats::IsVoid(const mqtt::Message& message) const {
 TimeMs Seats::CountPublish(const session::Session& session, size_t packet_bytes,
                            size_t payload_bytes) {
   Seat& seat = (*this)[session.tenant];
-  seat.Count(kMessagesIn);
-  seat.Count(kBytesIn, payload_bytes);
+  seat.counters->CountPublish(payload_bytes);
   const auto take = [&](SharedRate& rate, uint64_t amount, Quota quota) -> TimeMs {
     const uint64_t per_second = seat.tenant->quota(quota);
     if (per_second == 0) return 0;

@@ -58,7 +58,12 @@ using Figures = std::array<uint64_t, kFigures.size()>;
 
 class Tenant {
  public:
-  struct alignas(64) Counters : std::array<Counter, kCounters> {};
+  struct alignas(64) Counters : std::array<Counter, kCounters> {
+    void CountPublish(size_t payload_bytes) {
+      (*this)[kMessagesIn].Add();
+      (*this)[kBytesIn].Add(payload_bytes);
+    }
+  };
 
   Tenant(std::string name, std::string prefix)
       : name_(std::move(name)), prefix_(std::move(prefix)) {}
