@@ -51,6 +51,8 @@ inline constexpr uint32_t kPeerLeaseVersion = 2;
 inline constexpr uint32_t kEdgeRoutingVersion = 3;
 // From this version on, an edge tells the owner of a session that its client's login is revoked.
 inline constexpr uint32_t kRevokedRelayVersion = 3;
+// RelayEnd::complete.
+inline constexpr uint32_t kCompleteRelayVersion = 3;
 // From this version on, a group's route says which members can take a job, a session stores the
 // groups that it has left, and queues can be declared.
 inline constexpr uint32_t kWorkQueuesVersion = 3;

@@ -107,7 +107,9 @@ void EdgeRouter::EndPermit(Relay* relay) {
 }
 
 void EdgeRouter::Abandon(Relay* relay) {
-  if (relay->bypass != nullptr) ForgetRouted(relay->bypass.get());
+  if (relay->bypass == nullptr) return;
+  recalled_ |= std::exchange(relay->bypass->behind_until, 0) != 0;
+  ForgetRouted(relay->bypass.get());
   EndPermit(relay);
 }
 
@@ -161,6 +163,7 @@ void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
   joined ? bypass.partial.Consume(bypass.partial.size() - bytes.size())
          : bypass.partial.Append(bytes);
   FinishDraining(relay);
+  NoteWaitingInput(relay);
   if (bypass.input_bytes() > 0 || bypass.unreported.messages_in > 0) ListForReport(relay);
 }
 
@@ -181,7 +184,7 @@ void EdgeRouter::OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_vi
 void EdgeRouter::OnDisconnect(Relay* relay, std::string_view packet) {
   Bypass& bypass = *relay->bypass;
   ForgetRouted(&bypass);
-  bypass.unreported.disconnects = bypass.fence.awaited && !bypass.kept.empty();
+  bypass.blocked.disconnects = bypass.fence.awaited && !bypass.kept.empty();
   Report(relay);
   if (bypass.kept.empty()) return SendToOwner(relay, packet);
   BlockPacket(&bypass, packet, /*holds_qos0=*/true);
@@ -291,9 +294,7 @@ void EdgeRouter::CountRouted(Bypass* bypass, std::string_view packet, bool match
   env_.stats.payload_in.Add(publish_.payload.size());
   if (!bypass->permit.topic.empty()) env_.stats.publish_allowed[1].Add();
   if (!matched) env_.stats.Drop(DropReason::kNoSubscriber);
-  if (bypass->tenant == nullptr) return;
-  (*bypass->tenant_counters)[tenants::kMessagesIn].Add();
-  (*bypass->tenant_counters)[tenants::kBytesIn].Add(publish_.payload.size());
+  if (bypass->tenant != nullptr) bypass->tenant_counters->CountPublish(publish_.payload.size());
 }
 
 // --- to the client ---
@@ -362,11 +363,20 @@ void EdgeRouter::ReturnPermits(const RelayTable& relays) {
   recalled_ = false;
   for (auto& [owner, permit] : recalls_) {
     const auto slot = static_cast<uint32_t>(permit.relay);
-    permit.returned =
-        !AwaitsAnswers(slot) || (relays[slot] != nullptr && relays[slot]->id != permit.relay);
+    const Relay* const relay = slot < relays.size() ? relays[slot].get() : nullptr;
+    const bool reused = relay != nullptr && relay->id != permit.relay;
+    permit.returned = reused || (!AwaitsAnswers(slot) && (relay == nullptr || !relay->behind()));
     if (permit.returned) mail_.Post(owner, permit);
   }
   std::erase_if(recalls_, [](const auto& each) { return each.second.returned; });
+}
+
+void EdgeRouter::NoteWaitingInput(Relay* relay) {
+  Bypass& bypass = *relay->bypass;
+  const bool waits = relay->readable() == 0 || bypass.blocked.disconnects;
+  if (!waits || !relay->has_routed() || !AwaitsAnswers(relay->slot()) || relay->ending()) return;
+  ListForReport(relay);
+  if (std::exchange(bypass.behind_until, env_.now + kCatchUpMs) == 0) Report(relay);
 }
 
 void EdgeRouter::ListForReport(Relay* relay) {
@@ -377,9 +387,26 @@ void EdgeRouter::ListForReport(Relay* relay) {
 
 void EdgeRouter::Report(Relay* relay) {
   Bypass& bypass = *relay->bypass;
-  if (bypass.unreported.messages_in == 0 && bypass.state != Bypass::State::kDraining) return;
+  if (bypass.unreported.messages_in == 0 && bypass.state != Bypass::State::kDraining &&
+      !relay->behind())
+    return;
   bypass.unreported.relay = relay->id;
+  bypass.unreported.disconnects = bypass.blocked.disconnects;
+  bypass.unreported.behind = env_.now < bypass.behind_until;
   mail_.Post(relay->owner, std::exchange(bypass.unreported, {}));
+}
+
+void EdgeRouter::OnReportDue(Relay* relay) {
+  Bypass& bypass = *relay->bypass;
+  bypass.listed = false;
+  // The owner applies limits.packet_timeout_ms.
+  if (!bypass.partial.empty() && !relay->has_routed()) EndPermit(relay);
+  // A client that is not read while its messages wait has not been silent.
+  NoteWaitingInput(relay);
+  Report(relay);
+  if (env_.now >= bypass.behind_until) bypass.behind_until = 0;
+  if (relay->behind() || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
+    ListForReport(relay);
 }
 
 void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
@@ -393,23 +420,16 @@ void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
     if (changed->empty() || changed->back() != relay->id) changed->push_back(relay->id);
   }
   answers_.clear();
-  ReturnPermits(relays);
-  if (env_.now < report_at_) return;
-  report_at_ = kNever;
-  for (const uint32_t slot : std::exchange(listed_, {})) {
-    Relay* const relay = relays[slot].get();
-    if (relay == nullptr || relay->bypass == nullptr) continue;
-    Bypass& bypass = *relay->bypass;
-    bypass.listed = false;
-    // The owner applies limits.packet_timeout_ms.
-    if (!bypass.partial.empty() && !relay->has_routed()) EndPermit(relay);
-    Report(relay);
-    // A client that is not read while its messages wait has not been silent.
-    const bool unread = relay->readable() == 0 && relay->has_routed() && bypass.output.at_end();
-    if (unread) StopRouting(relay);
-    if (unread || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
-      ListForReport(relay);
+  if (env_.now >= report_at_) {
+    report_at_ = kNever;
+    for (const uint32_t slot : std::exchange(listed_, {})) {
+      Relay* const relay = relays[slot].get();
+      if (relay == nullptr || relay->bypass == nullptr) continue;
+      OnReportDue(relay);
+      if (relay->client_side == Relay::ClientSide::kReset) changed->push_back(relay->id);
+    }
   }
+  ReturnPermits(relays);
 }
 
 }  // namespace skein::shard::clients

@@ -30,13 +30,16 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   static constexpr size_t kMostTopics = 8;
   // Well within the half second that the shortest keep alive leaves.
   static constexpr TimeMs kReportMs = 200;
+  // How long Relay::behind() outlasts the wait.
+  static constexpr TimeMs kCatchUpMs = 1'000;
 
   EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const PacketReader* reader,
              const RateLimiter* rates)
       : Uses(uses), dispatcher_(*dispatcher), reader_(*reader), rates_(*rates) {}
 
   void OnPermit(Relay* relay, const RelayPermit& permit);
-  // Returns the permit to its owner when the relay's routed publishes are answered.
+  // Returns the permit to its owner when the relay's routed publishes are answered, and the relay
+  // is not behind.
   void OnRecall(ShardAddress owner, const RelayPermit& recall) {
     recalls_.emplace_back(owner, recall);
     recalled_ = true;
@@ -92,8 +95,10 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void Acknowledge(Relay* relay);
   void InsertPuback(Relay* relay, const Bypass::Routed& routed);
   void ReturnPermits(const RelayTable& relays);
+  void NoteWaitingInput(Relay* relay);
   void ListForReport(Relay* relay);
   void Report(Relay* relay);
+  void OnReportDue(Relay* relay);
 
   publish::Dispatcher& dispatcher_;
   const PacketReader& reader_;
@@ -107,7 +112,7 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   std::vector<Answer> answers_;
   std::vector<uint32_t> unanswered_;  // by slot
   std::vector<std::pair<ShardAddress, RelayPermit>> recalls_;
-  bool recalled_ = false;         // since the last Run()
+  bool recalled_ = false;         // a permit may have become due since the last Run()
   std::vector<uint32_t> listed_;  // slots
   TimeMs report_at_ = kNever;
 };

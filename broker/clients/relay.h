@@ -119,6 +119,7 @@ struct Bypass {
   struct Blocked {
     size_t bytes = 0;
     bool holds_qos0 = false;      // QoS 0 must not overtake one of them
+    bool disconnects = false;     // one of them withdraws the will
     bool follows_routed = false;  // one of them has the topic and QoS of a routed publish
   };
 
@@ -137,6 +138,7 @@ struct Bypass {
   bool listed = false;  // for the next report
   uint32_t epoch = 0;   // of the EdgeRouter, when `topics` were permitted
   session::PartitionId partition = 0;
+  TimeMs behind_until = 0;  // see Relay::behind()
   mqtt::PacketEnds output;
   Ring<Routed> routed;
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
@@ -154,6 +156,7 @@ struct Bypass {
 struct Relay {
   enum class ClientSide : uint8_t {
     kConnected,
+    kReset,    // it takes no more output, but its input is read while behind() is true
     kLeaving,  // it has closed; the owner hears of that when has_routed() is false
     kLeft,     // the owner has yet to answer
   };
@@ -172,6 +175,9 @@ struct Relay {
   bool has_routed() const {
     return bypass != nullptr && (!bypass->routed.empty() || bypass->fence.awaited);
   }
+  // The edge has made input wait that may end with DISCONNECT. Neither a reset nor a takeover ends
+  // the connection before that input has had time to reach the owner.
+  bool behind() const { return bypass != nullptr && bypass->behind_until != 0; }
 
   uint64_t id = 0;  // generation and slot
   int fd = -1;
@@ -190,6 +196,7 @@ struct Relay {
   std::shared_ptr<const auth::WatchedLogin> watched;
   ClientSide client_side = ClientSide::kConnected;
   OwnerSide owner_side = OwnerSide::kServing;
+  bool input_complete = false;  // the client's stream has been read to its end
   bool read_armed = true;
   bool write_armed = false;
 };
@@ -261,7 +268,8 @@ class RelayTransport final : public net::Transport {
       wanted += parts[i].iov_len;
     const uint64_t unused = kRelayStep - std::min(kRelayStep, kRelayWindow - credit_);
     const uint64_t taken = std::min({wanted, credit_, unused + room_->spare});
-    if (taken == 0) return {net::IoStatus::kWouldBlock};
+    // No credit follows the client's end.
+    if (taken == 0) return {ended_ ? net::IoStatus::kClosed : net::IoStatus::kWouldBlock};
     if (wanted >= RelayRoom::kSmallWrite) {
       starved_ = room_->turn == 0;
       if (starved_) return {net::IoStatus::kWouldBlock};

@@ -117,7 +117,8 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
     if (follows) return;
     lifecycle_.SendAway(*connection, mqtt::ReasonCode::kServerShuttingDown,
                         "the client's node stops");
-  } else if (follows || connection->state == Connection::State::kSentAway) {
+  } else if (follows || connection->state == Connection::State::kSentAway ||
+             (end.complete && connection->session != kNoSession)) {
     TransportOf(*connection).EndInput();
     if (!connection->read_paused) clients_.Read(*connection);
   } else {
@@ -130,6 +131,7 @@ void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
   Connection* const connection = Find(from, traffic.relay);
   if (connection == nullptr) return;
   connection->disconnect_waits |= traffic.disconnects;
+  connection->edge_behind = traffic.behind;
   connection->last_activity = env_.now;
   connection->traffic.messages_in += traffic.messages_in;
   connection->traffic.bytes_in += traffic.bytes_in;

@@ -102,7 +102,7 @@ void Relays::OnEvent(uint64_t id, SocketEvents events) {
   if (relay == nullptr || relay->left()) return;
   if (events.writable && !Write(relay)) return;
   // A hang-up is reported in every turn, even while the client is not read.
-  if (events.hung_up && relay->readable() == 0) return OnClientEnd(relay);
+  if (events.hung_up && relay->readable() == 0) return OnReset(relay);
   if (events.readable || events.hung_up) Read(relay);
 }
 
@@ -113,8 +113,10 @@ void Relays::Read(Relay* relay) {
     const size_t wanted = std::min<uint64_t>(kReadBytes, relay->readable());
     const net::IoResult got = SocketOf(*relay).Read(buffer_.data(), wanted);
     if (got.status == net::IoStatus::kWouldBlock) break;
-    if (got.status != net::IoStatus::kOk) return OnClientEnd(relay);
+    relay->input_complete = got.status != net::IoStatus::kOk;
+    if (relay->input_complete) return OnClientEnd(relay);
     router_.OnInput(relay, {buffer_.data(), got.bytes});
+    if (relay->left()) continue;  // no event would announce the rest
     if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
     // Routed QoS 0 uses no credit, so a flood needs another bound. No event would announce buffered
     // input.
@@ -123,32 +125,39 @@ void Relays::Read(Relay* relay) {
     if (relay->transport == nullptr || !relay->transport->has_input()) break;
     router_.EndPermit(relay);
   }
-  Watch(relay);
+  if (!relay->left()) return Watch(relay);
+  if (!relay->behind()) OnClientEnd(relay);
 }
 
-// The owner may be returning the client. The client's last packets, such as DISCONNECT, then need
-// the connection to reach the session.
+// The client's will must not overtake the messages that this node has routed. The relay stays until
+// the owner answers if the owner may still be reading the client's input, or be returning it.
 void Relays::OnClientEnd(Relay* relay) {
-  if (DelaysEnd(relay)) return;
-  if (!env_.options.keep_connections || relay->ending() || !cluster_.IsUp(relay->owner))
-    return Close(relay, true);
-  mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
+  Leave(relay, Relay::ClientSide::kLeaving);
+  if (relay->has_routed()) return;
+  relay->client_side = Relay::ClientSide::kLeft;
+  const bool complete = relay->input_complete && env_.ClusterVersion() >= kCompleteRelayVersion;
+  const bool needed = complete || env_.options.keep_connections;
+  if (!needed || relay->ending() || !cluster_.IsUp(relay->owner)) return Close(relay, true);
+  mail_.Post(relay->owner,
+             RelayEnd{.relay = relay->id, .to_owner = true, .gone = true, .complete = complete});
 }
 
-// The client's will must not overtake the messages that this node has routed.
-bool Relays::DelaysEnd(Relay* relay) {
+void Relays::OnReset(Relay* relay) {
+  Leave(relay, Relay::ClientSide::kReset);
+  Read(relay);
+}
+
+void Relays::Leave(Relay* relay, Relay::ClientSide side) {
   if (!relay->left()) sockets_.Unwatch(relay->fd);
-  relay->client_side = Relay::ClientSide::kLeaving;
+  relay->client_side = side;
   router_.EndPermit(relay);
-  if (!relay->has_routed()) relay->client_side = Relay::ClientSide::kLeft;
-  return relay->has_routed();
 }
 
 bool Relays::Write(Relay* relay) {
   net::Transport* const transport = relay->transport.get();
   if (transport != nullptr && transport->wants_write() &&
       transport->Flush().status == net::IoStatus::kError) {
-    if (!DelaysEnd(relay)) Close(relay, true);
+    OnReset(relay);
     return false;
   }
   while (!relay->out.empty()) {
@@ -156,7 +165,7 @@ bool Relays::Write(Relay* relay) {
     const net::IoResult wrote = SocketOf(*relay).Write(&part, 1);
     if (wrote.status == net::IoStatus::kWouldBlock) break;
     if (wrote.status != net::IoStatus::kOk) {
-      if (!DelaysEnd(relay)) Close(relay, true);
+      OnReset(relay);
       return false;
     }
     relay->out.Consume(wrote.bytes);
@@ -236,6 +245,7 @@ void Relays::Serve(Relay* relay) {
     mail_.Post(relay->owner, RelayData{relay->id, true, {}});
   }
   if (relay->client_side == Relay::ClientSide::kLeaving) return OnClientEnd(relay);
+  if (relay->client_side == Relay::ClientSide::kReset) return Read(relay);
   if (relay->left()) return;
   const bool paused = !relay->read_armed;
   if (Write(relay) && paused) Read(relay);
@@ -280,7 +290,7 @@ void Relays::OnData(ShardAddress from, const RelayData& data) {
 
 void Relays::OnCredit(ShardAddress from, const RelayCredit& credit) {
   Relay* const relay = Find(from, credit.relay);
-  if (relay == nullptr || relay->left()) return;
+  if (relay == nullptr || relay->client_side > Relay::ClientSide::kReset) return;
   if (credit.bytes > relay->window - relay->credit)
     return env_.ports.refuse_peer(from, "credit beyond the window");
   relay->credit += credit.bytes;
@@ -292,8 +302,7 @@ void Relays::OnEnd(ShardAddress from, const RelayEnd& end) {
   if (relay == nullptr) return;
   if (!relay->ending()) relay->owner_side = Relay::OwnerSide::kFinished;
   router_.Abandon(relay);
-  if (relay->client_side == Relay::ClientSide::kLeaving && !relay->has_routed())
-    return Close(relay, !end.gone);
+  if (relay->left() && !relay->has_routed()) return Close(relay, !end.gone);
   if (!relay->left() && !Write(relay)) return;
   // Output that the client has not read by now is discarded.
   if (end.gone) Close(relay, false);

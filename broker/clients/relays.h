@@ -75,8 +75,9 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   }
   void Read(Relay* relay);
   void OnClientEnd(Relay* relay);
-  // Notes that the client has left. Returns true if the owner must not hear of that yet.
-  bool DelaysEnd(Relay* relay);
+  // The connection has failed, perhaps with unread input.
+  void OnReset(Relay* relay);
+  void Leave(Relay* relay, Relay::ClientSide side);
   // Returns false if the write failed. The relay may then be gone.
   bool Write(Relay* relay);
   void Watch(Relay* relay);

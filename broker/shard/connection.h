@@ -141,6 +141,7 @@ struct Connection {
   bool permit_due : 1 = false;    // its edge could have routed its last PUBLISH, see EdgePermits
   bool permits_void : 1 = false;  // its rights have changed, and its edge has not been told
   bool disconnect_waits : 1 = false;  // at its edge, see RelayTraffic::disconnects
+  bool edge_behind : 1 = false;       // see RelayTraffic::behind
   bool may_linger : 1 = true;         // false: it is closed as soon as its refusal is written
   bool mounts_response : 1 = false;   // see ListenerInfo::mounts_response_topic
   bool resumes = false;               // the client has had its CONNACK, see Resumption

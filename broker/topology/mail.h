@@ -345,7 +345,8 @@ struct RelayEnd {
   // The connection has ended. Else, from the owner: nothing more will be sent; from the edge: it
   // stops, and the client has to be told.
   bool gone = false;
-  bool revoked = false;  // from the edge, in place of a stop: the client's login no longer holds
+  bool revoked = false;   // from the edge, in place of a stop: the client's login no longer holds
+  bool complete = false;  // with `gone`: the edge has relayed all input, which is handled first
 };
 
 // From the owner: the edge may route the client's publishes itself, if it has relayed no more
@@ -372,6 +373,7 @@ struct RelayTraffic {
   uint64_t bytes_out = 0;
   std::string last_topic = {};  // empty: that of the last permit
   bool disconnects = false;     // a DISCONNECT that withdraws the will waits behind a fence
+  bool behind = false;          // input that may end with DISCONNECT has had to wait at the edge
 };
 
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.

@@ -161,7 +161,8 @@ struct RecordEncoder {
   void operator()(const shard::RelayEnd& end) const {
     Writer writer(out, Kind::kRelayEnd, to);
     writer.Put(static_cast<uint8_t>((end.to_owner ? kToOwner : 0) | (end.gone ? kGone : 0) |
-                                    (end.revoked ? kRevoked : 0)));
+                                    (end.revoked ? kRevoked : 0) |
+                                    (end.complete ? kInputComplete : 0)));
     writer.Put(end.relay);
   }
   void operator()(const shard::CopiedFrame& copied) const {
@@ -356,7 +357,8 @@ bool DecodeRelay(Kind kind, Reader* reader, Mail* mail) {
   if (kind == Kind::kRelayCredit) {
     *mail = shard::RelayCredit{relay, to_owner, reader->Take<uint64_t>()};
   } else if (kind == Kind::kRelayEnd) {
-    *mail = shard::RelayEnd{relay, to_owner, (flags & kGone) != 0, (flags & kRevoked) != 0};
+    *mail = shard::RelayEnd{relay, to_owner, (flags & kGone) != 0, (flags & kRevoked) != 0,
+                            (flags & kInputComplete) != 0};
   } else if (reader->ok()) {
     *mail = shard::RelayData{relay, to_owner, std::string(reader->rest())};
   }

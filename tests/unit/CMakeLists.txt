@@ -10,6 +10,7 @@ if(SKEIN_PURE_TESTS)
       clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/edge_test.cc clients/listeners_test.cc
       clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc clients/rate_test.cc clients/recheck_test.cc
       clients/edge_fence_test.cc clients/edge_permits_test.cc clients/edge_router_test.cc
+      clients/last_input_test.cc
       clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
       groups/share_picker_test.cc groups/shared_backlog_test.cc groups/shared_groups_test.cc groups/work_queue_test.cc
       inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc

@@ -170,6 +170,29 @@ TEST(EdgeFenceTest, Qos0ForAQueueTakesTheOwnersPath) {
   EXPECT_EQ(test.routed(), 1U);
 }
 
+TEST(EdgeFenceTest, Qos0PassesAFullQueueThatRefusesQos1) {
+  NodeOptions options{.nodes = 3};
+  options.queue_rules = {{"", "", 20, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kRefuse}};
+  RelayedDevice test(options);
+  test.Play("s> puback 1\n s drops");
+  for (int i = 0; i < 20; ++i)
+    test.Play("d> publish 2 t/a x q1\n d< puback 2\n wait 100");
+  test.Play("w> connect at=2\n w< connack\n w> subscribe 1 #\n w< suback 1 0x00");
+  const uint64_t routed = test.routed();
+  for (int i = 0; i < 3; ++i) {
+    test.Play(R"(
+      d> publish - other x
+      w< publish other x
+      d> publish - other y + publish - t/a z + publish 2 t/a refused q1
+      w< publish other y
+      w< publish t/a z
+      d< puback 2 0x97
+      wait 200
+    )");
+  }
+  EXPECT_GE(test.routed(), routed + 3);
+}
+
 // The device sends numbered messages of all kinds, while links and disks work in random order.
 void PublishAtRandom(Node* node, int count, std::mt19937* random) {
   const auto draw = [random](uint32_t range) { return static_cast<ShardId>((*random)() % range); };

@@ -42,8 +42,15 @@ TEST(RelayLettersTest, Traffic) {
 }
 
 TEST(RelayLettersTest, TrafficBeforeADisconnect) {
-  ExpectLetterBytes(shard::RelayTraffic{.relay = 9, .disconnects = true},
-                    "\xD2\x02\x04\x08\x09\x30\x01");
+  ExpectLetterBytes(shard::RelayTraffic{.relay = 9, .disconnects = true, .behind = true},
+                    "\xD2\x02\x06\x08\x09\x30\x01\x38\x01");
+}
+
+TEST(RelayLettersTest, EndOfCompleteInput) {
+  shard::Mail mail = shard::RelayEnd{.relay = 9, .to_owner = true, .gone = true, .complete = true};
+  std::string bytes;
+  EncodeRecord(&mail, /*to=*/1, /*now=*/0, nullptr, &bytes);
+  EXPECT_EQ(bytes, std::string("\x0B\0\0\0\x05\x01\x0B\x09\0\0\0\0\0\0\0", 15));
 }
 
 TEST(RelayLettersTest, EndOfRevokedLogin) {

@@ -1,0 +1,114 @@
+// A relayed client's connection ends while the broker has not handled all that the client has sent.
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "broker/clients/relay.h"
+#include "tests/unit/clients/relayed_device.h"
+
+namespace skein::shard::clients {
+namespace {
+
+using Counts = std::map<std::string, int>;  // of messages, by topic
+
+constexpr int kDevice = RelayedDevice::kDeviceLink;
+
+std::string Disconnect() {
+  return {"\xE0\0", 2};
+}
+
+std::string Burst(int messages, size_t bytes) {
+  std::string burst;
+  for (int i = 0; i < messages; ++i)
+    burst += testing_support::EncodePublish({.topic = "t/b", .payload = std::string(bytes, 'x')});
+  return burst;
+}
+
+Counts ReceivedWithin(Node& node, TimeMs time) {
+  node.mail_runs = node.disk_runs = true;
+  node.Settle();
+  for (; time > 0; time -= 100)
+    node.Advance(100);
+  Counts counts;
+  std::string_view output = node.link(RelayedDevice::kSubscriberLink).output;
+  while (const auto got = testing_support::TakeServerPacket(&output, mqtt::ProtocolVersion::k5))
+    ++counts[got->topic];
+  return counts;
+}
+
+// The subscriber's node does not answer a fence, so the edge reads only one window of `input`.
+void SendBehindAFence(RelayedDevice* test, std::string_view input) {
+  test->Play("hold mail\n d> publish - t/a early\n d> publish - state off retain");
+  test->node().Feed(kDevice, input);
+  test->Play("mail 0 1");
+}
+
+TEST(LastInputTest, AnOwnerThatPausesReadsToTheEnd) {
+  for (const bool orderly : {true, false}) {
+    RelayedDevice test({.nodes = 3, .publish_rate = 10});
+    test.node().Feed(kDevice, Burst(30, 1) + (orderly ? Disconnect() : ""));
+    test.node().Close(kDevice);
+    Counts got = ReceivedWithin(test.node(), 2'500);
+    EXPECT_EQ(got["t/b"], 30);
+    EXPECT_EQ(got["t/will"], orderly ? 0 : 1);
+    EXPECT_FALSE(test.node().link(kDevice).open);
+  }
+}
+
+TEST(LastInputTest, OutputThatNobodyTakesEndsTheConnection) {
+  RelayedDevice test({.nodes = 3, .publish_rate = 1});
+  test.Play("d> subscribe 2 down\n d< suback 2 0x00");
+  for (int i = 0; i < 30; ++i)
+    test.Play("d> publish - nobody x");
+  test.node().Close(kDevice);
+  test.node().Feed(
+      RelayedDevice::kSubscriberLink,
+      testing_support::EncodePublish({.topic = "down", .payload = std::string(kRelayWindow, 'x')}));
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/will", 1}}));
+}
+
+TEST(LastInputTest, AResetLosesNothingThatWaitsAtTheEdge) {
+  RelayedDevice test;
+  test.Play("hold mail\n d> ping");  // its answer can no longer be written
+  SendBehindAFence(&test, Burst(900, 1'000) + Disconnect());
+  test.Play("d drops\n mail 1 0");
+  for (int i = 0; i < 20; ++i)
+    test.Play("wait 200\n mail 0 1");
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/a", 1}, {"t/b", 900}}));
+  EXPECT_FALSE(test.node().link(kDevice).open);
+}
+
+TEST(LastInputTest, AFailedWriteLosesNothingThatWaitsForRoutedQos1) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play("d> publish 3 state off q1 retain\n d> publish - state off retain");
+  test.node().Feed(kDevice, Burst(900, 1'000) + Disconnect());
+  test.node().link(kDevice).reset = test.node().link(kDevice).input_ended = true;  // no event yet
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 900}}));
+}
+
+TEST(LastInputTest, ATakeoverWaitsForWhatWaitsAtTheEdge) {
+  for (const char* const kind : {"keep expiry=100", "expiry=0"}) {
+    // More than a window, and more than the owner handles in a turn.
+    for (const auto& [messages, bytes] : {std::pair(900, 1'000), std::pair(20'000, 1)}) {
+      RelayedDevice test;
+      SendBehindAFence(&test, Burst(messages, bytes) + Disconnect());
+      test.Play(absl::StrCat("n> connect at=1 id=@d1 ", kind));
+      test.node().Close(kDevice);
+      EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/a", 1}, {"t/b", messages}})) << kind;
+      EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
+    }
+  }
+}
+
+TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatStays) {
+  RelayedDevice test;
+  SendBehindAFence(&test, Burst(900, 1'000));
+  test.Play("n> connect at=1 id=@d1 keep expiry=100");
+  EXPECT_EQ(ReceivedWithin(test.node(), 1'500), (Counts{{"t/a", 1}, {"t/b", 900}, {"t/will", 1}}));
+}
+
+}  // namespace
+}  // namespace skein::shard::clients
