@@ -104,11 +104,12 @@ void EdgeRouter::EndPermit(Relay* relay) {
   StopRouting(relay);
   Acknowledge(relay);
   FinishDraining(relay);
+  NoteWaitingInput(relay);
 }
 
 void EdgeRouter::Abandon(Relay* relay) {
   if (relay->bypass == nullptr) return;
-  recalled_ |= std::exchange(relay->bypass->behind_until, 0) != 0;
+  recalled_ |= std::exchange(relay->bypass->waited_at, kNever) != kNever;
   ForgetRouted(relay->bypass.get());
   EndPermit(relay);
 }
@@ -374,9 +375,11 @@ void EdgeRouter::ReturnPermits(const RelayTable& relays) {
 void EdgeRouter::NoteWaitingInput(Relay* relay) {
   Bypass& bypass = *relay->bypass;
   const bool waits = relay->readable() == 0 || bypass.blocked.disconnects;
-  if (!waits || !relay->has_routed() || !AwaitsAnswers(relay->slot()) || relay->ending()) return;
+  if (!waits || bypass.state != Bypass::State::kDraining || !AwaitsAnswers(relay->slot()) ||
+      relay->ending())
+    return;
   ListForReport(relay);
-  if (std::exchange(bypass.behind_until, env_.now + kCatchUpMs) == 0) Report(relay);
+  if (std::exchange(bypass.waited_at, env_.now) == kNever) SendReport(relay);
 }
 
 void EdgeRouter::ListForReport(Relay* relay) {
@@ -386,14 +389,22 @@ void EdgeRouter::ListForReport(Relay* relay) {
 }
 
 void EdgeRouter::Report(Relay* relay) {
+  const Bypass& bypass = *relay->bypass;
+  if (bypass.unreported.messages_in > 0 || bypass.state == Bypass::State::kDraining)
+    SendReport(relay);
+}
+
+void EdgeRouter::SendReport(Relay* relay) {
   Bypass& bypass = *relay->bypass;
-  if (bypass.unreported.messages_in == 0 && bypass.state != Bypass::State::kDraining &&
-      !relay->behind())
-    return;
   bypass.unreported.relay = relay->id;
   bypass.unreported.disconnects = bypass.blocked.disconnects;
-  bypass.unreported.behind = env_.now < bypass.behind_until;
+  bypass.unreported.behind = relay->behind();
   mail_.Post(relay->owner, std::exchange(bypass.unreported, {}));
+}
+
+// A relay that reads and has credit left has emptied its socket.
+bool EdgeRouter::HasCaughtUp(const Relay& relay) const {
+  return env_.now - relay.bypass->waited_at >= (relay.reads() ? kReportMs : kCatchUpMs);
 }
 
 void EdgeRouter::OnReportDue(Relay* relay) {
@@ -402,9 +413,11 @@ void EdgeRouter::OnReportDue(Relay* relay) {
   // The owner applies limits.packet_timeout_ms.
   if (!bypass.partial.empty() && !relay->has_routed()) EndPermit(relay);
   // A client that is not read while its messages wait has not been silent.
+  if (relay->readable() == 0 && relay->has_routed()) StopRouting(relay);
   NoteWaitingInput(relay);
-  Report(relay);
-  if (env_.now >= bypass.behind_until) bypass.behind_until = 0;
+  const bool caught_up = relay->behind() && HasCaughtUp(*relay);
+  if (caught_up) bypass.waited_at = kNever;
+  caught_up ? SendReport(relay) : Report(relay);
   if (relay->behind() || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
     ListForReport(relay);
 }

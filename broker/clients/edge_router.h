@@ -30,8 +30,8 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   static constexpr size_t kMostTopics = 8;
   // Well within the half second that the shortest keep alive leaves.
   static constexpr TimeMs kReportMs = 200;
-  // How long Relay::behind() outlasts the wait.
-  static constexpr TimeMs kCatchUpMs = 1'000;
+  // How long Relay::behind() outlasts the wait at most.
+  static constexpr TimeMs kCatchUpMs = 2'000;
 
   EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const PacketReader* reader,
              const RateLimiter* rates)
@@ -98,6 +98,8 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void NoteWaitingInput(Relay* relay);
   void ListForReport(Relay* relay);
   void Report(Relay* relay);
+  void SendReport(Relay* relay);
+  bool HasCaughtUp(const Relay& relay) const;
   void OnReportDue(Relay* relay);
 
   publish::Dispatcher& dispatcher_;

@@ -138,7 +138,7 @@ struct Bypass {
   bool listed = false;  // for the next report
   uint32_t epoch = 0;   // of the EdgeRouter, when `topics` were permitted
   session::PartitionId partition = 0;
-  TimeMs behind_until = 0;  // see Relay::behind()
+  TimeMs waited_at = kNever;  // when input last waited, see Relay::behind()
   mqtt::PacketEnds output;
   Ring<Routed> routed;
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
@@ -160,6 +160,11 @@ struct Relay {
     kLeaving,  // it has closed; the owner hears of that when has_routed() is false
     kLeft,     // the owner has yet to answer
   };
+  enum class Input : uint8_t {
+    kOpen,
+    kEnded,     // read to its end; the owner hears of that when has_routed() is false
+    kComplete,  // the owner knows
+  };
   enum class OwnerSide : uint8_t {
     kServing,
     kReturning,  // it is asked to return the client again when has_routed() is false
@@ -172,12 +177,13 @@ struct Relay {
   uint32_t slot() const { return static_cast<uint32_t>(id); }
   // Bytes that may be read from the client. What the edge keeps may still have to go to the owner.
   uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->input_bytes()); }
+  bool reads() const { return input == Input::kOpen && readable() > 0; }
   bool has_routed() const {
     return bypass != nullptr && (!bypass->routed.empty() || bypass->fence.awaited);
   }
   // The edge has made input wait that may end with DISCONNECT. Neither a reset nor a takeover ends
   // the connection before that input has had time to reach the owner.
-  bool behind() const { return bypass != nullptr && bypass->behind_until != 0; }
+  bool behind() const { return bypass != nullptr && bypass->waited_at != kNever; }
 
   uint64_t id = 0;  // generation and slot
   int fd = -1;
@@ -191,12 +197,13 @@ struct Relay {
   uint64_t credit = 0;             // bytes that may still go to the owner
   uint64_t earned = 0;             // bytes written to the client and not yet credited
   uint64_t sent = 0;               // bytes that have gone to the owner
+  uint64_t connect_bytes = 0;      // the first of them
   uint64_t inserted = 0;  // bytes of `out` that the edge has added, and that earn no credit
   std::unique_ptr<Bypass> bypass;
   std::shared_ptr<const auth::WatchedLogin> watched;
   ClientSide client_side = ClientSide::kConnected;
   OwnerSide owner_side = OwnerSide::kServing;
-  bool input_complete = false;  // the client's stream has been read to its end
+  Input input = Input::kOpen;
   bool read_armed = true;
   bool write_armed = false;
 };
@@ -268,8 +275,7 @@ class RelayTransport final : public net::Transport {
       wanted += parts[i].iov_len;
     const uint64_t unused = kRelayStep - std::min(kRelayStep, kRelayWindow - credit_);
     const uint64_t taken = std::min({wanted, credit_, unused + room_->spare});
-    // No credit follows the client's end.
-    if (taken == 0) return {ended_ ? net::IoStatus::kClosed : net::IoStatus::kWouldBlock};
+    if (taken == 0) return {net::IoStatus::kWouldBlock};
     if (wanted >= RelayRoom::kSmallWrite) {
       starved_ = room_->turn == 0;
       if (starved_) return {net::IoStatus::kWouldBlock};

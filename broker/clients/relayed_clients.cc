@@ -117,8 +117,7 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
     if (follows) return;
     lifecycle_.SendAway(*connection, mqtt::ReasonCode::kServerShuttingDown,
                         "the client's node stops");
-  } else if (follows || connection->state == Connection::State::kSentAway ||
-             (end.complete && connection->session != kNoSession)) {
+  } else if (follows || connection->state == Connection::State::kSentAway || end.complete) {
     TransportOf(*connection).EndInput();
     if (!connection->read_paused) clients_.Read(*connection);
   } else {

@@ -61,6 +61,7 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   }
   const uint64_t opening = open.unread.size();
   relay.sent = opening;
+  relay.connect_bytes = mqtt::PacketEnds().Skip(open.unread);
   relay.window = std::max(kRelayWindow, opening);
   relay.credit = std::max(kRelayLoginWindow, opening) - opening;
   listeners_.EndHandshake(relay.listener);  // the owner counts the handshake from here on
@@ -102,19 +103,23 @@ void Relays::OnEvent(uint64_t id, SocketEvents events) {
   if (relay == nullptr || relay->left()) return;
   if (events.writable && !Write(relay)) return;
   // A hang-up is reported in every turn, even while the client is not read.
-  if (events.hung_up && relay->readable() == 0) return OnReset(relay);
+  if (events.hung_up && !relay->reads()) return OnReset(relay);
   if (events.readable || events.hung_up) Read(relay);
 }
 
 void Relays::Read(Relay* relay) {
   if (buffer_.empty()) buffer_.resize(kReadBytes);
   uint64_t taken = 0;
-  while (relay->readable() > 0) {
+  while (relay->reads()) {
     const size_t wanted = std::min<uint64_t>(kReadBytes, relay->readable());
     const net::IoResult got = SocketOf(*relay).Read(buffer_.data(), wanted);
     if (got.status == net::IoStatus::kWouldBlock) break;
-    relay->input_complete = got.status != net::IoStatus::kOk;
-    if (relay->input_complete) return OnClientEnd(relay);
+    if (got.status != net::IoStatus::kOk) {
+      relay->input = Relay::Input::kEnded;
+      if (got.status == net::IoStatus::kError) Leave(relay, Relay::ClientSide::kReset);
+      router_.EndPermit(relay);
+      break;
+    }
     router_.OnInput(relay, {buffer_.data(), got.bytes});
     if (relay->left()) continue;  // no event would announce the rest
     if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
@@ -125,21 +130,34 @@ void Relays::Read(Relay* relay) {
     if (relay->transport == nullptr || !relay->transport->has_input()) break;
     router_.EndPermit(relay);
   }
-  if (!relay->left()) return Watch(relay);
-  if (!relay->behind()) OnClientEnd(relay);
+  AfterRead(relay);
 }
 
-// The client's will must not overtake the messages that this node has routed. The relay stays until
-// the owner answers if the owner may still be reading the client's input, or be returning it.
+// As for a client of the owner's own node, output is written while the owner handles the last
+// input. If the client has gone, that output causes a reset.
+void Relays::AfterRead(Relay* relay) {
+  if (relay->left() && !relay->behind()) return OnClientEnd(relay);
+  if (relay->input == Relay::Input::kEnded && !relay->has_routed()) {
+    if (relay->sent == relay->connect_bytes || relay->ending() ||
+        env_.ClusterVersion() < kCompleteRelayVersion)
+      return OnClientEnd(relay);
+    relay->input = Relay::Input::kComplete;
+    mail_.Post(relay->owner,
+               RelayEnd{.relay = relay->id, .to_owner = true, .gone = true, .complete = true});
+  }
+  if (!relay->left()) Watch(relay);
+}
+
+// The client's will must not overtake the messages that this node has routed.
 void Relays::OnClientEnd(Relay* relay) {
   Leave(relay, Relay::ClientSide::kLeaving);
   if (relay->has_routed()) return;
   relay->client_side = Relay::ClientSide::kLeft;
-  const bool complete = relay->input_complete && env_.ClusterVersion() >= kCompleteRelayVersion;
-  const bool needed = complete || env_.options.keep_connections;
-  if (!needed || relay->ending() || !cluster_.IsUp(relay->owner)) return Close(relay, true);
-  mail_.Post(relay->owner,
-             RelayEnd{.relay = relay->id, .to_owner = true, .gone = true, .complete = complete});
+  // The owner may be returning the client. The client's last packets, such as DISCONNECT, then need
+  // the connection to reach the session.
+  if (!env_.options.keep_connections || relay->ending() || !cluster_.IsUp(relay->owner))
+    return Close(relay, true);
+  mail_.To(relay->owner).emplace_back(RelayEnd{relay->id, true, true});
 }
 
 void Relays::OnReset(Relay* relay) {
@@ -187,7 +205,7 @@ bool Relays::Write(Relay* relay) {
 }
 
 void Relays::Watch(Relay* relay) {
-  const bool read = relay->readable() > 0;
+  const bool read = relay->reads();
   const bool write =
       !relay->out.empty() || (relay->transport != nullptr && relay->transport->wants_write());
   if (read == relay->read_armed && write == relay->write_armed) return;

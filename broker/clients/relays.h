@@ -74,6 +74,8 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
     return {sockets_, relay.fd, relay.transport.get()};
   }
   void Read(Relay* relay);
+  // Passes the end of the input or of the connection on, if it is due. The relay may then be gone.
+  void AfterRead(Relay* relay);
   void OnClientEnd(Relay* relay);
   // The connection has failed, perhaps with unread input.
   void OnReset(Relay* relay);

@@ -346,7 +346,7 @@ struct RelayEnd {
   // stops, and the client has to be told.
   bool gone = false;
   bool revoked = false;   // from the edge, in place of a stop: the client's login no longer holds
-  bool complete = false;  // with `gone`: the edge has relayed all input, which is handled first
+  bool complete = false;  // with `gone`: only the input has ended, and the edge has relayed it all
 };
 
 // From the owner: the edge may route the client's publishes itself, if it has relayed no more

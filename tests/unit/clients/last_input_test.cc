@@ -57,16 +57,60 @@ TEST(LastInputTest, AnOwnerThatPausesReadsToTheEnd) {
   }
 }
 
-TEST(LastInputTest, OutputThatNobodyTakesEndsTheConnection) {
-  RelayedDevice test({.nodes = 3, .publish_rate = 1});
+TEST(LastInputTest, AResetEndsAThrottledClientAtOnce) {
+  for (const bool closed_before : {false, true}) {
+    RelayedDevice test({.nodes = 3, .publish_rate = 1});
+    for (int i = 0; i < 30; ++i)
+      test.Play("d> publish - nobody x");
+    if (closed_before) test.node().Close(kDevice);
+    test.node().Drop(kDevice);
+    EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/will", 1}}));
+    EXPECT_FALSE(test.node().link(kDevice).open);
+  }
+}
+
+TEST(LastInputTest, AHalfClosedClientStillGetsItsOutput) {
+  RelayedDevice test({.nodes = 3, .publish_rate = 10});
   test.Play("d> subscribe 2 down\n d< suback 2 0x00");
-  for (int i = 0; i < 30; ++i)
-    test.Play("d> publish - nobody x");
+  test.node().Feed(kDevice, Burst(30, 1) + Disconnect());
   test.node().Close(kDevice);
   test.node().Feed(
       RelayedDevice::kSubscriberLink,
       testing_support::EncodePublish({.topic = "down", .payload = std::string(kRelayWindow, 'x')}));
-  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/will", 1}}));
+  EXPECT_EQ(ReceivedWithin(test.node(), 2'500), (Counts{{"t/b", 30}}));
+  EXPECT_GT(test.node().link(kDevice).output.size(), kRelayWindow);
+}
+
+TEST(LastInputTest, InputBehindAConnectThatWaitsIsHandled) {
+  RelayedDevice test;
+  test.Play("hold mail\n n> connect at=0 id=@d1 keep expiry=100");
+  test.node().Feed(kDevice + 1, Burst(3, 1) + Disconnect());
+  test.node().Close(kDevice + 1);
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 3}, {"t/will", 1}}));
+}
+
+TEST(LastInputTest, AClientThatGivesUpOnASilentOwnerFreesItsSocket) {
+  RelayedDevice test;
+  test.Play("hold mail\n n> connect at=0 id=@n1 keep expiry=100");
+  test.node().Close(kDevice + 1);
+  EXPECT_FALSE(test.node().link(kDevice + 1).open);
+}
+
+TEST(LastInputTest, AFullWindowOfAcknowledgedMessagesDelaysNoTakeover) {
+  RelayedDevice test;
+  test.Play("hold mail");
+  for (int id = 2; id < 12; ++id)
+    test.Play(absl::StrCat("d> publish ", id, " t/b bytes:30000 q1"));
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 10}}));
+  test.node().link(kDevice).output.clear();
+  test.node().link(RelayedDevice::kSubscriberLink).output.clear();
+  test.Play(R"(
+    n> connect at=1 id=@d1 keep expiry=100
+    d< disconnect 0x8e
+    d< closed
+    s< publish t/will gone
+    n< connack present
+  )");
 }
 
 TEST(LastInputTest, AResetLosesNothingThatWaitsAtTheEdge) {
@@ -107,7 +151,7 @@ TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatStays) {
   RelayedDevice test;
   SendBehindAFence(&test, Burst(900, 1'000));
   test.Play("n> connect at=1 id=@d1 keep expiry=100");
-  EXPECT_EQ(ReceivedWithin(test.node(), 1'500), (Counts{{"t/a", 1}, {"t/b", 900}, {"t/will", 1}}));
+  EXPECT_EQ(ReceivedWithin(test.node(), 500), (Counts{{"t/a", 1}, {"t/b", 900}, {"t/will", 1}}));
 }
 
 }  // namespace
