@@ -24,13 +24,31 @@ class Load:
     warmup: float = dataclasses.field(default=0, kw_only=True)  # seconds in which each device sends its first message
 
     def run(self, bench, running, seconds):
-        warmup = self.warmup or seconds / 4
-        timing = ["--seconds", seconds, "--warmup", warmup]
         syncs = running.total(SYNCS)
-        report = json.loads(output_of(start_generator(bench, running, [*self.arguments.split(), *timing])))
+        report = self.report(bench, running, seconds)
         # The syncs are counted from outside, so they include the warm-up, and those of connecting and subscribing.
-        share = 1 if "--count" in self.arguments else seconds / (seconds + warmup)
-        return figures_of(report, report["delivered"], running, share * (running.total(SYNCS) - syncs))
+        share = 1 if "--count" in self.arguments else seconds / (seconds + self.warmup_for(seconds))
+        figures = figures_of(report, report["delivered"], running, share * (running.total(SYNCS) - syncs))
+        if "--ack-delay-ms" in self.arguments and running.nodes:
+            figures["bystander_ms"] = self.bystanders_wait(bench, running, seconds, report["connect_seconds"])
+        return figures
+
+    def warmup_for(self, seconds):
+        return self.warmup or seconds / 4
+
+    def report(self, bench, running, seconds):
+        timing = ["--seconds", seconds, "--warmup", self.warmup_for(seconds)]
+        return json.loads(output_of(start_generator(bench, running, [*self.arguments.split(), *timing])))
+
+    def bystanders_wait(self, bench, running, seconds, connect_seconds):
+        """A few pairs on other topics, whose subscribers answer at once. They get a run of their own, since they cost CPU too."""
+        timing = ["--seconds", seconds * 3 / 4, "--warmup", connect_seconds + self.warmup_for(seconds) + seconds / 4]
+        bystander = start_generator(bench, running, [*BYSTANDER.split(), *timing])
+        try:
+            self.report(bench, running, seconds)
+            return json.loads(output_of(bystander))["ack_latency_us"]["p50"] / 1e3
+        finally:
+            bystander.kill()
 
 
 class Repeated(Load):
@@ -74,18 +92,6 @@ class Beside(Load):
                 "per_second": backlog["delivered"] / backlog["fetch_seconds"], "p99_ms": live["latency_us"]["p99"] / 1e3}
 
 
-class Watched(Load):
-    """A load beside a bystander: a few pairs on other topics, whose subscribers answer at once."""
-
-    def run(self, bench, running, seconds):
-        bystander = start_generator(bench, running, [*BYSTANDER.split(), "--seconds", seconds * 3 / 4, "--warmup", seconds / 2])
-        try:
-            figures = super().run(bench, running, seconds)
-            return figures | {"bystander_ms": json.loads(output_of(bystander))["ack_latency_us"]["p50"] / 1e3}
-        finally:
-            bystander.kill()
-
-
 @dataclasses.dataclass(frozen=True)
 class Outage:
     """It needs a cluster of its own, since it ends a node."""
@@ -113,6 +119,7 @@ DENSE = "pairs --qos 1 --clients 54 --window 64 --same-pace"
 SPARSE = "pairs --qos 1 --clients 999 --window 1 --size 256 --same-pace"
 TELEMETRY = "fanin --qos 1 --clients 5000 --group 6 --size 256 --durable"
 BACK_END = "fanin --qos 1 --clients 1000 --size 256 --durable"
+BROADCAST = "fanout --qos 1 --clients 5000 --window 1 --size 256 --durable"
 LATE = "--ack-delay-ms 20"  # a back end that stores a message before it answers
 DISTANT = "--ack-delay-ms 150"  # a device on a mobile network
 DEVICES = "--durable-publishers"  # a cluster relays two of three
@@ -132,7 +139,7 @@ LOADS = {
     "late group, 3,000/s": Load(f"{TELEMETRY} {DEVICES} {LATE} --rate 3000", "one three variant", warmup=1.7),
     "distant devices, 3,000/s": Load(f"pairs --qos 1 --clients 1998 --size 256 --durable {DEVICES} {DISTANT} --rate 3000", "one three",
                                      warmup=0.7),
-    WATCHED: Watched("fanin --qos 1 --clients 100 --size 256 --durable --ack-delay-ms 10 --rate 5000", "one three unwaited"),
+    WATCHED: Load("fanin --qos 1 --clients 100 --size 256 --durable --ack-delay-ms 10 --rate 5000", "one three unwaited"),
     "durable devices, QoS 0": Load(f"fanin --qos 0 --clients 1000 --size 256 --durable {DEVICES} --rate 3000", "one three", warmup=1),
     "telemetry, 3,000/s": Load(f"{TELEMETRY} --rate 3000", "one three"),
     "one in flight, QoS 0": Load("pairs --qos 0 --clients 50 --window 1 --same-pace", "one memory"),
@@ -146,10 +153,13 @@ LOADS = {
     "late back end, saturated": Load(f"{BACK_END} {LATE} --window 1 --same-pace", "one three storing"),
     "sparse, late": Load(f"{SPARSE} --durable {DEVICES} {LATE}", "one three variant"),
     "sparse, durable": Load(f"{SPARSE} --durable", "one three"),
+    "dense, late": Load(f"{DENSE} --durable {DEVICES} {LATE}", "one three"),
     "dense, durable": Load(f"{DENSE} --durable", "one three variant storing"),
+    "late group, saturated": Load(f"{TELEMETRY} {DEVICES} {LATE} --window 1 --same-pace", "three"),
     SATURATED: Load(f"{TELEMETRY} --window 1 --same-pace", "three"),
     NEAR_SATURATION: Load(TELEMETRY + " --rate {rate}", "three"),
-    "1 to 5,000, durable": Load("fanout --qos 1 --clients 5000 --window 1 --size 256 --durable", "one three"),
+    "1 to 5,000, distant": Load(f"{BROADCAST} {DISTANT}", "one three"),
+    "1 to 5,000, durable": Load(BROADCAST, "one three"),
     "reconnect storm": Storm(f"connect --qos 1 --clients {STORM_CLIENTS} --id storm --topic storm --durable --subscribe --seconds 0",
                              "one three"),
     "stored and fetched": Repeated("backlog --qos 1 --clients 100 --count 50000 --stall-seconds 30", "one three variant storing"),
