@@ -142,6 +142,7 @@ void EdgeRouter::SendToOwner(Relay* relay, std::string_view bytes) {
 }
 
 void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
+  if (relay->behind()) relay->bypass->read_at = env_.now;
   if (relay->bypass == nullptr || relay->bypass->state == Bypass::State::kRelaying)
     return SendToOwner(relay, bytes);
   Bypass& bypass = *relay->bypass;
@@ -402,9 +403,12 @@ void EdgeRouter::SendReport(Relay* relay) {
   mail_.Post(relay->owner, std::exchange(bypass.unreported, {}));
 }
 
-// A relay that reads and has credit left has emptied its socket.
+// Credit that is left proves nothing: TLS and WebSocket are read in pieces, and the client's TCP
+// sends the rest only after a round trip. So the client also has to be silent for a while.
 bool EdgeRouter::HasCaughtUp(const Relay& relay) const {
-  return env_.now - relay.bypass->waited_at >= (relay.reads() ? kReportMs : kCatchUpMs);
+  const Bypass& bypass = *relay.bypass;
+  const TimeMs silence = env_.now - std::max(bypass.waited_at, bypass.read_at);
+  return (relay.reads() && silence >= kReportMs) || env_.now - bypass.waited_at >= kCatchUpMs;
 }
 
 void EdgeRouter::OnReportDue(Relay* relay) {

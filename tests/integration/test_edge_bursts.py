@@ -89,6 +89,12 @@ def send_and_leave(device, payloads):
     wait_until(lambda: device.loop(0.05) != 0, DEADLINE, "the device has sent all")
 
 
+def wait_for_turns(neighbour):
+    """Enough turns of the edge to read a relay's window in pieces of 16 KiB, and to pass its end on."""
+    for _ in range(20):
+        neighbour.barrier()
+
+
 def expect_all(backend, payloads):
     for payload in payloads:
         assert backend.take().payload.strip() == payload.strip()
@@ -108,8 +114,7 @@ def test_more_packets_than_the_owner_handles_in_a_turn(site, backend):
     with contextlib.closing(site.cluster.join("edge")) as neighbour, site.frozen("owner"):
         device.send(*(wire.publish(5, "fleet/a", payload) for payload in payloads), wire.disconnect(5))
         device.close()
-        for _ in range(10):  # so many turns, in which the edge passes the end on
-            neighbour.barrier()
+        wait_for_turns(neighbour)
     expect_all(backend, payloads)
     expect_no_will(backend, site.cluster.join("edge", name, lasting=True))
 
@@ -129,9 +134,10 @@ def test_more_bytes_than_the_edge_routes_in_a_turn(site, backend, scheme):
 def test_a_reconnect_while_the_burst_waits_for_a_frozen_node(site, backend, scheme):
     name, payloads = site.relayed_id(), [b"%1000d" % number for number in range(600)]
     device, successor = site.routed_device(name, scheme, backend), Client(site.edge.address, 5)
-    with site.frozen("far"):
+    with contextlib.closing(site.cluster.join("edge")) as neighbour, site.frozen("far"):
         device.publish("state", b"off", retain=True)
         send_and_leave(device, payloads)
+        wait_for_turns(neighbour)
         successor.send(wire.connect(5, name, clean=False, props=LASTING))
     expect_all(backend, payloads)
     successor.expect(wire.CONNACK, reason=0)

@@ -147,6 +147,35 @@ TEST(LastInputTest, ATakeoverWaitsForWhatWaitsAtTheEdge) {
   }
 }
 
+// TCP has held the rest back at the client, so the edge often finds its socket empty.
+TEST(LastInputTest, ATakeoverWaitsForInputThatIsStillArriving) {
+  for (const char* const kind : {"keep expiry=100", "expiry=0"}) {
+    RelayedDevice test;
+    SendBehindAFence(&test, Burst(300, 1'000));
+    test.Play(absl::StrCat("n> connect at=1 id=@d1 ", kind));
+    test.node().mail_runs = true;
+    for (int round_trip = 0; round_trip < 6; ++round_trip) {
+      test.node().Advance(100);
+      test.node().Feed(kDevice, Burst(100, 1'000));
+    }
+    test.node().Feed(kDevice, Disconnect());
+    EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/a", 1}, {"t/b", 900}})) << kind;
+    EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
+  }
+}
+
+TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatKeepsSending) {
+  RelayedDevice test;
+  SendBehindAFence(&test, Burst(300, 1'000));
+  test.Play("n> connect at=1 id=@d1 keep expiry=100");
+  test.node().mail_runs = true;
+  for (TimeMs waited = 0; waited < 2'500; waited += 100) {
+    test.node().Feed(kDevice, Burst(1, 1));
+    test.node().Advance(100);
+  }
+  EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
+}
+
 TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatStays) {
   RelayedDevice test;
   SendBehindAFence(&test, Burst(900, 1'000));
