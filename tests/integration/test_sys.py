@@ -86,8 +86,9 @@ def test_who_comes_later_is_sent_the_last(cluster):
         heard.wait("$SYS/brokers/a/uptime")
     with contextlib.closing(cluster.join("b")) as late:
         late.subscribe("$SYS/brokers/a/version")
-        message = late.receive()
-        assert message.topic == "$SYS/brokers/a/version" and message.retain
+        # The next interval's live message can arrive first, and has no retain flag.
+        message = wait_until(lambda: (got := late.receive()).retain and got, DEADLINE, "the last value, as retained")
+        assert message.topic == "$SYS/brokers/a/version"
     # They are not retained messages, and no other topic is among them.
     assert cluster.retained("b", "#") == []
 
