@@ -297,7 +297,7 @@ void Committer::WriteLog() {
   options.sync = durability_ == Durability::kFsync;
   options.disableWAL = durability_ == Durability::kMemory;
   const Clock::time_point before = Clock::now();
-  const rocksdb::Status status = parts_.database->db()->Write(options, &log_batch_);
+  const rocksdb::Status status = parts_.database->WriteLog(options, &log_batch_);
   if (!status.ok()) parts_.database->Fail("writing the log", status.ToString());
   if (options.sync) {
     StoreStats::Add(&parts_.stats->fsyncs, 1);

@@ -151,10 +151,13 @@ absl::Status Explain(const rocksdb::Status& status, const std::string& path, boo
 // RocksDB and its families, opened or being opened.
 class Opening {
  public:
-  Opening(rocksdb::DBOptions options, const rocksdb::ColumnFamilyOptions& family, std::string path)
+  Opening(rocksdb::DBOptions options, const rocksdb::ColumnFamilyOptions& family,
+          std::shared_ptr<InsertHints> hints, std::string path)
       : options_(std::move(options)), path_(std::move(path)) {
     for (const char* name : kFamilyNames)
       families_.emplace_back(name, family);
+    families_[static_cast<size_t>(Family::kLog)]
+        .options.memtable_insert_with_hint_prefix_extractor = std::move(hints);
   }
 
   rocksdb::Status Open() {
@@ -272,7 +275,7 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
     db_options.listeners.push_back(
         std::make_shared<CachePruner>(database->cache_, family_options.max_bytes_for_level_base));
   }
-  Opening opening(db_options, family_options, path);
+  Opening opening(db_options, family_options, database->hints_, path);
   const rocksdb::Status opened = OpenOrRepair(path, options.repair, options.log, &opening);
   if (!opened.ok()) return Explain(opened, path, options.repair);
   database->db_ = opening.TakeDb();

@@ -20,6 +20,7 @@
 #include "rocksdb/db.h"
 #include "rocksdb/file_system.h"
 #include "storage/rocksdb/data_dir.h"
+#include "storage/rocksdb/insert_hints.h"
 #include "storage/rocksdb/payload_cache.h"
 #include "storage/rocksdb/watched_fs.h"
 
@@ -63,6 +64,10 @@ class Database {
 
   // Its iterators report every read that fails (checked_db.h).
   rocksdb::DB* db() { return db_.get(); }
+  // The same as db()->Write(), but faster for frames that extend their partitions' logs.
+  rocksdb::Status WriteLog(const rocksdb::WriteOptions& options, rocksdb::WriteBatch* batch) {
+    return hints_->Write(db_.get(), options, batch);
+  }
   rocksdb::ColumnFamilyHandle* family(Family family) {
     return families_[static_cast<size_t>(family)];
   }
@@ -117,6 +122,7 @@ class Database {
   std::unique_ptr<rocksdb::Env> env_;
   std::shared_ptr<rocksdb::Cache> cache_;  // null: there is none
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers_;
+  const std::shared_ptr<InsertHints> hints_ = std::make_shared<InsertHints>();
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families_{};
   uint32_t partitions_ = 0;

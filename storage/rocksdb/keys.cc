@@ -4,7 +4,6 @@
 namespace skein::storage {
 namespace {
 
-constexpr size_t kPartitionSize = 2;
 constexpr size_t kKindSize = 1;
 constexpr size_t kNumberSize = 8;
 

@@ -62,6 +62,7 @@ inline constexpr session::PartitionId kNoPartition = session::kNodeEntries;
 
 // The prefix of all keys of the partition.
 Key PartitionKey(session::PartitionId partition);
+inline constexpr size_t kPartitionSize = 2;  // of that key
 // Family "log".
 Key LogKey(session::PartitionId partition, uint64_t sequence);
 
