@@ -110,8 +110,8 @@ void Journal::DeferPuback(const session::Session& session, const session::Comple
     return;
   }
   std::vector<Puback>& pubacks = pubacks_[partition];
-  pubacks.push_back({session.key, completed});
-  pubacks_at_ = std::min(pubacks_at_, env_.now + defer_ms_);
+  pubacks.push_back({session.key, completed, env_.now + defer_ms_});
+  pubacks_at_ = std::min(pubacks_at_, pubacks.back().due);
   if (pubacks.size() >= kMostPubacks) AppendPubacks(partition);
 }
 
@@ -151,20 +151,26 @@ void Journal::AppendDue() {
   }
   ack_wait_.TakeExpired(env_.now_micros, &due_);
   AppendHeld();
-  // PUBACKs that cannot wait for the next batch share the sync of this one.
-  if (env_.now + (batch_ends ? batch_ms_ : 0) >= pubacks_at_) AppendAllPubacks();
+  // PUBACKs that cannot wait for the next batch share the sync of this one. The others may still
+  // share a frame with their partition's next record. Without a batch, all share one sync.
+  const TimeMs horizon = env_.now + (batch_ends ? batch_ms_ : 0);
+  if (horizon >= pubacks_at_) AppendPubacksDueBy(batch_ends ? horizon : kNever);
 }
 
-void Journal::AppendAllPubacks() {
-  pubacks_.ForEach([this](session::PartitionId partition, const std::vector<Puback>&) {
+void Journal::AppendPubacksDueBy(TimeMs time) {
+  pubacks_at_ = kNever;
+  pubacks_.ForEach([&](session::PartitionId partition, const std::vector<Puback>& pubacks) {
+    if (!pubacks.empty() && pubacks.front().due > time) {
+      pubacks_at_ = std::min(pubacks_at_, pubacks.front().due);
+      return;
+    }
     AppendPubacks(partition);
     pubacks_.Erase(partition);
   });
-  pubacks_at_ = kNever;
 }
 
 void Journal::AppendAllDeferred() {
-  AppendAllPubacks();
+  AppendPubacksDueBy(kNever);
   ack_wait_.TakeAll(&due_);
   AppendHeld();
 }

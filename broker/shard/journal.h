@@ -119,6 +119,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   struct Puback {
     session::SessionKey key;
     session::Completed completed;
+    TimeMs due = 0;
   };
 
   // Returns false if the store does not have the message, or has not written it yet and never will.
@@ -130,7 +131,8 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void AppendFinished(session::Session& session, const session::Finished& finished);
   void DeferPuback(const session::Session& session, const session::Completed& completed);
   void AppendPubacks(session::PartitionId partition);
-  void AppendAllPubacks();
+  // Appends the PUBACKs of each partition whose oldest one is due by then.
+  void AppendPubacksDueBy(TimeMs time);
   void AppendAllDeferred();
   void AppendDue();
   // Appends and clears due_.

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "absl/strings/substitute.h"
 #include "tests/unit/shard/transcript.h"
 
 namespace skein::shard {
@@ -31,6 +32,7 @@ class AckWaitTest : public testing::Test {
 
   void Play(std::string_view script) { transcript_.Play(script); }
   TimeMs now() { return transcript_.node().now(); }
+  Lsn last_record() { return transcript_.node().core().state().journal.last(); }
 
  private:
   Transcript transcript_;
@@ -226,6 +228,39 @@ TEST_F(SyncBatchTest, AnotherSubscribersWaitEndsOnTime) {
 
 TEST_F(SyncBatchTest, ALatePubackSparesTheWrite) {
   Play("hold disk\n wait 10\n late> puback 3\n second< puback 1");
+}
+
+// A partition's next message may still take the PUBACK along, which saves a frame.
+TEST_F(SyncBatchTest, APubackKeepsItsOwnBoundWhenAnotherPartitionsIsDue) {
+  Play("wait 18\n second< puback 1");
+  for (const std::string name : {"young", "busy"}) {
+    Play(absl::Substitute(R"(
+      $0> connect id=$0 keep expiry=100
+      $0< connack
+      $0> subscribe 1 $0 q1
+      $0< suback 1 0x01
+    )",
+                          name));
+  }
+  Play("first> publish 2 young a q1\n young< publish young a q1 #1\n first< puback 2");
+  Play("wait 180\n late> puback 1\n wait 72\n young> puback 1");
+  Play(R"(
+    p> publish 2 busy a q1
+    busy< publish busy a q1 #1
+    p< puback 2
+    early> publish 2 busy b q1
+    busy< publish busy b q1 #2
+    early< puback 2
+    second> publish 2 busy c q1
+    busy< publish busy c q1 #3
+  )");
+  const Lsn before = last_record();
+  Play("wait 18\n second< puback 2");
+  EXPECT_EQ(last_record(), before + 2) << "the batch's message, and the older PUBACK";
+  Play("wait 81");
+  EXPECT_EQ(last_record(), before + 2);
+  Play("wait 1");
+  EXPECT_EQ(last_record(), before + 3);
 }
 
 // Each shard sees only every 24th of its messages.
