@@ -433,6 +433,8 @@ void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
     --unanswered_[answer.slot];
     Relay* const relay = relays[answer.slot].get();
     if (relay == nullptr || relay->bypass == nullptr) continue;
+    // The client's silence counts only from here, since it may not have been read before.
+    if (relay->behind()) relay->bypass->read_at = env_.now;
     answer.serial == kFence ? OnFence(relay) : OnAnswer(relay, answer);
     if (changed->empty() || changed->back() != relay->id) changed->push_back(relay->id);
   }

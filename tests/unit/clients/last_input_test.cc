@@ -164,6 +164,22 @@ TEST(LastInputTest, ATakeoverWaitsForInputThatIsStillArriving) {
   }
 }
 
+// The answers that free the window arrive in the turn of a report, as after a stall of the edge.
+TEST(LastInputTest, AClientThatWasNotReadHasNotBeenSilent) {
+  RelayedDevice test;
+  test.Play("hold mail");
+  for (int id = 2; id < 32; ++id)
+    test.Play(absl::StrCat("d> publish ", id, " t/b bytes:30000 q1"));
+  test.node().Feed(kDevice, Disconnect());
+  test.Play("wait 200\n n> connect at=1 id=@d1 keep expiry=100\n mail 0 1\n mail 1 0");
+  test.node().DeliverMail(0, 2);
+  test.node().Settle();
+  test.node().DeliverMail(2, 0);
+  test.node().Advance(200);
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 30}}));
+  EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
+}
+
 TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatKeepsSending) {
   RelayedDevice test;
   SendBehindAFence(&test, Burst(300, 1'000));
