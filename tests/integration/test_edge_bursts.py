@@ -26,7 +26,8 @@ class Site:
 
     def __init__(self, folder, stack):
         self.certificates, self.numbers = Certificates(folder), itertools.count()
-        self.cluster = EtcdCluster(folder, names=("owner", "far"), settings={"cluster.lease_seconds": 30})
+        patient = {"cluster.lease_seconds": 30, "cluster.evict_after": "60s"}  # a frozen node stays a member
+        self.cluster = EtcdCluster(folder, names=("owner", "far"), settings=patient)
         stack.callback(self.cluster.stop)
         self.ports = {scheme: free_port() for scheme in SCHEMES}
         for scheme, port in self.ports.items():

@@ -76,7 +76,7 @@ def test_memory_and_shared_subscriptions(start_broker):
         heard.wait("$SYS/broker/shared_subscriptions/count", lambda text: text == "2")
         heard.wait("$SYS/broker/subscriptions/count", lambda text: text == "4")  # and what has heard it
         now = int(heard.wait("$SYS/broker/heap/current"))
-        most = int(heard.wait("$SYS/broker/heap/maximum"))
+        most = int(heard.wait("$SYS/broker/heap/maximum", lambda text: int(text) >= now))  # not that of an earlier report
         assert 1 << 20 < now <= most < 1 << 32
         assert most >= broker.resident_bytes() // 2
 
