@@ -120,6 +120,9 @@ SPARSE = "pairs --qos 1 --clients 999 --window 1 --size 256 --same-pace"
 TELEMETRY = "fanin --qos 1 --clients 5000 --group 6 --size 256 --durable"
 BACK_END = "fanin --qos 1 --clients 1000 --size 256 --durable"
 BROADCAST = "fanout --qos 1 --clients 5000 --window 1 --size 256 --durable"
+BACKLOG = "backlog --qos 1 --clients 90 --count 180000 --size 256"
+TRAFFIC = "fanin --qos 1 --clients 300 --group 6 --size 256 --durable --rate 3000"
+LARGE = "pairs --qos 1 --clients 9 --window 4 --size 65536 --same-pace --durable"
 LATE = "--ack-delay-ms 20"  # a back end that stores a message before it answers
 DISTANT = "--ack-delay-ms 150"  # a device on a mobile network
 DEVICES = "--durable-publishers"  # a cluster relays two of three
@@ -163,9 +166,10 @@ LOADS = {
     "reconnect storm": Storm(f"connect --qos 1 --clients {STORM_CLIENTS} --id storm --topic storm --durable --subscribe --seconds 0",
                              "one three"),
     "stored and fetched": Repeated("backlog --qos 1 --clients 100 --count 50000 --stall-seconds 30", "one three variant storing"),
-    "backlog under traffic": Beside("backlog --qos 1 --clients 90 --count 180000 --size 256", "one three",
-                                    "fanin --qos 1 --clients 300 --group 6 --size 256 --durable --rate 3000"),
-    "64 KiB, durable": Load("pairs --qos 1 --clients 9 --window 4 --size 65536 --same-pace --durable", "one three"),
+    "backlog under late traffic": Beside(BACKLOG, "one three", f"{TRAFFIC} {DEVICES} {LATE}"),
+    "backlog under traffic": Beside(BACKLOG, "one three", TRAFFIC),
+    "64 KiB, late": Load(f"{LARGE} {DEVICES} {LATE}", "one three"),
+    "64 KiB, durable": Load(LARGE, "one three"),
     "a node is killed": Outage(signal.SIGKILL),
     "a node is frozen": Outage(signal.SIGSTOP),
 }
