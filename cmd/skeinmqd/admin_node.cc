@@ -136,15 +136,15 @@ absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
   shard::Broker& broker = **now;
   const auto census = broker.TakeCensus(admin::kShardsMs);
   if (!census) return absl::UnavailableError("the shards do not answer; try again");
-  const ShardStats totals = broker.Totals();
   admin::NodeOverview overview;
+  overview.history = history_.All();  // first, so that no sample is newer than the figures
+  const ShardStats totals = broker.Totals();
   static_cast<admin::NodeFigures&>(overview) = history_.FiguresOf(Measure(broker, totals));
   overview.queued_messages = census->queued_messages;
   overview.routes = census->filters;
   overview.dropping_clients = census->dropping;
   overview.reload_refused = reload_refused_;
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
-  overview.history = history_.All();
   AddListeners(config_, broker, &overview);
   if (std::error_code error; !config_.data_dir.empty()) {
     const std::filesystem::space_info disk = std::filesystem::space(config_.data_dir, error);
