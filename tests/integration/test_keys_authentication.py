@@ -12,7 +12,6 @@ import time
 
 import pytest
 import yaml
-from admin_client import ask
 from admin_document import api
 from builtin_users import (BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, add_user, answer_to, log_in, may_publish, start_node,
                            wait_for_users)
@@ -253,5 +252,4 @@ def test_require_client_id_refuses_an_empty_one(start_broker):
 
 def test_the_note_of_a_ban_is_shown_to_operators(tmp_path):
     with SecureBroker(tmp_path, {}, "bans: [{client_id: pump, note: firmware loop}]\n") as broker:
-        wait_until(lambda: ask(broker.running, "/api/v1/bans")[0] != 503, DEADLINE, "the node has started")
         assert [(ban["client_id"], ban["note"]) for ban in api(broker.running, "/api/v1/bans")["bans"]] == [("pump", "firmware loop")]

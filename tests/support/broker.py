@@ -132,6 +132,7 @@ class Broker:
         self.folder = folder
         self.command = command
         self.expected_exit = 0
+        self.ready_alone = False  # it is no node of a cluster, and its port has accepted
 
     @property
     def host(self):
@@ -198,6 +199,7 @@ class Broker:
             if time.monotonic() > deadline:
                 raise BrokerError(f"broker does not accept after {START_SECONDS} s: {self.command}\n{self.log()}")
             time.sleep(0.01)
+        self.ready_alone = "--node-id" not in self.command
 
     def _attaches(self):
         """The port accepts a moment before the admin API has the node's parts. A node of a cluster may wait for its peers in between."""
@@ -213,6 +215,8 @@ class Broker:
     def admin_url(self):
         """Where operators ask it."""
         found = wait_until(lambda: re.findall(r"admin\.ready address=(\S+)", self.log()), START_SECONDS, "admin.ready")
+        if self.ready_alone:  # the log is written by a thread of its own, so _attaches() may have found it empty
+            wait_until(lambda: "listener.ready" in self.log(), START_SECONDS, "listener.ready")
         return f"http://{found[-1]}"  # a node that has restarted itself has a new port
 
     def running(self):
