@@ -74,22 +74,33 @@ class Storm(Load):
 
 @dataclasses.dataclass(frozen=True)
 class Beside(Load):
-    """A backlog beside other traffic. The rate is that of fetching the backlog, p99 is the other traffic's, and CPU is that of both."""
+    """A backlog beside other traffic. The rate is that of fetching the backlog, p99 and PUBACK are the other traffic's, CPU is of both."""
 
     live: str = ""
 
     def run(self, bench, running, seconds):
         syncs, cpu = running.total(SYNCS), sum(map(cpu_seconds, running.pids))
+        live, backlog = self.report(bench, running, seconds)
+        messages = live["delivered"] + backlog["delivered"]
+        figures = {**figures_of(backlog, messages, running, running.total(SYNCS) - syncs),
+                   "cpu_us": (sum(map(cpu_seconds, running.pids)) - cpu) / messages * 1e6,
+                   "per_second": backlog["delivered"] / backlog["fetch_seconds"], "p99_ms": live["latency_us"]["p99"] / 1e3,
+                   "puback_ms": live["ack_latency_us"]["p50"] / 1e3}
+        if "--ack-delay-ms" in self.live:
+            figures["bystander_ms"] = self.bystanders_wait(bench, running, seconds, live["connect_seconds"])
+        return figures
+
+    def warmup_for(self, seconds):
+        return 0
+
+    def report(self, bench, running, seconds):
+        """The reports of the other traffic and of the backlog."""
         generators = [start_generator(bench, running, arguments) for arguments in
                       ([*self.live.split(), "--seconds", seconds, "--warmup", 0], self.arguments.split())]
         try:
-            live, backlog = (json.loads(output_of(each)) for each in generators)
+            return [json.loads(output_of(each)) for each in generators]
         finally:
             generators[1].kill()
-        messages = live["delivered"] + backlog["delivered"]
-        return {**figures_of(backlog, messages, running, running.total(SYNCS) - syncs),
-                "cpu_us": (sum(map(cpu_seconds, running.pids)) - cpu) / messages * 1e6,
-                "per_second": backlog["delivered"] / backlog["fetch_seconds"], "p99_ms": live["latency_us"]["p99"] / 1e3}
 
 
 @dataclasses.dataclass(frozen=True)
