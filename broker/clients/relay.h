@@ -139,7 +139,7 @@ struct Bypass {
   uint32_t epoch = 0;   // of the EdgeRouter, when `topics` were permitted
   session::PartitionId partition = 0;
   TimeMs waited_at = kNever;  // when input last waited, see Relay::behind()
-  TimeMs read_at = 0;         // when input last arrived while the relay was behind
+  TimeMs read_at = 0;         // the last input or answer while the relay was behind
   mqtt::PacketEnds output;
   Ring<Routed> routed;
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
