@@ -74,8 +74,9 @@ void EdgeRouter::OnPermit(Relay* relay, const RelayPermit& permit) {
   if (bypass.epoch != epoch_) topics.clear();
   bypass.epoch = epoch_;
   if (IsPermitted(bypass, permit.topic)) return;
-  if (topics.size() == kMostTopics) topics.erase(topics.begin());
-  topics.push_back(permit.topic);
+  if (topics.size() < Bypass::kMostTopics) return topics.push_back(permit.topic);
+  // Not the oldest: a client that cycles through its topics needs that one next.
+  topics[std::hash<std::string>()(permit.topic) % topics.size()] = permit.topic;
 }
 
 bool EdgeRouter::IsPermitted(const Bypass& bypass, std::string_view topic) const {

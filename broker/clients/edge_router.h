@@ -27,7 +27,6 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
 
   // For each client.
   static constexpr size_t kMostRouted = 256;
-  static constexpr size_t kMostTopics = 8;
   // Well within the half second that the shortest keep alive leaves.
   static constexpr TimeMs kReportMs = 200;
   // How long Relay::behind() outlasts the wait at most.

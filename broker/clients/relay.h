@@ -97,6 +97,8 @@ class RelayBuffer {
 
 // What EdgeRouter keeps of a client, from its first permit on.
 struct Bypass {
+  static constexpr size_t kMostTopics = 32;
+
   enum class State : uint8_t {
     kRelaying,  // all bytes go to the owner
     kRouting,   // the permit is in force

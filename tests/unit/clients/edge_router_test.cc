@@ -314,6 +314,32 @@ TEST(EdgeRouterTest, TheBrokersTopicsNeedNoRuleToBeDenied) {
   )");
 }
 
+// How many messages the edge routes in the fourth cycle through so many topics.
+uint64_t RoutedOfACycle(int topics, Qos qos) {
+  RelayedDevice test({.nodes = 3}, RulesThatAllow({"#"}));
+  uint64_t before = 0;
+  for (int cycle = 0; cycle < 4; ++cycle) {
+    before = test.routed();
+    for (int i = 0; i < topics; ++i) {
+      const std::string topic = "sensor/" + std::to_string(i);
+      test.Play(qos == Qos::kAtMostOnce ? "d> publish - " + topic + " x"
+                                        : "d> publish 2 " + topic + " x q1\n d< puback 2 0x10");
+    }
+  }
+  return test.routed() - before;
+}
+
+TEST(EdgeRouterTest, WithRulesADeviceMayHaveATopicForEachSensor) {
+  EXPECT_EQ(RoutedOfACycle(30, Qos::kAtLeastOnce), 30U);
+  EXPECT_EQ(RoutedOfACycle(30, Qos::kAtMostOnce), 30U);
+}
+
+TEST(EdgeRouterTest, AFewTopicsTooManyDoNotDisplaceAllOthers) {
+  const uint64_t routed = RoutedOfACycle(36, Qos::kAtLeastOnce);
+  EXPECT_GE(routed, 18U);
+  EXPECT_LE(routed, 32U);
+}
+
 TEST(EdgeRouterTest, NewRulesAtTheOwnerRevokeItsPermits) {
   for (const auto& before : {RulesThatAllow({"#"}), std::shared_ptr<const auth::AccessRules>()}) {
     RelayedDevice test({.nodes = 3}, before);
