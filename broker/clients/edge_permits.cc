@@ -18,6 +18,7 @@ EdgePermits::Publisher& EdgePermits::PublisherOf(const Connection& connection) {
 // Fences and a permit cost more than a few QoS 0 messages save. So a client gets none for its only
 // message, and few if it keeps changing its path.
 bool EdgePermits::IsWorthAPermit(const Connection& connection) {
+  // Each new topic costs a fence and a permit, and some permits arrive void.
   constexpr uint64_t kAllowance = 3 * Bypass::kMostTopics;
   constexpr uint64_t kMessagesForOneMore = 32;
   const uint64_t messages = connection.traffic.messages_in;

@@ -75,7 +75,7 @@ void EdgeRouter::OnPermit(Relay* relay, const RelayPermit& permit) {
   bypass.epoch = epoch_;
   if (IsPermitted(bypass, permit.topic)) return;
   if (topics.size() < Bypass::kMostTopics) return topics.push_back(permit.topic);
-  // Not the oldest: a client that cycles through its topics needs that one next.
+  // Evicting the oldest topic would evict the one that a cycling client needs next.
   topics[std::hash<std::string>()(permit.topic) % topics.size()] = permit.topic;
 }
 

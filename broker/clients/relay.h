@@ -97,7 +97,7 @@ class RelayBuffer {
 
 // What EdgeRouter keeps of a client, from its first permit on.
 struct Bypass {
-  static constexpr size_t kMostTopics = 32;
+  static constexpr size_t kMostTopics = 32;  // that the edge remembers as permitted
 
   enum class State : uint8_t {
     kRelaying,  // all bytes go to the owner
@@ -141,7 +141,7 @@ struct Bypass {
   uint32_t epoch = 0;   // of the EdgeRouter, when `topics` were permitted
   session::PartitionId partition = 0;
   TimeMs waited_at = kNever;  // when input last waited, see Relay::behind()
-  TimeMs read_at = 0;         // the last input or answer while the relay was behind
+  TimeMs read_at = 0;         // when input or an answer last came while the relay was behind
   mqtt::PacketEnds output;
   Ring<Routed> routed;
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
