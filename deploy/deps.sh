@@ -83,7 +83,7 @@ packages_of() {
       echo ccache git mold $test_libraries \
         python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
-        prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases
+        prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 python3-xxhash $databases
       test_tools
       ;;
     etcd) echo etcd-server etcd-client ;;

@@ -10,6 +10,7 @@ import time
 import urllib.request
 
 import mqtt_wire as wire
+import xxhash
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, free_port, wait_until
 
@@ -18,6 +19,11 @@ LASTING = [(wire.SESSION_EXPIRY, 3600)]
 
 def b64(text):
     return base64.b64encode(text.encode()).decode()
+
+
+def final_places(names, copies):
+    """Where each partition ends up, its owner first, if no zone or machine sets one node apart (cluster/table/wanted.h)."""
+    return [sorted(names, key=lambda name, seed=partition: -xxhash.xxh3_64_intdigest(name, seed))[:copies] for partition in range(256)]
 
 
 class Etcd:
@@ -139,8 +145,11 @@ class EtcdCluster:
         wait_until(lambda: self.state()["nodes"].get(name, {}).get("state") == "active", 2 * DEADLINE, f"{name} is active")
 
     def wait_balanced(self, names=None):
-        """Each of them has its share, every partition its copies, and nothing has moved for a while."""
+        """Every partition and its copies are where they stay, and the nodes have had a second to read that.
+
+        A pause between moves proves nothing: on a busy machine it lasts seconds, and the next move disconnects clients."""
         wanted = set(names or self.nodes)
+        final = final_places(wanted, self.copies)
         seen = {"counts": None, "since": 0.0}
 
         def balanced():
@@ -151,10 +160,8 @@ class EtcdCluster:
             counts = self.owners()
             if counts != seen["counts"]:
                 seen.update(counts=counts, since=time.monotonic())
-            shared = set(counts) == wanted and sum(counts.values()) == 256 and min(counts.values()) > 128 / len(wanted)
-            wide = min(len(wanted), self.copies)
-            copied = all(len(nodes) == wide and set(nodes) <= wanted for nodes in self.places())
-            return shared and copied and time.monotonic() - seen["since"] > 1
+            placed = all(now[:1] == last[:1] and set(now) == set(last) for now, last in zip(self.places(), final, strict=True))
+            return placed and time.monotonic() - seen["since"] > 1
         wait_until(balanced, 4 * DEADLINE, f"the partitions are divided among {sorted(wanted)}")
 
     def join(self, node, client_id="", version=5, lasting=False, **fields):
