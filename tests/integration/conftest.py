@@ -66,6 +66,15 @@ def pytest_runtest_setup(item):
                     f"{', '.join(BUILDS)} (tests/integration/README.md)", pytrace=False)
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport():
+    """A failure shows the end of each broker's log, which is removed with the broker."""
+    report = (yield).get_result()
+    if report.failed:
+        logs = [(each.port, each.log()) for each in Broker.instances]
+        report.sections += [(f"log of the broker on port {port} (end)", log[-8000:]) for port, log in logs if log]
+
+
 @pytest.fixture(scope="module")
 def broker():
     """A broker with two shards for the whole file."""

@@ -21,6 +21,7 @@ def messages(client):
     while True:
         got = client.receive()
         assert got is not None, "the connection has ended"
+        assert got.kind in (wire.PUBLISH, wire.PUBREL), f"{wire.NAMES[got.kind]} {vars(got)}"
         if got.kind == wire.PUBREL:
             client.finish(wire.PUBCOMP, got.packet_id)
             yield unreleased.pop(got.packet_id)

@@ -20,6 +20,7 @@ import socket
 import subprocess
 import tempfile
 import time
+import weakref
 
 # Many brokers run at once, and nobody asks most of them.
 os.environ.setdefault("SKEINMQ_ADMIN_LISTEN", "127.0.0.1:0")
@@ -126,6 +127,8 @@ def accepts(address):
 class Broker:
     """One broker process (or an external one), its address, its folder and its log."""
 
+    instances = weakref.WeakSet()
+
     def __init__(self, address, process=None, folder=None, command=None):
         self.address = address
         self.process = process
@@ -133,6 +136,7 @@ class Broker:
         self.command = command
         self.expected_exit = 0
         self.ready_alone = False  # it is no node of a cluster, and its port has accepted
+        self.instances.add(self)
 
     @property
     def host(self):
