@@ -340,6 +340,25 @@ TEST(EdgeRouterTest, AFewTopicsTooManyDoNotDisplaceAllOthers) {
   EXPECT_LE(routed, 32U);
 }
 
+TEST(EdgeRouterTest, Qos0KeepsItsOrderWithMoreTopicsThanTheEdgeRemembers) {
+  RelayedDevice test({.nodes = 3}, RulesThatAllow({"#"}));
+  constexpr uint64_t kMessages = 2'000;
+  constexpr uint64_t kBurst = 5;
+  constexpr uint64_t kTopics = Bypass::kMostTopics + 9;
+  for (uint64_t first = 0; first < kMessages; first += kBurst) {
+    std::string sent;
+    std::string received;
+    for (uint64_t i = first; i < first + kBurst; ++i) {
+      const std::string message = "t/" + std::to_string(i % kTopics) + " " + std::to_string(i);
+      sent += "d> publish - " + message + "\n";
+      received += "s< publish " + message + "\n";
+    }
+    test.Play("hold mail\n" + sent + "release mail\n" + received);
+  }
+  EXPECT_GT(test.routed(), 0U);
+  EXPECT_LT(test.routed(), kMessages);
+}
+
 TEST(EdgeRouterTest, NewRulesAtTheOwnerRevokeItsPermits) {
   for (const auto& before : {RulesThatAllow({"#"}), std::shared_ptr<const auth::AccessRules>()}) {
     RelayedDevice test({.nodes = 3}, before);
