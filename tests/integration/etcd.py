@@ -150,17 +150,17 @@ class EtcdCluster:
         A pause between moves proves nothing: on a busy machine it lasts seconds, and the next move disconnects clients."""
         wanted = set(names or self.nodes)
         final = final_places(wanted, self.copies)
-        seen = {"counts": None, "since": 0.0}
+        seen = {"places": None, "since": 0.0}
 
         def balanced():
             time.sleep(0.05)  # each look costs etcd more than a change does
             nodes = self.state()["nodes"]
             if any(nodes.get(name, {}).get("state") != "active" for name in wanted):
                 return False
-            counts = self.owners()
-            if counts != seen["counts"]:
-                seen.update(counts=counts, since=time.monotonic())
-            placed = all(now[:1] == last[:1] and set(now) == set(last) for now, last in zip(self.places(), final, strict=True))
+            places = self.places()
+            if places != seen["places"]:
+                seen.update(places=places, since=time.monotonic())
+            placed = all(now[:1] == last[:1] and set(now) == set(last) for now, last in zip(places, final, strict=True))
             return placed and time.monotonic() - seen["since"] > 1
         wait_until(balanced, 4 * DEADLINE, f"the partitions are divided among {sorted(wanted)}")
 
