@@ -16,7 +16,7 @@ namespace skein {
 
 // Releases that have no cluster version count as this version.
 inline constexpr uint32_t kFirstClusterVersion = 1;
-inline constexpr uint32_t kNewestClusterVersion = 3;
+inline constexpr uint32_t kNewestClusterVersion = 4;
 
 // From this version on, a large payload is stored apart from the frames that name it.
 inline constexpr uint32_t kLargePayloadVersion = 2;
@@ -60,6 +60,8 @@ inline constexpr uint32_t kWorkQueuesVersion = 3;
 inline constexpr uint32_t kGroupRulesVersion = 3;
 // From this version on, logins and built-in users can have a tenant, and the catalog has tenants.
 inline constexpr uint32_t kTenantsVersion = 3;
+// From this version on, a session stores its next packet id.
+inline constexpr uint32_t kPacketIdsVersion = 4;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -85,6 +87,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kWorkQueuesVersion, "shared groups as work queues, and declared queues"},
     VersionedFeature{kGroupRulesVersion, "rules of users and roles that name shared groups"},
     VersionedFeature{kTenantsVersion, "tenants"},
+    VersionedFeature{kPacketIdsVersion, "packet ids that keep counting after a restart or move"},
 };
 
 // What a node tells its peers.

@@ -218,6 +218,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
                                      std::move(will), std::string(session->user_name()),
                                      grant.account.id, history_.Arrive(connection, session)},
                   gate);
+  journal_.RecordPacketId(*session, gate);
   if (connection.claim == 0) wills_.Persist(*session);
 
   connection.session = session->slot();

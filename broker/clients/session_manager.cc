@@ -37,6 +37,12 @@ void RestorePrincipal(tenants::Seats* seats, const session::SessionImage& image,
   session->principal = std::make_shared<const auth::Principal>(std::move(client));
 }
 
+void RestorePacketId(const Env& env, const session::SessionImage& image, Session* session) {
+  if (image.next_packet_id != 0) session->recorded_packet_id = image.next_packet_id;
+  session->SetNextPacketId(
+      session::PacketIdAfterLoad(image, env.ClusterVersion() >= kPacketIdsVersion, env.now));
+}
+
 }  // namespace
 
 void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_waits_until) {
@@ -55,6 +61,7 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
   session::Disconnected record{env_.now, session.expiry_seconds, session.will_due};
   if (!session.last_seen.empty() && env_.ClusterVersion() >= kLastSeenVersion)
     record.last_seen = std::make_shared<const session::LastSeen>(session.last_seen.Unpack());
+  journal_.RecordPacketId(session, nullptr);
   journal_.Record(session, record, nullptr);
   if (session.will_due <= env_.now) wills_.Publish(&session);
   StartTimer(session);
@@ -179,6 +186,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     }
   }
   session.RestoreSequence(image.last_sequence);
+  RestorePacketId(env_, image, &session);
   session.stored.messages = image.queued_messages;
   session.stored.cursor.Seek(image.first_sequence);
   session.stored.oldest = std::max(image.first_sequence, image.last_sent + 1);

@@ -136,7 +136,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     filter = subscriptions_.filter(handle);
     session.subscriptions.emplace(filter, handle);
     session.subscription_bytes += static_cast<uint32_t>(entry.filter.size());
-    session.shares |= entry.filter.starts_with("$share/");
+    if (entry.filter.starts_with("$share/") && !session.shares) BeginSharing(session, gate);
     env_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
   }
@@ -180,6 +180,16 @@ void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEnt
            {{"client_id", session.client_id()},
             {"group", entry.filter},
             {"reason", worker ? kNoPartitionText : groups::kNoWorkerText}});
+}
+
+// The client of a new session may still acknowledge a job of its last one (docs/adr/0052).
+void SubscribeHandler::BeginSharing(Session& session, Gate* gate) {
+  session.shares = true;
+  if (!env_.options.vary_packet_ids || session.next_packet_id() >= session::kPacketIdsPerRecord)
+    return;
+  const uint64_t seed = static_cast<uint64_t>(env_.now) ^ (session.token() << 32);
+  session.SetNextPacketId(session::ArbitraryPacketId(session.client_id(), seed));
+  journal_.RecordPacketId(session, gate);
 }
 
 ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,

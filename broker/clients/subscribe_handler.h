@@ -43,6 +43,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
 
  private:
+  void BeginSharing(session::Session& session, Gate* gate);
   // Notes for operators that the filter is invalid or meets a limit. Returns `reason`.
   mqtt::ReasonCode Deny(const session::Session& session, std::string_view filter,
                         mqtt::ReasonCode reason, std::string_view why);

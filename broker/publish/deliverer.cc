@@ -313,6 +313,7 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
   Outbound::InFlight& sent = outbound.Send(std::move(delivery));
   Delivery& d = sent.delivery;
   if (session.recorded()) {
+    journal_.OnPacketIdUsed(session, sent.id);
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is
     // repeated. So does a message that gets a receipt, which must know whether it was sent.

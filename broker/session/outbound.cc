@@ -84,12 +84,24 @@ Finished Outbound::Discard(InFlight* entry) {
 }
 
 void Outbound::Restore(Delivery delivery, PacketId id, State state) {
-  if (ordinals_ == nullptr && !window_.empty() && (id != next_id_ || gaps() > 0)) BuildOrdinals();
-  if (ordinals_ != nullptr) ordinals_->emplace(id, End());
+  if (ordinals_ == nullptr) BuildOrdinals();
+  ordinals_->emplace(id, End());
   Count(delivery.cost);
   window_.emplace_back(std::move(delivery), id, state);
-  next_id_ = After(id);
   ++unfinished_;
+  if (IdsAreConsecutive()) ordinals_.reset();
+}
+
+void Outbound::SetNextId(PacketId id) {
+  next_id_ = id;
+  if (!IdsAreConsecutive()) BuildOrdinals();
+}
+
+bool Outbound::IdsAreConsecutive() const {
+  for (size_t back = 1; back <= window_.size(); ++back) {
+    if (Distance(window_[window_.size() - back].id, next_id_) != back) return false;
+  }
+  return true;
 }
 
 Outbound::InFlight* Outbound::Find(PacketId id) {

@@ -53,7 +53,8 @@ class Outbound {
   };
 
   // budget: counts what is held here; outlives it. Null: nobody counts.
-  explicit Outbound(QueueBudget* budget) : budget_(budget) {}
+  explicit Outbound(QueueBudget* budget, PacketId next_id = 1)
+      : budget_(budget), next_id_(next_id) {}
   ~Outbound() { Uncount(bytes_); }
   Outbound(const Outbound&) = delete;
   void SetBudget(QueueBudget* budget) {
@@ -73,6 +74,9 @@ class Outbound {
   }
   // Assigns a packet id and puts the message in flight. Needs WindowOpen().
   InFlight& Send(Delivery delivery);
+  // The packet id of the next message, unless that id is in flight.
+  PacketId next_id() const { return next_id_; }
+  void SetNextId(PacketId id);
 
   // Each sets *finished on kOk if the handshake is over by it; else it stays as it is.
   AckResult OnPuback(PacketId id, Finished* finished);
@@ -166,6 +170,8 @@ class Outbound {
 
   uint64_t End() const { return first_ + window_.size(); }
   size_t gaps() const { return window_.size() - unfinished_; }
+  // Returns true if the ids in the window count up to next_id_ without a break.
+  bool IdsAreConsecutive() const;
   // Moves next_id_ to an id that is not in flight, and enters it into ordinals_.
   void ReserveFreeId();
   void ReleaseId(PacketId id);
@@ -202,7 +208,7 @@ class Outbound {
   uint32_t qos0_ = 0;
   uint32_t unfinished_ = 0;
   uint32_t outstanding_ = 0;  // see InFlight
-  PacketId next_id_ = 1;
+  PacketId next_id_;
   bool review_qos0_ = false;  // ReviewQos0() may have a new result
 };
 

@@ -19,8 +19,13 @@ Session::Session(std::string client_id, SessionSlot slot, uint64_t token)
 Session::~Session() = default;
 
 Outbound& Session::outbound() {
-  if (outbound_ == nullptr) outbound_ = std::make_unique<Outbound>(budget_.get());
+  if (outbound_ == nullptr) outbound_ = std::make_unique<Outbound>(budget_.get(), next_packet_id_);
   return *outbound_;
+}
+
+void Session::SetNextPacketId(PacketId id) {
+  next_packet_id_ = id;
+  if (outbound_ != nullptr) outbound_->SetNextId(id);
 }
 
 Inbound& Session::inbound() {

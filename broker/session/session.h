@@ -183,7 +183,15 @@ class Session {
             (budget_->whole != nullptr && budget_->whole->used > budget_->whole->maximum));
   }
   // Forgets what was in memory: the store has it.
-  void DropOutbound() { outbound_.reset(); }
+  void DropOutbound() {
+    next_packet_id_ = next_packet_id();
+    outbound_.reset();
+  }
+  // Packet ids count through all connections of the session; see packet_ids.h.
+  PacketId next_packet_id() const {
+    return outbound_ == nullptr ? next_packet_id_ : outbound_->next_id();
+  }
+  void SetNextPacketId(PacketId id);
 
   // Bytes that are in the store only.
   void CountStored(uint64_t bytes) {
@@ -261,6 +269,7 @@ class Session {
   SessionKey key;  // number 0: the store does not know it
   StoredQueue stored;
   const QueueRule* rule = nullptr;  // one of ShardState::queue_rules; null: none matches
+  PacketId recorded_packet_id = 1;  // next_packet_id() as the store has it
 
   bool recorded() const { return key.number != 0; }
   bool queues_qos0() const { return recorded() && rule != nullptr && rule->queue_qos0; }
@@ -271,6 +280,7 @@ class Session {
                                                           : limits.max_queued_bytes;
   }
 
+  PacketId next_packet_id_ = 1;  // while outbound_ is null
   std::string client_id_;
   std::shared_ptr<QueueBudget> budget_;
   std::unique_ptr<Outbound> outbound_;

@@ -126,6 +126,10 @@ struct DroppedOldest {
   uint64_t messages = 0;
   uint64_t cost = 0;
 };
+// The packet id of the next message to the client; see packet_ids.h. From cluster version 4 on.
+struct NextPacketId {
+  PacketId packet_id = 0;
+};
 // QoS 2 PUBLISH taken from the client, not yet released; and released by PUBREL. once: names the
 // message to other nodes, however often it is sent; 0: it went to none. It is odd where it was
 // taken, and what goes to sessions of that node is safe; even where the session has moved to since.
@@ -156,7 +160,7 @@ struct EraseEntry {
 
 using RecordBody = std::variant<Connected, Disconnected, WillDone, Ended, Subscribed, Unsubscribed,
                                 Enqueued, Sent, Released, Completed, DroppedOldest, InboundTaken,
-                                InboundReleased, PutEntry, EraseEntry>;
+                                InboundReleased, PutEntry, EraseEntry, NextPacketId>;
 
 // --- the state that follows ----------------------------------------------------------------------
 // A retained replay that is not over.
@@ -189,6 +193,7 @@ struct SessionImage {
   uint64_t last_sent = 0;
   uint64_t queued_messages = 0;
   uint64_t queued_bytes = 0;
+  PacketId next_packet_id = 0;          // of the last NextPacketId; 0: there was none
   uint32_t sent_messages = 0;           // of queued_messages
   std::vector<QueuedPayload> payloads;  // those that the store keeps once, in order
 };

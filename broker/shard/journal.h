@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/session/packet_ids.h"
 #include "broker/session/session.h"
 #include "broker/shard/ack_wait.h"
 #include "broker/shard/env.h"
@@ -56,6 +57,14 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   // The same for a PUBACK. If the node crashes while the record is deferred, the message repeats.
   void RecordPuback(Connection& connection, session::Session& session,
                     const session::Finished& finished);
+  // Records the session's next packet id if the store has another; `gate`, if any, waits for it.
+  void RecordPacketId(session::Session& session, Gate* gate);
+  // Call for each message that a durable session sends.
+  void OnPacketIdUsed(session::Session& session, PacketId id) {
+    if (static_cast<PacketId>(id - session.recorded_packet_id) >= session::kPacketIdsPerRecord)
+        [[unlikely]]
+      RecordPacketId(session, nullptr);
+  }
 
   // --- a QoS 1 message that goes to a durable session's client without having been queued
   enum class Deferral : uint8_t {

@@ -76,6 +76,7 @@ struct CommonOptions {
   uint32_t drain_rate = 0;        // of the node, see DrainPace
   bool keep_connections = false;  // see Resumption
   TimeMs defer_acks_ms = 100;     // see Journal
+  bool vary_packet_ids = true;    // see SubscribeHandler::BeginSharing()
   Limits limits;
   stamps::Stamps stamps;
   ShareStrategies shares;

@@ -71,6 +71,9 @@ struct Encode {
     dropped->set_messages(body.messages);
     dropped->set_cost(body.cost);
   }
+  void operator()(const session::NextPacketId& body) const {
+    out->mutable_next_packet_id()->set_packet_id(body.packet_id);
+  }
   void operator()(const session::InboundTaken& body) const {
     out->mutable_inbound_taken()->set_packet_id(body.packet_id);
     out->mutable_inbound_taken()->set_once(body.once);

@@ -79,6 +79,9 @@ struct Apply {
     for (auto entry = session.queue.begin(); entry != end;)
       entry = entry->second.packet_id == 0 ? session.queue.erase(entry) : std::next(entry);
   }
+  void operator()(const session::NextPacketId& record) const {
+    session.image.next_packet_id = record.packet_id;
+  }
   void operator()(const session::InboundTaken& record) const {
     (*this)(session::InboundReleased{record.packet_id});
     session.image.inbound.push_back(record);

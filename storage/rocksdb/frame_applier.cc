@@ -118,6 +118,9 @@ void FrameApplier::ApplyToSession(CachedRow* cached, uint64_t sequence, const v1
       row.DropOldest(record.dropped_oldest().below(), record.dropped_oldest().cost());
       payload_uses_->Release(cached->key, row.queue, 0, record.dropped_oldest().below());
       break;
+    case v1::Record::kNextPacketId:
+      row.next_packet_id = static_cast<PacketId>(record.next_packet_id().packet_id());
+      break;
     case v1::Record::kInboundTaken:
       row.TakeInbound({static_cast<PacketId>(record.inbound_taken().packet_id()),
                        record.inbound_taken().once()});

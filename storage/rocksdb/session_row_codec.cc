@@ -49,6 +49,7 @@ void EncodeRow(const SessionRow& row, std::string* value) {
   }
   out.set_first_sequence(row.queue.first_sequence);
   out.set_last_sequence(row.queue.last_sequence);
+  out.set_next_packet_id(row.next_packet_id);
   out.set_last_sent(row.last_sent);
   out.set_queued_messages(row.queued_messages);
   out.set_queued_bytes(row.queued_bytes);
@@ -92,6 +93,7 @@ bool DecodeRow(std::string_view value, SessionRow* row) {
   }
   row->queue.first_sequence = in.first_sequence();
   row->queue.last_sequence = in.last_sequence();
+  row->next_packet_id = static_cast<PacketId>(in.next_packet_id());
   row->last_sent = in.last_sent();
   row->queued_messages = in.queued_messages();
   row->queued_bytes = in.queued_bytes();
@@ -138,6 +140,7 @@ bool RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->inbound = row.inbound;
   image->first_sequence = row.queue.first_sequence;
   image->last_sequence = row.queue.last_sequence;
+  image->next_packet_id = row.next_packet_id;
   image->last_sent = row.last_sent;
   image->queued_messages = row.queued_messages;
   image->queued_bytes = row.queued_bytes;

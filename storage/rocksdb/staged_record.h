@@ -55,8 +55,8 @@ struct StagedEnqueued {
 using StagedBody =
     std::variant<Cancelled, StagedEnqueued, session::Sent, session::Released, session::Completed,
                  session::DroppedOldest, session::InboundTaken, session::InboundReleased,
-                 session::WillDone, session::Ended, session::Disconnected, RetainedChange,
-                 EncodedRecord, std::unique_ptr<LogChange>>;
+                 session::WillDone, session::Ended, session::Disconnected, session::NextPacketId,
+                 RetainedChange, EncodedRecord, std::unique_ptr<LogChange>>;
 
 struct StagedRecord {
   session::SessionKey key;

@@ -445,7 +445,7 @@ def test_copies(node):
     """With a fixed list there is nothing to recover from: test_cluster_recovery.py has the rest."""
     api(node, "/api/v1/copies")
     api(node, "/api/v1/cluster/recover", "POST", {}, status=409)
-    assert api(node, "/api/v1/cluster/finalize", "POST")["cluster_version"] == 3
+    assert api(node, "/api/v1/cluster/finalize", "POST")["cluster_version"] == 4
 
 
 def test_tenants(cluster, node):

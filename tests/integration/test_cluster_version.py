@@ -12,7 +12,7 @@ from support.broker import wait_until
 pytestmark = pytest.mark.release
 
 KINDS = ["single", "fixed", "etcd"]
-NEWEST = 3
+NEWEST = 4
 
 
 def wait_version(site, version):

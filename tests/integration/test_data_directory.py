@@ -42,7 +42,7 @@ def test_a_newer_format_is_refused(node):
     node.end("stop")
     file = node.data_dir / "FORMAT"
     text = file.read_text()
-    file.write_text(text.replace("version 3", "version 1000"))
+    file.write_text(text.replace("version 4", "version 1000"))
     with pytest.raises(BrokerError, match="exited with 1(?s:.*)1000(?s:.*)newer"):
         node.start()
     file.write_text(text)

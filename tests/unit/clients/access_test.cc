@@ -339,7 +339,7 @@ TEST(AccessTest, AWillOfAUserIsStillTheUsersAfterARestart) {
     crash
     w> connect keep expiry=100
     w< connack present
-    w< publish w/ann gone q1 #1
+    w< publish w/ann gone q1 #20001
   )");
 }
 

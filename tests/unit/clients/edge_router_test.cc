@@ -245,8 +245,8 @@ TEST(EdgeRouterTest, MessagesForAFailedNodeKeepTheirOrderInOneOutbox) {
     revive 2
     s> connect keep expiry=100 at=2 id=@s2
     s< connack present
-    s< publish t/a second q1 #1
-    s< publish t/a third q1 #2
+    s< publish t/a second q1 #2
+    s< publish t/a third q1 #3
   )");
 }
 

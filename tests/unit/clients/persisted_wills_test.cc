@@ -44,18 +44,19 @@ class PersistedWillsScene : public ::testing::Test {
   Node& node() { return t_.node(); }
 
  private:
-  static std::string Publishes(const std::vector<std::string>& payloads) {
+  std::string Publishes(const std::vector<std::string>& payloads) {
     std::string got;
     std::string acknowledged;
-    for (size_t i = 0; i < payloads.size(); ++i) {
-      got += "w< publish state " + payloads[i] + " q1 #" + std::to_string(i + 1) + "\n";
-      acknowledged += "w> puback " + std::to_string(i + 1) + "\n";
+    for (const std::string& payload : payloads) {
+      got += "w< publish state " + payload + " q1 #" + std::to_string(++heard_) + "\n";
+      acknowledged += "w> puback " + std::to_string(heard_) + "\n";
     }
     return got + acknowledged;
   }
 
   Transcript t_;
   NodeNumber nodes_;
+  int heard_ = 0;
 };
 
 // One node with one shard and with two; a fixed list; a coordinator.

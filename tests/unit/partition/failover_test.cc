@@ -260,7 +260,7 @@ TEST_F(FailoverTest, WhoWasReplacedBeginsAnew) {
     p> connect id=@p0 at=0
     p< connack
     p> publish 1 t m q1
-    s< publish t m q1 #1
+    s< publish t m q1 #20001
     p< puback 1
   )");
 }

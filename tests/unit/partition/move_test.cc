@@ -134,8 +134,8 @@ TEST_F(MoveTest, OnlyItsSessionsWaitWhileItMovesAndOrderHolds) {
     p< puback 4
     s> connect id=@s1 keep expiry=1000 at=0
     s< connack present
-    s< publish t during q1 #1
-    s< publish t too q1 #2
+    s< publish t during q1 #2
+    s< publish t too q1 #3
   )");
 }
 

@@ -45,12 +45,12 @@ TEST_F(OutboxTest, AMessageForADurableSessionOfADeadNodeIsKeptForIt) {
     p< puback 3
     s> connect id=@s1 keep expiry=1000 at=0
     s< connack present
-    s< publish t/x m q1 #1
-    s< publish t/x again q1 #2
+    s< publish t/x m q1 #20001
+    s< publish t/x again q1 #20002
     s> unsubscribe 2 t/+
     s< unsuback 2 0x00
-    s> puback 1
-    s> puback 2
+    s> puback 20001
+    s> puback 20002
     crash 1
     s< closed
     p> publish 4 t/x m q1

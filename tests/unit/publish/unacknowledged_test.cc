@@ -109,7 +109,7 @@ TEST(UnacknowledgedTest, AcknowledgedMessagesBehindItAreNotDroppedAgain) {
     s> connect keep expiry=100
     s< connack present
     s< publish t skipped q2 #1 dup
-    s< publish t newer q1 #2
+    s< publish t newer q1 #3
   )");
 }
 

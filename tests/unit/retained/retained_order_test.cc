@@ -217,7 +217,7 @@ TEST(RetainedOrderTest, Qos0FollowsWhatIsHeldForAnOfflineNode) {
                   (held.empty() ? "p< puback 1" : "") + R"(
       s> connect id=@s1 keep expiry=1000 at=0
       s< connack present
-      s< publish a offline q1 #1
+      s< publish a offline q1 #20001
       s< publish a online
     )"));
   }

@@ -47,8 +47,9 @@ class OutboundTest : public testing::Test {
     std::vector<Outbound::InFlight> stored;
     for (const PacketId id : ids)
       stored.push_back(std::move(*outbound_.Find(id)));
+    const PacketId next_id = outbound_.next_id();
     std::destroy_at(&outbound_);
-    std::construct_at(&outbound_, &budget_);
+    std::construct_at(&outbound_, &budget_, next_id);
     for (Outbound::InFlight& each : stored)
       outbound_.Restore(std::move(each.delivery), each.id, each.state);
   }
@@ -117,6 +118,7 @@ TEST_F(OutboundTest, TheLargestWindowHasDistinctIds) {
 
 TEST_F(OutboundTest, RestoredIdsMayHaveWrappedAround) {
   const std::vector<PacketId> ids = {7, 65'535, 8, 6};
+  outbound_.SetNextId(7);
   for (const PacketId id : ids)
     outbound_.Restore(Make(std::to_string(id), Qos::kAtLeastOnce, id), id, State::kPublished);
   EXPECT_EQ(Resend(10), (std::vector<std::string>{"7", "65535", "8", "6"}));
@@ -125,6 +127,19 @@ TEST_F(OutboundTest, RestoredIdsMayHaveWrappedAround) {
     ASSERT_EQ(Puback(id), AckResult::kOk);
     EXPECT_EQ(finished_.sequence, id);
   }
+}
+
+TEST_F(OutboundTest, IdsGoOnBehindAFinishedOneAndMayJump) {
+  EXPECT_EQ(Send("a"), 1);
+  Puback(Send("b"));
+  Reconnect();
+  EXPECT_EQ(Resend(10), std::vector<std::string>{"a"});
+  EXPECT_EQ(Send("c"), 3);
+  outbound_.SetNextId(500);
+  EXPECT_EQ(Send("d"), 500);
+  EXPECT_EQ(Puback(2), AckResult::kUnknown);
+  for (const PacketId id : std::vector<PacketId>{500, 3, 1})
+    EXPECT_EQ(Puback(id), AckResult::kOk);
 }
 
 TEST_F(OutboundTest, IdsWrapPastZero) {
@@ -235,6 +250,7 @@ TEST_F(OutboundTest, DiscardLeavesTheOthers) {
 }
 
 TEST_F(OutboundTest, RestoreKeepsIdsStatesAndGaps) {
+  outbound_.SetNextId(3);
   outbound_.Restore(Make("a", Qos::kAtLeastOnce, 1), 65'534, State::kPublished);
   outbound_.Restore(Make("b", Qos::kExactlyOnce, 4), 2, State::kReleased);
   EXPECT_EQ(Resend(10), (std::vector<std::string>{"a", "PUBREL 2"}));

@@ -258,8 +258,8 @@ TEST_F(ClusterTest, ANodeThatComesBackKnowsAndIsKnown) {
     p< puback 1
     s> connect id=@s1 keep expiry=1000 at=0
     s< connack present
-    s< publish t m q1 #1
-    s> puback 1
+    s< publish t m q1 #20001
+    s> puback 20001
     s> publish 1 u n q1
     r< publish u n
     s< puback 1

@@ -41,7 +41,8 @@ class Crew {
     std::deque<testing_support::ServerPacket> unread;
     int link = -1;
     std::vector<int> done;
-    std::set<PacketId> begun;  // of QoS 2
+    std::vector<PacketId> packet_ids;  // of all messages that it has read
+    std::set<PacketId> begun;          // of QoS 2
   };
 
   explicit Crew(const NodeOptions& options) : options_(options), node_(options) {}
@@ -199,7 +200,9 @@ class Crew {
       worker->begun.erase(packet.packet_id);
       return ack(PacketType::kPubcomp);
     }
-    if (packet.type != PacketType::kPublish || worker->appetite == 0) return {};
+    if (packet.type != PacketType::kPublish) return {};
+    worker->packet_ids.push_back(packet.packet_id);
+    if (worker->appetite == 0) return {};
     const bool once = packet.qos == Qos::kExactlyOnce;
     if (!once || worker->begun.insert(packet.packet_id).second) {
       --worker->appetite;

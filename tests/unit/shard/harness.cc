@@ -118,6 +118,7 @@ ShardOptions Node::OptionsOf(ShardId index) const {
   options.keep_connections = options_.keep_connections;
   options.drain_rate = options_.drain_rate;
   options.defer_acks_ms = options_.defer_acks_ms;
+  options.vary_packet_ids = options_.vary_packet_ids;
   options.presence = options_.presence;
   options.receipt_filters = options_.receipt_filters;
   options.client_events = options_.client_events;

@@ -60,6 +60,7 @@ struct NodeOptions {
   TimeMs defer_acks_ms = 0;
   std::vector<DeclaredQueue> queues;
   bool payloads = false;  // frames and snapshots name some, see JournalPayloads
+  bool vary_packet_ids = true;
 };
 
 // Answers as the script in user name and data says.

@@ -163,16 +163,16 @@ TEST(RestartTest, EverythingOfADurableSessionIsFoundAgain) {
     a< pubrel 1
     a< publish t two q1 #2 dup id=5
     a> pubcomp 1
-    a< publish t three q1 #3 id=5
+    a< publish t three q1 #20001 id=5
     p> connect keep expiry=100
     p< connack present
     p> publish 1 t one q2 dup
     p< pubrec 1
     p> pubrel 1
     p< pubcomp 1
-    a> puback 2 + puback 3
+    a> puback 2 + puback 20001
     p> publish 4 t four q1
-    a< publish t four q1 #4 id=5
+    a< publish t four q1 #20002 id=5
     p< puback 4
   )");
 }

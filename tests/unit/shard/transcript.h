@@ -36,7 +36,7 @@ namespace skein::shard {
 
 class Transcript {
  public:
-  explicit Transcript(const NodeOptions& options = {}) : node_(options) {}
+  explicit Transcript(const NodeOptions& options = {}) : node_(WithPacketIdsFromOne(options)) {}
 
   // Plays the lines; anything unexpected is a failure of the running test.
   void Play(std::string_view script);
@@ -53,6 +53,10 @@ class Transcript {
   };
   using Words = std::vector<std::string>;
 
+  static NodeOptions WithPacketIdsFromOne(NodeOptions options) {
+    options.vary_packet_ids = false;
+    return options;
+  }
   void PlayLine(const std::string& line);
   void PlayStage(const Words& words);
   void Send(const std::string& name, const Words& words);
