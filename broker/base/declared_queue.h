@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "broker/base/queue_rule.h"
 
@@ -21,9 +22,18 @@ struct DeclaredQueue {
   QueueRule::Drop queue_drop = QueueRule::Drop::kDefault;
   QueueRule::WhenFull when_full = QueueRule::WhenFull::kDefault;
   bool queue_qos0 = false;
+  bool upgrade_qos0 = false;
 
   // The shared subscription of the queue and of its workers.
   std::string Group() const { return "$share/" + name + "/" + from; }
+  // Compares with Group(), without an allocation.
+  bool HasGroup(std::string_view filter) const {
+    constexpr std::string_view kPrefix = "$share/";
+    const size_t slash = kPrefix.size() + name.size();
+    return filter.size() == slash + 1 + from.size() && filter.ends_with(from) &&
+           filter[slash] == '/' && filter.starts_with(kPrefix) &&
+           filter.substr(kPrefix.size()).starts_with(name);
+  }
   bool operator==(const DeclaredQueue&) const = default;
 };
 

@@ -244,7 +244,7 @@ bool SessionManager::SetQueueRules(const QueueRules& rules) {
   quota_.rules = rules;
   PartitionSet queuing_qos0;
   for (const QueueRule& rule : rules) {
-    if (!rule.queue_qos0) continue;
+    if (!rule.queues_qos0()) continue;
     const session::PartitionId named = PartitionOf(rule.client_id, env_.options.partitions);
     for (session::PartitionId id = 0; id < env_.options.partitions; ++id) {
       if (id == named || !rule.names_one_client()) queuing_qos0.Add(id);

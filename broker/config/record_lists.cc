@@ -347,6 +347,9 @@ constexpr Field kDeclaredQueueFields[] = {
     Word<&DeclaredQueue::queue_drop>("queue_drop", kRuleDrops, "Instead of limits.queue_drop."),
     Word<&DeclaredQueue::when_full>("when_full", kRuleWhenFull, "As in queue_rules."),
     Flag<&DeclaredQueue::queue_qos0>("queue_qos0", "QoS 0 messages wait for a worker, too."),
+    Flag<&DeclaredQueue::upgrade_qos0>("upgrade_qos0",
+                                       "Workers get QoS 0 messages with QoS 1, which departs from "
+                                       "MQTT. It switches `queue_qos0` on."),
 };
 
 template <tenants::Quota kWhich>
@@ -392,6 +395,9 @@ constexpr Field kQueueRuleFields[] = {
     Flag<&QueueRule::queue_qos0>(
         "queue_qos0",
         "A durable session queues QoS 0 messages while its client is offline or slow."),
+    Flag<&QueueRule::upgrade_qos0>("upgrade_qos0",
+                                   "Subscriptions of QoS 1 or 2 get QoS 0 messages with QoS 1, "
+                                   "which departs from MQTT. It switches `queue_qos0` on."),
 };
 
 constexpr Field kAdminTokenFields[] = {

@@ -51,7 +51,7 @@ BacklogReceiver::Candidates BacklogReceiver::CandidatesFor(const GroupOffer& off
     // An offline member's full queue would hold the move up until that member returns.
     if (!session.connected())
       return state != BacklogOwners::State::kReceiving ||
-             !HasRoomFor(member, *offer.entries.front().message);
+             !HasRoomFor(offer.group, member, *offer.entries.front().message);
     return candidates.ordered && state == BacklogOwners::State::kMoving;
   };
   routing::Subscribers& members = candidates.group.members;
@@ -91,11 +91,19 @@ GroupAnswer::Verdict BacklogReceiver::Accept(const GroupOffer& offer,
   return GroupAnswer::Verdict::kTaken;
 }
 
+Qos BacklogReceiver::QosFor(std::string_view group, const routing::Subscriber& subscriber,
+                            const mqtt::Message& message) const {
+  const bool upgraded =
+      message.qos() == Qos::kAtMostOnce &&
+      publish::UpgradesQos0(env_.options.queues, sessions_[subscriber.session], group);
+  return std::min(upgraded ? Qos::kAtLeastOnce : message.qos(), subscriber.qos());
+}
+
 Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candidates,
                                const routing::Subscriber& subscriber,
                                const mqtt::Message& message) {
   const session::Session& session = sessions_[subscriber.session];
-  const Qos qos = std::min(message.qos(), subscriber.qos());
+  const Qos qos = QosFor(offer.group, subscriber, message);
   Member member{MemberState::kUnfit, session.client_hash()};
   const bool fit = session.connected() ? !publish::TooLarge(connections_[session.connection],
                                                             message, qos, subscriber.identifiers())
@@ -117,14 +125,17 @@ Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candid
 bool BacklogReceiver::Takes(const GroupOffer& offer, const Candidates& candidates,
                             const routing::Subscriber& subscriber,
                             const mqtt::Message& message) const {
-  if (!HasRoomFor(subscriber, message)) return false;
+  if (!HasRoomFor(offer.group, subscriber, message)) return false;
   if (!workers_.enabled()) return !candidates.behind.contains(subscriber.session);
   const session::Session& session = sessions_[subscriber.session];
   if (candidates.stored && !session.recorded() && !copies_.CanKeep(session)) return false;
   if (workers_.IsReady(session)) return true;
   if (candidates.stored && journal_.disk_full()) return false;
   if (candidates.ordered || !session.connected()) return true;
-  if (message.qos() == Qos::kAtMostOnce) return false;  // it would be sent, and could not return
+  // It would be sent, and could not return.
+  if (message.qos() == Qos::kAtMostOnce &&
+      QosFor(offer.group, subscriber, message) == Qos::kAtMostOnce)
+    return false;
   const session::Outbound* const outbound = session.outbound_if_any();
   if (outbound == nullptr || outbound->moved_at() <= env_.now - kHungMs) return false;
   const session::QueueNotes* const notes = session.notes_if_any();
@@ -132,12 +143,13 @@ bool BacklogReceiver::Takes(const GroupOffer& offer, const Candidates& candidate
   return !offer.paced || (!slow && session.waiting_messages() < kPrefetchedJobs);
 }
 
-bool BacklogReceiver::HasRoomFor(const routing::Subscriber& subscriber,
+bool BacklogReceiver::HasRoomFor(std::string_view group, const routing::Subscriber& subscriber,
                                  const mqtt::Message& message) const {
   const session::Session& session = sessions_[subscriber.session];
+  const Qos qos = QosFor(group, subscriber, message);
   const publish::Judgement judgement = publish::JudgeDelivery(
       session, publish::ServingConnection(connections_, session), message,
-      std::min(message.qos(), subscriber.qos()), subscriber.identifiers(), env_.limits,
+      {qos, /*upgraded=*/qos > message.qos()}, subscriber.identifiers(), env_.limits,
       session.recorded() && journal_.disk_full() && !workers_.enabled());
   if (judgement.verdict != publish::Verdict::kQueue)
     return judgement.verdict == publish::Verdict::kSend;

@@ -56,7 +56,11 @@ class BacklogReceiver final : public Module,
                 const routing::Subscriber& subscriber, const mqtt::Message& message);
   bool Takes(const GroupOffer& offer, const Candidates& candidates,
              const routing::Subscriber& subscriber, const mqtt::Message& message) const;
-  bool HasRoomFor(const routing::Subscriber& subscriber, const mqtt::Message& message) const;
+  bool HasRoomFor(std::string_view group, const routing::Subscriber& subscriber,
+                  const mqtt::Message& message) const;
+  // Returns the QoS with which the member would get the message.
+  Qos QosFor(std::string_view group, const routing::Subscriber& subscriber,
+             const mqtt::Message& message) const;
 
   clients::Access& access_;
   publish::Deliverer& deliverer_;

@@ -18,6 +18,7 @@ QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
     rule.queue_drop = queue.queue_drop;
     rule.when_full = queue.when_full;
     rule.queue_qos0 = queue.queue_qos0;
+    rule.upgrade_qos0 = queue.upgrade_qos0;
   }
   all.insert(all.end(), rules.begin(), rules.end());
   return all;

@@ -12,7 +12,7 @@ using session::Session;
 
 MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
                                             const mqtt::Message& message) {
-  const bool job = message.qos() != Qos::kAtMostOnce;
+  const bool job = publish::IsJob(env_.options.queues, group->text(), message);
   const bool backlog = job && owners_.HasBacklog(group->text());
   std::optional<bool> stored;  // looked up only for members that are no durable workers
   const auto look = [&](const routing::Subscriber& each) {
@@ -56,7 +56,7 @@ MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
   if (!access_.MayReceive(session, message.topic(), &group.name)) return MemberState::kUnfit;
   // It is about to be somewhere else, or not all here yet.
   if (!cluster_.Serves(session.key)) return MemberState::kUnfit;
-  const bool job = message.qos() != Qos::kAtMostOnce;
+  const bool job = publish::IsJob(env_.options.queues, group.text(), message);
   const bool full = job && routing::Refuses(session.fullness) && IsWorker(member);
   if (publish::ServingConnection(connections_, session) == nullptr) {
     if (!job && !session.queues_qos0()) return MemberState::kUnfit;
@@ -75,9 +75,11 @@ bool MemberChooser::IsSaferInQueue(const routing::SharedGroup& group,
                                    const routing::Subscriber& member, const mqtt::Message& message,
                                    bool ready) const {
   const Session& session = sessions_[member.session];
-  bool at_risk = publish::TooLarge(connections_[session.connection], message, message.qos(),
-                                   member.identifiers());
-  if (message.qos() == Qos::kAtMostOnce) {
+  const bool job = publish::IsJob(env_.options.queues, group.text(), message);
+  bool at_risk =
+      publish::TooLarge(connections_[session.connection], message,
+                        job ? Qos::kAtLeastOnce : Qos::kAtMostOnce, member.identifiers());
+  if (!job) {
     const auto keeps_it = [&group](const DeclaredQueue& queue) {
       return queue.queue_qos0 && queue.name == group.share_name();
     };

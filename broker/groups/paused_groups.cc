@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/publish/qos0_upgrade.h"
+
 namespace skein::shard::groups {
 
 void PausedGroups::Pause(std::string_view group) {
@@ -21,10 +23,10 @@ bool PausedGroups::IsPaused(const routing::RouteTable::SharedRoute& route) {
 }
 
 bool PausedGroups::Hold(const Held& held, std::vector<std::string>* groups) {
-  if (held.message->qos() == Qos::kAtMostOnce) return false;
   const size_t paused = std::erase_if(*groups, [&](const std::string& group) {
     const auto found = groups_.find(group);
-    if (found == groups_.end()) return false;
+    if (found == groups_.end() || !publish::IsJob(env_.options.queues, group, *held.message))
+      return false;
     found->second.emplace_back(held).since = env_.now;
     if (held.number != kNoPublication) tracker_.Await(held.number);
     return true;

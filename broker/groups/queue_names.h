@@ -28,7 +28,7 @@ inline const DeclaredQueue* FindDeclared(const CommonOptions& options, std::stri
 // Returns the declared queue whose group is `filter`, or null.
 inline const DeclaredQueue* FindByGroup(const CommonOptions& options, std::string_view filter) {
   for (const DeclaredQueue& queue : options.queues) {
-    if (filter.ends_with(queue.from) && filter == queue.Group()) return &queue;
+    if (queue.HasGroup(filter)) return &queue;
   }
   return nullptr;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/base/hash.h"
+#include "broker/publish/qos0_upgrade.h"
 #include "broker/routing/group_weight.h"
 
 namespace skein::shard::groups {
@@ -69,11 +70,13 @@ uint32_t MembersOf(const routing::RouteTable::Share& share, uint32_t tier) {
 }  // namespace
 
 SharePicker::SharePicker(ShareStrategies strategies, const ClusterMap* cluster,
-                         std::function<uint64_t()> random, std::function<bool()> backlogs_move)
+                         std::function<uint64_t()> random, std::function<bool()> backlogs_move,
+                         std::span<const DeclaredQueue> queues)
     : strategies_(std::move(strategies)),
       cluster_(*cluster),
       seed_(std::move(random)),
-      backlogs_move_(std::move(backlogs_move)) {}
+      backlogs_move_(std::move(backlogs_move)),
+      queues_(queues) {}
 
 uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog,
                              bool stored_job) const {
@@ -119,7 +122,7 @@ std::optional<routing::Destination> SharePicker::PickDestination(
     return std::find(tried.begin(), tried.end(), shard) != tried.end();
   };
   const bool hash = IsHash(strategy);
-  const bool job = message.qos() != Qos::kAtMostOnce;
+  const bool job = publish::IsJob(queues_, route.text, message);
   const routing::GroupTraits group =
       job ? routing::GroupTraits::Of(route.shares) : routing::GroupTraits();
   const auto tier_of = [&](const Share& share) {

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "broker/base/declared_queue.h"
 #include "broker/mqtt/message.h"
 #include "broker/routing/route_table.h"
 #include "broker/routing/subscription_table.h"
@@ -53,11 +54,12 @@ class SharePicker {
   static constexpr size_t kMembersTried = 256;
   static constexpr size_t kStickyEntries = 16'384;
 
-  // cluster outlives it. random: unpredictable enough to spread a load. backlogs_move: see
-  // BacklogOwners.
+  // cluster and queues outlive it. random: unpredictable enough to spread a load. backlogs_move:
+  // see BacklogOwners.
   SharePicker(
       ShareStrategies strategies, const ClusterMap* cluster, std::function<uint64_t()> random,
-      std::function<bool()> backlogs_move = [] { return false; });
+      std::function<bool()> backlogs_move = [] { return false; },
+      std::span<const DeclaredQueue> queues = {});
 
   // Nothing: all shards with members are among `tried`. Weights as RouteChange has them.
   std::optional<routing::Destination> PickDestination(const routing::RouteTable::SharedRoute& route,
@@ -106,6 +108,7 @@ class SharePicker {
   const ClusterMap& cluster_;
   const std::function<uint64_t()> seed_;
   const std::function<bool()> backlogs_move_;
+  const std::span<const DeclaredQueue> queues_;
   uint64_t random_ = 0;          // 0: not seeded yet
   std::vector<uint32_t> turns_;  // by SharedRoute::number
   // From the first use on: sets of kWays, by key, the newest of a set first.

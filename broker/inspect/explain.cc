@@ -185,7 +185,7 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
     row.strategy = kShareStrategyNames[static_cast<size_t>(strategy)];
   }
   Judge(state, subscriber, &row);
-  if (group != nullptr && query_.qos != Qos::kAtMostOnce)
+  if (group != nullptr && publish::IsJob(state.env.options.queues, group->text(), *message_))
     JudgeMember(state, subscriber, *group, &row);
   if (session.of_connector()) JudgeConnector(state, session, &row);
   if (!receipts::WantsReceipt(state.env.options.receipt_filters, *message_)) return;
@@ -259,8 +259,11 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
   if (routing::Refuses(session.fullness) && std::min(query_.qos, merged.qos) != Qos::kAtMostOnce)
     return say(Would::kDrop, DropText(publish::WhyRefused(session.fullness).reason));
   const bool disk_full = session.recorded() && state.journal.disk_full();
-  const publish::Judgement judgement = publish::JudgeDelivery(
-      session, connection, *message_, merged.qos, {}, state.env.limits, disk_full);
+  const routing::ShareRef share(group);
+  const publish::Grant grant = publish::GrantFor(state.env.options.queues, session, &share,
+                                                 *message_, merged.qos, disk_full);
+  const publish::Judgement judgement = publish::JudgeDelivery(session, connection, *message_, grant,
+                                                              {}, state.env.limits, disk_full);
   if (judgement.verdict == publish::Verdict::kDrop)
     return say(Would::kDrop, DropText(judgement.reason));
   if (judgement.verdict == publish::Verdict::kBuffer)
@@ -270,7 +273,7 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
                                            : "offline: it waits until the client comes back");
     if (session.queues_qos0() && std::min(query_.qos, merged.qos) == Qos::kAtMostOnce) {
       if (session.of_connector()) row->why = "it stays on disk until the target has it";
-      row->why += " (queue_qos0)";
+      row->why += grant.upgraded ? " (upgrade_qos0)" : " (queue_qos0)";
     }
     if (query_.retain && retained::FollowsRetained(session, *message_, merged.qos))
       row->why = "an older retained message of its topic may be on its way: it waits behind that";
@@ -284,6 +287,7 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
   }
   say(Would::kDeliver,
       row->share.empty() ? "connected" : "connected; one member of the group is picked");
+  if (grant.upgraded) row->why += "; it is sent with QoS 1 (upgrade_qos0)";
   if (row->share.empty() && merged.subscriptions > 1)
     row->why += "; one copy for all of its subscriptions that match, with the highest QoS";
 }

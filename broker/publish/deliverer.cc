@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/routing/topic.h"
+
 namespace skein::shard::publish {
 
 using session::Delivery;
@@ -27,12 +29,6 @@ namespace {
     delivery.cost += static_cast<uint32_t>(delivery.share.text().size());
   }
   return delivery;
-}
-
-// A QoS 0 message is in the queue as one of QoS 1. A connector gets it so: it sends again what its
-// target has not answered, and has to keep the order then, too.
-bool LeavesWithQos0(const Connection& connection, const mqtt::Message& message) {
-  return message.qos() == Qos::kAtMostOnce && !connection.internal;
 }
 
 // For the queue of a subscription with QoS 0, see LeavesWithQos0().
@@ -104,14 +100,16 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   const Qos qos = std::min(message->qos(), granted);
   Connection* const connection = ServingConnection(connections_, session);
   const bool disk_full = session.recorded() && journal_.disk_full() && !publication->frees_disk;
+  const Grant grant =
+      GrantFor(env_.options.queues, session, publication->share, *message, granted, disk_full);
   Judgement judgement =
-      JudgeDelivery(session, connection, *message, granted, ids, env_.limits, disk_full);
+      JudgeDelivery(session, connection, *message, grant, ids, env_.limits, disk_full);
   if (judgement.room != Room::kFree) [[unlikely]]
-    judgement = JudgeAgain(session, *message, granted, ids, disk_full, judgement);
+    judgement = JudgeAgain(session, *message, grant, ids, disk_full, judgement);
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, qos, judgement);
   if (qos == Qos::kAtMostOnce) {
-    if (judgement.verdict != Verdict::kSend) [[unlikely]]
-      return Postpone(*publication, session, retain, ids, judgement);
+    if (judgement.verdict != Verdict::kSend || grant.upgraded) [[unlikely]]
+      return KeepQos0(*publication, session, retain, ids, judgement);
     const Sender::Publish publish{message, qos, retain, false, 0, ids};
     if (sender_.SendPublish(*connection, publish, publication->images) ==
         Sender::SendResult::kTooLarge)
@@ -134,7 +132,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   Queue(session, std::move(delivery), publication->gate);
 }
 
-[[gnu::noinline]] void Deliverer::Postpone(const Publication& publication, Session& session,
+[[gnu::noinline]] void Deliverer::KeepQos0(const Publication& publication, Session& session,
                                            bool retain, std::span<const uint32_t> ids,
                                            const Judgement& judgement) {
   const bool buffered = judgement.verdict == Verdict::kBuffer;
@@ -146,6 +144,11 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     return session.outbound().Buffer(std::move(delivery));
   }
   if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  if (publication.stored_job) copies_.Keep(&session, &delivery, publication.gate);
+  if (judgement.verdict == Verdict::kSend) {
+    return SendInFlight(session, connections_[session.connection], std::move(delivery),
+                        publication.images, publication.gate);
+  }
   if (session.has_queued()) NoteWhyQueued(session, ServingConnection(connections_, session));
   env_.stats.qos0_queued.Add();
   delivery.message = WithQos0(delivery.message);
@@ -154,10 +157,10 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
 }
 
 [[gnu::noinline]] Judgement Deliverer::JudgeAgain(Session& session, const mqtt::Message& message,
-                                                  Qos granted, std::span<const uint32_t> ids,
+                                                  Grant grant, std::span<const uint32_t> ids,
                                                   bool disk_full, const Judgement& first) {
   if (trimmer_.SweepMemory(session)) {
-    return JudgeDelivery(session, ServingConnection(connections_, session), message, granted, ids,
+    return JudgeDelivery(session, ServingConnection(connections_, session), message, grant, ids,
                          env_.limits, disk_full);
   }
   const bool own = first.room != Room::kFullUser && first.room != Room::kFullTotal;
@@ -395,10 +398,30 @@ void Deliverer::Resume(Session& session) {
   }
   access_.NoteWithheld(session, delivery);
   if (tracing_.on()) tracing_.NoteDrop(reason, session, *delivery.message, delivery.share.text());
-  const bool acknowledged = std::min(delivery.qos, delivery.message->qos()) != Qos::kAtMostOnce;
+  const bool acknowledged =
+      delivery.qos != Qos::kAtMostOnce &&
+      (delivery.message->qos() != Qos::kAtMostOnce || IsUpgraded(session, delivery));
   if (delivery.share && acknowledged && return_to_group_(session, delivery)) return std::nullopt;
   env_.stats.Drop(reason);
   return receipts::EndingOf(reason);
+}
+
+// The queue does not store the subscription's QoS. A member that has left its group counts as a
+// worker.
+[[gnu::noinline]] bool Deliverer::IsUpgraded(const Session& session,
+                                             const Delivery& delivery) const {
+  if (!UpgradesQos0(env_.options.queues, session, delivery.share.text())) return false;
+  const auto acknowledges = [this](const auto& subscription) {
+    return subscriptions_.options(subscription.second).qos != Qos::kAtMostOnce;
+  };
+  if (delivery.share) {
+    const auto member = session.subscriptions.find(subscriptions_.Find(delivery.share.text()));
+    return member == session.subscriptions.end() || acknowledges(*member);
+  }
+  return std::ranges::any_of(session.subscriptions, [&](const auto& each) {
+    return acknowledges(each) && subscriptions_.IsPlain(each.first) &&
+           routing::TopicMatchesFilter(delivery.message->topic(), subscriptions_.text(each.first));
+  });
 }
 
 void Deliverer::Pump(Session& session) {
@@ -428,7 +451,7 @@ void Deliverer::Pump(Session& session) {
       receipts_.End(session, delivery, Abandon(*reason, session, delivery));
       continue;
     }
-    if (LeavesWithQos0(*connection, message)) outbound->LowerToQos0(&delivery);
+    if (LeavesWithQos0(session, *connection, delivery)) outbound->LowerToQos0(&delivery);
     SendInFlight(session, *connection, std::move(delivery), nullptr, nullptr);
   }
   if (session.stored.messages > 0) stored_.Fetch(&session);
@@ -463,7 +486,7 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
   Delivery& d = sent->delivery;
   if (!access_.MayReceive(session, d.message->topic(), &d.share))
     return Withhold(session, connection, sent);
-  const bool dup = !LeavesWithQos0(connection, *d.message);  // [MQTT-3.3.1-2]
+  const bool dup = !LeavesWithQos0(session, connection, d);  // [MQTT-3.3.1-2]
   const auto result = sender_.SendPublish(
       connection,
       {d.message, dup ? d.qos : Qos::kAtMostOnce, d.retain, dup, sent->id, d.ids.view()}, nullptr);

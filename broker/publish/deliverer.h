@@ -98,10 +98,19 @@ class Deliverer final : public Module,
   // The publication is for this session, which does not have it yet; if so that is noted.
   bool Admits(Publication* publication, const session::Session& session);
   // The message has met a bound, where expired messages may hold the room.
-  Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Qos granted,
+  Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Grant grant,
                        std::span<const uint32_t> ids, bool disk_full, const Judgement& first);
-  // QoS 0 that is buffered, or queued behind a retained message.
-  void Postpone(const Publication& publication, session::Session& session, bool retain,
+  // A QoS 0 message is in the queue as one of QoS 1. A connector gets it so: it sends again what
+  // its target has not answered, and has to keep the order then, too.
+  bool LeavesWithQos0(const session::Session& session, const Connection& connection,
+                      const session::Delivery& delivery) const {
+    return delivery.message->qos() == Qos::kAtMostOnce && !connection.internal &&
+           !IsUpgraded(session, delivery);
+  }
+  // Of a queued QoS 0 message.
+  bool IsUpgraded(const session::Session& session, const session::Delivery& delivery) const;
+  // QoS 0 that is buffered, queued, or upgraded and put in flight.
+  void KeepQos0(const Publication& publication, session::Session& session, bool retain,
                 std::span<const uint32_t> ids, const Judgement& judgement);
   // Returns the bytes that it has added to the output.
   size_t PumpQos0(session::Session& session, Connection& connection);

@@ -7,6 +7,7 @@
 #include "broker/base/limits.h"
 #include "broker/base/stats.h"
 #include "broker/mqtt/encode.h"
+#include "broker/publish/qos0_upgrade.h"
 #include "broker/retained/retained_order.h"
 #include "broker/routing/fullness.h"
 #include "broker/session/session.h"
@@ -160,18 +161,36 @@ inline bool MustQueueQos0(const session::Session& session, const Connection* con
   return JudgeQueueing(session, message, limits, /*disk_full=*/false);
 }
 
-// connection: as ServingConnection() has it. granted: the QoS of the subscription. disk_full: the
-// session is recorded, and nothing more may be.
+// What a subscription makes of a message.
+struct Grant {
+  Qos qos = Qos::kAtMostOnce;  // of the subscription
+  bool upgraded = false;       // the message has QoS 0, and is delivered with QoS 1
+};
+
+// An upgraded delivery needs a record, so with a full disk the message keeps QoS 0.
+[[gnu::always_inline]] inline Grant GrantFor(std::span<const DeclaredQueue> queues,
+                                             const session::Session& session,
+                                             const routing::ShareRef* group,
+                                             const mqtt::Message& message, Qos granted,
+                                             bool disk_full) {
+  return {granted,
+          granted != Qos::kAtMostOnce && message.qos() == Qos::kAtMostOnce && !disk_full &&
+              UpgradesQos0(queues, session, group == nullptr ? std::string_view() : group->text())};
+}
+
+// connection: as ServingConnection() has it. disk_full: the session is recorded, and nothing more
+// may be.
 [[gnu::always_inline]] inline Judgement JudgeDelivery(const session::Session& session,
                                                       const Connection* connection,
-                                                      const mqtt::Message& message, Qos granted,
+                                                      const mqtt::Message& message, Grant grant,
                                                       std::span<const uint32_t> ids,
                                                       const Limits& limits, bool disk_full) {
-  const Qos qos = std::min(message.qos(), granted);
-  if (message.retain() && retained::FollowsRetained(session, message, granted)) [[unlikely]] {
+  const Qos qos = grant.upgraded ? Qos::kAtLeastOnce : std::min(message.qos(), grant.qos);
+  if (message.retain() && retained::FollowsRetained(session, message, grant.qos)) [[unlikely]] {
     const Judgement queued = JudgeQueueing(session, message, limits, disk_full);
     // QoS 0 that the queue does not take is better early than lost.
-    if (queued.verdict == Verdict::kQueue || qos != Qos::kAtMostOnce) return queued;
+    if (queued.verdict == Verdict::kQueue || (qos != Qos::kAtMostOnce && !grant.upgraded))
+      return queued;
   }
   const bool room = connection != nullptr && HasRoom(*connection, limits);
   if (qos == Qos::kAtMostOnce) {
@@ -183,6 +202,7 @@ inline bool MustQueueQos0(const session::Session& session, const Connection* con
     if (!room && !MayBuffer(session, *connection, message.cost(), limits.max_output_bytes))
       return {Verdict::kDrop, DropReason::kOutputFull};
   } else if (!room || !session.SendsAtOnce(connection->receive_maximum, limits)) {
+    if (grant.upgraded) return JudgeQueueingQos0(session, message, limits);
     return JudgeQueueing(session, message, limits, disk_full);
   } else if (session.over_budget()) [[unlikely]] {
     const session::Room left = session.RoomToSend(message, limits);

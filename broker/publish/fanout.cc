@@ -99,7 +99,7 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
   deliverer_.Offer(&own, session, member->qos(), message.retain() && member->retain_as_published(),
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
-  if (message.qos() != Qos::kAtMostOnce || session.queues_qos0())
+  if (IsJob(env_.options.queues, group->text(), message) || session.queues_qos0())
     owners_.OnGiven(*member, session, groups::BacklogOwners::State::kHolding);
   return true;
 }

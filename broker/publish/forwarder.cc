@@ -100,7 +100,9 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
                           const mqtt::Message& message) {
   const std::optional<routing::Destination> to = picker_.PickDestination(route, message);
   if (!to) return;
-  if (message.qos() != Qos::kAtMostOnce && paused_.IsPaused(route)) {
+  const bool job = IsJob(env_.options.queues, route.text, message);
+  plan_.queues_qos0 |= job && message.qos() == Qos::kAtMostOnce;
+  if (job && paused_.IsPaused(route)) {
     plan_.here.groups.emplace_back(route.text);  // and waits here
     return;
   }
@@ -110,7 +112,7 @@ void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
   }
   if (cluster_.IsReady(*to)) {
     PartFor(cluster_.ShardOf(*to)).groups.emplace_back(route.text);
-  } else if (WaitsFor(ClusterMap::PartitionOf(*to), message)) {
+  } else if (job || WaitsFor(ClusterMap::PartitionOf(*to), message)) {
     plan_.held_groups.push_back({ClusterMap::PartitionOf(*to), std::string(route.text)});
   }
 }
@@ -224,7 +226,8 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   const PartitionId partition = ClusterMap::PartitionOf(*to);
   if (search_.Answers(*to)) {
     SendGroupPart(cluster_.ShardOf(*to), group, message, dedup, number, std::move(trail));
-  } else if (number != kNoPublication && WaitsFor(partition, *message)) {
+  } else if (number != kNoPublication &&
+             (WaitsFor(partition, *message) || IsJob(env_.options.queues, group, *message))) {
     hold_.Add(&tracker_.Hold(number),
               {partition, std::string(group), dedup.repeated || trail.concluded});
   }

@@ -62,7 +62,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
 
     bool starved = false;      // a partition with subscribers has too few copies
     bool unrouted = false;     // it is kept for ClusterMap::routes_missing()
-    bool queues_qos0 = false;  // a destination is in ClusterMap::queuing_qos0()
+    bool queues_qos0 = false;  // a destination may queue a QoS 0 message
 
     // Resets what MakePlan() sets; `parts` keeps its memory.
     void Clear() {

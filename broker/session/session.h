@@ -272,7 +272,8 @@ class Session {
   PacketId recorded_packet_id = 1;  // next_packet_id() as the store has it
 
   bool recorded() const { return key.number != 0; }
-  bool queues_qos0() const { return recorded() && rule != nullptr && rule->queue_qos0; }
+  bool queues_qos0() const { return recorded() && rule != nullptr && rule->queues_qos0(); }
+  bool upgrades_qos0() const { return recorded() && rule != nullptr && rule->upgrade_qos0; }
 
  private:
   uint64_t MaxQueuedBytes(const Limits& limits) const {

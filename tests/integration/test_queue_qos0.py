@@ -92,6 +92,21 @@ def test_an_offline_session_keeps_them_through_a_crash(tmp_path, granted):
         assert metrics.value(site.running, "skeinmq_qos0_queued_total") == 0, "a client that keeps up costs no write"
 
 
+@pytest.mark.parametrize(("topic", "config"), [
+    ("t/#", {"queue_rules": [{**RULE, "upgrade_qos0": True}]}),
+    ("$share/g/t/#", {"queues": [{"name": "g", "from": "t/#", "upgrade_qos0": True}]}),
+], ids=["session", "declared queue"])
+def test_upgraded_ones_wait_for_their_puback(tmp_path, topic, config):
+    with Site(tmp_path, **config) as site:
+        leave(site.join("app"), topic)
+        publish(site.guest(), range(1000))
+        crashing = site.join("app")
+        crashing.expect(wire.PUBLISH, qos=1)
+        crashing.drop()
+        client = site.join("app")
+        assert sorted(int(client.take(qos=1).payload) for _ in range(1000)) == list(range(1000))
+
+
 def test_a_stop_during_a_burst_keeps_what_the_node_has_read(tmp_path):
     """One of the sessions is on the publisher's shard, so it gets all that was read."""
     names = [f"app-{number}" for number in range(6)]

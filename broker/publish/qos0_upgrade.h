@@ -1,0 +1,37 @@
+// Which QoS 0 messages are delivered with QoS 1, as `upgrade_qos0` asks.
+//
+// Purpose: the message itself keeps QoS 0, so its publisher is never refused, and the setting also
+// applies to what is stored already (docs/adr/0047). Thread: pure. Limits: linear in the declared
+// queues, for a shared group's QoS 0 messages only.
+#pragma once
+
+#include <algorithm>
+#include <span>
+#include <string_view>
+
+#include "broker/base/declared_queue.h"
+#include "broker/mqtt/message.h"
+#include "broker/session/session.h"
+
+namespace skein::shard::publish {
+
+inline bool GroupUpgradesQos0(std::span<const DeclaredQueue> queues, std::string_view group) {
+  return std::ranges::any_of(queues, [group](const DeclaredQueue& queue) {
+    return queue.upgrade_qos0 && queue.HasGroup(group);
+  });
+}
+
+// Returns true if the group's workers acknowledge the message.
+inline bool IsJob(std::span<const DeclaredQueue> queues, std::string_view group,
+                  const mqtt::Message& message) {
+  return message.qos() != Qos::kAtMostOnce || GroupUpgradesQos0(queues, group);
+}
+
+// Applies to the session's subscriptions of QoS 1 and 2. group: empty for a plain subscription.
+[[gnu::always_inline]] inline bool UpgradesQos0(std::span<const DeclaredQueue> queues,
+                                                const session::Session& session,
+                                                std::string_view group) {
+  return session.upgrades_qos0() || (!group.empty() && GroupUpgradesQos0(queues, group));
+}
+
+}  // namespace skein::shard::publish
