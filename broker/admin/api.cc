@@ -151,6 +151,7 @@ Api::Api(ApiOptions options)
   AddMessageRoutes(options_, &router_);
   AddProblemRoutes(options_, &router_);
   AddSettingsRoutes(options_, &router_);
+  AddBackupRoutes(options_, &router_);
   AddTopicRoutes(options_, &router_);
   AddTraceRoutes(options_, &router_);
   AddTenantRoutes(users_, &router_);

@@ -76,6 +76,7 @@ void AddMessageRoutes(const ApiOptions& api, Router* router);
 void AddProblemRoutes(const ApiOptions& api, Router* router);
 void AddRuleRoutes(const ApiOptions& api, Router* router);
 void AddSettingsRoutes(const ApiOptions& api, Router* router);
+void AddBackupRoutes(const ApiOptions& api, Router* router);
 void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);
 void AddTenantRoutes(UserApi& api, Router* router);

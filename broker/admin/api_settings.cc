@@ -1,6 +1,6 @@
 // Requests about how nodes are set up.
 //
-// Purpose: bans, configuration, reload, log level, backup. What changes nodes is done on all of
+// Purpose: bans, configuration, reload, log level. What changes nodes is done on all of
 // them, and the answer says how each has taken it. Thread: any of the API's.
 #include <array>
 #include <nlohmann/json.hpp>
@@ -27,7 +27,6 @@ namespace {
 constexpr std::array<std::string_view, 5> kLevels = {"trace", "debug", "info", "warn", "error"};
 constexpr std::array<const char*, 3> kBanFields = {"client_id", "user_name", "address"};
 constexpr size_t kLongestNote = 256;
-constexpr int kPatienceMs = 4'000;  // for what takes longer than a look
 
 // Exactly one of the three.
 template <typename Find>
@@ -87,30 +86,6 @@ Response AskOther(const ApiOptions& api, const Request& request, const std::stri
   if (!answers.answers.empty()) return answers.answers.front().response;
   if (!answers.silent.empty()) return Fail(503, absl::StrCat("node '", node, "' is silent"));
   return Fail(404, absl::StrCat("node: there is no node '", node, "'"));
-}
-
-// This node's answer and those of all others: {"nodes": [...], "silent_nodes": [...]}, each with
-// its name; 409 if one of them has refused.
-Response OnAll(const ApiOptions& api, const Request& request, const Response& mine) {
-  if (request.from_node || (mine.status != 200 && mine.status != 409 && mine.status != 503))
-    return mine;
-  Request patient = request;
-  patient.patience_ms = kPatienceMs;
-  Parts parts = Gather(patient, api.peers, api.node->name(), mine);
-  Json json;
-  bool refused = mine.status != 200;
-  json["nodes"] = Json::array();
-  for (Part& part : parts.parts) {
-    Json each;
-    each["node"] = part.node;
-    each["error"] = Json();
-    each.update(*part.json);
-    refused |= part.status != 200;
-    json["nodes"].push_back(std::move(each));
-  }
-  json["silent_nodes"] = parts.silent;
-  if (refused) json["error"] = "not all nodes have done it";
-  return Ok(json, refused ? 409 : 200);
 }
 
 Reply ListBans(const ApiOptions& api, const Request& request) {
@@ -220,52 +195,6 @@ Reply SetLogLevel(const ApiOptions& api, const Request& request) {
   return ShowLogLevel(api, request);
 }
 
-Reply MakeBackup(const ApiOptions& api, const Request& request) {
-  ASSIGN_OR_RETURN(const auto body, BodyOf(request));
-  if (!body.contains("name") || !body["name"].is_string())
-    return Fail(400, "name: of the backup, a text");
-  const Json temporary = body.value("temporary", Json(false));
-  if (!temporary.is_boolean()) return Fail(400, "temporary: true or false");
-  // It replaces the one that an admin may be fetching.
-  if (temporary.get<bool>() && request.below_admin)
-    return Fail(403, "temporary: the role admin is needed, which alone can fetch such a backup");
-  const auto made = api.settings->Backup(body["name"].get<std::string>(), temporary.get<bool>());
-  if (made.ok()) {
-    return OnAll(
-        api, request,
-        Ok({{"done", true}, {"path", made->path}, {"bytes", made->bytes}, {"files", made->files}}));
-  }
-  if (absl::IsInvalidArgument(made.status())) return Fail(made.status());
-  return OnAll(api, request,
-               Ok({{"done", false}, {"error", std::string(made.status().message())}}, 409));
-}
-
-Reply ReadBackup(const ApiOptions& api, const Request& request, const std::string& name) {
-  const std::string node = ParameterOf(request, "node").value_or(api.node->name());
-  uint64_t offset = 0;
-  if (!absl::SimpleAtoi(ParameterOf(request, "offset").value_or("0"), &offset))
-    return Fail(400, "offset: a number of bytes");
-  Response response;
-  if (node == api.node->name()) {
-    ASSIGN_OR_RETURN(response.body, api.settings->ReadBackup(
-                                        name, ParameterOf(request, "file").value_or(""), offset));
-  } else {
-    PeerAnswers other;
-    if (api.peers != nullptr && !request.from_node && !node.empty())
-      other = api.peers->Ask(request, node);
-    if (!other.silent.empty()) return Fail(503, "the node does not answer");
-    if (other.answers.empty()) return Fail(404, "the cluster has no such node");
-    response = std::move(other.answers.front().response);
-  }
-  if (response.status == 200) response.content_type = "application/octet-stream";
-  return response;
-}
-
-Response RemoveBackup(const ApiOptions& api, const Request& request, const std::string& name) {
-  const absl::Status status = api.settings->RemoveBackup(name);
-  return OnAll(api, request, status.ok() ? Ok({{"done", true}}) : Fail(status));
-}
-
 // Returns the body, all of whose fields must be texts with one of these names.
 absl::StatusOr<Json> LoginNamesIn(const Request& request, const std::vector<std::string>& known) {
   ASSIGN_OR_RETURN(Json body, BodyOf(request));
@@ -315,10 +244,6 @@ void AddSettingsRoutes(const ApiOptions& api, Router* router) {
   router->Add("POST", "/api/v1/config/reload", Role::kOperate, {}, &api, Reload);
   router->Add("GET", "/api/v1/log-level", Role::kRead, {}, &api, ShowLogLevel);
   router->Add("PUT", "/api/v1/log-level", Role::kOperate, {}, &api, SetLogLevel);
-  router->Add("POST", "/api/v1/backup", Role::kOperate, {}, &api, MakeBackup);
-  router->Add("GET", "/api/v1/backup/{name}", Role::kAdmin, {"node", "file", "offset"}, &api,
-              ReadBackup);
-  router->Add("DELETE", "/api/v1/backup/{name}", Role::kAdmin, {}, &api, RemoveBackup);
 }
 
 }  // namespace skein::admin

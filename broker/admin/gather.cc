@@ -3,9 +3,12 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_join.h"
+#include "broker/admin/api.h"
 
 namespace skein::admin {
 namespace {
+
+constexpr const char* kNotAllNodes = "not all nodes have done it";
 
 void Take(const std::string& node, const Response& response, Parts* parts) {
   Json json = Json::parse(response.body, nullptr, false);
@@ -28,6 +31,29 @@ Parts Gather(const Request& request, Peers* peers, const std::string& self, cons
   for (const PeerAnswer& each : others.answers)
     Take(each.node, each.response, &parts);
   return parts;
+}
+
+Response AnswerOfNodes(const Parts& parts, const std::map<std::string, std::string>& more) {
+  Json json = {{"nodes", Json::array()}, {"silent_nodes", parts.silent}};
+  for (const Part& part : parts.parts) {
+    Json each = {{"node", part.node}, {"error", nullptr}};
+    each.update(*part.json);
+    json["nodes"].push_back(std::move(each));
+    if (part.status != 200) json["error"] = kNotAllNodes;
+  }
+  for (const auto& [field, text] : more)
+    json[field] = text;
+  return Ok(json, json.contains("error") ? 409 : 200);
+}
+
+Response OnAll(const ApiOptions& api, const Request& request, const Response& mine) {
+  if (request.from_node || (mine.status != 200 && mine.status != 409 && mine.status != 503))
+    return mine;
+  Request patient = request;
+  patient.patience_ms = kLongPatienceMs;
+  const Parts parts = Gather(patient, api.peers, api.node->name(), mine);
+  return mine.status == 200 ? AnswerOfNodes(parts)
+                            : AnswerOfNodes(parts, {{"error", kNotAllNodes}});
 }
 
 void AddRefusals(Parts* parts) {

@@ -5,6 +5,7 @@
 // silent; an answer 400 or 404 is one.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -16,6 +17,10 @@ namespace skein::admin {
 
 // For a request to the other nodes whose answers only add to what is known.
 inline constexpr int kShortPatienceMs = 750;
+// For a request that takes longer than a look.
+inline constexpr int kLongPatienceMs = 4'000;
+
+struct ApiOptions;
 
 struct Part {
   std::string node;
@@ -34,6 +39,12 @@ Parts Gather(const Request& request, Peers* peers, const std::string& self, cons
 // A node that has refused its part, such as one of an older release that does not know a
 // parameter, counts as silent. 404 is no refusal.
 void AddRefusals(Parts* parts);
+
+// Returns {"nodes": [...], "silent_nodes": [...]} and the fields of `more`. The status is 409 if a
+// node has refused, or if `more` has an "error".
+Response AnswerOfNodes(const Parts& parts, const std::map<std::string, std::string>& more = {});
+// The same for this node's answer and those of all others, which it asks.
+Response OnAll(const ApiOptions& api, const Request& request, const Response& mine);
 
 // The rows of all parts that have a list of that name, in no order.
 std::vector<Json> RowsOf(Parts* parts, const char* list);

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/auth/bans.h"
+#include "broker/base/backup_store.h"
 #include "broker/base/log.h"
 
 namespace skein::admin {
@@ -23,6 +24,15 @@ struct ConfigValue {
 };
 
 inline constexpr size_t kBackupPiece = 1 << 20;
+
+// The steps after BackupStep::kPrepare need only the id.
+struct BackupOrder {
+  uint64_t id = 0;
+  std::string name;  // of a folder that must not be there yet, in backup.directory
+  // A temporary backup is there to be fetched: it is made in data_dir, and replaces the temporary
+  // one before.
+  bool temporary = false;
+};
 
 struct BackupResult {
   std::string path;
@@ -45,9 +55,8 @@ class Settings {
   virtual absl::Status Reload() = 0;
   virtual LogLevel log_level() = 0;
   virtual void set_log_level(LogLevel level) = 0;
-  // name: of a folder that must not be there yet, in backup.directory. A temporary backup is
-  // there to be fetched: it is made in data_dir, and replaces the temporary one before.
-  virtual absl::StatusOr<BackupResult> Backup(const std::string& name, bool temporary) = 0;
+  // Only BackupStep::kFinish has a result.
+  virtual absl::StatusOr<BackupResult> Backup(BackupStep step, const BackupOrder& order) = 0;
   // Of a temporary backup: at most kBackupPiece bytes of a file; and its end.
   virtual absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
                                                  uint64_t offset) = 0;

@@ -81,8 +81,8 @@ absl::Status Retry(absl::Duration patience, const std::function<absl::Status()>&
 // is not understood.
 class BackupCopier {
  public:
-  BackupCopier(const ServerOptions& server, Archive* archive)
-      : server_(server), archive_(*archive) {}
+  BackupCopier(const ServerOptions& server, Archive* archive, std::ostream* err)
+      : server_(server), archive_(*archive), err_(*err) {}
   ~BackupCopier() { AskServer(server_, {"DELETE", "/api/v1/backup/" + name_}).IgnoreError(); }
 
   // Returns the bytes of each node.
@@ -145,6 +145,8 @@ class BackupCopier {
       tables.insert(Json::parse(Json::parse(file).value("state", "")).value("rows", ""));
     }
     if (tables.size() > 1) return absl::UnavailableError("partitions are moving; try again");
+    if (made.contains("warning"))
+      err_ << "skeinmqctl: warning: " << made.value("warning", "") << "\n";
     return made.at("nodes").get<std::vector<Json>>();
   }
 
@@ -171,6 +173,7 @@ class BackupCopier {
 
   const ServerOptions& server_;
   Archive& archive_;
+  std::ostream& err_;
   // On the nodes. No two runs share it: the earlier one fails instead of mixing files.
   const std::string name_ = std::to_string(absl::GetCurrentTimeNanos());
 };
@@ -289,7 +292,7 @@ int MakeBackup(AskedNode& node, BackupOptions options) {
     return node.Fail(absl::StrCat("no backup: cannot find out whether ", place,
                                   " is there already: ", found.message()));
   try {
-    const auto sizes = BackupCopier(node.server, archive->get()).Run();
+    const auto sizes = BackupCopier(node.server, archive->get(), &node.err).Run();
     if (!sizes.ok()) return node.Fail(absl::StrCat("no backup: ", sizes.status().message()));
     const absl::Status sound =
         place.starts_with("s3://") ? absl::OkStatus() : CheckTables(place, *sizes);

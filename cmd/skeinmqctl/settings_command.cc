@@ -38,6 +38,8 @@ int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<Col
   } else {
     PrintTable(columns, json["nodes"], node.out);
   }
+  if (json.contains("warning"))
+    node.err << "skeinmqctl: warning: " << TextOf(json, "warning") << "\n";
   const bool silent = json.contains("silent_nodes") && !json["silent_nodes"].empty();
   if (silent) node.err << "skeinmqctl: silent: " << json["silent_nodes"].dump() << "\n";
   if (answer->status != 200) return node.Refuse(*answer);

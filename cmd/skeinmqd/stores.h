@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "broker/admin/backend/settings.h"
+#include "broker/base/backup_store.h"
 #include "broker/node/broker.h"
 #include "cmd/skeinmqd/flags.h"
 #include "storage/memory/retained_store.h"
@@ -23,11 +23,8 @@ class Stores {
                     std::shared_ptr<rocksdb::FileSystem> file_system);
   void Connect(shard::BrokerPorts* ports);
 
-  // Returns an empty function if there is no data directory.
-  admin::AdminSettings::MakeBackup backup() {
-    if (disk_ == nullptr) return {};
-    return [disk = disk_.get()](const std::string& path) { return disk->Backup(path); };
-  }
+  // Returns null if there is no data directory.
+  BackupStore* backup() { return disk_ == nullptr ? nullptr : disk_->backups(); }
   // Null: nothing is written to disk.
   storage::Store* disk() { return disk_.get(); }
   // The memory of the database's block cache and write buffers, in bytes. Any thread, until Stop().

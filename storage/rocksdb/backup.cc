@@ -5,6 +5,7 @@
 #include <chrono>
 #include <filesystem>
 #include <memory>
+#include <utility>
 
 #include <rocksdb/utilities/checkpoint.h>
 
@@ -28,10 +29,20 @@ struct Beside {
 // A copy is another data directory than the original: it lacks what comes later.
 constexpr Beside kBeside[] = {{"cluster", "cluster.backup"}, {"FORMAT", "FORMAT"}};
 
-absl::Status CheckPlace(const std::string& path, const std::string& data_dir) {
+absl::Status CheckAbsent(const std::string& path) {
   std::error_code error;
-  if (fs::exists(path, error))
-    return absl::AlreadyExistsError(absl::StrCat(path, " is there already; take another name"));
+  if (!fs::exists(path, error)) return absl::OkStatus();
+  return absl::AlreadyExistsError(absl::StrCat(path, " is there already; take another name"));
+}
+
+void RemoveCopy(const std::string& path) {
+  std::error_code ignored;
+  fs::remove_all(path, ignored);
+}
+
+absl::Status CheckPlace(const std::string& path, const std::string& data_dir) {
+  RETURN_IF_ERROR(CheckAbsent(path));
+  std::error_code error;
   fs::create_directories(path, error);
   if (error)
     return absl::UnavailableError(absl::StrCat("cannot make ", path, ": ", error.message()));
@@ -65,34 +76,106 @@ rocksdb::Status LinkDatabase(Database* database, const std::string& path,
 
 }  // namespace
 
-absl::StatusOr<uint64_t> BackupDesk::Ask(const std::string& path,
-                                         const std::function<void()>& wake) {
-  std::unique_lock lock(mutex_);
-  if (busy_) return absl::UnavailableError("another backup is being made");
-  busy_ = true;
-  path_ = path;
-  const uint64_t before = answers_;
-  asked_.store(true, std::memory_order_release);
-  wake();
-  const bool done =
-      done_.wait_for(lock, std::chrono::milliseconds(kWaitMs), [&] { return answers_ > before; });
-  if (done) return answer_;
-  return absl::UnavailableError("the backup takes long; the node's log says when it is done");
+absl::Status BackupDesk::Prepare(uint64_t id, const std::string& path) {
+  absl::Status status = CheckAbsent(path);
+  const std::lock_guard lock(mutex_);
+  if (asked()) status = absl::UnavailableError("another backup is being made");
+  if (!status.ok()) {
+    LogFailure(path, status);
+    return status;
+  }
+  state_ = State::kPrepared;
+  id_ = id;
+  copy_ = {path};
+  made_ = false;
+  return status;
 }
 
-void BackupDesk::Serve() {
-  std::string path;
-  {
-    const std::lock_guard lock(mutex_);
-    path = path_;
-    asked_.store(false, std::memory_order_release);
-  }
-  absl::StatusOr<uint64_t> made = Make(path);
+absl::Status BackupDesk::Pause(uint64_t id) {
+  std::unique_lock lock(mutex_);
+  if (!Is(id, State::kPrepared)) return WhyNot(id);
+  state_ = State::kPausing;
+  asked_.store(true);
+  wake_();
+  if (!changed_.wait_for(lock, kWait, [&] { return !Is(id, State::kPausing); }))
+    GiveUp(absl::UnavailableError("the disk is too slow to end its commit; try again"));
+  return Is(id, State::kPaused) ? absl::OkStatus() : WhyNot(id);
+}
+
+absl::Status BackupDesk::Resume(uint64_t id) {
   const std::lock_guard lock(mutex_);
-  answer_ = std::move(made);
-  ++answers_;
-  busy_ = false;
-  done_.notify_all();
+  if (!Is(id, State::kPaused)) return WhyNot(id);
+  state_ = State::kResumed;
+  changed_.notify_all();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<BackupStore::Copy> BackupDesk::Finish(uint64_t id) {
+  std::unique_lock lock(mutex_);
+  if (!changed_.wait_for(lock, kWait, [&] { return !Is(id, State::kResumed); }))
+    GiveUp(absl::UnavailableError("the disk is too slow to make the copy; try again"));
+  if (!Is(id, State::kDone)) return WhyNot(id);
+  return copy_;
+}
+
+void BackupDesk::Abort(uint64_t id) {
+  std::unique_lock lock(mutex_);
+  if (id != id_) return;
+  const bool done = state_ == State::kDone;  // else the committer removes the copy
+  const std::string path = copy_.path;
+  GiveUp(absl::UnavailableError("another node has failed to make its backup"));
+  lock.unlock();
+  if (done) RemoveCopy(path);
+}
+
+void BackupDesk::Serve(const std::function<void()>& flush) {
+  std::unique_lock lock(mutex_);
+  if (state_ != State::kPausing) return;
+  state_ = State::kPaused;
+  pause_ends_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(kBackupPauseMs);
+  changed_.notify_all();
+  const std::string path = copy_.path;
+  lock.unlock();
+  flush();
+  const absl::StatusOr<uint64_t> bytes = Make(path);
+  lock.lock();
+  made_ = bytes.ok();
+  if (!made_) return GiveUp(bytes.status());
+  copy_.bytes = *bytes;
+}
+
+void BackupDesk::AwaitResume() {
+  std::unique_lock lock(mutex_);
+  if (!changed_.wait_until(lock, pause_ends_, [this] { return state_ != State::kPaused; }))
+    GiveUp(
+        absl::UnavailableError("the other nodes did not pause their commits in time; try again"));
+  if (state_ == State::kResumed) {
+    state_ = State::kDone;
+  } else if (made_) {
+    const std::string path = copy_.path;
+    lock.unlock();
+    RemoveCopy(path);
+    lock.lock();
+  }
+  asked_.store(false);
+  changed_.notify_all();
+}
+
+void BackupDesk::GiveUp(const absl::Status& why) {
+  if (std::exchange(state_, State::kOver) == State::kOver) return;
+  failure_ = why;
+  LogFailure(copy_.path, why);
+  changed_.notify_all();
+}
+
+absl::Status BackupDesk::WhyNot(uint64_t id) const {
+  if (Is(id, State::kOver) && !failure_.ok()) return failure_;
+  return absl::UnavailableError("another backup has begun, or the node has restarted; try again");
+}
+
+void BackupDesk::LogFailure(const std::string& path, const absl::Status& why) const {
+  if (logger_ != nullptr)
+    logger_->Log(LogLevel::kError, "backup.failed", {{"path", path}, {"error", why}});
 }
 
 absl::StatusOr<std::string> BackupDesk::SetAside() {
@@ -123,8 +206,7 @@ absl::StatusOr<uint64_t> BackupDesk::Make(const std::string& path) {
   if (status.ok() && state != ReadFile(data_dir_ + "/cluster"))
     status = rocksdb::Status::TryAgain("partitions are moving");
   if (status.ok() && !error) return BytesOf(path);
-  std::error_code ignored;
-  fs::remove_all(path, ignored);
+  RemoveCopy(path);
   return absl::UnavailableError(
       absl::StrCat("the backup failed: ", error ? error.message() : status.ToString()));
 }

@@ -1,14 +1,15 @@
 // Backups of a running store.
 //
 // Purpose: a copy of the database as of one moment, by hard links, with what else a data directory
-// needs: so it can be verified, inspected and started from like one. Owner: Store. Thread: Ask() on
-// any, which waits; Serve() on the committer's, so that nothing is written meanwhile. Limits: one
-// at a time; the folder has to be on the file system of the data directory, for then a copy takes
-// no longer than writing what is in memory (64 MiB by default). Errors: what is wrong, and nothing
-// is left of the attempt.
+// needs: so it can be verified, inspected and started from like one. Owner: Store. Thread: the
+// steps on any; Serve() and AwaitResume() on the committer's, so that nothing is written meanwhile.
+// Limits: one at a time; the folder has to be on the file system of the data directory, for then a
+// copy takes no longer than writing what is in memory (64 MiB by default). Errors: what is wrong,
+// and nothing is left of the attempt.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
@@ -17,43 +18,65 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/base/backup_store.h"
+#include "broker/base/log.h"
 
 namespace skein::storage {
 
 class Database;
 
-class BackupDesk {
+class BackupDesk final : public BackupStore {
  public:
-  static constexpr int kWaitMs = 3'500;
+  // The longest that a step waits for the committer.
+  static constexpr std::chrono::milliseconds kWait{3'500};
 
-  BackupDesk(Database* database, std::string data_dir)
-      : database_(*database), data_dir_(std::move(data_dir)) {}
+  // logger: may be null. wake: makes the committer look.
+  BackupDesk(Database* database, std::string data_dir, Logger* logger, std::function<void()> wake)
+      : database_(*database),
+        data_dir_(std::move(data_dir)),
+        logger_(logger),
+        wake_(std::move(wake)) {}
 
-  // Makes `path`, which must not be there, and returns its bytes. AlreadyExists,
-  // FailedPrecondition, Unavailable.
-  // wake: makes the committer look.
-  absl::StatusOr<uint64_t> Ask(const std::string& path, const std::function<void()>& wake);
+  absl::Status Prepare(uint64_t id, const std::string& path) override;
+  absl::Status Pause(uint64_t id) override;
+  absl::Status Resume(uint64_t id) override;
+  absl::StatusOr<Copy> Finish(uint64_t id) override;
+  void Abort(uint64_t id) override;
 
-  // Somebody waits for Serve().
-  bool asked() const { return asked_.load(std::memory_order_acquire); }
-  // What was written before has to be flushed.
-  void Serve();
+  // True from Pause() until the committer has left AwaitResume().
+  bool asked() const { return asked_.load(); }
+  // The committer has paused. Calls `flush`, which writes what is in memory, and makes the copy.
+  void Serve(const std::function<void()>& flush);
+  // Call after Serve(). Returns when the committer may go on.
+  void AwaitResume();
   // Saves the database as it is in a new folder of the data directory, and returns its path. That
   // is a data directory of no cluster. Thread: the committer's.
   absl::StatusOr<std::string> SetAside();
 
  private:
+  enum class State : uint8_t { kOver, kPrepared, kPausing, kPaused, kResumed, kDone };
+
+  bool Is(uint64_t id, State state) const { return id == id_ && state == state_; }
+  // Ends the attempt, and keeps the first reason.
+  void GiveUp(const absl::Status& why);
+  // Returns the error for a step that the attempt is not at.
+  absl::Status WhyNot(uint64_t id) const;
+  void LogFailure(const std::string& path, const absl::Status& why) const;
   absl::StatusOr<uint64_t> Make(const std::string& path);
 
   Database& database_;
   const std::string data_dir_;
-  std::atomic<bool> asked_{false};
-  std::mutex mutex_;
-  std::condition_variable done_;
-  std::string path_;
-  uint64_t answers_ = 0;
-  absl::StatusOr<uint64_t> answer_ = 0;
-  bool busy_ = false;
+  Logger* const logger_;
+  const std::function<void()> wake_;
+  std::atomic<bool> asked_{false};  // while it is set, no other attempt begins
+  std::mutex mutex_;                // guards the rest
+  std::condition_variable changed_;
+  State state_ = State::kOver;
+  uint64_t id_ = 0;
+  Copy copy_;
+  bool made_ = false;     // the copy's folder is there
+  absl::Status failure_;  // of kOver
+  std::chrono::steady_clock::time_point pause_ends_;
 };
 
 }  // namespace skein::storage

@@ -79,7 +79,8 @@ void Committer::Stop() {
 
 void Committer::HandedOver(ShardId shard, session::Lsn last) {
   // Nothing is promised but that a clean stop keeps it; yet what waits in memory has a bound.
-  if (durability_ == Durability::kMemory && last - staging_.taken(shard) < kMaxAhead)
+  if (durability_ == Durability::kMemory && last - staging_.taken(shard) < kMaxAhead &&
+      !parts_.backups->asked())
     (*parts_.links)[shard]->set_durable(last);
   signal_.Raise();
 }
@@ -106,13 +107,20 @@ void Committer::Run() {
     }
     WriteState();
     more = Housekeep();
-    if (parts_.backups->asked()) {
-      parts_.checkpointer->RunAndWait();
-      parts_.backups->Serve();
-    }
+    if (parts_.backups->asked()) PauseForBackup();
   }
   WriteState();
   parts_.checkpointer->RunAndWait();
+}
+
+void Committer::PauseForBackup() {
+  CommitOnce();  // with Durability::kMemory, these records were acknowledged already
+  parts_.backups->Serve([this] {
+    WriteState();
+    parts_.checkpointer->RunAndWait();
+  });
+  parts_.stats->committing_since.Set(0);  // the wait for other nodes says nothing of this disk
+  parts_.backups->AwaitResume();
 }
 
 void Committer::NoteBusy() {

@@ -78,6 +78,7 @@ class Committer {
   using Clock = std::chrono::steady_clock;
 
   void Run();
+  void PauseForBackup();
   // Store::Busy() counts from now.
   void NoteBusy();
   bool CommitOnce();

@@ -82,7 +82,8 @@ void Store::Start() {
   parts.retained = retained_.get();
   parts.checkpointer = checkpointer_.get();
   parts.reader = reader_.get();
-  backups_ = std::make_unique<BackupDesk>(database_.get(), options_.database.data_dir);
+  backups_ = std::make_unique<BackupDesk>(database_.get(), options_.database.data_dir, logger_,
+                                          [this] { committer_->Wake(); });
   parts.backups = backups_.get();
   parts.links = &links_;
   parts.stats = &stats_;
@@ -134,10 +135,6 @@ TimeMs Store::Busy() const {
 
 shard::RetainedStore* Store::retained() {
   return retained_.get();
-}
-
-absl::StatusOr<uint64_t> Store::Backup(const std::string& path) {
-  return backups_->Ask(path, [this] { committer_->Wake(); });
 }
 
 void Store::Stop() {

@@ -58,9 +58,8 @@ class Store {
   TimeMs Busy() const;
   Database* database() { return database_.get(); }
 
-  // A copy of it all as of now, in a folder that is not there yet; see backup.h. Any thread, until
-  // Stop().
-  absl::StatusOr<uint64_t> Backup(const std::string& path);
+  // Any thread, until Stop().
+  BackupStore* backups() { return backups_.get(); }
 
   // Writes what was committed, makes a checkpoint and closes. The next start replays nothing.
   void Stop();

@@ -66,6 +66,7 @@ class LinkProxy:
     def __init__(self, target_port, hides_offer=False):
         self.target_port, self.hides_offer = target_port, hides_offer
         self.delays, self.connections = {}, []
+        self.late = {}  # further seconds for data that contains these bytes
         self.port = free_port()
         self.listener = socket.create_server(("127.0.0.1", self.port))
         self.acceptor = threading.Thread(target=self._accept, daemon=True)
@@ -116,7 +117,8 @@ class LinkProxy:
             record += data
             if self.hides_offer and b"skeinmq-hello-bin" in data:
                 data = OFFER.sub(UNKNOWN_FIELD, data)
-            under_way.put((time.monotonic() + self.delays.get(connection.protocol, 0), data))
+            late = sum(seconds for words, seconds in self.late.items() if words in data)
+            under_way.put((time.monotonic() + late + self.delays.get(connection.protocol, 0), data))
 
     @staticmethod
     def _write(connection, sink, under_way):

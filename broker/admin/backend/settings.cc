@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/backend/broker_source.h"
+#include "broker/base/status.h"
 #include "broker/config/cluster_peers.h"
 
 namespace skein::admin {
@@ -52,31 +53,50 @@ absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who
   return absl::OkStatus();
 }
 
-absl::StatusOr<BackupResult> AdminSettings::Backup(const std::string& name, bool temporary) {
+absl::StatusOr<BackupResult> AdminSettings::Backup(BackupStep step, const BackupOrder& order) {
   const Parts now = parts_.Get();
-  if (config_.backup_directory.empty() && !temporary)
+  if (step == BackupStep::kPrepare && config_.backup_directory.empty() && !order.temporary)
     return absl::FailedPreconditionError("backup.directory is not set: backups are off");
   if (now.bans == nullptr) return Starting();
   if (now.backup == nullptr)
     return absl::FailedPreconditionError("there is no data_dir: all is in memory");
-  if (!config::IsBackupName(name))
+  switch (step) {
+    case BackupStep::kPrepare:
+      RETURN_IF_ERROR(PrepareBackup(order, now.backup));
+      break;
+    case BackupStep::kPause:
+      RETURN_IF_ERROR(now.backup->Pause(order.id));
+      break;
+    case BackupStep::kResume:
+      RETURN_IF_ERROR(now.backup->Resume(order.id));
+      break;
+    case BackupStep::kFinish:
+      return FinishBackup(order.id, now.backup);
+    case BackupStep::kAbort:
+      now.backup->Abort(order.id);
+      break;
+  }
+  return BackupResult();
+}
+
+absl::Status AdminSettings::PrepareBackup(const BackupOrder& order, BackupStore* store) {
+  if (!config::IsBackupName(order.name))
     return absl::InvalidArgumentError(
         "name: 1 to 64 of letters, digits, '-', '_' and '.', no '.' first");
-  BackupResult result;
-  result.path = absl::StrCat(config_.backup_directory, "/", name, "/", config_.node_id);
-  std::error_code error;
-  if (temporary) {
-    std::filesystem::remove_all(config_.data_dir + kTemporaryBackups, error);
-    result.path = config_.data_dir + kTemporaryBackups + name;
-  }
-  const absl::StatusOr<uint64_t> bytes = now.backup(result.path);
-  if (!bytes.ok()) {
-    log_.Log(LogLevel::kError, "backup.failed", {{"path", result.path}, {"error", bytes.status()}});
-    return bytes.status();
-  }
-  result.bytes = *bytes;
+  if (!order.temporary)
+    return store->Prepare(
+        order.id, absl::StrCat(config_.backup_directory, "/", order.name, "/", config_.node_id));
+  std::error_code ignored;
+  std::filesystem::remove_all(config_.data_dir + kTemporaryBackups, ignored);
+  return store->Prepare(order.id, config_.data_dir + kTemporaryBackups + order.name);
+}
+
+absl::StatusOr<BackupResult> AdminSettings::FinishBackup(uint64_t id, BackupStore* store) {
+  ASSIGN_OR_RETURN(const BackupStore::Copy copy, store->Finish(id));
+  BackupResult result{copy.path, copy.bytes};
   log_.Log(LogLevel::kInfo, "backup.done", {{"path", result.path}, {"bytes", result.bytes}});
-  if (!temporary) return result;
+  if (!result.path.starts_with(config_.data_dir + kTemporaryBackups)) return result;
+  std::error_code error;
   for (std::filesystem::recursive_directory_iterator each(result.path, error), end;
        !error && each != end; each.increment(error)) {
     if (each->is_regular_file(error))

@@ -5,7 +5,6 @@
 // Settings has them.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,12 +17,10 @@ namespace skein::admin {
 
 class AdminSettings final : public Settings {
  public:
-  // Makes a copy of the store in a folder that is not there yet; returns its bytes.
-  using MakeBackup = std::function<absl::StatusOr<uint64_t>(const std::string& path)>;
   struct Parts {
     auth::Bans* bans = nullptr;
     BanBook* book = nullptr;
-    MakeBackup backup;  // empty: there is no store
+    BackupStore* backup = nullptr;  // null: there is no store
   };
 
   AdminSettings(const config::Config& config, ConfigBoard* board, Logger* log)
@@ -38,12 +35,15 @@ class AdminSettings final : public Settings {
   absl::Status Reload() override { return board_.Reload(); }
   LogLevel log_level() override { return log_.level(); }
   void set_log_level(LogLevel level) override { log_.set_level(level); }
-  absl::StatusOr<BackupResult> Backup(const std::string& name, bool temporary) override;
+  absl::StatusOr<BackupResult> Backup(BackupStep step, const BackupOrder& order) override;
   absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
                                          uint64_t offset) override;
   absl::Status RemoveBackup(const std::string& name) override;
 
  private:
+  absl::Status PrepareBackup(const BackupOrder& order, BackupStore* store);
+  absl::StatusOr<BackupResult> FinishBackup(uint64_t id, BackupStore* store);
+
   const config::Config& config_;
   ConfigBoard& board_;
   Logger& log_;

@@ -66,6 +66,19 @@ class ApiTest : public testing::Test {
   std::optional<Api> api_;
 };
 
+TEST_F(ApiTest, ABackupThatIsNotOneMomentHasAWarning) {
+  const auto warning = [this](const PeerAnswers& answers) {
+    peers_.answers = answers;
+    return json::parse(Send("POST", "/api/v1/backup", R"({"name":"n"})").body).value("warning", "");
+  };
+  EXPECT_EQ(warning({{{"b", {200, R"({"epochs":14})"}}}, {}}), "");
+  EXPECT_THAT(warning({{{"b", {200, R"({"epochs":15})"}}}, {}}),
+              HasSubstr("partitions were moving"));
+  EXPECT_THAT(warning({{{"b", {400, "{}"}}}, {}}), HasSubstr("older release"));
+  EXPECT_EQ(peers_.asked.back().body, R"({"name":"n"})");
+  EXPECT_THAT(warning({{}, {"b"}}), HasSubstr("did not answer"));
+}
+
 TEST_F(ApiTest, ReadinessNamesWhatIsMissing) {
   EXPECT_EQ(Send("GET", "/livez").status, 200);
   EXPECT_EQ(Send("GET", "/readyz").status, 200);

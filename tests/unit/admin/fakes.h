@@ -127,7 +127,7 @@ class FakeSettings final : public Settings {
   absl::Status Reload() override { return reload; }
   LogLevel log_level() override { return level; }
   void set_log_level(LogLevel to) override { level = to; }
-  absl::StatusOr<BackupResult> Backup(const std::string&, bool) override {
+  absl::StatusOr<BackupResult> Backup(BackupStep, const BackupOrder&) override {
     return BackupResult{"/b", 1};
   }
   absl::StatusOr<std::string> ReadBackup(const std::string&, const std::string&,

@@ -30,7 +30,7 @@ void RaiseToPayloads(StoreNode* node) {
 // After a checkpoint, which a backup makes.
 uint64_t PayloadsAfterCheckpoint(StoreNode* node) {
   const TempFolder folder;
-  EXPECT_TRUE(node->store().Backup(folder / "backup").ok());
+  EXPECT_TRUE(node->Backup(folder / "backup").ok());
   const VerifyReport report = VerifyStore(folder / "backup");
   EXPECT_THAT(report.problems, ::testing::IsEmpty());
   return report.large_payloads;

@@ -43,6 +43,14 @@ void StoreNode::Close() {
   store_.reset();
 }
 
+absl::Status StoreNode::Backup(const std::string& path) {
+  BackupStore& backups = *store_->backups();
+  absl::Status status = backups.Prepare(1, path);
+  if (status.ok()) status = backups.Pause(1);
+  if (status.ok()) status = backups.Resume(1);
+  return status.ok() ? backups.Finish(1).status() : status;
+}
+
 absl::Status StoreNode::Restart() {
   Close();
   return Open();

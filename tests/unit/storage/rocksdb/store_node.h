@@ -35,6 +35,8 @@ class StoreNode {
   // Ends the store cleanly or not, and opens what is on disk.
   absl::Status Restart();
   absl::Status Crash();
+  // Takes all steps of a backup.
+  absl::Status Backup(const std::string& path);
 
   // Waits; false: it took far too long.
   bool AwaitDurable(session::Lsn lsn, ShardId shard = 0);

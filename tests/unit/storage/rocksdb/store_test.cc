@@ -435,7 +435,7 @@ TEST(Store, ABackupHasWhatWasAcknowledgedAMomentBefore) {
   for (uint64_t sequence = 1; sequence <= 5; ++sequence) {
     ASSERT_TRUE(node.Settle(node.Enqueue(1, sequence, "payload")));
     const TempFolder folder;
-    ASSERT_TRUE(node.store().Backup(folder / "backup").ok());
+    ASSERT_TRUE(node.Backup(folder / "backup").ok());
     const auto backup = Database::OpenForInspection(folder / "backup");
     ASSERT_TRUE(backup.ok());
     EXPECT_EQ(KeysIn(backup->get(), Family::kQueue), sequence);

@@ -1,0 +1,69 @@
+// A store's steps in a cluster's backup.
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <string>
+
+#include "storage/rocksdb/verify.h"
+#include "tests/unit/storage/rocksdb/store_node.h"
+
+namespace skein::storage {
+namespace {
+
+TEST(BackupTest, NothingBecomesDurableBetweenPauseAndResume) {
+  for (const Durability durability : {Durability::kFsync, Durability::kMemory}) {
+    StoreOptions options;
+    options.durability = durability;
+    StoreNode node(options);
+    const TempFolder folder;
+    BackupStore& backups = *node.store().backups();
+    node.Connect(1);
+    ASSERT_TRUE(backups.Prepare(7, folder / "backup").ok());
+    ASSERT_TRUE(node.Settle(node.Enqueue(1, 1, "before")));
+    ASSERT_TRUE(backups.Pause(7).ok());
+    const session::Lsn during = node.Enqueue(1, 2, "during");
+    node.shard().Commit();
+    EXPECT_FALSE(backups.Prepare(8, folder / "other").ok());
+    EXPECT_FALSE(backups.Resume(8).ok());
+    backups.Abort(8);
+    EXPECT_LT(node.shard().durable(), during);
+    ASSERT_TRUE(backups.Resume(7).ok());
+    EXPECT_TRUE(node.AwaitDurable(during));
+    ASSERT_TRUE(backups.Finish(7).ok());
+    EXPECT_EQ(VerifyStore(folder / "backup").queue_entries, 1);
+    backups.Abort(7);  // another node has failed
+    EXPECT_FALSE(std::filesystem::exists(folder / "backup"));
+  }
+}
+
+TEST(BackupTest, ABackupThatBreaksOffLeavesNothingPausedAndNoCopy) {
+  for (const bool told : {true, false}) {
+    StoreNode node;
+    const TempFolder folder;
+    BackupStore& backups = *node.store().backups();
+    ASSERT_TRUE(backups.Prepare(7, folder / "backup").ok());
+    ASSERT_TRUE(backups.Pause(7).ok());
+    if (told) backups.Abort(7);
+    EXPECT_TRUE(node.Settle(node.Connect(1)));
+    EXPECT_FALSE(backups.Resume(7).ok());
+    EXPECT_FALSE(backups.Finish(7).ok());
+    EXPECT_FALSE(std::filesystem::exists(folder / "backup"));
+    EXPECT_TRUE(node.Backup(folder / "backup").ok());
+  }
+}
+
+TEST(BackupTest, AnAbortRemovesNoFolderThatWasThereBefore) {
+  StoreNode node;
+  const TempFolder folder;
+  BackupStore& backups = *node.store().backups();
+  ASSERT_TRUE(node.Backup(folder / "older").ok());
+  EXPECT_TRUE(absl::IsAlreadyExists(backups.Prepare(7, folder / "older")));
+  backups.Abort(7);
+  ASSERT_TRUE(backups.Prepare(8, folder / "newer").ok());
+  backups.Abort(8);
+  EXPECT_FALSE(backups.Pause(8).ok()) << "a request that comes late pauses nothing";
+  EXPECT_TRUE(std::filesystem::exists(folder / "older"));
+}
+
+}  // namespace
+}  // namespace skein::storage
