@@ -10,7 +10,8 @@
 #         arm64    the same, to compile for arm64 on an amd64 machine, after `dpkg --add-architecture arm64`
 #         package  what makes and tries a Debian package
 #         demo     mosquitto_sub and mosquitto_pub for a first try
-#         test     what tests/run.sh needs on top of build; the linters only on Debian 12, for their versions are fixed
+#         quick    what tests/run.sh --quick needs on top of build; the linters only on Debian 12, for their versions are fixed
+#         test     the same for all lanes of tests/run.sh
 #         etcd     what a cluster that grows and shrinks keeps its members in
 #         bench    the broker that benchmarks compare with
 #         kubernetes   what tests/kubernetes.sh needs to run containers
@@ -46,7 +47,7 @@ run_libraries() {
 
 test_tools() {
   if [[ $system == debian-12 ]]; then
-    echo clang-14 libclang-rt-14-dev clang-format-14 clang-tidy-14 shellcheck mypy python3-typeshed
+    echo clang-14 libclang-rt-14-dev
   else
     echo clang libclang-rt-dev
   fi
@@ -79,9 +80,13 @@ packages_of() {
       ;;
     package) echo dpkg-dev file mosquitto-clients python3-minimal $test_libraries ;;
     demo) echo mosquitto-clients ;;
+    quick)
+      echo ccache git mold $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
+      [[ $system != debian-12 ]] || echo clang-format-14 clang-tidy-14 shellcheck mypy python3-typeshed python3-venv
+      ;;
     test)
-      echo ccache git mold $test_libraries \
-        python3 python3-jsonschema python3-pytest python3-pytest-timeout python3-pytest-xdist python3-paho-mqtt python3-venv python3-yaml \
+      packages_of quick
+      echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
         prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 python3-xxhash $databases
       test_tools
@@ -93,7 +98,7 @@ packages_of() {
       command -v containerd >/dev/null || echo containerd runc # Docker brings its own
       ;;
     *)
-      echo "deps.sh: unknown group '$1' (run, build, arm64, package, demo, test, etcd, bench, kubernetes)" >&2
+      echo "deps.sh: unknown group '$1' (run, build, arm64, package, demo, quick, test, etcd, bench, kubernetes)" >&2
       return 2
       ;;
   esac

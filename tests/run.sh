@@ -72,7 +72,7 @@ use_a_container() { # REASON
 }
 
 # Other versions of the linters have other findings: deps.sh installs them on Debian 12 only.
-has_linters() { [[ $("$root/deploy/deps.sh" list test) == *clang-tidy* ]]; }
+has_linters() { [[ $("$root/deploy/deps.sh" list quick) == *clang-tidy* ]]; }
 
 # Ubuntu has no package of it.
 has_chromium() { [[ -x ${CHROMIUM:-/usr/bin/chromium} ]]; }
@@ -349,6 +349,7 @@ case ${1-} in
 esac
 
 groups=(build test)
+[[ ${lanes[*]} != quick ]] || groups=(build quick)
 [[ $mode == bench ]] && groups+=(bench)
 if command -v apt-get >/dev/null; then
   "$root/deploy/deps.sh" install "${groups[@]}" || use_a_container "the packages could not be installed"

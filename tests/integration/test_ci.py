@@ -25,6 +25,17 @@ def test_ci_begins_with_the_test_command_of_the_readme():
     assert calls == [command, "tests/run.sh --rest\n"]
 
 
+def test_the_test_command_of_the_readme_installs_no_server_or_browser(tmp_path):
+    for folder in ("tests", "deploy"):
+        (tmp_path / folder).mkdir()
+    shutil.copy(ROOT / "tests/run.sh", tmp_path / "tests")
+    (tmp_path / "deploy/deps.sh").write_text(f'#!/bin/sh\nshift\n"{ROOT}/deploy/deps.sh" list "$@"\nexit 1\n')
+    (tmp_path / "deploy/deps.sh").chmod(0o755)
+    quick, rest = (set(run(tmp_path / "tests/run.sh", flag).stdout.split()) for flag in ("--quick", "--rest"))
+    assert {"g++", "python3-pytest"} < quick < rest
+    assert not quick & {"chromium", "postgresql", "influxdb", "maven", "systemd", "etcd-server", "prometheus", "mosquitto"}
+
+
 def test_the_workflow_has_a_job_for_each_lane():
     refused = run(ROOT / "tests/run.sh", "--lane", "slow")
     assert refused.returncode == 2, refused
