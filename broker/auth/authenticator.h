@@ -64,7 +64,8 @@ struct Grant {
   // authenticator or a listener that is open to anonymous clients. 0: nothing is watched.
   uint64_t proof = 0;
   Account account = {};  // of a built-in user, see StandingOf()
-  // The user is tied to its client id, so another user's session with that id ends.
+  // The user is tied to its client id, so another user's session with that id ends. The Chain sets
+  // it for every authenticator that gives a `client_id`.
   bool owns_client_id = false;
   std::shared_ptr<const WatchedLogin> watched = {};  // null: it is not rechecked
   // Empty: none. An authenticator gives the names as the client knows them; the Chain then puts the

@@ -129,7 +129,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
       if (const char* why = options_->bans->NoteConnect(id, user))
         return Decision::Deny(ReasonCode::kBanned, why);
     }
-    if (!options_->session_keeps_user) decision.grant.owns_client_id = false;
+    decision.grant.owns_client_id =
+        options_->session_keeps_user && !decision.grant.client_id.empty();
     decision.grant.any_session = !options_->session_keeps_user || decision.grant.owns_client_id;
     if (decision.grant.proof == 0) decision.grant.proof = ProofIn(*options_, *list_[next_ - 1]);
     if (decision.grant.tenant_ignored)

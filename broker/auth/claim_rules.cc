@@ -1,13 +1,16 @@
 #include "broker/auth/claim_rules.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_cat.h"
+#include "broker/auth/emqx_rule.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
+#include "broker/base/status.h"
 
 namespace skein::auth {
 namespace {
@@ -20,74 +23,42 @@ absl::Status NotUnderstood(const char* what) {
   return absl::InvalidArgumentError(what);
 }
 
-Rule MakeRule(bool allow, uint8_t actions, const std::string& topic) {
-  Rule rule;
-  rule.allow = allow;
-  rule.actions = actions;
-  rule.literal = topic.starts_with("eq ");
-  rule.filters.push_back(absl::StrReplaceAll(rule.literal ? topic.substr(3) : topic,
-                                             {{"${clientid}", "%c"}, {"${username}", "%u"}}));
+absl::Status AddClaimedRule(Rule rule, AccessRules* rules) {
+  if (rules->size() >= kMaxClaimRules) return NotUnderstood("acl: too many rules");
   rule.source = kSource;
-  return rule;
-}
-
-std::optional<uint8_t> ActionsOf(std::string_view word) {
-  if (word == "publish" || word == "pub") return kAnyPublish;
-  if (word == "subscribe" || word == "sub") return kAnySubscribe;
-  if (word == "all") return kAllActions;
-  return std::nullopt;
+  const std::string written = WithOurPlaceholders(rule.filters.front());
+  CompleteRule(&rule);
+  // The filter must also be valid as it was written, see claim_rules.h.
+  if (std::ranges::count(rule.filters, written) == 0) rule.filters.push_back(written);
+  if (const std::string flaw = FlawOfDenial(rule); !flaw.empty())
+    return absl::InvalidArgumentError("acl: a denial cannot match: " + flaw);
+  return rules->Add(rule);
 }
 
 // {"pub": [...], "sub": [...], "all": [...]}
 absl::Status ReadLists(const json& acl, AccessRules* rules) {
   for (const auto& [name, topics] : acl.items()) {
-    const std::optional<uint8_t> actions = ActionsOf(name);
+    const std::optional<uint8_t> actions = ParseEmqxAction(name);
     if (!actions.has_value() || !topics.is_array())
       return NotUnderstood("acl: pub, sub and all are lists of topics");
     for (const json& topic : topics) {
       if (!topic.is_string()) return NotUnderstood("acl: a topic is a text");
-      if (rules->size() >= kMaxClaimRules) return NotUnderstood("acl: too many rules");
-      const absl::Status added = rules->Add(MakeRule(true, *actions, topic.get<std::string>()));
-      if (!added.ok()) return added;
+      RETURN_IF_ERROR(
+          AddClaimedRule(RuleOfEmqxTopic(true, *actions, topic.get<std::string>()), rules));
     }
   }
   return absl::OkStatus();
 }
 
-// What "retain" leaves of the actions; nothing: it cannot be said.
-std::optional<uint8_t> Retained(const json& rule, bool allow, uint8_t actions) {
-  const auto retain = rule.find("retain");
-  if (retain == rule.end() || *retain == "all") return actions;
-  const bool yes = *retain == true || *retain == 1 || *retain == "true";
-  const bool no = *retain == false || *retain == 0 || *retain == "false";
-  if (allow && no) return static_cast<uint8_t>(actions & ~kRetain);
-  if (!allow && yes) return static_cast<uint8_t>(actions & kRetain);
-  return std::nullopt;
-}
-
-absl::Status ReadRule(const json& rule, AccessRules* rules) {
-  for (const auto& [name, value] : rule.items()) {
-    if (name != "permission" && name != "action" && name != "topic" && name != "retain" &&
-        name != "shared")
-      return NotUnderstood("acl: a rule has permission, action, topic, retain and shared");
-  }
-  const std::string permission = TextMember(rule, "permission"), topic = TextMember(rule, "topic");
-  const std::optional<uint8_t> actions = ActionsOf(TextMember(rule, "action"));
-  if ((permission != "allow" && permission != "deny") || topic.empty() || !actions.has_value())
-    return NotUnderstood("acl: permission, action or topic is missing or unknown");
-  const bool allow = permission == "allow";
-  std::optional<uint8_t> left = Retained(rule, allow, *actions);
-  if (!left.has_value()) return NotUnderstood("acl: retain cannot be had this way");
-  if (rule.contains("shared")) {
-    if (!allow || !rule["shared"].is_boolean())
-      return NotUnderstood("acl: shared is true or false, in a rule that allows");
-    if (rule["shared"] == false) left = static_cast<uint8_t>(*left & ~kShare);
-  }
-  if (*left == 0) return absl::OkStatus();
-  if (rules->size() >= kMaxClaimRules) return NotUnderstood("acl: too many rules");
-  const Rule made = MakeRule(allow, *left, topic);
-  if (!FlawOfDenial(made).empty()) return NotUnderstood("acl: a denial cannot match");
-  return rules->Add(made);
+absl::Status ReadRule(const json& written, AccessRules* rules) {
+  ASSIGN_OR_RETURN(EmqxRule read, ReadEmqxRule(written));
+  const std::string& condition =
+      read.lost_condition.empty() ? read.idle_condition : read.lost_condition;
+  if (condition.empty()) return AddClaimedRule(std::move(read.rule), rules);
+  return absl::InvalidArgumentError(
+      absl::StrCat("acl: the rule for ", Quoted(read.rule.filters.front()), " cannot depend on ",
+                   Quoted(condition),
+                   "; allowed: retain true in a denial, and retain false or shared in a grant"));
 }
 
 }  // namespace
@@ -114,7 +85,9 @@ absl::StatusOr<RulesPtr> RulesOfClaim(const json& acl) {
 
 absl::StatusOr<RulesPtr> RulesOfClaimText(std::string_view text) {
   const absl::StatusOr<json> acl = ReadJson(text);
-  return acl.ok() ? RulesOfClaim(*acl) : acl.status();
+  if (!acl.ok()) return acl.status();
+  const absl::StatusOr<RulesPtr> rules = RulesOfClaim(*acl);
+  return rules.ok() || !acl->is_array() ? rules : RulesOfClaim(json::array());
 }
 
 }  // namespace skein::auth

@@ -1,10 +1,13 @@
 #include "broker/auth/rule_text.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
@@ -36,6 +39,21 @@ bool IsForeignVariable(std::string_view level) {
   if (level.size() < 3 || !(level[0] == '$' || (level[0] == '%' && level.back() == '%')))
     return false;
   return level.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_%", 1) == level.npos;
+}
+
+bool IsSoundFilter(const std::string& text) {
+  Rule trial;
+  trial.filters = {WithOurPlaceholders(text)};
+  return FlawOfDenial(trial).empty() && AccessRules(false).Add(trial).ok();
+}
+
+void AddReadingsOfDenied(bool topic, std::vector<std::string>* entries) {
+  std::set<std::string> seen;
+  for (const std::string& entry : std::exchange(*entries, {})) {
+    for (std::string& reading : ReadingsOfDenied(entry, topic)) {
+      if (seen.insert(reading).second) entries->push_back(std::move(reading));
+    }
+  }
 }
 
 }  // namespace
@@ -92,8 +110,22 @@ std::vector<std::string> ReadingsOfDenied(const std::string& text, bool topic) {
   } else if (WithoutBlanks(text) != text) {
     readings.emplace_back(WithoutBlanks(text));
   }
-  if (readings.empty() || text.find_first_of("+#*\n") == text.npos) readings.push_back(text);
+  if (readings.empty() || text.find_first_of("+#*\n") == text.npos ||
+      (topic && IsSoundFilter(text)))
+    readings.push_back(text);
   return readings;
+}
+
+std::string WithOurPlaceholders(const std::string& filter) {
+  return absl::StrReplaceAll(filter, {{"${username}", "%u"}, {"${clientid}", "%c"}});
+}
+
+void CompleteRule(Rule* rule) {
+  for (std::string& filter : rule->filters)
+    filter = WithOurPlaceholders(filter);
+  if (rule->allow) return;
+  for (auto* const entries : {&rule->filters, &rule->users, &rule->client_ids, &rule->groups})
+    AddReadingsOfDenied(entries == &rule->filters, entries);
 }
 
 std::string FlawOfRuleName(std::string_view name) {

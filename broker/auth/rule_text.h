@@ -37,6 +37,12 @@ bool LooksLikeList(const std::string& text, bool topic);
 // Returns the names or filters that an entry of a deny rule stands for. An ambiguous entry, such as
 // "ann, bob", yields both its parts and the whole text.
 std::vector<std::string> ReadingsOfDenied(const std::string& text, bool topic);
+// Replaces ${username} with %u, and ${clientid} with %c.
+std::string WithOurPlaceholders(const std::string& filter);
+// Turns a rule as it was written into the rule that is enforced: its filters get our placeholders,
+// and a denial gets all readings of its entries. A second call changes nothing, so an exported rule
+// is imported unchanged.
+void CompleteRule(Rule* rule);
 
 // Returns a warning for a name or a filter that may be meant literally, but looks like the syntax
 // of another tool: a negation, a regular expression, a variable.

@@ -7,7 +7,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/yaml_document.h"
 #include "broker/base/read_file.h"
@@ -246,8 +245,7 @@ class YamlRules {
     std::vector<std::string> filters;
     for (const YAML::Node& item : ItemsOf(node, "topics")) {
       for (const std::string& text : ReadEntry(rule, item, /*topic=*/true)) {
-        std::string filter =
-            absl::StrReplaceAll(text, {{"${username}", "%u"}, {"${clientid}", "%c"}});
+        std::string filter = WithOurPlaceholders(text);
         if (filter != text) remarks_.Note(LineOf(item), Quoted(text) + " means " + Quoted(filter));
         const std::string flaw = FlawOfRuleFilter(rule, filter);
         if (!FindPlaceholder(filter).empty() && !rule.literal)

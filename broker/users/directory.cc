@@ -139,7 +139,6 @@ auth::Grant Directory::GrantFor(const Found& found) {
   auth::Grant grant;
   grant.user_name = found.user.name;
   grant.tenant = found.user.tenant;
-  grant.owns_client_id = !rights.client_id.empty();
   grant.client_id = std::move(rights.client_id);
   grant.superuser = rights.superuser;
   grant.rules = std::move(rights.rules);

@@ -3,30 +3,17 @@
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "broker/auth/rule_text.h"
 #include "broker/auth/rules_file.h"
 #include "broker/users/field_reader.h"
 
 namespace skein::users {
 namespace {
-
-// Expands the ambiguous entries of a deny rule, as the YAML reader does. Duplicates are dropped, so
-// an exported rule is imported unchanged.
-void AddReadingsOfDenied(bool topic, std::vector<std::string>* entries) {
-  std::set<std::string> seen;
-  for (const std::string& entry : std::exchange(*entries, {})) {
-    for (std::string& reading : auth::ReadingsOfDenied(entry, topic)) {
-      if (seen.insert(reading).second) entries->push_back(std::move(reading));
-    }
-  }
-}
 
 absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   const absl::Status known =
@@ -52,17 +39,13 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
     }
   }
   fields.ReadCondition("topics", &rule->filters);
-  for (std::string& filter : rule->filters)
-    absl::StrReplaceAll({{"${username}", "%u"}, {"${clientid}", "%c"}}, &filter);
   fields.ReadCondition("users", &rule->users);
   fields.ReadCondition("clients", &rule->client_ids);
   fields.ReadCondition("from", &rule->addresses);
   fields.ReadCondition("groups", &rule->groups);
   fields.Read("literal", &rule->literal);
   fields.Read("wildcards_only", &rule->wildcards_only);
-  for (auto* const entries : {&rule->filters, &rule->users, &rule->client_ids, &rule->groups}) {
-    if (!rule->allow) AddReadingsOfDenied(entries == &rule->filters, entries);
-  }
+  auth::CompleteRule(rule);
   return fields.status();
 }
 

@@ -78,6 +78,24 @@ def test_the_tables_of_emqx(server, tmp_path):
             assert (node.knock(user), node.knock(user, "wrong")) == (0, BAD_PASSWORD)
 
 
+@pytest.mark.parametrize("denial", ["'keys/#', 1", "'keys/a ', NULL::int"], ids=["retain", "blank"])
+def test_a_denial_with_retain_or_a_blank_denies(server, tmp_path, denial):
+    rules = (f"SELECT *, 'all' AS action FROM (VALUES ('deny', {denial}), ('allow', '#', NULL)) r (permission, topic, retain) "
+             "ORDER BY permission DESC")
+    with LoginNode(tmp_path, Devices(server, "ann").fields(acl_query=rules)) as node:
+        ann = node.join("ann")
+        assert [may_publish(ann, topic, retain=True) for topic in ("open/a", "keys/a")] == [True, False]
+        assert [may_subscribe(ann, topic) for topic in ("open/b", "keys/a")] == [True, False]
+
+
+def test_a_row_with_a_client_id_ends_another_users_session(server, tmp_path):
+    query = QUERY.replace("salt", "salt, nullif(name, 'other') AS client_id")
+    with LoginNode(tmp_path, Devices(server, "pump", "other").fields(query=query)) as node:
+        node.join("other", client_id="pump", lasting=True).disconnect()
+        assert not node.join("pump", client_id="pump", lasting=True).session_present
+        assert node.knock("other", client_id="pump") == BAD_CLIENT_ID
+
+
 def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_path):
     db = Devices(server, "ann", "bob", "nobody")
     db.ask("UPDATE devices SET extra = 'acme' WHERE name <> 'nobody'")

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/auth/emqx_rule.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/json_reader.h"
 #include "broker/tenants/names.h"
@@ -15,17 +16,6 @@ namespace skein::users {
 namespace {
 
 constexpr char kEmqxRole[] = "emqx-all";
-
-// The field that limits the rule in a way that ours cannot; empty: there is none.
-std::string ForeignConditionOf(const nlohmann::json& rule) {
-  for (auto field = rule.begin(); field != rule.end(); ++field) {
-    const std::string& key = field.key();
-    const bool any_qos = key == "qos" && field->is_array() && field->size() == 3;
-    if (key != "topic" && key != "permission" && key != "action" && key != "retain" && !any_qos)
-      return key;
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -83,37 +73,17 @@ std::vector<auth::Rule> EmqxRules::ReadRules(const std::string& place,
 
 void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
                          std::vector<auth::Rule>* rules) {
-  const std::string permission = TextMember(json, "permission");
-  const std::string action = TextMember(json, "action");
-  std::string topic = TextMember(json, "topic");
-  if ((permission != "allow" && permission != "deny") || topic.empty() ||
-      (action != "publish" && action != "subscribe" && action != "all")) {
-    return import_.RefuseAt(place,
-                            "a rule has a topic, permission allow or deny, and action publish, "
-                            "subscribe or all");
-  }
-  auth::Rule rule;
-  rule.allow = permission == "allow";
-  rule.actions = static_cast<uint8_t>((action == "subscribe" ? 0 : auth::kAnyPublish) |
-                                      (action == "publish" ? 0 : auth::kAnySubscribe));
-  std::string condition = ForeignConditionOf(json);
-  if (json.contains("retain") && !json["retain"].is_boolean() && json["retain"] != "all")
-    condition = "retain";
-  if (json.contains("retain") && json["retain"].is_boolean() && action != "subscribe") {
-    // Our rules can express two cases: allow only messages that are not retained, and deny only
-    // retained ones.
-    if (json["retain"].get<bool>() == rule.allow) condition = "retain";
-    if (condition.empty())
-      rule.actions &= rule.allow ? ~auth::kRetain : auth::kAnySubscribe | auth::kRetain;
-  }
+  absl::StatusOr<auth::EmqxRule> read = auth::ReadEmqxRule(json);
+  if (!read.ok()) return import_.RefuseAt(place, std::string(read.status().message()));
+  auth::Rule& rule = read->rule;
+  const std::string topic = rule.filters.front();
+  const std::string& condition = read->lost_condition;
   if (!condition.empty()) {
     import_.NoteAt(place, absl::StrCat("no rule here depends on ", auth::Quoted(condition), ", so ",
                                        auth::Quoted(topic),
                                        rule.allow ? " is not granted" : " is always denied"));
     if (rule.allow) return;
   }
-  rule.literal = topic.starts_with("eq ");
-  if (rule.literal) topic.erase(0, 3);
   const std::string note = FitFilter(topic, {"${username}", "${clientid}"}, &rule);
   if (!note.empty()) import_.NoteAt(place, note);
   if (!rule.filters.empty()) rules->push_back(std::move(rule));

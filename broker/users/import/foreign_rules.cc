@@ -22,9 +22,8 @@ bool IsPlainLevel(const std::string& level) {
          auth::FlawOfFilter(level).empty();
 }
 
-}  // namespace
-
-std::string FitFilter(std::string_view filter, const Placeholders& placeholders, auth::Rule* rule) {
+std::string FitReading(std::string_view filter, const Placeholders& placeholders,
+                       auth::Rule* rule) {
   rule->filters = {std::string(filter)};
   if (rule->literal && IsUsableRule(*rule)) return {};
   std::vector<std::string> levels = absl::StrSplit(AsAbsl(filter), '/');
@@ -47,6 +46,24 @@ std::string FitFilter(std::string_view filter, const Placeholders& placeholders,
   if (!rule->allow) return cause + auth::Quoted(rule->filters[0]) + " is denied";
   rule->filters.clear();
   return cause + "this grant is left out";
+}
+
+}  // namespace
+
+std::string FitFilter(std::string_view filter, const Placeholders& placeholders, auth::Rule* rule) {
+  if (rule->allow) return FitReading(filter, placeholders, rule);
+  std::string note;
+  const auth::Rule written = *rule;
+  rule->filters.clear();
+  for (const std::string& reading : auth::ReadingsOfDenied(std::string(filter), /*topic=*/true)) {
+    auth::Rule part = written;
+    const std::string change = FitReading(reading, placeholders, &part);
+    if (!change.empty()) note += (note.empty() ? "" : "; ") + change;
+    rule->literal &= part.literal;
+    rule->filters.push_back(std::move(part.filters.front()));
+  }
+  auth::CompleteRule(rule);
+  return note;
 }
 
 }  // namespace skein::users

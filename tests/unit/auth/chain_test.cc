@@ -128,6 +128,16 @@ TEST_F(ChainTest, ALateAnswerIsCheckedToo) {
   EXPECT_EQ(answers_[0].reason, ReasonCode::kBanned);
 }
 
+TEST_F(ChainTest, AClientIdFromAnyAuthenticatorIsATie) {
+  Add(Named("ann"));
+  EXPECT_FALSE(Ask().grant.owns_client_id || Ask().grant.any_session);
+  options_.listeners.clear();
+  Add(Decision::Allow({.user_name = "ann", .client_id = "c"}));
+  EXPECT_TRUE(Ask().grant.owns_client_id && Ask().grant.any_session);
+  options_.session_keeps_user = false;
+  EXPECT_FALSE(Ask().grant.owns_client_id) << "the session is taken over, and does not end";
+}
+
 // "\0outbox/..." names a queue of the broker's own.
 TEST_F(ChainTest, GrantedNamesKeepTheRulesOfConnect) {
   const std::string bad[] = {std::string("\0outbox/1", 9), "a\xff", "\xed\xa0\x80"};

@@ -1,3 +1,4 @@
 skein_test(users_test
-  SOURCES directory_test.cc exported_tables_test.cc foreign_rules_test.cc import_test.cc initial_users_test.cc tenants_test.cc
+  SOURCES
+    denials_test.cc directory_test.cc exported_tables_test.cc foreign_rules_test.cc import_test.cc initial_users_test.cc tenants_test.cc
   DEPS skein::user_import skein::user_json nlohmann_json::nlohmann_json)
