@@ -60,6 +60,13 @@ users::ImportSettings ReadImportSettings(users::FieldReader* fields) {
   fields->Read("ignore_columns", &settings.ignored_columns);
   if (settings.ignored_columns.size() > kMostIgnoredColumns)
     fields->Refuse("ignore_columns", absl::StrCat("allowed: at most ", kMostIgnoredColumns));
+  fields->Read("tenant", &settings.tenant);
+  if (fields->Find("tenant") != nullptr && !tenants::IsPath(settings.tenant))
+    fields->Refuse("tenant", absl::StrCat(auth::Quoted(settings.tenant),
+                                          "; allowed: ", tenants::kPathAllowed));
+  fields->Read("allow_no_tenant", &settings.allow_no_tenant);
+  if (settings.allow_no_tenant && !settings.tenant.empty())
+    fields->Refuse("allow_no_tenant", "give either this or tenant");
   fields->Read("tie_client_id", &settings.tie_client_id);
   fields->Read("device_secrets", &settings.device_secrets);
   fields->ReadWord("hash", users::kImportHashes, &settings.hash);
@@ -73,9 +80,10 @@ absl::StatusOr<ImportRequest> ReadImportRequest(const Request& request) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::FieldReader fields(body);
   fields.Update(users::CheckFields(
-      body, {"content", "content_base64", "file_name", "dry_run", "existing", "try_user",
-             "try_password", "format", "no_password", "roles", "ignore_columns", "tie_client_id",
-             "device_secrets", "hash", "salt_position", "mac", "pbkdf2_iterations"}));
+      body,
+      {"content", "content_base64", "file_name", "dry_run", "existing", "try_user", "try_password",
+       "format", "no_password", "roles", "ignore_columns", "tie_client_id", "device_secrets",
+       "hash", "salt_position", "mac", "pbkdf2_iterations", "tenant", "allow_no_tenant"}));
   ImportRequest asked;
   if (body.contains("content") == body.contains("content_base64"))
     fields.Refuse("content", "give either this or content_base64");

@@ -169,6 +169,7 @@ Reply ListUsers(UserApi& api, const Request& request) {
     return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row);
   return PageOfEntries(request, table, EntryKind::kUser, kDefaultRows, row,
                        {{"room", RoomJson(table, api.users->limits())},
+                        {"has_tenants", !api.users->tenants().List({}, 1).empty()},
                         {"open_without_role", api.users->access_config().OpenTo({"any-user"})}});
 }
 

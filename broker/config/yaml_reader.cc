@@ -207,7 +207,7 @@ class Reader {
   void ReviewRestriction(const std::string& name, std::string_view field, const YAML::Node& value,
                          const std::string& text) {
     if (!IsOneOf(field, {"authentication", "client_ca_file", "crl_file", "issuer", "audience",
-                         "client_id_claim", "authorization_file", "origins"}))
+                         "client_id_claim", "acl_claim", "authorization_file", "origins"}))
       return;
     (text.empty() ? problems_->emptied : problems_->restricting).insert(name);
     if (text.empty())

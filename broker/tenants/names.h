@@ -14,17 +14,18 @@ namespace skein::tenants {
 inline constexpr std::string_view kIdPrefix = "$tenant/";
 inline constexpr std::string_view kDefaultRoot = "tenants";
 inline constexpr size_t kMaxNameBytes = 64;  // also of the root
-inline constexpr char kNameAllowed[] = "1 to 64 of a-z 0-9 . _ -";
+inline constexpr char kNameAllowed[] =
+    "1 to 64 of a-z 0-9 . _ -, other than . and .., which a URL cannot hold";
 inline constexpr char kPathAllowed[] = "1 to 64 of A-Z a-z 0-9 . _ - and / between levels";
 
 inline bool IsNameCharacter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
 }
 
-// A name that the admin API may give to a new tenant.
+// A name that the admin API may give to a new tenant. A URL cannot hold "." or "..".
 inline bool IsName(std::string_view text) {
   return !text.empty() && text.size() <= kMaxNameBytes &&
-         std::ranges::all_of(text, IsNameCharacter);
+         std::ranges::all_of(text, IsNameCharacter) && text != "." && text != "..";
 }
 
 // A name in the configuration. It may come from a mount point, with capitals and levels.

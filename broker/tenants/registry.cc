@@ -256,7 +256,6 @@ absl::Status Registry::Validate(const catalog::Change& change, const catalog::Ta
   const MutexLock lock(mutex_);
   if (before.Find(change.kind, name) || configured_.Has(name)) return absl::OkStatus();
   if (!IsName(name)) return absl::InvalidArgumentError(absl::StrCat("allowed: ", kNameAllowed));
-  if (name == "." || name == "..") return absl::InvalidArgumentError("a URL cannot hold this name");
   if (configured_.root.empty())
     return absl::FailedPreconditionError("tenants.root is empty, so only listeners name tenants");
   if (after.count(change.kind) > kMaxTenants)

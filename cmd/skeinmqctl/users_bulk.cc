@@ -51,7 +51,8 @@ class Previewer {
     if (!first) return std::nullopt;
     preview_.total = first->value("total", uint64_t{0});
     preview_.open_without_role = first->value("open_without_role", false);
-    if (!FindRoles() || !FindExisting()) return std::nullopt;
+    preview_.has_tenants = first->value("has_tenants", false);
+    if (!FindRoles() || !FindTenants() || !FindExisting()) return std::nullopt;
     // A node of release 25255be reports no free room, and cannot list users by client id.
     if (const auto room = first->find("room"); room != first->end()) {
       if (!FindTies()) return std::nullopt;
@@ -87,6 +88,18 @@ class Previewer {
       const bool differs = own != import_.roles().end() && role.value("rules", users::Json()) !=
                                                                users::RulesJson(own->second.rules);
       preview_.roles[name] = {role.value("users", uint64_t{0}), differs};
+    });
+  }
+
+  bool FindTenants() {
+    if (!preview_.has_tenants && import_.named_tenants().empty()) return true;
+    // A token with `users: true` alone may neither list nor create tenants.
+    const auto probe = AskServer(node_.server, {"GET", "/api/v1/tenants", {{"limit", "1"}}});
+    if (probe.ok() && probe->status == 403) return true;
+    preview_.creates_tenants = true;
+    preview_.tenants.emplace();
+    return ForEachRow("tenants", "prefix", "", [&](const users::Json& tenant) {
+      (*preview_.tenants)[tenant.value("name", "")] = {tenant.value("state", "") == "deleting"};
     });
   }
 
@@ -247,7 +260,7 @@ class BatchSender {
 
 // False: the node's `code` is set.
 bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) {
-  for (const std::string& tenant : import.named_tenants()) {
+  for (const auto& [tenant, line] : import.named_tenants()) {
     if (!ProvideTenant(node, tenant)) return false;
   }
   for (const auto& [name, role] : import.roles()) {
@@ -334,7 +347,7 @@ int GenerateUsers(AskedNode& node, BulkOptions options) {
   if (!SendAll(node, *import, &sender)) {
     node.err
         << "skeinmqctl: not all users were added; `users import FILE --device-secrets --merge` "
-           "with the passwords' file and the same roles adds the rest\n";
+           "with the passwords' file and the same roles and tenant adds the rest\n";
     return node.code;
   }
   if (sender.sums().at("kept") > 0 && !sender.repeated()) {
@@ -384,6 +397,12 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
   users::ImportSettings* const settings = &bulk->list.settings;
   const auto add_for_all = [&](CLI::App* to) {
     AddOption(to, "--role", "ROLE", &settings->roles, "Give each user this role, too");
+    auto* const tenant =
+        AddOption(to, "--tenant", "TENANT", &settings->tenant, "Put all users into this tenant")
+            ->check(RefuseEmptyValue);
+    to->add_flag("--allow-no-tenant", settings->allow_no_tenant,
+                 "Users without a tenant are meant to be outside all tenants")
+        ->excludes(tenant);
     to->add_flag("--tie-client-id", settings->tie_client_id,
                  "A user has its name as client id, and no other client may use that");
     AddColumnFlag(to, &bulk->list);

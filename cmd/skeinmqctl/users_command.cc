@@ -195,6 +195,7 @@ void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
                 "Allow to publish there, also retained and as a will; %u is the user name");
   auto* const subscribe = AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
                                     "Allow to subscribe there, also in any shared group");
+  file->check(RefuseEmptyValue);
   command->add_flag("--no-rules", rules->none, "Remove all rules")
       ->excludes(file, publish, subscribe);
 }
@@ -296,6 +297,10 @@ int RotatePassword(AskedNode& node, const UserOptions& user) {
                                            : " has a new password";
   return SendChange(node, "POST", UserPath(user.name) + "/rotate", *body,
                     "user " + auth::Quoted(user.name) + done);
+}
+
+std::string RefuseEmptyValue(const std::string& value) {
+  return value.empty() ? "the value is empty; give one, or leave the option out" : "";
 }
 
 CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user) {

@@ -41,6 +41,9 @@ struct UserOptions {
 void AddRotationCommands(CLI::App* users, NodeCommands* commands);
 void AddBulkUserCommands(CLI::App* users, NodeCommands* commands);
 
+// The check for an option that restricts a user. An unset shell variable must not remove it.
+std::string RefuseEmptyValue(const std::string& value);
+
 CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user);
 int RotatePassword(AskedNode& node, const UserOptions& user);
 

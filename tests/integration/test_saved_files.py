@@ -286,3 +286,9 @@ def test_certificates_towards_servers(tmp_path, tls, form):
             client.publish("a", qos=1)
             for user in users:
                 wait_until(lambda user=user: user in witness.seen, DEADLINE, f"{user} has shown its certificate")
+
+
+def test_an_empty_acl_claim_gets_a_warning(tmp_path):
+    (tmp_path / "secret").write_text("0123456789abcdef" * 4)
+    config = "authentication: [{name: t, type: jwt, secret_file: secret, acl_claim: ''}]\n"
+    assert "acl_claim' is empty, so it restricts nothing" in check_config(tmp_path, config)

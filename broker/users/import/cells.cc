@@ -76,8 +76,11 @@ std::string CleanCell(TableColumn column, bool quoted, std::string* cell) {
     return auth::Quoted(*cell) +
            " is a spreadsheet's error; format that column as text, and fill it again" +
            kUseJsonLines;
-  if (!IsCredential(column)) return {};
-  if (null || (column != kNameColumn && std::ranges::count(kDoubtfulMarks, word) > 0))
+  const bool doubtful = column != kNameColumn && std::ranges::count(kDoubtfulMarks, word) > 0;
+  // The users of several customers would share the tenant "nan". "na" is a region's usual name.
+  const bool doubtful_tenant = column == kTenantColumn && doubtful && *cell != "na";
+  if (!IsCredential(column) && !doubtful_tenant) return {};
+  if (null || doubtful)
     return auth::Quoted(*cell) + " may stand for an empty cell; empty or fill the cell" +
            kUseJsonLines;
   if (StandsForHiddenValue(word))

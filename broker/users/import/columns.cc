@@ -50,6 +50,13 @@ TableColumn ColumnOf(const std::string& written) {
   return kNoColumn;
 }
 
+bool MayNameTenant(const std::string& title) {
+  const std::string plain = PlainTitle(title);
+  return std::ranges::any_of(kColumnTitles, [&](const auto& known) {
+    return known.second == kTenantColumn && plain.find(known.first) != plain.npos;
+  });
+}
+
 bool IsDescriptive(const std::string& title) {
   return std::ranges::count(kDescriptiveTitles, PlainTitle(title)) > 0;
 }

@@ -29,7 +29,7 @@ using TableRow = std::array<std::string, kNoColumn>;
 
 inline constexpr char kKnownColumns[] =
     "name (or user_id), password, password_hash, salt, superuser (or is_superuser), client_id, "
-    "roles, disabled, locked, enabled (or active), note";
+    "tenant (or namespace, mountpoint), roles, disabled, locked, enabled (or active), note";
 
 // True if a login depends on each byte of the column's text.
 inline bool IsCredential(TableColumn column) {
@@ -37,6 +37,9 @@ inline bool IsCredential(TableColumn column) {
 }
 
 TableColumn ColumnOf(const std::string& written);
+
+// True for an unknown title such as "Tenant ID".
+bool MayNameTenant(const std::string& title);
 
 // True if an unknown column only describes a device or a person. Any other may be meant to
 // restrict.

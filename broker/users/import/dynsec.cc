@@ -252,7 +252,7 @@ class PluginUsers {
       return import_.Refuse(
           line, absl::StrCat("user ", auth::Quoted(user.name), ": ", auth::kNoKnownHash));
     }
-    if (!SetRoles(client, &user)) {
+    if (!SetRoles(client, line, &user)) {
       return import_.Refuse(line, absl::StrCat("user ", auth::Quoted(user.name), " has more than ",
                                                kMostPluginRoles, " roles and groups"));
     }
@@ -261,7 +261,7 @@ class PluginUsers {
 
  private:
   // Returns false if the user has more than kMostPluginRoles roles and groups.
-  bool SetRoles(const PluginJson& client, User* user) {
+  bool SetRoles(const PluginJson& client, size_t line, User* user) {
     std::vector<std::string> names = RoleNamesOf(client);
     const std::vector<RankedName>& groups = groups_of_user_[user->name];
     for (const RankedName& group : groups) {
@@ -273,7 +273,12 @@ class PluginUsers {
     names.emplace_back(kDefaultsRole);
     std::set<std::string> seen;
     std::erase_if(names, [&](const std::string& name) {
-      return !import_.roles().contains(name) || !seen.insert(name).second;
+      if (!seen.insert(name).second) return true;
+      if (import_.roles().contains(name)) return false;
+      import_.Note(line,
+                   absl::StrCat("user ", auth::Quoted(user->name), ": the file has no role ",
+                                auth::Quoted(name), ", so it neither grants nor denies anything"));
+      return true;
     });
     // If the user has too many roles, the first ones become its own rules, which are checked first.
     const size_t room =

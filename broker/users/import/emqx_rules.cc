@@ -8,6 +8,7 @@
 #include "broker/auth/emqx_rule.h"
 #include "broker/auth/rule_text.h"
 #include "broker/base/json_reader.h"
+#include "broker/base/typed_text.h"
 #include "broker/tenants/names.h"
 #include "broker/users/import/foreign_rules.h"
 #include "broker/users/import/row_lines.h"
@@ -16,6 +17,10 @@ namespace skein::users {
 namespace {
 
 constexpr char kEmqxRole[] = "emqx-all";
+
+bool HasDenial(const std::vector<auth::Rule>& rules) {
+  return std::ranges::any_of(rules, [](const auth::Rule& rule) { return !rule.allow; });
+}
 
 }  // namespace
 
@@ -28,6 +33,11 @@ EmqxRules::EmqxRules(Import* import) : import_(*import) {
                absl::StrCat("what no rule allows is denied, whatever authorization.no_match was; "
                             "to allow it, end the role ",
                             kEmqxRole, " with {allow: all, topics: ['#']}"));
+}
+
+std::string EmqxRules::KeyOf(const std::string& tenant, const std::string& name) const {
+  const std::string& settled = tenant.empty() ? import_.settings().tenant : tenant;
+  return tenants::WholeUserName(settled, tenants::OwnUserName(settled, name));
 }
 
 void EmqxRules::ReadFile(const SourceFile& file) {
@@ -50,10 +60,15 @@ void EmqxRules::ReadFile(const SourceFile& file) {
   for (size_t i = 0; i < rows.size(); ++i) {
     const std::string place = absl::StrCat(file.name, ":", lines[i]);
     const bool of_user = rows[i].contains("username");
-    const std::string name = tenants::WholeUserName(
-        TextMember(rows[i], "namespace"), TextMember(rows[i], of_user ? "username" : "clientid"));
+    const std::string tenant = TextMember(rows[i], "namespace");
+    const std::string name = TextMember(rows[i], of_user ? "username" : "clientid");
     Own own{place, ReadRules(place, rows[i])};
-    if (name.empty() || !(of_user ? by_user_ : by_client_).emplace(name, std::move(own)).second)
+    if (HasDenial(own.rules) && WithoutBlanks(name) != name)
+      import_.RefuseAt(place,
+                       auth::Quoted(name) +
+                           " begins or ends with a blank, so its denials would be lost; remove it");
+    if (name.empty() ||
+        !(of_user ? by_user_ : by_client_).emplace(KeyOf(tenant, name), std::move(own)).second)
       import_.RefuseAt(place, "username or clientid is missing, or was given before");
   }
 }
@@ -61,6 +76,9 @@ void EmqxRules::ReadFile(const SourceFile& file) {
 std::vector<auth::Rule> EmqxRules::ReadRules(const std::string& place,
                                              const nlohmann::json& holder) {
   std::vector<auth::Rule> rules;
+  if (const std::string tenant = TextMember(holder, "namespace"); WithoutBlanks(tenant) != tenant)
+    import_.RefuseAt(
+        place, "the namespace " + auth::Quoted(tenant) + " begins or ends with a blank; remove it");
   if (!holder.contains("rules") || !holder["rules"].is_array() ||
       holder["rules"].size() > kMaxRules) {
     import_.RefuseAt(place, absl::StrCat("rules: a list is expected, of at most ", kMaxRules));
@@ -92,16 +110,18 @@ void EmqxRules::ReadRule(const std::string& place, const nlohmann::json& json,
 void EmqxRules::GiveTo(User* user) {
   if (import_.settings().emqx_rules.empty()) return;
   // Only the first user gets the rules: a second one with that name or client id is refused later.
-  const auto give = [user](std::map<std::string, Own>& all, const std::string& name) {
-    const auto found = all.find(tenants::WholeUserName(user->tenant, name));
+  const auto give = [this, user](std::map<std::string, Own>& all, const std::string& name) {
+    const auto found = all.find(KeyOf(user->tenant, name));
     if (found == all.end() || std::exchange(found->second.used, true)) return;
     user->rules.insert(user->rules.end(), found->second.rules.begin(), found->second.rules.end());
   };
   const bool tied = user->client_id.empty() && import_.settings().tie_client_id;
   give(by_client_, tied ? user->name : user->client_id);
   give(by_user_, user->name);
-  if (!user->tenant.empty()) {
-    const std::vector<auth::Rule>& all = for_all_[user->tenant];
+  const std::string& tenant = user->tenant.empty() ? import_.settings().tenant : user->tenant;
+  if (!tenant.empty()) {
+    user_names_.emplace(tenants::OwnUserName(tenant, user->name));
+    const std::vector<auth::Rule>& all = for_all_[tenant];
     user->rules.insert(user->rules.end(), all.begin(), all.end());
   }
   user->roles.emplace_back(kEmqxRole);
@@ -109,19 +129,24 @@ void EmqxRules::GiveTo(User* user) {
 
 void EmqxRules::ReportUnused() {
   for (const auto& [name, own] : by_user_) {
-    if (!own.used)
-      import_.NoteAt(own.place,
-                     "the rules of " + auth::Quoted(name) + " are left out: no such user");
+    if (own.used) continue;
+    const std::string what = "the rules of " + auth::Quoted(name);
+    if (HasDenial(own.rules) && user_names_.contains(name)) {
+      import_.RefuseAt(own.place, what +
+                                      " have no namespace, but that user has one, so its denials "
+                                      "would be lost; add the namespace");
+    } else {
+      import_.NoteAt(own.place, what + " are left out: no such user");
+    }
   }
   for (const auto& [id, own] : by_client_) {
     if (own.used) continue;
     const std::string what = "no user is tied to the client id " + auth::Quoted(id);
-    const bool denies =
-        std::ranges::any_of(own.rules, [](const auto& rule) { return !rule.allow; });
-    denies ? import_.RefuseAt(own.place, what +
-                                             ", so its denials would be lost; add a column "
-                                             "client_id, or use --tie-client-id")
-           : import_.NoteAt(own.place, what + ", so its grants are left out");
+    HasDenial(own.rules)
+        ? import_.RefuseAt(own.place, what +
+                                          ", so its denials would be lost; add a column "
+                                          "client_id, or use --tie-client-id")
+        : import_.NoteAt(own.place, what + ", so its grants are left out");
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <nlohmann/json_fwd.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,8 @@ class EmqxRules {
     bool used = false;
   };
 
+  // The key in by_user_ or by_client_. An empty tenant stands for that of the whole import.
+  std::string KeyOf(const std::string& tenant, const std::string& name) const;
   void ReadFile(const SourceFile& file);
   std::vector<auth::Rule> ReadRules(const std::string& place, const nlohmann::json& holder);
   void ReadRule(const std::string& place, const nlohmann::json& json,
@@ -39,6 +42,7 @@ class EmqxRules {
 
   Import& import_;
   std::map<std::string, Own> by_user_;
+  std::set<std::string> user_names_;  // of the imported users that have a tenant, without it
   std::map<std::string, Own> by_client_;
   std::map<std::string, std::vector<auth::Rule>> for_all_;  // by namespace
 };

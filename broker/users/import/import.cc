@@ -33,6 +33,12 @@ void Import::AddUser(size_t line, User user, std::string password) {
   for (const std::string& role : settings_.roles) {
     if (std::ranges::count(user.roles, role) == 0) user.roles.push_back(role);
   }
+  if (user.tenant.empty()) user.tenant = settings_.tenant;
+  if (!settings_.tenant.empty() && user.tenant != settings_.tenant) {
+    return Refuse(line, absl::StrCat("the user has the tenant ", auth::Quoted(user.tenant),
+                                     ", but the import is for ", auth::Quoted(settings_.tenant),
+                                     "; remove the user, or leave --tenant out"));
+  }
   if (settings_.tie_client_id && user.client_id.empty())
     user.client_id = tenants::OwnUserName(user.tenant, user.name);
   AddTenant(&user);
@@ -45,7 +51,7 @@ void Import::AddUser(size_t line, User user, std::string password) {
     if (!made.has_value()) return Refuse(line, "there are no random numbers");
     password = std::move(made->password);
   }
-  if (!user.tenant.empty() && named_tenants_.insert(user.tenant).second) {
+  if (!user.tenant.empty() && named_tenants_.try_emplace(user.tenant, line).second) {
     Note(line, absl::StrCat("the users of the tenant ", auth::Quoted(user.tenant), " log in as ",
                             user.tenant, ":NAME, or as NAME on a listener of that tenant"));
   }
@@ -68,7 +74,19 @@ void Import::AddRole(size_t line, Role role) {
   roles_[name] = std::move(role);
 }
 
+void Import::RequireTenants() {
+  if (settings_.allow_no_tenant) return;
+  for (const ImportedUser& user : users_) {
+    if (!TenantOf(user.value).empty()) continue;
+    Refuse(user.line,
+           absl::StrCat("the user ", auth::Quoted(user.name),
+                        " has no tenant, so its rules could reach the topics of all tenants; give "
+                        "it a tenant, or import the file with --allow-no-tenant"));
+  }
+}
+
 void Import::Finish() {
+  if (!named_tenants_.empty()) RequireTenants();
   std::sort(users_.begin(), users_.end(), [](const ImportedUser& a, const ImportedUser& b) {
     return std::tie(a.name, a.line) < std::tie(b.name, b.line);
   });

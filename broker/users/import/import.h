@@ -49,6 +49,8 @@ struct ImportSettings {
   std::vector<std::string> roles;  // for all users, after their own
   bool tie_client_id = false;      // a user without a client id is tied to its name
   std::vector<std::string> ignored_columns;  // titles of table columns that are left out
+  std::string tenant;                        // of all users; empty: as the file says
+  bool allow_no_tenant = false;  // users without a tenant are meant to be outside all tenants
   // EMQX's password_hash_algorithm, which its rows do not name.
   std::string hash;
   std::string salt_position;
@@ -76,6 +78,12 @@ class Import {
   // --- for readers; line 0: of the whole file
   const ImportSettings& settings() const { return settings_; }
   void AddUser(size_t line, User user, std::string password = {});
+  // The file has a column for tenants, so a user without one has an empty cell.
+  void set_has_tenant_column() { has_tenant_column_ = true; }
+  // The file is an export, which leaves a tenant out only if the user has none.
+  void set_exported() { settings_.allow_no_tenant = true; }
+  // Refuses each user without a tenant, unless the settings allow such users.
+  void RequireTenants();
   void AddRole(size_t line, Role role);
   void Refuse(size_t line, const std::string& why) { RefuseAt(PlaceOf(line), why); }
   void RefuseAt(const std::string& place, const std::string& why);
@@ -99,7 +107,9 @@ class Import {
   const std::map<std::string, Role>& roles() const { return roles_; }
   // The roles that users name, and the first line that does.
   const std::map<std::string, size_t>& named_roles() const { return named_roles_; }
-  const std::set<std::string>& named_tenants() const { return named_tenants_; }
+  // The same for tenants.
+  const std::map<std::string, size_t>& named_tenants() const { return named_tenants_; }
+  bool has_tenant_column() const { return has_tenant_column_; }
   const std::vector<std::string>& errors() const { return errors_; }
   size_t error_count() const { return error_count_; }
   const std::vector<std::string>& notes() const { return notes_; }
@@ -113,7 +123,8 @@ class Import {
   size_t user_bytes_ = 0;
   std::map<std::string, Role> roles_;
   std::map<std::string, size_t> named_roles_;
-  std::set<std::string> named_tenants_;
+  std::map<std::string, size_t> named_tenants_;
+  bool has_tenant_column_ = false;
   std::vector<std::string> errors_;
   size_t error_count_ = 0;
   std::vector<std::string> notes_;

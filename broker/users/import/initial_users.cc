@@ -100,7 +100,10 @@ absl::Status InitialUsers::WriteBatches() {
   for (catalog::Table table = catalog.table(); NeedsInitialUsers(table); table = catalog.table()) {
     if (!import_.has_value()) {
       import_ = ReadInitialUsers(file_);
-      CheckImport(PreviewOf(*import_, &directory_), /*overwrite=*/false, &*import_);
+      const Remarks remarks =
+          CheckImport(PreviewOf(*import_, &directory_), /*overwrite=*/false, &*import_);
+      for (const std::string& warning : remarks.warnings)
+        log_.Log(LogLevel::kWarn, "users.warning", {{"text", file_ + ": " + warning}});
     }
     if (import_->error_count() > 0) return absl::InvalidArgumentError(import_->errors().front());
     const catalog::Outcome outcome =

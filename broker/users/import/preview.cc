@@ -46,6 +46,47 @@ void CheckImportUsers(const Preview& cluster, bool overwrite, Import* import, Re
                             : remarks->notes.push_back(fact + "see --role");
 }
 
+void CheckImportTenants(const Preview& cluster, Import* import, Remarks* remarks) {
+  for (const auto& [name, line] : import->named_tenants()) {
+    if (!cluster.tenants.has_value()) {
+      remarks->warnings.emplace_back(
+          "the tenants cannot be listed; the import breaks off if one of them does not exist");
+      return;
+    }
+    const std::string missing = "there is no tenant " + auth::Quoted(name);
+    if (const auto found = cluster.tenants->find(name); found != cluster.tenants->end()) {
+      if (found->second.deleting)
+        import->Refuse(line, "the tenant " + auth::Quoted(name) +
+                                 " is being deleted; finish that with `skeinmqctl tenants delete`");
+    } else if (!tenants::IsName(name)) {
+      import->Refuse(line, missing + "; allowed for a new one: " + tenants::kNameAllowed);
+    } else if (!cluster.creates_tenants) {
+      import->Refuse(line, missing + "; create it with `skeinmqctl tenants set`");
+    }
+  }
+}
+
+// Import::Finish() has judged a file that mixes users with and without a tenant.
+void CheckUsersWithoutTenant(const Preview& cluster, Import* import, Remarks* remarks) {
+  for (const ImportedUser& user : import->users()) {
+    const std::string prefix(tenants::TenantOfUser(user.name));
+    if (prefix.empty() || !TenantOf(user.value).empty()) continue;
+    if (import->named_tenants().contains(prefix) ||
+        (cluster.tenants && cluster.tenants->contains(prefix))) {
+      import->Refuse(user.line, absl::StrCat("the name ", auth::Quoted(user.name),
+                                             " begins with a tenant, so the user needs the tenant ",
+                                             auth::Quoted(prefix)));
+    }
+  }
+  if (!cluster.has_tenants || !import->named_tenants().empty()) return;
+  if (import->has_tenant_column()) return import->RequireTenants();
+  if (import->settings().allow_no_tenant || import->users().empty()) return;
+  remarks->warnings.push_back(
+      absl::StrCat(import->users().size(),
+                   " users have no tenant, so their rules could reach the topics of all tenants; "
+                   "give --tenant, or --allow-no-tenant if that is meant"));
+}
+
 // The estimate of the bytes is slightly below what the node will count.
 void CheckImportRoom(const Preview& cluster, Import* import) {
   constexpr size_t kLeastHashBytes = 48;
@@ -84,6 +125,10 @@ Preview PreviewOf(const Import& import, Directory* directory) {
   preview.total = table.count(EntryKind::kUser);
   preview.room = RoomOf(table, directory->limits());
   preview.open_without_role = directory->access_config().OpenTo({"any-user"});
+  preview.tenants.emplace();
+  for (const tenants::Registry::Row& row : directory->tenants().List({}, SIZE_MAX))
+    (*preview.tenants)[row.spec.name] = {row.spec.deleting};
+  preview.has_tenants = !preview.tenants->empty();
   for (const ImportedUser& user : import.users()) {
     if (table.Find(EntryKind::kUser, user.name)) preview.existing.push_back(user.name);
     const std::string id(TiedIdOf(user.value));
@@ -108,6 +153,8 @@ Remarks CheckImport(const Preview& cluster, bool overwrite, Import* import) {
   Remarks remarks;
   CheckImportRoles(cluster, overwrite, import, &remarks);
   CheckImportUsers(cluster, overwrite, import, &remarks);
+  CheckImportTenants(cluster, import, &remarks);
+  CheckUsersWithoutTenant(cluster, import, &remarks);
   CheckImportRoom(cluster, import);
   return remarks;
 }

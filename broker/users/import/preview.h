@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,10 @@ struct Preview {
     bool differs = false;  // the import has other rules for this role
   };
 
+  struct StoredTenant {
+    bool deleting = false;
+  };
+
   bool Has(const std::string& user) const { return std::ranges::binary_search(existing, user); }
 
   uint64_t total = 0;                 // users in the cluster
@@ -36,13 +41,17 @@ struct Preview {
   std::map<std::string, std::string> tied_users;  // by client id; at least for the import's ids
   UserRoom room;
   bool open_without_role = false;  // see AccessConfig::OpenTo()
+  bool has_tenants = false;
+  // All tenants, by name. None: the importer may not list them.
+  std::optional<std::map<std::string, StoredTenant>> tenants;
+  bool creates_tenants = false;  // the importer adds those that are missing
 };
 
 // Reads the facts from this node's table. No shard may call it.
 Preview PreviewOf(const Import& import, Directory* directory);
 
-// Refuses the import if a role is missing or differs, a client id is another user's, or a limit
-// would be exceeded. overwrite: the import replaces what exists.
+// Refuses the import if a role is missing or differs, a tenant is missing, a client id is another
+// user's, or a limit would be exceeded. overwrite: the import replaces what exists.
 Remarks CheckImport(const Preview& cluster, bool overwrite, Import* import);
 
 }  // namespace skein::users

@@ -68,7 +68,16 @@ void ReadUserLine(size_t number, const Json& json, Import* import) {
                : import->Refuse(number, flaw);
 }
 
+// An export has no header. But each of its users has a list of hashes, and has its tenant in its
+// name, too.
+bool HasFormOfExport(const nlohmann::json& user) {
+  const std::string tenant = TextMember(user, "tenant");
+  return user.contains("password_hashes") && !user.contains("password") &&
+         (tenant.empty() || TextMember(user, "name").starts_with(tenant + ":"));
+}
+
 void ReadJsonLines(std::string_view text, Import* import) {
+  bool exported = true;
   ForEachFilledLine(text, [&](size_t number, std::string_view line) {
     const absl::StatusOr<nlohmann::json> object = ReadJson(line, kLineJson);
     if (absl::IsOutOfRange(object.status()))
@@ -77,13 +86,17 @@ void ReadJsonLines(std::string_view text, Import* import) {
       return import->Refuse(number, "not a JSON object; JSON Lines has a whole one on each line");
     const Json json(*object);
     const auto type = json.find("type");
-    if (type == json.end() || *type == "user") return ReadUserLine(number, json, import);
+    if (type == json.end() || *type == "user") {
+      exported &= HasFormOfExport(*object);
+      return ReadUserLine(number, json, import);
+    }
     if (*type != "role") return import->Refuse(number, "type: allowed: user or role");
     Role role;
     const absl::Status read = ReadRole(json, {"name", "type"}, &role);
     read.ok() ? import->AddRole(number, std::move(role))
               : import->Refuse(number, std::string(read.message()));
   });
+  if (exported) import->set_exported();
 }
 
 bool IsForTables(const ImportSettings& settings) {

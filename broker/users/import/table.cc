@@ -213,6 +213,11 @@ class TableReader {
   void LeaveOut(size_t line, const std::string& title) {
     if (IsIgnored(title) || !left_out_.insert(title).second) return;
     const std::string column = "the column " + auth::Quoted(title);
+    if (MayNameTenant(title))
+      return import_.Refuse(line, column +
+                                      " is unknown; if it has the users' tenants, rename it to "
+                                      "'tenant', and otherwise remove it; known: " +
+                                      kKnownColumns);
     if (IsDescriptive(title))
       return import_.Note(line, column + " is left out; known: " + kKnownColumns);
     import_.Refuse(line, absl::StrCat(column,
@@ -282,6 +287,7 @@ class TableReader {
     user.disabled |= locked || (Has(kEnabledColumn) && !enabled);
     user.client_id = row[kClientIdColumn];
     user.tenant = row[kTenantColumn];
+    if (Has(kTenantColumn)) import_.set_has_tenant_column();
     user.note = row[kNoteColumn];
     user.roles = absl::StrSplit(row[kRolesColumn], absl::ByAnyChar(",;|"), absl::SkipWhitespace());
     for (std::string& role : user.roles)
