@@ -1,77 +1,13 @@
 // The page against a real broker, with a token and real clients.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { appendFileSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
+import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { Broker, mqtt, READ_TOKEN, TOKEN, USERS_TOKEN } from "./broker.mjs";
 import { startBrowser, until, Visit } from "./browser.mjs";
-
-const { default: mqtt } = createRequire(join(process.env.DASHBOARD_MODULES, "package.json"))("mqtt");
-const TOKEN = "0123456789abcdef0123456789abcdef";
-const READ_TOKEN = "read-0123456789abcdef0123456789abcdef";
-const USERS_TOKEN = "users-0123456789abcdef0123456789abcdef";
 
 let browser;
 let broker;
-
-class Broker {
-  constructor() {
-    this.folder = mkdtempSync(join(tmpdir(), "skeinmq-dashboard-"));
-    const token = join(this.folder, "token");
-    const config = join(this.folder, "broker.yaml");
-    writeFileSync(token, `${TOKEN}\n`);
-    writeFileSync(`${token}-read`, READ_TOKEN);
-    writeFileSync(`${token}-users`, USERS_TOKEN);
-    const tokens = `[{name: desk, role: read, file: ${token}-read}, {name: provisioning, users: true, file: ${token}-users}]`;
-    // The listener "closed" lets nobody in: it names no authenticator and refuses anonymous clients.
-    writeFileSync(config, [
-      "node: {id: mq-0}", `data_dir: ${this.folder}/data`, `admin: {listen: "127.0.0.1:0", token_file: ${token}, tokens: ${tokens}}`,
-      "authentication: [{name: fleet, type: builtin}]", "authorization: {allow_without_rules: true}", "listeners:",
-      '  - {url: "tcp://127.0.0.1:0", name: devices}', '  - {url: "ws://127.0.0.1:0", name: web}',
-      '  - {url: "tcp://127.0.0.1:0", name: closed, allow_anonymous: false}',
-      '  - {url: "tcp://127.0.0.1:0", name: fleet, authentication: [fleet]}', "",
-    ].join("\n"));
-    const log = openSync(this.logFile(), "a");
-    const options = { stdio: ["ignore", log, log] };
-    this.process = spawn(process.env.SKEINMQD, ["--config", config, "--shards", "2"], options);
-    this.ended = new Promise((resolve) => this.process.once("exit", resolve));
-  }
-
-  logFile() {
-    return join(this.folder, "log");
-  }
-  log() {
-    return readFileSync(this.logFile(), "utf8");
-  }
-  async ready() {
-    const found = await until(() => this.log().match(/admin\.ready address=(\S+)/), "admin.ready");
-    this.url = `http://${found[1]}`;
-    this.urls = await until(() => {
-      const urls = [...this.log().matchAll(/listener\.ready url=(\S+)/g)].map((each) => each[1]);
-      return urls.length === 4 && urls;
-    }, "four listeners");
-    await until(async () => (await fetch(`${this.url}/readyz`)).ok, "readyz");
-    return this;
-  }
-  port(index) {
-    return Number(this.urls[index].match(/:(\d+)/)[1]);
-  }
-  client(index, clientId, fields = {}) {
-    return mqtt.connect(`mqtt://127.0.0.1:${this.port(index)}`, { clientId, protocolVersion: 5, reconnectPeriod: 0, ...fields });
-  }
-  ask(path, method = "GET", body = undefined) {
-    return fetch(`${this.url}/api/v1/${path}`, { method, body, headers: { Authorization: `Bearer ${TOKEN}` } });
-  }
-  async stop() {
-    this.process.kill("SIGTERM");
-    const code = await this.ended;
-    const log = this.log();
-    rmSync(this.folder, { recursive: true });
-    assert.equal(code, 0, log);
-  }
-}
 
 before(async () => {
   broker = await new Broker().ready();
@@ -415,6 +351,38 @@ test("tenants are listed, and lead to their own clients and users", async () => 
     await visit.page.goBack();
   }
   for (const device of devices) device.end(true);
+  await visit.close();
+});
+
+test("users that are added or imported on a tenant's page belong to that tenant", async () => {
+  await broker.ask("tenants/north", "PUT", "{}");
+  const visit = await signedIn("#/users?tenant=north");
+  const form = visit.page.getByRole("dialog");
+  await visit.submit("Add a user", { "User name": "portal", "Own rules": "[{allow: all}]" }, "Add");
+  await visit.text("The password of north:portal is");
+  await visit.page.getByRole("button", { name: "Import" }).click();
+  await form.getByLabel("File").setInputFiles({ name: "u.csv", mimeType: "text/csv", buffer: Buffer.from("name,password\nann,pw") });
+  await form.getByRole("button", { name: "Dry run" }).click();
+  await form.getByRole("rowheader", { name: "north:ann" }).waitFor();
+  await visit.pictures("tenant-import");
+  await form.getByRole("button", { name: "Import" }).click();
+  await visit.text("1 user added");
+  const { users } = await (await broker.ask("users?tenant=north")).json();
+  assert.deepEqual(users.map((user) => user.name), ["north:ann", "north:portal"]);
+  await visit.close();
+});
+
+test("where tenants exist, a user outside them is a choice, also for a token that cannot list them", async () => {
+  await broker.ask("tenants/north", "PUT", "{}");
+  const visit = await signedIn("#/users", USERS_TOKEN);
+  const form = visit.page.getByRole("dialog");
+  await visit.submit("Add a user", { "User name": "billing" }, "Add");
+  await visit.text("Name the tenant of the user");
+  await form.getByLabel("No tenant").check();
+  await visit.text("reaches the topics of all tenants");
+  await visit.pictures("no-tenant");
+  await form.getByRole("button", { name: "Add", exact: true }).click();
+  await visit.text("The password of billing is");
   await visit.close();
 });
 

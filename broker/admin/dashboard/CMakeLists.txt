@@ -66,6 +66,7 @@ if(SKEINMQ_DASHBOARD)
     src/screens/trace.tsx
     src/screens/user.tsx
     src/screens/user_import.tsx
+    src/screens/user_tenant.tsx
     src/screens/users.tsx
     src/style/charts.css
     src/style/layout.css

@@ -370,6 +370,7 @@ export type Rule = Record<string, unknown>;
 
 export interface User {
   name: string;
+  tenant?: string;
   client_id: string | null;
   roles: string[];
   rules: Rule[];
@@ -403,6 +404,7 @@ export interface Role {
 
 // Of a change of users or roles.
 export interface Changed {
+  name?: string; // of a user, with its tenant
   silent_nodes?: string[];
   password?: string; // if the node has generated one
   warnings?: string[]; // the user has wider rights than it seems to

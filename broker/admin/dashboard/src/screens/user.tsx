@@ -12,6 +12,7 @@ import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Facts, Field, Loading, Pill, Problem, TextArea, Title } from "../ui/parts";
 import { complain, tell } from "../ui/toast";
 import { PasswordInUse } from "./rotation";
+import { chosenTenant, TenantFields } from "./user_tenant";
 
 interface Changing {
   done: () => void;
@@ -88,11 +89,12 @@ function WithoutRole() {
   return <p class="notice notice-warn">Without a role or a rule, this configuration lets the user use any topic.</p>;
 }
 
-// user: to be changed; none: a new one.
-export function UserForm({ user, close, done, generated }: { user?: User; close: () => void } & Changing) {
+// user: to be changed; none: a new one. tenant: offered for a new one.
+export function UserForm({ user, tenant = "", close, done, generated }: { user?: User; tenant?: string; close: () => void } & Changing) {
   const [opened] = useState(user); // the revision that the operator saw
   const [name, setName] = useState(user?.name ?? "");
   const [password, setPassword] = useState("");
+  const [choice, setChoice] = useState({ tenant, outside: false });
   const [roles, setRoles] = useState(user?.roles.join(", ") ?? "");
   const [clientId, setClientId] = useState(user?.client_id ?? "");
   const [rules, setRules] = useState(rulesText(user?.rules ?? []));
@@ -104,11 +106,14 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
     const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note };
     const answer = opened
       ? await ask<Changed>(pathOf(name), { method: "PATCH", body: fields, revision: opened.revision })
-      : await ask<Changed>("users", { method: "POST", body: { name, ...fields, ...(password ? { password } : {}) } });
-    if (answer.password) generated({ name, password: answer.password });
+      : await ask<Changed>("users", {
+        method: "POST", body: { name, ...(await chosenTenant(choice)), ...fields, ...(password ? { password } : {}) },
+      });
+    const wholeName = answer.name ?? name;
+    if (answer.password) generated({ name: wholeName, password: answer.password });
     done();
     for (const warning of answer.warnings ?? []) complain(`Warning: ${warning}.`);
-    return doneText(`${name} is ${opened ? "changed" : "added"}.`, answer);
+    return doneText(`${wholeName} is ${opened ? "changed" : "added"}.`, answer);
   };
   return (
     <FormDialog title={opened ? `Edit ${name}` : "Add a user"} action={opened ? "Save" : "Add"} submit={submit} close={close}>
@@ -118,6 +123,7 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
           <PasswordField value={password} onInput={setPassword} />
         </div>
       )}
+      {!opened && <TenantFields label="Tenant" outsideLabel="No tenant" choice={choice} change={setChoice} />}
       <div class="row">
         <Field id="roles" label="Roles, in order, with commas" value={roles} onInput={setRoles} />
         <Field id="client-id" label="Only this client id (optional)" value={clientId} onInput={setClientId} mono />
@@ -212,6 +218,7 @@ export function UserScreen({ name }: { name: string }) {
             <Facts
               rows={[
                 ["State", <Pill key="state">{user.disabled ? "disabled" : "enabled"}</Pill>],
+                ["Tenant", user.tenant ?? "none"],
                 ["Roles", user.roles.length > 0 ? roleLinks : "–"],
                 ["Superuser", user.superuser ? "yes" : "no"],
                 ["Client id", user.client_id ?? "any"],

@@ -7,6 +7,7 @@ import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
 import { RolePicker } from "./user";
+import { TenantFields } from "./user_tenant";
 
 const MAX_FILE_BYTES = 3_000_000; // as base64 it must fit a request of 4 MiB
 const SAMPLE = 5;
@@ -31,7 +32,7 @@ interface Report {
 
 const DEFAULTS = {
   roles: "", existing: "fail", tie_client_id: false, device_secrets: false, no_password: false, ignore_columns: "", hash: "",
-  salt_position: "", try_user: "", try_password: "",
+  salt_position: "", try_user: "", try_password: "", tenant: "", allow_no_tenant: false,
 };
 type Options = typeof DEFAULTS;
 
@@ -61,6 +62,11 @@ function OptionFields({ options, change }: { options: Options; change: (options:
   });
   return (
     <>
+      <TenantFields
+        label="Tenant of all users (--tenant; empty: as each row says)" outsideLabel="Allow users without a tenant (--allow-no-tenant)"
+        choice={{ tenant: options.tenant, outside: options.allow_no_tenant }}
+        change={({ tenant, outside }) => change({ ...options, tenant, allow_no_tenant: outside })}
+      />
       <div class="row">
         <Field label="Roles for all users, with commas" {...field("roles")} />
         <Choice label="If a user exists" options={EXISTING} {...field("existing")} />
@@ -110,9 +116,9 @@ function DryRun({ report }: { report: Report }) {
   );
 }
 
-export function ImportForm({ close, done }: { close: () => void; done: () => void }) {
+export function ImportForm({ tenant = "", close, done }: { tenant?: string; close: () => void; done: () => void }) {
   const [file, setFile] = useState<File>();
-  const [options, setOptions] = useState(DEFAULTS);
+  const [options, setOptions] = useState({ ...DEFAULTS, tenant });
   const [tried, setTried] = useState<{ file: File; options: Options; report: Report }>();
   const report = tried?.file === file && tried?.options === options ? tried.report : null;
   const checked = report?.error_count === 0;

@@ -35,10 +35,11 @@ export function UsersScreen({ route }: { route: Route }) {
   5_000);
   const [secret, setSecret] = useState<Secret | null>(null);
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
-  const form = (close: () => void) => <UserForm close={close} done={refresh} generated={setSecret} />;
+  const form = (close: () => void) => <UserForm tenant={route.query.tenant} close={close} done={refresh} generated={setSecret} />;
+  const importForm = (close: () => void) => <ImportForm tenant={route.query.tenant} close={close} done={refresh} />;
   const actions = (
     <div class="row">
-      <FormButton needs="POST user-import" label="Import" form={(close) => <ImportForm close={close} done={refresh} />} />
+      <FormButton needs="POST user-import" label="Import" form={importForm} />
       <FormButton needs="POST users" label="Add a user" primary form={form} />
     </div>
   );
