@@ -8,14 +8,17 @@
 #   --namespace NAME     created if it does not exist; default: the context's namespace
 #   --release NAME       default: mq
 #   --arch amd64|arm64   build for these machines and run only on them; default: the architecture of the cluster's machines
+#   --reset              forget the release's values, so that only the arguments for Helm count
 #
-# Example: deploy/kubernetes.sh --registry registry.example/iot -- -f helm/skeinmq/examples/fleet.yaml
+# Example: deploy/kubernetes.sh --registry registry.example/iot --reset -- -f helm/skeinmq/examples/fleet.yaml
 #
-# It needs Docker, kubectl and Helm 3.14 or newer. Run it again to upgrade: the release keeps its values.
+# It needs Docker, kubectl and Helm 3.14 or newer. Run it again to upgrade. Without --reset the release keeps its values, even
+# those that you have removed from a file; with -f the script warns of each.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-context='' registry='' namespace='' release=mq arch='' loader=''
+context='' registry='' namespace='' release=mq arch='' loader='' reset='' has_file=''
+value_arguments=() # those of Helm's arguments that give values
 unset HELM_KUBEAPISERVER # it would overrule the context
 
 fail() {
@@ -29,11 +32,42 @@ helm_there() { helm "$@" --kube-context "$context" --namespace "$namespace"; }
 helm_shown() { printf 'helm --kube-context %q -n %s' "$context" "$namespace"; }
 millicores() { awk '{ for (i = 1; i <= NF; i++) sum += $i ~ /m$/ ? $i : $i * 1000 } END { print sum + 0 }'; }
 
+own_values() { # TAG
+  local values="image.registry=$registry,image.repository=skeinmq,image.tag=$1,image.digest=,nodeSelector.kubernetes\\.io/arch=$arch"
+  echo "$values${loader:+,image.pullPolicy=IfNotPresent}"
+}
+
 # TAG ARGUMENT...: the script's values come last, so they overrule those of files and of the release.
 upgrade() {
-  local values="image.registry=$registry,image.repository=skeinmq,image.tag=$1,image.digest=,nodeSelector.kubernetes\\.io/arch=$arch"
-  [[ -z $loader ]] || values+=,image.pullPolicy=IfNotPresent
-  helm_there upgrade --install "$release" "$root/helm/skeinmq" --reset-then-reuse-values --timeout 10m "${@:2}" --set-string "$values"
+  local earlier=--reset-then-reuse-values
+  [[ -z $reset ]] || earlier=--reset-values
+  helm_there upgrade --install "$release" "$root/helm/skeinmq" "$earlier" --timeout 10m "${@:2}" --set-string "$(own_values "$1")"
+}
+
+# FILES, with commas: Helm reads them several times, and a pipe would be empty when the release is installed.
+check_files() {
+  local files file
+  IFS=, read -ra files <<<"$1"
+  for file in "${files[@]}"; do
+    [[ $file != - && ! -p $file ]] || fail "'$file' can be read only once; save these values in a file"
+  done
+}
+
+find_value_arguments() { # ARGUMENT FOR HELM...
+  while (($#)); do
+    case $1 in
+      -f=* | --values=* | --set*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
+      -f?*) set -- -f "${1#-f}" "${@:2}" ;;
+      -f | --values | --set*)
+        (($# > 1)) || fail "$1 needs a value"
+        [[ $1 == --set* ]] || { check_files "$2" && has_file=yes; }
+        value_arguments+=("$1" "$2")
+        shift 2
+        ;;
+      --reset-values | --reset-values=true) reset=yes && shift ;;
+      *) shift ;;
+    esac
+  done
 }
 
 check_arguments() { # ARGUMENT FOR HELM...
@@ -99,10 +133,35 @@ check_cores() {
     fail "the brokers request ${wanted}m of CPU, and the cluster has $((all - taken))m free; add '-- --set resources.requests.cpu=100m'"
 }
 
+# HISTORY: prints the names of the release's values that the arguments lack. Helm keeps those of the deployed revision, or else of the last.
+lacking_values() {
+  local revisions revision kept
+  revisions=$(grep -oE '"revision":[0-9]+,[^}]*"status":"[a-z-]+"' <<<"$1") || return
+  [[ $revisions != *'"uninstalled"' ]] || return 0
+  revision=$(awk -F '[:,]' '{ last = $2 } /"deployed"$/ { deployed = $2 } END { print deployed ? deployed : last }' <<<"$revisions")
+  kept=$(helm_there get values "$release" --revision "$revision" -o json) || return
+  helm_there template "$root/deploy/kept-values" --set-file valuesOfRelease=<(printf %s "$kept") \
+    ${value_arguments[@]+"${value_arguments[@]}"} --set-string "$(own_values unbuilt)" | sed -nE 's/^ +- "(.*)"$/\1/p'
+}
+
+report_lacking_values() { # HISTORY
+  local names name
+  names=$(lacking_values "$1") || fail "cannot compare your values with those of the release; nothing was built or changed"
+  [[ -n $names ]] || return 0
+  while read -r name; do
+    if [[ -n $reset ]]; then
+      echo "kubernetes.sh: note: the release forgets $name"
+    else
+      echo "kubernetes.sh: warning: the release keeps $name, which your values lack; --reset forgets it"
+    fi
+  done <<<"$names" >&2
+}
+
 check_release() { # ARGUMENT FOR HELM...
   local history manifests
   [[ $(helm upgrade --help) == *--reset-then-reuse-values* ]] || fail "this Helm is too old; install 3.14 or newer"
   history=$(helm_there history "$release" -o json 2>/dev/null) || history=
+  [[ -z $history || -z $has_file$reset ]] || report_lacking_values "$history"
   manifests=$(upgrade unbuilt "$@" --dry-run=server) || fail "Helm refuses the release for the reason above; nothing was built or changed"
   [[ -z $history ]] || return 0
   check_storage "$manifests"
@@ -150,6 +209,7 @@ while (($#)); do
       printf -v "${1#--}" %s "$2"
       shift 2
       ;;
+    --reset) reset=yes && shift ;;
     -h | --help) sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" && exit ;;
     --) shift && break ;;
     *) fail "unknown argument '$1'; arguments for Helm go after --, see --help" ;;
@@ -158,6 +218,7 @@ done
 registry=${registry%/}
 
 check_arguments "$@"
+find_value_arguments "$@"
 need docker https://docs.docker.com/engine/install/
 need kubectl https://kubernetes.io/docs/tasks/tools/
 need helm https://helm.sh/docs/intro/install/

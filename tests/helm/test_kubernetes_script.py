@@ -132,6 +132,41 @@ def test_kind_gets_the_image_and_a_second_run_upgrades_with_the_same_values(desk
     assert desk.broker()["replicas"] == 5 and desk.builds() == ["", ""], "the classic builder can do it"
 
 
+def values_that_it(verb, said):
+    return re.findall(rf"the release {verb} ([^,\s]+)", said)
+
+
+@pytest.mark.parametrize("program, wait, flag", [("helm3", "--wait", "-f"), ("helm4", QUICK_WAIT, "--values=")])
+def test_values_that_the_file_lacks_are_named_and_a_reset_forgets_them(desk, program, wait, flag):
+    desk.use(program, "kind-dev")
+    file = desk.folder / "my values.yaml"
+    file.write_text(json.dumps({"replicaCount": 2, "tenants": {"acme": {}, "globex": {}}, "auth": {"password": "very-secret"},
+                                "listeners": {"mqtt": {"options": {"allow_anonymous": True}}}}))
+    assert not values_that_it("keeps", desk.run("--", "-f", file, wait))
+    file.write_text("tenants: {acme: {max_users: 1}}")
+    for options, verb in (([], "keeps"), (["--reset"], "forgets")):
+        said = desk.run(*options, "--", f"{flag}{file}", "--set=replicaCount=2", wait)
+        assert values_that_it(verb, said) == ["auth.password", "listeners.mqtt.options.allow_anonymous", "tenants.globex"]
+        assert "very-secret" not in said
+        config = str([each["data"] for (kind, _), each in desk.api.objects.items() if kind == "ConfigMap"])
+        assert ("globex" in config) == ("allow_anonymous: true" in config) == (verb == "keeps")
+
+
+def test_the_kept_values_are_those_of_a_failed_install_but_not_of_a_failed_upgrade(desk):
+    desk.use("helm4", "kind-dev")
+
+    def run(values, *options, fails=False):
+        (desk.folder / "values.yaml").write_text(values)
+        desk.api.controllers.images = pathlib.Path(os.devnull) if fails else desk.images
+        wait = [QUICK_WAIT, "--timeout=1ms"] if fails else [QUICK_WAIT]
+        return desk.run(*options, "--", "-f", "values.yaml", *wait, code=int(fails))
+
+    run("config: {limits: {max_inflite: 5}}", fails=True)
+    assert values_that_it("forgets", run("tenants: {acme: {}}", "--reset")) == ["config.limits.max_inflite"]
+    run("tenants: {globex: {}}", "--reset", fails=True)
+    assert values_that_it("keeps", run("tenants: {}")) == ["tenants.acme"]
+
+
 def test_a_remote_cluster_gets_a_pushed_image_of_its_architecture_and_no_other_context_is_used(desk):
     desk.use("helm3", "off")
     desk.api.lists.update(nodes=[machine("arm64", cpu="1")], storageclasses=[{"metadata": {"name": "fast"}}])
@@ -173,6 +208,7 @@ def test_a_first_install_that_fails_is_mended_by_the_next_run(desk):
     (["--context", "off"], "does not answer"),
     (["--context", REMOTE], "--registry"),
     (["--context", "kind-other"], "--registry"),
+    (["--reset", "--", "-f", "-"], "can be read only once"),
     (["--", "--kube-context=off"], "would send Helm elsewhere"),
     (["--", "--set", "replicaCount=1,image.tag=1"], "names an image"),
     (["--", "--set", "replicaCont=1"], "replicaCont"),
