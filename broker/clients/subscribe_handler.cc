@@ -124,7 +124,10 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   bool changed = true;
   if (existed) {
     changed = options != subscriptions_.options(known->second);
-    if (changed) subscriptions_.Update(known->second, options);
+    if (changed) {
+      routes_.OnUpdating(session, filter);
+      subscriptions_.Update(known->second, options);
+    }
   } else {
     if (const std::optional<LimitHit> limit = TooMany(session, entry.filter)) {
       env_.stats.Hit(*limit);
@@ -170,16 +173,15 @@ void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEnt
     env_.Log(LogLevel::kWarn, "queue.unknown",
              {{"client_id", session.client_id()}, {"group", entry.filter}});
   const bool worker = entry.qos != Qos::kAtMostOnce;
-  if ((worker && (session.recorded() || copies_.CanKeep(session))) ||
-      !workers_.IsStored(*subscriptions_.FindShared(entry.filter)) ||
-      !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now))
+  const routing::SharedGroup& joined = *subscriptions_.FindShared(entry.filter);
+  if ((worker && (session.recorded() || copies_.CanKeep(session))) || !workers_.IsStored(joined))
     return;
   constexpr std::string_view kNoPartitionText =
       "the member's thread serves no partition to store its jobs in: use a durable session";
+  const std::string why = worker ? std::string(kNoPartitionText) : workers_.WhyQos0Starves(joined);
+  if (why.empty() || !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
   env_.Log(LogLevel::kWarn, "group.member_skipped",
-           {{"client_id", session.client_id()},
-            {"group", entry.filter},
-            {"reason", worker ? kNoPartitionText : groups::kNoWorkerText}});
+           {{"client_id", session.client_id()}, {"group", entry.filter}, {"reason", why}});
 }
 
 // The client of a new session may still acknowledge a job of its last one (docs/adr/0052).

@@ -354,6 +354,7 @@ struct Config {
   // How members of shared groups are chosen: usually, and of groups with a strategy of their own.
   shard::ShareStrategy share_strategy = shard::ShareStrategy::kRoundRobin;
   std::map<std::string, shard::ShareStrategy> share_groups;
+  uint32_t share_qos0_after = shard::kQos0AfterSeconds;
   bool queue_prefix = true;
   std::vector<DeclaredQueue> queues;
   std::string tenants_root{tenants::kDefaultRoot};

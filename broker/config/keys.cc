@@ -340,6 +340,11 @@ constexpr Field kKeys[] = {
     Text<&Config::share_groups>("shared_subscriptions.groups", kStrategies,
                                 "Groups, by share name, with a strategy of their own.", IsShareName)
         .Of(shard::kShareStrategyNames),
+    Number<&Config::share_qos0_after>(
+        "shared_subscriptions.qos0_after", Unit::kSeconds, {0, UINT32_MAX},
+        "When no member of a shared group with QoS 1 or 2 has been connected for so long, members "
+        "with QoS 0 get its new messages. Not for declared queues; the same on every node.")
+        .OrUnlimited(),
     Flag<&Config::queue_prefix>("shared_subscriptions.queue_prefix",
                                 "A subscription to `$queue/FILTER` means `$share/$queue/FILTER`. "
                                 "false: it is a plain filter, unless it names a declared queue."),

@@ -23,6 +23,7 @@ void BacklogOwners::OnSubscribed(const Session& session, FilterId group) {
   NoteWaiting(member, session);
   if (session.connected()) return Touch(subscriptions_.text(group));
   if (session.of_queue()) declared_[group] = member;
+  NoteWorker(session, group, session.connected_at);  // of a loaded session: when it went offline
   HolderOf(member, session).offline_since = env_.now;
   Enter(member, State::kRestored);
 }
@@ -32,6 +33,8 @@ void BacklogOwners::OnUnsubscribing(const Session& session, FilterId group) {
   if (!session.recorded() && subscriptions_.options(member).qos != Qos::kAtMostOnce)
     BeginDeparture(group);
   if (session.of_queue()) declared_.erase(group);
+  if (session.connected() || !session.durable()) NoteWorker(session, group, env_.now);
+  if (subscriptions_.subscribers(group) == 1) deserting_.erase({DesertedAt(group), group});
   waiting_.erase(member);
   unannounced_.erase(member);
   if (Find(member) == nullptr) return;
@@ -64,6 +67,31 @@ void BacklogOwners::CheckVersion() {
   });
 }
 
+void BacklogOwners::NoteWorker(const Session& session, FilterId group, TimeMs at) {
+  TimeMs& seen_at = subscriptions_.GroupAt(group).worker_seen_at;
+  if (at <= seen_at || !IsWorker(subscriptions_.At(session.subscriptions.at(group)))) return;
+  const bool was_due = deserting_.erase({DesertedAt(group), group}) > 0;
+  seen_at = at;
+  if (!cluster_.has_others() || (!was_due && DesertedAt(group) <= env_.now)) return;
+  deserting_.emplace(DesertedAt(group), group);
+  alarm_.SetAt(DesertedAt(group));
+}
+
+void BacklogOwners::CheckDeserted() {
+  constexpr size_t kGroupsATurn = 256;
+  for (size_t left = kGroupsATurn; !deserting_.empty(); --left) {
+    const auto [at, group] = *deserting_.begin();
+    if (at > env_.now || left == 0) return alarm_.SetAt(at);
+    deserting_.erase(deserting_.begin());
+    std::set<routing::Destination> outdated;
+    for (const routing::Subscriber& member : subscriptions_.members(group)) {
+      const Session& session = sessions_[member.session];
+      if (!session.connected() && outdated.insert(cluster_.RouteTo(session.key)).second)
+        unannounced_.insert(member.handle);
+    }
+  }
+}
+
 void BacklogOwners::OnPresence(const Session& session, FilterId group) {
   const Handle member = session.subscriptions.at(group);
   const std::string_view text = subscriptions_.text(group);
@@ -74,6 +102,7 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
     return NoteWaiting(member, session);
   }
   if (subscriptions_.options(member).qos == Qos::kAtMostOnce) return;
+  NoteWorker(session, group, env_.now);
   Holder& holder = HolderOf(member, session);
   holder.last = session.last_sequence();
   holder.unwanted = false;
@@ -239,6 +268,8 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
   const bool ordered = IsOrdered(subscriptions_.text(group));
   weight->watching = weight->connected > 0 && connected == 0;
   weight->lagging = !ordered && connected > 0 && lagging == connected;
+  weight->deserted =
+      weight->stored && connected == 0 && queue == nullptr && DesertedAt(group) <= env_.now;
   if (weight->stored) weight->fullness = fullness;
   if (queue == nullptr) return;
   weight->declared = true;

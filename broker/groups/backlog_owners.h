@@ -101,6 +101,10 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   bool BeginDeparture(routing::FilterId group);
   // Once the cluster has work queues, outdates the routes that were announced without their flags.
   void CheckVersion();
+  // If the member is a worker, notes that it was connected at the time `at`.
+  void NoteWorker(const session::Session& session, routing::FilterId group, TimeMs at);
+  // Outdates the routes of the groups whose workers have now been offline for qos0_after.
+  void CheckDeserted();
 
   // Returns null if the member has never held a backlog.
   Holder* Find(Handle member);
@@ -147,6 +151,9 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   void AddFlags(routing::FilterId group, routing::Destination to, const session::Session* without,
                 routing::GroupWeight* weight) const;
   void OnQueued(const routing::Subscriber& member, const session::Session& session, State as);
+  TimeMs DesertedAt(routing::FilterId group) const {
+    return subscriptions_.GroupAt(group).worker_seen_at + env_.options.qos0_after_ms;
+  }
   bool FindBacklog(std::string_view group) const;
   Holder& HolderOf(Handle member, const session::Session& session);
   void Enter(Handle member, State state);
@@ -160,6 +167,8 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   std::set<Handle> unannounced_;
   std::set<Handle> waiting_;
   std::map<routing::FilterId, Handle> declared_;
+  std::set<std::pair<TimeMs, routing::FilterId>>
+      deserting_;             // by DesertedAt(); a group is in it once
   bool lacks_flags_ = false;  // see CheckVersion()
 };
 

@@ -11,6 +11,7 @@ using session::StoredDelivery;
 
 void GroupBacklogs::Run() {
   owners_.CheckVersion();
+  owners_.CheckDeserted();
   std::set<std::string> groups = owners_.TakeTouched();
   groups.merge(std::exchange(ending_, {}));
   for (const std::string& group : groups)

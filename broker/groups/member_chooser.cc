@@ -28,6 +28,8 @@ MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
     return member;
   };
   const routing::Subscriber* member = job && !backlog ? QueueBefore(*group) : nullptr;
+  if (job && group->had_qos0_member && workers_.IsDeserted(*group, message.received_at()))
+    member = ChooseQos0(group, message);
   if (member == nullptr) member = picker_.PickMember(group, message, look, backlog);
   if (member == nullptr) {
     if (tracing_.on()) [[unlikely]]
@@ -38,6 +40,40 @@ MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
   if (tracing_.on()) [[unlikely]]
     TracePicked(message, *group, session);
   return {member, stored.value_or(false) && !session.recorded()};
+}
+
+// The picker sees only the candidates, so that no number of offline workers can hide them.
+[[gnu::noinline]] const routing::Subscriber* MemberChooser::ChooseQos0(
+    routing::SharedGroup* group, const mqtt::Message& message) {
+  // A job that is so much older than a connection has waited in an outbox: it is backlog.
+  constexpr TimeMs kUnderWayMs = 5'000;
+  routing::SharedGroup candidates{group->name, group->share_name_size, group->next,
+                                  group->id,   group->entry,           {}};
+  for (const routing::Subscriber& member : group->members) {
+    if (IsWorker(member)) continue;
+    const Session& session = sessions_[member.session];
+    if (publish::ServingConnection(connections_, session) != nullptr &&
+        session.connected_at <= message.received_at() + kUnderWayMs)
+      candidates.members.push_back(member);
+  }
+  const auto look = [&](const routing::Subscriber& each) {
+    return Member{StateOf(*group, each, message), sessions_[each.session].client_hash()};
+  };
+  const routing::Subscriber* const picked = picker_.PickMember(&candidates, message, look);
+  if (picked == nullptr) return nullptr;
+  group->next = candidates.next;
+  WarnOfQos0(group, sessions_[picked->session]);
+  return &subscriptions_.At(picked->handle);
+}
+
+void MemberChooser::WarnOfQos0(routing::SharedGroup* group, const Session& member) {
+  constexpr TimeMs kWarnEveryMs = 600'000;
+  if (env_.now < group->next_warning) return;
+  group->next_warning = env_.now + kWarnEveryMs;
+  const ClientLog::Source client{{}, member.user_name(), member.client_id()};
+  if (!env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
+  env_.Log(LogLevel::kWarn, "group.deserted",
+           {{"client_id", member.client_id()}, {"group", group->text()}, {"text", kDesertedText}});
 }
 
 const routing::Subscriber* MemberChooser::QueueBefore(const routing::SharedGroup& group) const {

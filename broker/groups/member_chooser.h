@@ -33,6 +33,9 @@ class MemberChooser : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   Chosen Choose(routing::SharedGroup* group, const mqtt::Message& message);
 
  private:
+  // Returns the member with QoS 0 that gets this job of a deserted group, or null.
+  const routing::Subscriber* ChooseQos0(routing::SharedGroup* group, const mqtt::Message& message);
+  void WarnOfQos0(routing::SharedGroup* group, const session::Session& member);
   // Returns the declared queue if a new job has to get behind its backlog, else null.
   const routing::Subscriber* QueueBefore(const routing::SharedGroup& group) const;
   MemberState StateOf(const routing::SharedGroup& group, const routing::Subscriber& member,

@@ -71,11 +71,12 @@ uint32_t MembersOf(const routing::RouteTable::Share& share, uint32_t tier) {
 
 SharePicker::SharePicker(ShareStrategies strategies, const ClusterMap* cluster,
                          std::function<uint64_t()> random, std::function<bool()> backlogs_move,
-                         std::span<const DeclaredQueue> queues)
+                         IsDeserted is_deserted, std::span<const DeclaredQueue> queues)
     : strategies_(std::move(strategies)),
       cluster_(*cluster),
       seed_(std::move(random)),
       backlogs_move_(std::move(backlogs_move)),
+      is_deserted_(std::move(is_deserted)),
       queues_(queues) {}
 
 uint32_t SharePicker::TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog,
@@ -104,6 +105,17 @@ uint64_t SharePicker::KeyOf(ShareStrategy strategy, const mqtt::Message& message
   return Mix(message.client_hash());
 }
 
+routing::RouteTable::SharedRoute SharePicker::Qos0PartOf(
+    const routing::RouteTable::SharedRoute& route) const {
+  routing::RouteTable::SharedRoute part{route.text, {}, route.number};
+  for (const Share& share : route.shares) {
+    const routing::GroupWeight weight = routing::GroupWeight::Decode(share.weight);
+    if (weight.has_only_qos0() && cluster_.IsReady(share.destination))
+      part.shares.push_back({share.destination, routing::GroupWeight{weight.connected}.Encode()});
+  }
+  return part;
+}
+
 std::optional<routing::Destination> SharePicker::PickDestination(
     const routing::RouteTable::SharedRoute& route, const mqtt::Message& message,
     std::span<const ShardAddress> tried) {
@@ -125,6 +137,9 @@ std::optional<routing::Destination> SharePicker::PickDestination(
   const bool job = publish::IsJob(queues_, route.text, message);
   const routing::GroupTraits group =
       job ? routing::GroupTraits::Of(route.shares) : routing::GroupTraits();
+  if (group.deserted() && is_deserted_(route, message.received_at())) [[unlikely]] {
+    if (const auto to = PickDestination(Qos0PartOf(route), message, tried)) return to;
+  }
   const auto tier_of = [&](const Share& share) {
     return TierOf(share, strategy, job && (hash || group.backlog_first()), group.stored);
   };

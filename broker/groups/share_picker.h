@@ -54,11 +54,15 @@ class SharePicker {
   static constexpr size_t kMembersTried = 256;
   static constexpr size_t kStickyEntries = 16'384;
 
+  // See Workers::IsDeserted().
+  using IsDeserted = std::function<bool(const routing::RouteTable::SharedRoute&, TimeMs at)>;
+
   // cluster and queues outlive it. random: unpredictable enough to spread a load. backlogs_move:
   // see BacklogOwners.
   SharePicker(
       ShareStrategies strategies, const ClusterMap* cluster, std::function<uint64_t()> random,
       std::function<bool()> backlogs_move = [] { return false; },
+      IsDeserted is_deserted = [](const auto&, TimeMs) { return false; },
       std::span<const DeclaredQueue> queues = {});
 
   // Nothing: all shards with members are among `tried`. Weights as RouteChange has them.
@@ -90,6 +94,8 @@ class SharePicker {
   // reached, those whose queues refuse. With local_first: how far away.
   uint32_t TierOf(const Share& share, ShareStrategy strategy, bool behind_backlog,
                   bool stored_job) const;
+  // Returns the part of the route that leads to connected members with QoS 0.
+  routing::RouteTable::SharedRoute Qos0PartOf(const routing::RouteTable::SharedRoute& route) const;
   uint64_t KeyOf(ShareStrategy strategy, const mqtt::Message& message) const;
   const routing::Subscriber* InTurn(routing::SharedGroup* group, size_t first,
                                     absl::FunctionRef<Member(const routing::Subscriber&)> look);
@@ -108,6 +114,7 @@ class SharePicker {
   const ClusterMap& cluster_;
   const std::function<uint64_t()> seed_;
   const std::function<bool()> backlogs_move_;
+  const IsDeserted is_deserted_;
   const std::span<const DeclaredQueue> queues_;
   uint64_t random_ = 0;          // 0: not seeded yet
   std::vector<uint32_t> turns_;  // by SharedRoute::number

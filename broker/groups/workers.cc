@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "broker/groups/queue_names.h"
 #include "broker/routing/group_weight.h"
 
 namespace skein::shard::groups {
@@ -22,6 +23,64 @@ bool Workers::IsStored(const routing::SharedGroup& group) {
     });
   }
   return found->second && enabled();
+}
+
+// The route of a declared queue can be missing for a moment, so the configuration is asked, too.
+bool Workers::HasWaitedOut(std::string_view group, TimeMs worker_seen_at, TimeMs at) const {
+  return at >= worker_seen_at + env_.options.qos0_after_ms &&
+         FindByGroup(env_.options, group) == nullptr;
+}
+
+// The weights speak for durable workers, and the route's time for workers that have left no
+// session.
+bool Workers::IsDeserted(const routing::RouteTable::SharedRoute& route, TimeMs at) const {
+  return routing::GroupTraits::Of(route.shares).deserted() &&
+         HasWaitedOut(route.text, route.worker_seen_at, at);
+}
+
+bool Workers::IsDeserted(const routing::SharedGroup& group, TimeMs at) {
+  if (cluster_.has_others()) {
+    const NodeRoutes::View routes = env_.Routes();
+    const routing::RouteTable::SharedRoute* const route = routes->FindShared(group.text());
+    return route != nullptr && IsDeserted(*route, at);
+  }
+  const auto takes_jobs = [this](const routing::Subscriber& member) {
+    const session::Session& session = sessions_[member.session];
+    return IsWorker(member) && (session.connected() || session.of_queue());
+  };
+  return IsStored(group) && absl::c_none_of(group.members, takes_jobs) &&
+         HasWaitedOut(group.text(), group.worker_seen_at, at);
+}
+
+bool Workers::PassesQueues(std::string_view group) {
+  if (cluster_.has_others()) {
+    const NodeRoutes::View routes = env_.Routes();
+    const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
+    const auto takes_it = [this](const routing::RouteTable::Share& share) {
+      return routing::GroupWeight::Decode(share.weight).has_only_qos0() &&
+             cluster_.IsReady(share.destination);
+    };
+    return route != nullptr && IsDeserted(*route, env_.now) &&
+           absl::c_any_of(route->shares, takes_it);
+  }
+  const routing::SharedGroup* const here = subscriptions_.FindShared(group);
+  const auto is_connected = [this](const routing::Subscriber& member) {
+    return sessions_[member.session].connected();
+  };
+  return here != nullptr && IsDeserted(*here, env_.now) &&
+         absl::c_any_of(here->members, is_connected);
+}
+
+std::string Workers::WhyQos0Starves(const routing::SharedGroup& group) {
+  if (!IsStored(group) || IsDeserted(group, env_.now)) return {};
+  std::string why =
+      "the group's jobs are stored until a member acknowledges them: subscribe with QoS 1 to get "
+      "them";
+  if (FindByGroup(env_.options, group.text()) == nullptr)
+    why +=
+        ", or wait until no member with QoS 1 or 2 has been connected for "
+        "shared_subscriptions.qos0_after";
+  return why;
 }
 
 }  // namespace skein::shard::groups

@@ -2,10 +2,13 @@
 //
 // Purpose: the terms of docs/adr/0045, for delivery and for `explain`. A job is a group's message
 // with QoS 1 or 2, and a worker is a member with QoS 1 or 2. A group is stored if one of its
-// workers is durable. Only workers get the jobs of a stored group. Thread: confined to the shard.
+// workers is durable. Only workers get the jobs of a stored group, until it is deserted: it has no
+// declared queue, and no worker has been connected for qos0_after. Then its connected members with
+// QoS 0 get the new jobs. Thread: confined to the shard.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "absl/algorithm/container.h"
@@ -18,9 +21,9 @@ namespace skein::shard::groups {
 // A worker gets so many jobs of a backlog beyond its window, so that it does not wait for each.
 inline constexpr uint64_t kPrefetchedJobs = 16;
 
-inline constexpr std::string_view kNoWorkerText =
-    "the group's jobs are stored until a member acknowledges them: subscribe with QoS 1 to get "
-    "them";
+inline constexpr std::string_view kDesertedText =
+    "no member with QoS 1 or 2 has been connected for shared_subscriptions.qos0_after, so members "
+    "with QoS 0 get the new jobs, which are not stored";
 
 inline bool IsWorker(const routing::Subscriber& member) {
   return member.qos() != Qos::kAtMostOnce;
@@ -44,6 +47,13 @@ class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Sub
   bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
 
   bool IsStored(const routing::SharedGroup& group);
+  // Returns true if the group is deserted, and was so already at the time `at`.
+  bool IsDeserted(const routing::SharedGroup& group, TimeMs at);
+  bool IsDeserted(const routing::RouteTable::SharedRoute& route, TimeMs at) const;
+  // Returns true if a connected member with QoS 0 takes a new job, so that it enters no queue.
+  bool PassesQueues(std::string_view group);
+  // Returns why the group's members with QoS 0 get no jobs; empty: they do get jobs.
+  std::string WhyQos0Starves(const routing::SharedGroup& group);
 
   // Returns true if a job would be sent to the member at once.
   bool IsReady(const session::Session& member) const {
@@ -53,6 +63,8 @@ class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Sub
   }
 
  private:
+  bool HasWaitedOut(std::string_view group, TimeMs worker_seen_at, TimeMs at) const;
+
   // Of a single shard, which keeps no routes.
   absl::flat_hash_map<routing::FilterId, bool> stored_;
   uint64_t version_ = 0;  // of the subscriptions that stored_ describes

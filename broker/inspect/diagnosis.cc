@@ -58,6 +58,8 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
       return remembered;
     case ProblemKind::kForeignPrefix:
       return remembered || (login.connected && !reconnected);
+    case ProblemKind::kStarving:
+      return true;
   }
   return false;
 }
@@ -110,6 +112,7 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
     case ProblemKind::kSubscribeDenied:
     case ProblemKind::kPublishDenied:
     case ProblemKind::kForeignPrefix:
+    case ProblemKind::kStarving:
       return absl::StrCat("Its ", absl::StrJoin(reasons, ". Its "), ".");
     case ProblemKind::kStalled:
       return absl::StrCat("Its window is stalled: it has acknowledged no message for ",

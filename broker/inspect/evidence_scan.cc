@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/queue_rule.h"
 #include "broker/clients/access.h"
+#include "broker/groups/workers.h"
 #include "broker/queues/drop_report.h"
 #include "broker/shard/state.h"
 
@@ -71,6 +72,30 @@ void AddDrops(const session::QueueNotes& notes, const QueueRule* rule,
   drops->event.rule = queues::KeyOfQueueBound(notes.dropped_by, rule);
 }
 
+// Returns an incident for each shared subscription that brings the connected client no jobs.
+std::vector<Incident> StarvationOf(const ShardState& state, const Session& session,
+                                   groups::Workers* workers) {
+  std::vector<Incident> incidents;
+  if (!session.shares || !session.connected()) return incidents;
+  for (const auto& [filter, handle] : session.subscriptions) {
+    if (state.subscriptions.IsPlain(filter)) continue;
+    const routing::SharedGroup& group = state.subscriptions.GroupAt(filter);
+    std::string why;
+    if (!groups::IsWorker(state.subscriptions.At(handle))) why = workers->WhyQos0Starves(group);
+    if (why.empty()) continue;
+    Incident incident{.kind = ProblemKind::kStarving,
+                      .count = 1,
+                      .since = session.connected_at,
+                      .at = state.env.now};
+    incident.event.topic = group.text().substr(0, EventLog::kTextBytes);
+    incident.event.reason =
+        absl::StrCat("subscription to '", incident.event.topic, "' gets no jobs (", why, ")");
+    incidents.push_back(std::move(incident));
+    if (incidents.size() == IncidentLog::kSubjects) break;
+  }
+  return incidents;
+}
+
 Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
   Evidence evidence{state.env.now,
                     {session.connected_at, session.connected(), session.durable(),
@@ -87,6 +112,9 @@ Evidence EvidenceOnSession(const ShardState& state, const Session& session) {
                                        session.waiting_messages(), " queued");
     evidence.incidents.push_back(std::move(window));
   }
+  groups::Workers workers(state.services);
+  for (Incident& incident : StarvationOf(state, session, &workers))
+    evidence.incidents.push_back(std::move(incident));
   return evidence;
 }
 
@@ -146,6 +174,7 @@ bool SuspectScan::Step(const ShardState& state) {
 
 bool SuspectScan::StepThroughSessions(const ShardState& state) {
   size_t examined = 0;
+  groups::Workers workers(state.services);
   const auto examine = [&](const Session& session, ProblemKind kind, ClientIds* list) {
     if (!Wants(kind) || list->size() > kMaxSuspects) return;
     if (!search_.may_be_address() && !search_.MatchesName(session.client_id()) &&
@@ -163,6 +192,8 @@ bool SuspectScan::StepThroughSessions(const ShardState& state) {
     const session::QueueNotes* const drops = DropsOf(*session);
     if (drops != nullptr && state.env.now - drops->dropped_at <= Incident::kLifeMs)
       examine(*session, ProblemKind::kDropped, &dropping_);
+    if (!StarvationOf(state, *session, &workers).empty())
+      examine(*session, ProblemKind::kStarving, &starving_);
   }
   return next_slot_ >= state.sessions.slots();
 }

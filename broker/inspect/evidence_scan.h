@@ -58,7 +58,9 @@ class SuspectScan {
 
   // Returns true when the scan is complete.
   bool Step(const ShardState& state);
-  ClientIds Take() const { return MergeSuspects({logged_, stalled_, dropping_, may_be_looping_}); }
+  ClientIds Take() const {
+    return MergeSuspects({logged_, stalled_, dropping_, starving_, may_be_looping_});
+  }
 
  private:
   bool StepThroughSessions(const ShardState& state);
@@ -75,6 +77,7 @@ class SuspectScan {
   ClientIds logged_;
   ClientIds stalled_;
   ClientIds dropping_;
+  ClientIds starving_;
   ClientIds may_be_looping_;
 };
 

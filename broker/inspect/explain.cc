@@ -200,12 +200,16 @@ void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& me
                           const routing::SharedGroup& group, ExplainRow* row) {
   if (row->would == Would::kDrop) return;
   const Session& session = state.sessions[member.session];
-  const bool stored = groups::Workers(state.services).IsStored(group);
+  groups::Workers workers(state.services);
+  const bool stored = workers.IsStored(group);
   if (session.of_queue()) {
     row->why = "the declared queue keeps it if no worker has room";
+  } else if (session.connected() && workers.IsDeserted(group, state.env.now)) {
+    row->why.append("; ").append(groups::kDesertedText);
   } else if (stored && !groups::IsWorker(member)) {
     row->would = Would::kDrop;
-    row->why = groups::kNoWorkerText;
+    row->why = workers.WhyQos0Starves(group);
+    if (row->why.empty()) row->why = "offline: the job waits for a member with QoS 1 or 2";
   } else if (session.lagging && !IsHash(state.env.options.shares.Of(group.share_name()))) {
     row->why = "the member lags: members with room come first, and take the jobs that wait for it";
   } else if (stored && !session.recorded()) {
@@ -256,7 +260,10 @@ void Explain::Judge(const ShardState& state, const routing::Subscriber& subscrib
     return say(Would::kDrop, DropText(DropReason::kNotAuthorized));
   if (session.recorded() && !state.cluster.IsServedHere(session.key.partition))
     return say(Would::kQueue, "its partition is moving: the message waits until it has arrived");
-  if (routing::Refuses(session.fullness) && std::min(query_.qos, merged.qos) != Qos::kAtMostOnce)
+  const bool acknowledged = std::min(query_.qos, merged.qos) != Qos::kAtMostOnce;
+  if (acknowledged && !group.empty() && groups::Workers(state.services).PassesQueues(group))
+    return say(Would::kDrop, groups::kDesertedText);
+  if (acknowledged && routing::Refuses(session.fullness))
     return say(Would::kDrop, DropText(publish::WhyRefused(session.fullness).reason));
   const bool disk_full = session.recorded() && state.journal.disk_full();
   const routing::ShareRef share(group);

@@ -125,8 +125,13 @@ class Parts {
                                 [this](const auto& session, const auto& delivery) {
                                   return ended_.Return(session, delivery);
                                 }};
-  groups::SharePicker picker_{state_.env.options.shares, &state_.cluster, state_.env.ports.random,
-                              [this] { return owners_.BacklogsMove(); }, state_.env.options.queues};
+  groups::SharePicker picker_{
+      state_.env.options.shares,
+      &state_.cluster,
+      state_.env.ports.random,
+      [this] { return owners_.BacklogsMove(); },
+      [this](const auto& route, TimeMs at) { return workers_.IsDeserted(route, at); },
+      state_.env.options.queues};
   groups::Alarm groups_alarm_;  // of GroupTurns
   groups::Workers workers_{uses_};
   groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};

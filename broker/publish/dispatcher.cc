@@ -259,6 +259,7 @@ routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost)
       of_filter =
           any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
     }
+    if (group.deserted() && fanout_.PassesQueues(filter)) return;
     fullest = std::max(fullest, of_filter);
   });
   return fullest;

@@ -290,7 +290,7 @@ Fullness Fanout::FullnessFor(const routing::SharedGroup& group, uint64_t cost) {
     if (backlog ? owners_.PrecedenceOf(member.handle) > 0 : !stored || groups::IsWorker(member))
       least = std::min(least, FullnessFor(member, cost));
   }
-  return least;
+  return least != Fullness::kNone && PassesQueues(group.text()) ? Fullness::kNone : least;
 }
 
 }  // namespace skein::shard::publish

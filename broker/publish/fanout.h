@@ -74,6 +74,7 @@ class Fanout final : public Module,
 
   // Of the last Match().
   const routing::SubscriptionTable::Matches& matches() const { return matches_; }
+  bool PassesQueues(std::string_view group) { return workers_.PassesQueues(group); }
 
  private:
   // One receiver of a message: a session, and what its matching subscriptions add up to.

@@ -71,7 +71,7 @@ void RouteReplica::OnFullness(const Session& session, FilterId filter) {
 
 // No publish passes a new mark: not here, and not on the node's other shards in their next turn.
 void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
-  env_.ports.routes->Set(filter, to, weight, VersionOf(to));
+  env_.ports.routes->Set(filter, to, weight, VersionOf(to), env_.now);
   if (routing::FullnessOf(weight) == Fullness::kNone) return;
   quota_.tight = true;
   quota_.budgets.node().Signal();
@@ -242,7 +242,7 @@ void RouteReplica::OnPeerDown(NodeNumber peer) {
     return !ClusterMap::IsPartition(to) && ClusterMap::AddressOf(to).node() == peer &&
            cluster_.IsPartnerOf(ClusterMap::AddressOf(to));
   };
-  env_.ports.routes->Withdraw(Find(is_gone));
+  env_.ports.routes->Withdraw(Find(is_gone), env_.now);
 }
 
 void RouteReplica::OnMail(ShardAddress from, const RouteReset& reset) {
@@ -285,11 +285,12 @@ void RouteReplica::OnMail(ShardAddress from, const RouteReady& ready) {
   const auto telling = telling_.find(from);
   if (telling != telling_.end()) {
     const absl::flat_hash_set<uint64_t>& told = telling->second;
-    env_.ports.routes->Withdraw(Find([&](std::string_view filter, Destination to) {
+    const auto is_untold = [&](std::string_view filter, Destination to) {
       return cluster_.ShardOf(to) == from &&
              (!ClusterMap::IsPartition(to) || IsIn(ready.partitions, to)) &&
              !told.contains(HashOf(filter, to));
-    }));
+    };
+    env_.ports.routes->Withdraw(Find(is_untold), env_.now);
     telling_.erase(telling);
   }
   cluster_.other(from).resyncing = false;

@@ -34,6 +34,10 @@ class RouteReplica final
   // A session of this shard has subscribed; or is about to unsubscribe, or to end.
   void OnSubscribed(const session::Session& session, routing::FilterId filter);
   void OnUnsubscribing(const session::Session& session, routing::FilterId filter);
+  // It is about to change the options of a subscription.
+  void OnUpdating(const session::Session& session, routing::FilterId filter) {
+    if (!subscriptions_.IsPlain(filter)) owners_.NoteWorker(session, filter, env_.now);
+  }
   // It has connected, or is offline: its shared groups prefer members who can have a message now.
   void OnPresence(const session::Session& session);
   // What BacklogOwners has to say of a shared group there has changed.

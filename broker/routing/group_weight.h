@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "broker/routing/fullness.h"
 
@@ -29,8 +30,11 @@ struct GroupWeight {
   bool declared = false;  // the group's declared queue is here
   bool lagging = false;   // workers are connected, and all of them lag
   bool watching = false;  // members are connected, and none of them is a worker
+  bool deserted = false;  // stored, and no worker has been connected here for qos0_after
 
   bool has_backlog() const { return holders + receivers > 0; }
+  bool has_connected_worker() const { return connected > 0 && !watching; }
+  bool has_only_qos0() const { return connected > 0 && watching; }
 
   // Returns the route's weight. The destination must have at least one member.
   uint32_t Encode() const {
@@ -59,23 +63,27 @@ struct GroupWeight {
     const bool usual = !declared && !lagging && !watching && !has_backlog();
     if (usual && fullness == Fullness::kNone && connected > 0) return kHasFlags | 2 * connected;
     return kHasFlags | WeightOf(fullness) | (moving ? kMoving : 0) | (pausing ? kPausing : 0) |
-           (stored ? kStored : 0) | (declared ? kDeclared : 0) | (lagging ? kLagging : 0) |
-           (watching ? kWatching : 0) | std::min(holders, kMostWithFlags) << kHoldersAt |
+           (stored ? kStored : 0) | (declared ? kDeclared : 0) |
+           (lagging || deserted ? kLagging : 0) | (watching ? kWatching : 0) |
+           std::min(holders, kMostWithFlags) << kHoldersAt |
            std::min(receivers, kMostWithFlags) << kReceiversAt |
            std::min(connected, kMost) << kConnectedAt;
   }
 
   static GroupWeight DecodeWithFlags(uint32_t weight) {
-    return {.connected = weight >> kConnectedAt & kMost,
-            .holders = weight >> kHoldersAt & kMostWithFlags,
-            .receivers = weight >> kReceiversAt & kMostWithFlags,
-            .moving = (weight & kMoving) != 0,
-            .pausing = (weight & kPausing) != 0,
-            .fullness = FullnessOf(weight),
-            .stored = (weight & kStored) != 0,
-            .declared = (weight & kDeclared) != 0,
-            .lagging = (weight & kLagging) != 0,
-            .watching = (weight & kWatching) != 0};
+    GroupWeight decoded{.connected = weight >> kConnectedAt & kMost,
+                        .holders = weight >> kHoldersAt & kMostWithFlags,
+                        .receivers = weight >> kReceiversAt & kMostWithFlags,
+                        .moving = (weight & kMoving) != 0,
+                        .pausing = (weight & kPausing) != 0,
+                        .fullness = FullnessOf(weight),
+                        .stored = (weight & kStored) != 0,
+                        .declared = (weight & kDeclared) != 0,
+                        .lagging = (weight & kLagging) != 0,
+                        .watching = (weight & kWatching) != 0};
+    // Only a connected worker can lag, so the two flags share a bit. Older nodes refuse a new bit.
+    if (!decoded.has_connected_worker()) std::swap(decoded.lagging, decoded.deserted);
+    return decoded;
   }
 
   static constexpr uint32_t kMoving = 1 << 4;
@@ -97,7 +105,8 @@ struct GroupTraits {
   bool stored = false;
   bool declared = false;
   bool backlog = false;
-  uint32_t workers = 0;  // connected members at the destinations that have a connected worker
+  bool awaits_worker = false;  // a destination with a durable worker is not deserted
+  uint32_t workers = 0;        // connected members at the destinations that have a connected worker
 
   template <class Shares>
   static GroupTraits Of(const Shares& shares) {
@@ -110,10 +119,12 @@ struct GroupTraits {
     stored |= weight.stored;
     declared |= weight.declared;
     backlog |= weight.has_backlog();
+    awaits_worker |= weight.stored && !weight.deserted;
     workers += weight.watching ? 0 : weight.connected;
   }
 
   bool has_worker() const { return stored || workers > 0; }
+  bool deserted() const { return stored && workers == 0 && !declared && !awaits_worker; }
   // A single worker gets a declared queue's backlog before newer jobs. Several workers get new jobs
   // directly, so that the queue's shard does not limit them.
   bool backlog_first() const { return declared && workers <= 1; }

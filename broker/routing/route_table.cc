@@ -5,6 +5,7 @@
 
 #include "broker/base/hash.h"
 #include "broker/routing/fullness.h"
+#include "broker/routing/group_weight.h"
 #include "broker/routing/topic.h"
 
 namespace skein::routing {
@@ -13,10 +14,11 @@ uint64_t RouteHash(std::string_view filter_text, uint32_t weight) {
   return StableHash(filter_text, weight);
 }
 
-void RouteTable::Set(std::string_view filter_text, Destination destination, uint32_t weight) {
+void RouteTable::Set(std::string_view filter_text, Destination destination, uint32_t weight,
+                     TimeMs now) {
   const ParsedFilter parsed = ParseFilter(filter_text);
   if (parsed.shared()) {
-    SetShared(filter_text, parsed.topic_filter, destination, weight);
+    SetShared(filter_text, parsed.topic_filter, destination, weight, now);
   } else {
     SetPlain(parsed.topic_filter, destination, weight);
   }
@@ -50,14 +52,19 @@ void RouteTable::SetPlain(std::string_view topic_filter, Destination destination
 }
 
 void RouteTable::SetShared(std::string_view filter_text, std::string_view topic_filter,
-                           Destination destination, uint32_t weight) {
+                           Destination destination, uint32_t weight, TimeMs now) {
   uint32_t slot = FindGroup(filter_text);
   if (slot == TextIndex::kNone) {
     if (weight == 0) return;
     slot = AddGroup(filter_text, topic_filter);
   }
-  Assign(filter_text, destination, weight, &groups_[slot].route.shares);
-  if (groups_[slot].route.shares.empty()) DropGroup(slot);
+  SharedRoute& route = groups_[slot].route;
+  for (const Share& old : route.shares) {
+    if (old.destination == destination && GroupWeight::Decode(old.weight).has_connected_worker())
+      route.worker_seen_at = now;
+  }
+  Assign(filter_text, destination, weight, &route.shares);
+  if (route.shares.empty()) DropGroup(slot);
 }
 
 uint32_t RouteTable::FindGroup(std::string_view filter_text) const {

@@ -16,6 +16,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
+#include "broker/base/types.h"
 #include "broker/routing/filter_index.h"
 #include "broker/routing/slab.h"
 #include "broker/routing/text_index.h"
@@ -34,8 +35,9 @@ class RouteTable {
   RouteTable& operator=(const RouteTable&) = delete;
 
   // Says that the destination has `weight` subscribers (members, for a shared group) of the filter,
-  // written as in SUBSCRIBE; replaces what it said before. 0 withdraws.
-  void Set(std::string_view filter_text, Destination destination, uint32_t weight);
+  // written as in SUBSCRIBE; replaces what it said before. 0 withdraws. now: for
+  // SharedRoute::worker_seen_at.
+  void Set(std::string_view filter_text, Destination destination, uint32_t weight, TimeMs now = 0);
   // Calls visit(text, destination, weight) for all that anybody said; visit must not change it.
   template <class F>
   void ForEach(F visit) const {
@@ -56,7 +58,8 @@ class RouteTable {
   struct SharedRoute {
     std::string_view text;  // "$share/{name}/{filter}"
     absl::InlinedVector<Share, 4> shares;
-    uint32_t number = 0;  // small; nobody else's while it has members
+    uint32_t number = 0;        // small; nobody else's while it has members
+    TimeMs worker_seen_at = 0;  // when a weight with a connected worker was last replaced
   };
 
   class Matches {
@@ -137,7 +140,7 @@ class RouteTable {
   }
   void SetPlain(std::string_view topic_filter, Destination destination, uint32_t weight);
   void SetShared(std::string_view filter_text, std::string_view topic_filter,
-                 Destination destination, uint32_t weight);
+                 Destination destination, uint32_t weight, TimeMs now);
   uint32_t FindGroup(std::string_view filter_text) const;
   uint32_t AddGroup(std::string_view filter_text, std::string_view topic_filter);
   void DropGroup(uint32_t group);

@@ -49,6 +49,7 @@ SubscriptionHandle SubscriptionTable::Add(std::string_view filter_text, SessionS
   added.handle = handle;
   added.identifier = options.identifier;
   added.flags = PackFlags(options);
+  if (IsGroup(filter)) GroupAt(filter).had_qos0_member |= options.qos == Qos::kAtMostOnce;
   return handle;
 }
 
@@ -57,6 +58,8 @@ void SubscriptionTable::Update(SubscriptionHandle handle, const SubscriptionOpti
   Subscriber& subscriber = SubscribersOf(place.filter)[place.position];
   subscriber.identifier = options.identifier;
   subscriber.flags = PackFlags(options);
+  if (IsGroup(place.filter))
+    GroupAt(place.filter).had_qos0_member |= options.qos == Qos::kAtMostOnce;
   ++version_;
 }
 

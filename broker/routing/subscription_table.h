@@ -79,6 +79,11 @@ struct SharedGroup {
   // The entry of the topic filter.
   uint32_t entry = 0;
   Subscribers members;
+
+  // For the owner, which gives the jobs of a deserted group to its members with QoS 0.
+  bool had_qos0_member = false;
+  TimeMs worker_seen_at = 0;  // the last time at which a worker that has left was connected
+  TimeMs next_warning = 0;
 };
 
 class SubscriptionTable {
@@ -131,6 +136,9 @@ class SubscriptionTable {
     const uint32_t slot = FindGroup(filter_text);
     return slot == TextIndex::kNone ? nullptr : &groups_[slot];
   }
+  // Needs the filter of a shared group.
+  SharedGroup& GroupAt(FilterId filter) { return groups_[filter & ~kGroupBit]; }
+  const SharedGroup& GroupAt(FilterId filter) const { return groups_[filter & ~kGroupBit]; }
 
   // Calls visit(members, group) for each filter and each shared group with subscribers that match
   // the topic; group is null for a filter. For who only looks.

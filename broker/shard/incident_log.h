@@ -31,10 +31,11 @@ enum class ProblemKind : uint8_t {
   kStalled,
   kDropped,
   kForeignPrefix,
+  kStarving,  // a member of a shared group gets no jobs
 };
 inline constexpr auto kProblemNames = std::to_array<std::string_view>(
     {"login_refused", "takeover", "closed", "reconnect_loop", "subscribe_denied", "publish_denied",
-     "stalled", "dropped", "foreign_prefix"});
+     "stalled", "dropped", "foreign_prefix", "starving"});
 
 // What the access rules were asked. kNone: something else has denied the request.
 enum class DeniedAction : uint8_t { kNone, kPublish, kRetain, kWill, kSubscribe };

@@ -16,13 +16,13 @@ bool NodeRoutes::IsHeard(routing::Destination destination, Version version) {
 }
 
 void NodeRoutes::Set(std::string_view filter_text, routing::Destination destination,
-                     uint32_t weight, Version version) {
+                     uint32_t weight, Version version, TimeMs now) {
   MutexLock lock(mutex_);
   if (!IsHeard(destination, version)) return;
-  Change([&](routing::RouteTable* table) { table->Set(filter_text, destination, weight); });
+  Change([&](routing::RouteTable* table) { table->Set(filter_text, destination, weight, now); });
 }
 
-void NodeRoutes::Withdraw(const std::vector<Route>& routes) {
+void NodeRoutes::Withdraw(const std::vector<Route>& routes, TimeMs now) {
   if (routes.empty()) return;
   MutexLock lock(mutex_);
   std::vector<const Route*> heard;
@@ -31,7 +31,7 @@ void NodeRoutes::Withdraw(const std::vector<Route>& routes) {
   }
   Change([&](routing::RouteTable* table) {
     for (const Route* route : heard)
-      table->Set(route->filter, route->destination, 0);
+      table->Set(route->filter, route->destination, 0, now);
   });
 }
 

@@ -73,8 +73,8 @@ class NodeRoutes {
 
   // As routing::RouteTable::Set().
   void Set(std::string_view filter_text, routing::Destination destination, uint32_t weight,
-           Version version = 0);
-  void Withdraw(const std::vector<Route>& routes);
+           Version version = 0, TimeMs now = 0);
+  void Withdraw(const std::vector<Route>& routes, TimeMs now = 0);
   // The digest of its routes, which nothing of an earlier version changes from now on.
   uint64_t Seal(routing::Destination destination, Version version);
 

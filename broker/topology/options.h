@@ -80,6 +80,7 @@ struct CommonOptions {
   Limits limits;
   stamps::Stamps stamps;
   ShareStrategies shares;
+  TimeMs qos0_after_ms = TimeMs{kQos0AfterSeconds} * 1'000;  // see groups::Workers
   std::vector<DeclaredQueue> queues;
   bool queue_prefix = true;  // see groups::GroupMeantBy()
   std::vector<TopicLimit> topic_limits;

@@ -34,6 +34,9 @@ constexpr bool IsHash(ShareStrategy strategy) {
          strategy == ShareStrategy::kHashTopic;
 }
 
+// The default of shared_subscriptions.qos0_after.
+inline constexpr uint32_t kQos0AfterSeconds = 600;
+
 struct ShareStrategies {
   ShareStrategy usual = ShareStrategy::kRoundRobin;
   absl::flat_hash_map<std::string, ShareStrategy> groups;  // by share name, where it differs

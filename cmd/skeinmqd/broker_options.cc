@@ -60,6 +60,7 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   for (const skein::config::ReceiptRule& rule : config.receipts)
     options.receipt_filters.insert(options.receipt_filters.end(), rule.topics.begin(),
                                    rule.topics.end());
+  options.qos0_after_ms = TimeMs{config.share_qos0_after} * 1'000;
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());
   for (const config::StampRule& rule : config.stamps)

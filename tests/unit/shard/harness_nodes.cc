@@ -335,6 +335,9 @@ std::vector<std::string> Node::CompareRoutes() const {
     Routes known;
     processes_[at]->routes.Read(0)->ForEach(
         [&](std::string_view filter, routing::Destination to, uint32_t weight) {
+          // This mark depends on the group's past, which the sessions do not tell.
+          routing::GroupWeight group = routing::GroupWeight::Decode(weight);
+          if (std::exchange(group.deserted, false)) weight = group.Encode();
           known[{std::string(filter), to}] = weight;
         });
     for (const auto& [route, weight] : right) {

@@ -50,4 +50,5 @@ export const PROBLEM_KINDS = new Map(Object.entries({
   stalled: "Not acknowledging",
   dropped: "Messages dropped",
   foreign_prefix: "Unsupported prefix",
+  starving: "Gets no jobs",
 }));
