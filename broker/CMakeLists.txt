@@ -31,6 +31,7 @@ skein_library(shard_core UNIT core
     topology/connected_users.cc topology/holdings.cc
     shard/client_log.cc shard/diagnostics.cc shard/heavy_users.cc shard/tracing.cc
     queues/drop_report.cc queues/user_scale.cc
+    groups/queue_advice.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/sys_topics.cc
     stamps/stamps.cc

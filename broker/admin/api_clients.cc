@@ -50,6 +50,8 @@ Json ClientJson(const inspect::ClientRow& row, const ClusterStatus& cluster) {
   json["queue_qos0"] = row.queue_qos0;
   json["inflight"] = row.inflight;
   json["dropped_messages"] = row.dropped_messages;
+  if (!row.worker_filter.empty()) json["worker_filter"] = row.worker_filter;
+  if (!row.tenant_worker_filter.empty()) json["tenant_worker_filter"] = row.tenant_worker_filter;
   const auto if_connected = [&](uint64_t count) { return row.connected ? Json(count) : Json(); };
   json["messages_in"] = if_connected(row.traffic.messages_in);
   json["messages_out"] = if_connected(row.traffic.messages_out);

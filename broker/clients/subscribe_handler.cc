@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <forward_list>
+#include "broker/groups/queue_advice.h"
 #include "broker/groups/queue_names.h"
 #include "broker/routing/topic.h"
 #include "broker/tenants/group_names.h"
@@ -49,7 +50,9 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   env_.steps += packet.entries.size() * kStepsAFilter;
   Session& session = sessions_[connection.session];
   std::forward_list<std::string> meant;  // owns the filters that replace those of the packet
+  absl::InlinedVector<std::string_view, 8> typed;
   for (mqtt::SubscribeEntry& entry : packet.entries) {
+    typed.push_back(entry.filter);
     if (auto whole = FilterMeantBy(session, entry.filter))
       entry.filter = meant.emplace_front(*std::move(whole));
   }
@@ -74,6 +77,10 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
         Subscribe(session, entry, packet.properties.subscription_identifier, &gate, &granted));
     if (tracing_.on()) [[unlikely]]
       TraceSubscribe(session, entry, reasons.back());
+  }
+  for (size_t i = 0; i < typed.size(); ++i) {
+    if (!mqtt::IsError(reasons[i]) && packet.entries[i].filter.starts_with("$share/"))
+      AdviseWorker(session, typed[i], packet.entries[i].filter);
   }
   std::string bytes;
   mqtt::EncodeSuback({packet.packet_id, std::span(reasons.data(), reasons.size()), {}},
@@ -192,6 +199,27 @@ void SubscribeHandler::BeginSharing(Session& session, Gate* gate) {
   const uint64_t seed = static_cast<uint64_t>(env_.now) ^ (session.token() << 32);
   session.SetNextPacketId(session::ArbitraryPacketId(session.client_id(), seed));
   journal_.RecordPacketId(session, gate);
+}
+
+void SubscribeHandler::AdviseWorker(const Session& session, std::string_view typed,
+                                    std::string_view group) {
+  constexpr TimeMs kAliasWarningEveryMs = 60'000;
+  const std::string_view shown = typed.substr(0, EventLog::kTextBytes);
+  if (typed.starts_with(session::kQueueIdPrefix)) {
+    TimeMs& next_warning = next_alias_warning_[groups::FindByGroup(env_.options, group)];
+    if (env_.now < next_warning) return;
+    next_warning = env_.now + kAliasWarningEveryMs;
+    env_.Log(LogLevel::kWarn, "queue.alias",
+             {{"client_id", session.client_id()},
+              {"filter", shown},
+              {"text", groups::AdviceOnAlias(env_.tenants.PrefixOf(session), group)}});
+    return;
+  }
+  const std::string advice = groups::AdviceOnFrom(env_, subscriptions_, session, group);
+  const ClientLog::Source client{{}, session.user_name(), session.client_id()};
+  if (advice.empty() || !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
+  env_.Log(LogLevel::kWarn, "queue.wrong_filter",
+           {{"client_id", session.client_id()}, {"filter", shown}, {"text", advice}});
 }
 
 ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,

@@ -5,6 +5,7 @@
 // Limits.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -66,6 +67,10 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   mqtt::ReasonCode Unsubscribe(session::Session& session, std::string_view filter, Gate* gate);
   // The session has joined a shared group, or changed its QoS there.
   void OnJoined(const session::Session& session, const mqtt::SubscribeEntry& entry, bool existed);
+  // Warns if a granted subscription may not bring the client a queue's jobs. typed: as the client
+  // sent it.
+  void AdviseWorker(const session::Session& session, std::string_view typed,
+                    std::string_view group);
   void TraceSubscribe(const session::Session& session, const mqtt::SubscribeEntry& entry,
                       mqtt::ReasonCode reason);
   void Refuse(Connection& connection, const mqtt::Error& error) {
@@ -81,6 +86,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   publish::Promises& promises_;
   Lifecycle& lifecycle_;
   retained::RetainedReplay& replay_;
+  std::map<const DeclaredQueue*, TimeMs> next_alias_warning_;  // null: all other groups
 };
 
 }  // namespace skein::shard::clients

@@ -330,7 +330,7 @@ constexpr Field kTopicLimitFields[] = {
 };
 
 constexpr Field kDeclaredQueueFields[] = {
-    Text<&DeclaredQueue::name>("name", kNodeIdAllowed, "Workers subscribe to `$queue/NAME`.",
+    Text<&DeclaredQueue::name>("name", kNodeIdAllowed, "Workers subscribe to `$share/NAME/FROM`.",
                                IsNodeId)
         .Usually("required"),
     Text<&DeclaredQueue::from>("from",

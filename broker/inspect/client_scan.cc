@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "broker/groups/queue_advice.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard::inspect {
@@ -62,6 +63,10 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.queue_qos0 = session.queues_qos0();
   row.queued_bytes = QueuedBytesOf(session);
   row.queued_since = session.queued_since();
+  if (session.of_queue() && !session.subscriptions.empty()) {
+    row.worker_filter = state.subscriptions.text(session.subscriptions.begin()->first);
+    row.tenant_worker_filter = groups::FilterInTenant(state.env, row.worker_filter);
+  }
   if (session.outbound_if_any() != nullptr) row.inflight = session.outbound_if_any()->in_flight();
   if (session.notes_if_any() != nullptr) row.dropped_messages = session.notes_if_any()->dropped;
   const Connection* const connection = ConnectionOf(session, state);

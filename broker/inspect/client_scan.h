@@ -75,6 +75,9 @@ struct ClientRow {
   uint64_t inflight = 0;
   uint64_t dropped_messages = 0;               // see QueueNotes
   std::optional<session::LastSeen> last_seen;  // of an offline client
+  // Of a declared queue: what its workers subscribe to, without a tenant and inside its tenant.
+  std::string worker_filter;
+  std::string tenant_worker_filter;
   // Of the current connection.
   Traffic traffic;
   TimeMs last_packet_at = 0;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/queue_rule.h"
 #include "broker/clients/access.h"
+#include "broker/groups/queue_advice.h"
 #include "broker/groups/workers.h"
 #include "broker/queues/drop_report.h"
 #include "broker/shard/state.h"
@@ -80,8 +81,9 @@ std::vector<Incident> StarvationOf(const ShardState& state, const Session& sessi
   for (const auto& [filter, handle] : session.subscriptions) {
     if (state.subscriptions.IsPlain(filter)) continue;
     const routing::SharedGroup& group = state.subscriptions.GroupAt(filter);
-    std::string why;
-    if (!groups::IsWorker(state.subscriptions.At(handle))) why = workers->WhyQos0Starves(group);
+    std::string why = groups::AdviceOnFrom(state.env, state.subscriptions, session, group.text());
+    if (why.empty() && !groups::IsWorker(state.subscriptions.At(handle)))
+      why = workers->WhyQos0Starves(group);
     if (why.empty()) continue;
     Incident incident{.kind = ProblemKind::kStarving,
                       .count = 1,

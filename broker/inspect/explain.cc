@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/groups/queue_advice.h"
 #include "broker/groups/queue_names.h"
 #include "broker/groups/workers.h"
 #include "broker/publish/delivery_policy.h"
@@ -41,6 +42,16 @@ std::string TakeRightsOfUser(const ShardState& state, auth::Principal* client,
 // The subscription that a SUBSCRIBE with this filter makes.
 std::string SubscriptionFor(const ShardState& state, const std::string& filter) {
   return groups::GroupMeantBy(state.env.options, filter).value_or(filter);
+}
+
+// Returns why a worker should not subscribe with this filter; empty: nothing speaks against it.
+std::string AdviceOnFilter(const ShardState& state, const auth::Principal& client,
+                           const std::string& filter) {
+  const std::optional<std::string> group = groups::GroupMeantBy(state.env.options, filter);
+  if (group) return groups::AdviceOnAlias({}, *group);
+  const std::string prefix =
+      client.prefix_bytes == 0 ? "" : state.env.tenants.PrefixOf(client.tenant());
+  return groups::AdviceOnFrom(state.env, prefix, filter);
 }
 
 }  // namespace
@@ -132,6 +143,8 @@ void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& cli
   if (state.permissions.rules() != nullptr || !source.empty())
     subscriber.rule = RuleText({false, source});
   subscriber.undecided = unknown && !subscriber.allowed && auth::ClientMayRead(query_.topic);
+  if (const std::string advice = AdviceOnFilter(state, client, query_.topic); !advice.empty())
+    subscriber.why += (subscriber.why.empty() ? "" : "; ") + advice;
   if (access == auth::Access::kAllow || subscriber.undecided) return;
   if (!subscriber.why.empty()) subscriber.why += "; ";
   subscriber.why += subscriber.allowed ? "the client gets only the messages that the rules allow it"
@@ -203,7 +216,10 @@ void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& me
   groups::Workers workers(state.services);
   const bool stored = workers.IsStored(group);
   if (session.of_queue()) {
-    row->why = "the declared queue keeps it if no worker has room";
+    row->why = "the declared queue keeps it if no worker has room; workers subscribe to ";
+    row->why += group.text();
+    const std::string in_tenant = groups::FilterInTenant(state.env, group.text());
+    if (!in_tenant.empty()) row->why += ", or inside the tenant to " + in_tenant;
   } else if (session.connected() && workers.IsDeserted(group, state.env.now)) {
     row->why.append("; ").append(groups::kDesertedText);
   } else if (stored && !groups::IsWorker(member)) {

@@ -21,13 +21,14 @@ inline constexpr auto kForeignPrefixes = std::to_array<ForeignPrefix>({
     {"$exclusive/", "use $share/ with the strategy sticky"},
     {"$oshare/", "use $share/ with the strategy hash_client"},
     {"$local/", "use $share/ with the strategy local_first"},
-    {"$q/", "declare a queue, and subscribe to $queue/NAME"},
+    {"$q/", "declare a queue, and subscribe to $share/NAME/FROM"},
     {"$s/", "there are no streams"},
     {"$stream/", "there are no streams"},
     {"$file/", "there is no file transfer"},
     {"$file-async/", "there is no file transfer"},
     {"$LINK/", "link clusters with a bridge"},
-    {session::kQueueIdPrefix, "only a client's subscription can name a queue"},
+    {session::kQueueIdPrefix,
+     "publish to a topic in the queue's `from`, and subscribe to $share/NAME/FROM"},
 });
 
 }  // namespace skein::shard

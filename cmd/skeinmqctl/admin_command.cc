@@ -178,7 +178,9 @@ int ListDeclaredQueues(AskedNode& node) {
                    {"JOBS", "queued_messages"},
                    {"BYTES", "queued_bytes"},
                    {"DROPPED", "dropped_messages"},
-                   {"OLDEST", "queued_since"}});
+                   {"OLDEST", "queued_since"},
+                   {"SUBSCRIBE-TO", "worker_filter"},
+                   {"IN-TENANT", "tenant_worker_filter"}});
 }
 
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
@@ -336,7 +338,8 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
       ->add_option("--username", line->subject, "The user")
       ->type_name("NAME")
       ->required();
-  commands->Add(app, "queues", "Show the declared work queues", &ListDeclaredQueues);
+  commands->Add(app, "queues", "Show the declared work queues, and what workers subscribe to",
+                &ListDeclaredQueues);
   CLI::App* const queue = commands->Add(
       app, "queue", "Show the first messages that wait for a client",
       [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });

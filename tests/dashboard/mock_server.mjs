@@ -276,7 +276,10 @@ export class Mock {
     if (path[1] !== undefined) return this.client(path, method);
     const wanted = (name) => query.get(name) ?? "";
     if (wanted("prefix") === "$queue/") {
-      const queue = { client_id: "$queue/jobs", queued_messages: 120, queued_bytes: 48_000, queued_since: new Date().toISOString() };
+      const queue = {
+        client_id: "$queue/jobs", worker_filter: "$share/jobs/fleet/+/job",
+        queued_messages: 120, queued_bytes: 48_000, queued_since: new Date().toISOString(),
+      };
       return [200, { clients: [queue], next: null, silent_nodes: [] }];
     }
     let found = this.clients.filter((client) =>

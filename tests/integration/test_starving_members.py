@@ -1,12 +1,16 @@
 """Members of a shared group that would get no jobs, and what operators are told about them."""
 
+import re
+
+import paho.mqtt.client as paho
 import pytest
 from admin_document import api
 from builtin_users import ctl, start_node
+from connectors import DOCS
 from mqtt_client import DEADLINE
 from persistence import LASTING
 from support.broker import wait_until
-from tenants import Tenant, config_of
+from tenants import Tenant, back_end, config_of
 from test_declared_queues import Site, jobs
 
 pytestmark = pytest.mark.release
@@ -50,3 +54,66 @@ def test_a_tenants_group_is_deserted_while_its_namesake_has_a_worker(tmp_path):
         wait_until(lambda: not starving(node), DEADLINE, "the group is deserted")
         acme.join().publish("job", b"1", qos=1)
         live.take(topic="job")
+
+
+def test_the_manuals_worker_gets_its_jobs_through_a_library_that_routes_by_filter(tmp_path):
+    page, handled, discarded = (DOCS / "work-queues.md").read_text(), [], []
+    taught = re.search(r"mosquitto_sub .* -t '(.+?)'", page)[1]
+    with Site(tmp_path, "single") as site:
+        site.restart(re.search(r"^queues:\n.*", page, re.M)[0]).publish("fleet/7/job", range(635))
+        worker = paho.Client(paho.CallbackAPIVersion.VERSION2) if hasattr(paho, "CallbackAPIVersion") else paho.Client()
+        # Node-RED and HiveMQ's client derive the callback's filter in the same way.
+        worker.message_callback_add(re.sub(r"^\$share/[^/]+/", "", taught), lambda *call: handled.append(int(call[-1].payload)))
+        worker.on_message = lambda *call: discarded.append(call[-1])
+        worker.on_connect = lambda *_: worker.subscribe(taught, qos=1)
+        worker.connect(*site.node().address)
+        worker.loop_start()
+        try:
+            wait_until(lambda: len(handled) + len(discarded) >= 635, DEADLINE, "all jobs have arrived")
+        finally:
+            worker.disconnect()
+            worker.loop_stop()
+        assert sorted(handled) == list(range(635))
+        assert taught in ctl(site.node(), "queues").stdout.split()
+        assert f"workers subscribe to {taught}" in ctl(site.node(), "explain", "fleet/7/job").stdout
+        assert not re.search(r"queue\.(alias|wrong_filter)", site.log())
+
+
+def logged(node, event):
+    return wait_until(lambda: [line for line in node.log().splitlines() if event in line], DEADLINE, f"the log has {event}")
+
+
+def test_the_alias_and_a_wrong_filter_are_answered_with_the_right_one(tmp_path):
+    right, wrong = "$share/jobs/fleet/+/job", "$share/jobs/fleet/+/jobs"
+    with start_node(tmp_path, config_of(queues=[{"name": "jobs", "from": "fleet/+/job"}])) as node:
+        alias, both, typo = (back_end(node, name) for name in ("alias", "both", "typo"))
+        for _ in range(20):
+            alias.subscribe("$queue/jobs", qos=1)
+        both.subscribe("$share/jobs/alarms", right, qos=1)
+        typo.subscribe(wrong, qos=1)
+        for event in ("queue.wrong_filter", "queue.alias"):
+            (line,) = logged(node, event)
+            assert f"subscribe to {right}" in line
+        assert list(starving(node)) == ["typo"]
+        for each in ("$queue/jobs", wrong):
+            assert f"subscribe to {right}" in ctl(node, "explain", each, "--subscribe", "--client", "typo").stdout
+        typo.subscribe(right, qos=1)
+        assert not starving(node)
+
+
+def test_a_tenants_workers_are_told_the_filter_as_they_write_it(tmp_path):
+    right = "$share/print/job"
+    with start_node(tmp_path, config_of(queues=[{"name": "tenant.print", "from": "tenants/acme/job"}])) as node:
+        acme, stranger = Tenant(node, "acme"), Tenant(node, "globex").join()
+        stranger.subscribe(right, qos=1)
+        whole, own = ctl(node, "queues").stdout.split()[-2:]
+        assert (whole, own) == ("$share/tenant.print/tenants/acme/job", right)
+        acme.join().publish("job", b"1", qos=1)
+        workers = {name: acme.join(name) for name in ("right", "typo", "whole", "alias")}
+        workers["right"].subscribe(right, qos=1)
+        workers["right"].take(topic="job")
+        for name, topic_filter in (("typo", "$share/print/jobs"), ("whole", whole), ("alias", "$queue/print")):
+            workers[name].subscribe(topic_filter, qos=1)
+        problems = starving(node)
+        assert set(problems) == {"$tenant/acme:typo", "$tenant/acme:whole"}
+        assert all(f"subscribe to {right}" in text for text in [*problems.values(), *logged(node, "queue.alias")])

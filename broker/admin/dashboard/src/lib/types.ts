@@ -126,6 +126,8 @@ export interface Client {
   queue_qos0?: boolean;
   inflight: number;
   queued_since?: string | null;
+  worker_filter?: string;
+  tenant_worker_filter?: string;
   dropped_messages?: number;
   last_seen?: LastSeen | null;
   messages_in?: number | null; // from the client, on its current connection

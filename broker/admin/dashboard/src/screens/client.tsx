@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError, ask, segment } from "../lib/api";
 import { useAllowed } from "../lib/caller";
-import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
+import { ago, bytes, count, duration, expiry, moment, plural, workerFilter } from "../lib/format";
 import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { endReason } from "../lib/reasons";
@@ -44,6 +44,7 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
 const isQueue = (client: ClientDetail) => client.client_id.startsWith("$queue/");
 
 function FactsOf({ client }: { client: ClientDetail }) {
+  const queue: [string, ComponentChildren][] = [["Workers subscribe to", workerFilter(client)]];
   const connection: [string, ComponentChildren][] = [
     ["Connected to", client.node ?? "–"],
     ["Since", moment(client.connected_at)],
@@ -56,6 +57,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
       rows={[
         ["State", isQueue(client) ? "work queue" : <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
         ...(client.connected ? connection : []),
+        ...(isQueue(client) ? queue : []),
         ["User", client.username ?? "–"],
         ["MQTT", client.protocol_version ?? "–"],
         ["Session", client.durable ? "durable" : "transient"],

@@ -1,6 +1,6 @@
 // All subscriptions of the cluster, with their clients, and the declared queues.
 import { ask } from "../lib/api";
-import { ago, bytes, count } from "../lib/format";
+import { ago, bytes, count, workerFilter } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import type { Client, Subscription } from "../lib/types";
@@ -27,6 +27,7 @@ const COLUMNS: Column<Row>[] = [
 
 const QUEUE_COLUMNS: Column<Client>[] = [
   { title: "Work queue", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
+  { title: "Workers subscribe to", class: "mono words", cell: workerFilter },
   { title: "Jobs", number: true, cell: (row) => count(row.queued_messages) },
   { title: "Size", number: true, wide: true, cell: (row) => bytes(row.queued_bytes) },
   { title: "Oldest", class: "nowrap", cell: (row) => ago(row.queued_since) },
