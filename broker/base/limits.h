@@ -109,9 +109,12 @@ struct Limits {
   WhenNodeFull when_node_full = WhenNodeFull::kDrop;
   // How much of that the sessions of one user may have; percent. Beyond: as for one session.
   uint32_t max_user_queued_percent = 100;
-  // Bytes in the queue of one connector, and as many of its dead letters; no other bound of queues
-  // holds for them. Beyond: what queue_drop says.
+  // Bytes in the queue of one connector, and as many of its dead letters; no bound of clients'
+  // queues holds for them. Beyond: what queue_drop says.
   uint64_t max_connector_queued_bytes = uint64_t{4} << 30;
+  // Bytes in the queues and dead letters of all connectors of a node. Near it: the largest gives
+  // way.
+  uint64_t max_total_connector_bytes = kAnyBytes;
   // Memory that clients use on a node, whatever for; bytes, 0 = half of what the process may have.
   // Beyond: shard/memory_watch.h.
   uint64_t max_client_memory = 0;

@@ -37,7 +37,7 @@ enum class DropReason : uint8_t {
   kOffline,          // QoS 0 for a session whose client is away
   kUserQueueBytes,   // max_user_queued_percent of the session's user
   kClientMemory,     // max_client_memory of the node: the publisher is told
-  kLargestQueue,     // the queue gives way at max_total_queued_bytes
+  kLargestQueue,     // the queue gives way at max_total_queued_bytes or max_total_connector_bytes
   kQueueRefuses,     // a queue is full, and its rule says when_full: refuse: the publisher is told
   kTenantQueues,     // the queue gives way at its tenant's max_queued_bytes
 };
@@ -157,6 +157,7 @@ enum class LimitHit : uint8_t {
   kMaxWaitingBytes,
   kMaxPropertyBytes,
   kTenantQueuedBytes,
+  kMaxTotalConnectorBytes,
 };
 inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_packet_size",
@@ -198,6 +199,7 @@ inline constexpr auto kLimitNames = std::to_array<std::string_view>({
     "max_waiting_bytes",
     "max_property_bytes",
     "tenant_max_queued_bytes",
+    "max_total_connector_bytes",
 });
 
 // The configuration key of a limit that is below `limits`.

@@ -258,8 +258,10 @@ bool SessionManager::SetQueueRules(const QueueRules& rules) {
 void SessionManager::CountForUser(Session* session) {
   FindRule(session);
   quota_.Review(*session);
-  if (!session->recorded() || session->of_connector()) return;
-  session->SetBudget(quota_.budgets.Of(session->holder()));
+  if (!session->recorded()) return;
+  if (!session->of_connector()) return session->SetBudget(quota_.budgets.Of(session->holder()));
+  if (env_.limits.max_total_connector_bytes != Limits::kAnyBytes)
+    session->SetBudget(quota_.connector_budgets.Of({}));
 }
 
 void SessionManager::BeginRestored() {

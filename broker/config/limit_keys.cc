@@ -133,8 +133,13 @@ constexpr Field kLimitKeys[] = {
         "in percent. Beyond: as for one session."),
     Number<&Limits::max_connector_queued_bytes>(
         "limits.max_connector_queued_bytes", Unit::kBytes, {kKiB, kTiB},
-        "Bytes in the queue of one connector, and as many of its dead letters; no other limit of "
-        "queues holds for them. Beyond: what queue_drop says.")
+        "Bytes in the queue of one connector, and as many of its dead letters; no limit of "
+        "clients' queues holds for them. Beyond: what queue_drop says.")
+        .OrUnlimited(),
+    Number<&Limits::max_total_connector_bytes>(
+        "limits.max_total_connector_bytes", Unit::kBytes, {kMiB, Limits::kAnyBytes},
+        "The connectors' quota: bytes in the queues and dead letters of all connectors and rules "
+        "that the node runs. Near it: the largest of these queues loses messages.")
         .OrUnlimited(),
     Number<&Config::max_users>(
         "limits.max_users", Unit::kCount, {1, 100'000'000},

@@ -34,6 +34,7 @@ struct SessionFacts {
 struct ConnectorFacts {
   SessionFacts queue;
   SessionFacts dead;
+  bool room_to_replay = true;  // in the connectors' quota
 };
 
 class LocalSessions {

@@ -21,6 +21,8 @@ void CensusFigures::Merge(const CensusFigures& other) {
   queued_bytes += other.queued_bytes;
   quota_bytes = std::max(quota_bytes, other.quota_bytes);
   quota_used_bytes += other.quota_used_bytes;
+  connector_quota_bytes = std::max(connector_quota_bytes, other.connector_quota_bytes);
+  connector_quota_used_bytes += other.connector_quota_used_bytes;
   partition_bytes.resize(std::max(partition_bytes.size(), other.partition_bytes.size()));
   for (size_t id = 0; id < other.partition_bytes.size(); ++id)
     partition_bytes[id] += other.partition_bytes[id];
@@ -49,6 +51,9 @@ bool Census::Step(const ShardState& state) {
     const session::QueueBudget& all = state.quota.budgets.all();
     figures_.quota_bytes = state.env.limits.max_total_queued_bytes;
     figures_.quota_used_bytes = state.env.options.id == 0 ? all.counted() : all.without_payloads();
+    figures_.connector_quota_bytes = state.env.limits.max_total_connector_bytes;
+    if (state.env.options.id == 0)
+      figures_.connector_quota_used_bytes = state.quota.connector_budgets.node().used();
     figures_.partition_bytes.resize(state.env.options.partitions);
   }
   const auto end =

@@ -37,6 +37,8 @@ struct CensusFigures {
   uint64_t quota_bytes = 0;               // of the node, as it is configured
   uint64_t quota_used_bytes = 0;          // shard 0 counts the node's large payloads
   std::vector<uint64_t> partition_bytes;  // by partition: its part of quota_used_bytes
+  uint64_t connector_quota_bytes = 0;
+  uint64_t connector_quota_used_bytes = 0;
   uint64_t inflight_messages = 0;
   // Since when the longest of the queues has not been empty; kNever: all are.
   TimeMs queued_since = kNever;

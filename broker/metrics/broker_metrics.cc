@@ -132,6 +132,11 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
   sheet->Gauge("skeinmq_queue_quota_used_bytes",
                "What counts towards limits.max_total_queued_bytes; a large payload counts once.",
                census.quota_used_bytes);
+  sheet->Gauge("skeinmq_connectors_quota_bytes", "The setting limits.max_total_connector_bytes.",
+               census.connector_quota_bytes);
+  sheet->Gauge("skeinmq_connectors_quota_used_bytes",
+               "What counts towards it; 0 while it is unlimited.",
+               census.connector_quota_used_bytes);
   Family dropping = sheet->Gauge(
       "skeinmq_client_dropped_messages",
       "Messages that a bound has cost a client; of the five that have lost most, and some in the "

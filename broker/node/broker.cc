@@ -43,6 +43,7 @@ absl::Status Broker::Start() {
   }
   shared_.routes = std::make_unique<NodeRoutes>(options_.shards);
   shared_.queues = std::make_unique<NodeQueues>(options_.shards);
+  shared_.connector_queues = std::make_unique<NodeQueues>(options_.shards);
   for (ShardId id = 0; id < options_.shards; ++id) {
     stores_.push_back(ports_.make_store(id, [loop = loops[id].get()] { loop->Wake(); }));
     Ports ports{ports_};
@@ -51,6 +52,7 @@ absl::Status Broker::Start() {
     if (!options_.rows.empty()) ports.logs = stores_.back()->logs();
     ports.routes = shared_.routes.get();
     ports.queues = shared_.queues.get();
+    ports.connector_queues = shared_.connector_queues.get();
     ports.event_numbers = &shared_.event_numbers;
     shared_.shards.push_back(
         std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));

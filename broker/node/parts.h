@@ -83,7 +83,7 @@ class Parts {
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, own_mail_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
-        tenant_queues_, enforcer_, trimmer_, full_queues_, clients_, drain_);
+        tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_queues_, clients_, drain_);
   }
 
   // Gives the mail to each module that has an OnMail() for its kind.
@@ -174,13 +174,12 @@ class Parts {
                              ended_.WeighUnstored(memory);
                              clients_.relays().Weigh(memory);
                            }};
-  queues::QuotaEnforcer enforcer_{uses_,
-                                  &trimmer_,
-                                  &ended_,
-                                  &report_,
-                                  &lifecycle_,
-                                  &scale_,
-                                  [this] { return !loader_.idle(); }};
+  queues::QuotaEnforcer enforcer_{
+      uses_,    &state_.quota.budgets, &trimmer_, &ended_,
+      &report_, &lifecycle_,           &scale_,   [this] { return !loader_.idle(); }};
+  queues::QuotaEnforcer connector_enforcer_{
+      uses_,   &state_.quota.connector_budgets,   &trimmer_, &ended_, &report_, &lifecycle_,
+      &scale_, [this] { return !loader_.idle(); }};
   TenantQueues tenant_queues_{uses_, &trimmer_, &ended_};
   clients::Admission admission_{uses_,    &lifecycle_, &backlogs_,
                                 &claims_, &registry_,  &edge_permits_};

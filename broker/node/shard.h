@@ -42,6 +42,7 @@ struct BrokerShared {
   MemoryWatch memory;
   std::unique_ptr<NodeRoutes> routes;
   std::unique_ptr<NodeQueues> queues;
+  std::unique_ptr<NodeQueues> connector_queues;
   std::atomic<uint64_t> event_numbers{0};
   NodeProgress progress;
   std::atomic<bool> listeners_held{false};  // see Broker::HoldListeners()

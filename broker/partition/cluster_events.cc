@@ -79,6 +79,7 @@ void ClusterEvents::BorrowQuotas() {
   lenders.erase(kNoNode);
   lenders.erase(env_.options.node);
   quota_.budgets.Borrow(lenders.size());
+  quota_.connector_budgets.Borrow(lenders.size());
 }
 
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {

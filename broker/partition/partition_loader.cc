@@ -23,6 +23,7 @@ bool PartitionLoader::OnStore() {
   if (to_load_.empty()) return false;
   journal_.store().TakeSessions(&pages_);
   const uint64_t queued_before = quota_.budgets.all().counted();
+  const uint64_t connectors_before = quota_.connector_budgets.all().used;
   for (session::SessionPage& page : pages_) {
     // The store reads the next one while this one is worked on.
     const bool last = page.end && !page.entries.next;
@@ -52,6 +53,10 @@ bool PartitionLoader::OnStore() {
   const uint64_t queued = quota_.budgets.all().counted();
   if (came && queued > queued_before && env_.ports.placement != nullptr)
     quota_.budgets.Inherit(queued - queued_before);
+  // Also without a coordinator, because these queues may be older than their quota.
+  const uint64_t connectors = quota_.connector_budgets.all().used;
+  if (connectors > connectors_before)
+    quota_.connector_budgets.Inherit(connectors - connectors_before);
   return came;
 }
 

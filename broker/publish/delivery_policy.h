@@ -46,6 +46,8 @@ inline FullQueue WhyFull(session::Room room) {  // not of kFree
       return {DropReason::kQueueBytes, LimitHit::kMaxConnectorQueued};
     case session::Room::kGivesWay:
       return {DropReason::kLargestQueue, LimitHit::kMaxTotalQueuedBytes};
+    case session::Room::kConnectorGivesWay:
+      return {DropReason::kLargestQueue, LimitHit::kMaxTotalConnectorBytes};
     case session::Room::kFullTenant:
       return {DropReason::kTenantQueues, LimitHit::kTenantQueuedBytes};
     case session::Room::kFullMemory:

@@ -24,6 +24,10 @@ constexpr size_t kJobsATurn = 256;
 
 constexpr receipts::Ending kExpired{ReceiptOutcome::kExpired};
 
+bool IsNodeQuota(Room bound) {
+  return bound == Room::kGivesWay || bound == Room::kConnectorGivesWay;
+}
+
 receipts::Ending EndingAt(Room bound) {
   return receipts::EndingOf(publish::WhyFull(bound).reason);
 }
@@ -90,7 +94,7 @@ void QueueTrimmer::Sweep(Session& session, bool thorough) {
 
 void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes, Room bound) {
   Job& job = JobOf(session);
-  if (job.bound != Room::kGivesWay) job.bound = bound;
+  if (!IsNodeQuota(job.bound)) job.bound = bound;
   job.keep_bytes = std::min(job.keep_bytes, keep_bytes);
   Await(&job);
 }
@@ -122,7 +126,7 @@ void QueueTrimmer::Advance(Job* job, Session* session) {
     EndSweep(job, *session);
   }
   if (ReadForCut(job, *session)) return;
-  if (job->bound == Room::kGivesWay && IsOver(*job, *session))
+  if (IsNodeQuota(job->bound) && IsOver(*job, *session))
     session->notes().uncut = session->held_bytes();
   quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
   quota_.Review(*session);

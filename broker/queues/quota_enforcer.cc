@@ -47,9 +47,9 @@ Most MostOf(const Holdings& node) {
 }  // namespace
 
 bool QuotaEnforcer::RunSome(bool loading) {
-  signal_ = quota_.budgets.node().signal();
-  quota_.budgets.Exchange();
-  if (!quota_.budgets.over_level()) {
+  signal_ = budgets_.node().signal();
+  budgets_.Exchange();
+  if (!budgets_.over_level()) {
     used_after_round_ = 0;
     if (!capped_.empty()) LiftCaps();
   }
@@ -63,7 +63,8 @@ template <class Visit>
 bool QuotaEnforcer::VisitSlice(Visit visit) {
   const size_t end = std::min(slot_ + kSlice, sessions_.slots());
   for (; slot_ < end; ++slot_) {
-    if (Session* const session = sessions_.At(static_cast<SessionSlot>(slot_))) visit(*session);
+    Session* const session = sessions_.At(static_cast<SessionSlot>(slot_));
+    if (session != nullptr && (of_clients() || session->of_connector())) visit(*session);
   }
   if (slot_ < sessions_.slots()) return false;
   slot_ = 0;
@@ -87,7 +88,7 @@ bool QuotaEnforcer::Step() {
       if (VisitSlice([this](const Session& session) { Weigh(session); })) Report();
       return true;
     case Phase::kAwaitResult: {
-      const std::shared_ptr<const Holdings> node = quota_.budgets.node().ResultOf(reported_round_);
+      const std::shared_ptr<const Holdings> node = budgets_.node().ResultOf(reported_round_);
       if (node != nullptr) Choose(*node);
       return node != nullptr;
     }
@@ -98,13 +99,13 @@ bool QuotaEnforcer::Step() {
 }
 
 bool QuotaEnforcer::Begin() {
-  NodeQueues& node = quota_.budgets.node();
+  NodeQueues& node = budgets_.node();
   if (RoundAt() <= env_.now) node.OpenRound();
   const uint64_t round = node.round();
   if (round == reported_round_) {
     if (SweepAt() > env_.now) return false;
     BeginFindExpired(IsRoomShort());
-  } else if (std::exchange(swept_round_, round) != round && quota_.budgets.over_level() &&
+  } else if (std::exchange(swept_round_, round) != round && budgets_.over_level() &&
              quota_.thorough_sweep_due <= env_.now) {
     BeginFindExpired(true);
   } else {
@@ -117,20 +118,20 @@ bool QuotaEnforcer::Begin() {
 bool QuotaEnforcer::IsRoomShort() const {
   const bool bounded = env_.limits.max_queued_messages != Limits::kAnyMessages ||
                        env_.limits.max_queued_bytes != Limits::kAnyBytes || !quota_.rules.empty();
-  return (bounded && quota_.thorough_sweep_due == 0) || quota_.tight ||
-         quota_.budgets.over_level() || env_.limits.max_user_queued_percent < 100;
+  return (bounded && quota_.thorough_sweep_due == 0) || quota_.tight || budgets_.over_level() ||
+         env_.limits.max_user_queued_percent < 100;
 }
 
 TimeMs QuotaEnforcer::SweepAt() const {
+  if (!of_clients()) return kNever;
   return IsRoomShort() ? std::max(quota_.thorough_sweep_due, next_urgent_sweep_)
                        : std::max(quota_.sweep_due, next_sweep_);
 }
 
 TimeMs QuotaEnforcer::RoundAt() const {
-  const QueueBudgets& budgets = quota_.budgets;
-  const TimeMs for_others = scale_.DueAt(Rest());
-  if (!budgets.over_level()) return for_others;
-  const bool grown = budgets.used() > used_after_round_ + (budgets.quota() / kStepsOfQuota);
+  const TimeMs for_others = of_clients() ? scale_.DueAt(Rest()) : kNever;
+  if (!budgets_.over_level()) return for_others;
+  const bool grown = budgets_.used() > used_after_round_ + (budgets_.quota() / kStepsOfQuota);
   return std::min(for_others, round_ended_ + (grown ? Rest() : kReviseMs));
 }
 
@@ -142,7 +143,7 @@ TimeMs QuotaEnforcer::Rest() const {
 
 void QuotaEnforcer::BeginFindExpired(bool thorough) {
   thorough_ = thorough;
-  quota_.sweep_due = quota_.thorough_sweep_due = kNever;
+  if (of_clients()) quota_.sweep_due = quota_.thorough_sweep_due = kNever;
   phase_ = Phase::kFindExpired;
 }
 
@@ -157,6 +158,7 @@ void QuotaEnforcer::SweepIfDue(Session& session) {
 // --- choosing the queues to cut ---
 
 bool QuotaEnforcer::Refuses(const Session& session) const {
+  if (!of_clients()) return false;
   const auto refuses = [this](std::string_view group) {
     return groups::IsRefusingQueue(env_.options, group);
   };
@@ -165,10 +167,10 @@ bool QuotaEnforcer::Refuses(const Session& session) const {
 }
 
 void QuotaEnforcer::Weigh(const Session& session) {
-  const UserKey user = KeyOfUser(session.holder());
+  const UserKey user = UserOf(session);
   scale_.Weigh(session, user, &holdings_);
   const uint64_t bytes = session.held_bytes();
-  if (!session.budgeted() || bytes == 0) return;
+  if ((of_clients() && !session.budgeted()) || bytes == 0) return;
   Queue queue{{session.slot(), session.token()}, 0, user, bytes, session.weight()};
   if (const session::Outbound* const outbound = session.outbound_if_any())
     queue.sent = outbound->bytes() - outbound->queued_bytes();
@@ -192,31 +194,32 @@ void QuotaEnforcer::Add(const Queue& queue) {
 }
 
 void QuotaEnforcer::Report() {
-  for (const groups::EndedSessions::Charged& each : ended_.charged())
-    Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
-  scale_.WeighWithoutSessions(&holdings_);
-  reported_round_ = quota_.budgets.node().round();
-  quota_.budgets.node().Report(holdings_.Shortened());
+  if (of_clients()) {
+    for (const groups::EndedSessions::Charged& each : ended_.charged())
+      Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
+    scale_.WeighWithoutSessions(&holdings_);
+  }
+  reported_round_ = budgets_.node().round();
+  budgets_.node().Report(holdings_.Shortened());
   phase_ = Phase::kAwaitResult;
 }
 
 // Queues that refuse cannot be cut. If the largest queue refuses, it is capped, and the other
 // queues may use the rest of the quota, a sixteenth at least.
 void QuotaEnforcer::Choose(const Holdings& node) {
-  const QueueBudgets& budgets = quota_.budgets;
   const Most most = MostOf(node);
   cut_ = false;
-  scale_.Judge(node);
+  if (of_clients()) scale_.Judge(node);
   LiftCapsOfLesserUsers(node, most.dropping_bytes);
-  EvictSome(node, most.dropping_bytes);
+  if (of_clients()) EvictSome(node, most.dropping_bytes);
   const bool node_drops = env_.limits.when_node_full == WhenNodeFull::kDrop;
-  const uint64_t step = budgets.quota() / kStepsOfQuota;
-  uint64_t target = budgets.level() - step;
+  const uint64_t step = budgets_.quota() / kStepsOfQuota;
+  uint64_t target = budgets_.level() - step;
   if (node_drops && most.refuses)
-    target = std::max(budgets.quota() - step, node.refusing + (budgets.quota() / 16));
-  beyond_quota_ = static_cast<int64_t>(target - budgets.quota());
+    target = std::max(budgets_.quota() - step, node.refusing + (budgets_.quota() / 16));
+  beyond_quota_ = static_cast<int64_t>(target - budgets_.quota());
   std::erase_if(queues_, [&](const Queue& queue) {
-    if (!queue.can_be_cut || !budgets.over_level()) return true;
+    if (!queue.can_be_cut || !budgets_.over_level()) return true;
     const UserHolding user = HoldingOf(queue.user, holdings_, node);
     if (!queue.refuses) {
       return !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
@@ -226,7 +229,7 @@ void QuotaEnforcer::Choose(const Holdings& node) {
         IsAbout(user.bytes(), most.bytes) &&
         IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
     Session* const session = sessions_.Find(queue.session);
-    if (node_drops && session != nullptr && (largest || node.refusing > budgets.level()))
+    if (node_drops && session != nullptr && (largest || node.refusing > budgets_.level()))
       Cap(*session, queue.bytes);
     return true;
   });
@@ -240,7 +243,7 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
   std::erase_if(capped_, [&](const SessionRef& ref) {
     Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
-    const UserHolding user = HoldingOf(KeyOfUser(session->holder()), holdings_, node);
+    const UserHolding user = HoldingOf(UserOf(*session), holdings_, node);
     if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return false;
     LiftCap(*session);
     return true;
@@ -249,8 +252,7 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
 
 // Evicts, because only Session Present 0 tells a client that its packet ids are free again.
 void QuotaEnforcer::EvictSome(const Holdings& node, uint64_t most) {
-  const QueueBudgets& budgets = quota_.budgets;
-  if (!budgets.far_over_quota()) return;
+  if (!budgets_.far_over_quota()) return;
   size_t left = kSlice;
   for (const Queue& queue : queues_) {
     const Holding user = HoldingOf(queue.user, holdings_, node).dropping;
@@ -262,7 +264,7 @@ void QuotaEnforcer::EvictSome(const Holdings& node, uint64_t most) {
     report_.Evicted(*session);
     lifecycle_.Evict(*session);
     cut_ = true;
-    if (--left == 0 || budgets.used() <= budgets.quota()) return;
+    if (--left == 0 || budgets_.used() <= budgets_.quota()) return;
   }
 }
 
@@ -274,7 +276,8 @@ uint64_t QuotaEnforcer::Cut(const Queue& queue, uint64_t excess) {
   uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
   if (session != nullptr) {
     Cap(*session, bytes - cut);
-    trimmer_.Cut(*session, bytes - cut);
+    trimmer_.Cut(*session, bytes - cut,
+                 of_clients() ? session::Room::kGivesWay : session::Room::kConnectorGivesWay);
     cut = std::max(cut, bytes / session->waiting_messages());
   } else if (!ended_.Cut(queue.ended, bytes - cut)) {
     return 0;
@@ -286,9 +289,8 @@ uint64_t QuotaEnforcer::Cut(const Queue& queue, uint64_t excess) {
 // Cuts one batch of queues at a time, so that the freed bytes are known before the next batch.
 bool QuotaEnforcer::CutSome() {
   if (trimmer_.awaited() + ended_.cutting() > 0) return false;
-  const uint64_t used = quota_.budgets.used();
-  uint64_t excess =
-      used - std::min(used, quota_.budgets.quota() + static_cast<uint64_t>(beyond_quota_));
+  const uint64_t used = budgets_.used();
+  uint64_t excess = used - std::min(used, budgets_.quota() + static_cast<uint64_t>(beyond_quota_));
   for (; excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice &&
          ended_.cutting() < QueueTrimmer::kReads;
        queues_.pop_back())
@@ -310,8 +312,7 @@ void QuotaEnforcer::Cap(Session& session, uint64_t bytes) {
 }
 
 void QuotaEnforcer::LiftCaps() {
-  const QueueBudgets& budgets = quota_.budgets;
-  const bool roomy = budgets.used() + (budgets.quota() / 8) <= budgets.level();
+  const bool roomy = budgets_.used() + (budgets_.quota() / 8) <= budgets_.level();
   if (phase_ != Phase::kIdle || (!roomy && env_.now < capped_at_ + kReviseMs)) return;
   for (const SessionRef& ref : std::exchange(capped_, {})) {
     if (Session* const session = sessions_.Find(ref)) LiftCap(*session);

@@ -8,6 +8,9 @@
 // the sessions with the most sent bytes are evicted. The same rounds serve UserScale. Thread:
 // confined to the shard. Limits: kSlice sessions a turn; a round cuts a sixteenth of a queue at
 // most, and sizes within a sixteenth count as equal.
+//
+// A second instance keeps the connectors' quota. There each queue counts as a user, none refuses,
+// and no session is evicted. It sweeps only before its rounds.
 #pragma once
 
 #include <algorithm>
@@ -32,9 +35,11 @@ class QuotaEnforcer final : public Module,
   // After this delay a round without effect is repeated, and caps are lifted if there is room.
   static constexpr TimeMs kReviseMs = 10'000;
 
-  QuotaEnforcer(Uses uses, QueueTrimmer* trimmer, groups::EndedSessions* ended, DropReport* report,
-                clients::Lifecycle* lifecycle, UserScale* scale, std::function<bool()> is_loading)
+  QuotaEnforcer(Uses uses, QueueBudgets* budgets, QueueTrimmer* trimmer,
+                groups::EndedSessions* ended, DropReport* report, clients::Lifecycle* lifecycle,
+                UserScale* scale, std::function<bool()> is_loading)
       : Uses(uses),
+        budgets_(*budgets),
         trimmer_(*trimmer),
         ended_(*ended),
         report_(*report),
@@ -44,8 +49,8 @@ class QuotaEnforcer final : public Module,
         next_sweep_(env_.now + kSweepEveryMs) {}
 
   bool OnTurn() override {
-    const bool quiet = phase_ == Phase::kIdle && env_.now < look_at_ && !quota_.budgets.untold() &&
-                       signal_ == quota_.budgets.node().signal();
+    const bool quiet = phase_ == Phase::kIdle && env_.now < look_at_ && !budgets_.untold() &&
+                       signal_ == budgets_.node().signal();
     return !quiet && RunSome(is_loading_());
   }
   TimeMs NextWake() const override { return next_at_; }
@@ -74,6 +79,11 @@ class QuotaEnforcer final : public Module,
       return std::max<uint64_t>(bytes / std::max<uint64_t>(weight, 1), 1);
     }
   };
+
+  bool of_clients() const { return !budgets_.of_connectors(); }
+  UserKey UserOf(const session::Session& session) const {
+    return KeyOfUser(of_clients() ? session.holder() : std::string_view(session.client_id()));
+  }
 
   bool RunSome(bool loading);
   // Runs one step of the phase. Returns true if the next step need not wait.
@@ -104,6 +114,7 @@ class QuotaEnforcer final : public Module,
   void LiftCaps();
   void LiftCap(session::Session& session);
 
+  QueueBudgets& budgets_;
   QueueTrimmer& trimmer_;
   groups::EndedSessions& ended_;
   DropReport& report_;

@@ -45,9 +45,12 @@ QueueNotes& Session::notes() {
 QueueBounds Session::Bounds(const Limits& limits) const {
   QueueBounds bounds{limits.max_queued_messages, MaxQueuedBytes(limits), Room::kFullBytes,
                      limits.queue_drop == QueueDrop::kOldest};
-  if (of_connector())
+  if (of_connector()) {
+    if (notes_ != nullptr && notes_->cap < limits.max_connector_queued_bytes)
+      return {Limits::kAnyMessages, notes_->cap, Room::kConnectorGivesWay, bounds.drops_oldest};
     return {Limits::kAnyMessages, limits.max_connector_queued_bytes, Room::kFullConnector,
             bounds.drops_oldest};
+  }
   const QueueRule::WhenFull when_full =
       rule == nullptr ? QueueRule::WhenFull::kDefault : rule->when_full;
   bounds.refuses = when_full == QueueRule::WhenFull::kRefuse;

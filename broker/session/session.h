@@ -70,14 +70,15 @@ struct StoredQueue {
 // Whether a session may hold one more message; else the bound that says no.
 enum class Room : uint8_t {
   kFree,
-  kFull,           // max_queued_messages
-  kFullBytes,      // max_queued_bytes
-  kFullUser,       // max_user_queued_percent
-  kFullConnector,  // max_connector_queued_bytes
-  kFullTotal,      // max_total_queued_bytes: the publisher is to be told
-  kGivesWay,       // max_total_queued_bytes: QueueNotes::cap
-  kFullMemory,     // max_session_memory: the connection is to be closed
-  kFullTenant,     // the tenant's max_queued_bytes: QueueNotes::tenant_cap
+  kFull,               // max_queued_messages
+  kFullBytes,          // max_queued_bytes
+  kFullUser,           // max_user_queued_percent
+  kFullConnector,      // max_connector_queued_bytes
+  kFullTotal,          // max_total_queued_bytes: the publisher is to be told
+  kGivesWay,           // max_total_queued_bytes: QueueNotes::cap
+  kFullMemory,         // max_session_memory: the connection is to be closed
+  kFullTenant,         // the tenant's max_queued_bytes: QueueNotes::tenant_cap
+  kConnectorGivesWay,  // max_total_connector_bytes: QueueNotes::cap
 };
 
 // The bound is set for this queue, and is no quota that other queues share.
@@ -214,8 +215,8 @@ class Session {
 
   // Who counts what it holds from now on; at first nobody does.
   void SetBudget(std::shared_ptr<QueueBudget> budget);
-  // What it holds counts towards the node's quota.
-  bool budgeted() const { return budget_ != nullptr; }
+  // What it holds counts towards the node's quota, which is not that of connectors.
+  bool budgeted() const { return budget_ != nullptr && !budget_->of_connectors; }
   const QueueBudget& budget() const { return *budget_; }  // needs budgeted()
 
   QueueNotes& notes();

@@ -72,6 +72,7 @@ struct Ports : CommonPorts {
   replication::Logs* logs = nullptr;               // null: partitions stay, in one copy
   NodeRoutes* routes = nullptr;                    // of the node; null: there are no others
   NodeQueues* queues = nullptr;                    // of the node; null: this is the only shard
+  NodeQueues* connector_queues = nullptr;          // the same for the connectors' quota
   std::atomic<uint64_t>* event_numbers = nullptr;  // of the node's EventLogs; null: one shard's own
   ShardStats* stats = nullptr;
   std::function<TimeMs()> wall_clock;  // see Clocks; empty: it is never set

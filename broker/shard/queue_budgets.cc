@@ -20,14 +20,16 @@ uint64_t RoomAbove(uint64_t used, uint64_t quota) {
 }  // namespace
 
 QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
-                           std::function<void()> wake)
+                           std::function<void()> wake, For whom)
     : alone_(node == nullptr ? std::make_unique<NodeQueues>(1) : nullptr),
       node_(node == nullptr ? *alone_ : *node),
       seat_(node == nullptr ? ShardId{0} : options.id),
-      refuses_(options.limits.when_node_full == WhenNodeFull::kRefuse),
-      own_quota_(options.limits.max_total_queued_bytes),
+      refuses_(whom == For::kClients && options.limits.when_node_full == WhenNodeFull::kRefuse),
+      own_quota_(whom == For::kClients ? options.limits.max_total_queued_bytes
+                                       : options.limits.max_total_connector_bytes),
       own_user_maximum_(UserMaximum(options)),
       user_maximum_(own_user_maximum_) {
+  all_->of_connectors = whom == For::kConnectors;
   all_->node = node_.payloads();
   node_.SetWake(seat_, std::move(wake));
   Judge();
@@ -78,6 +80,15 @@ void QueueBudgets::InheritFor(std::string_view user) {
   budget->maximum = JustAbove(*budget);
 }
 
+// The last round knows the largest queue, if the node has been near its quota before.
+bool QueueBudgets::Endangers(uint64_t bytes, uint64_t more) const {
+  if (node_.used() + more <= level_) return false;
+  const std::shared_ptr<const Holdings> last = node_.ResultOf(node_.round());
+  return last == nullptr || std::ranges::all_of(last->users, [&](const auto& user) {
+           return IsAbout(bytes, user.second.bytes());
+         });
+}
+
 void QueueBudgets::SetUserMaximum(uint64_t bytes) {
   user_maximum_ = bytes;
   raised_.clear();
@@ -116,6 +127,7 @@ void QueueBudgets::Judge() {
   const uint64_t extra = node_.extra();
   quota_ = own_quota_ + extra;
   level_ = own_level + extra;
+  if (of_connectors()) return;
   const uint64_t ceiling = refuses_ ? quota_ : quota_ + overdraft();
   all_->maximum = ceiling - std::min(others_.bytes, ceiling);
   const bool full = used() + margin + (full_ ? step : 0) > ceiling;

@@ -3,7 +3,8 @@
 // Purpose: counts the bytes of their messages, of all on this shard and of each user, and knows how
 // near the whole node is to its quota. Clients without a user name count among all only. Owner and
 // thread: Quota, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
-// raised by NodeQueues::extra(); of max_user_queued_percent this shard's part.
+// raised by NodeQueues::extra(); of max_user_queued_percent this shard's part. Connectors have an
+// instance of their own, with Limits::max_total_connector_bytes, which never refuses a publisher.
 #pragma once
 
 #include <algorithm>
@@ -27,12 +28,16 @@ class QueueBudgets {
   // cutting a queue takes a moment.
   static constexpr uint64_t kLeastOverdraft = uint64_t{64} << 20;
 
+  enum class For : uint8_t { kClients, kConnectors };
+
   // node: null if this shard knows of no others. wake: see NodeQueues::SetWake().
-  QueueBudgets(const ShardOptions& options, NodeQueues* node, std::function<void()> wake);
+  QueueBudgets(const ShardOptions& options, NodeQueues* node, std::function<void()> wake,
+               For whom = For::kClients);
 
   const session::QueueBudget& all() const { return *all_; }
   session::QueueBudget& all() { return *all_; }
   NodeQueues& node() const { return node_; }
+  bool of_connectors() const { return all_->of_connectors; }
 
   // Where a durable session of this user is counted.
   std::shared_ptr<session::QueueBudget> Of(std::string_view user);
@@ -57,6 +62,8 @@ class QueueBudgets {
   // Above this queues give way.
   uint64_t level() const { return level_; }
   bool over_level() const { return used() > level_; }
+  // Returns true if a queue of `bytes` may have to give way, should the node hold `more`.
+  bool Endangers(uint64_t bytes, uint64_t more) const;
   // Half of the overdraft is used up.
   bool far_over_quota() const { return used() > quota_ + (overdraft() / 2); }
   // Publishers may soon be refused.

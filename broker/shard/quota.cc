@@ -49,6 +49,15 @@ bool Quota::IsNearlyFull(const session::Session& session) const {
          session.RefusesAtQuota(env_.limits) && budgets.over_level();
 }
 
+// A letter in flight is in both queues for a moment.
+bool Quota::HasRoomToReplay(const session::Session& queue, const session::Session& dead) const {
+  if (dead.held_bytes() == 0) return true;
+  const uint64_t bytes = queue.held_bytes() + dead.held_bytes();
+  const session::Outbound* const letters = dead.outbound_if_any();
+  const uint64_t twice = letters == nullptr ? 0 : letters->bytes() - letters->queued_bytes();
+  return bytes <= queue.Bounds(env_.limits).bytes && !connector_budgets.Endangers(bytes, twice);
+}
+
 routing::Fullness Quota::FullnessOf(const session::Session& session) const {
   using routing::Fullness;
   if (session.recorded() && journal_.disk_full()) return Fullness::kDisk;

@@ -38,6 +38,9 @@ class Quota : private Uses<Env, Journal> {
     session.in_review = true;
     reviews.push_back({session.slot(), session.token()});
   }
+  // Returns true if a connector's dead letters can move to its queue, and lose none to the
+  // connectors' quota.
+  bool HasRoomToReplay(const session::Session& queue, const session::Session& dead) const;
   // See QueueTrimmer::SweepDue().
   void NoteSweep(TimeMs due, TimeMs thorough_due) {
     sweep_due = std::min(sweep_due, due);
@@ -60,6 +63,8 @@ class Quota : private Uses<Env, Journal> {
   }
 
   QueueBudgets budgets{env_.options, env_.ports.queues, env_.ports.wake};
+  QueueBudgets connector_budgets{env_.options, env_.ports.connector_queues, env_.ports.wake,
+                                 QueueBudgets::For::kConnectors};
   QueueRules rules;                     // changed by SessionManager::SetQueueRules()
   Pressure pressure = Pressure::kNone;  // of the node's memory
   // Room is short, so each PUBLISH is checked before its first delivery.

@@ -37,7 +37,8 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "QoS 0, and the client is not connected; queue_qos0 would keep it",
     "the queues of the session's user are full: limits.max_user_queued_percent",
     "clients use too much memory: limits.max_client_memory; the publish is refused",
-    "the node's queues are full, and this is the largest: limits.max_total_queued_bytes",
+    "the node's queues are full, and this is the largest: limits.max_total_queued_bytes, or for a "
+    "connector max_total_connector_bytes",
     "a queue is full, and queue_rules say when_full: refuse; the publish is refused",
     "the tenant's queues are full, and this is the largest: its max_queued_bytes"};
 

@@ -43,6 +43,12 @@ connectors::SessionFacts FactsOf(const shard::ShardState& state, const std::stri
   return facts;
 }
 
+bool HasRoomToReplay(const shard::ShardState& state, const std::string& connector) {
+  const session::Session* const queue = state.sessions.Find(connectors::QueueIdOf(connector));
+  const session::Session* const dead = state.sessions.Find(connectors::DeadIdOf(connector));
+  return queue == nullptr || dead == nullptr || state.quota.HasRoomToReplay(*queue, *dead);
+}
+
 shard::ConnectorReport ReportOf(const connectors::Status& status) {
   using connectors::State;
   const bool stuck = status.state == State::kRetrying || status.state == State::kFailing;
@@ -175,7 +181,7 @@ std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& 
     if (state.cluster.IsServedHere(partition) && !state.connections.draining) {
       state.tracing.ReportConnector(connectors::QueueIdOf(connector), report);
       *facts = {FactsOf(state, connectors::QueueIdOf(connector)),
-                FactsOf(state, connectors::DeadIdOf(connector))};
+                FactsOf(state, connectors::DeadIdOf(connector)), HasRoomToReplay(state, connector)};
     }
     return shard::inspect::Question::Left::kNothing;
   });

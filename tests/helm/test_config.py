@@ -79,14 +79,36 @@ def test_connectors_find_their_secrets(tmp_path):
     assert check(tmp_path, documents, "mq-skeinmq", {}).returncode == 0
 
 
+def disk_limits(tmp_path, connectors, *arguments):
+    """Returns the limits in the file and the connectors' quota in the environment, in MiB."""
+    hooks = [{"name": f"c{number}", "type": "http", "url": "https://crm.example/", "from": ["#"]} for number in range(connectors)]
+    (values := tmp_path / f"{connectors}.yaml").write_text(yaml.safe_dump({"config": {"connectors": hooks}}))
+    documents = render("-f", str(values), *arguments)
+    limits = yaml.safe_load(documents["ConfigMap", "mq-skeinmq"]["data"]["skeinmq.yaml"])["limits"]
+    variables = documents["StatefulSet", "mq-skeinmq"]["spec"]["template"]["spec"]["containers"][0]["env"]
+    quota = next((each["value"] for each in variables if each["name"] == "SKEINMQ_LIMITS_MAX_TOTAL_CONNECTOR_BYTES"), None)
+    return {key: int(value.removesuffix("MiB")) for key, value in limits.items()}, quota and int(quota.removesuffix("MiB"))
+
+
 def test_quotas_with_copies_and_dead_letters_fit_the_volume(tmp_path):
-    hooks = [{"name": name, "type": "http", "url": "https://crm.example/", "from": ["#"]} for name in ("a", "b")]
-    (values := tmp_path / "values.yaml").write_text(yaml.safe_dump({"config": {"connectors": hooks}}))
     for copies in (1, 2, 3):
-        text = render("-f", str(values), "--set", f"cluster.copies={copies}")["ConfigMap", "mq-skeinmq"]["data"]["skeinmq.yaml"]
-        mib = {key: int(value.removesuffix("MiB")) for key, value in yaml.safe_load(text)["limits"].items()}
-        copied = copies * (mib["max_total_queued_bytes"] + mib["max_outbox_bytes"])
-        assert 6140 <= copied + 2 * len(hooks) * mib["max_connector_queued_bytes"] + mib["max_retained_bytes"] <= 6144  # 3/4 of 8Gi
+        mib, quota = disk_limits(tmp_path, 2, "--set", f"cluster.copies={copies}")
+        copied = copies * (mib["max_total_queued_bytes"] + mib["max_outbox_bytes"] + quota)
+        assert 6144 - 3 * copies < copied + mib["max_retained_bytes"] <= 6144  # 3/4 of 8Gi, less the rounding of three limits
+
+
+def test_another_connector_shrinks_no_limit(tmp_path):
+    one, four, twenty = (disk_limits(tmp_path, count, "--set", "persistence.size=256Mi") for count in (1, 4, 20))
+    assert one == four == twenty
+    mib, quota = one
+    assert (mib["max_connector_queued_bytes"], quota) == (16, 16)
+    assert "max_total_connector_bytes" not in mib, "older programs refuse it in the file"
+
+
+@pytest.mark.parametrize("key", ["max_connector_queued_bytes", "max_total_connector_bytes"])
+def test_the_chart_does_not_undercut_a_limit_for_connectors(tmp_path, key):
+    mib, quota = disk_limits(tmp_path, 2, "--set", f"config.limits.{key}=2000MiB")
+    assert (mib[key], quota) == (2000, None)
 
 
 @pytest.mark.parametrize("values, wanted", [((), "drop"), (("--set", "config.limits.when_node_full=refuse"), "refuse")])

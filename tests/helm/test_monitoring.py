@@ -83,6 +83,8 @@ CASES = {
     "ConnectorBehind": ({"skeinmq_connector_oldest_seconds{%s}": "5x60"}, {"skeinmq_connector_oldest_seconds{%s}": "0+60x60"}, 20),
     "ConnectorQueueFull": ({"skeinmq_connector_queue_bytes{%s}": "70x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"},
                            {"skeinmq_connector_queue_bytes{%s}": "90x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"}, 20),
+    "ConnectorQuotaFull": ({"skeinmq_connectors_quota_used_bytes{%s}": "70x60", "skeinmq_connectors_quota_bytes{%s}": "100x60"},
+                           {"skeinmq_connectors_quota_used_bytes{%s}": "90x60", "skeinmq_connectors_quota_bytes{%s}": "100x60"}, 20),
     "ConnectorDeadLetters": ({"skeinmq_connector_dead_letters{%s}": "0x60"}, {"skeinmq_connector_dead_letters{%s}": "1x60"}, 20),
     "CheckRefuses": ({'skeinmq_check_failures_total{%s,action="count"}': "0+5x60"},
                      {'skeinmq_check_failures_total{%s,action="refuse"}': "0+5x60"}, 20),
@@ -99,14 +101,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 37
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 38
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "37 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "38 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):

@@ -154,6 +154,41 @@ def test_its_queue_has_a_limit_of_its_own_and_the_largest_message_can_be_a_dead_
         site.wait(sent=29 - dropped, dead_letters=1)
 
 
+def test_a_new_quota_and_more_rules_cost_a_waiting_connector_nothing(tmp_path, web):
+    web.answer = lambda request: 503
+    hook = {**HOOK, "url": web.url, "window": 4}
+    rules = [{"name": name, "type": "republish", "from": [name], "publish_to": ["out"], "select": "SELECT 'out' AS topic FROM messages"}
+             for name in "abc"]
+    with Site(tmp_path, hook) as site:
+        publish(site, *["x" * 15_000] * 100)
+    with Site(tmp_path, hook, *rules, limits={"max_total_connector_bytes": "1MiB"}) as site:
+        publish(site, *range(100))
+        web.answer = lambda request: 200
+        site.wait(sent=200)
+
+
+def test_dead_letters_give_way_at_the_quota_and_no_replay_drops_them(tmp_path, web):
+    def hits():
+        return metrics.value(site.running, "skeinmq_limit_hits_total", limit="max_total_connector_bytes")
+
+    web.answer = lambda request: 422
+    hook = {**HOOK, "url": web.url, "max_refusals": 1000}
+    with Site(tmp_path, hook, {**hook, "name": "small", "from": ["u"]}, limits={"max_total_connector_bytes": "1MiB"}) as site:
+        for count in range(10, 91, 10):
+            publish(site, *["x" * 10_000] * 10)
+            site.wait(dead_letters=count, queued_messages=0)
+        assert "max_total_connector_bytes" in site.control("connectors", "replay", "h", code=3)
+        site.control("connectors", "pause", "small")
+        site.wait("small", state="paused")
+        publish(site, *["x" * 10_000] * 20, topic="u")
+        site.wait(dead_letters=lambda count: count < 80 and count + hits() == 90)
+        wait_until(lambda: "queue.dropped client_id=$connector/h/dead" in site.running.log(), DEADLINE, "the log has the loss")
+        wait_until(lambda: 0.8 < metrics.value(site.running, "skeinmq_connectors_quota_used_bytes") / 2**20 < 1, DEADLINE, "it is counted")
+        web.answer = lambda request: 200
+        site.control("connectors", "resume", "small")
+        site.wait("small", sent=20)
+
+
 def test_a_reload_changes_it_and_keeps_its_queue(tmp_path, web):
     web.answer = lambda request: 200 if request.headers["Authorization"] == "new, better" else 401
     changed = {**HOOK, "url": web.url, "from": ["u/#"], "headers": {"Authorization": "${secret:token}"}}

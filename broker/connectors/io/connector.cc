@@ -235,6 +235,10 @@ absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {
   if (order == Order::kReplay &&
       facts->queue.bytes + facts->dead.bytes > host_.limits().max_connector_queued_bytes)
     return absl::FailedPreconditionError("the connector's queue has no room for them");
+  if (order == Order::kReplay && !facts->room_to_replay)
+    return absl::FailedPreconditionError(
+        "the connectors' quota has no room for them: let the queues shrink, or raise "
+        "limits.max_total_connector_bytes");
   order == Order::kReplay ? letters.Replay(facts->dead.messages)
                           : letters.Drop(facts->dead.messages);
   return facts->dead.messages;

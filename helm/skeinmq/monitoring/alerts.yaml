@@ -270,6 +270,13 @@ groups:
         annotations:
           summary: The queue of connector {{ $labels.connector }} is {{ $value | humanizePercentage }} full
           runbook_url: docs/monitoring.md#skeinmqconnectorqueuefull
+      - alert: SkeinMQConnectorQuotaFull
+        expr: skeinmq_connectors_quota_used_bytes / skeinmq_connectors_quota_bytes > 0.8
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The connectors of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their quota
+          runbook_url: docs/monitoring.md#skeinmqconnectorquotafull
       - alert: SkeinMQConnectorDeadLetters
         expr: max by (namespace, job, connector) (skeinmq_connector_dead_letters) > 0
         for: 1m

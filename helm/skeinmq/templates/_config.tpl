@@ -180,20 +180,20 @@ forwarded_from: {{ toJson . }}
 
 {{/*
 What may wait on the volume: three quarters of it. The rest is for compaction, logs and storage.reserve_bytes. Beside
-its own queues and outbox a pod keeps copies of the others'. Of a connector it has one copy at most, with as many bytes
-of dead letters. A running quota of queues that counts fewer copies stays: a lower one would cut what is queued.
+its own queues and outbox a pod keeps copies of the others'. A running quota of queues that counts fewer copies stays:
+a lower one would cut what is queued. Connectors take half of the outbox's room for their quota (see skeinmq.env),
+however many they are.
 */}}
 {{- define "skeinmq.diskLimits" -}}
 {{- $volume := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
 {{- $own := divf $volume (ternary .Values.cluster.copies 1 .Values.cluster.enabled) -}}
-{{- $connectors := .Values.config.connectors -}}
 {{- $queues := mulf $own 0.375 -}}
 {{- $running := dig "limits" "max_total_queued_bytes" "" .mq.running.config | toString -}}
 {{- $running = regexFind "^[0-9]+MiB$" $running | trimSuffix "MiB" | float64 -}}
 {{- if le $running (mulf $volume 0.375) }}{{ $queues = maxf $queues $running }}{{ end -}}
 {{- $limits := dict "total_queued" $queues "retained" (divf $volume 8) -}}
-{{- $_ := set $limits "outbox" (divf $own (ternary 4 8 (empty $connectors))) -}}
-{{- with $connectors }}{{ $_ = set $limits "connector_queued" (divf $volume 16 (len .)) }}{{ end -}}
+{{- $_ := set $limits "outbox" (divf $own (ternary 4 8 (empty .Values.config.connectors))) -}}
+{{- if .Values.config.connectors }}{{ $_ = set $limits "connector_queued" (divf $volume 16) }}{{ end -}}
 {{- range $key, $mebibytes := $limits }}
 max_{{ $key }}_bytes: {{ int64 $mebibytes | max 1 | min 1048576 }}MiB
 {{- end }}

@@ -31,6 +31,13 @@ securityContext: {{ ternary (omit .security "runAsUser" "runAsGroup" "fsGroup") 
 {{- $cluster := .Values.cluster -}}
 - {name: SKEINMQ_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 {{- $keys := dict "limits.when_node_full" "drop" }}
+{{- /* The chart's quota must not undercut a limit that the values give to connectors. */}}
+{{- $limited := list .Values.config .Values.extraEnv | toJson | lower | regexMatch "max_(connector_queued|total_connector)_bytes" }}
+{{- if and .Values.persistence.enabled .Values.config.connectors (not $limited) }}
+  {{- $copies := ternary $cluster.copies 1 $cluster.enabled }}
+  {{- $eighth := divf (include "skeinmq.mebibytes" .Values.persistence.size) 8 $copies | int64 | max 1 | min 1048576 }}
+  {{- $_ := set $keys "limits.max_total_connector_bytes" (printf "%dMiB" $eighth) }}
+{{- end }}
 {{- if $cluster.enabled }}
   {{- $address := ternary "[$(POD_IP)]" "$(POD_IP)" .mq.ipv6 }}
 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}

@@ -21,7 +21,7 @@ TEST(StatsTest, EveryLabelHasItsName) {
   ExpectNames(kEndReasonNames, EndReason::kOther);
   ExpectNames(kShedReasonNames, ShedReason::kClientMemory);
   ExpectNames(kAuthResultNames, AuthResult::kError);
-  ExpectNames(kLimitNames, LimitHit::kTenantQueuedBytes);
+  ExpectNames(kLimitNames, LimitHit::kMaxTotalConnectorBytes);
 }
 
 // Whatever is added to ShardStats has to be added up, too: all of it but the list of listeners is

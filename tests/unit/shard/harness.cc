@@ -156,6 +156,7 @@ Ports Node::PortsOf(ShardId index) {
   ports.deposed = [this, node] { deposed_.push_back(node); };
   ports.routes = &process.routes;
   ports.queues = &process.queues;
+  ports.connector_queues = &process.connector_queues;
   ports.wake = [this] { woken_ = true; };
   ports.traces = &traces_;
   ports.log = options_.log != nullptr ? options_.log : &log_;

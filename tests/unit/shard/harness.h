@@ -244,10 +244,13 @@ class Node : private Placement {
  private:
   // What the shards of a node share, and lose with their process.
   struct Process {
-    explicit Process(ShardId shards) : routes(shards), queues(shards) { listeners.Add(nullptr); }
+    explicit Process(ShardId shards) : routes(shards), queues(shards), connector_queues(shards) {
+      listeners.Add(nullptr);
+    }
 
     NodeRoutes routes;
     NodeQueues queues;
+    NodeQueues connector_queues;
     clients::Listeners listeners;
     NodeProgress progress;
     TimeMs clock_ahead_ms = 0;

@@ -72,7 +72,7 @@ void QueueScene::Connect(Client* client) {
           .FourByte(mqtt::PropertyId::kSessionExpiryInterval, consumer.durable ? UINT32_MAX : 0)
           .TwoByte(mqtt::PropertyId::kReceiveMaximum, consumer.window)
           .bytes();
-  client->link = node_.Open(consumer.shard);
+  client->link = node_.Open(consumer.shard, session::IsConnectorId(client->client_id));
   Send(*client, testing_support::EncodeConnect(options));
   const auto connack = Next(*client);
   EXPECT_TRUE(connack && connack->type == mqtt::PacketType::kConnack && connack->reason == 0);
