@@ -420,6 +420,7 @@ case $mode in
     test_helm release
     step "upgrade from 8d1647b" "$results/upgrade.xml" "$root/tests/helm/mixed_versions.sh" 8d1647b --junitxml="$results/upgrade.xml"
     step "upgrade from 25255be" "$results/upgrade2.xml" "$root/tests/helm/mixed_versions.sh" 25255be --junitxml="$results/upgrade2.xml"
+    step "upgrade from e8d8298" "$results/upgrade3.xml" "$root/tests/helm/mixed_versions.sh" e8d8298 --junitxml="$results/upgrade3.xml"
     # After those steps, which have built 8d1647b.
     ! command -v micromamba >/dev/null ||
       step "Kubernetes" "$results/kubernetes.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" --junitxml="$results/kubernetes.xml"

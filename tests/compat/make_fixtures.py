@@ -12,8 +12,10 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / folder) for folder in ("", "integration", "conformance")]
 
 import stored  # noqa: E402  (the paths above are needed first)
+import stored_version3  # noqa: E402
 from admin_client import ask  # noqa: E402
 from deployment import FIXTURES, PREFIX, Deployment, pack  # noqa: E402
+from support.versions import RELEASES  # noqa: E402
 from targets import WebServer  # noqa: E402
 
 # The fixtures' nodes look for each other here before they know better: no test listens on these.
@@ -42,8 +44,13 @@ def fill(site, release, web):
     facts = {"kind": site.kind, "connector": release != "43dda70", "hints": False}
     if facts["connector"]:
         stored.configure_connector(site, web.url)
+    if RELEASES[release] >= 3:
+        facts["version3"] = True
+        stored_version3.configure(site)
     site.start().wait_whole()
     site.served_by_a = id_served_by_a(site)
+    if "version3" in facts:
+        stored_version3.write_all(site)
     stored.write_queues(site)
     stored.write_groups(site)
     facts["packet_ids"] = stored.write_handshakes(site)

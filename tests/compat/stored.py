@@ -1,6 +1,7 @@
 """One of everything that a release stores: write_*() has clients leave it there, check_*() has them find it again."""
 
 import json
+import re
 
 import mqtt_wire as wire
 from admin_client import ask
@@ -16,6 +17,7 @@ FIRMWARE = bytes(range(256)) * 2  # large enough to be stored once for several q
 RETAINED = {"state/pump": b"on", "state/valve/7": b"shut"}
 BANS = [{"client_id": "stolen", "note": "reported"}, {"user_name": "former", "note": ""}, {"address": "192.0.2.0/24", "note": "scanner"}]
 WILL_DELAY = 30
+PASSWORD = "a password of the fixtures"
 
 
 def durable(site, client_id, node="a", version=5, **fields):
@@ -204,11 +206,19 @@ def bans_of(node):
     return [{key: ban[key] or "" for key in ("client_id", "user_name", "address", "note") if ban[key] or key == "note"} for ban in found]
 
 
-def check_bans(site):
+def login_address(node):
+    """The listener for built-in users, see stored_version3.configure()."""
+    ports = wait_until(lambda: re.findall(r"listener\.ready url=\S*127\.0\.0\.1:(\d+)", node.log())[1:], DEADLINE, "it listens")
+    return "127.0.0.1", int(ports[-1])
+
+
+def check_bans(site, logins=False):
+    """logins: the nodes have built-in users, so a user name counts only with its password."""
     for node in site.nodes.values():
         assert sorted(bans_of(node), key=str) == sorted(BANS, key=str)
-        for fields in ({"client_id": "stolen"}, {"client_id": "other", "user": "former"}):
-            client = Client(node.address, 5)
+        user = {"client_id": "other", "user": "former", **({"password": PASSWORD} if logins else {})}
+        for address, fields in ((node.address, {"client_id": "stolen"}), (login_address(node) if logins else node.address, user)):
+            client = Client(address, 5)
             client.send(wire.connect(5, **fields))
             client.expect_refused(0x86, 0x87)  # a ban looks like wrong credentials
 
@@ -219,11 +229,11 @@ def configure_connector(site, url):
     site.arguments = ["--config", str(site.folder / "skeinmq.yaml")]
 
 
-def wait_connector(site, **wanted):
+def wait_connector(site, name="crm", **wanted):
     def found():
         rows = ask(site.nodes["a"], "/api/v1/connectors")[1].get("connectors", [])
-        return any(all(row[key] == value for key, value in wanted.items()) for row in rows)
-    wait_until(found, DEADLINE, f"the connector has {wanted}")
+        return any(all(row[key] == value for key, value in wanted.items()) for row in rows if row["name"] == name)
+    wait_until(found, DEADLINE, f"the connector {name} has {wanted}")
 
 
 def write_dead_letters(site, web):
@@ -287,6 +297,6 @@ def check_all(site, facts, web):
     check_handshakes(site, publisher, facts["packet_ids"])
     check_wills(site, publisher)
     check_retained(site)
-    check_bans(site)
+    check_bans(site, logins="version3" in facts)
     if facts["connector"]:
         check_dead_letters(site, web)

@@ -8,11 +8,11 @@ from admin_document import api
 from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
 from support.broker import wait_until
+from support.versions import NEWEST
 
 pytestmark = pytest.mark.release
 
 KINDS = ["single", "fixed", "etcd"]
-NEWEST = 4
 
 
 def wait_version(site, version):
@@ -22,7 +22,7 @@ def wait_version(site, version):
         assert (site.folder / name / "FORMAT").read_text().startswith(f"version {version}\n")
     if site.etcd:
         state = site.etcd.values(PREFIX)["state"]
-        assert (state["format"], state.get("cluster_version")) == {1: (2, None), 2: (3, 2), 3: (3, 3)}[version]
+        assert (state["format"], state.get("cluster_version")) == ((2, None) if version == 1 else (3, version))
 
 
 def finalize(site, code=0):

@@ -61,8 +61,9 @@ def test_from_the_chart_of_8d1647b(release):
     assert release.finish()["alerts"] == []
 
 
-def test_from_the_chart_of_25255be(release):
-    release.start(chart=chart_of("25255be", release.folder))
+@pytest.mark.parametrize("commit", ["25255be", "e8d8298"])
+def test_from_the_chart_of_a_later_release(release, commit):
+    release.start(chart=chart_of(commit, release.folder))
     release.upgrade()
     assert release.finish()["alerts"] == []
 
