@@ -1,1 +1,1 @@
-skein_subdirectories(table version wire link coordinator upgrade control)
+skein_subdirectories(table version wire link coordinator upgrade transition control)

@@ -264,6 +264,7 @@ struct Config {
   std::string cluster_cert_file;
   std::string cluster_key_file;
   bool cluster_insecure = false;
+  bool cluster_lose_sessions = false;
   uint32_t cluster_join_timeout_ms = 10'000;
   uint32_t cluster_digest_interval_ms = 10'000;
   // etcd, as http://HOST:PORT or https://HOST:PORT; empty: cluster_peers, if there is a cluster.

@@ -103,6 +103,10 @@ constexpr Field kKeys[] = {
     Flag<&Config::cluster_insecure>("cluster.insecure",
                                     "Allows a cluster port without certificates on an address that "
                                     "other machines reach. Each of them can then act as a node."),
+    Flag<&Config::cluster_lose_sessions>(
+        "cluster.lose_sessions",
+        "Start although a changed node.id, cluster.peers or coordinator strands sessions, and end "
+        "those sessions. Set it for one start only."),
     Number<&Config::cluster_join_timeout_ms>("cluster.join_timeout_ms", Unit::kMilliseconds,
                                              {0, 3'600'000},
                                              "How long a starting node waits for the others before "

@@ -96,7 +96,12 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   options->digest_interval_ms = config_.cluster_digest_interval_ms;
   options->drain_rate = config_.cluster_drain_rate;
   options->keep_connections = config_.cluster_keep_connections;
-  if (config_.coordinator() != nullptr) return JoinCoordinator(signals, options);
+  if (config_.coordinator() != nullptr) {
+    absl::Status joined = JoinCoordinator(signals, options);
+    if (!IsForeignDirectory(joined)) return joined;
+    RETURN_IF_ERROR(ports_.guard->OnForeignDirectory(std::string(joined.message())));
+    return JoinCoordinator(signals, options);
+  }
   if (config_.cluster_peers.size() > shard::kMaxNodes)
     return absl::InvalidArgumentError(absl::StrCat("cluster.peers: ", config_.cluster_peers.size(),
                                                    " nodes; at most ", shard::kMaxNodes));
@@ -191,6 +196,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   };
   coordinator.on_waiting = [this](const std::string& text) { NoteWaiting(text); };
   GuardFormation(&coordinator);
+  coordinator.ran_alone = ports_.guard->ran_alone();
   coordinator.guards_budget = statefulset_.has_value();
   coordinator.log = log_;
   coordinator.wall_clock = net::Clock::Wall;

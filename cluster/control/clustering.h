@@ -25,6 +25,7 @@
 #include "cluster/coordinator/scale_watch.h"
 #include "cluster/link/grpc_log.h"
 #include "cluster/link/peer_net.h"
+#include "cluster/transition/start_guard.h"
 #include "cluster/upgrade/outbox_feeder.h"
 #include "cluster/upgrade/state1_upgrade.h"
 #include "cluster/version/version_keeper.h"
@@ -37,6 +38,7 @@ struct ClusteringPorts {
 
   std::string release;  // of this program
   VersionKeeper* versions = nullptr;
+  StartGuard* guard = nullptr;
   PrepareStore prepare_store;
   // Returns the function for CoordinatorOptions::set_damaged_aside.
   std::function<absl::StatusOr<SetAside>()> find_damage;

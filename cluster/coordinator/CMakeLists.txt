@@ -5,4 +5,4 @@ skein_library(cluster_coordinator UNIT adapters
     scale_watch.cc shared_state.cc state_saver.cc stop_plan.cc node_drain.cc user_secrets.cc
   PUBLIC_DEPS skein::cluster_link skein::cluster_table skein::net_http skein::shard_core absl::status absl::statusor
     absl::synchronization
-  DEPS absl::strings absl::time gRPC::grpc++ nlohmann_json::nlohmann_json skein::cluster_proto Threads::Threads)
+  DEPS absl::cord absl::strings absl::time gRPC::grpc++ nlohmann_json::nlohmann_json skein::cluster_proto Threads::Threads)

@@ -377,6 +377,11 @@ void Claim(const CopyPolicy& policy, TimeMs now, ClusterState* state) {
   }
 }
 
+void ClaimAll(const std::string& node, ClusterState* state) {
+  for (RowEntry& entry : state->rows)
+    GiveTo(state->nodes.at(node).number, *state, &entry);
+}
+
 Adopted AdoptOrphans(const std::map<NodeNumber, LogEnds>& logs, const CopyPolicy& policy,
                      TimeMs now, ClusterState* state) {
   Adopted adopted;

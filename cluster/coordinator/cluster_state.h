@@ -143,6 +143,9 @@ Adopted AdoptOrphans(const std::map<shard::NodeNumber, LogEnds>& logs, const Cop
 
 // Partitions that nobody has ever owned go to who should have them.
 void Claim(const CopyPolicy& policy, TimeMs now, ClusterState* state);
+// A node that forms a cluster with its sessions owns all partitions from the first state on.
+// Otherwise an empty node could claim them while this one still reads its disk.
+void ClaimAll(const std::string& node, ClusterState* state);
 
 // The node owns an offline partition from now on, with whatever it has of it: what only the copies
 // in sync had is lost. FailedPrecondition: one of these is back, or the node is not there.

@@ -82,11 +82,15 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
   RETURN_IF_ERROR(AwaitClusterOrRightToForm(give_up));
   for (;;) {
     const absl::Status status = JoinThroughStore();
+    // Another node was a moment faster in forming the cluster.
+    if (IsForeignDirectory(status) && state_.id.empty() && life_begun_) shared_.file().Remove();
     if (IsFinal(status)) return status;
     if (NoteStore(status)) break;
+    const bool needs_answer = options_.ran_alone && !absl::IsNotFound(status);
     const auto known = state_.nodes.find(options_.node);
     // A store that is not trusted has to leave the in-sync sets first.
-    if (known != state_.nodes.end() && known->second.store == shared_.file().store &&
+    if (!needs_answer && known != state_.nodes.end() &&
+        known->second.store == shared_.file().store &&
         (life_begun_ || JudgeOwnStore() == StoreVerdict::kTrust)) {
       BeginLife();
       RETURN_IF_ERROR(shared_.file().Save());
@@ -114,24 +118,39 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
 
 absl::Status Coordinator::JoinThroughStore() {
   if (shared_.file().restored) RETURN_IF_ERROR(shared_.FormFromBackup(options_.wall_clock()));
-  RETURN_IF_ERROR(shared_.Read());
+  RETURN_IF_ERROR(shared_.Read([this](const auto& stored) { return CheckDirectory(stored); }));
   if (!life_begun_) {
     RETURN_IF_ERROR(CheckStore());
     BeginLife();
   }
-  const auto known = state_.nodes.find(options_.node);
-  const bool awaited = known != state_.nodes.end() && known->second.store == 0;
-  if (shared_.file().life > 1 && known != state_.nodes.end() && !awaited &&
-      known->second.store != shared_.file().store)
-    return shared_.file().Superseded(options_.node);
   // From now on the directory is this cluster's, and this life of it has begun.
   RETURN_IF_ERROR(shared_.file().Save());
   return shared_.Commit([&](ClusterState* state) {
+    const bool forms = state->version == 0;
     const absl::StatusOr<size_t> lost =
         Register(options_.node, Self(), state, shared_.file().restored || shared_.file().has_data);
     lost_ = std::max(lost_, lost.value_or(0));
+    if (forms && shared_.file().has_data) ClaimAll(options_.node, state);
     return lost.status();
   });
+}
+
+absl::Status Coordinator::CheckDirectory(const ClusterState& stored) const {
+  const NodeFile& file = shared_.file();
+  const auto known = stored.nodes.find(options_.node);
+  const bool listed = known != stored.nodes.end();
+  const bool used_before = file.life > (life_begun_ ? 1U : 0U);
+  if (used_before && listed && known->second.store != 0 && known->second.store != file.store)
+    return file.Superseded(options_.node);
+  const auto is_own = [&](const RowEntry& entry) {
+    return listed && entry.row.owner == known->second.number;
+  };
+  if (!options_.ran_alone || std::all_of(stored.rows.begin(), stored.rows.end(), is_own))
+    return absl::OkStatus();
+  return ForeignDirectoryError(absl::StrCat(
+      "data_dir ", file.data_dir,
+      " has run without its coordinator, and other nodes own partitions by now. ", kKeepDirectory,
+      " Start the node without the coordinator again, until its clients have their messages"));
 }
 
 StoreVerdict Coordinator::JudgeOwnStore() const {

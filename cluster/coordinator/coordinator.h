@@ -51,6 +51,8 @@ struct CoordinatorOptions {
   // Asked again and again while this node would form a cluster; false: it waits. brings_data: the
   // data directory is a backup, or that of a node that was alone. Empty: it may.
   std::function<bool(bool brings_data)> may_form;
+  // Since it was last in the cluster, the data directory has had sessions without a coordinator.
+  bool ran_alone = false;
   bool guards_budget = false;  // see MembershipOptions
   Logger* log = nullptr;
   std::function<TimeMs()> wall_clock;  // any thread; milliseconds since 1970
@@ -143,6 +145,7 @@ class Coordinator final : public shard::Placement {
   NodeEntry Self() const;
   absl::Status AwaitUpgrade(const std::function<bool()>& give_up);
   absl::Status JoinThroughStore();
+  absl::Status CheckDirectory(const ClusterState& stored) const;
   absl::Status AwaitClusterOrRightToForm(const std::function<bool()>& give_up);
   StoreVerdict JudgeOwnStore() const;
   absl::Status CheckStore();

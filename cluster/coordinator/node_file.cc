@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/write_file.h"
@@ -13,6 +14,8 @@
 
 namespace skein::cluster {
 namespace {
+
+constexpr const char* kForeignDirectoryMark = "skeinmq/foreign-directory";
 
 std::string PathIn(const std::string& data_dir) {
   return data_dir + "/cluster";
@@ -33,6 +36,16 @@ bool IsIntact(const nlohmann::json& object) {
 }
 
 }  // namespace
+
+absl::Status ForeignDirectoryError(const std::string& why) {
+  absl::Status status = absl::FailedPreconditionError(why);
+  status.SetPayload(kForeignDirectoryMark, absl::Cord());
+  return status;
+}
+
+bool IsForeignDirectory(const absl::Status& status) {
+  return status.GetPayload(kForeignDirectoryMark).has_value();
+}
 
 absl::Status NodeFile::Load() {
   std::error_code error;
@@ -65,6 +78,7 @@ absl::Status NodeFile::Load() {
   if (object.contains("evictions") && object["evictions"].is_number_unsigned())
     evictions = object["evictions"].get<uint32_t>();
   restored = !own;
+  written_by = store;
   if (restored) store = life = 0;
   return absl::OkStatus();
 }
@@ -82,6 +96,22 @@ absl::Status NodeFile::Save() const {
   if (evictions > 0) object["evictions"] = evictions;
   object["checksum"] = ChecksumOf(object);
   return WriteFile(PathIn(data_dir), 0600, object.dump());
+}
+
+void NodeFile::Remove() const {
+  std::error_code ignored;
+  std::filesystem::remove(PathIn(data_dir), ignored);
+}
+
+absl::Status NodeFile::MoveToBackup(const std::string& folder) const {
+  for (const std::string& path : {PathIn(data_dir) + ".backup", PathIn(data_dir)}) {
+    std::error_code error;
+    if (std::filesystem::exists(path, error))
+      std::filesystem::rename(path, PathIn(folder) + ".backup", error);
+    if (error)
+      return absl::UnavailableError(absl::StrCat("cannot move ", path, ": ", error.message()));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace skein::cluster

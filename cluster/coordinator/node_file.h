@@ -18,6 +18,10 @@ namespace skein::cluster {
 inline constexpr const char* kKeepDirectory =
     "Keep the data directory: it may hold the only copy of sessions.";
 
+// FailedPrecondition: the cluster at the coordinator would use nothing of the data directory.
+absl::Status ForeignDirectoryError(const std::string& why);
+bool IsForeignDirectory(const absl::Status& status);
+
 struct NodeFile {
   std::string data_dir;
   replication::StoreId store = 0;  // 0: the directory is new
@@ -30,11 +34,16 @@ struct NodeFile {
   std::string state1_id;
   // How often in a row the node was evicted or stepped aside; written only for the next process.
   uint32_t evictions = 0;
+  replication::StoreId written_by = 0;  // `store` as it was loaded; of a backup, its original
 
   // The directory may be missing. FailedPrecondition: the file is damaged.
   absl::Status Load();
   // All of it or nothing, whatever happens meanwhile.
   absl::Status Save() const;
+  // Undoes the first Save(), as far as the disk allows.
+  void Remove() const;
+  // The directory belongs to no cluster any more. The file, if any, goes to that copy of the store.
+  absl::Status MoveToBackup(const std::string& folder) const;
   // The error for a node that has joined with another data directory since it used this one.
   absl::Status Superseded(const std::string& node) const;
 };

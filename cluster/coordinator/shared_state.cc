@@ -4,8 +4,10 @@
 #include <thread>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/random.h"
+#include "broker/base/status.h"
 
 namespace skein::cluster {
 
@@ -40,17 +42,18 @@ absl::Status SharedState::Check(const std::string& text, uint64_t known) const {
                                                       " partitions, this node is made for ",
                                                       partitions_));
   }
-  if (state_.id.empty() && !text.empty() && file_.has_data) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("data_dir ", file_.data_dir,
-                     " was not part of this cluster, which has sessions of its own; its sessions "
-                     "would be lost. ",
-                     kKeepDirectory,
-                     " Form a new cluster with it under another cluster.name, or give this node "
-                     "another data_dir"));
+  // It may have formed the cluster without hearing the answer.
+  const bool registered = absl::c_any_of(
+      stored->nodes, [this](const auto& node) { return node.second.store == file_.store; });
+  if (state_.id.empty() && !text.empty() && file_.has_data && !registered) {
+    return ForeignDirectoryError(absl::StrCat(
+        "data_dir ", file_.data_dir,
+        " was not part of this cluster, which other nodes have formed. ", kKeepDirectory,
+        " Start this node first, under another cluster.name (or cluster.kubernetes), and then "
+        "the other nodes with new data directories"));
   }
   if (!state_.id.empty() && !text.empty() && stored->id != state_.id) {
-    return absl::FailedPreconditionError(
+    return ForeignDirectoryError(
         absl::StrCat("data_dir ", file_.data_dir, " belongs to another cluster (", state_.id,
                      ") than the one at the coordinator (", stored->id,
                      "); use the coordinator that it belongs to. If a new node has formed that "
@@ -64,11 +67,16 @@ absl::Status SharedState::Check(const std::string& text, uint64_t known) const {
       " state of this cluster; if it is the right coordinator, run `skeinmqctl cluster recover`"));
 }
 
-absl::Status SharedState::Read() {
+absl::Status SharedState::Read(const Admit& admit) {
   const uint64_t known = state_.version;
   absl::StatusOr<std::string> read = store_->Read();
-  if (!read.ok() || *read == text()) return read.status();
+  if (!read.ok()) return read.status();
+  if (*read == text()) return admit ? admit(state_) : absl::OkStatus();
   if (absl::Status status = Check(*read, known); !status.ok()) return status;
+  if (admit) {
+    ASSIGN_OR_RETURN(const ClusterState stored, ParseState(*read));
+    RETURN_IF_ERROR(admit(stored));
+  }
   return Adopt(*std::move(read));
 }
 

@@ -27,6 +27,7 @@ class SharedState {
  public:
   static constexpr int kTries = 50;
   using Edit = std::function<absl::Status(ClusterState*)>;
+  using Admit = std::function<absl::Status(const ClusterState&)>;
 
   // cluster_version: of a cluster that this node forms.
   SharedState(std::unique_ptr<StateStore> store, std::string data_dir, uint32_t partitions,
@@ -53,7 +54,8 @@ class SharedState {
     saver_->Save(file_);
   }
 
-  absl::Status Read();
+  // admit: may refuse the store's state before it is saved.
+  absl::Status Read(const Admit& admit = {});
   // A text that a peer has sent; one that is not newer is ignored.
   absl::Status Adopt(std::string text);
   // Applies the edit, again if another node was faster; where it changes nothing, nothing is

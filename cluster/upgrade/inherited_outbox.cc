@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <memory>
-#include <semaphore>
 #include <string_view>
 #include <utility>
 
@@ -14,59 +12,22 @@
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/message_codec.h"
 #include "storage/log/records.h"
+#include "storage/rocksdb/waiting_store.h"
 
 namespace skein::cluster {
 namespace {
 
 constexpr std::string_view kOutboxOf43dda70("\0outbox/", 8);
-constexpr uint32_t kReadAtOnce = 4'096;
-
-// A session store for a thread that has nothing else to do.
-class WaitingStore {
- public:
-  explicit WaitingStore(storage::Store* store)
-      : store_(store->MakeSessionStore(0, [woken = woken_] { woken->release(); })) {}
-
-  session::SessionPage Sessions(session::PartitionId partition, uint64_t from) {
-    store_->ReadSessions({partition, from, kReadAtOnce});
-    std::vector<session::SessionPage> pages;
-    for (store_->TakeSessions(&pages); pages.empty(); store_->TakeSessions(&pages))
-      woken_->acquire();
-    return std::move(pages.front());
-  }
-
-  session::QueuePage Queue(const session::SessionKey& key, uint64_t from) {
-    store_->ReadQueue({key, 0, from, kReadAtOnce, kOutboxPageBytes});
-    std::vector<session::QueuePage> pages;
-    for (store_->TakePages(&pages); pages.empty(); store_->TakePages(&pages))
-      woken_->acquire();
-    return std::move(pages.front());
-  }
-
-  // Ends the sessions in one commit, so a crash ends either all of them or none.
-  void End(const std::vector<session::SessionImage>& sessions) {
-    session::Lsn last = {};
-    for (const session::SessionImage& image : sessions)
-      last = store_->Append(image.key, session::Ended{});
-    store_->Commit();
-    while (store_->durable() < last)
-      woken_->acquire();
-  }
-
- private:
-  const std::shared_ptr<std::counting_semaphore<>> woken_ =
-      std::make_shared<std::counting_semaphore<>>(0);
-  const std::unique_ptr<session::SessionStore> store_;
-};
 
 // The same queues give the same files, so a second attempt overwrites those of the first.
-absl::Status WritePages(WaitingStore* store, const std::vector<session::SessionImage>& queues,
+absl::Status WritePages(storage::WaitingStore* store,
+                        const std::vector<session::SessionImage>& queues,
                         const std::string& folder) {
   uint64_t files = 0;
   for (const session::SessionImage& queue : queues) {
     session::QueuePage page;
     for (page.next = queue.first_sequence; !page.end;) {
-      page = store->Queue(queue.key, page.next);
+      page = store->Queue(queue.key, page.next, kOutboxPageBytes);
       storage::v1::Frame frame;
       // The field for the session's number holds the partition instead; the number is not needed
       // here.
@@ -91,7 +52,7 @@ absl::Status WritePages(WaitingStore* store, const std::vector<session::SessionI
 
 absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(storage::Store* store,
                                                                  const std::string& data_dir) {
-  WaitingStore waiting(store);
+  storage::WaitingStore waiting(store);
   std::vector<session::SessionImage> queues;
   std::vector<session::PartitionId> used;
   for (session::PartitionId partition = 0; partition < store->database()->partitions();
@@ -107,7 +68,11 @@ absl::StatusOr<std::vector<session::PartitionId>> SetOutboxAside(storage::Store*
     if (has_clients) used.push_back(partition);
   }
   RETURN_IF_ERROR(WritePages(&waiting, queues, storage::OutboxFolder(data_dir)));
-  waiting.End(queues);
+  std::vector<session::SessionKey> keys;
+  keys.reserve(queues.size());
+  for (const session::SessionImage& queue : queues)
+    keys.push_back(queue.key);
+  waiting.End(keys);
   return used;
 }
 

@@ -89,7 +89,7 @@ class DirectoryUpgrade {
 
   absl::Status Check(const ClusterState& state) const {
     if (state.id != file_.state1_id && !IsFromBackups(state)) {
-      return absl::FailedPreconditionError(absl::StrCat(
+      return ForeignDirectoryError(absl::StrCat(
           "data_dir ", file_.data_dir, " belongs to another cluster (", file_.state1_id,
           ") than the one at the coordinator (", state.id, "). ", kKeepDirectory,
           " Check cluster.etcd and cluster.name. If nodes with new data directories have formed "

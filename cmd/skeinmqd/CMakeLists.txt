@@ -9,7 +9,7 @@ skein_library(skeinmqd_run UNIT core
     absl::time nlohmann_json::nlohmann_json skein::admin skein::admin_backend skein::admin_dashboard skein::auth skein::cluster_control
     skein::cluster_coordinator skein::broker_upgrade skein::cluster_version skein::commit skein::config skein::connectors skein::metrics
     skein::net skein::process skein::security skein::shard skein::skeinmqd_flags skein::storage_memory skein::storage_rocksdb
-    skein::user_import skein::users)
+    skein::cluster_transition skein::user_import skein::users)
 
 add_executable(skeinmqd main.cc)
 target_link_libraries(skeinmqd PRIVATE skein_flags skein::skeinmqd_run)

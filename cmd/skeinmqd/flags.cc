@@ -67,6 +67,13 @@ void Declare(CLI::App& app, CommandLine* line) {
   add("--etcd", "cluster.etcd", "URL,...", "Endpoints of etcd, which keeps the list of members");
   add("--cluster-advertise", "cluster.advertise", "HOST:PORT",
       "Where the other nodes reach this one, if not at --cluster-listen");
+  app.add_flag_callback(
+      "--lose-sessions",
+      [line] {
+        line->keys.push_back({"--lose-sessions", "cluster.lose_sessions", "true"});
+      },
+      "Start although changed peers or another coordinator strand sessions, and end those (key "
+      "cluster.lose_sessions)");
   app.add_flag("--check-config", line->check_config,
                "Check the configuration and the files that it names, and exit");
   app.add_flag("--print-config", line->print_config, "Print the resulting configuration and exit");

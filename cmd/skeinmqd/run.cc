@@ -67,10 +67,7 @@ cluster::VersionKeeper::Options VersionOptions(const config::Config& config, Sto
                                                Logger* log) {
   const std::string& folder = config.data_dir;
   cluster::VersionKeeper::Options options{{}, config.cluster_version, {}, log};
-  options.raise_store = [stores](uint32_t version) {
-    storage::Store* const disk = stores->disk();
-    return disk == nullptr ? absl::OkStatus() : disk->database()->RaiseFormat(version);
-  };
+  options.raise_store = [stores](uint32_t version) { return stores->RaiseFormat(version); };
   // One that cannot be read is refused when the store opens.
   if (const auto format = storage::ReadFormat(folder); format.ok() && !folder.empty())
     options.stored = format->version;
@@ -119,6 +116,7 @@ class Node {
 
   // Files that the configuration names, and the operators' door.
   Exit Open();
+  Exit Guard();
   Exit Join();
   Exit OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system);
   Exit Serve();
@@ -154,6 +152,7 @@ class Node {
   AdminDoor admin_;
   shard::BrokerOptions broker_options_;
   cluster::VersionKeeper versions_;
+  std::unique_ptr<cluster::StartGuard> guard_;    // null with --repair
   std::unique_ptr<cluster::Clustering> cluster_;  // null: the node is alone
   Stores stores_;
   std::unique_ptr<process::ClientMemory> client_memory_;
@@ -185,10 +184,20 @@ Node::Exit Node::Open() {
               absl::IsInvalidArgument(opened) ? ExitCode::kExitUsage : ExitCode::kExitRuntime);
 }
 
-Node::Exit Node::Join() {
+Node::Exit Node::Guard() {
   broker_options_ = MakeBrokerOptions(options_.config, &security_);
+  if (options_.repair) return std::nullopt;
+  guard_ = MakeStartGuard(options_, broker_options_, &log_);
+  const absl::Status checked = guard_->Check();
+  if (checked.ok()) return std::nullopt;
+  if (cluster::StartGuard::IsRefusal(checked))
+    return Fail("cluster.failed", checked, ExitCode::kExitRuntime);
+  return Fail("store.failed", checked, ExitCode::kExitRuntime);
+}
+
+Node::Exit Node::Join() {
   if (!cluster::Clustering::Wanted(options_.config) || options_.repair) return std::nullopt;
-  cluster::ClusteringPorts ports{config::Version(), &versions_};
+  cluster::ClusteringPorts ports{config::Version(), &versions_, guard_.get()};
   ports.prepare_store = [this]() -> absl::StatusOr<std::vector<session::PartitionId>> {
     Stores old;
     RETURN_IF_ERROR(old.Open(options_, broker_options_, &log_, nullptr));
@@ -197,7 +206,6 @@ Node::Exit Node::Join() {
   const std::string& folder = options_.config.data_dir;
   using SetAside = cluster::ClusteringPorts::SetAside;
   ports.find_damage = [&folder]() -> absl::StatusOr<SetAside> {
-    RETURN_IF_ERROR(storage::FinishSettingAside(folder));
     if (!storage::IsMarkedDamaged(folder)) return SetAside();
     return SetAside([&folder] { return storage::SetDamagedAside(folder); });
   };
@@ -219,7 +227,10 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   if (!opened.ok()) return Fail("store.failed", opened, ExitCode::kExitRuntime);
   if (!options_.repair) {
     versions_.Tick();
-    return std::nullopt;
+    // A store that was set aside since the start has begun again at the first format.
+    absl::Status saved = stores_.RaiseFormat(versions_.current());
+    saved.Update(guard_->Commit());
+    return saved.ok() ? Exit() : Fail("store.failed", saved, ExitCode::kExitRuntime);
   }
   stores_.Stop();
   log_.Log(LogLevel::kInfo, "store.repaired", {{"data_dir", options_.config.data_dir}});
@@ -416,6 +427,7 @@ int RunNode(const Options& options, const sigset_t& signals,
   net::RaiseFileLimit();
   Node node(options, signals, logger.get());
   if (const auto exit = node.Open()) return *exit;
+  if (const auto exit = node.Guard()) return *exit;
   if (const auto exit = node.Join()) return *exit;
   if (const auto exit = node.OpenStores(std::move(file_system))) return *exit;
   if (const auto exit = node.Serve()) return *exit;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/base/status.h"
+#include "broker/net/clock.h"
 #include "broker/net/file_limit.h"
 #include "storage/memory/session_store.h"
 
@@ -48,6 +49,29 @@ void Stores::Connect(shard::BrokerPorts* ports) {
   ports->make_store = [disk = disk_.get()](ShardId shard, std::function<void()> wake) {
     return disk->MakeSessionStore(shard, std::move(wake));
   };
+}
+
+std::unique_ptr<cluster::StartGuard> MakeStartGuard(const config::Options& options,
+                                                    const shard::BrokerOptions& broker,
+                                                    Logger* log) {
+  const config::Config& config = options.config;
+  cluster::StartGuard::Options guard;
+  guard.data_dir = config.data_dir;
+  guard.node = config.node_id;
+  for (const config::ClusterPeer& peer : config.cluster_peers)
+    guard.peers.push_back(peer.node);
+  guard.has_coordinator = config.coordinator() != nullptr;
+  guard.has_queues = !config.connectors.empty() || !config.queues.empty();
+  guard.lose_sessions = config.cluster_lose_sessions;
+  guard.partitions = broker.partitions;
+  guard.now = net::Clock::Wall();
+  guard.with_store = [&options, &broker, log](const cluster::StartGuard::StoreTask& task) {
+    Stores stores;
+    const absl::Status opened = stores.Open(options, broker, log, nullptr);
+    return opened.ok() ? task(stores.disk()) : opened;
+  };
+  guard.log = log;
+  return std::make_unique<cluster::StartGuard>(std::move(guard));
 }
 
 }  // namespace skein

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "broker/base/backup_store.h"
 #include "broker/node/broker.h"
+#include "cluster/transition/start_guard.h"
 #include "cmd/skeinmqd/flags.h"
 #include "storage/memory/retained_store.h"
 #include "storage/rocksdb/store.h"
@@ -25,6 +26,9 @@ class Stores {
 
   // Returns null if there is no data directory.
   BackupStore* backup() { return disk_ == nullptr ? nullptr : disk_->backups(); }
+  absl::Status RaiseFormat(uint32_t version) {
+    return disk_ == nullptr ? absl::OkStatus() : disk_->database()->RaiseFormat(version);
+  }
   // Null: nothing is written to disk.
   storage::Store* disk() { return disk_.get(); }
   // The memory of the database's block cache and write buffers, in bytes. Any thread, until Stop().
@@ -42,5 +46,10 @@ class Stores {
   std::unique_ptr<storage::MemoryRetainedStore> memory_;
   std::unique_ptr<storage::Store> disk_;
 };
+
+// The arguments have to outlive the guard.
+std::unique_ptr<cluster::StartGuard> MakeStartGuard(const config::Options& options,
+                                                    const shard::BrokerOptions& broker,
+                                                    Logger* log);
 
 }  // namespace skein

@@ -13,11 +13,20 @@ namespace skein::storage {
 namespace {
 
 constexpr std::string_view kAsidePrefix = "damaged-";
+constexpr std::string_view kSoundAsidePrefix = "set-aside-";
 
 // The path of the marker file. The file is empty, or holds the name of the folder that the store is
 // being moved to.
 std::string MarkIn(const std::string& data_dir) {
   return data_dir + "/DAMAGED";
+}
+
+absl::StatusOr<std::string> MoveStoreTo(const std::string& data_dir, const std::string& name) {
+  if (StoreInUse(data_dir))
+    return absl::FailedPreconditionError(absl::StrCat("another process uses ", data_dir));
+  if (absl::Status status = WriteFile(MarkIn(data_dir), 0600, name); !status.ok()) return status;
+  if (absl::Status status = FinishSettingAside(data_dir); !status.ok()) return status;
+  return data_dir + "/" + name;
 }
 
 }  // namespace
@@ -40,22 +49,22 @@ absl::Status MarkBeforeRepair(const std::string& data_dir) {
 }
 
 absl::StatusOr<std::string> SetDamagedAside(const std::string& data_dir) {
-  if (StoreInUse(data_dir))
-    return absl::FailedPreconditionError(absl::StrCat("another process uses ", data_dir));
   std::string name;
   std::error_code error;
   for (int number = 1; name.empty() || std::filesystem::exists(data_dir + "/" + name, error);
        ++number)
     name = std::string(kAsidePrefix) + std::to_string(number);
-  if (absl::Status status = WriteFile(MarkIn(data_dir), 0600, name); !status.ok()) return status;
-  if (absl::Status status = FinishSettingAside(data_dir); !status.ok()) return status;
-  return data_dir + "/" + name;
+  return MoveStoreTo(data_dir, name);
+}
+
+absl::StatusOr<std::string> SetStoreAside(const std::string& data_dir, TimeMs now) {
+  return MoveStoreTo(data_dir, std::string(kSoundAsidePrefix) + std::to_string(now));
 }
 
 absl::Status FinishSettingAside(const std::string& data_dir) {
   const std::string name = ReadFile(MarkIn(data_dir)).value_or("");
-  if (!name.starts_with(kAsidePrefix) || name.find('/') != std::string::npos)
-    return absl::OkStatus();
+  const bool is_folder = name.starts_with(kAsidePrefix) || name.starts_with(kSoundAsidePrefix);
+  if (!is_folder || name.find('/') != std::string::npos) return absl::OkStatus();
   const std::filesystem::path from = data_dir;
   const std::filesystem::path to = from / name;
   if (absl::Status status = MakeFolders(to.string(), 0700); !status.ok()) return status;

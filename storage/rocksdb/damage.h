@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/base/types.h"
 
 namespace skein::storage {
 
@@ -22,7 +23,9 @@ absl::Status MarkBeforeRepair(const std::string& data_dir);
 
 // Moves the store into a new folder damaged-N of the data directory, and returns its path.
 absl::StatusOr<std::string> SetDamagedAside(const std::string& data_dir);
-// Completes a SetDamagedAside() that a crash has interrupted. Call it before anything else reads
+// The same for a sound store, into set-aside-<now>. now: milliseconds since 1970.
+absl::StatusOr<std::string> SetStoreAside(const std::string& data_dir, TimeMs now);
+// Completes either of them if a crash has interrupted it. Call it before anything else reads
 // the directory.
 absl::Status FinishSettingAside(const std::string& data_dir);
 

@@ -53,4 +53,14 @@ absl::StatusOr<replication::Kept> ReadKept(Database* database, session::Partitio
   return kept;
 }
 
+absl::Status ForgetAllKept(Database* database) {
+  rocksdb::WriteBatch batch;
+  for (session::PartitionId partition = 0; partition < database->partitions(); ++partition)
+    batch.Delete(database->family(Family::kDefault), AsSlice(KeptKey(partition)));
+  rocksdb::WriteOptions options;
+  options.sync = true;
+  const rocksdb::Status status = database->db()->Write(options, &batch);
+  return status.ok() ? absl::OkStatus() : absl::UnavailableError(status.ToString());
+}
+
 }  // namespace skein::storage

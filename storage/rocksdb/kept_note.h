@@ -20,5 +20,7 @@ void WriteKept(Database* database, session::PartitionId partition, const replica
                rocksdb::WriteBatch* batch);
 // NotFound: nobody else has ever had the partition's log.
 absl::StatusOr<replication::Kept> ReadKept(Database* database, session::PartitionId partition);
+// For a store that leaves its cluster, whose epochs and copies mean nothing in another one.
+absl::Status ForgetAllKept(Database* database);
 
 }  // namespace skein::storage

@@ -59,7 +59,7 @@ class Store {
   Database* database() { return database_.get(); }
 
   // Any thread, until Stop().
-  BackupStore* backups() { return backups_.get(); }
+  BackupDesk* backups() { return backups_.get(); }
 
   // Writes what was committed, makes a checkpoint and closes. The next start replays nothing.
   void Stop();

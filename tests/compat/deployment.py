@@ -25,15 +25,18 @@ class Deployment:
         self.etcd = Etcd(folder) if kind == "etcd" else None
         self.nodes = {}
 
+    def port_of(self, name):
+        return self.ports.setdefault(name, free_port())
+
     def start(self, *names, binary=None, data_dir=None, settings=None, shards=2):
         """Starts the processes, all if none is named, and does not wait for them."""
         for name in names or self.names:
             # A node that starts anew by itself keeps this address.
             arguments = ["--node-id", name, "--set", f"admin.listen=127.0.0.1:{free_port()}", *self.arguments]
             if self.kind != "single":
-                arguments += ["--cluster-listen", f"127.0.0.1:{self.ports.setdefault(name, free_port())}"]
+                arguments += ["--cluster-listen", f"127.0.0.1:{self.port_of(name)}"]
             if self.kind == "fixed":
-                arguments += ["--peers", ",".join(f"{each}=127.0.0.1:{self.ports[each]}" for each in self.names)]
+                arguments += ["--peers", ",".join(f"{each}=127.0.0.1:{self.port_of(each)}" for each in self.names)]
             if self.kind == "etcd":
                 arguments += ["--etcd", self.etcd.url]
             self.nodes[name] = Broker.start(shards=shards, data_dir=data_dir or self.folder / name, binary=binary or self.binary,
@@ -67,10 +70,10 @@ class Deployment:
 
     def refusal(self, name):
         """The log of a node that has to end with an error."""
-        node = self.nodes.pop(name)
+        node = self.nodes[name]
         assert node.process.wait(DEADLINE) == 1, node.log()
         log = node.log()
-        node.discard()
+        self.nodes.pop(name).discard()
         return log
 
     def connect(self, client_id, node="a", version=5, **fields):

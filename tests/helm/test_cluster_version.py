@@ -47,3 +47,11 @@ def test_a_single_node_that_has_it_is_not_taken_for_a_cluster_with_another_coord
                                             "--disable-openapi-validation", "--kube-apiserver", api.url, *values)
     finally:
         api.stop()
+
+
+@pytest.mark.parametrize("arguments, environment", [((), ADVERTISE), (SINGLE, {})], ids=["cluster", "single"])
+def test_a_loss_of_sessions_is_accepted_through_config(tmp_path, arguments, environment):
+    documents = render(*arguments, "--set", "config.cluster.lose_sessions=true")
+    assert cluster_of(documents) == {**cluster_of(render(*arguments)), "lose_sessions": True}
+    done = check(tmp_path, documents, BROKER, environment)
+    assert done.returncode == 0, done.stderr

@@ -1,4 +1,5 @@
 """docs/certificates.md and docs/load-balancer.md as printed, the latter in front of the cluster that docs/clustering.md configures.
+Also that page's steps from one node to three.
 
 Machines of their own (network.py) have the addresses, names and ports of the pages. The test's folder stands for /etc and /var/lib.
 """
@@ -12,7 +13,7 @@ import pytest
 import yaml
 from network import Network, why_not
 from support.broker import program, wait_until
-from support.terminal import Terminal, blocks
+from support.terminal import Terminal, blocks, chapter
 from targets import system_program
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
@@ -74,10 +75,19 @@ def test_certificates_link_two_nodes_and_let_a_device_in(site):
         terminal.paste(f"! {publish} {login}\n", PATIENCE)
 
 
+def start_etcd(site):
+    site.machine("etcd-0 etcd-1 etcd-2").begin(
+        "etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.20:2379 2>etcd.log\n")
+
+
+def for_node(name, text):
+    text = re.sub(r"(id: |advertise: |_file: )mq-0", rf"\g<1>{name}", text.replace("/etc/skeinmq/", ""))
+    return text.replace("/var/lib/skeinmq", f"data-{name}")
+
+
 def start_node(site, name):
     """With the keys of the three pages."""
-    text = (first_block("clustering.md", "yaml") + first_block("load-balancer.md", "yaml")).replace("/etc/skeinmq/", "")
-    text = re.sub(r"(id: |advertise: |_file: )mq-0", rf"\g<1>{name}", text).replace("/var/lib/skeinmq", f"data-{name}")
+    text = for_node(name, first_block("clustering.md", "yaml") + first_block("load-balancer.md", "yaml"))
     trial = yaml.safe_load((site.folder / "mq-0.yaml").read_text())
     (site.folder / f"node-{name}.yaml").write_text(text + yaml.safe_dump({key: trial[key] for key in ("authentication", "authorization")}))
     terminal = site.machine(name)
@@ -109,8 +119,7 @@ def test_haproxy_passes_the_address_on_and_sends_a_device_to_another_node(site):
     follow_certificates(device)
     device.paste("kill $(jobs -p); wait\n", PATIENCE)
     (site.folder / "admin-token").write_text("0123456789abcdef" * 4)
-    site.machine("etcd-0 etcd-1 etcd-2").begin(
-        "etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.20:2379 2>etcd.log\n")
+    start_etcd(site)
     nodes = {name: start_node(site, name) for name in NODES}
     wait_shared(nodes["mq-0"])
     for terminal in nodes.values():
@@ -133,3 +142,33 @@ def test_haproxy_passes_the_address_on_and_sends_a_device_to_another_node(site):
     node_of_the_device(site, other, other_than=first)
     other.paste("skeinmqctl publish fleet/sensor-1/commands --message reboot --qos 1\n", PATIENCE)
     device.wait(r"^reboot$", PATIENCE)
+
+
+def install(site, name):
+    """A machine on which the package has started a single node. A function stands in for systemctl."""
+    (site.folder / f"node-{name}.yaml").write_text(f"data_dir: data-{name}\n")
+    terminal = site.machine(name)
+    terminal.paste(f"""set -e
+systemctl() {{
+  [ "$1" = start ] || {{ kill $node; wait $node; }}
+  [ "$1" = stop ] || {{ skeinmqd --config node-{name}.yaml 2>>node-{name}.log & node=$!; }}
+}}
+systemctl start skeinmq
+until skeinmqctl cluster ready; do sleep 0.1; done
+""", PATIENCE)
+    return terminal
+
+
+def test_one_node_grows_to_three_with_its_queues_and_users(site):
+    follow_certificates(site.machine("device"))
+    start_etcd(site)
+    nodes = {name: install(site, name) for name in NODES}
+    nodes["mq-0"].paste("for n in $(seq 30); do mosquitto_sub -c -i device-$n -q 1 -t commands -E; done\n"
+                        "mosquitto_pub -q 1 -t commands -m reboot\nskeinmqctl users add pump\n", PATIENCE)
+    (first, _), (other, _) = blocks(chapter(DOCS / "clustering.md", "Grow from one node to three"))
+    for name, commands in zip(NODES, (first, other, other), strict=True):
+        (site.folder / f"node-{name}.yaml").write_text(for_node(name, first_block("clustering.md", "yaml")))
+        nodes[name].paste(for_node(name, commands), 2 * PATIENCE)
+    wait_shared(nodes["mq-0"])
+    nodes["mq-2"].paste('for n in $(seq 30); do test "$(mosquitto_sub -c -i device-$n -q 1 -t other -C 1)" = reboot; done\n'
+                        "skeinmqctl users show pump\n", PATIENCE)

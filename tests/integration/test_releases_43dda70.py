@@ -142,6 +142,7 @@ def test_a_backup_that_starts_first_does_not_overwrite_newer_directories(tmp_pat
     with site:
         shutil.rmtree(tmp_path / "a")
         shutil.copytree(tmp_path / "b", tmp_path / "a")  # it has some sessions that b has, as a backup from before a hand-over does
+        (tmp_path / "a/LOCK").unlink()  # a backup has none
         with Deployment(tmp_path, "single") as alone:
             alone.start().wait_whole()
             for device in stored.DEVICES:

@@ -96,6 +96,8 @@ MAY_INCLUDE = {
     "storage": ("storage", "proto", *PORTS),
     # A conversion of an old release's data carries it from the store to the shards.
     "cluster/upgrade": ("cluster", "storage", "broker"),
+    # It compares the stored sessions with the owners that a start would give them.
+    "cluster/transition": ("cluster", "storage", "broker"),
     # It runs the other folders of cluster/ for a broker, as the configuration says.
     "cluster/control": ("cluster", "broker"),
     "cluster": ("cluster", "proto", "broker/net", *PORTS, *MAIL),

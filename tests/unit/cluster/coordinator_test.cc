@@ -185,6 +185,15 @@ class CoordinatorTest : public ::testing::Test {
   std::map<std::string, std::shared_ptr<Node>> nodes_;  // written by the test, read by all
 };
 
+TEST_F(CoordinatorTest, ANodeThatBringsSessionsOwnsAllPartitionsBeforeItHasReadThem) {
+  std::filesystem::create_directories(folder_ / "a/db");
+  ASSERT_TRUE(Join("a").ok());
+  const absl::StatusOr<Membership> second = Join("b");
+  ASSERT_TRUE(second.ok());
+  for (const RowEntry& entry : second->rows)
+    EXPECT_EQ(entry.row.owner, nodes_["a"]->number);
+}
+
 TEST_F(CoordinatorTest, NodesFindEachOtherAndEveryPartitionAnOwner) {
   StartThree();
   for (const RowEntry& entry : State().rows)
