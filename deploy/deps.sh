@@ -88,7 +88,7 @@ packages_of() {
       packages_of quick
       echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
-        prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 python3-xxhash $databases
+        prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases
       test_tools
       ;;
     etcd) echo etcd-server etcd-client ;;

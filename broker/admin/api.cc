@@ -85,11 +85,6 @@ Response ShowHistory(const ApiOptions& api, const Request& request) {
   return Ok({{"nodes", RowsOf(&parts, "nodes")}, {"silent_nodes", parts.silent}});
 }
 
-Reply ShowCluster(const ApiOptions& api, const Request& /*request*/) {
-  ASSIGN_OR_RETURN(const ClusterStatus status, api.node->Cluster());
-  return Response{200, RenderCluster(status, api.node->Ready().ready()), {}};
-}
-
 Reply ShowPartitions(const ApiOptions& api, const Request& /*request*/) {
   ASSIGN_OR_RETURN(const auto table, api.node->Table());
   ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
@@ -152,6 +147,7 @@ Api::Api(ApiOptions options)
   AddProblemRoutes(options_, &router_);
   AddSettingsRoutes(options_, &router_);
   AddBackupRoutes(options_, &router_);
+  AddStatusRoute(options_, &router_);
   AddTopicRoutes(options_, &router_);
   AddTraceRoutes(options_, &router_);
   AddTenantRoutes(users_, &router_);
@@ -175,7 +171,6 @@ void Api::AddRoutes() {
                                 const Values&) { return ResponseOf(WhoAmI(request)); },
                .for_users = true,
                .for_tenants = true});
-  router_.Add("GET", "/api/v1/cluster", Role::kRead, {}, &options_, ShowCluster);
   router_.Add("GET", "/api/v1/partitions", Role::kRead, {}, &options_, ShowPartitions);
   router_.Add("GET", "/api/v1/routes", Role::kRead, {"prefix", "node", "limit"}, &options_,
               ShowRoutes);

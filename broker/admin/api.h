@@ -77,6 +77,7 @@ void AddProblemRoutes(const ApiOptions& api, Router* router);
 void AddRuleRoutes(const ApiOptions& api, Router* router);
 void AddSettingsRoutes(const ApiOptions& api, Router* router);
 void AddBackupRoutes(const ApiOptions& api, Router* router);
+void AddStatusRoute(const ApiOptions& api, Router* router);
 void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);
 void AddTenantRoutes(UserApi& api, Router* router);

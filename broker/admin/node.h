@@ -55,6 +55,7 @@ struct ClusterMember {
   std::string reason = {};   // why it is offline; empty: it is not, or that is not known here
   std::string zone = {};     // empty: it has none, or that is not known here
   std::string machine = {};  // likewise
+  bool retired = false;      // it is drained or replaced, and has no copies left
 };
 
 struct PlacedPartition {
@@ -101,6 +102,11 @@ struct ClusterStatus {
   std::string unfit = {};      // why the node would step aside if the cluster could do without it
   std::vector<std::string> needed_nodes = {};  // offline, with the copies of offline partitions
   bool clock_disputed = false;                 // so nothing expires on this node
+  // With a coordinator: the version of the state that this shows, and in all of the cluster the
+  // partitions that are to get another owner, or other copies.
+  uint64_t state_version = 0;
+  size_t to_move = 0;
+  size_t to_copy = 0;
 };
 
 // Seconds, of the last ten seconds; none: nothing was measured.
@@ -169,6 +175,8 @@ class Node {
   virtual absl::StatusOr<ClusterStatus> Cluster() = 0;
   // By partition.
   virtual absl::StatusOr<std::vector<PlacedPartition>> Table() = 0;
+  // How many partitions some shard of this node cannot send to at their owner in Table().
+  virtual absl::StatusOr<size_t> CountUnserved() = 0;
   // Those that are not empty; none where partitions have no copies.
   virtual absl::StatusOr<std::vector<LocalLog>> Logs() = 0;
   virtual absl::StatusOr<inspect::RouteList> Routes(const inspect::RouteQuery& query) = 0;

@@ -159,7 +159,8 @@ std::string RenderReadiness(const Readiness& readiness) {
   return TextOf(json);
 }
 
-std::string RenderCluster(const ClusterStatus& status, bool ready) {
+std::string RenderCluster(const ClusterStatus& status, bool ready,
+                          const std::vector<std::string>& unsettled) {
   Json json;
   json["node"] = status.node;
   json["number"] = status.number;
@@ -178,6 +179,9 @@ std::string RenderCluster(const ClusterStatus& status, bool ready) {
   if (status.clock_disputed) json["clock_disputed"] = true;
   json["partitions"] = status.partitions;
   json["moving"] = status.moving;
+  json["settled"] = unsettled.empty();
+  json["unsettled"] = unsettled;
+  json["state_version"] = status.state_version;
   json["coordinator_error"] = OrNull(status.coordinator_error);
   json["copies"] = status.redundancy.copies;
   json["min_copies"] = status.redundancy.min_copies;

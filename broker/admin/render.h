@@ -23,7 +23,8 @@ Json OverviewJson(const NodeOverview& overview, const ClusterStatus& cluster, bo
 Json HistoryJson(const std::string& node, const std::vector<NodeFigures>& minutes);
 
 std::string RenderReadiness(const Readiness& readiness);
-std::string RenderCluster(const ClusterStatus& status, bool ready);
+std::string RenderCluster(const ClusterStatus& status, bool ready,
+                          const std::vector<std::string>& unsettled);
 // cluster: for the nodes' names.
 std::string RenderTable(const std::vector<PlacedPartition>& table, const ClusterStatus& cluster);
 std::string RenderRoutes(const inspect::RouteList& routes, const ClusterStatus& cluster);

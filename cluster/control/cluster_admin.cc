@@ -65,6 +65,7 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
         {name, node.number, address, live ? cluster::NameOf(node.status) : "offline"});
     status.members.back().zone = node.zone;
     status.members.back().machine = node.machine;
+    status.members.back().retired = absl::c_linear_search(known.node.counts.retired, node.number);
     if (const auto why = known.node.reasons.find(node.number); why != known.node.reasons.end())
       status.members.back().reason = why->second;
   }
@@ -91,6 +92,9 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
   status.unfit = known.node.unfit;
   status.clock_disputed = known.node.clock_disputed;
   status.moving = known.node.counts.moving;
+  status.state_version = known.state.version;
+  status.to_move = known.node.counts.to_move;
+  status.to_copy = known.node.counts.to_copy;
   return view;
 }
 

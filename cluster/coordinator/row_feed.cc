@@ -41,6 +41,7 @@ std::vector<shard::PlacedRow> RowFeed::Update(const ClusterState& state, TimeMs 
     changed.push_back(told);
   }
   Count(state, wall);
+  CountUnsettled(state);
   return changed;
 }
 
@@ -75,6 +76,23 @@ void RowFeed::Count(const ClusterState& state, TimeMs wall) {
     }
   }
   if (since != kNever) counts_.at_risk_since = at_risk_before == 0 ? since : at_risk_before;
+}
+
+void RowFeed::CountUnsettled(const ClusterState& state) {
+  for (const shard::PlacedRow& placed : rows_) {
+    const auto is_wanted = [&placed](const replication::Copy& copy) {
+      return absl::c_linear_search(placed.wanted, copy.node);
+    };
+    const bool copied = placed.row.in_sync.size() == placed.wanted.size() &&
+                        absl::c_all_of(placed.row.in_sync, is_wanted);
+    counts_.to_move += placed.wanted.empty() || placed.wanted.front() != placed.row.owner ? 1 : 0;
+    counts_.to_copy += copied ? 0 : 1;
+  }
+  for (const auto& node : state.nodes) {
+    const auto is_it = [&node](const Candidate& each) { return each.number == node.second.number; };
+    if (absl::c_none_of(today_.candidates, is_it) && CopiesOf(node.first, state) == 0)
+      counts_.retired.push_back(node.second.number);
+  }
 }
 
 }  // namespace skein::cluster

@@ -31,6 +31,10 @@ class RowFeed {
     // The highest-numbered active node that is receiving a missing copy.
     std::optional<shard::NodeNumber> restorer;
     TimeMs at_risk_since = 0;  // milliseconds since 1970; 0: all partitions have their copies
+    // Of all nodes: the partitions whose owner, or whose in-sync set, is not the wanted one.
+    size_t to_move = 0;
+    size_t to_copy = 0;
+    std::vector<shard::NodeNumber> retired;  // nodes that have no copy, and are to get none
   };
 
   RowFeed(shard::NodeNumber self, const CopyPolicy& policy) : self_(self), policy_(policy) {}
@@ -50,6 +54,7 @@ class RowFeed {
   };
 
   void Count(const ClusterState& state, TimeMs wall);
+  void CountUnsettled(const ClusterState& state);
 
   shard::NodeNumber self_;
   CopyPolicy policy_;

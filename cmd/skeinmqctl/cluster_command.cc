@@ -9,12 +9,14 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_join.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
 namespace {
@@ -116,6 +118,15 @@ std::string CopiesText(const Json& row, bool in_sync) {
   return text.empty() ? "-" : text;
 }
 
+std::string UnsettledText(const Json& status) {
+  return JoinTexts(status.value("unsettled", Json::array()), "; ");
+}
+
+std::string SettledText(const Json& status) {
+  if (!status.contains("settled")) return "not known to this node's release";
+  return Is(status, "settled") ? "yes" : "no: " + UnsettledText(status);
+}
+
 bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
   const Json* const members = ListOf(json, "members");
   if (members == nullptr) return false;
@@ -130,7 +141,8 @@ bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
                                 " on the way from here to other nodes"},
              {"copies", TextOf(json, "copies") + " a partition"},
              {"version", TextOf(json, "version")},
-             {"formats", "cluster version " + TextOf(json, "cluster_version")}},
+             {"formats", "cluster version " + TextOf(json, "cluster_version")},
+             {"settled", SettledText(json)}},
             out);
   out << "\n";
   std::vector<TextRow> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};
@@ -288,6 +300,34 @@ int ClusterReady(AskedNode& node) {
   return answer->status == 200 ? kExitOk : kExitProblem;
 }
 
+// A node that does not answer, or answers that it starts, is waited for too.
+int ClusterWait(AskedNode& node, uint32_t timeout_seconds) {
+  using Clock = std::chrono::steady_clock;
+  const auto deadline = Clock::now() + std::chrono::seconds(timeout_seconds);
+  auto tell_at = Clock::now();
+  for (std::string told;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+    const auto answer = AskServer(node.server, {"GET", "/api/v1/cluster"});
+    std::string why(answer.status().message());
+    if (!answer.ok() && !absl::IsUnavailable(answer.status())) return node.Fail(why);
+    if (answer.ok()) {
+      if (answer->status != 200 && answer->status != 503) return node.Refuse(*answer);
+      const Json status = Json::parse(answer->body, nullptr, false);
+      if (!status.is_object()) return node.NotUnderstood();
+      if (Is(status, "settled")) return node.Print(EscapeControlsInJson(answer->body), "settled");
+      if (answer->status == 200 && !status.contains("settled"))
+        return node.Fail("this node's release cannot tell; ask a node that is upgraded (--server)");
+      why = answer->status == 200 ? UnsettledText(status) : TextOf(status, "error");
+    }
+    if (Clock::now() >= deadline) {
+      return node.Fail("the cluster has not settled within " + std::to_string(timeout_seconds) +
+                       " s: " + why);
+    }
+    if (Clock::now() < tell_at || std::exchange(told, why) == why) continue;
+    node.err << "waiting: " << EscapeControlsInLines(why) << "\n";
+    tell_at = Clock::now() + std::chrono::seconds(2);
+  }
+}
+
 // wait_seconds: until the last partition is gone and the clients were told, or so long; 0: not.
 int ClusterDrain(AskedNode& node, uint32_t wait_seconds) {
   auto answer = node.Ask({"POST", "/api/v1/cluster/drain"});
@@ -342,6 +382,7 @@ struct ClusterLine {
   std::string output = "table";
   RoutesOptions routes;
   uint32_t wait_seconds = 0;
+  uint32_t timeout_seconds = 300;
   LeaveOptions leave;
   bool lose_sessions = false;
   bool lose_newer = false;
@@ -365,6 +406,12 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
   add("status", "Show the members, and the state of this node",
       Showing("GET", "/api/v1/cluster", PrintStatus));
   add("ready", "Say whether the node is ready for clients, also as the exit code", ClusterReady);
+  CLI::App* const wait =
+      add("wait", "Wait until all moves and copies are done, and every node knows it",
+          [line](AskedNode& node) { return ClusterWait(node, line->timeout_seconds); });
+  AddOption(wait, "--timeout", "SECONDS", &line->timeout_seconds,
+            "Fail after so long (default: 300); 0: ask once")
+      ->check(CLI::Range(0, 86'400));
   add("partitions", "Show the node that owns each partition of the client ids",
       Showing("GET", "/api/v1/partitions", PrintPartitions));
   add("copies", "Show which nodes have each partition, and how far their logs go",

@@ -28,6 +28,7 @@ constexpr std::string_view kExamples[] = {
     "restore --from /mnt/backups/nightly --node mq-0 --data-dir /var/lib/skeinmq",
     "cluster status",
     "cluster ready",
+    "cluster wait --timeout 600",
     "cluster partitions --json",
     "cluster copies",
     "cluster recover",

@@ -1,5 +1,6 @@
 #include "cmd/skeinmqd/admin_node.h"
 
+#include <algorithm>
 #include <ctime>
 #include <filesystem>
 #include <memory>
@@ -233,6 +234,22 @@ absl::StatusOr<std::vector<admin::PlacedPartition>> AdminNode::Table() {
   if (now.cluster == nullptr)
     return std::vector<admin::PlacedPartition>(now.broker->partitions(), {{1, 0}, {0}});
   return now.cluster->View().table;
+}
+
+absl::StatusOr<size_t> AdminNode::CountUnserved() {
+  if (parts().cluster == nullptr) return size_t{0};
+  ASSIGN_OR_RETURN(const std::vector<admin::PlacedPartition> table, Table());
+  const auto count = [table](size_t* unserved, shard::Core* core) {
+    const shard::ClusterMap& map = core->state().cluster;
+    for (session::PartitionId id = 0; id < table.size(); ++id)
+      *unserved += map.partition(id).row == table[id].row && map.IsServed(id) ? 0 : 1;
+    return shard::inspect::Question::Left::kNothing;
+  };
+  ASSIGN_OR_RETURN(const auto counts, admin::AskShards<size_t>(broker(), size_t{0}, count));
+  size_t most = 0;
+  for (const auto& each : counts)
+    most = std::max(most, *each);
+  return most;
 }
 
 // Any shard knows what all have said; the first is asked.

@@ -65,6 +65,7 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   absl::Status Leave() override;
   absl::Status Forget(const std::string& node) override;
   absl::StatusOr<std::vector<admin::LocalLog>> Logs() override;
+  absl::StatusOr<size_t> CountUnserved() override;
   absl::StatusOr<bool> RestoreState(bool lose_newer) override;
   absl::Status Recover(const admin::NewOwners& owners) override;
   absl::StatusOr<bool> Finalize() override;

@@ -121,7 +121,7 @@ def grow_and_shrink(names):
     async def body(world):
         for name in names:
             await world.outside(lambda name=name: world.broker.start(name))
-        await world.outside(world.broker.wait_whole)
+        await world.outside(world.broker.wait_balanced)
         await world.answered()
         for name in names:
             await world.outside(lambda name=name: world.broker.drain(name))
@@ -143,7 +143,7 @@ def kill_while_joining(name):
         await world.outside(lambda: world.broker.start(name))
         await world.outside(lambda: world.broker.kill(name))
         await world.outside(lambda: world.broker.start(name))
-        await world.outside(world.broker.wait_whole)
+        await world.outside(world.broker.wait_balanced)
         await world.outside(lambda: world.broker.drain(name))
     return fault(f"{name} joins, is killed while it takes its share, comes back, and leaves", body)
 

@@ -72,7 +72,7 @@ def harm(name, kind):
         backlog.store(nodes, name)
         nodes.drain(name)  # so that nothing of it is in its memory
         nodes.start(name)
-        nodes.wait_whole()
+        nodes.wait_balanced()
         wait_until(lambda: name in ready(nodes), DEADLINE, f"{name} is ready")
         with disks([name], "read")(nodes):
             began = time.monotonic()

@@ -381,7 +381,7 @@ def rolling_over_slow_links(rate, down_seconds):
         yield
         for host in nodes.hosts.values():
             host.run("tc", "qdisc", "del", "dev", "eth0", "root")
-        nodes.wait_whole()
+        nodes.wait_balanced()
         for session in range(sessions):
             with client(nodes, f"backlog{session}") as reader:
                 for number in range(messages):

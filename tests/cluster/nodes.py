@@ -132,16 +132,9 @@ class Nodes(EtcdCluster):
     def alive(self):
         return all(node.running() for node in list(self.nodes.values()))
 
-    def linked(self):
-        """Every node has a link to every other, by what their logs say."""
-        logs = {name: node.log() for name, node in self.nodes.items()}
-        return all(log.rfind(f"peer.up node={other}") > log.rfind(f"peer.down node={other}")
-                   for name, log in logs.items() for other in logs if other != name)
-
-    def wait_whole(self):
-        """All nodes are linked and have their shares, and nothing moves."""
-        wait_until(self.linked, 2 * DEADLINE, "all nodes are linked")
-        self.wait_balanced()
+    def status(self, name):
+        with self.hosts[name].entered():
+            return super().status(name)
 
     def keep_log(self, name, node):
         log = node.log()

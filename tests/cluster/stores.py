@@ -66,7 +66,7 @@ def other_shards(name):
         def step(nodes):
             nodes.drain(name)
             nodes.start(name, shards=shards)
-            nodes.wait_whole()
+            nodes.wait_balanced()
         return step
     return steps(f"{name} restarts with 1, 3 and 2 shards", restart(1), None, restart(3), None, restart(2))
 

@@ -8,7 +8,7 @@ import random
 import threading
 
 import pytest
-from admin_client import ask
+from admin_client import ask, status_of
 from builtin_users import BAD_PASSWORD, UNAVAILABLE, answer_to, arguments_for, log_in, wait_for_users
 from mqtt_client import DEADLINE
 from network import Network
@@ -30,6 +30,10 @@ class UserNodes(Nodes):
 
     def ask(self, name, path, method="GET", body=None):
         return ask(self.nodes[name], f"/api/v1/{path}", method, body and json.dumps(body), TOKEN)
+
+    def status(self, name):
+        with self.clients.entered():
+            return status_of(self.nodes[name], TOKEN)
 
     def answer(self, name, user, password):
         """None: the node takes no connection."""
@@ -83,7 +87,7 @@ def test_a_node_that_is_cut_off_accepts_no_revoked_user(nodes, fault):
             at.run("iptables", "-w", "-D", *rule)
         assert wait_until(lambda name=name, password=password: [got] if (got := nodes.answer(name, name, password)) in (0, BAD_PASSWORD)
                           else None, 2 * DEADLINE, f"{name} decides again") == [BAD_PASSWORD]
-        nodes.wait_whole()
+        nodes.wait_balanced()
 
 
 @pytest.mark.release
@@ -115,7 +119,7 @@ def test_kills_and_power_cuts_during_changes_lose_none(nodes, seed):
     finally:
         stop.set()
         writer.join()
-    nodes.wait_whole()
+    nodes.wait_balanced()
     wait_for_users(nodes.nodes["a"], TOKEN)
     exports = [wait_until(lambda name=name: (got := nodes.ask(name, "user-export"))[0] == 200 and got[1], DEADLINE, "an export")
                for name in "abc"]

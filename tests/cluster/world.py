@@ -126,7 +126,7 @@ class ClusterWorld(World):
         self.calm = False
         self.faults.append(f"{self.history.tick()}: {fault.__doc__.splitlines()[0]}")
         await fault(self)
-        await self.outside(self.broker.wait_whole)
+        await self.outside(self.broker.wait_balanced)
         await self.answered()
         self.calm = True
 

@@ -5,10 +5,11 @@ import json
 import pathlib
 import tarfile
 
-from admin_client import ask
+from admin_client import status_of
 from etcd import Etcd
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, free_port, wait_until
+from support.settled import wait_settled
 
 FIXTURES = pathlib.Path(__file__).resolve().parent / "fixtures"
 PREFIX = "/skeinmq/skeinmq/"
@@ -45,13 +46,7 @@ class Deployment:
         return self
 
     def status(self, name):
-        """`cluster status` of the node; empty while it starts."""
-        assert self.nodes[name].running(), self.nodes[name].log()
-        try:
-            code, status = ask(self.nodes[name], "/api/v1/cluster")
-        except OSError:
-            return {}
-        return status if code == 200 else {}
+        return status_of(self.nodes[name])
 
     def wait(self, what, condition, *names):
         """Until the condition holds for the status of each of the nodes, or of all that run."""
@@ -60,13 +55,8 @@ class Deployment:
         return self
 
     def wait_whole(self):
-        """Every node serves, is linked and has its share, and every partition has its copies."""
-        def whole(status):
-            shares = [each["partitions"] for each in status["members"] if each["linked"] and each["state"] == "active"]
-            unsettled = status["moving"] or status.get("at_risk") or status.get("offline")
-            return status["ready"] and len(shares) == len(self.nodes) and min(shares) > 128 / len(shares) and not unsettled
-        self.wait("the cluster is whole", whole)
-        return self.wait("the cluster stays whole", whole)
+        wait_settled(self.status, self.nodes, 4 * DEADLINE)
+        return self
 
     def refusal(self, name):
         """The log of a node that has to end with an error."""

@@ -134,10 +134,7 @@ class Release:
         self.wait_whole()
 
     def wait_whole(self):
-        def whole(status):
-            return all(each["linked"] or each["self"] for each in status["members"]) and not status["at_risk"]
         self.service.wait_shared(3)
-        wait_until(lambda: all(map(whole, self.statuses())), DEADLINE, "all nodes are linked, and all partitions have their copies")
         self.load.progress()
 
     def cluster_versions(self):

@@ -3,7 +3,7 @@
 import json
 
 from mqtt_client import DEADLINE
-from support.broker import wait_until
+from support.settled import wait_settled
 
 BROKER, ETCD = "mq-skeinmq", "mq-skeinmq-etcd"
 
@@ -28,8 +28,6 @@ class Cluster:
         return json.loads(done.stdout)
 
     def wait_shared(self, count):
-        """So many members, all linked, each with a good part of the partitions, none on the way."""
-        def shared():
-            members = [each for each in self.status()["members"] if each["state"] != "offline"]
-            return len(members) == count and all(each["state"] == "active" and each["partitions"] > 256 / count / 2 for each in members)
-        wait_until(shared, 2 * DEADLINE, f"the partitions are with {count} nodes")
+        def status_of(name):
+            return name in self.nodes and self.status(name)
+        wait_settled(status_of, [f"{BROKER}-{number}" for number in range(count)], 2 * DEADLINE)

@@ -92,7 +92,7 @@ def test_copies_are_in_both_zones(world):
         zones = {str(node["number"]): node["zone"] for node in state["nodes"].values()}
         return all(sorted(zones[each] for each in row.split(":")[1].split(",")) == ["east", "west"] for row in state["rows"].split())
     wait_until(spread, DEADLINE, "each partition is in both zones")
-    wait_until(lambda: all(Cluster(world).status(pod.name)["moving"] == 0 for pod in world.members(BROKER)), DEADLINE, "nothing moves")
+    Cluster(world).wait_shared(3)
 
 
 def test_each_user_has_a_secret_and_a_change_ends_the_connections(world):

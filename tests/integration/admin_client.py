@@ -1,5 +1,6 @@
 """Asks a node's admin API, and runs skeinmqctl against it."""
 
+import http.client
 import json
 import os
 import subprocess
@@ -27,6 +28,16 @@ def cluster_of(broker):
     status, cluster = ask(broker, "/api/v1/cluster")
     assert status == 200, cluster
     return cluster
+
+
+def status_of(broker, token=None):
+    """As cluster_of(), but empty while the node starts."""
+    assert broker.running(), broker.log()
+    try:
+        code, status = ask(broker, "/api/v1/cluster", token=token)
+    except (OSError, http.client.HTTPException):
+        return {}
+    return status if code == 200 else {}
 
 
 def control(*arguments, code=0):

@@ -6,24 +6,19 @@ import contextlib
 import json
 import shutil
 import subprocess
-import time
 import urllib.request
 
 import mqtt_wire as wire
-import xxhash
+from admin_client import status_of
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, free_port, wait_until
+from support.settled import wait_settled
 
 LASTING = [(wire.SESSION_EXPIRY, 3600)]
 
 
 def b64(text):
     return base64.b64encode(text.encode()).decode()
-
-
-def final_places(names, copies):
-    """Where each partition ends up, its owner first, if no zone or machine sets one node apart (cluster/table/wanted.h)."""
-    return [sorted(names, key=lambda name, seed=partition: -xxhash.xxh3_64_intdigest(name, seed))[:copies] for partition in range(256)]
 
 
 class Etcd:
@@ -144,25 +139,11 @@ class EtcdCluster:
     def wait_active(self, name):
         wait_until(lambda: self.state()["nodes"].get(name, {}).get("state") == "active", 2 * DEADLINE, f"{name} is active")
 
-    def wait_balanced(self, names=None):
-        """Every partition and its copies are where they stay, and the nodes have had a second to read that.
+    def status(self, name):
+        return status_of(self.nodes[name])
 
-        A pause between moves proves nothing: on a busy machine it lasts seconds, and the next move disconnects clients."""
-        wanted = set(names or self.nodes)
-        final = final_places(wanted, self.copies)
-        seen = {"places": None, "since": 0.0}
-
-        def balanced():
-            time.sleep(0.05)  # each look costs etcd more than a change does
-            nodes = self.state()["nodes"]
-            if any(nodes.get(name, {}).get("state") != "active" for name in wanted):
-                return False
-            places = self.places()
-            if places != seen["places"]:
-                seen.update(places=places, since=time.monotonic())
-            placed = all(now[:1] == last[:1] and set(now) == set(last) for now, last in zip(places, final, strict=True))
-            return placed and time.monotonic() - seen["since"] > 1
-        wait_until(balanced, 4 * DEADLINE, f"the partitions are divided among {sorted(wanted)}")
+    def wait_balanced(self):
+        wait_settled(self.status, self.nodes, 4 * DEADLINE)
 
     def join(self, node, client_id="", version=5, lasting=False, **fields):
         return Client(self.nodes[node].address, version).handshake(client_id, clean=not lasting,

@@ -137,15 +137,7 @@ class Pods(EtcdCluster):
     def settle(self, replicas):
         """Scales, and waits until every partition is where it stays."""
         self.scale(replicas)
-        self.wait_ready()
-
-        def settled(pod):
-            status, cluster = ask(pod, "/api/v1/cluster")
-            return (status == 200 and [member["state"] for member in cluster["members"]] == ["active"] * replicas
-                    and cluster["moving"] == 0)
-        wait_until(lambda: time.sleep(0.05) or (all(map(settled, self.nodes.values())) and
-                                                {len(nodes) for nodes in self.places()} == {min(replicas, self.copies)}),
-                   4 * DEADLINE, "no partition moves any more")
+        self.wait_balanced()
 
     def stop(self):
         with contextlib.ExitStack() as each:

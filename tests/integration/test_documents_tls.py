@@ -169,6 +169,5 @@ def test_one_node_grows_to_three_with_its_queues_and_users(site):
     for name, commands in zip(NODES, (first, other, other), strict=True):
         (site.folder / f"node-{name}.yaml").write_text(for_node(name, first_block("clustering.md", "yaml")))
         nodes[name].paste(for_node(name, commands), 2 * PATIENCE)
-    wait_shared(nodes["mq-0"])
     nodes["mq-2"].paste('for n in $(seq 30); do test "$(mosquitto_sub -c -i device-$n -q 1 -t other -C 1)" = reboot; done\n'
                         "skeinmqctl users show pump\n", PATIENCE)

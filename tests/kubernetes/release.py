@@ -7,12 +7,12 @@ import os
 import pathlib
 import secrets
 import threading
-import urllib.request
 
 import yaml
-from api import IPV6, ROOT, admin_address, run, until
+from api import IPV6, PATIENCE, ROOT, run, until
 from load import Load
 from monitor import Monitor
+from support.settled import wait_settled
 
 CHART = ROOT / "helm/skeinmq"
 NAME = "mq-skeinmq"
@@ -119,28 +119,16 @@ class Release:
         return status.get("observedGeneration") == found["metadata"]["generation"] and len(pods) == found["spec"]["replicas"] and all(
             is_ready(pod) and pod["metadata"]["labels"]["controller-revision-hash"] == status["updateRevision"] for pod in pods)
 
-    def shares(self):
-        """How many partitions each pod owns by its own metrics; None unless each has a good part, and they have all copies."""
-        pods, shares = self.pods().values(), []
-        for pod in pods:
-            try:
-                with urllib.request.urlopen(f"http://{admin_address(pod)}/metrics", timeout=5) as answer:
-                    lines = answer.read().decode().splitlines()
-            except (OSError, KeyError):
-                return None
-            gauges = dict(line.removeprefix("skeinmq_partitions_").split() for line in lines if line.startswith("skeinmq_partitions_"))
-            if gauges.get("unavailable") != "0" or int(gauges["led"]) < 128 / len(pods) or (gauges["at_risk"] != "0" and len(pods) > 1):
-                return None
-            shares.append(int(gauges["led"]))
-        return shares
+    def status(self, name):
+        """`cluster status` of the pod, or None while it does not answer."""
+        try:
+            return json.loads(self.skeinmqctl(name.removeprefix(f"{NAME}-"), "cluster", "status", "--output=json"))
+        except AssertionError:
+            return None
 
     def settle(self):
-        seen = []
-
-        def calm():
-            seen.append(self.rolled_out() and self.shares())
-            return seen[-1] and seen[-3:] == [seen[-1]] * 3
-        until(calm, "all pods are ready, have their partitions and copies, and nothing moves", pause=1)
+        until(self.rolled_out, "all pods are ready")
+        wait_settled(self.status, [f"{NAME}-{number}" for number in self.pods()], PATIENCE)
 
     def scale(self, replicas):
         self.kubectl("scale", "statefulset", NAME, f"--replicas={replicas}")

@@ -36,6 +36,7 @@ class FakeNode final : public Node {
     return routes;
   }
   absl::StatusOr<std::vector<LocalLog>> Logs() override { return std::vector<LocalLog>(); }
+  absl::StatusOr<size_t> CountUnserved() override { return size_t{0}; }
   absl::StatusOr<bool> RestoreState(bool) override { return false; }
   absl::Status Recover(const NewOwners&) override { return answer; }
   absl::StatusOr<bool> Finalize() override { return true; }
