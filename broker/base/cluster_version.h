@@ -62,6 +62,8 @@ inline constexpr uint32_t kGroupRulesVersion = 3;
 inline constexpr uint32_t kTenantsVersion = 3;
 // From this version on, a session stores its next packet id.
 inline constexpr uint32_t kPacketIdsVersion = 4;
+// From this version on, a data directory without a coordinator records its list of nodes.
+inline constexpr uint32_t kPeersFileVersion = 4;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -88,6 +90,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kGroupRulesVersion, "rules of users and roles that name shared groups"},
     VersionedFeature{kTenantsVersion, "tenants"},
     VersionedFeature{kPacketIdsVersion, "packet ids that keep counting after a restart or move"},
+    VersionedFeature{kPeersFileVersion, "the check for nodes that were removed from a fixed list"},
 };
 
 // What a node tells its peers.

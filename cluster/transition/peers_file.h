@@ -1,7 +1,7 @@
 // The list of nodes with which a data directory last ran without a coordinator.
 //
 // Purpose: <data_dir>/peers lets a start see that the list has changed. Backups do not have the
-// file, and releases up to e8d8298 neither write nor read it. Thread: a value. Errors: they name
+// file, and neither have directories below cluster version 4. Thread: a value. Errors: they name
 // the file.
 #pragma once
 

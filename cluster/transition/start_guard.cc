@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/status.h"
 #include "storage/rocksdb/damage.h"
 #include "storage/rocksdb/inspect.h"
@@ -192,14 +193,18 @@ void StartGuard::LogLoss(const std::string& loss, const std::string& saved_to) {
                     {{"lost", loss}, {"saved_to", saved_to}});
 }
 
-absl::Status StartGuard::Commit() {
+void StartGuard::WarnOfNeedlessConsent() const {
   if (options_.lose_sessions && !lost_) {
     options_.log->Log(LogLevel::kWarn, "config.warning",
                       {{"text",
                         "cluster.lose_sessions: this start does not need it; remove it, or a "
                         "later mistake in the cluster's settings will end sessions"}});
   }
-  if (options_.data_dir.empty() || options_.has_coordinator || last_ == next_)
+}
+
+absl::Status StartGuard::Record(uint32_t cluster_version) const {
+  if (cluster_version < kPeersFileVersion || options_.data_dir.empty() ||
+      options_.has_coordinator || last_ == next_)
     return absl::OkStatus();
   return next_.Save(options_.data_dir);
 }

@@ -4,7 +4,7 @@
 // coordinator of this start. A refusal leaves the directory as it is. If the operator accepts the
 // loss, the store is first saved in <data_dir>/set-aside-<time>/. The sessions are read only if
 // something has changed, or if the last use is not known. Owner and thread: main. Life: Check(),
-// OnForeignDirectory() if the coordinator says so, and Commit() once the store is open. Errors: a
+// OnForeignDirectory() if the coordinator says so, and Record() once the store is open. Errors: a
 // refusal has the numbers and the remedy. Source of the rules: docs/clustering.md.
 #pragma once
 
@@ -51,8 +51,11 @@ class StartGuard {
   // The coordinator's cluster would use nothing of the directory; `why` has the cause and the
   // remedy. Returns OK if the loss is accepted. The node can then join with an empty store.
   absl::Status OnForeignDirectory(const std::string& why);
-  // Records this start for the next one.
-  absl::Status Commit();
+  // Warns if cluster.lose_sessions is set, but this start has lost nothing.
+  void WarnOfNeedlessConsent() const;
+  // Records this start for the next one, if the version allows that. Call it again when the version
+  // rises, on any thread.
+  absl::Status Record(uint32_t cluster_version) const;
 
  private:
   absl::Status Load();

@@ -63,11 +63,12 @@ sigset_t BlockSignals() {
   return signals;
 }
 
-cluster::VersionKeeper::Options VersionOptions(const config::Config& config, Stores* stores,
+cluster::VersionKeeper::Options VersionOptions(const config::Config& config,
+                                               std::function<absl::Status(uint32_t)> raise_store,
                                                Logger* log) {
   const std::string& folder = config.data_dir;
   cluster::VersionKeeper::Options options{{}, config.cluster_version, {}, log};
-  options.raise_store = [stores](uint32_t version) { return stores->RaiseFormat(version); };
+  options.raise_store = std::move(raise_store);
   // One that cannot be read is refused when the store opens.
   if (const auto format = storage::ReadFormat(folder); format.ok() && !folder.empty())
     options.stored = format->version;
@@ -107,7 +108,8 @@ class Node {
         initial_users_(options.config.initial_users_file, security_.users(), log),
         connectors_(&security_.users()->tenants(), log),
         admin_(options.config, &connectors_, &security_, log),
-        versions_(VersionOptions(options.config, &stores_, log)),
+        versions_(VersionOptions(
+            options.config, [this](uint32_t version) { return RaiseStore(version); }, log)),
         catalog_bans_(&catalog_, security_.bans(), log),
         bans_(security_.bans(), log, [this] { return versions_.current(); }) {}
 
@@ -124,6 +126,10 @@ class Node {
   void WaitAndStop();
 
  private:
+  absl::Status RaiseStore(uint32_t version) {
+    RETURN_IF_ERROR(stores_.RaiseFormat(version));
+    return guard_->Record(version);
+  }
   Exit Fail(std::string_view event, const absl::Status& status, int code) {
     log_.Log(LogLevel::kError, event, {{"error", status}});
     return code;
@@ -228,8 +234,8 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   if (!options_.repair) {
     versions_.Tick();
     // A store that was set aside since the start has begun again at the first format.
-    absl::Status saved = stores_.RaiseFormat(versions_.current());
-    saved.Update(guard_->Commit());
+    const absl::Status saved = RaiseStore(versions_.current());
+    guard_->WarnOfNeedlessConsent();
     return saved.ok() ? Exit() : Fail("store.failed", saved, ExitCode::kExitRuntime);
   }
   stores_.Stop();

@@ -37,7 +37,7 @@ def fill(site, node="a"):
         client.subscribe("commands", qos=1)
         stored.leave(client)
     site.connect("publisher", node).publish("commands", b"reboot", qos=1)
-    return site
+    return site.wait("it has its version", lambda status: status["cluster_version"] == site.settings.get("cluster.version", NEWEST))
 
 
 def count_served(site, node="a"):
@@ -228,7 +228,16 @@ def test_directories_of_earlier_releases(tmp_path, release, before, kind, names,
 def test_the_backup_of_one_node_can_be_tried_alone(tmp_path, kind):
     with unpack(f"25255be/{kind}-backup", tmp_path)[0]:
         for _ in range(2):
-            Broker.start(data_dir=tmp_path / "a").stop()
+            Broker.start(data_dir=tmp_path / "a", settings={"cluster.version": NEWEST}).stop()
+
+
+def test_the_list_is_recorded_when_the_upgrade_is_finalized(tmp_path):
+    with Deployment(tmp_path, "fixed", {"cluster.version": 3}) as site:
+        fill(site.start().wait_whole())
+        assert not list(tmp_path.glob("*/peers"))
+        control("finalize", "--server", site.nodes["a"].admin_url())
+        site.kill()
+        assert "partitions that c served" in refusal(arrange(site, "fixed", "ab"))
 
 
 def test_a_damaged_record_of_the_peers_is_named(tmp_path):
