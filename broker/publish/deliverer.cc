@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/routing/topic.h"
-
 namespace skein::shard::publish {
 
 using session::Delivery;
@@ -404,24 +402,6 @@ void Deliverer::Resume(Session& session) {
   if (delivery.share && acknowledged && return_to_group_(session, delivery)) return std::nullopt;
   env_.stats.Drop(reason);
   return receipts::EndingOf(reason);
-}
-
-// The queue does not store the subscription's QoS. A member that has left its group counts as a
-// worker.
-[[gnu::noinline]] bool Deliverer::IsUpgraded(const Session& session,
-                                             const Delivery& delivery) const {
-  if (!UpgradesQos0(env_.options.queues, session, delivery.share.text())) return false;
-  const auto acknowledges = [this](const auto& subscription) {
-    return subscriptions_.options(subscription.second).qos != Qos::kAtMostOnce;
-  };
-  if (delivery.share) {
-    const auto member = session.subscriptions.find(subscriptions_.Find(delivery.share.text()));
-    return member == session.subscriptions.end() || acknowledges(*member);
-  }
-  return std::ranges::any_of(session.subscriptions, [&](const auto& each) {
-    return acknowledges(each) && subscriptions_.IsPlain(each.first) &&
-           routing::TopicMatchesFilter(delivery.message->topic(), subscriptions_.text(each.first));
-  });
 }
 
 void Deliverer::Pump(Session& session) {

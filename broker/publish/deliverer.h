@@ -107,8 +107,9 @@ class Deliverer final : public Module,
     return delivery.message->qos() == Qos::kAtMostOnce && !connection.internal &&
            !IsUpgraded(session, delivery);
   }
-  // Of a queued QoS 0 message.
-  bool IsUpgraded(const session::Session& session, const session::Delivery& delivery) const;
+  bool IsUpgraded(const session::Session& session, const session::Delivery& delivery) const {
+    return LeavesUpgraded(env_.options.queues, subscriptions_, session, delivery);
+  }
   // QoS 0 that is buffered, queued, or upgraded and put in flight.
   void KeepQos0(const Publication& publication, session::Session& session, bool retain,
                 std::span<const uint32_t> ids, const Judgement& judgement);

@@ -34,4 +34,9 @@ inline bool IsJob(std::span<const DeclaredQueue> queues, std::string_view group,
   return session.upgrades_qos0() || (!group.empty() && GroupUpgradesQos0(queues, group));
 }
 
+// Returns true if a QoS 0 message in the session's queue is sent with QoS 1.
+bool LeavesUpgraded(std::span<const DeclaredQueue> queues,
+                    const routing::SubscriptionTable& subscriptions,
+                    const session::Session& session, const session::Delivery& delivery);
+
 }  // namespace skein::shard::publish
