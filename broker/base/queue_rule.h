@@ -27,7 +27,7 @@ struct QueueRule {
   Drop queue_drop = Drop::kDefault;
   WhenFull when_full = WhenFull::kDefault;
   bool queue_qos0 = false;    // durable sessions only
-  bool upgrade_qos0 = false;  // the same; subscriptions of QoS 1 and 2 get QoS 0 with QoS 1
+  bool upgrade_qos0 = false;  // subscriptions of QoS 1 and 2 get QoS 0 with QoS 1
   bool of_connector = false;  // derived from a connector's settings; no other rule applies to one
 
   bool queues_qos0() const { return queue_qos0 || upgrade_qos0; }

@@ -4,8 +4,8 @@
 
 namespace skein::shard::publish {
 
-// The queue does not store the subscription's QoS. A member that has left its group counts as a
-// worker.
+// The queue does not store the subscription's QoS. A subscription that has ended counts as one of
+// QoS 1, so that UNSUBSCRIBE does not release the whole backlog.
 bool LeavesUpgraded(std::span<const DeclaredQueue> queues,
                     const routing::SubscriptionTable& subscriptions,
                     const session::Session& session, const session::Delivery& delivery) {
@@ -17,10 +17,15 @@ bool LeavesUpgraded(std::span<const DeclaredQueue> queues,
     const auto member = session.subscriptions.find(subscriptions.Find(delivery.share.text()));
     return member == session.subscriptions.end() || acknowledges(*member);
   }
-  return std::ranges::any_of(session.subscriptions, [&](const auto& each) {
-    return acknowledges(each) && subscriptions.IsPlain(each.first) &&
-           routing::TopicMatchesFilter(delivery.message->topic(), subscriptions.text(each.first));
-  });
+  bool wants_qos0 = false;
+  for (const auto& each : session.subscriptions) {
+    if (!subscriptions.IsPlain(each.first) ||
+        !routing::TopicMatchesFilter(delivery.message->topic(), subscriptions.text(each.first)))
+      continue;
+    if (acknowledges(each)) return true;
+    wants_qos0 = true;
+  }
+  return !wants_qos0;
 }
 
 }  // namespace skein::shard::publish

@@ -2,7 +2,8 @@
 //
 // Purpose: the message itself keeps QoS 0, so its publisher is never refused, and the setting also
 // applies to what is stored already (docs/adr/0047). Thread: pure. Limits: linear in the declared
-// queues, for a shared group's QoS 0 messages only.
+// queues, for a shared group's QoS 0 messages only. LeavesUpgraded() is linear in the subscriptions
+// of a session that upgrades.
 #pragma once
 
 #include <algorithm>
@@ -28,10 +29,13 @@ inline bool IsJob(std::span<const DeclaredQueue> queues, std::string_view group,
 }
 
 // Applies to the session's subscriptions of QoS 1 and 2. group: empty for a plain subscription.
+// A transient session is upgraded only in a group, where it can get a durable member's backlog.
 [[gnu::always_inline]] inline bool UpgradesQos0(std::span<const DeclaredQueue> queues,
                                                 const session::Session& session,
                                                 std::string_view group) {
-  return session.upgrades_qos0() || (!group.empty() && GroupUpgradesQos0(queues, group));
+  const bool by_rule = session.rule != nullptr && session.rule->upgrade_qos0;
+  if (group.empty()) return by_rule && session.recorded();
+  return by_rule || GroupUpgradesQos0(queues, group);
 }
 
 // Returns true if a QoS 0 message in the session's queue is sent with QoS 1.

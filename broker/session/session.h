@@ -274,7 +274,6 @@ class Session {
 
   bool recorded() const { return key.number != 0; }
   bool queues_qos0() const { return recorded() && rule != nullptr && rule->queues_qos0(); }
-  bool upgrades_qos0() const { return recorded() && rule != nullptr && rule->upgrade_qos0; }
 
  private:
   uint64_t MaxQueuedBytes(const Limits& limits) const {

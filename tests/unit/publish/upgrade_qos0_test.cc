@@ -73,6 +73,38 @@ TEST(UpgradeQos0Test, OnlyDurableSubscriptionsOfQos1Or2AreUpgraded) {
   )");
 }
 
+TEST(UpgradeQos0Test, ABacklogStaysUpgradedAfterItsSubscriptionHasEnded) {
+  Transcript t({.queue_rules = UpgradingRules()});
+  t.Play(R"(
+    a> connect keep expiry=100 rm=1
+    a< connack
+    a> subscribe 1 t q1
+    a< suback 1 0x01
+    a> publish - t one + publish - t two + publish - t three
+    a< publish t one q1 #1
+    a> unsubscribe 2 t
+    a< unsuback 2 0x00
+    a> puback 1
+    a< publish t two q1 #2
+  )");
+}
+
+TEST(UpgradeQos0Test, ATransientMemberWithTheRuleLosesNothingOfTheGroupsBacklog) {
+  Crew crew({.shards = 2, .queue_rules = UpgradingRules()});
+  crew.AllAway({"durable"});
+  crew.Publish(200, Qos::kAtMostOnce);
+  crew["transient"].durable = false;
+  crew["transient"].appetite = 5;
+  crew.Join("transient");
+  crew.Finish(5);
+  ASSERT_EQ(crew["transient"].packet_ids.size(), 5 + crew["transient"].window);
+  crew.Publish(50, Qos::kAtMostOnce);
+  crew.Leave("transient");
+  crew.Connect("durable");
+  crew.Finish(250);
+  EXPECT_EQ(crew.Sorted(), Numbers(1, 250));
+}
+
 TEST(UpgradeQos0Test, AWorkerThatStopsLosesNoJobOfADeclaredQueue) {
   for (const bool durable : {true, false}) {
     for (const bool crash : {false, true}) {
