@@ -63,13 +63,11 @@ Response AnswerBackupStep(const ApiOptions& api, const Json& body) {
 
 // All steps, without waiting for another node.
 Response BackUpAlone(const ApiOptions& api, const BackupOrder& order) {
-  Response response;
-  for (const BackupStep step :
-       {BackupStep::kPrepare, BackupStep::kPause, BackupStep::kResume, BackupStep::kFinish}) {
-    if (response.status == 200) response = RunBackupStep(api, step, order);
+  for (const BackupStep step : {BackupStep::kPrepare, BackupStep::kPause, BackupStep::kResume}) {
+    if (Response response = RunBackupStep(api, step, order); response.status != 200)
+      return response;
   }
-  if (response.status != 200) RunBackupStep(api, BackupStep::kAbort, order);
-  return response;
+  return RunBackupStep(api, BackupStep::kFinish, order);
 }
 
 // --- the node that leads ---
@@ -86,16 +84,14 @@ class ClusterBackup {
     if (absl::c_any_of(prepared.parts, [](const Part& part) { return part.status == 409; }))
       return Failure(std::move(prepared));
     if (!AllAgree(prepared)) return RunApart(prepared);
-    Parts parts;
-    bool moved = false;
-    for (const BackupStep step : {BackupStep::kPause, BackupStep::kResume, BackupStep::kFinish}) {
-      parts = RunOnAll(step);
-      if (!AllAgree(parts)) {
-        RunOnAll(BackupStep::kAbort);
-        return Failure(std::move(parts));
-      }
-      if (step == BackupStep::kPause) moved = HaveOtherEpochs(parts, prepared.parts.front());
+    const Parts paused = RunOnAll(BackupStep::kPause);
+    const Parts resumed = AllAgree(paused) ? RunOnAll(BackupStep::kResume) : paused;
+    if (!AllAgree(resumed)) {
+      RunOnAll(BackupStep::kAbort);
+      return Failure(resumed);
     }
+    const Parts parts = RunOnAll(BackupStep::kFinish);
+    const bool moved = HaveOtherEpochs(paused, prepared.parts.front());
     // Whoever fetches a temporary backup compares the tables of partitions in its files.
     if (!moved || order_.temporary) return AnswerOfNodes(parts);
     return WithWarning(parts, "partitions were moving, so their sessions can be missing");

@@ -35,7 +35,7 @@ class BackupStore {
   virtual absl::Status Pause(uint64_t id) = 0;
   // Lets the store commit again once it has its copy. Fails if the pause has ended already.
   virtual absl::Status Resume(uint64_t id) = 0;
-  // Waits for the copy.
+  // Waits some seconds for the copy. A copy that takes longer is completed all the same.
   virtual absl::StatusOr<Copy> Finish(uint64_t id) = 0;
   // Ends the pause and removes the copy, after whichever step.
   virtual void Abort(uint64_t id) = 0;

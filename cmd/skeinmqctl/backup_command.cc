@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "broker/base/hash.h"
+#include "broker/base/random.h"
 #include "broker/base/status.h"
 #include "broker/config/cluster_peers.h"
 #include "cmd/skeinmqctl/admin_command.h"
@@ -70,7 +71,8 @@ absl::Status Retry(absl::Duration patience, const std::function<absl::Status()>&
   for (absl::Duration pause = absl::Milliseconds(250);
        patience > absl::ZeroDuration() && absl::IsUnavailable(status);
        pause = std::min(2 * pause, absl::Seconds(8))) {
-    absl::SleepFor(std::min(pause, patience));
+    // Two backups that have failed each other must not try again at the same moment.
+    absl::SleepFor(std::min(pause, patience) + absl::Milliseconds(RandomUint64() % 200));
     patience -= pause;
     status = attempt();
   }

@@ -88,6 +88,7 @@ absl::Status BackupDesk::Prepare(uint64_t id, const std::string& path) {
   id_ = id;
   copy_ = {path};
   made_ = false;
+  failure_ = absl::OkStatus();
   return status;
 }
 
@@ -113,19 +114,21 @@ absl::Status BackupDesk::Resume(uint64_t id) {
 absl::StatusOr<BackupStore::Copy> BackupDesk::Finish(uint64_t id) {
   std::unique_lock lock(mutex_);
   if (!changed_.wait_for(lock, kWait, [&] { return !Is(id, State::kResumed); }))
-    GiveUp(absl::UnavailableError("the disk is too slow to make the copy; try again"));
-  if (!Is(id, State::kDone)) return WhyNot(id);
-  return copy_;
+    return absl::UnavailableError("the backup takes long; the node's log says when it is done");
+  if (id != done_id_) return WhyNot(id);
+  return done_;
 }
 
 void BackupDesk::Abort(uint64_t id) {
+  const absl::Status why = absl::UnavailableError("another node has failed to make its backup");
   std::unique_lock lock(mutex_);
-  if (id != id_) return;
-  const bool done = state_ == State::kDone;  // else the committer removes the copy
-  const std::string path = copy_.path;
-  GiveUp(absl::UnavailableError("another node has failed to make its backup"));
+  if (id == id_) GiveUp(why);  // the committer removes a copy that it has not completed
+  if (id != done_id_) return;
+  done_id_.reset();
+  const std::string path = done_.path;
   lock.unlock();
-  if (done) RemoveCopy(path);
+  LogFailure(path, why);
+  RemoveCopy(path);
 }
 
 void BackupDesk::Serve(const std::function<void()>& flush) {
@@ -150,7 +153,11 @@ void BackupDesk::AwaitResume() {
     GiveUp(
         absl::UnavailableError("the other nodes did not pause their commits in time; try again"));
   if (state_ == State::kResumed) {
-    state_ = State::kDone;
+    state_ = State::kOver;
+    done_id_ = id_;
+    done_ = copy_;
+    if (logger_ != nullptr)
+      logger_->Log(LogLevel::kInfo, "backup.done", {{"path", done_.path}, {"bytes", done_.bytes}});
   } else if (made_) {
     const std::string path = copy_.path;
     lock.unlock();

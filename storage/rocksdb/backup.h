@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -54,7 +55,7 @@ class BackupDesk final : public BackupStore {
   absl::StatusOr<std::string> SetAside();
 
  private:
-  enum class State : uint8_t { kOver, kPrepared, kPausing, kPaused, kResumed, kDone };
+  enum class State : uint8_t { kOver, kPrepared, kPausing, kPaused, kResumed };
 
   bool Is(uint64_t id, State state) const { return id == id_ && state == state_; }
   // Ends the attempt, and keeps the first reason.
@@ -75,8 +76,11 @@ class BackupDesk final : public BackupStore {
   uint64_t id_ = 0;
   Copy copy_;
   bool made_ = false;     // the copy's folder is there
-  absl::Status failure_;  // of kOver
+  absl::Status failure_;  // of kOver; OK: the attempt has succeeded
   std::chrono::steady_clock::time_point pause_ends_;
+  // The last copy that was completed. The next attempt can begin before this one is finished.
+  std::optional<uint64_t> done_id_;
+  Copy done_;
 };
 
 }  // namespace skein::storage

@@ -94,7 +94,6 @@ absl::Status AdminSettings::PrepareBackup(const BackupOrder& order, BackupStore*
 absl::StatusOr<BackupResult> AdminSettings::FinishBackup(uint64_t id, BackupStore* store) {
   ASSIGN_OR_RETURN(const BackupStore::Copy copy, store->Finish(id));
   BackupResult result{copy.path, copy.bytes};
-  log_.Log(LogLevel::kInfo, "backup.done", {{"path", result.path}, {"bytes", result.bytes}});
   if (!result.path.starts_with(config_.data_dir + kTemporaryBackups)) return result;
   std::error_code error;
   for (std::filesystem::recursive_directory_iterator each(result.path, error), end;

@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <semaphore>
 #include <string>
+#include <thread>
 
 #include "storage/rocksdb/verify.h"
 #include "tests/unit/storage/rocksdb/store_node.h"
@@ -50,6 +52,39 @@ TEST(BackupTest, ABackupThatBreaksOffLeavesNothingPausedAndNoCopy) {
     EXPECT_FALSE(std::filesystem::exists(folder / "backup"));
     EXPECT_TRUE(node.Backup(folder / "backup").ok());
   }
+}
+
+TEST(BackupTest, ACopyThatTakesLongIsCompletedAllTheSame) {
+  StoreNode node;
+  const TempFolder folder;
+  std::counting_semaphore<> go(0);
+  BackupDesk desk(node.store().database(), node.directory(), nullptr, [&go] { go.release(); });
+  ASSERT_TRUE(desk.Prepare(7, folder / "backup").ok());
+  std::thread committer([&] {
+    go.acquire();
+    desk.Serve([&go] { go.acquire(); });
+    desk.AwaitResume();
+  });
+  EXPECT_TRUE(desk.Pause(7).ok());
+  EXPECT_TRUE(desk.Resume(7).ok());
+  EXPECT_FALSE(desk.Finish(7).ok());
+  go.release();
+  committer.join();
+  EXPECT_TRUE(std::filesystem::exists(folder / "backup/FORMAT"));
+}
+
+TEST(BackupTest, TheNextAttemptDoesNotFailOneThatHasItsCopy) {
+  StoreNode node;
+  const TempFolder folder;
+  BackupStore& backups = *node.store().backups();
+  ASSERT_TRUE(backups.Prepare(7, folder / "first").ok());
+  ASSERT_TRUE(backups.Pause(7).ok());
+  ASSERT_TRUE(backups.Resume(7).ok());
+  ASSERT_TRUE(node.Settle(node.Connect(1)));
+  ASSERT_TRUE(backups.Prepare(8, folder / "second").ok());
+  EXPECT_TRUE(backups.Finish(7).ok());
+  backups.Abort(7);
+  EXPECT_FALSE(std::filesystem::exists(folder / "first"));
 }
 
 TEST(BackupTest, AnAbortRemovesNoFolderThatWasThereBefore) {
