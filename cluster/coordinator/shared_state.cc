@@ -49,8 +49,9 @@ absl::Status SharedState::Check(const std::string& text, uint64_t known) const {
     return ForeignDirectoryError(absl::StrCat(
         "data_dir ", file_.data_dir,
         " was not part of this cluster, which other nodes have formed. ", kKeepDirectory,
-        " Start this node first, under another cluster.name (or cluster.kubernetes), and then "
-        "the other nodes with new data directories"));
+        " Start this node first, under another cluster.name (or cluster.kubernetes), and then the "
+        "other nodes with new data directories. But if the nodes had a fixed list, only one node "
+        "can bring its sessions"));
   }
   if (!state_.id.empty() && !text.empty() && stored->id != state_.id) {
     return ForeignDirectoryError(
