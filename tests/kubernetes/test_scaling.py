@@ -23,6 +23,15 @@ def seconds_to_join(release, number):
     return round((datetime.datetime.fromisoformat(linked) - datetime.datetime.fromisoformat(started)).total_seconds(), 1)
 
 
+def test_a_single_node_grows_to_three_as_the_manual_says(release):
+    release.start("cluster.enabled=false", "replicaCount=1")
+    release.upgrade("cluster.enabled=true")
+    release.settle()
+    release.upgrade("replicaCount=3")
+    release.finish()
+    assert len(release.pods()) == 3
+
+
 def test_5_to_3_spends_no_time_on_one_copy(release):
     release.start("replicaCount=5")
     with release.fewest_copies() as copies:
