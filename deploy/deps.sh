@@ -81,7 +81,7 @@ packages_of() {
     package) echo dpkg-dev file mosquitto-clients python3-minimal $test_libraries ;;
     demo) echo mosquitto-clients ;;
     quick)
-      echo ccache git mold $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
+      echo ccache git mold patch $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
       [[ $system != debian-12 ]] || echo clang-format-14 clang-tidy-14 shellcheck mypy python3-typeshed python3-venv
       ;;
     test)
