@@ -22,13 +22,12 @@ from users import MISSED, connect_many, cpu_of, report, timed  # it sets the pat
 
 # isort: split
 import mqtt_wire as wire
-from builtin_users import answer_to
+from builtin_users import address_for_users, answer_to
 from databases import Postgres
 from etcd import LASTING
 from login_tables import Devices, LoginNode, config_of
 from statefulset import Pods
 from support.metrics import value
-from test_kept_connections import address_for_users
 
 
 def fill(server, rows):

@@ -15,9 +15,9 @@ import time
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / folder) for folder in ("", "integration", "conformance", "compat")]
 
+from declared_queues import Site  # noqa: E402
 from job_workers import DECLARATION, Worker, publish_jobs  # noqa: E402
 from support.broker import wait_until  # noqa: E402
-from test_declared_queues import Site  # noqa: E402
 
 
 def seconds_for(site: Site, jobs: int, workers: int, durable: bool) -> float:

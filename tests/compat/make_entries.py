@@ -11,10 +11,10 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "conformance")]
 
 from builtin_users import add_user, ctl, start_node  # noqa: E402
+from catalog_entries import FOREVER, ban, come_online, types_in  # noqa: E402
 from deployment import FIXTURES, pack  # noqa: E402
 from mqtt_client import Client  # noqa: E402
 from support.broker import Broker, wait_until  # noqa: E402
-from test_catalog import FOREVER, ban, come_online, types_in  # noqa: E402
 
 
 def make_entries():

@@ -11,9 +11,9 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "conformance")]
 
 import mqtt_wire as wire  # noqa: E402
+from declared_queues import Site  # noqa: E402
 from deployment import FIXTURES, pack  # noqa: E402
 from job_workers import DECLARATION, GROUP, Worker  # noqa: E402
-from test_declared_queues import Site  # noqa: E402
 
 JOBS = 100
 

@@ -16,6 +16,7 @@ import pytest
 from chart import ROOT, skeinmqctl_of
 from checked_load.load import Load
 from etcd import LASTING
+from install_place import PAGE, Place
 from kubelet import image_of
 from mqtt_client import DEADLINE, Client
 from older import NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE
@@ -23,7 +24,6 @@ from release import BROKER, ETCD, Cluster
 from rollout import RollingControllers
 from support.broker import wait_until
 from support.terminal import blocks, chapter
-from test_readme import PAGE, Place
 
 REGISTRY = "registry.example/iot"
 OLDER_IMAGE = f"{REGISTRY}/skeinmq:0.1.0"

@@ -8,7 +8,7 @@ import yaml
 from chart import CHART, helm, render
 from fake_api import FakeApi
 from release import BROKER
-from test_config import check
+from rendered_config import check
 
 SCHEMA = json.loads((CHART / "values.schema.json").read_text())
 NEWEST = SCHEMA["properties"]["cluster"]["properties"]["version"]["maximum"]

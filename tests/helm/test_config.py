@@ -6,30 +6,10 @@ import subprocess
 import pytest
 import yaml
 from chart import CI, WITH_ETCD, config_of, helm, render, CHART
+from rendered_config import check, secret
 from support.broker import program
 
 PLAIN = [path for path in CI if not path.stem.startswith(("production", "external", "second-day", "argocd"))]
-
-
-def secret(documents, name):
-    return {key: base64.b64decode(value) for key, value in documents["Secret", name]["data"].items()}
-
-
-def check(folder, documents, name, environment):
-    """skeinmqd --check-config with the files of the release below a folder instead of /."""
-    for (kind, full), document in documents.items():
-        if kind == "Secret" and full.startswith(f"{name}-"):
-            place = folder / "etc/skeinmq" / full.removeprefix(f"{name}-")
-            place.mkdir(parents=True, exist_ok=True)
-            for key, value in secret(documents, full).items():
-                (place / key).write_bytes(value)
-    config = folder / "etc/skeinmq/config"
-    config.mkdir(parents=True, exist_ok=True)
-    (folder / "etc/skeinmq/users").mkdir(exist_ok=True)
-    for key, text in {"skeinmq.yaml": config_of(documents, name), **documents["ConfigMap", f"{name}-access"]["data"]}.items():
-        (config / key).write_text(text.replace("/etc/skeinmq", str(folder / "etc/skeinmq")))
-    return subprocess.run([program(), "--check-config", f"--config={config}/skeinmq.yaml"], capture_output=True, text=True, timeout=60,
-                          env=environment, check=False)
 
 
 @pytest.mark.parametrize("values", PLAIN, ids=lambda path: path.stem)

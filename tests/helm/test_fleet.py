@@ -8,12 +8,12 @@ import signal
 import mqtt_wire as wire
 import pytest
 from chart import ROOT
+from install_place import Place
 from mqtt_client import DEADLINE, Client
 from network import why_not
 from release import Cluster
 from rollout import RollingControllers
 from support.terminal import blocks, chapter
-from test_readme import Place
 
 pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 

@@ -5,11 +5,10 @@ import shutil
 
 import pytest
 from chart import ROOT, skeinmqctl_of
+from debian_package import MACHINE, on_a_copy, pack
 from network import why_not
 from support.broker import program
 from support.terminal import blocks, chapter, shape
-from test_package_upgrade import MACHINE, pack
-from test_packages import on_a_copy
 
 pytestmark = pytest.mark.skipif(why_not() is not None, reason="needs root and namespaces")
 

@@ -5,29 +5,18 @@ The running program is this one, or the older one that mixed_versions.sh names. 
 
 import pathlib
 import shutil
-import subprocess
 
 import pytest
 from chart import ROOT, skeinmqctl_of
+from debian_package import MACHINE, on_a_copy, pack
 from network import why_not
 from older import NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE
 from support.broker import program
 from support.terminal import blocks, chapter
-from test_packages import on_a_copy
 
 pytestmark = pytest.mark.skipif(why_not() is not None, reason="needs root and namespaces")
 
 PAGE = ROOT / "docs" / "upgrading.md"
-CONTROL = "Package: skeinmq\nVersion: 0.1.0\nArchitecture: all\nMaintainer: none <none@localhost>\nDescription: MQTT broker\n"
-MACHINE = """
-export DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
-trap 'tail -20 /run/skeinmq.log >&2' EXIT
-ip link set lo up
-mkdir -p /run/systemd/system
-pid() { systemctl show --property=MainPID --value skeinmq; }
-dpkg -i /skeinmq.deb
-cd /download
-"""
 QUEUE = """
 until mosquitto_sub -c -i device -q 1 -t orders -E; do sleep 0.1; done
 mosquitto_pub -q 1 -t orders -m first
@@ -42,22 +31,6 @@ skeinmqctl store inspect --data-dir "$(dirname "$(find /var/backups/skeinmq* -na
 CLUSTER = """
 printf 'node.id: a\\ncluster.listen: 127.0.0.1:7883\\ncluster.peers: a=127.0.0.1:7883,b=127.0.0.1:7884\\n' >>/etc/skeinmq/skeinmq.yaml
 """
-
-
-def pack(path, source, skeinmqd, skeinmqctl):
-    """A package with the scripts, unit and configuration of a source tree. Unlike CPack it needs no build folder."""
-    tree, debian = path.with_suffix(".tree"), source / "deploy" / "debian"
-    files = {"usr/bin/skeinmqd": skeinmqd, "usr/bin/skeinmqctl": skeinmqctl, "etc/skeinmq/skeinmq.yaml": debian / "skeinmq.yaml",
-             "lib/systemd/system/skeinmq.service": source / "deploy" / "systemd" / "skeinmq.service",
-             **{f"DEBIAN/{name}": debian / name for name in ("conffiles", "postinst", "prerm", "postrm")}}
-    for name, original in files.items():
-        (tree / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(original, tree / name)
-        (tree / name).chmod(0o755 if name.startswith(("usr/bin/", "DEBIAN/p")) else 0o644)
-    (tree / "DEBIAN" / "control").write_text(CONTROL)
-    subprocess.run(["dpkg-deb", "-Znone", "--build", tree, path], check=True, capture_output=True)
-    shutil.rmtree(tree)
-    return path
 
 
 @pytest.fixture(scope="module")

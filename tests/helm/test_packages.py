@@ -7,22 +7,11 @@ import subprocess
 
 import pytest
 from chart import ROOT
+from debian_package import on_a_copy
 from network import why_not
 from support.broker import program
 
 BUILD = pathlib.Path(os.environ.get("SKEINMQD", "")).resolve().parents[2]
-INSIDE = r"""
-set -eu
-mount -t tmpfs none "$1"
-mkdir "$1/upper" "$1/work" "$1/root"
-mount -t overlay none -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
-mount -t proc none "$1/root/proc"
-mount --bind /dev "$1/root/dev"
-cp "$2" "$1/root/skeinmq.deb"
-cp "$3" "$1/root/script.sh"
-[ -z "$4" ] || cp -r "$4/." "$1/root"
-chroot "$1/root" /bin/sh /script.sh
-"""
 
 
 def pack(folder):
@@ -61,17 +50,6 @@ def test_what_is_in_it(package):
 @pytest.mark.nightly
 def test_the_same_programs_give_the_same_package(package, tmp_path):
     assert pack(tmp_path).read_bytes() == package.read_bytes()
-
-
-def on_a_copy(tmp_path, package, script, files=""):
-    """Runs a shell script as root of a copy of this machine in which nothing lasts. `files`: a folder that is copied to its root."""
-    place, text = tmp_path / "place", tmp_path / "script.sh"
-    place.mkdir()
-    text.write_text("set -eux\n" + script)
-    done = subprocess.run(["unshare", "--mount", "--net", "--pid", "--kill-child", "/bin/sh", "-c", INSIDE, "sh", place, package, text,
-                           files], capture_output=True, text=True, timeout=300, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr[-4000:]
-    return done.stdout
 
 
 @pytest.mark.skipif(why_not() is not None, reason="needs root and namespaces")

@@ -5,65 +5,16 @@ They speak to an API server of ours (fake_api.py), and what they install runs (k
 """
 
 import json
-import os
-import pathlib
 import re
-import shutil
 
 import pytest
-from chart import ROOT, TOOLS
-from controllers import Controllers
-from fake_api import FakeApi
-from kubelet import Kubernetes
+from install_place import PAGE, Place
 from mqtt_client import DEADLINE
 from network import why_not
 from release import BROKER, Cluster
-from support.terminal import Terminal, blocks, chapter
+from support.terminal import blocks, chapter
 
 pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
-
-PAGE = ROOT / "docs" / "kubernetes.md"
-STANDINS = pathlib.Path(__file__).parent / "standin"
-KUBECONFIG = """
-apiVersion: v1
-kind: Config
-current-context: here
-contexts: [{name: here, context: {cluster: here, namespace: iot}}]
-clusters: [{name: here, cluster: {server: "URL"}}]
-"""
-
-
-class Place:
-    """A Kubernetes to install into, and a person at a terminal who has the commands of the page."""
-
-    def __init__(self, folder, program):
-        self.world = Kubernetes(folder / "kubernetes", {})
-        self.images = folder / "images"
-        self.images.touch()
-        try:
-            with self.world.clients.entered():
-                self.api = FakeApi(controllers=Controllers(self.world, self.pulled))
-            self.terminal = Terminal(ROOT, self.environment(folder, program), self.world.clients.launcher)
-        except BaseException:
-            self.world.stop()
-            raise
-
-    def pulled(self, image):
-        return "skeinmq" not in image or image in self.images.read_text().split()
-
-    def environment(self, folder, program):
-        (folder / "bin").mkdir()
-        for path in STANDINS.iterdir():
-            shutil.copy(path, folder / "bin")
-        (folder / "bin" / "helm").symlink_to(TOOLS / program)
-        (folder / "kubeconfig").write_text(KUBECONFIG.replace("URL", self.api.url))
-        return {"PATH": f"{folder}/bin:{os.environ['PATH']}", "HOME": str(folder), "KUBECONFIG": str(folder / "kubeconfig"),
-                "KUBECTL": str(TOOLS / "kubectl"), "IMAGES": str(self.images)}
-
-    def stop(self):
-        self.terminal.close()
-        self.api.stop()
-        self.world.stop()
 
 
 @pytest.fixture

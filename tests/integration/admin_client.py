@@ -42,7 +42,14 @@ def status_of(broker, token=None):
 
 def control(*arguments, code=0):
     """Runs `skeinmqctl cluster ...`; returns what it printed, to standard error where it fails."""
-    path = os.environ.get("SKEINMQCTL") or program().replace("skeinmqd", "skeinmqctl")
-    done = subprocess.run([path, "cluster", *arguments], capture_output=True, text=True, timeout=120)
+    return ctl("cluster", *arguments, code=code)
+
+
+def ctl_path():
+    return os.environ.get("SKEINMQCTL") or program().replace("skeinmqd", "skeinmqctl")
+
+
+def ctl(*arguments, code=0, stdin=None):
+    done = subprocess.run([ctl_path(), *arguments], capture_output=True, text=True, timeout=120, input=stdin)
     assert done.returncode == code, (arguments, done)
     return done.stdout if code == 0 else done.stdout + done.stderr

@@ -1,15 +1,18 @@
 """Nodes and clusters with built-in users, and what their tests ask of them."""
 
 import contextlib
+import csv
+import io
 import os
 import subprocess
 
 import mqtt_wire as wire
 from admin_client import ask
+from admin_document import api
 from etcd import LASTING, EtcdCluster
+from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, free_port, program, wait_until
-from test_cluster import Cluster
 
 # The node's first listener stays anonymous and unrestricted, for observers.
 CONFIG = "authentication: [{name: fleet, type: builtin}]\nauthorization.allow_without_rules: true\n"
@@ -118,3 +121,29 @@ class EtcdUsers(EtcdCluster):
     def start(self, name, node_id=None, shards=2, **settings):
         self.arguments = arguments_for(self.folder, self.devices[name][1])
         super().start(name, node_id, shards, **settings)
+
+
+def address_for_users(pod):
+    return "127.0.0.1", int(pod.log().split("listener.ready")[2].split("127.0.0.1:")[1].split()[0].split("?")[0])
+
+
+KINDS = {"fixed": FixedUsers, "etcd": EtcdUsers}
+
+
+@contextlib.contextmanager
+def cluster_of(kind, folder, **settings):
+    cluster = KINDS[kind](folder, settings=settings)
+    try:
+        for node in cluster.nodes.values():
+            wait_for_users(node)
+        yield cluster
+    finally:
+        cluster.stop()
+
+
+def names_of(node, prefix):
+    return [user["name"] for user in api(node, "/api/v1/users", prefix=prefix, limit=1000)["users"]]
+
+
+def secrets_of(text):
+    return {row["name"]: row["password"] for row in csv.DictReader(io.StringIO(text))}

@@ -12,12 +12,14 @@ import time
 import mqtt_wire as wire
 import yaml
 from admin_document import api
+from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING, Node
-from support.broker import program, wait_until
+from support.broker import free_port, program, wait_until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 TOPICS = 7
+ROOMY = {"limits.max_queued_messages": 1_000_000, "limits.max_queued_bytes": "1GiB"}
 
 
 def example(page, number=0, **changes):
@@ -208,3 +210,39 @@ def judge(read, count, duplicates):
         last[number % TOPICS] = number
     assert len(numbers) - len(firsts) <= duplicates, [number for number, times in collections.Counter(numbers).items() if times > 1][:20]
     return len(numbers) - len(firsts)
+
+
+class Cluster(EtcdCluster):
+    """Its nodes keep their ports for clients."""
+
+    def __init__(self, folder, **fields):
+        folder.mkdir(exist_ok=True)
+        self.doors = {name: free_port() for name in "abc"}
+        super().__init__(folder, settings={**ROOMY, "cluster.replace_after": "1h"}, **fields)
+
+    def where(self, name):
+        return {"host": "127.0.0.1", "port": self.doors[name]}
+
+    def addresses(self):
+        return [("127.0.0.1", port) for port in self.doors.values()]
+
+    close = EtcdCluster.stop
+
+
+def says(*words):
+    return lambda why: why is not None and all(word in why for word in words)
+
+
+def letters(site):
+    return api(site.running, f"/api/v1/connectors/{site.connectors[0]['name']}/dead", limit=1000)["messages"]
+
+
+@contextlib.contextmanager
+def in_one_batch(site):
+    site.control("connectors", "pause", site.connectors[0]["name"])
+    yield
+    site.control("connectors", "resume", site.connectors[0]["name"])
+
+
+def run_program(tmp_path, flag, *connectors):
+    return subprocess.run([program(), flag, "--config", write_config(tmp_path, connectors)], capture_output=True, text=True, check=False)

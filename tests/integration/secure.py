@@ -6,11 +6,13 @@ import socket
 import ssl
 import subprocess
 
+import mqtt_wire as wire
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, wait_until
 
 # user:hash as mosquitto_passwd 2.0.11 made them: "secret" for all.
 HASH = "$7$101$0BzUDLCgiCp/S/mu$Glb9ZYmx5So0z0CznEBfMxZgOEpaZabb6PGUfp+ZxgVRtX6uN+RBBhBh2sw3PQM8tD/FhrlihGYTyY6pxDKzaA=="
+NO_RULES = "authorization: {allow_without_rules: true}\n"
 
 
 def openssl(folder, *arguments):
@@ -108,3 +110,12 @@ def trusting(ca, certificate=None):
     if certificate:
         context.load_cert_chain(*certificate)
     return context
+
+
+def knock(broker, user="ann", password=None, client_id="", **fields):
+    """The reason of CONNACK."""
+    client = broker.client("main")
+    client.send(wire.connect(5, client_id, user=user, password=password, **fields))
+    reason = client.receive().reason
+    client.close()
+    return reason

@@ -7,10 +7,11 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask
 from admin_document import ASKED, DOCUMENT, api, quoted
+from catalog_entries import refused
+from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 from support.broker import wait_until
-from test_cluster import LASTING, NAMES, Cluster
 
 pytestmark = pytest.mark.tsan
 
@@ -216,14 +217,6 @@ def test_publish_and_retained(cluster, node, name):
         api(node, f"/api/v1/retained{query}", status=400)
     api(node, "/api/v1/retained?filter=%24skeinmq%2F%23", "DELETE", status=403)
     subscriber.close()
-
-
-def refused(broker, client_id):
-    client = Client(broker.address, 5)
-    client.send(wire.connect(5, client_id))
-    answer = client.expect(CONNACK)
-    client.close()
-    return answer.reason == 0x87
 
 
 def test_bans_are_everywhere(cluster, node, name):

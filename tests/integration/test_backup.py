@@ -7,9 +7,9 @@ import subprocess
 import pytest
 from checked_load.load import Load
 from etcd import EtcdCluster
+from resumed_sessions import IDS, expect_everywhere, publish, resume
 from s3 import KEYS, SeaweedFs, SmallS3
 from support.broker import program
-from test_cluster_recovery import IDS, expect_everywhere, publish, resume
 
 pytestmark = pytest.mark.release
 

@@ -1,9 +1,9 @@
 """Backups to buckets that are busy, or that have Object Lock. The buckets are mocks of what Amazon documents."""
 
 import pytest
+from admin_client import ctl
 from s3 import KEYS, SmallS3
 from support.broker import Broker
-from test_backup import ctl
 
 pytestmark = pytest.mark.asan
 

@@ -8,26 +8,14 @@ import mqtt_wire as wire
 import pytest
 import yaml
 from admin_document import api
+from bridges import both_versions, bridge, guest
 from connectors import Site, example
-from mqtt_client import DEADLINE, Client
+from mqtt_client import DEADLINE
 from secure import HASH, Certificates
 from support.broker import free_port, program, wait_until
 from targets import Mosquitto
 
 pytestmark = pytest.mark.asan
-
-both_versions = pytest.mark.parametrize("version", ["5", "3.1.1"])
-
-
-def bridge(remote, *topics, **fields):
-    return {"name": "b", "type": "mqtt", "url": remote.url, "client_id": "bridge", "topics": list(topics), **fields}
-
-
-def guest(broker, *filters, qos=1, **fields):
-    client = Client(broker.address, 5).handshake("", **fields)
-    if filters:
-        client.subscribe(*filters, qos=qos, retain_as_published=True)
-    return client
 
 
 @pytest.fixture

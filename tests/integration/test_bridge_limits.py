@@ -4,13 +4,13 @@ import time
 
 import mqtt_wire as wire
 import pytest
+from bridges import bridge, guest
 from connectors import Site
 from mqtt_client import DEADLINE
 from retained_load import publish_many
 from strict_broker import CLOSE, StrictBroker, at_most
 from support import metrics
 from support.broker import wait_until
-from test_bridge import bridge, guest
 
 pytestmark = pytest.mark.asan
 

@@ -4,11 +4,10 @@ import contextlib
 import signal
 
 import pytest
+from bridges import bridge, guest, wait_retained
 from connectors import Site
 from retained_load import messages, publish_many
 from targets import Mosquitto
-from test_bridge import bridge, guest
-from test_bridge_retained import wait_retained
 
 pytestmark = pytest.mark.release
 

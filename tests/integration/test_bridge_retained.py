@@ -4,13 +4,13 @@ import signal
 import types
 
 import pytest
+from bridges import both_versions, bridge, guest, wait_retained
 from connectors import Site, wait_for, write_config
 from etcd import EtcdCluster
-from mqtt_client import DEADLINE, Client, sentinel_at
+from mqtt_client import Client, sentinel_at
 from retained_load import messages, publish_many
-from support.broker import Broker, wait_until
+from support.broker import Broker
 from targets import Mosquitto
-from test_bridge import both_versions, bridge, guest
 
 import mqtt_wire as wire
 
@@ -109,14 +109,6 @@ def test_a_bridge_of_a_cluster(tmp_path, remote):
         assert retained_after_all(node, remote) == STATES
     finally:
         cluster.stop()
-
-
-def wait_retained(broker, wanted):
-    sentinel_at.cache_clear()
-
-    def now():
-        return {topic: message.payload for topic, message in guest(broker).retained("state/#", skip_live=True).items()}
-    wait_until(lambda: now() == wanted, DEADLINE, f"{wanted} is retained")
 
 
 def restart_empty(remote):

@@ -7,36 +7,25 @@ import glob
 import json
 import shutil
 
-import mqtt_wire as wire
 import pytest
 from admin_client import ask, control
+from catalog_entries import ban, come_online, refused, types_in
 from deployment import FIXTURES
 from etcd import EtcdCluster
+from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
+from offline_commands import Store
 from support.broker import Broker, wait_until
 from support.metrics import Scrape
-from test_admin_api import refused
-from test_cluster import Cluster
-from test_store_tool import Store
 
 pytestmark = pytest.mark.tsan
 
 OLD = {"cluster.version": 1}
-FOREVER = [(wire.SESSION_EXPIRY, 0xFFFFFFFF)]
-
-
-def ban(node, client_id="pump"):
-    status, answer = ask(node, "/api/v1/bans", "POST", json.dumps({"client_id": client_id}))
-    assert status == 201, answer
 
 
 def lift(node, client_id="pump"):
     status, answer = ask(node, f"/api/v1/bans?client_id={client_id}", "DELETE")
     assert status == 200, answer
-
-
-def types_in(data_dir):
-    return sorted(line["type"] for line in Store(data_dir).lines() if line["type"] != "receipt")
 
 
 def wait_current(nodes):
@@ -83,12 +72,6 @@ def test_a_ban_is_no_retained_message_and_outlives_a_kill(tmp_path):
         wait_until(lambda: types_in(tmp_path) == ["ban", "catalog", "retained"], DEADLINE, "the ban is committed")
         lift(node)
         assert not refused(node, "pump")
-
-
-def come_online(node):
-    client = Client(node.address, 5).handshake("device")
-    Client(node.address, 5).handshake("keeper", clean=False, props=FOREVER).disconnect()
-    return client
 
 
 def check_lost_device_is_reported(data_dir):

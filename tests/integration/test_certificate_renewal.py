@@ -13,14 +13,14 @@ import threading
 import time
 
 import pytest
+from admin_client import ctl
 from checked_load.load import Load
 from etcd import Etcd, EtcdCluster
+from fixed_cluster import Cluster
 from mqtt_client import DEADLINE
 from secure import Certificates, SecureBroker, openssl
 from support.broker import free_port, wait_until
 from support.metrics import Scrape, value, wait_value
-from test_cluster import Cluster
-from test_ctl_admin import ctl
 
 pytestmark = pytest.mark.release  # with TLS in gRPC, LeakSanitizer at times reports a few KB of OpenSSL's at the exit
 

@@ -10,12 +10,12 @@ import yaml
 from admin_document import api
 from connectors import DOCS, Site, write_config
 from deployment import Deployment
+from device_states import expect_states
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
+from republish_rules import TOPIC, listener, reasons, rule
 from support.broker import wait_until
 from support.metrics import value
-from test_crash_wills import expect_states
-from test_rules import TOPIC, listener, reasons, rule
 
 pytestmark = pytest.mark.asan
 

@@ -1,110 +1,20 @@
 """Three real nodes that are one broker: any client on any node, and what happens when a node goes."""
 
 import collections
-import http.client
 import os
 import signal
-import urllib.request
 
 import pytest
 
 import mqtt_wire as wire
+from fixed_cluster import LASTING, NAMES, Cluster
 from hostile import collect
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBACK, PUBLISH
 from secure import Certificates
-from support.broker import Broker, free_port, wait_until
+from support.broker import free_port, wait_until
 
 pytestmark = pytest.mark.release
-
-LASTING = [(wire.SESSION_EXPIRY, 1000)]
-NAMES = ("a", "b", "c")
-
-
-def shards_have_turned(node):
-    """A link is logged when the shards are told; a scrape is answered when all have taken that in. True also where none is possible."""
-    if "admin.ready" not in node.log():
-        return True
-    try:
-        with urllib.request.urlopen(node.admin_url() + "/metrics", timeout=DEADLINE) as answer:
-            return b"skeinmq_queued_messages" in answer.read()
-    except (OSError, http.client.HTTPException):
-        return True
-
-
-class Cluster:
-    """Nodes with data directories of their own, that can be ended and started again."""
-
-    def __init__(self, folder, names=NAMES, settings=None):
-        self.folder, self.settings = folder, settings or {}
-        self.ports = {name: free_port() for name in names}
-        self.nodes, self.clients = {}, []
-        for name in names:
-            self.start(name)
-        for name in names:
-            self.wait_joined(name)
-
-    @property
-    def peers(self):
-        return ",".join(f"{name}=127.0.0.1:{port}" for name, port in self.ports.items())
-
-    def start(self, name, arguments=(), **settings):
-        of_node = {key: str(value).replace("NODE", name) for key, value in self.settings.items()}
-        arguments = ["--node-id", name, "--cluster-listen", f"127.0.0.1:{self.ports[name]}", "--peers", self.peers, *arguments]
-        self.nodes[name] = Broker.start(shards=2, data_dir=self.folder / name, arguments=arguments,
-                                        settings={"cluster.join_timeout_ms": 30_000, "cluster.digest_interval_ms": 200,
-                                                  **of_node, **settings})
-
-    def wait_joined(self, name):
-        """The node is linked with every other."""
-        def linked(here, there):
-            log = self.nodes[here].log()
-            return log.count(f"peer.up node={there}") > log.count(f"peer.down node={there}")
-        others = [other for other in self.nodes if other != name]
-        wait_until(lambda: all(linked(name, other) and linked(other, name) for other in others), DEADLINE, f"{name} has joined")
-        for each, node in self.nodes.items():
-            wait_until(lambda node=node: shards_have_turned(node), DEADLINE, f"the shards of {each} know of the link")
-
-    def kill(self, name):
-        self.nodes.pop(name).discard()
-
-    def wait_log(self, name, text, count=1):
-        wait_until(lambda: self.nodes[name].log().count(text) >= count, DEADLINE, f"node {name} logs {text!r} {count} times")
-
-    def join(self, node, client_id="", version=5, lasting=False, **fields):
-        client = Client(self.nodes[node].address, version)
-        self.clients.append(client)
-        return client.handshake(client_id, clean=not lasting, props=LASTING if lasting else [], **fields)
-
-    def leave_session(self, node, client_id, topic_filter):
-        """A durable session with a subscription, and nobody connected."""
-        client = self.join(node, client_id, lasting=True)
-        client.subscribe(topic_filter, qos=1)
-        client.disconnect()
-
-    def retained(self, node, topic_filter):
-        """The topics that a new subscriber there is sent, after its SUBACK and before the answer to a ping."""
-        client = self.join(node)
-        client.subscribe(topic_filter)
-        client.send(wire.pingreq())
-        topics = []
-        while (packet := client.receive()).kind == PUBLISH:
-            topics.append(packet.topic)
-        client.close()
-        return topics
-
-    def ids(self, prefix, count=30):
-        """Client ids; of 30 every one of three nodes owns some, but for once in 60,000 times."""
-        return [f"{prefix}{number}" for number in range(count)]
-
-    def stop(self):
-        for client in self.clients:
-            client.close()
-        lost = [line for node in self.nodes.values() for line in node.log().splitlines() if "routes.diverged" in line]
-        for node in self.nodes.values():
-            node.stop()
-        self.nodes.clear()
-        assert not lost, "what nodes know of each other's routes was wrong"
 
 
 @pytest.fixture(scope="module")

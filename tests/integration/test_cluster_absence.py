@@ -9,13 +9,12 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask, control
 from etcd import LASTING, EtcdCluster
+from fixed_cluster import Cluster
 from hostile import collect
 from mqtt_client import DEADLINE, Client
-from support.broker import Broker, wait_until
+from resumed_sessions import resume
+from support.broker import Broker, hang, wait_until
 from support.metrics import Scrape
-from test_admin import hang
-from test_cluster import Cluster
-from test_cluster_recovery import resume
 
 pytestmark = pytest.mark.release
 

@@ -11,9 +11,9 @@ from admin_client import ask, cluster_of, control
 from etcd import EtcdCluster
 from hostile import collect
 from mqtt_client import DEADLINE
+from resumed_sessions import resume
 from support.broker import wait_until
 from support.metrics import value
-from test_cluster_recovery import resume
 
 pytestmark = pytest.mark.release
 

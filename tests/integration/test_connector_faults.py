@@ -6,33 +6,13 @@ import signal
 
 import pytest
 from admin_document import api
-from connectors import Collector, Numbers, Site, wait_for, write_config
-from etcd import EtcdCluster
+from connectors import ROOMY, Cluster, Collector, Numbers, Site, wait_for, write_config
 from faults_of_targets import WINDOW, between, cut_off, killed, outlasting, own_network, stopped, suffer, timeouts  # noqa: F401
 from secure import Certificates
-from support.broker import free_port
 from targets import HaProxy, Mosquitto, WebServer
 
 pytestmark = [pytest.mark.release, pytest.mark.usefixtures("own_network"), pytest.mark.slow]
 KEEP_ALIVE = "no answer within the keep alive"
-ROOMY = {"limits.max_queued_messages": 1_000_000, "limits.max_queued_bytes": "1GiB"}
-
-
-class Cluster(EtcdCluster):
-    """Its nodes keep their ports for clients."""
-
-    def __init__(self, folder, **fields):
-        folder.mkdir(exist_ok=True)
-        self.doors = {name: free_port() for name in "abc"}
-        super().__init__(folder, settings={**ROOMY, "cluster.replace_after": "1h"}, **fields)
-
-    def where(self, name):
-        return {"host": "127.0.0.1", "port": self.doors[name]}
-
-    def addresses(self):
-        return [("127.0.0.1", port) for port in self.doors.values()]
-
-    close = EtcdCluster.stop
 
 
 def bridge(url, qos, **fields):

@@ -3,16 +3,13 @@
 import mqtt_wire as wire
 import pytest
 from deployment import Deployment
-from mqtt_client import DEADLINE, Client
+from device_states import expect_states, join
+from mqtt_client import DEADLINE
 from support.broker import wait_until
 
 pytestmark = pytest.mark.tsan
 
 DEVICES = [f"device{number}" for number in range(18)]
-
-
-def join(node, client_id="", version=5, **fields):
-    return Client(node.address, version).handshake(client_id, **fields)
 
 
 def come_online(node, name, version=5):
@@ -27,22 +24,6 @@ def watch(node):
     if not watcher.connack.session_present:
         watcher.subscribe("state/#", qos=1)
     return watcher
-
-
-def states(node):
-    """What is retained. A last message of the reader's own ends the list."""
-    reader = join(node)
-    reader.subscribe("state/#", "z")
-    found = {}
-    while (message := reader.take()).topic != "z":
-        found[message.topic.removeprefix("state/")] = message.payload
-    reader.close()
-    return found
-
-
-def expect_states(site, wanted):
-    for name, node in site.nodes.items():
-        wait_until(lambda node=node: states(node) == wanted, DEADLINE, f"node {name} retains {wanted}")
 
 
 def heard(watcher, node):

@@ -1,28 +1,17 @@
 """skeinmqctl against a running node: lists, changes, top, completion in real shells, backup and restore."""
 
 import json
-import os
 import subprocess
 
 import pytest
-from admin_client import ask
+from admin_client import ask, ctl, ctl_path
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
-from support.broker import Broker, program, wait_until
+from support.broker import Broker, wait_until
 import mqtt_wire as wire
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 
 pytestmark = pytest.mark.asan
-
-
-def ctl_path():
-    return os.environ.get("SKEINMQCTL") or program().replace("skeinmqd", "skeinmqctl")
-
-
-def ctl(*arguments, code=0, stdin=None):
-    done = subprocess.run([ctl_path(), *arguments], capture_output=True, text=True, timeout=120, input=stdin)
-    assert done.returncode == code, (arguments, done)
-    return done.stdout if code == 0 else done.stdout + done.stderr
 
 
 @pytest.fixture(scope="module")

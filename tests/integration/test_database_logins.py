@@ -12,7 +12,8 @@ import time
 import mqtt_wire as wire
 import pytest
 import yaml
-from builtin_users import BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl, log_in
+from authenticators import Server
+from builtin_users import BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, address_for_users, answer_to, ctl, log_in
 from connectors import DOCS
 from databases import PASSWORD, PgBouncer, Postgres, Schema
 from login_tables import ACL_QUERY, QUERY, Devices, LoginNode, config_of
@@ -21,8 +22,6 @@ from secure import HASH, Certificates, SecureBroker, trusting
 from statefulset import Pods
 from support.broker import program, wait_until
 from support.metrics import value, wait_value
-from test_access_tokens import Server
-from test_kept_connections import address_for_users
 
 pytestmark = pytest.mark.tsan
 

@@ -8,10 +8,10 @@ import pytest
 from admin_client import ask
 from admin_document import api, check
 from connectors import Site
+from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from secure import HASH
 from support.broker import free_port, program, wait_until
-from test_cluster import LASTING, NAMES, Cluster
 
 pytestmark = pytest.mark.release
 

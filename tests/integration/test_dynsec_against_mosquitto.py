@@ -5,7 +5,6 @@ reported the cause of each narrower one. DYNSEC_SEED changes the run.
 """
 
 import collections
-import glob
 import json
 import os
 import random
@@ -15,17 +14,15 @@ import subprocess
 import mqtt_wire as wire
 import pytest
 from builtin_users import attempt, ctl, log_in, may_publish, may_subscribe, start_node
-from secure import HASH
+from imported_setups import DIGEST, ITERATIONS, PLUGIN, SALT
 from targets import Mosquitto
 
 SEED = int(os.environ.get("DYNSEC_SEED", "1"))
-PLUGIN = glob.glob("/usr/lib/*/mosquitto_dynamic_security.so")
 pytestmark = [pytest.mark.asan, pytest.mark.skipif(not PLUGIN, reason="mosquitto is not installed")]
 
 WORDS = ["a", "a", "b", "b", "c", "%u"]
 TYPES = ["publishClientSend", "publishClientReceive", "subscribePattern", "subscribePattern", "subscribeLiteral", "unsubscribePattern"]
 END = "end/of/the/round/of/questions"
-_, _, ITERATIONS, SALT, DIGEST = HASH.split("$")
 
 
 def random_filter(dice):

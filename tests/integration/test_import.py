@@ -8,10 +8,10 @@ import subprocess
 
 import pytest
 
+from admin_client import ctl
 from mqtt_client import DEADLINE, Client
 from secure import Certificates
 from support.broker import STOP_SECONDS, accepts, free_port, program, wait_until
-from test_ctl_admin import ctl
 
 pytestmark = pytest.mark.asan
 

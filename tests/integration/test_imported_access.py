@@ -6,12 +6,11 @@ import json
 import mqtt_wire as wire
 import pytest
 from builtin_users import BAD_PASSWORD, EtcdUsers, answer_to, ctl, log_in, may_publish, may_subscribe, skeinmqctl, start_node
+from imported_setups import DIGEST, ITERATIONS, PLUGIN, SALT, Imported
 from mqtt_client import DEADLINE
 from secure import HASH
 from support.broker import free_port, wait_until
 from targets import Mosquitto
-from test_dynsec_against_mosquitto import DIGEST, ITERATIONS, PLUGIN, SALT
-from test_imported_setups import Imported
 
 pytestmark = pytest.mark.release
 

@@ -3,27 +3,17 @@
 import contextlib
 import re
 import socket
-import subprocess
 
 import mqtt_wire as wire
 import pytest
+from admin_client import ctl
+from imported_setups import Imported, connack
 from mqtt_client import DEADLINE, Client
 from secure import HASH
-from support.broker import accepts, free_port, program, wait_until
-from targets import Mosquitto, Server, system_program
-from test_ctl_admin import ctl, ctl_path
+from support.broker import accepts, free_port, wait_until
+from targets import Mosquitto, system_program
 
 pytestmark = pytest.mark.asan
-
-
-class Imported(Server):
-    def __init__(self, folder, conf, **files):
-        super().__init__(folder)
-        for name, text in {"mosquitto.conf": conf.replace("PORT", str(self.port)), **files}.items():
-            (self.folder / name).write_text(text)
-        self.said = subprocess.run([ctl_path(), "import", "mosquitto.conf", "--output", "b.yaml"], cwd=self.folder, capture_output=True,
-                                   text=True, timeout=DEADLINE, check=True).stderr
-        self.command = [program(), "--config", "b.yaml", "--shards", "1", "--admin-listen", "", "--data-dir", "data"]
 
 
 def login(port, user=None, **fields):
@@ -120,13 +110,6 @@ def test_the_files_that_the_result_names_are_checked(tmp_path):
     assert "will not start: users: cannot be read" in node.said
     (tmp_path / "dynamic-security.json").write_text('{\n\t"clients": []\n}\n')
     assert "skeinmqctl users import" in ctl("import", str(tmp_path / "dynamic-security.json"), code=1)
-
-
-def connack(port, client_id="c", **fields):
-    wait_until(lambda: accepts(("127.0.0.1", port)), DEADLINE, "it listens")
-    with contextlib.closing(Client(("127.0.0.1", port), 5)) as client:
-        client.send(wire.connect(5, client_id, **fields))
-        return client.expect(wire.CONNACK).reason
 
 
 OPEN = "listener PORT 127.0.0.1\nallow_anonymous true\n"

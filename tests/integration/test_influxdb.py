@@ -1,31 +1,19 @@
 """Webhooks with `format: lines` against Debian's InfluxDB: docs/influxdb.md."""
 
-import json
 import signal
 import subprocess
 
 import pytest
 from admin_document import api
 from connectors import Numbers, Site, example, write_config
-from databases import Influx, publish_all
-from support.broker import free_port, program
+from databases import publish_all
+from influx_connector import SECRETS, influx, reading  # noqa: F401  (a fixture)
+from support.broker import program
 
 pytestmark = pytest.mark.asan
 
-SECRETS = {"influx": "hush"}
 
-
-@pytest.fixture(scope="module")
-def influx(tmp_path_factory):
-    with Influx(tmp_path_factory.mktemp("influx"), free_port()) as running:
-        yield running
-
-
-def reading(device, celsius, state):
-    return f"fleet/{device}/telemetry", json.dumps({"temperature": celsius, "state": state})
-
-
-def test_1000_messages_of_one_topic_at_once_are_1000_points(tmp_path, influx):
+def test_1000_messages_of_one_topic_at_once_are_1000_points(tmp_path, influx):  # noqa: F811
     with Site(tmp_path, example("influxdb.md", url=influx.write_url("many")), secrets=SECRETS) as site:
         shown = site.control("connectors", "try", "influx", "--topic", "fleet/hall 7/telemetry", "--message", '{"temperature": 21.5}')
         assert shown.startswith("readings,device=hall\\ 7 celsius=21.5 1") and shown.count("\n") == 1
@@ -36,7 +24,7 @@ def test_1000_messages_of_one_topic_at_once_are_1000_points(tmp_path, influx):
         assert [row["celsius"] for row in influx.ask("SELECT celsius FROM readings", "many")] == list(range(1000))
 
 
-def test_no_device_writes_another_point_tag_or_field(tmp_path, influx):
+def test_no_device_writes_another_point_tag_or_field(tmp_path, influx):  # noqa: F811
     influx.ask("CREATE DATABASE hostile")
     texts = ["a b", "a,b=c", 'a" x=1,y="', 'a\\"', "ä\\b", '"', "=", " 4 celsius=99 1"]
     good = [reading(text, 1, text) for text in texts] + [reading("slash", "2.5", "ends with \\"), reading("empty", 1e-7, "")]
@@ -58,7 +46,7 @@ def test_no_device_writes_another_point_tag_or_field(tmp_path, influx):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kills, between", [(2, 200), pytest.param(20, 3300, marks=pytest.mark.long)])
-def test_kills_neither_lose_nor_double_a_point(tmp_path, influx, kills, between):
+def test_kills_neither_lose_nor_double_a_point(tmp_path, influx, kills, between):  # noqa: F811
     influx.ask(f"CREATE DATABASE kills{kills}")
     connector = {"name": "i", "type": "http", "format": "lines", "url": influx.write_url(f"kills{kills}"), "from": ["t/#"],
                  "payload": "${topic[1]|tag},by=${client_id|tag} value=${payload|number}i ${time_ns}"}

@@ -7,13 +7,12 @@ import time
 import mqtt_wire as wire
 import pytest
 from bare_systems import BareSystems, needs_chroot, site_in
-from connectors import TOPICS, Collector, Numbers, Site, example, wait_for, write_config
+from connectors import TOPICS, Cluster, Collector, Numbers, Site, example, wait_for, write_config
 from faults_of_targets import WINDOW, between, cut_off, killed, outlasting, own_network, stopped, suffer, timeouts  # noqa: F401
 from mqtt_client import DEADLINE
 from retained_load import publish_many
 from secure import Certificates
 from targets import Kafka, has_scram_for_kafka_4
-from test_connector_faults import Cluster
 
 pytestmark = pytest.mark.release  # most of the work is Kafka's and librdkafka's, which no sanitizer sees
 

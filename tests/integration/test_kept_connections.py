@@ -9,6 +9,7 @@ import pytest
 
 import mqtt_wire as wire
 from admin_client import ask
+from builtin_users import address_for_users
 from checked_load.load import Load
 from etcd import LASTING
 from link_proxy import LinkProxy
@@ -38,10 +39,6 @@ def with_access_rules(pods, folder):
         "authentication": [{"name": "users", "type": "password_file", "file": str(folder / "users.txt")}],
         "authorization": {"file": str(folder / "acl.yaml")}}))
     pods.arguments = ["--config", str(folder / "config.yaml"), "--listen", "tcp://127.0.0.1:0?name=users&authentication=users"]
-
-
-def address_for_users(pod):
-    return "127.0.0.1", int(pod.log().split("listener.ready")[2].split("127.0.0.1:")[1].split()[0].split("?")[0])
 
 
 def test_connections_follow_their_sessions_with_user_will_and_terms(pods, tmp_path):

@@ -16,7 +16,8 @@ pytestmark = pytest.mark.release  # it starts no broker
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 PROCESS_TESTS = ("integration", "cluster", "conformance")
 # What shows that a test builds a record of a list, besides the list's name.
-SIGNS_OF_LIST = {"listeners": r"\b(tcp|tls|wss?)://", "connectors": r"\b(Site|example|write_config)\(", "authentication": r"\bLoginNode\("}
+SIGNS_OF_LIST = {"listeners": r"\b(tcp|tls|wss?)://", "connectors": r"\b(Site|example|run_program|write_config)\(",
+                 "authentication": r"\bLoginNode\("}
 
 
 def printed(flag):

@@ -12,10 +12,10 @@ from etcd import EtcdCluster
 from hostile import sanitized
 from large_payloads import MIB, Usage, download, enrol, fetch, publish, table_bytes
 from mqtt_client import DEADLINE, Client
+from offline_commands import Store
+from queue_sites import FULL_SIZE, VERSIONS, default_site, site, small, small_site  # noqa: F401  (fixtures)
 from support import metrics
 from support.broker import Broker, wait_until
-from test_queues import FULL_SIZE, VERSIONS, default_site, running, site, small, small_site  # noqa: F401  (fixtures)
-from test_store_tool import Store
 
 import mqtt_wire as wire
 

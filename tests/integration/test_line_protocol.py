@@ -2,13 +2,12 @@
 
 import pytest
 from admin_document import api
-from connectors import Site, example
+from connectors import Site, example, in_one_batch, says
 from databases import publish_all
+from influx_connector import SECRETS, influx, reading  # noqa: F401  (a fixture)
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 from targets import WebServer, write_partially, write_to_influxdb_3
-from test_influxdb import SECRETS, influx, reading  # noqa: F401  (a fixture)
-from test_postgres import in_one_batch, says
 
 pytestmark = pytest.mark.release
 

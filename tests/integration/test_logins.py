@@ -5,10 +5,10 @@ import time
 import pytest
 
 import mqtt_wire as wire
+from authenticators import SECRET, hs_token
 from mqtt_client import DEADLINE
-from secure import HASH, Certificates, SecureBroker, trusting
+from secure import HASH, NO_RULES, Certificates, SecureBroker, knock, trusting
 from support.broker import free_port, hang, wait_until
-from test_access_tokens import NO_RULES, SECRET, hs_token, knock
 
 pytestmark = pytest.mark.asan
 

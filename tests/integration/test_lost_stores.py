@@ -12,9 +12,9 @@ from admin_client import ask
 from etcd import EtcdCluster
 from hostile import collect
 from mqtt_client import DEADLINE
+from offline_commands import verify
+from resumed_sessions import IDS, expect_everywhere, publish, resume
 from support.broker import program, wait_until
-from test_cluster_recovery import IDS, expect_everywhere, publish, resume
-from test_wrong_bytes import verify
 
 pytestmark = pytest.mark.release
 

@@ -15,12 +15,12 @@ import pytest
 
 import mqtt_wire as wire
 from admin_client import ask
+from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, PUBLISH
 from secure import HASH, Certificates, SecureBroker
 from support.broker import Broker, free_port, wait_until
 from support.metrics import Scrape, fetch, names, value, wait_value
-from test_cluster import Cluster
 
 pytestmark = pytest.mark.tsan
 

@@ -9,10 +9,10 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask
 from etcd import LASTING, EtcdCluster
+from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from support.broker import free_port, wait_until
 from support.metrics import Scrape, wait_value
-from test_cluster import Cluster
 
 pytestmark = pytest.mark.asan
 

@@ -9,10 +9,10 @@ import time
 import pytest
 from admin_client import ask
 from admin_document import api
+from authenticators import SECRET, EcKey, Server, encode, hs_token
 from mqtt_client import DEADLINE
 from secure import Certificates, SecureBroker
 from support.broker import program, wait_until
-from test_access_tokens import SECRET, EcKey, Server, encode, hs_token
 
 pytestmark = pytest.mark.tsan
 

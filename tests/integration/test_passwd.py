@@ -18,24 +18,13 @@ import pytest
 import mqtt_wire as wire
 from hostile import SECONDS
 from mqtt_client import Client
+from offline_commands import passwd, tool_program
 from support.broker import Broker, accepts, external_address, free_port, wait_until
-from test_store_tool import tool_program
 
 pytestmark = pytest.mark.asan
 
 ARGON2ID = re.compile(r"\$argon2id\$v=19\$m=19456,t=2,p=1\$[A-Za-z0-9+/]{22}\$[A-Za-z0-9+/]{43}")
 needs_mosquitto = pytest.mark.skipif(not shutil.which("mosquitto_passwd"), reason="mosquitto_passwd is not installed")
-
-
-def passwd(*arguments, password=None, code=0):
-    """Standard output and error; the exit code must be `code`."""
-    done = subprocess.run([tool_program(), "passwd", *map(str, arguments)], input=None if password is None else password + "\n",
-                          stdin=subprocess.DEVNULL if password is None else None, capture_output=True, text=True, timeout=60,
-                          check=False)
-    assert done.returncode == code, f"exit code {done.returncode}\n{done.stdout}\n{done.stderr}"
-    assert code != 0 or done.stderr == ""
-    assert password is None or len(password) < 4 or password not in done.stdout + done.stderr
-    return done.stdout + done.stderr
 
 
 def mode(file):

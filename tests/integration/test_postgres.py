@@ -1,31 +1,26 @@
 """The connector to PostgreSQL: the recipes of docs/postgres.md, what each error leads to, logins, and `connectors try`."""
 
 import base64
-import contextlib
 import json
 import os
 import re
 import socket
-import subprocess
 import time
 
 import mqtt_wire as wire
 import pytest
 import yaml
 from admin_document import api
-from connectors import DOCS, Site, example, write_config
+from connectors import DOCS, Site, example, in_one_batch, letters, run_program, says
 from databases import PASSWORD, PgBouncer, Postgres, Schema, publish_all, table_of_the_manual
 from login_tables import Devices, LoginNode
 from mqtt_client import DEADLINE
+from postgres_connector import INSERT, NUMBERS, PLAIN, recipe
 from secure import Certificates
 from support import metrics
-from support.broker import program, wait_until
+from support.broker import wait_until
 
 pytestmark = pytest.mark.asan
-
-NUMBERS = "CREATE TABLE numbers (id uuid PRIMARY KEY, value int)"
-INSERT = "INSERT INTO numbers SELECT id, (payload #>> '{}')::int FROM messages ON CONFLICT DO NOTHING"
-PLAIN = {"name": "db", "type": "postgres", "url": "postgresql://mq@127.0.0.1:1/x", "from": ["t/#"], "sql": INSERT}
 
 
 @pytest.fixture(scope="module")
@@ -44,19 +39,6 @@ def db(server):
     return Schema(server)
 
 
-def recipe(db, number):
-    db.ask(table_of_the_manual(number))
-    return example("postgres.md", number, **db.login)
-
-
-def says(*words):
-    return lambda why: why is not None and all(word in why for word in words)
-
-
-def letters(site):
-    return api(site.running, f"/api/v1/connectors/{site.connectors[0]['name']}/dead", limit=1000)["messages"]
-
-
 def trial(site, payload, name="db", **fields):
     return api(site.running, f"/api/v1/connectors/{name}/try", "POST", {"topic": "t/a", "payload": payload, **fields})
 
@@ -67,13 +49,6 @@ def answered_trial(site, name):
         result = trial(site, "1", name)
         return result if "no answer within" not in (result.get("error") or "") else None
     return wait_until(answer, DEADLINE, f"the server answers the trial of {name}")
-
-
-@contextlib.contextmanager
-def in_one_batch(site):
-    site.control("connectors", "pause", site.connectors[0]["name"])
-    yield
-    site.control("connectors", "resume", site.connectors[0]["name"])
 
 
 def test_the_first_example_with_a_filter_and_what_a_device_sends_stays_data(tmp_path, db):
@@ -342,10 +317,6 @@ def test_through_pgbouncer_in_transaction_mode(tmp_path, db):
         pooler.start()
         site.wait(rows=991, dead_letters=10)
         assert db.column("SELECT count(*) FROM numbers") == [991]
-
-
-def run_program(tmp_path, flag, *connectors):
-    return subprocess.run([program(), flag, "--config", write_config(tmp_path, connectors)], capture_output=True, text=True, check=False)
 
 
 def test_its_own_defaults_survive_printing(tmp_path):

@@ -4,11 +4,11 @@ import json
 import pathlib
 
 import pytest
-from connectors import Site
+from connectors import Site, in_one_batch, letters, run_program, says
 from databases import Postgres, Schema, publish_all
 from mqtt_client import DEADLINE
+from postgres_connector import INSERT, NUMBERS, PLAIN, recipe
 from support.broker import wait_until
-from test_postgres import INSERT, NUMBERS, PLAIN, in_one_batch, letters, recipe, run_program, says
 
 pytestmark = pytest.mark.release
 

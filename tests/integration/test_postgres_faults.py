@@ -5,15 +5,13 @@ import signal
 import time
 
 import pytest
-from connectors import Numbers, Site, wait_for, write_config
+from connectors import Cluster, Numbers, Site, wait_for, write_config
 from databases import PgBouncer, Postgres, Schema, freeze, publish_all
 from mqtt_client import DEADLINE
+from postgres_standby import INSERT, TABLE, primary_and_standby
 from support.broker import wait_until
-from test_connector_faults import Cluster
 
 pytestmark = [pytest.mark.release, pytest.mark.slow]
-TABLE = "CREATE TABLE numbers (id uuid PRIMARY KEY, value int, publisher text)"
-INSERT = "INSERT INTO numbers SELECT id, payload::int, client_id FROM messages ON CONFLICT DO NOTHING"
 
 
 class SoManyNumbers(Numbers):
@@ -37,20 +35,6 @@ def assert_each_is_one_row(db, broker, total):
     wait_for(broker, "db", state="running", queued_messages=0, dead_letters=0)
     assert db.ask("SELECT count(*), min(value), max(value), array_agg(DISTINCT publisher) FROM numbers") == [
         (total, 1, total, ["numbers-t"])]
-
-
-@contextlib.contextmanager
-def primary_and_standby():
-    with Postgres() as primary:
-        db = Schema(primary)
-        db.ask(TABLE)
-        with Postgres(primary) as standby:
-            primary.ask("ALTER SYSTEM SET synchronous_standby_names = standby")
-            primary.ask("SELECT pg_reload_conf()")
-            wait_until(lambda: primary.ask("SELECT sync_state FROM pg_stat_replication") == [("sync",)], DEADLINE, "it is synchronous")
-            # The standby comes first, and refuses writes.
-            db.login["url"] = db.login["url"].replace("@", f"@127.0.0.1:{standby.port},")
-            yield db, standby
 
 
 def kill_and_start(server):

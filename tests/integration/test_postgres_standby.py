@@ -6,12 +6,11 @@ import signal
 import time
 
 import pytest
-from connectors import Site
+from connectors import Site, in_one_batch, says
 from databases import PgBouncer, freeze, publish_all
 from mqtt_client import DEADLINE
+from postgres_standby import INSERT, primary_and_standby
 from support.broker import wait_until
-from test_postgres import in_one_batch, says
-from test_postgres_faults import INSERT, primary_and_standby
 
 pytestmark = pytest.mark.release
 

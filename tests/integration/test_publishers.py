@@ -11,14 +11,13 @@ import urllib.parse
 import mqtt_wire as wire
 import pytest
 from admin_document import api
-from connectors import Site, wait_for, write_config
+from connectors import Cluster, Site, wait_for, write_config
 from deployment import FIXTURES
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
 from secure import HASH
 from support.broker import program, wait_until
 from targets import WebServer
-from test_connector_faults import Cluster
 
 pytestmark = pytest.mark.asan
 

@@ -7,16 +7,15 @@ import time
 import mqtt_wire as wire
 import pytest
 from admin_document import api
-from connectors import Site, wait_for, write_config
+from bridges import bridge, guest
+from connector_traces import Steps, explained
+from connectors import Cluster, Site, wait_for, write_config
 from databases import Postgres, Schema
 from mqtt_client import DEADLINE
+from postgres_connector import INSERT, NUMBERS
 from support import metrics
 from support.broker import wait_until
 from targets import Mosquitto
-from test_bridge import bridge, guest
-from test_connector_faults import Cluster
-from test_connector_truth import Steps, explained
-from test_postgres import INSERT, NUMBERS
 
 pytestmark = pytest.mark.asan
 

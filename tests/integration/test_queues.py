@@ -4,122 +4,22 @@ QUEUES_FULL_SIZE=1 (tests/run.sh --all) takes 5,000,000 messages for the backlog
 
 import collections
 import concurrent.futures
-import contextlib
-import itertools
-import os
-import signal
 
 import pytest
-from admin_client import ask
-from etcd import LASTING, EtcdCluster
-from hostile import scaled
-from mqtt_client import DEADLINE, Client
+from hostile import MIB, scaled
+from mqtt_client import DEADLINE
 from queue_load import Publisher, expect_in_order, publish_all
+from queue_sites import FULL_SIZE, QUOTA, VERSIONS, Site, default_site, site, small, small_site  # noqa: F401  (fixtures)
 from support import metrics
-from support.broker import Broker, wait_until
+from support.broker import wait_until
 
 import mqtt_wire as wire
 
 pytestmark = pytest.mark.release
 
-FULL_SIZE = os.environ.get("QUEUES_FULL_SIZE") == "1"
-MIB = 1 << 20
-QUOTA = 4 * MIB  # about 12,000 messages
-VERSIONS = pytest.mark.parametrize("version", [4, 5], ids=["3.1.1", "5"])
-
-
-class Site:
-    """One node or three, with a configuration file that they all read."""
-
-    def __init__(self, nodes, config):
-        self.nodes, self.config = nodes, config
-        self.turn = itertools.cycle(nodes)
-        self.clients, self.sessions = [], set()
-
-    def join(self, version, client_id="", durable=False):
-        """Clients take the nodes in turn."""
-        client = Client(next(self.turn).address, version)
-        self.clients.append(client)
-        if durable:
-            self.sessions.add(client_id)
-        return client.handshake(client_id, clean=not durable, props=LASTING if durable and version == 5 else [])
-
-    def away(self, version, client_id, topic_filter):
-        client = self.join(version, client_id, durable=True)
-        client.subscribe(topic_filter, qos=1)
-        client.disconnect()
-
-    def api(self, path):
-        status, answer = ask(self.nodes[0], "/api/v1/" + path)
-        assert status == 200, answer
-        return answer
-
-    def total(self, name, **labels):
-        return sum(metrics.value(node, name, **labels) for node in self.nodes)
-
-    def log(self):
-        return "".join(node.log() for node in self.nodes)
-
-    def reload(self, text):
-        before = self.log().count("config.reloaded")
-        self.config.write_text("reload: {watch: false}\n" + text)
-        for node in self.nodes:
-            node.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: self.log().count("config.reloaded") == before + len(self.nodes), DEADLINE, "all nodes have reloaded")
-
-    def clear(self):
-        for client_id in sorted(self.sessions):
-            self.join(5, client_id)
-        for client in self.clients:
-            client.close()
-        self.clients, self.sessions = [], set()
-
-
-@contextlib.contextmanager
-def running(kind, folder, settings):
-    config = folder / "skeinmq.yaml"
-    config.write_text("reload: {watch: false}\n")
-    # On a busy machine, a turn that writes megabytes to hundreds of clients can take a second, and the node would shed new connections.
-    settings = {"limits.max_loop_lag_ms": 60_000, **settings}
-    if kind == "one node":
-        with Broker.start(shards=2, settings=settings, arguments=["--config", str(config)]) as node:
-            yield Site([node], config)
-        return
-    usual = {"cluster.lease_seconds": 5, "cluster.replace_after": "5m"}
-    cluster = EtcdCluster(folder, arguments=["--config", str(config)], settings={**usual, **settings})
-    try:
-        yield Site(list(cluster.nodes.values()), config)
-    finally:
-        cluster.stop()
-
-
-@pytest.fixture(scope="module", params=["one node", "three nodes"])
-def default_site(request, tmp_path_factory):
-    with running(request.param, tmp_path_factory.mktemp("default"), {}) as made:
-        yield made
-
-
-@pytest.fixture(scope="module", params=["one node", "three nodes"])
-def small_site(request, tmp_path_factory):
-    settings = {"limits.max_total_queued_bytes": QUOTA, "limits.when_node_full": "drop"}
-    with running(request.param, tmp_path_factory.mktemp("small"), settings) as made:
-        yield made
-
-
-@pytest.fixture
-def site(default_site):
-    yield default_site
-    default_site.clear()
-
-
-@pytest.fixture
-def small(small_site):
-    yield small_site
-    small_site.clear()
-
 
 @VERSIONS
-def test_an_offline_session_gets_all_of_a_long_backlog_in_order(site, name, version):
+def test_an_offline_session_gets_all_of_a_long_backlog_in_order(site, name, version):  # noqa: F811
     count = 5_000_000 if FULL_SIZE else 20_000
     site.away(version, name, f"{name}/#")
     publisher = Publisher(site.join(version), f"{name}/t")
@@ -138,7 +38,7 @@ def test_an_offline_session_gets_all_of_a_long_backlog_in_order(site, name, vers
 
 @VERSIONS
 @pytest.mark.parametrize("durable", [True, False], ids=["durable", "transient"])
-def test_a_connected_subscriber_gets_all_of_a_burst(site, name, version, durable):
+def test_a_connected_subscriber_gets_all_of_a_burst(site, name, version, durable):  # noqa: F811
     each = (1_000 if durable else 100) if FULL_SIZE else 40
     subscriber = site.join(version, name, durable=durable)
     subscriber.subscribe(f"{name}/#", qos=1)
@@ -151,7 +51,7 @@ def test_a_connected_subscriber_gets_all_of_a_burst(site, name, version, durable
 
 
 @VERSIONS
-def test_a_forgotten_subscriber_gives_way_and_is_named(small, name, version):
+def test_a_forgotten_subscriber_gives_way_and_is_named(small, name, version):  # noqa: F811
     forgotten = f"{name}-old"
     small.away(version, forgotten, "#")
     # So many that some are on its node, and on either shard.
@@ -185,7 +85,7 @@ def publish_until_refused(publisher):
 
 
 @VERSIONS
-def test_with_refuse_nothing_acknowledged_is_missing_and_what_is_refused_reaches_nobody(small, name, version):
+def test_with_refuse_nothing_acknowledged_is_missing_and_what_is_refused_reaches_nobody(small, name, version):  # noqa: F811
     small.away(version, name, f"{name}/#")
     small.reload(f"queue_rules: [{{client_id: {name}, when_full: refuse}}]\n")
     publishers = [Publisher(small.join(version), f"{name}/t", index) for index in range(len(small.nodes))]
@@ -207,7 +107,7 @@ def test_with_refuse_nothing_acknowledged_is_missing_and_what_is_refused_reaches
 
 def test_a_quota_alone_refuses_and_expired_messages_give_their_room_back(start_broker, name):
     node = start_broker(shards=2, settings={"limits.max_total_queued_bytes": MIB})
-    site = Site([node], None)
+    site = Site([node], None)  # noqa: F811
     site.away(5, "old", "old")
     site.away(5, name, name)
     sensor = site.join(5)

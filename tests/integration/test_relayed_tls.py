@@ -4,10 +4,10 @@ import socket
 
 import mqtt_wire as wire
 import pytest
+from fixed_cluster import LASTING, Cluster
 from secure import Certificates, SecureClient, trusting
 from support.broker import free_port
 from support.metrics import value
-from test_cluster import LASTING, Cluster
 
 pytestmark = pytest.mark.tsan
 

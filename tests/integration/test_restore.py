@@ -6,12 +6,11 @@ import shutil
 
 import mqtt_wire as wire
 import pytest
-from admin_client import ask
+from admin_client import ask, ctl
+from fixed_cluster import NAMES, Cluster
 from mqtt_client import DEADLINE
 from mqtt_wire import PINGRESP, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL
 from support.broker import wait_until
-from test_cluster import NAMES, Cluster
-from test_ctl_admin import ctl
 
 pytestmark = pytest.mark.tsan
 

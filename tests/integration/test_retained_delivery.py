@@ -8,13 +8,14 @@ import threading
 import paho.mqtt.client as paho
 import pytest
 from etcd import EtcdCluster
+from hostile import MIB
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING, both
+from queue_sites import FULL_SIZE, VERSIONS, running
 from retained_load import messages, narrow, publish_many
 from secure import Certificates, SecureBroker
 from support import metrics
 from support.broker import wait_until
-from test_queues import FULL_SIZE, MIB, VERSIONS, running
 
 import mqtt_wire as wire
 

@@ -11,14 +11,13 @@ import urllib.request
 
 import mqtt_wire as wire
 import pytest
+from authenticators import KEY, token_of
+from imported_setups import connack
 from mqtt_client import DEADLINE
+from offline_commands import passwd, tool_program
 from secure import HASH, Certificates, SecureBroker, SecureClient, trusting
 from support.broker import accepts, free_port, program, wait_until
 from targets import Server
-from test_imported_setups import connack
-from test_passwd import passwd
-from test_saved_files import KEY, token_of
-from test_store_tool import tool_program
 
 pytestmark = pytest.mark.tsan
 

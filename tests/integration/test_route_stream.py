@@ -3,12 +3,12 @@
 import pytest
 
 import mqtt_wire as wire
+from fixed_cluster import Cluster
 from hostile import sanitized
 from link_proxy import LinkProxy
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 from support.metrics import Scrape, wait_value
-from test_cluster import Cluster
 
 pytestmark = [pytest.mark.release, pytest.mark.tsan]
 

@@ -13,38 +13,23 @@ import mqtt_wire as wire
 import pytest
 import yaml
 from admin_document import api
-from connectors import DOCS, Collector, Numbers, Site, example, wait_for, write_config
+from connectors import DOCS, Cluster, Collector, Numbers, Site, example, wait_for, write_config
 from mqtt_client import DEADLINE
+from republish_rules import TOPIC, listener, reasons, rule
 from support.broker import program, wait_until
 from targets import WebServer
-from test_connector_faults import Cluster
 
 pytestmark = pytest.mark.asan
 
-TOPIC = "fleet/sensor-1/telemetry"
 ALARMS = example("rules.md")
 RECIPES = [block for page in ("rules.md", "reference/rule-recipes.md")
            for block in re.findall(r"^```yaml\n(connectors.*?)^```", (DOCS / page).read_text(), re.MULTILINE | re.DOTALL)]
 SPLIT = "SELECT 'out/' || key AS topic, value AS payload FROM messages, json_each(payload)"
 
 
-def rule(select, name="r", **fields):
-    return {"name": name, "type": "republish", "from": ["in/#"], "select": select, "publish_to": ["out/+"], **fields}
-
-
-def listener(site, *filters):
-    client = site.guest()
-    client.subscribe(*filters, qos=1)
-    return client
-
-
 def id_of(message):
     (found,) = [pair[1] for kind, pair in message.props if kind == wire.USER_PROPERTY and pair[0] == "skeinmq-id"]
     return found
-
-
-def reasons(site):
-    return [letter["reason"] for letter in api(site.running, "/api/v1/connectors/r/dead")["messages"]]
 
 
 def test_each_recipe_gives_the_bytes_of_its_page(tmp_path):

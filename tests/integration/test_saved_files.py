@@ -15,16 +15,16 @@ import threading
 import urllib.request
 
 import pytest
+from admin_client import ctl
+from authenticators import KEY, token_of
 from mqtt_client import DEADLINE
+from offline_commands import check_config, passwd, tool_program
 from secure import HASH, Certificates, SecureBroker, trusting
 from support.broker import program, wait_until
-from test_ctl_admin import ctl
-from test_passwd import passwd
-from test_store_tool import tool_program
 
 pytestmark = pytest.mark.asan
 
-TOKEN, KEY = "0123456789abcdef0123", "a key of more than thirty-two bytes"
+TOKEN = "0123456789abcdef0123"
 
 FORMS = {
     "notepad": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
@@ -35,13 +35,6 @@ FORMS = {
 }
 RULES = {"acl.yaml": "rules:\n  - deny: all\n    topics:\n      - door/open\n  - allow: all\n    users: [ann, bob, eve]\n",
          "acl": "pattern deny door/open\npattern readwrite #\n"}
-
-
-def token_of(user):
-    def part(data):
-        return base64.urlsafe_b64encode(data).rstrip(b"=")
-    signed = b".".join(part(json.dumps(each).encode()) for each in ({"alg": "HS256"}, {"sub": user, "exp": 4_000_000_000}))
-    return signed + b"." + part(hmac.digest(KEY.encode(), signed, hashlib.sha256))
 
 
 @pytest.fixture(scope="module")
@@ -110,15 +103,6 @@ def test_check_config_names_the_lines(tmp_path):
     assert sorted(re.findall(r"skeinmqd: (\w+: \S+):", done.stderr)) == [
         "note: acl.yaml:2", "note: key:1", "note: users:1", "warning: key:1", "warning: users:3", "warning: users:4", "warning: users:5"]
     assert "plain text" not in done.stderr
-
-
-def check_config(folder, config, code=0):
-    """What --check-config writes to standard error."""
-    (folder / "b.yaml").write_text(config)
-    done = subprocess.run([program(), "--check-config", "-c", "b.yaml"], cwd=folder, capture_output=True, text=True, timeout=DEADLINE,
-                          check=False)
-    assert done.returncode == code, done.stderr
-    return done.stderr
 
 
 @pytest.mark.parametrize("quote", ["", "'", '"'])

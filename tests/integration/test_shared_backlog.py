@@ -6,11 +6,12 @@ import concurrent.futures
 import threading
 
 import pytest
+from etcd import LASTING
 from hostile import collect, scaled
 from mqtt_client import DEADLINE, Client
 from queue_load import NUMBERS, Publisher, publish_all, receive
+from queue_sites import FULL_SIZE, VERSIONS, running
 from support.broker import Broker, wait_until
-from test_queues import FULL_SIZE, LASTING, VERSIONS, running
 
 import mqtt_wire as wire
 

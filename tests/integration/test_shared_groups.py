@@ -3,11 +3,11 @@
 import pytest
 
 import mqtt_wire as wire
+from fixed_cluster import LASTING, NAMES, Cluster
 from hostile import collect
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBLISH
 from support.broker import wait_until
-from test_cluster import LASTING, NAMES, Cluster
 
 pytestmark = pytest.mark.tsan
 

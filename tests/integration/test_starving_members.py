@@ -7,11 +7,11 @@ import pytest
 from admin_document import api
 from builtin_users import ctl, start_node
 from connectors import DOCS
+from declared_queues import Site, jobs
 from mqtt_client import DEADLINE
 from persistence import LASTING
 from support.broker import wait_until
 from tenants import Tenant, back_end, config_of
-from test_declared_queues import Site, jobs
 
 pytestmark = pytest.mark.release
 

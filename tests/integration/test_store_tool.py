@@ -4,46 +4,17 @@ The program is $SKEINMQCTL, or `skeinmqctl` where the build puts it beside $SKEI
 """
 
 import base64
-import json
-import os
 import pathlib
 import subprocess
 
 import pytest
 
-from support.broker import BrokerError, external_address, program
+from offline_commands import Store, tool_program
+from support.broker import external_address
 
 pytestmark = pytest.mark.asan
 
 states = pytest.mark.parametrize("state", ["running", "stopped", "killed"])
-
-
-def tool_program():
-    path = os.environ.get("SKEINMQCTL") or pathlib.Path(program()).resolve().parents[1] / "skeinmqctl" / "skeinmqctl"
-    if not os.access(path, os.X_OK):
-        raise BrokerError(f"set SKEINMQCTL=/path/to/skeinmqctl: {path} is not an executable file")
-    return str(path)
-
-
-class Store:
-    """The tool on one data directory."""
-
-    def __init__(self, data_dir):
-        self.data_dir = str(data_dir)
-
-    def run(self, command, *arguments, code=0):
-        """Standard output; the exit code must be `code`, and only a failure may write to standard error."""
-        done = subprocess.run([tool_program(), "store", command, "--data-dir", self.data_dir, *arguments], capture_output=True,
-                              text=True, timeout=120, check=False)
-        assert done.returncode == code, f"exit code {done.returncode}\n{done.stdout}\n{done.stderr}"
-        assert code != 0 or done.stderr == ""
-        return done.stdout if code == 0 else done.stdout + done.stderr
-
-    def json(self, command, *arguments):
-        return json.loads(self.run(command, "--json", *arguments))
-
-    def lines(self, *arguments):
-        return [json.loads(line) for line in self.run("export", *arguments).splitlines()]
 
 
 def fill(node):

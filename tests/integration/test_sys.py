@@ -7,11 +7,11 @@ import pytest
 
 import mqtt_wire as wire
 from client_driver import MosquittoSubscriber
+from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBACK
 from secure import HASH, SecureBroker
 from support.broker import wait_until
-from test_cluster import Cluster
 
 pytestmark = pytest.mark.tsan
 

@@ -9,12 +9,12 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask
 from admin_document import DOCUMENT, api
+from authenticators import SECRET, Server, hs_token
 from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl, log_in, start_node, wait_for_users
 from mqtt_client import DEADLINE
 from secure import HASH, SecureBroker
 from support.broker import Broker, accepts, free_port, program, wait_until
 from tenants import QUOTA_EXCEEDED, back_end, config_of
-from test_access_tokens import SECRET, Server, hs_token
 
 pytestmark = pytest.mark.asan
 

@@ -6,15 +6,14 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask, control
 from admin_document import api
-from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl, log_in, start_node, wait_for_users
+from authenticators import Server
+from builtin_users import (BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, address_for_users, answer_to, cluster_of, ctl, log_in, start_node,
+                           wait_for_users)
 from mqtt_client import DEADLINE
 from statefulset import Pods
 from support.broker import free_port, wait_until
 from support.metrics import value
 from tenants import Tenant, back_end, burst, config_of, gets_nothing
-from test_access_tokens import Server
-from test_kept_connections import address_for_users
-from test_users_cluster import cluster_of
 
 pytestmark = pytest.mark.release
 

@@ -10,10 +10,10 @@ import pytest
 
 import mqtt_wire as wire
 from admin_document import api
+from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBACK, PUBLISH, SUBACK
 from support.broker import program, wait_until
-from test_cluster import LASTING, NAMES, Cluster
 
 pytestmark = pytest.mark.release
 

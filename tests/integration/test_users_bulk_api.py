@@ -5,11 +5,9 @@ import stat
 
 import pytest
 from admin_document import api
-from builtin_users import BAD_PASSWORD, answer_to, ctl, log_in, start_node
+from builtin_users import BAD_PASSWORD, answer_to, cluster_of, ctl, log_in, names_of, secrets_of, start_node
 from mqtt_client import DEADLINE
 from support.broker import wait_until
-from test_users_cluster import cluster_of
-from test_users_import import names_of, secrets_of
 
 pytestmark = pytest.mark.release
 

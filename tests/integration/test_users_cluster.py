@@ -9,26 +9,14 @@ import threading
 import mqtt_wire as wire
 import pytest
 from admin_client import ask
-from builtin_users import (BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, OWN_TOPICS, UNAVAILABLE, EtcdUsers, FixedUsers, add_user, answer_to,
-                           ctl, log_in, may_publish, wait_for_users)
+from builtin_users import (BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, OWN_TOPICS, UNAVAILABLE, add_user, answer_to, cluster_of, ctl,
+                           log_in, may_publish, wait_for_users)
 from mqtt_client import DEADLINE
 from support.broker import hang, wait_until
 
 pytestmark = pytest.mark.release
 
 DAY = 24 * 3600
-KINDS = {"fixed": FixedUsers, "etcd": EtcdUsers}
-
-
-@contextlib.contextmanager
-def cluster_of(kind, folder, **settings):
-    cluster = KINDS[kind](folder, settings=settings)
-    try:
-        for node in cluster.nodes.values():
-            wait_for_users(node)
-        yield cluster
-    finally:
-        cluster.stop()
 
 
 @pytest.fixture(scope="module")

@@ -1,16 +1,14 @@
 """Users come from other brokers and from spreadsheets with their old passwords; `passwd` does the same for a file."""
 
 import contextlib
-import csv
 import hashlib
-import io
 import json
 import stat
 import subprocess
 
 import pytest
 from admin_document import api
-from builtin_users import BAD_PASSWORD, answer_to, ctl, log_in, may_publish, may_subscribe, skeinmqctl, start_node
+from builtin_users import BAD_PASSWORD, answer_to, ctl, log_in, may_publish, may_subscribe, names_of, secrets_of, skeinmqctl, start_node
 from secure import HASH
 
 pytestmark = pytest.mark.asan
@@ -24,14 +22,6 @@ BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
 def node(tmp_path_factory):
     with start_node(tmp_path_factory.mktemp("import")) as running:
         yield running
-
-
-def names_of(node, prefix):
-    return [user["name"] for user in api(node, "/api/v1/users", prefix=prefix, limit=1000)["users"]]
-
-
-def secrets_of(text):
-    return {row["name"]: row["password"] for row in csv.DictReader(io.StringIO(text))}
 
 
 def test_mosquittos_password_file_once_and_not_again_by_mistake(tmp_path):

@@ -9,10 +9,10 @@ import subprocess
 
 import mqtt_wire as wire
 import pytest
+from admin_client import ctl
 from mqtt_client import DEADLINE
 from secure import HASH, Certificates, SecureBroker
 from support.broker import program
-from test_ctl_admin import ctl
 
 pytestmark = pytest.mark.asan
 

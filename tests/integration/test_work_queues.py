@@ -7,13 +7,13 @@ import time
 import mqtt_wire as wire
 import pytest
 from admin_document import api
+from declared_queues import Site, path_of
 from deployment import unpack
 from job_workers import CONNECTION_LOST, DECLARATION, GROUP, TOPIC, WINDOW, Worker, publish_jobs
 from mqtt_client import DEADLINE
 from persistence import LASTING
 from support.broker import wait_until
 from support.metrics import value
-from test_declared_queues import Site, path_of
 
 pytestmark = pytest.mark.release
 

@@ -4,13 +4,12 @@ import os
 import random
 import re
 import shutil
-import subprocess
 
 import mqtt_wire as wire
 import pytest
 from mqtt_client import DEADLINE
+from offline_commands import verify
 from persistence import Node
-from test_store_tool import tool_program
 
 pytestmark = pytest.mark.release
 
@@ -48,11 +47,6 @@ def sound(tmp_path_factory):
         node.end("kill")
     assert verify(node.data_dir).returncode == 0
     return node.data_dir
-
-
-def verify(data_dir):
-    return subprocess.run([tool_program(), "store", "verify", "--data-dir", data_dir], capture_output=True, text=True, errors="replace",
-                          timeout=DEADLINE, check=False)
 
 
 def missing(node):
