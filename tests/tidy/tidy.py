@@ -2,7 +2,7 @@
 
     python3 tests/tidy/tidy.py ROOT
 
-Prints "path:line: what is wrong" for each violation and exits with 1 when there is one. The rules: who may include whom,
+Prints "path:line: what is wrong" for each violation and exits with 1 when there is one. The rules: who may include or import whom,
 what the pure folders must not know, sizes, spelling of files, that a class is implemented in one file, and that every
 source is built. clang-format is asked when it is installed. tidy_test.py plants a violation of each rule.
 """
@@ -126,6 +126,7 @@ ROCKSDB_HOMES = ("storage/rocksdb", "tests/support", "tests/unit/storage/rocksdb
 HEAVY = re.compile(r"^(nlohmann/(?!json_fwd)|spdlog/|CLI/|yaml-cpp/|grpc|rocksdb/|boost/)")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]')
+TEST_IMPORT = re.compile(r"^\s*(?:from (?=\S+ import )[\w.]*|import [\w., ]*)\b(test_\w+)")
 METHOD = re.compile(r"^(?![\s/#}])[^(=]*?\b((?:[A-Z]\w*::)+)~?\w+\(")
 FUNCTION_START = re.compile(r"^( {0}| {2})(?! )(?!(namespace|class|struct|union|enum|extern|using)\b).*(?<!=[ ])\{$")
 
@@ -226,6 +227,13 @@ def check_methods(path, lines, homes):
             yield number, f"{match[1][:-2]} has methods in {home.name}, too: divide the class, not the file"
 
 
+def check_imports(lines):
+    """No Python file imports a test file."""
+    for number, line in enumerate(lines, 1):
+        if match := TEST_IMPORT.match(line):
+            yield number, f"imports the test file {match[1]}.py: move the shared code to a module of its subject"
+
+
 def check_built(root, path):
     """Every source is named by a CMakeLists.txt of its folder or one above, and nothing is globbed."""
     if path.suffix == ".txt" or path.suffix == ".cmake":
@@ -274,6 +282,8 @@ def violations(root):
             rules += [check_cpp_form(path, lines), check_includes(path, lines), check_functions(path, lines)]
         if path.suffix == ".cc" and not inside(path.as_posix(), "tests"):
             rules.append(check_methods(path, lines, homes))
+        if path.suffix == ".py":
+            rules.append(check_imports(lines))
         for rule in rules:
             for number, text in rule:
                 yield path.as_posix(), number, text

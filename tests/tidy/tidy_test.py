@@ -138,6 +138,14 @@ class TidyTest(unittest.TestCase):
         self.add("cmd/CMakeLists.txt", "file(GLOB sources *.cc)\n")
         self.expect("cmd/CMakeLists.txt:2: globbed")
 
+    def test_no_test_file_is_imported(self):
+        for line in ("from test_a import Site", "import test_a", "import os, test_a as a", "    from integration.test_a import Site"):
+            with self.subTest(line):
+                self.write("tests/bench/load.py", f"import sys\n{line}\n")
+                self.expect("tests/bench/load.py:2: imports the test file test_a.py")
+        self.write("tests/bench/load.py", "import latest_a  # as in test_a\nfrom sites import test_data\n")
+        self.expect()
+
     def test_layout(self):
         self.add("cmd/main.cc", "\nint   main( ) { return 0 ; }\n")
         installed = shutil.which("clang-format-14") is not None
