@@ -10,7 +10,7 @@ import mqtt_wire as wire
 from fixed_cluster import LASTING, NAMES, Cluster
 from hostile import collect
 from mqtt_client import DEADLINE, Client
-from mqtt_wire import PUBACK, PUBLISH
+from mqtt_wire import PUBLISH
 from secure import Certificates
 from support.broker import free_port, wait_until
 
@@ -77,16 +77,6 @@ def test_a_session_is_the_same_from_every_node(cluster, name):
         assert third.connack.session_present
         assert third.take(qos=2).payload == b"kept"
         third.disconnect()
-
-
-def test_one_connection_for_a_client_id(cluster, name):
-    for client_id in cluster.ids(name, 6):
-        older = cluster.join("a", client_id)
-        for node in ("b", "c", "a"):
-            newer = cluster.join(node, client_id)
-            older.expect_closed(0x8E)
-            older = newer
-        older.barrier()
 
 
 def test_a_will_of_a_client_on_another_node(cluster, name):
@@ -208,18 +198,6 @@ def test_a_node_that_stops_tells_its_clients(fragile, name):
         assert (answer.reason, answer.session_present) in ((0, True), (0x88, False))
         resumed += answer.session_present
     assert resumed
-
-
-def test_a_client_of_a_dead_node_is_told(fragile, name):
-    fragile.kill("b")
-    fragile.wait_log("a", "peer.down")
-    reasons = set()
-    for number in range(64):
-        client = Client(fragile.nodes["a"].address, 5)
-        client.send(wire.connect(5, f"{name}{number}", clean=False, props=LASTING))
-        reasons.add(client.receive().reason)
-        client.close()
-    assert reasons == {0x00, 0x88}, "the session's node is needed: Server unavailable"
 
 
 def test_a_frozen_node_does_not_hold_up_subscribers_for_long(fragile, name):

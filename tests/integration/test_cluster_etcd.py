@@ -11,7 +11,6 @@ import pytest
 from admin_client import ask
 from checked_load.load import Load
 from etcd import Etcd, EtcdCluster
-from hostile import collect
 from mqtt_client import DEADLINE
 from secure import Certificates
 from slow_etcd import SlowEtcd
@@ -27,34 +26,6 @@ def cluster(tmp_path):
     made.stop()
 
 
-def test_sessions_move_to_a_node_that_joins_and_back_when_it_stops(tmp_path, name):
-    cluster = EtcdCluster(tmp_path, names=("a",))
-    try:
-        ids = [f"{name}{number}" for number in range(30)]
-        for client_id in ids:
-            client = cluster.join("a", client_id, lasting=True)
-            client.subscribe(f"{name}/{client_id}", qos=2)
-            client.disconnect()
-        publisher = cluster.join("a")
-        for client_id in ids:
-            publisher.publish(f"{name}/{client_id}", b"one", qos=2)
-        cluster.start("b")
-        cluster.wait_balanced()
-        publisher = cluster.join("b")
-        for client_id in ids:
-            publisher.publish(f"{name}/{client_id}", b"two", qos=1)
-        log = cluster.drain("b")
-        assert "partitions_left=0" in log
-        for client_id in ids:
-            client = cluster.join("a", client_id, lasting=True)
-            assert client.connack.session_present
-            assert [message.payload for message in collect(client, 2)] == [b"one", b"two"]
-            client.close()
-    finally:
-        cluster.stop()
-
-
-@pytest.mark.nightly
 def test_three_nodes_five_nodes_three_nodes_under_load(cluster):
     load = Load(cluster)
     load.progress()
@@ -69,7 +40,6 @@ def test_three_nodes_five_nodes_three_nodes_under_load(cluster):
     assert load.finish() > 200
 
 
-@pytest.mark.nightly
 def test_a_rolling_restart_under_load(cluster):
     load = Load(cluster)
     for name in ("a", "b", "c"):

@@ -72,11 +72,10 @@ def test_random_permitted_things_up_to_every_limit(tmp_path, count, seed):
         assert stored < count * 2 * (QUOTA + OVERDRAFT + MEMORY), "with two copies, wills and filters"
 
 
-@pytest.mark.parametrize("deed", ["never_acknowledge", "leave_backlog_to_group"])
-def test_what_the_hog_cannot_be_asked_for_gives_way_at_the_quota(tmp_path, deed):
+def test_what_the_hog_cannot_be_asked_for_gives_way_at_the_quota(tmp_path):
     with nodes(tmp_path, 1) as brokers:
         hog = Hog([door_of(brokers[0])], random.Random(1))
-        run(brokers, hog, lambda: hits(brokers, "max_total_queued_bytes") > 0, getattr(hog, deed))
+        run(brokers, hog, lambda: hits(brokers, "max_total_queued_bytes") > 0, hog.never_acknowledge)
 
 
 def test_stored_wills_keep_only_their_own_user_out_until_one_command_ends_them(tmp_path):

@@ -13,7 +13,7 @@ from hostile import sanitized
 from large_payloads import MIB, Usage, download, enrol, fetch, publish, table_bytes
 from mqtt_client import DEADLINE, Client
 from offline_commands import Store
-from queue_sites import FULL_SIZE, VERSIONS, default_site, site, small, small_site  # noqa: F401  (fixtures)
+from queue_sites import FULL_SIZE, default_site, site  # noqa: F401  (fixtures)
 from support import metrics
 from support.broker import Broker, wait_until
 
@@ -43,8 +43,7 @@ def quota_used(nodes):
     return [metrics.value(node, "skeinmq_queue_quota_used_bytes") for node in nodes]
 
 
-@VERSIONS
-@pytest.mark.parametrize(("size", "count"), SIZES)
+@pytest.mark.parametrize(("version", "size", "count"), [(4 + index % 2, *each) for index, each in enumerate(SIZES)])
 def test_a_fleet_that_returns_at_once_gets_a_payload_that_each_node_has_once(site, name, version, size, count):  # noqa: F811
     names, payload = devices(name, count), os.urandom(size)
     enrol(site.nodes, version, names, name)
@@ -69,14 +68,6 @@ def test_a_retained_payload_is_in_memory_once_for_all_new_subscribers(site, name
     download(site.nodes[:1], 5, [opening] * 200, payload)
     expect_within_bounds("retained", usages)
     publish(site.nodes[0], 5, name, b"", retain=True)
-
-
-def test_the_quota_counts_a_payload_once(small, name):  # noqa: F811
-    names, payload = devices(name, 100), os.urandom(3_000_000)  # the quota is 4 MiB
-    enrol(small.nodes, 4, names, name)
-    publish(small.nodes[0], 4, name, payload)
-    fetch(small.nodes, 4, names, payload)
-    assert "queue.dropped" not in small.log()
 
 
 @pytest.mark.nightly

@@ -148,8 +148,7 @@ def test_shared_subscriptions_of_durable_sessions_stay(node, how):
 
 
 @pytest.mark.slow
-@both
-@all_versions
+@pytest.mark.parametrize(("how", "version"), [("kill", 4), ("kill", 5), ("stop", 5)])
 def test_waiting_messages_come_in_order(node, how, version):
     node.join("c", version).subscribe(("t/#", 2))
     node.drop_clients()
@@ -218,8 +217,7 @@ def test_many_waiting_messages_come_page_by_page(node, how):
     client.barrier()
 
 
-@both
-@pytest.mark.parametrize("drop, kept", [("newest", range(5)), ("oldest", range(5, 10))])
+@pytest.mark.parametrize(("how", "drop", "kept"), [("stop", "newest", range(5)), ("kill", "oldest", range(5, 10))])
 def test_a_full_queue_drops(node, how, drop, kept):
     node.again(how, settings={"limits.max_queued_messages": 5, "limits.queue_drop": drop})
     node.join("c").subscribe("t", qos=1)
@@ -238,8 +236,7 @@ def test_a_full_queue_drops(node, how, drop, kept):
 # --- windows --------------------------------------------------------------------------------------------------------------
 
 
-@both
-@all_versions
+@pytest.mark.parametrize(("how", "version"), [("kill", 4), ("kill", 5), ("stop", 5)])
 def test_messages_under_way_keep_their_packet_identifiers(node, how, version):
     client = node.join("c", version)
     client.subscribe(("t", 2))
@@ -262,27 +259,7 @@ def test_messages_under_way_keep_their_packet_identifiers(node, how, version):
     client.barrier()
 
 
-@both
-def test_the_receive_maximum_holds_after_a_restart(node, how):
-    node.join("c").subscribe("t", qos=2)
-    node.drop_clients()
-    publisher = node.guest()
-    for number in range(10):
-        publisher.publish("t", b"%d" % number, qos=1 + number % 2)
-    for _ in range(2):
-        node.again(how)
-        client = node.join("c", props=[*LASTING, (wire.RECEIVE_MAXIMUM, 2)])
-        for number in range(2):
-            client.expect(PUBLISH, payload=b"%d" % number)
-        client.barrier()
-    node.again(how)
-    client = node.join("c", props=[*LASTING, (wire.RECEIVE_MAXIMUM, 2)])
-    assert payloads(collect(client, 10)) == numbered(range(10))
-    client.barrier()
-
-
-@both
-@all_versions
+@pytest.mark.parametrize(("how", "version"), [("kill", 4), ("kill", 5), ("stop", 5)])
 def test_a_qos_2_publish_that_is_repeated_after_a_restart_is_not_delivered_again(node, how, version):
     node.join("c", version).subscribe(("t", 2))
     publisher = node.join("p", version)

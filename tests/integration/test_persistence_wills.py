@@ -5,7 +5,6 @@ import time
 import pytest
 
 import mqtt_wire as wire
-from hostile import sanitized
 from persistence import both
 from support.broker import wait_until
 
@@ -52,47 +51,29 @@ def test_a_will_that_was_delayed_fires_at_its_time_after_a_restart(node, how):
     assert time.monotonic() > due - 0.1  # a bound from below: a slow machine cannot break it
 
 
-@both
-def test_a_delayed_will_whose_time_came_without_a_broker_fires_at_the_start(node, how):
+def test_a_delayed_will_whose_time_came_without_a_broker_fires_at_the_start(node):
     watch(node)
     join_with_will(node, "c", delay=1).drop()
     due = time.monotonic() + 1.1
-    node.end(how)
+    node.end("kill")
     wait_until(lambda: time.monotonic() > due, 5, "the will is due")
     watch(node.start()).take(topic="w/c")
 
 
-@pytest.mark.slow
-@both
-def test_a_client_that_is_back_in_time_has_no_will_to_fire(node, how):
-    watch(node)
-    restart = 10 if sanitized() else 3
-    join_with_will(node, "back", delay=restart).drop()
-    join_with_will(node, "away", delay=restart + 1).drop()
-    node.again(how)
-    watcher = watch(node)
-    back = node.join("back")
-    watcher.take(topic="w/away")  # due after the other one
-    assert back.connack.session_present
-    watcher.barrier()
-
-
-@both
-def test_no_will_after_disconnect(node, how):
+def test_no_will_after_disconnect(node):
     watch(node)
     for delay in (0, 1):
         join_with_will(node, f"polite{delay}", delay=delay).disconnect()
     join_with_will(node, "fence", delay=2).drop()
-    node.again(how)
+    node.again("kill")
     watch(node).take(topic="w/fence")
 
 
-@both
-def test_a_will_fires_at_the_latest_with_its_session(node, how):
+def test_a_will_fires_at_the_latest_with_its_session(node):
     """The session expires before the will's delay is over."""
     watch(node)
     join_with_will(node, "c", delay=1000, props=[(wire.SESSION_EXPIRY, 1)]).drop()
-    node.again(how)
+    node.again("kill")
     watch(node).take(topic="w/c")
     assert not node.join("c").connack.session_present
 

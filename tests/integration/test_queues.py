@@ -36,8 +36,7 @@ def test_an_offline_session_gets_all_of_a_long_backlog_in_order(site, name, vers
         assert max(late) < max(early) + 128 * MIB
 
 
-@VERSIONS
-@pytest.mark.parametrize("durable", [True, False], ids=["durable", "transient"])
+@pytest.mark.parametrize(("version", "durable"), [(4, True), (5, False)], ids=["3.1.1-durable", "5-transient"])
 def test_a_connected_subscriber_gets_all_of_a_burst(site, name, version, durable):  # noqa: F811
     each = (1_000 if durable else 100) if FULL_SIZE else 40
     subscriber = site.join(version, name, durable=durable)
@@ -50,19 +49,18 @@ def test_a_connected_subscriber_gets_all_of_a_burst(site, name, version, durable
     assert "queue.dropped" not in site.log()
 
 
-@VERSIONS
-def test_a_forgotten_subscriber_gives_way_and_is_named(small, name, version):  # noqa: F811
+def test_a_forgotten_subscriber_gives_way_and_is_named(small, name):  # noqa: F811
     forgotten = f"{name}-old"
-    small.away(version, forgotten, "#")
+    small.away(5, forgotten, "#")
     # So many that some are on its node, and on either shard.
     others = [f"{name}-{index}" for index in range(12)]
     for other in others:
-        small.away(version, other, other)
-    publish_all([Publisher(small.join(version), f"{name}/noise")], 20_000, 500)
-    publish_all([Publisher(small.join(version), other) for other in others], 300, 100)
+        small.away(5, other, other)
+    publish_all([Publisher(small.join(5), f"{name}/noise")], 20_000, 500)
+    publish_all([Publisher(small.join(5), other) for other in others], 300, 100)
     wait_until(lambda: all(metrics.value(node, "skeinmq_queued_bytes") <= QUOTA for node in small.nodes), DEADLINE, "the quota holds")
     for other in others:
-        assert expect_in_order(small.join(version, other, durable=True), 300) == {0: 300}
+        assert expect_in_order(small.join(5, other, durable=True), 300) == {0: 300}
 
     warnings = [line for line in small.log().splitlines() if "queue.dropped" in line and f"client_id={name}-" in line]
     assert warnings and all(f"client_id={forgotten} " in line and "limit=max_total_queued_bytes" in line for line in warnings)

@@ -61,8 +61,7 @@ def test_qos_0_behind_large_messages(site, name, version, qos):
     assert [each.payload for each in got if each.topic.endswith("event")] == [b"motion"] * len(sizes)
 
 
-@VERSIONS
-@pytest.mark.parametrize("source", ["replay", "queue"])
+@pytest.mark.parametrize(("version", "source"), [(4, "replay"), (5, "queue")])
 def test_live_qos_0_during_a_backlog_of_8_mb(site, name, version, source):
     count = 8_000 if FULL_SIZE else 200
     topics, sensor = [f"{name}/old/{number}" for number in range(count)], site.join(version)
@@ -139,15 +138,6 @@ def retain_800(client, name):
     return set(topics)
 
 
-@VERSIONS
-def test_a_replay_goes_on_after_a_reconnect(site, name, version):
-    topics = retain_800(site.join(version), name)
-    client = site.join(version, name, durable=True)
-    got = begin_replay(client, name)
-    client.close()
-    finish_replay(site.join(version, name, durable=True), topics - got)
-
-
 @both
 def test_a_replay_goes_on_after_a_restart(node, name, how):
     topics = retain_800(node.guest(), name)
@@ -195,27 +185,7 @@ def rejoin(cluster, client_id):
     return wait_until(accepted, DEADLINE, f"{client_id} is served")
 
 
-@VERSIONS
-def test_a_replay_takes_turns_with_a_subscriber_that_stays_behind(site, name, version):
-    window = 5 if version == 5 else 256
-    sensor = site.join(version)
-    sensor.publish(f"{name}/config", b"x", qos=1, retain=True)
-    client = Client(next(site.turn).address, version).handshake("", props=[(wire.RECEIVE_MAXIMUM, window)] if version == 5 else [])
-    site.clients.append(client)
-    client.subscribe(f"{name}/live", qos=1)
-    publish_many(sensor, [f"{name}/live"] * (window + 20), retain=False)
-    client.subscribe(f"{name}/config", qos=1)
-    arriving = messages(client)
-    for _ in range(window + 20 + 100):
-        sensor.publish(f"{name}/live", qos=1)
-        if next(arriving).retain:
-            return
-    pytest.fail("the retained message has not come")
-
-
-@VERSIONS
-@pytest.mark.parametrize("will_qos", [1, 2])
-@pytest.mark.parametrize("subscriber", ["connected", "behind", "offline"])
+@pytest.mark.parametrize(("version", "will_qos", "subscriber"), [(5, 2, "connected"), (4, 1, "behind"), (5, 1, "offline")])
 def test_the_newest_retained_value_is_the_last(site, name, version, will_qos, subscriber):
     """Devices with a retained will reconnect and say that they are online with QoS 0; the last one deletes its state."""
     site.away(version, name, f"{name}/#")

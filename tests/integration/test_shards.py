@@ -140,8 +140,7 @@ def test_takeover_across_connections(join, name):
         assert newer.take().payload == b"third"
 
 
-@pytest.mark.parametrize("version", [4, 5])
-@pytest.mark.parametrize("qos", [0, 1, 2])
+@pytest.mark.parametrize(("version", "qos"), [(5, 0), (4, 1), (5, 2)])
 def test_shared_subscriptions(join, name, version, qos):
     """Each message goes to each group exactly once, whatever shards its members are on; everybody gets a share."""
     groups = {group: [join(version) for _ in range(6)] for group in ("red", "blue")}

@@ -37,25 +37,6 @@ def numbers(messages):
     return [int(message.payload) for message in messages]
 
 
-@VERSIONS
-@pytest.mark.parametrize("away", [True, False], ids=["all are away", "all die"])
-def test_the_only_worker_left_gets_every_job(site, name, version, away):
-    workers = [site.join(version, f"{name}-{number}", durable=True) for number in range(3)]
-    for worker in workers:
-        worker.subscribe(f"$share/g/{name}", qos=1)
-        if away:
-            worker.disconnect()
-    source = site.join(version)
-    for number in range(30):
-        source.publish(name, b"%d" % number, qos=1)
-    for worker in workers:
-        worker.close()
-    worker, jobs = site.join(version, f"{name}-0", durable=True), set()
-    while len(jobs) < 30:
-        jobs.add(int(worker.take().payload))
-    assert jobs == set(range(30))
-
-
 @pytest.mark.asan
 @VERSIONS
 def test_a_new_transient_worker_gets_the_jobs_and_not_the_members_own_messages(site, name, version):

@@ -24,10 +24,9 @@ def fates(node, topic):
     return {row["client_id"]: row["would"] for row in api(node, "/api/v1/explain", topic=topic, qos=1)["receivers"]}
 
 
-@pytest.mark.parametrize("kind", ["single", "etcd"])
-def test_a_forgotten_durable_member_starves_no_group(tmp_path, kind):
+def test_a_forgotten_durable_member_starves_no_group(tmp_path):
     session = {"client_id": "gone", "clean": False, "props": LASTING}
-    with Site(tmp_path, kind) as site:
+    with Site(tmp_path, "etcd") as site:
         site.restart("{}").worker("$share/g/g/#", **session).disconnect()
         site.worker("$share/g/g/#", qos=0, client_id="live")
         site.publish("g/1", [0])

@@ -219,5 +219,26 @@ TEST(RestartTest, WillsOfDeadConnectionsAndDelayedOnesAreKept) {
   )");
 }
 
+TEST(RestartTest, AClientThatIsBackInTimeHasNoWillToFire) {
+  Transcript t;
+  t.Play(R"(
+    back> connect keep expiry=1000 will=will/back:gone willdelay=10
+    back< connack
+    away> connect keep expiry=1000 will=will/away:gone willdelay=11
+    away< connack
+    back drops
+    away drops
+    crash
+    w> connect
+    w< connack
+    w> subscribe 1 will/#
+    w< suback 1 0x00
+    back> connect keep expiry=1000
+    back< connack present
+    wait 12000
+    w< publish will/away gone
+  )");
+}
+
 }  // namespace
 }  // namespace skein::shard
