@@ -425,8 +425,7 @@ void PublishHandler::ReleaseDelayed(session::Lsn durable) {
 }
 
 void PublishHandler::Release(Delayed delayed) {
-  if (delayed.refused)
-    return tracker_.Answer(tracker_.Asked(delayed.number), session::kNoLsn, true);
+  if (delayed.refused) return;
   Gate gate;
   Dispatcher::Options options;
   options.dedup = delayed.dedup;
@@ -439,13 +438,19 @@ void PublishHandler::Release(Delayed delayed) {
   if (!waits) return;
   if (gate.refused) {
     tracker_.Find(delayed.number)->half_delivered |= IsHalfDelivered(delayed.dedup);
-    for (Delayed& later : delayed_)
-      later.refused |= later.number != kNoPublication &&
-                       later.message->publisher() == delayed.message->publisher();
+    RefuseDelayedOf(delayed.message->publisher());
   }
   tracker_.Find(delayed.number)->unwanted = delayed.v5 && !outcome.matched;
   tracker_.Answer(tracker_.Asked(delayed.number), gate.lsn,
                   gate.refused || (delayed.v5 && outcome.retained_full));
+}
+
+// Their replies become refusals now, not when their turn comes: IsBehindRefusal() looks at those.
+void PublishHandler::RefuseDelayedOf(uint64_t publisher) {
+  for (Delayed& later : delayed_) {
+    if (later.number == kNoPublication || later.message->publisher() != publisher) continue;
+    if (!std::exchange(later.refused, true)) tracker_.Answered(later.number, /*refused=*/true);
+  }
 }
 
 void PublishHandler::OnPubrel(Connection& connection, const mqtt::Ack& ack) {

@@ -84,6 +84,7 @@ class PublishHandler final : public Module,
   void Delay(Connection& connection, session::Session& session, mqtt::MessagePtr message);
   void ReleaseDelayed(session::Lsn durable);
   void Release(Delayed delayed);
+  void RefuseDelayedOf(uint64_t publisher);
   void Refuse(Connection& connection, const mqtt::Error& error) {
     lifecycle_.Close(connection, error.code, error.rule);
   }

@@ -19,7 +19,7 @@ if(SKEIN_PURE_TESTS)
       node/inbox_test.cc node/peer_links_test.cc
       partition/catch_up_test.cc partition/failover_test.cc partition/move_test.cc
       publish/broker_topics_test.cc publish/delivery_test.cc publish/fanout_test.cc publish/inherited_queues_test.cc
-      publish/large_payloads_test.cc publish/packet_ids_test.cc publish/upgrade_qos0_test.cc
+      publish/large_payloads_test.cc publish/packet_ids_test.cc publish/refusal_order_test.cc publish/upgrade_qos0_test.cc
       publish/job_search_test.cc publish/once_test.cc publish/outbox_test.cc publish/own_messages_test.cc publish/promises_test.cc
       publish/qos0_room_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/work_test.cc
       queues/heavy_users_test.cc queues/queue_expiry_test.cc queues/queue_quota_test.cc queues/queue_refusal_test.cc
