@@ -22,23 +22,6 @@ TEST_P(OutageTest, ClientsAreServedWhileItLasts) {
 }
 INSTANTIATE_TEST_SUITE_P(Faults, OutageTest, testing::Range(0, kFaults, test::kSanitized ? 12 : 1));
 
-// A link that was up for a moment and then silent counted as stable, so neither end stepped aside.
-TEST(OutageSeedTest, OfALinkThatFlapsOneEndStepsAside) {
-  for (const uint64_t seed : {401, 641, 102641}) {
-    EXPECT_EQ(Outage({seed, Fault::kLinksFlap, 2}).Run(), std::vector<std::string>{})
-        << "seed " << seed;
-    if (test::kSanitized) break;
-  }
-}
-
-// A client sent DISCONNECT during a hand-over, and its next connection reached the heir first.
-TEST(OutageSeedTest, ADisconnectIsNotOvertakenInAHandOver) {
-  for (const uint64_t seed : {224, 326}) {
-    EXPECT_EQ(Outage({seed, Fault::kAllRestart}).Run(), std::vector<std::string>{}) << seed;
-    if (test::kSanitized) break;
-  }
-}
-
 struct Planted {
   Flaw flaw;
   Fault fault;

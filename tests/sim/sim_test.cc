@@ -62,44 +62,6 @@ TEST(SimTest, NoQos2JobRepeatsWhileMembersLeave) {
   }
 }
 
-// While a copy's note waited for the disk, its owner read one snapshot after the other.
-TEST(SimTest, NoSnapshotIsReadThatCannotBeSent) {
-  EXPECT_EQ(World({.seed = 401'518, .calm = 6}).Run(), std::vector<std::string>{});
-}
-
-// The only durable member's partition leaves, and its shard passes jobs on by an outdated route.
-TEST(SimTest, AJobThatIsPassedOnDuringAHandoverIsNotLost) {
-  for (const uint64_t seed : {66'000'688U, 66'000'736U})
-    EXPECT_EQ(World({.seed = seed, .receipts = true}).Run(), std::vector<std::string>{}) << seed;
-}
-
-// A member has a QoS 2 job, and its node fails before it has said so.
-TEST(SimTest, AFailoverGivesNoQos2JobToASecondMember) {
-  for (const uint64_t seed : {64'000'025U, 64'000'051U})
-    EXPECT_EQ(World({.seed = seed}).Run(), std::vector<std::string>{}) << seed;
-  // The node is back, and still loads the member's partition.
-  EXPECT_EQ(World({.seed = 66'002'115, .receipts = true}).Run(), std::vector<std::string>{});
-}
-
-// A link ends while shards are asked about a job, so two copies of it find that nobody has it.
-TEST(SimTest, TwoSearchesForOneJobGiveItToOneMember) {
-  for (const uint64_t seed : {68'000'185U, 68'001'252U, 68'002'012U})
-    EXPECT_EQ(World({.seed = seed}).Run(), std::vector<std::string>{}) << seed;
-  for (const uint64_t seed : {69'000'384U, 69'000'659U, 69'000'942U})
-    EXPECT_EQ(World({.seed = seed, .receipts = true}).Run(), std::vector<std::string>{}) << seed;
-}
-
-// The client changes an alias with QoS 1, which is ignored, and then uses it with QoS 0.
-TEST(SimTest, AClientThatIsSentAwayPublishesToNoOutdatedAlias) {
-  for (const uint64_t seed : {69'000'397U, 69'000'425U})
-    EXPECT_EQ(World({.seed = seed, .tenants = true}).Run(), std::vector<std::string>{}) << seed;
-}
-
-// The edge has served the client meanwhile, and its release is lost with a link.
-TEST(SimTest, AClientWhoseClaimWasRejectedKeepsItsWill) {
-  EXPECT_EQ(World({.seed = 69'000'289, .receipts = true}).Run(), std::vector<std::string>{});
-}
-
 TEST(SimTest, WithoutFaultsNothingIsRefused) {
   for (uint64_t seed = 1; seed <= test::Rounds(20); ++seed) {
     WorldOptions options;

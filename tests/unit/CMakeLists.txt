@@ -10,14 +10,14 @@ if(SKEIN_PURE_TESTS)
       clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/edge_test.cc clients/listeners_test.cc
       clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc clients/rate_test.cc clients/recheck_test.cc
       clients/edge_fence_test.cc clients/edge_permits_test.cc clients/edge_router_test.cc
-      clients/last_input_test.cc
+      clients/crossing_test.cc clients/last_input_test.cc
       clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
       groups/share_picker_test.cc groups/shared_backlog_test.cc groups/shared_groups_test.cc groups/work_queue_test.cc
       inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc
       inspect/session_walk_test.cc
       groups/declared_queues_test.cc groups/deserted_group_test.cc
       node/inbox_test.cc node/peer_links_test.cc
-      partition/catch_up_test.cc partition/failover_test.cc partition/move_test.cc
+      partition/catch_up_test.cc partition/failover_test.cc partition/move_test.cc partition/snapshot_sender_test.cc
       publish/broker_topics_test.cc publish/delivery_test.cc publish/fanout_test.cc publish/inherited_queues_test.cc
       publish/large_payloads_test.cc publish/packet_ids_test.cc publish/refusal_order_test.cc publish/upgrade_qos0_test.cc
       publish/job_search_test.cc publish/once_test.cc publish/outbox_test.cc publish/own_messages_test.cc publish/promises_test.cc

@@ -1,6 +1,7 @@
 // Three detectors over one state, with links that the test cuts.
 #include "cluster/coordinator/failure_detector.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 
@@ -28,6 +29,11 @@ class FailureDetectorTest : public ::testing::Test {
     for (shard::NodeNumber peer = 0; peer < 3; ++peer) {
       const bool refused = closed_.contains(peer) && !Hears(node, peer);
       links.push_back({peer, Hears(node, peer), Hears(node, peer) ? now_ : 1, refused});
+      if (flapped_at_ != 0 && peer != node && !Hears(node, peer)) {
+        links.back().up = true;
+        links.back().up_since = flapped_at_;
+        links.back().heard_at = std::min(now_, flapped_at_ + 500);
+      }
       links.back().confirmed_at = links.back().heard_at;
       for (shard::NodeNumber third = 0; third < 3; ++third) {
         if (Hears(peer, third)) links.back().hears.push_back(third);
@@ -57,6 +63,7 @@ class FailureDetectorTest : public ::testing::Test {
   std::vector<FailureDetector> detectors_;
   std::set<std::pair<int, int>> cut_;
   std::set<int> closed_;
+  TimeMs flapped_at_ = 0;  // the cut links came up then, and fell silent 500 ms later
   TimeMs now_ = 100'000;
 };
 
@@ -65,6 +72,14 @@ TEST_F(FailureDetectorTest, OfTwoUnlinkedMembersTheHigherNumberStepsAside) {
   EXPECT_EQ(Run({0, 1, 2}, kEvictMs + 1'000), "012");
   EXPECT_EQ(Run({0, 1, 2}, 60'000), "01");
   EXPECT_TRUE(state_.nodes["2"].why.starts_with("it had no link for 4"));
+}
+
+TEST_F(FailureDetectorTest, ALinkThatIsUpForAMomentDoesNotRestartTheWait) {
+  cut_ = {{0, 2}};
+  EXPECT_EQ(Run({0, 1, 2}, kEvictMs), "012");
+  flapped_at_ = now_;
+  EXPECT_EQ(Run({0, 1, 2}, 500 + PeerLink::kHeardMs), "012");
+  EXPECT_EQ(Run({0, 1, 2}, 100), "01");
 }
 
 TEST_F(FailureDetectorTest, TheLowerNumberStepsAsideForAPeerThatDoesNot) {

@@ -1,9 +1,11 @@
-// A QoS 2 job that is sent again between nodes reaches only one member of its group.
+// A QoS 2 job that is passed on or sent again between nodes reaches exactly one member of its
+// group.
 #include <gtest/gtest.h>
 
 #include <string>
-#include <vector>
 
+#include "broker/base/hash.h"
+#include "tests/unit/shard/held_mail.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
@@ -27,6 +29,7 @@ class Scene {
 
   void Play(const std::string& script) { transcript_.Play(Script(script)); }
   Node& node() { return transcript_.node(); }
+  HeldMail& held() { return held_; }
   session::PartitionId PartitionOfA() { return node().PartitionOf(IdOf(1, "a")); }
 
   void JoinA(const std::string& session = "keep expiry=1000") {
@@ -38,25 +41,9 @@ class Scene {
   }
   void ConnectB() { Play("b> connect id=@b2 keep expiry=1000 at=2\n b< connack present"); }
 
-  // Keeps back each mail of this kind for that node.
-  template <class Kind>
-  void Intercept(ShardId at) {
-    node().on_mail = [this, at](ShardId from, ShardId to, Mail* mail) {
-      if (to != at || !std::holds_alternative<Kind>(*mail)) return true;
-      intercepted_.push_back({from, to, std::move(*mail)});
-      return false;
-    };
-  }
-  void BringIntercepted() {
-    node().on_mail = nullptr;
-    EXPECT_FALSE(intercepted_.empty());
-    for (Letter& letter : std::exchange(intercepted_, {}))
-      node().Bring(letter.from, letter.to, std::move(letter.mail));
-  }
-
   // "a" does a job, and the publisher's node does not hear of it.
   void DoUnconfirmedJob() {
-    Intercept<PublishDone>(0);
+    held_.HoldFor<PublishDone>(0);
     Play(R"(
       p> publish 1 t job q2
       a< publish t job q2 #1
@@ -65,8 +52,7 @@ class Scene {
       a> pubcomp 1
       wait 200
     )");
-    intercepted_.clear();
-    node().on_mail = nullptr;
+    held_.Lose();
     ConnectB();
   }
   void RestartPublisher() {
@@ -79,16 +65,19 @@ class Scene {
       p< connack present
     )");
   }
+  void LoseJobWithPublishersNode() {
+    held_.HoldFor<ForwardedPublish>(1);
+    Play("p> publish 1 t job q2");
+    held_.Lose();
+    RestartPublisher();
+  }
+  void SetArbiter(NodeNumber arbiter) {
+    node().Give(StableHash("$share/g/t") % ShardOptions().partitions, arbiter);
+  }
 
  private:
-  struct Letter {
-    ShardId from = 0;
-    ShardId to = 0;
-    Mail mail;
-  };
-
   Transcript transcript_;
-  std::vector<Letter> intercepted_;
+  HeldMail held_{&transcript_.node()};
 };
 
 TEST(JobSearchTest, FindsTheJobOfAMemberThatHasLeft) {
@@ -125,7 +114,7 @@ TEST(JobSearchTest, WithoutACoordinatorOnlyTheUnconfirmedJobWaitsForTheNode) {
 TEST(JobSearchTest, WithoutACoordinatorAJobOfABacklogWaitsForTheNodeThatMayHaveIt) {
   Scene scene({.nodes = 3, .fixed = true});
   scene.Play("p> publish 1 t job q2\n p< pubrec 1\n wait 1000");
-  scene.Intercept<GroupAnswer>(2);
+  scene.held().HoldFor<GroupAnswer>(2);
   scene.JoinA();
   scene.Play("wait 200\n a< publish t job q2 #1\n crash 1\n a< closed");
   scene.node().on_mail = nullptr;
@@ -139,7 +128,7 @@ TEST(JobSearchTest, AJobThatMovedBeforeAnUpgradeIsRecognisedAfterIt) {
                  ports->cluster_version = [&version] { return version; };
                }});
   scene.Play("p> publish 1 t job q2\n p< pubrec 1\n wait 1000");
-  scene.Intercept<GroupAnswer>(2);
+  scene.held().HoldFor<GroupAnswer>(2);
   scene.JoinA();
   scene.Play("wait 200\n a< publish t job q2 #1\n crash 2");
   scene.node().on_mail = nullptr;
@@ -153,26 +142,26 @@ TEST(JobSearchTest, FollowsAPartitionThatMovesToAShardThatWasAsked) {
   scene.DoUnconfirmedJob();
   scene.Play("a> unsubscribe 2 $share/g/t\n a< unsuback 2 0x00\n a drops");
   scene.RestartPublisher();
-  scene.Intercept<ForwardedPublish>(1);
+  scene.held().HoldFor<ForwardedPublish>(1);
   scene.Play("p> publish 1 t job q2 dup");
   const session::PartitionId partition = scene.PartitionOfA();
   scene.node().Give(partition, 0);
   scene.Play("wait 1000");
   ASSERT_EQ(scene.node().OwnerOf(partition), 0);
-  scene.BringIntercepted();
+  scene.held().Deliver();
   scene.Play("wait 1000\n p< pubrec 1");
 }
 
 TEST(JobSearchTest, AFirstCopyThatComesAfterTheSearchIsNotGivenAgain) {
   Scene scene({.nodes = 3});
   scene.JoinA();
-  scene.Intercept<ForwardedPublish>(1);
+  scene.held().HoldFor<ForwardedPublish>(1);
   scene.Play("p> publish 1 t job q2\n a drops");
   scene.node().on_mail = nullptr;
   scene.ConnectB();
   scene.RestartPublisher();
   scene.Play("p> publish 1 t job q2 dup\n b< publish t job q2 #1\n p< pubrec 1");
-  scene.BringIntercepted();
+  scene.held().Deliver();
   scene.Play("wait 1000");
 }
 
@@ -185,6 +174,133 @@ TEST(JobSearchTest, AJobThatHasOnlyWaitedForItsPartitionIsNotSought) {
     return true;
   };
   scene.Play("revive 2\n p< pubrec 1");
+}
+
+TEST(JobSearchTest, AFailoverGivesNoJobToASecondMember) {
+  Scene scene;
+  scene.JoinA();
+  scene.DoUnconfirmedJob();
+  scene.Play(R"(
+    hold table
+    crash 1
+    a< closed
+    wait 100
+    release table
+    wait 1000
+    p< pubrec 1
+  )");
+  EXPECT_NE(scene.node().OwnerOf(scene.PartitionOfA()), 1);
+}
+
+// Node 1 has loaded the member "c", and does not know yet that "a" is a member too.
+TEST(JobSearchTest, ANodeThatStillLoadsAMemberGivesItsJobToNoOther) {
+  for (const uint32_t version : {2U, kNewestClusterVersion}) {
+    SCOPED_TRACE(version);
+    Scene scene({.nodes = 3, .copies = 3, .cluster_version = version});
+    Node& node = scene.node();
+    scene.JoinA();
+    scene.DoUnconfirmedJob();
+    scene.Play(R"(
+      b> unsubscribe 2 $share/g/t
+      b< unsuback 2 0x00
+      c> connect id=@c1 keep expiry=1000 at=1
+      c< connack
+      c> subscribe 1 $share/g/t q2
+      c< suback 1 0x02
+      a drops
+    )");
+    bool repeated = false;
+    scene.held().Hold([&](ShardId /*from*/, ShardId to, const Mail& mail) {
+      repeated |= to == 1 && std::holds_alternative<ForwardedPublish>(mail);
+      const auto* const answer = std::get_if<CopyAnswer>(&mail);
+      return answer != nullptr && answer->partition == scene.PartitionOfA();
+    });
+    node.Die(1);
+    node.Boot(1);
+    scene.Play("join 1 2\n c< closed\n join 0 1\n p< pubrec 1\n wait 100");
+    ASSERT_TRUE(repeated);
+    ASSERT_EQ(node.session(IdOf(1, "a")), nullptr);
+    scene.held().Deliver();
+    node.Settle();
+    node.FinishBoot(1);
+    scene.Play(R"(
+      wait 1000
+      c> connect id=@c1 keep expiry=1000 at=1
+      c< connack present
+      wait 1000
+    )");
+  }
+}
+
+TEST(JobSearchTest, ASearchThatFindsNothingEndsOnTheArbiter) {
+  for (NodeNumber arbiter = 0; arbiter < 3; ++arbiter) {
+    Scene scene({.nodes = 3});
+    scene.SetArbiter(arbiter);
+    scene.JoinA();
+    scene.LoseJobWithPublishersNode();
+    int last = -1;
+    scene.node().on_mail = [&last](ShardId /*from*/, ShardId to, Mail* mail) {
+      const auto* const job = std::get_if<ForwardedPublish>(mail);
+      if (job != nullptr && job->dedup.repeated) last = to;
+      return true;
+    };
+    scene.Play("p> publish 1 t job q2 dup\n a< publish t job q2 #1\n p< pubrec 1");
+    EXPECT_EQ(last, arbiter);
+  }
+}
+
+// A link ends behind the first search, so node 1 starts a second. Neither finds the job.
+TEST(JobSearchTest, TwoSearchesForOneJobGiveItToOneMember) {
+  Scene scene({.nodes = 3});
+  scene.SetArbiter(0);
+  scene.JoinA();
+  scene.LoseJobWithPublishersNode();
+  scene.ConnectB();
+  scene.held().Hold([](ShardId /*from*/, ShardId /*to*/, const Mail& mail) {
+    const auto* const job = std::get_if<ForwardedPublish>(&mail);
+    return job != nullptr && !job->dedup.repeated;
+  });
+  scene.Play("p> publish 1 t job q2 dup\n part 1 2\n join 1 2");
+  ASSERT_EQ(scene.held().size(), 2U);
+  scene.held().Deliver();
+  scene.Play("wait 1000\n b< publish t job q2 #1\n p< pubrec 1");
+}
+
+// The partition of "b" is leaving, so the job follows outdated routes to the nodes of two members
+// that have gone. The last of them has not heard of the hand-over, and takes "b" for tried.
+TEST(JobSearchTest, AJobThatIsPassedOnDuringAHandoverIsNotLost) {
+  Scene scene;
+  scene.held().HoldFor<ForwardedPublish>(2);
+  scene.Play("p> publish 1 t job q2");
+  scene.JoinA("");
+  scene.Play(R"(
+    c> connect id=@c0 at=0
+    c< connack
+    c> subscribe 1 $share/g/t q2
+    c< suback 1 0x02
+    wait 1000
+    hold mail
+    hold table
+    a drops
+    c drops
+    give @b2 1
+  )");
+  scene.held().Deliver();
+  std::string path;
+  scene.node().on_mail = [&path](ShardId /*from*/, ShardId to, Mail* mail) {
+    if (std::holds_alternative<ForwardedPublish>(*mail)) path += std::to_string(to);
+    return true;
+  };
+  scene.Play("mail 2 1\n mail 1 0");
+  ASSERT_EQ(path, "10");
+  scene.Play(R"(
+    release mail
+    release table
+    p< pubrec 1
+    b> connect id=@b2 keep expiry=1000 at=2
+    b< connack present
+    b< publish t job q2 #1
+  )");
 }
 
 }  // namespace

@@ -303,6 +303,7 @@ Lsn JournalStore::Append(const LogFrame& frame) {
 }
 
 void JournalStore::ReadState(const replication::StateRead& request) {
+  ++snapshot_reads_;
   state_reads_.push_back(request);
 }
 

@@ -84,6 +84,8 @@ class JournalStore final : public session::SessionStore, public replication::Log
     const Log& log = disk_[partition];
     return sequence < log.first || sequence > log.end() ? 0 : log.ChainAt(sequence);
   }
+  // How many parts of snapshots it was asked to read.
+  size_t snapshot_reads() const { return snapshot_reads_; }
   // Partitions whose copy was set aside.
   const PartitionSet& set_aside() const { return set_aside_; }
   // Partitions for which it has ever been given a hint queue.
@@ -166,6 +168,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   session::Lsn durable_ = {};
   PartitionSet set_aside_;
   PartitionSet hinted_;
+  size_t snapshot_reads_ = 0;
   std::map<std::string, TimeMs> retained_;
 
   // Of the process:
