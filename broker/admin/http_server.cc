@@ -33,7 +33,8 @@ void Pack(const Request& request, Response* response) {
 
 }  // namespace
 
-HttpServer::HttpServer(Judge judge) : judge_(std::move(judge)) {}
+HttpServer::HttpServer(Judge judge, std::function<TimeMs()> now)
+    : judge_(std::move(judge)), now_(std::move(now)) {}
 
 HttpServer::~HttpServer() {
   Stop();
@@ -104,7 +105,7 @@ void HttpServer::Add(net::AcceptResult accepted) {
   const int fd = accepted.fd.get();
   if (!loop_->Add(fd, EPOLLIN | EPOLLONESHOT, id)) return;
   clients_[id].reset(
-      new Client{{std::move(accepted.fd), accepted.peer, tls_.Get(), clock_.Now()}, {}, {}});
+      new Client{{std::move(accepted.fd), accepted.peer, tls_.Get(), now_()}, {}, {}});
   Advance(id);  // its request is often there already
 }
 
@@ -137,7 +138,7 @@ void HttpServer::Advance(uint64_t id) {
   if (connection.stage() == Stage::kHead && connection.ReadHead(&head)) JudgeHead(head, &client);
   if (connection.stage() == Stage::kBody && connection.ReadBody(&client.request.body))
     Post(id, &client);
-  if (connection.stage() == Stage::kAnswer) connection.Write(clock_.Now());
+  if (connection.stage() == Stage::kAnswer) connection.Write(now_());
   if (connection.stage() == Stage::kFarewell) connection.Drain();
   if (connection.stage() == Stage::kClosed) return Close(id);
   // While it is handled a client that hangs up would wake the loop without end.
@@ -197,7 +198,7 @@ void HttpServer::Answer(Response response, Client* client) {
     MutexLock lock(mutex_);
     ++figures_.answers[response.status];
   }
-  client->connection.Answer(std::move(response), client->request.method == "HEAD", clock_.Now());
+  client->connection.Answer(std::move(response), client->request.method == "HEAD", now_());
 }
 
 void HttpServer::TakeAnswers() {
@@ -213,7 +214,7 @@ void HttpServer::TakeAnswers() {
 }
 
 void HttpServer::CloseOverdue() {
-  const TimeMs now = clock_.Now();
+  const TimeMs now = now_();
   std::vector<uint64_t> overdue;
   uint64_t unanswered = 0;
   for (const auto& [id, client] : clients_) {

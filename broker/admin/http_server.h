@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -48,7 +49,9 @@ class HttpServer {
     uint64_t overdue = 0;             // connections closed since their time was over
   };
 
-  explicit HttpServer(Judge judge);
+  // now: the clock by which connections become overdue.
+  explicit HttpServer(Judge judge, std::function<TimeMs()> now = std::bind_front(&net::Clock::Now,
+                                                                                 net::Clock()));
   ~HttpServer();
 
   // Whose X-Forwarded-For counts. Before Listen().
@@ -94,7 +97,7 @@ class HttpServer {
 
   const Judge judge_;
   std::vector<AddressRange> proxies_;
-  const net::Clock clock_;
+  const std::function<TimeMs()> now_;
   std::optional<net::Listener> listener_;
   std::unique_ptr<net::EventLoop> loop_;
   std::atomic<bool> stopping_{false};

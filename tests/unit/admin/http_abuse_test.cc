@@ -24,7 +24,9 @@ constexpr char kProbe[] = "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n";
 // As Api does it: probes are answered at once, everything else needs a token, /metrics does not.
 class HttpAbuseTest : public testing::Test {
  protected:
-  HttpAbuseTest() : server_([this](const Request& head) { return Decide(head); }) {
+  // The clock stands still, so no connection becomes overdue on a slow machine.
+  HttpAbuseTest()
+      : server_([this](const Request& head) { return Decide(head); }, [] { return TimeMs{0}; }) {
     port_ = server_.Listen({"127.0.0.1", 0}).value();
   }
   ~HttpAbuseTest() override { Release(); }
