@@ -4,8 +4,9 @@ if(SKEIN_JOIN_LIBRARIES)
   include("${CMAKE_CURRENT_LIST_DIR}/units.cmake")
 endif()
 
-# Joined builds read the headers that nearly every test includes once. tests/tidy/alone.py sees to it that no source lives on them.
-if(SKEIN_JOIN_LIBRARIES AND SKEIN_TESTS)
+# Joined builds read the headers that nearly every test includes once. The `dev` build sees to it that no source lives on them.
+# Not with clang: its precompiled header holds the path of the tree, so ccache could serve no test to a second clone.
+if(SKEIN_JOIN_LIBRARIES AND SKEIN_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   file(CONFIGURE OUTPUT skein_test_headers.cc CONTENT "")
   add_library(skein_test_headers OBJECT "${PROJECT_BINARY_DIR}/skein_test_headers.cc")
   target_link_libraries(skein_test_headers PRIVATE skein_test_flags GTest::gmock)
@@ -54,7 +55,7 @@ function(skein_test name)
     target_precompile_headers(${name} REUSE_FROM skein_test_headers)
   endif()
   add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 1500)
 endfunction()
 
 # skein_fuzzer(name SOURCES a_fuzzer.cc ... [DEPS lib ...] [CORPUS folder ...])

@@ -32,14 +32,15 @@ set(CMAKE_UNITY_BUILD ${SKEIN_JOIN_LIBRARIES})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 # With huge pages for their heap compilers take a tenth less time.
-# No path of the tree is in the code, so ccache can serve a second clone. In its depend mode a miss costs no run of the preprocessor.
+# No path of the tree is in the code, so ccache can serve a second clone. Its depend mode could not: a joined source includes its files
+# by their full paths, which ccache makes relative only in the output of the preprocessor.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 find_program(SKEIN_CCACHE ccache)
 if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
   if(SKEIN_CCACHE)
     list(APPEND CMAKE_CXX_COMPILER_LAUNCHER "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 "${SKEIN_CCACHE}")
+      CCACHE_SLOPPINESS=pch_defines,time_macros "${SKEIN_CCACHE}")
   endif()
 endif()
 
@@ -72,7 +73,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  target_compile_options(skein_flags INTERFACE -Wthread-safety "SHELL:-Xclang -fno-pch-timestamp")
+  target_compile_options(skein_flags INTERFACE -Wthread-safety)
 endif()
 
 # With g++ on ARM xxHash 0.8.1 reads integers through a cast, which breaks the aliasing rules: optimised code hashed what was there before.
@@ -107,7 +108,11 @@ else()
   add_link_options(-fsanitize=${SKEIN_SANITIZE})
   if(SKEIN_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=undefined)
-    add_compile_options("$<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/ubsan-ignore.txt>")
+    set(ignored "${CMAKE_CURRENT_LIST_DIR}/ubsan-ignore.txt")
+    if(CMAKE_GENERATOR STREQUAL "Ninja") # it runs every compiler in the build folder, and ccache leaves this path as it is
+      cmake_path(RELATIVE_PATH ignored BASE_DIRECTORY "${CMAKE_BINARY_DIR}")
+    endif()
+    add_compile_options("$<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${ignored}>")
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-maybe-uninitialized) # g++ 12 sees it in its own <regex> when it instruments
@@ -146,6 +151,11 @@ endif()
 # It must not use a header that was precompiled at another level: g++ 12 would silently take that level.
 # At -Og g++ 14 cannot inline what xxHash wants always inlined.
 set(SKEIN_COLD_FLAGS $<${as_released}:-Og> -DXXH_NO_INLINE_HINTS=1)
+
+# For the code in which the simulator and the shard's tests spend their time: unoptimised, AddressSanitizer takes eighty times as long.
+if(SKEIN_SANITIZE MATCHES "address")
+  set(SKEIN_SIMULATED_FLAGS -O1)
+endif()
 
 if(SKEIN_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")

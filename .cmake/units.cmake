@@ -14,8 +14,6 @@ target_include_directories(skein_product INTERFACE "${PROJECT_SOURCE_DIR}")
 # skein_unit(name [compile options...])
 function(skein_unit name)
   set(target skein_unit_${name})
-  # A unit includes its files by their full paths, which ccache makes relative only in the output of the preprocessor.
-  list(REMOVE_ITEM CMAKE_CXX_COMPILER_LAUNCHER CCACHE_DEPEND=1)
   add_library(${target} OBJECT)
   target_link_libraries(${target} PRIVATE skein_flags)
   target_compile_options(${target} PRIVATE ${ARGN})
@@ -25,7 +23,7 @@ function(skein_unit name)
 endfunction()
 
 # With its default budget g++ stops inlining small functions of the message path in so large a source (tests/bench/instructions.py).
-skein_unit(core $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=80>)
+skein_unit(core ${SKEIN_SIMULATED_FLAGS} $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=80>)
 skein_unit(adapters)
 # The cold units come last: of an inline function that several units have, the linker keeps the first copy.
 skein_unit(core_cold ${SKEIN_COLD_FLAGS})

@@ -53,8 +53,15 @@ class Tree:
         commands = [{"file": file, "command": command} for file, command in self.sources.items()]
         self.write("build/given/compile_commands.json", json.dumps(commands))
         command = [sys.executable, "tests/lint/lint.py", *build, *arguments]
-        done = subprocess.run(command, cwd=self.root, env={**os.environ, "PATH": path}, capture_output=True, text=True)
+        environment = {**os.environ, "PATH": path, "XDG_CACHE_HOME": str(self.root.parent / "cache")}
+        done = subprocess.run(command, cwd=self.root, env=environment, capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
+
+    def with_idle_clang_tidy(self):
+        """A PATH whose clang-tidy tells its version and can do nothing else."""
+        self.write("build/bin/clang-tidy-14", f'#!/bin/sh\n[ "$1" = --version ] && exec {shutil.which("clang-tidy-14")} --version\n')
+        (self.root / "build/bin/clang-tidy-14").chmod(0o755)
+        return f"{self.root}/build/bin"
 
     def passes(self, *arguments, **options):
         code, output = self.lint(*arguments, **options)
@@ -69,7 +76,7 @@ class Tree:
 
 @pytest.fixture
 def tree(tmp_path):
-    return Tree(tmp_path.resolve())
+    return Tree(tmp_path.resolve() / "clone")
 
 
 @pytest.mark.parametrize(
@@ -151,12 +158,19 @@ def test_findings_are_cached_until_an_included_file_changes(tree):
     tree.passes()
     tree.add("broker/old.h", "using Number = int;\n")
     assert "bugprone-integer-division" in tree.fails()
-    # This clang-tidy tells its version and can do nothing else.
-    tree.write("build/bin/clang-tidy-14", f'#!/bin/sh\n[ "$1" = --version ] && exec {shutil.which("clang-tidy-14")} --version\n')
-    (tree.root / "build/bin/clang-tidy-14").chmod(0o755)
-    assert "bugprone-integer-division" in tree.fails(path=f"{tree.root}/build/bin")
+    assert "bugprone-integer-division" in tree.fails(path=tree.with_idle_clang_tidy())
     tree.add("broker/old.h", "using Number = float;\n")
-    assert "clang-tidy-14 failed with exit code 1" in tree.fails(path=f"{tree.root}/build/bin")
+    assert "clang-tidy-14 failed with exit code 1" in tree.fails(path=tree.with_idle_clang_tidy())
+
+
+def test_a_second_clone_uses_the_cache_for_equal_files_only(tmp_path):
+    first, second = Tree(tmp_path / "first"), Tree(tmp_path / "second")
+    for clone in (first, second):
+        clone.add("broker/new.cc", GOOD_CPP)
+    first.passes()
+    second.passes(path=second.with_idle_clang_tidy())
+    second.add("broker/new.cc", BAD_CPP)
+    assert "bugprone-integer-division" in second.fails()
 
 
 def test_the_analyzer_runs_with_all_only(tree):

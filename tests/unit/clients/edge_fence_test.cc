@@ -4,6 +4,7 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "tests/support/rounds.h"
 #include "tests/unit/clients/relayed_device.h"
 
 namespace skein::shard::clients {
@@ -216,8 +217,9 @@ void PublishAtRandom(Node* node, int count, std::mt19937* random) {
 
 TEST(EdgeFenceTest, NothingIsLostAndOnlyQos0OvertakesAnotherQos) {
   constexpr int kMessages = 40;
+  constexpr uint64_t kSeeds = test::Steps(200);
   uint64_t routed = 0;
-  for (uint32_t seed = 0; seed < 200; ++seed) {
+  for (uint32_t seed = 0; seed < kSeeds; ++seed) {
     RelayedDevice test;
     Node& node = test.node();
     std::mt19937 random(seed);
@@ -241,7 +243,7 @@ TEST(EdgeFenceTest, NothingIsLostAndOnlyQos0OvertakesAnotherQos) {
     ASSERT_EQ(count, kMessages) << seed;
     routed += test.routed();
   }
-  EXPECT_GT(routed, 500U);
+  EXPECT_GT(routed, kSeeds * 5 / 2);
 }
 
 }  // namespace
