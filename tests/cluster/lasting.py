@@ -101,8 +101,8 @@ def lasting(harm, text, at_least, offline):
     async def body(world):
         nodes, waits = world.broker, Waits(world)
         before = await world.outside(nodes.state)
-        watches = [world.spawn(each()) for each in (waits.watch_publishers, waits.watch_subscriptions, waits.balance)]
         manager = harm(nodes)
+        watches = [world.spawn(each()) for each in (waits.watch_publishers, waits.watch_subscriptions, waits.balance)]
         await world.outside(manager.__enter__)
         try:
             await asyncio.sleep(at_least)
@@ -173,7 +173,7 @@ def forget_flow(name, peer, index):
         flows = []
         for line in nodes.hosts[name].run("ss", "-HOtin", "state", "established", "dst", nodes.hosts[peer].address).splitlines():
             carried = sum(map(int, re.findall(r"bytes_(?:acked|received):(\d+)", line)))
-            flows.append((carried, *re.findall(r"10\.[\d.]+:(\d+)", line)))
+            flows.append((carried, *re.findall(r"10\.[\d.]+]?:(\d+)", line)))  # gRPC's sockets read [::ffff:10.0.0.1]:7883
         assert len(flows) >= CONNECTIONS, flows
         _, here, there = sorted(flows, reverse=True)[index]
         return rules(nodes.hosts[name], ("OUTPUT", "-p", "tcp", "--sport", here, "--dport", there, "-j", "DROP"),
