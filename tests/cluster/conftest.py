@@ -17,6 +17,7 @@ from mix import Life  # noqa: E402  (the paths above are needed first)
 from network import why_not  # noqa: E402
 
 SEED = int(os.environ.get("CLUSTER_SEED") or random.SystemRandom().randrange(1 << 32))
+os.environ["CLUSTER_SEED"] = str(SEED)  # the names of tests follow from it, so all workers need the same
 
 
 def pytest_configure(config):
@@ -26,6 +27,7 @@ def pytest_configure(config):
 def pytest_collection_modifyitems(items):
     why = why_not()
     for item in items:
+        item.add_marker(pytest.mark.default_timers)  # how the nodes judge a fault is the subject
         if why:
             item.add_marker(pytest.mark.skip(reason=why))
 

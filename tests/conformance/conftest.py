@@ -31,8 +31,8 @@ def pytest_collection_modifyitems(items):
     """Writes what a test proves into the result file, where report.py reads it."""
     for item in items:
         level = item.callspec.params.get("version") if hasattr(item, "callspec") else None
-        if os.environ.get("CONFORMANCE_TENANT") and any(part in item.name for part in NOT_FOR_TENANTS):
-            item.add_marker(pytest.mark.skip("a tenant has no such topics"))
+        if any(part in item.name for part in NOT_FOR_TENANTS):
+            item.add_marker(pytest.mark.only_if(not os.environ.get("CONFORMANCE_TENANT")))
         if {"broker_with", "broker_from_file"} & set(getattr(item, "fixturenames", ())):
             item.add_marker("settings")
         for mark in item.iter_markers("statement"):

@@ -12,7 +12,7 @@ const NODES = ["mq-0", "mq-1", "mq-2"];
 // Below the range from which the system picks ports, so that no connection takes one before its node starts.
 async function freePorts(many) {
   const ports = [];
-  for (let port = 10_000 + (process.pid % 500) * 16; ports.length < many; port += 1) {
+  for (let port = 10_000 + (process.pid % 120) * 16; ports.length < many; port += 1) {
     const server = createServer();
     const free = await new Promise((resolve) => server.once("error", () => resolve(false)).listen(port, "127.0.0.1", () => resolve(true)));
     await new Promise((resolve) => server.close(resolve));

@@ -34,6 +34,7 @@ JSON
 NODE_PATH=$modules "$modules/.bin/esbuild" "$here/unit/lib.test.ts" --bundle --platform=node --format=esm --target=node18 \
   --jsx=automatic --jsx-import-source=preact --external:mqtt --log-level=warning --outfile="$tools/lib.test.mjs"
 
+export SKEINMQ_LIMITS_MAX_LOOP_LAG_MS=60s # or a node that the browser starves sheds clients
 node --test --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
   "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs"

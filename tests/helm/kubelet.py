@@ -27,7 +27,7 @@ from chart import skeinmqctl_of
 from dns import DnsServer
 from lease_api import SmallApi
 from network import FOLDER, Network, enter
-from support.broker import program, wait_until
+from support.broker import PATIENT_TIMERS, program, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 POD_FIELDS = {
@@ -159,6 +159,7 @@ class Pod:
             values.update({name: value.decode() for name, value in self.world.data("Secret", source["secretRef"]["name"]).items()})
         if image == "skeinmq":
             values["SKEINMQ_DATA_DIR"] = "/var/lib/skeinmq"
+            values.update({name: os.environ[name] for name in PATIENT_TIMERS if name in os.environ})
         for entry in container.get("env", []):
             if "value" in entry:
                 values[entry["name"]] = expand(entry["value"], values)

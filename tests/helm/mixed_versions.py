@@ -194,7 +194,7 @@ def go_back_in_vain(release):
     release.wait_whole()
 
 
-@pytest.mark.skipif(NEEDS_FULL_STOP, reason="43dda70 is not upgraded node by node")
+@pytest.mark.only_if(not NEEDS_FULL_STOP)  # 43dda70 is not upgraded node by node
 @pytest.mark.parametrize("coordinator, finalize", [("kubernetes", "value"), ("etcd", "command")])
 def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, finalize):
     backup, upgrade, rollback, by_command, by_value = commands_of("Upgrade, and change the configuration")
@@ -223,7 +223,7 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
         release.finish(f"{coordinator}: forth, back, forth, cluster version {before} to {newest} by the {finalize}")
 
 
-@pytest.mark.skipif(not NEEDS_FULL_STOP, reason="only 43dda70 needs all nodes stopped")
+@pytest.mark.only_if(NEEDS_FULL_STOP)
 def test_all_nodes_stop_and_start_with_all_that_they_had(tmp_path):
     stop, start = commands_of("From 43dda70 with Helm", ROOT / "docs" / "upgrading.md")
     with installed(tmp_path) as release:

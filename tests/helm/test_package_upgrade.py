@@ -63,7 +63,7 @@ def commands_of(*headings):
     return "".join(found)
 
 
-@pytest.mark.skipif(NEEDS_FULL_STOP, reason="43dda70 has steps of its own")
+@pytest.mark.only_if(not NEEDS_FULL_STOP)  # 43dda70 has steps of its own
 def test_the_steps_keep_a_queue_and_make_a_backup(run):
     said = run(QUEUE + commands_of("Upgrade", "Cluster version") + TAKE)
     assert "the cluster version is" in said

@@ -18,9 +18,8 @@ pytest.register_assert_rewrite("admin_client", "catalog_entries", "fixed_cluster
                                "queue_sites", "resumed_sessions", "stored", "stored_version3")
 
 import client_driver  # noqa: E402  (the paths above are needed first)
-from hostile import sanitized  # noqa: E402
 from persistence import Node  # noqa: E402
-from support.broker import Broker, BrokerError, external_address  # noqa: E402
+from support.broker import Broker, BrokerError, external_address, sanitized  # noqa: E402
 
 # Thousands of connections are made from here. The broker raises its own soft limit by itself, so it gets the original one.
 SOFT, HARD = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -34,10 +33,10 @@ _numbers = itertools.count(1)
 
 def pytest_configure(config):
     for mark, build in BUILDS.items():
-        config.addinivalue_line("markers", f"{mark}: before a merge this file runs with {build}")
+        config.addinivalue_line("markers", f"{mark}: this file runs with {build}")
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
-    config.addinivalue_line("markers", "slow: takes a sanitizer's build long; before a merge the release build runs it")
-    config.addinivalue_line("markers", "nightly: left out before a merge; tests/run.sh --all runs it with every build")
+    config.addinivalue_line("markers", "slow: takes a sanitizer's build long; no sample has it")
+    config.addinivalue_line("markers", "nightly: left out before a merge; tests/run.sh --all runs it")
     config.addinivalue_line("markers", "long: slow and rarely decisive; tests/run.sh runs it with --all only, and on the release build")
     config.addinivalue_line("markers", "tls_between_nodes: left out with ThreadSanitizer, which cannot see gRPC's locks around OpenSSL")
     config.addinivalue_line("markers", "as_released: asks for something that a sanitizer's build does not have; left out there")
@@ -63,7 +62,7 @@ def pytest_collection_modifyitems(config, items):
 
 def pytest_runtest_setup(item):
     if UNMARKED in item.stash:
-        pytest.fail(f"no build would run {item.path.name} before a merge: set `pytestmark` to one or more of the marks "
+        pytest.fail(f"{item.path.name} names no build: set `pytestmark` to one or more of the marks "
                     f"{', '.join(BUILDS)} (tests/integration/README.md)", pytrace=False)
 
 

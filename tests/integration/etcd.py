@@ -64,7 +64,7 @@ class Etcd:
 
     def call(self, path, **fields):
         request = urllib.request.Request(self.url + path, data=json.dumps(fields).encode())
-        with urllib.request.urlopen(request, timeout=5) as answer:
+        with urllib.request.urlopen(request, timeout=DEADLINE) as answer:
             return json.loads(answer.read())
 
     def values(self, prefix):

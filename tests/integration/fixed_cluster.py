@@ -1,26 +1,14 @@
 """A cluster of a fixed list of nodes, without a coordinator."""
 
-import http.client
-import urllib.request
-
 import mqtt_wire as wire
+from admin_client import status_of
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import PUBLISH
 from support.broker import Broker, free_port, wait_until
+from support.settled import wait_settled
 
 LASTING = [(wire.SESSION_EXPIRY, 1000)]
 NAMES = ("a", "b", "c")
-
-
-def shards_have_turned(node):
-    """A link is logged when the shards are told; a scrape is answered when all have taken that in. True also where none is possible."""
-    if "admin.ready" not in node.log():
-        return True
-    try:
-        with urllib.request.urlopen(node.admin_url() + "/metrics", timeout=DEADLINE) as answer:
-            return b"skeinmq_queued_messages" in answer.read()
-    except (OSError, http.client.HTTPException):
-        return True
 
 
 class Cluster:
@@ -32,8 +20,7 @@ class Cluster:
         self.nodes, self.clients = {}, []
         for name in names:
             self.start(name)
-        for name in names:
-            self.wait_joined(name)
+        self.wait_whole()
 
     @property
     def peers(self):
@@ -46,15 +33,11 @@ class Cluster:
                                         settings={"cluster.join_timeout_ms": 30_000, "cluster.digest_interval_ms": 200,
                                                   **of_node, **settings})
 
-    def wait_joined(self, name):
-        """The node is linked with every other."""
-        def linked(here, there):
-            log = self.nodes[here].log()
-            return log.count(f"peer.up node={there}") > log.count(f"peer.down node={there}")
-        others = [other for other in self.nodes if other != name]
-        wait_until(lambda: all(linked(name, other) and linked(other, name) for other in others), DEADLINE, f"{name} has joined")
-        for each, node in self.nodes.items():
-            wait_until(lambda node=node: shards_have_turned(node), DEADLINE, f"the shards of {each} know of the link")
+    def status(self, name):
+        return status_of(self.nodes[name])
+
+    def wait_whole(self):
+        wait_settled(self.status, self.nodes, 2 * DEADLINE)
 
     def kill(self, name):
         self.nodes.pop(name).discard()

@@ -4,14 +4,12 @@ $INTEGRATION_SCALE (default 1) multiplies counts of connections and messages. Bu
 memory bounds are wider, since a sanitizer's own bookkeeping counts as the broker's memory.
 """
 
-import functools
 import os
 import socket
 
 import mqtt_wire as wire
 from mqtt_client import Client
-from support import broker as launcher
-from support.broker import wait_until
+from support.broker import sanitized, wait_until
 
 MIB = 1 << 20
 SECONDS = 60
@@ -20,14 +18,6 @@ SCALE = float(os.environ.get("INTEGRATION_SCALE", "1"))
 
 def scaled(count):
     return max(1, int(count * SCALE))
-
-
-@functools.lru_cache(None)
-def sanitized(*kinds):
-    """True when the program under test was built with a sanitizer, or with one of these: b"asan", b"tsan"."""
-    with open(launcher.program(), "rb") as file:
-        contents = file.read()
-    return any(b"__%s_init" % kind in contents for kind in kinds or (b"asan", b"tsan"))
 
 
 class Witness:

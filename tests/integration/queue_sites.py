@@ -69,8 +69,6 @@ class Site:
 def running(kind, folder, settings):
     config = folder / "skeinmq.yaml"
     config.write_text("reload: {watch: false}\n")
-    # On a busy machine, a turn that writes megabytes to hundreds of clients can take a second, and the node would shed new connections.
-    settings = {"limits.max_loop_lag_ms": 60_000, **settings}
     if kind == "one node":
         with Broker.start(shards=2, settings=settings, arguments=["--config", str(config)]) as node:
             yield Site([node], config)

@@ -229,8 +229,7 @@ def test_bans_are_everywhere(cluster, node, name):
                                                                     "the other node knows")
     assert refused(node, f"{name}-out")
     cluster.start("c")
-    for each in NAMES:
-        cluster.wait_joined(each)
+    cluster.wait_whole()
     wait_until(lambda: refused(cluster.nodes["c"], f"{name}-out"), DEADLINE, "it is told when it is back")
     bans = [ban for ban in api(node, "/api/v1/bans")["bans"] if ban["client_id"] == f"{name}-out"]
     assert len(bans) == 1 and bans[0]["note"] == "loud" and bans[0]["node"] is None
@@ -339,8 +338,7 @@ def test_what_a_silent_node_is(cluster, node, name):
     assert api(node, "/api/v1/overview")["silent_nodes"] == ["c"]
     assert "c" in api(node, f"/api/v1/clients/{client_id}", status=503)["error"], "perhaps it would know"
     cluster.start("c")
-    for each in NAMES:
-        cluster.wait_joined(each)
+    cluster.wait_whole()
     wait_until(lambda: api(node, "/api/v1/clients", prefix=name)["silent_nodes"] == [], DEADLINE, "it answers")
 
 

@@ -22,7 +22,7 @@ LOSE = {"cluster.lose_sessions": True}
 
 @pytest.fixture
 def site(tmp_path):
-    with Deployment(tmp_path, "etcd", {"cluster.evict_after": "30s"}) as made:
+    with Deployment(tmp_path, "etcd") as made:
         yield made
 
 

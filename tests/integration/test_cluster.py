@@ -25,9 +25,9 @@ def cluster(tmp_path_factory):
 
 
 @pytest.fixture
-def fragile(tmp_path):
+def fragile(tmp_path, request):
     """A cluster of the test's own, to be broken."""
-    made = Cluster(tmp_path)
+    made = Cluster(tmp_path, settings=getattr(request, "param", None))
     yield made
     made.stop()
 
@@ -94,7 +94,7 @@ def test_a_will_after_its_node_was_killed(fragile, name):
     fragile.wait_log("b", "peer.down")
     watcher_ids = [client_of(fragile, f"{name}w{number}-", "b") for number in range(3)]  # of sessions that live elsewhere
     fragile.start("c")
-    fragile.wait_joined("c")
+    fragile.wait_whole()
     watchers = [fragile.join("b", watcher_id) for watcher_id in watcher_ids]
     for watcher in watchers:
         watcher.subscribe(f"{name}/#", qos=1)
@@ -157,7 +157,7 @@ def test_a_node_that_is_killed_and_comes_back(fragile, name):
     other.publish(f"{name}/r/new", b"y", qos=1, retain=True)
 
     fragile.start("c")
-    fragile.wait_joined("c")
+    fragile.wait_whole()
     for client_id in ids:
         client = fragile.join("b", client_id, lasting=True)
         assert client.connack.session_present
@@ -212,7 +212,7 @@ def test_a_frozen_node_does_not_hold_up_subscribers_for_long(fragile, name):
         fragile.wait_log("a", "peer.down")
     finally:
         os.kill(fragile.nodes["c"].pid, signal.SIGCONT)
-    fragile.wait_joined("c")
+    fragile.wait_whole()
 
     def published():
         try:
@@ -266,11 +266,12 @@ def test_nodes_prove_who_they_are(tmp_path):
                 wait_until(lambda: "peer.unreachable node=c" in cluster.nodes["a"].log(), DEADLINE, "a does not accept c")
             cluster.kill(liar)
             cluster.start(liar)
-            cluster.wait_joined(liar)
+            cluster.wait_whole()
     finally:
         cluster.stop()
 
 
+@pytest.mark.parametrize("fragile", [{"limits.hold_ms": 500}], indirect=True)
 def test_what_is_published_for_a_dead_node_waits_for_it(fragile, name):
     """What was on its way to it, and what comes while it is away: acknowledged, kept on disk, delivered in order."""
     ids = fragile.ids(name)
@@ -288,7 +289,7 @@ def test_what_is_published_for_a_dead_node_waits_for_it(fragile, name):
     publisher.publish(f"{name}/all", b"later", qos=1)
     publisher.publish(f"{name}/none", b"m", qos=1)
     fragile.start("c")
-    fragile.wait_joined("c")
+    fragile.wait_whole()
     publisher.publish(f"{name}/all", b"again", qos=1)
     for client_id in ids:
         client = fragile.join("b", client_id, lasting=True)

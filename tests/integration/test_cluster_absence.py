@@ -64,6 +64,7 @@ def retained(cluster, name):
 
 
 @pytest.mark.parametrize("kind", ["fixed", "etcd"])
+@pytest.mark.default_timers
 def test_a_node_that_starts_while_partitions_are_offline_acknowledges(make, kind):
     cluster = make(kind)
     leave_sessions(cluster)
@@ -85,6 +86,7 @@ def test_a_node_that_starts_while_partitions_are_offline_acknowledges(make, kind
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("kind", ["fixed", "etcd"])
+@pytest.mark.default_timers
 def test_a_week_later_what_was_deleted_is_gone_and_the_rest_is_there(make, kind, tmp_path, monkeypatch):
     cluster = make(kind, ("a", "b"))
     for topic in ("r/kept", "r/deleted", "r/expired"):
@@ -130,6 +132,7 @@ def test_a_restart_copies_what_was_missed(make, end):
 
 
 @pytest.mark.nightly
+@pytest.mark.default_timers
 def test_a_newer_copy_is_set_aside_before_it_is_overwritten(make, tmp_path):
     cluster = make("etcd", ("a", "b"))
     leave_sessions(cluster)
@@ -155,6 +158,7 @@ def test_a_newer_copy_is_set_aside_before_it_is_overwritten(make, tmp_path):
         alone.stop()
 
 
+@pytest.mark.default_timers
 def test_an_owner_that_has_restarted_sends_a_snapshot(make):
     cluster = make("etcd", ("a", "b"))
     leave_sessions(cluster)

@@ -14,7 +14,7 @@ from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
 from secure import Certificates
 from slow_etcd import SlowEtcd
-from support.broker import Broker, BrokerError, free_port, wait_until
+from support.broker import Broker, BrokerError, accepts, free_port, wait_until
 
 pytestmark = pytest.mark.release
 
@@ -26,6 +26,8 @@ def cluster(tmp_path):
     made.stop()
 
 
+@pytest.mark.asan
+@pytest.mark.tsan
 def test_three_nodes_five_nodes_three_nodes_under_load(cluster):
     load = Load(cluster)
     load.progress()
@@ -40,6 +42,9 @@ def test_three_nodes_five_nodes_three_nodes_under_load(cluster):
     assert load.finish() > 200
 
 
+@pytest.mark.asan
+@pytest.mark.tsan
+@pytest.mark.slow
 def test_a_rolling_restart_under_load(cluster):
     load = Load(cluster)
     for name in ("a", "b", "c"):
@@ -52,6 +57,9 @@ def test_a_rolling_restart_under_load(cluster):
 
 
 @pytest.mark.nightly
+@pytest.mark.asan
+@pytest.mark.tsan
+@pytest.mark.slow
 def test_a_node_is_killed_and_comes_back_under_load(cluster):
     load = Load(cluster)
     for name in ("c", "a"):
@@ -63,6 +71,9 @@ def test_a_node_is_killed_and_comes_back_under_load(cluster):
     assert load.finish() > 100
 
 
+@pytest.mark.asan
+@pytest.mark.tsan
+@pytest.mark.slow
 def test_a_node_is_killed_while_its_sessions_move(cluster):
     load = Load(cluster)
     load.progress()
@@ -77,6 +88,9 @@ def test_a_node_is_killed_while_its_sessions_move(cluster):
     assert load.finish() > 100
 
 
+@pytest.mark.asan
+@pytest.mark.tsan
+@pytest.mark.slow
 def test_a_machine_is_lost_and_nothing_that_was_acknowledged(cluster, tmp_path):
     """Its process is killed, its disk is gone: others have all of it, and go on with its sessions."""
     load = Load(cluster)
@@ -113,6 +127,7 @@ def test_a_node_comes_back_with_an_old_backup(tmp_path):
 
 
 @pytest.mark.nightly
+@pytest.mark.default_timers
 def test_a_node_that_hung_begins_anew(cluster):
     """It does not know that others have its partitions by now; nothing of what it says then may count."""
     load = Load(cluster)
@@ -199,8 +214,9 @@ def test_a_node_that_is_there_before_etcd_joins_when_it_comes(tmp_path):
                 arguments=["--node-id", "a", "--cluster-listen", f"127.0.0.1:{free_port()}", "--etcd",
                            ",".join(f"https://{host}:{etcd.port}" for host in hosts)]))
         wait_until(lambda: all("coordinator.unreachable" in node.log() for node in nodes), DEADLINE, "all of them have looked for etcd")
-        before = [node.log().count("coordinator.unreachable") for node in nodes]
         etcd.start()
+        wait_until(lambda: accepts((etcd.host, etcd.port)), DEADLINE, "etcd listens")
+        before = [node.log().count("coordinator.unreachable") for node in nodes]
         wait_until(lambda: all("coordinator.counted" in node.log() for node in nodes), 2 * DEADLINE, "all of them have joined")
         looks = [node.log().count("coordinator.unreachable") - was for node, was in zip(nodes, before)]
         assert max(looks) <= 6, f"each look waits for a connection, so that few are needed: {looks}"

@@ -113,6 +113,7 @@ def test_a_node_stays_if_its_one_large_queue_fits_on_no_other_node(tmp_path):
 
 
 @pytest.mark.parametrize("megabytes", [30, pytest.param(400, marks=pytest.mark.long)])
+@pytest.mark.default_timers
 def test_a_queue_that_keeps_growing_is_copied(tmp_path, megabytes):
     with running(tmp_path, ("a", "b"), {"limits.max_catch_up_bytes": "16MiB"}) as cluster:
         leave_session(cluster, "backend")

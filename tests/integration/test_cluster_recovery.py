@@ -43,6 +43,7 @@ def wait_status(cluster, name, condition, what):
     wait_until(holds, 4 * DEADLINE, what)
 
 
+@pytest.mark.default_timers
 def test_the_last_copy_in_sync_is_lost_and_an_older_one_takes_over(make):
     cluster = make(("a", "b"))
     publish(cluster, "a", b"on both")
@@ -69,6 +70,7 @@ def test_the_last_copy_in_sync_is_lost_and_an_older_one_takes_over(make):
     expect_everywhere(cluster, "b", [b"on both", b"after"])
 
 
+@pytest.mark.default_timers
 def test_etcd_loses_its_data_and_gets_the_state_back(make, tmp_path):
     cluster = make(("a", "b"))
     cluster.etcd.stop()
@@ -82,6 +84,7 @@ def test_etcd_loses_its_data_and_gets_the_state_back(make, tmp_path):
     expect_everywhere(cluster, "b", [b"meanwhile"])
 
 
+@pytest.mark.default_timers
 def test_below_min_copies_nothing_is_acknowledged(make):
     cluster = make(("a", "b"), **{"cluster.min_copies": 2})
     cluster.kill("b")

@@ -223,6 +223,7 @@ def test_the_only_node_with_a_session_is_dead_for_good(tmp_path):
 
 
 @pytest.mark.nightly
+@pytest.mark.default_timers
 def test_a_node_that_was_given_up_while_it_hung_begins_anew(cluster):
     node = cluster.nodes["c"]
     node.process.send_signal(signal.SIGSTOP)

@@ -19,6 +19,7 @@ def etcdctl(etcd, *words, **more):
                           capture_output=True, text=True, **more)
 
 
+@pytest.mark.default_timers
 def test_a_change_of_another_role_does_not_lock_a_node_out(tmp_path):
     openssl(tmp_path, "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", "private.pem")
     openssl(tmp_path, "ec", "-in", "private.pem", "-pubout", "-out", "public.pem")

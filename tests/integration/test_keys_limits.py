@@ -3,7 +3,10 @@
 import os
 import re
 import shutil
+import signal
+import socket
 import subprocess
+import time
 
 import pytest
 from mqtt_client import DEADLINE
@@ -178,3 +181,20 @@ def test_reserve_bytes_is_the_free_space_below_which_durable_work_is_refused(dis
     leave_free(disk, 16 * MIB + MIB // 2)
     wait_until(lambda: "store.disk_full" in node.running.log(), DEADLINE, "the node sees that the disk is full")
     wait_until(lambda: publisher.publish("data", qos=1, ok=(0, QUOTA_EXCEEDED)).reason == QUOTA_EXCEEDED, DEADLINE, "a refusal")
+
+
+def test_max_loop_lag_ms_sheds_the_connections_that_come_during_a_long_turn(start):
+    node = start({"limits.max_loop_lag_ms": 100})
+    broker, busy = node.running, node.join("busy")
+
+    def is_shed():
+        """The pause has to fall into a turn, which the flood makes likely."""
+        busy.send(wire.publish(5, "t", b"") * 20_000)
+        broker.process.send_signal(signal.SIGSTOP)
+        with socket.create_connection(broker.address):
+            time.sleep(0.15)
+            broker.process.send_signal(signal.SIGCONT)
+            busy.barrier()
+        return value(broker, "skeinmq_connections_refused_total", reason="overloaded") > 0
+    wait_until(is_shed, DEADLINE, "a connection is shed")
+    wait_until(lambda: "the node is overloaded (limits.max_loop_lag_ms)" in broker.log(), DEADLINE, "the log names the key")

@@ -9,13 +9,12 @@ import tarfile
 import pytest
 from deployment import FIXTURES
 from etcd import EtcdCluster
-from hostile import sanitized
 from large_payloads import MIB, Usage, download, enrol, fetch, publish, table_bytes
 from mqtt_client import DEADLINE, Client
 from offline_commands import Store
 from queue_sites import FULL_SIZE, default_site, site  # noqa: F401  (fixtures)
 from support import metrics
-from support.broker import Broker, wait_until
+from support.broker import Broker, sanitized, wait_until
 
 import mqtt_wire as wire
 

@@ -183,6 +183,7 @@ def test_a_repaired_store_with_an_only_copy_gets_its_other_partitions_anew(clust
         client.close()
 
 
+@pytest.mark.default_timers
 def test_a_volume_of_an_earlier_life_does_not_win_by_starting_first(cluster, tmp_path):
     cluster.drain("c")
     shutil.copytree(tmp_path / "c", tmp_path / "snapshot")

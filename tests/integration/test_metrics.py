@@ -251,6 +251,6 @@ def test_a_node_that_is_away(cluster, name):
     assert sum(value(cluster.nodes[node], "skeinmq_outbox_messages") for node in "ab") > 0
     publisher.close()
     cluster.start("c")
-    cluster.wait_joined("c")
+    cluster.wait_whole()
     wait_until(lambda: sum(value(cluster.nodes[node], "skeinmq_outbox_messages") for node in "ab") == 0, DEADLINE, "the outbox is empty")
     assert sum(value(cluster.nodes[node], "skeinmq_outbox_sent_total") for node in "ab") > 0

@@ -14,7 +14,7 @@ from mqtt_client import DEADLINE, Client
 from support.broker import free_port, wait_until
 from support.metrics import Scrape, wait_value
 
-pytestmark = pytest.mark.asan
+pytestmark = [pytest.mark.asan, pytest.mark.default_timers]
 
 MAX_BANS = 100_000
 

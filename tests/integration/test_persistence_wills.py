@@ -43,8 +43,9 @@ def test_a_will_fires_when_the_broker_was_killed(node):
 @both
 def test_a_will_that_was_delayed_fires_at_its_time_after_a_restart(node, how):
     watch(node)
-    join_with_will(node, "c", delay=2).drop()
+    client = join_with_will(node, "c", delay=2)
     due = time.monotonic() + 2
+    client.drop()
     node.again(how)
     watcher = watch(node)
     watcher.take(topic="w/c")

@@ -5,7 +5,6 @@ import json
 import os
 import re
 import socket
-import time
 
 import mqtt_wire as wire
 import pytest
@@ -258,17 +257,15 @@ def test_a_server_that_never_answers_holds_up_neither_reload_nor_stop(tmp_path, 
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(DEADLINE)
         host = f"127.0.0.1:{silent.getsockname()[1]}"
-        stuck = db.connector(INSERT, url=f"postgresql://mq@{host}/x", timeout="60s")
+        stuck = db.connector(INSERT, url=f"postgresql://mq@{host}/x", timeout="1h")
         with Site(tmp_path, stuck) as site:
             publish_all(site, [("t/a", "1")])
             for end in (lambda: site.reconfigure({**stuck, "batch": 7}), site.running.process.terminate):
                 with silent.accept()[0] as connection:
-                    began = time.monotonic()
                     end()
                     connection.settimeout(DEADLINE)
                     while connection.recv(4096):
                         pass
-                    assert time.monotonic() - began < 10, "2 s for its last answers; tests/bench/database.py measures it"
             site.end("stop")
         with Site(tmp_path, db.connector(INSERT, url=db.login["url"].replace("@", f"@{host},"), timeout="1s")) as site:
             site.wait(rows=1)  # the second host of the URL

@@ -155,5 +155,5 @@ def test_ten_minutes_without_the_database_at_1000_a_second(tmp_path):
             numbers.finish()
             site.wait(state="retrying", queued_messages=lambda count: count >= 599_000)
             server.start()
-            site.wait(seconds=60, queued_messages=0)
+            site.wait(seconds=10 * DEADLINE, queued_messages=0)
             assert_each_is_one_row(db, site.running, numbers.total)

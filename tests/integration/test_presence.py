@@ -69,6 +69,7 @@ def test_the_example_of_the_documents_and_connectors_have_no_events(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.default_timers
 def test_takeovers_and_failovers_in_a_cluster(tmp_path, request):
     cluster = EtcdCluster(tmp_path, settings={"presence.events": True})
     request.addfinalizer(cluster.stop)

@@ -30,7 +30,7 @@ REWORDED = {("300s", "5m"), ("for good", "permanent"),
 # A new key in these sections may refuse what a release allowed.
 RESTRICTING = ("limits.", "security.")
 
-pytestmark = [pytest.mark.release, pytest.mark.as_released]  # a sanitizer's build has no skeinmq-bench
+pytestmark = [pytest.mark.release, pytest.mark.as_released, pytest.mark.default_timers]  # a sanitizer's build has no skeinmq-bench
 
 
 @pytest.fixture(scope="module")

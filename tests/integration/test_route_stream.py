@@ -4,10 +4,9 @@ import pytest
 
 import mqtt_wire as wire
 from fixed_cluster import Cluster
-from hostile import sanitized
 from link_proxy import LinkProxy
 from mqtt_client import DEADLINE
-from support.broker import wait_until
+from support.broker import sanitized, wait_until
 from support.metrics import Scrape, wait_value
 
 pytestmark = [pytest.mark.release, pytest.mark.tsan]
@@ -20,8 +19,7 @@ class ProxiedPair(Cluster):
 
     def __init__(self, folder, hides_offer):
         self.proxy, self.hides_offer = None, hides_offer
-        # On a busy machine a turn with thousands of routes is long enough for the node to shed the test's next connection.
-        super().__init__(folder, names=("a", "b"), settings={"limits.max_loop_lag_ms": 60_000})
+        super().__init__(folder, names=("a", "b"))
 
     @property
     def peers(self):
@@ -33,7 +31,7 @@ class ProxiedPair(Cluster):
 
     def wait_new_link(self, before):
         wait_until(lambda: self.links() > before, DEADLINE, "the nodes link again")
-        self.wait_joined("a")
+        self.wait_whole()
 
     def stop(self):
         try:
@@ -121,7 +119,7 @@ def test_a_whole_table_travels_in_pieces_and_apart_from_the_pings(pair, name):
     subscriber = subscribe_many(pair, "a", name, count)
     pair.kill("b")
     pair.start("b")
-    pair.wait_joined("b")
+    pair.wait_whole()
     pair.join("b").publish(f"{name}/{'x' * 200}/{count - 1}", b"last")
     assert subscriber.take().payload == b"last"
     wait_value(pair.nodes["b"], "skeinmq_routes", count, DEADLINE, peer="a")
@@ -168,7 +166,7 @@ def test_with_a_peer_that_has_no_route_stream_routes_are_mail(start_pair, name):
             pair.proxy.hides_offer = protocol == "mail"
             pair.kill("b")
             pair.start("b")
-            pair.wait_joined("b")
+            pair.wait_whole()
         for node in ("b", "a"):  # b serves when all shards of a have the link
             pair.join(node).subscribe(f"{name}/{step}{node}/+")
             assert pair.proxy.protocols_that_carried(f"{name}/{step}{node}/+") == {protocol}

@@ -17,7 +17,7 @@ def at(site, name):
 
 @pytest.mark.parametrize("kind", ["single", "fixed", "etcd"])
 def test_a_node_that_starts_or_is_offline_is_waited_for(tmp_path, kind):
-    with Deployment(tmp_path, kind, {"cluster.evict_after": "30s"}) as site:
+    with Deployment(tmp_path, kind) as site:
         assert control("wait", *at(site.start(), "a")) == "settled\n"
         if kind == "single":
             assert "settled      yes" in control("status", *at(site, "a"))
@@ -34,7 +34,7 @@ def test_a_node_that_starts_or_is_offline_is_waited_for(tmp_path, kind):
 
 
 def test_a_frozen_member_is_waited_for_and_a_drained_one_is_not(tmp_path):
-    with Deployment(tmp_path, "etcd", {"cluster.evict_after": "30s"}) as site:
+    with Deployment(tmp_path, "etcd") as site:
         site.start().wait_whole().nodes["c"].process.send_signal(signal.SIGSTOP)
         site.wait("it misses c", lambda status: "c does not answer" in status["unsettled"], "a")
         site.nodes["c"].process.send_signal(signal.SIGCONT)

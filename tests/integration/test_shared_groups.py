@@ -50,8 +50,7 @@ def test_a_queue_on_disk_goes_to_others_when_its_session_ends(cluster, name):
         cluster.kill(node)
     for node in NAMES:
         cluster.start(node)
-    for node in NAMES:
-        cluster.wait_joined(node)
+    cluster.wait_whole()
     other = join(cluster, "b")
     other.subscribe(group, qos=2)  # the backlog begins to move to it: the end of the session takes the rest
     assert not join(cluster, "c", name).connack.session_present

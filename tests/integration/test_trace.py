@@ -30,7 +30,8 @@ rules:
 def cluster(tmp_path_factory):
     folder = tmp_path_factory.mktemp("trace")
     (folder / "acl.yaml").write_text(RULES)
-    made = Cluster(folder, settings={"authorization.file": folder / "acl.yaml", "limits.max_queued_messages": MOST_QUEUED})
+    made = Cluster(folder, settings={"authorization.file": folder / "acl.yaml", "limits.max_queued_messages": MOST_QUEUED,
+                                     "limits.hold_ms": 500})
     yield made
     made.stop()
 
@@ -363,7 +364,7 @@ def test_a_node_that_cannot_be_reached(cluster, name):
         assert publish(publisher, name, b"kept") == 0
         assert trace.wait("outbox")["nodes"] == ["c"]
         cluster.start("c")
-        cluster.wait_joined("c")
+        cluster.wait_whole()
         trace.wait("forwarded", nodes=["c"])
         subscriber = join(cluster, "c", away, LASTING, clean=False)
         assert subscriber.take(topic=name).payload == b"kept"

@@ -116,6 +116,7 @@ def return_without_the_user(cluster, name, user, password):
     assert set(answers) <= {BAD_PASSWORD, UNAVAILABLE, None}
 
 
+@pytest.mark.default_timers
 def test_a_node_that_missed_the_revocation_and_starts_alone_lets_nobody_in(tmp_path):
     with cluster_of("etcd", tmp_path) as cluster:
         revoked, kept = (add_user(cluster.nodes["a"], user) for user in ("revoked", "kept"))

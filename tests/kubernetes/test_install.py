@@ -67,7 +67,7 @@ def test_under_a_resource_quota(release):
 
 
 @needs_machine
-@pytest.mark.skipif(not IPV6, reason="needs --ipv6")
+@pytest.mark.only_if(IPV6)
 def test_with_ipv6_alone_and_then_with_both_families(release):
     release.start("replicaCount=2")
     assert ":" in release.address()[0] and "Succeeded" in release.helm("test", "mq")

@@ -10,9 +10,11 @@ is; `broker.pid` is then None, and what depends on settings or on the process ca
 files, so that a full pipe can never stop it; `broker.log()` returns what it has written so far.
 """
 
+import contextlib
+import functools
+import itertools
 import os
 import pathlib
-import random
 import re
 import shutil
 import signal
@@ -25,6 +27,9 @@ import weakref
 # Many brokers run at once, and nobody asks most of them.
 os.environ.setdefault("SKEINMQ_ADMIN_LISTEN", "127.0.0.1:0")
 
+# With its defaults a node sheds new clients after it was starved for 1 s, and is evicted after 3 s. tests/conftest.py puts these into the
+# environment, so a test's own flags overrule them.
+PATIENT_TIMERS = {"SKEINMQ_LIMITS_MAX_LOOP_LAG_MS": "60s", "SKEINMQ_CLUSTER_EVICT_AFTER": "30s"}
 START_SECONDS = 60.0
 STOP_SECONDS = 60.0
 CRASHES = {-each for each in (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)}
@@ -59,6 +64,14 @@ def program():
     return path
 
 
+@functools.cache
+def sanitized(*kinds):
+    """True when the program under test was built with a sanitizer, or with one of these: b"asan", b"tsan"."""
+    with open(program(), "rb") as file:
+        contents = file.read()
+    return any(b"__%s_init" % kind in contents for kind in kinds or (b"asan", b"tsan"))
+
+
 def hang_library():
     """What makes a preloaded program hang: $SKEIN_HANG_LIBRARY, or of the build that $SKEINMQD is from."""
     path = os.environ.get("SKEIN_HANG_LIBRARY") or str(pathlib.Path(program()).parents[2] / "tests" / "support" / "libskein_hang.so")
@@ -81,20 +94,23 @@ def server_program(name):
     return shutil.which(name, path=f"{fetched}:{os.environ['PATH']}") or pytest.skip(f"no {name}: see tests/helm/setup.sh --servers")
 
 
-_given = set()
+def _claim_ports():
+    """A socket, and the ports that are this process's while that socket is bound. The system picks its own ports above them."""
+    claim = socket.socket()
+    for first in range(12_000, 32_500, 500):
+        with contextlib.suppress(OSError):
+            claim.bind(("127.0.0.1", first))
+            return claim, itertools.cycle(range(first + 1, first + 500))
+    raise BrokerError("other test processes have claimed all ports from 12000 to 32499: run fewer of them at once")
+
+
+_claim, _ports = _claim_ports()  # at once, since a test may enter another network later
 
 
 def free_port(host="127.0.0.1"):
     """A TCP port of `host` that nobody uses now. Nobody is given it later who asks the system for any port (a listener on port 0, an
-    outgoing connection), nor another caller here or in another of pytest's workers: it stays free while its process is away."""
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % 10
-    while True:
-        port = 20_000 + 1000 * worker + random.randrange(1000)
-        if port in _given:
-            continue
-        _given.add(port)
-        if len(_given) > 900:
-            _given.clear()
+    outgoing connection), nor a caller in another process: it stays free while its process is away."""
+    for port in _ports:
         with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as probe:
             try:
                 probe.bind((host, port))
@@ -128,12 +144,14 @@ class Broker:
     """One broker process (or an external one), its address, its folder and its log."""
 
     instances = weakref.WeakSet()
+    cluster_slots = None  # where several workers share the machine (tests/conftest.py)
 
     def __init__(self, address, process=None, folder=None, command=None):
         self.address = address
         self.process = process
         self.folder = folder
         self.command = command
+        self.in_cluster = "--cluster-listen" in (command or ())
         self.expected_exit = 0
         self.ready_alone = False  # it is no node of a cluster, and its port has accepted
         self.instances.add(self)
@@ -159,18 +177,15 @@ class Broker:
         external = external_address()
         if external:
             return cls(external)
-        for attempt in range(3):
-            broker = cls._launch(shards, settings, arguments, environment, host, data_dir, binary, port, launcher)
-            try:
-                if wait:
-                    broker._wait_ready()
-                return broker
-            except BrokerError:
-                broker.kill()
-                broker._remove_folder()
-                if attempt == 2 or not broker.lost_the_port:
-                    raise
-        raise BrokerError("unreachable")
+        broker = cls._launch(shards, settings, arguments, environment, host, data_dir, binary, port, launcher)
+        try:
+            if wait:
+                broker._wait_ready()
+        except BrokerError:
+            broker.kill()
+            broker._remove_folder()
+            raise
+        return broker
 
     @classmethod
     def _launch(cls, shards, settings, arguments, environment, host, data_dir, binary, port, launcher):
@@ -187,18 +202,18 @@ class Broker:
             text = str(value).lower() if isinstance(value, bool) else str(value)
             command += ["--set", f"{key}={text}"]
         command += list(arguments)
+        if cls.cluster_slots and "--cluster-listen" in command:
+            cls.cluster_slots.acquire()
         with open(folder / "stdout", "wb") as out, open(folder / "stderr", "wb") as err:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=err,
                                        env={**os.environ, **(environment or {})})
         return cls((host, port), process, folder, command)
 
     def _wait_ready(self):
-        self.lost_the_port = False
         deadline = time.monotonic() + START_SECONDS
         while not accepts(self.address) or self.process.poll() is not None or self._attaches():
             code = self.process.poll()
             if code is not None:
-                self.lost_the_port = "in use" in self.log()
                 raise BrokerError(f"broker exited with {code} at start: {self.command}\n{self.log()}")
             if time.monotonic() > deadline:
                 raise BrokerError(f"broker does not accept after {START_SECONDS} s: {self.command}\n{self.log()}")

@@ -11,7 +11,7 @@ import pytest
 
 from crash import liars
 from crash.runner import Options, run
-from hostile import sanitized
+from support.broker import sanitized
 
 pytestmark = pytest.mark.release
 

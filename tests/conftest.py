@@ -1,0 +1,52 @@
+"""What all suites share: patient timers, a bound on the clusters that run at once, and the selection of tests."""
+
+import collections
+import os
+
+import pytest
+from support.broker import PATIENT_TIMERS, Broker, sanitized
+from support.cluster_slots import ClusterSlots
+
+
+def pytest_addoption(parser):
+    parser.addoption("--sample", type=int, default=1, metavar="N", help="run the first selected test of each file, and every Nth after it")
+    parser.addoption("--half", type=int, choices=(1, 2), help="run every other selected file, beginning with the first or the second")
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "default_timers: shedding, eviction or a default is the subject, so the timers are not made patient")
+    config.addinivalue_line("markers", "only_if(condition): otherwise the test has no subject and is left out; a skip counts as a failure")
+
+
+@pytest.hookimpl(trylast=True)  # after `-m` and `-k`
+def pytest_collection_modifyitems(config, items):
+    by_file = collections.defaultdict(list)
+    for item in items:
+        if all(mark.args[0] for mark in item.iter_markers("only_if")):
+            by_file[item.path].append(item)
+    half = config.getoption("half")
+    files = sorted(by_file)[half - 1::2] if half else by_file
+    kept = {item for file in files for item in by_file[file][::config.getoption("sample")]}
+    config.hook.pytest_deselected(items=[item for item in items if item not in kept])
+    items[:] = [item for item in items if item in kept]
+
+
+@pytest.hookimpl(tryfirst=True)  # before the fixtures start brokers
+def pytest_runtest_setup(item):
+    os.environ.update(PATIENT_TIMERS)
+    if item.get_closest_marker("default_timers"):
+        for name in PATIENT_TIMERS:
+            del os.environ[name]
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cluster_slots(tmp_path_factory):
+    """A core bears two clusters, which mostly wait, or one that runs under a sanitizer."""
+    if "PYTEST_XDIST_WORKER" in os.environ and "SKEINMQD" in os.environ:
+        count = len(os.sched_getaffinity(0)) * (1 if sanitized() else 2)
+        Broker.cluster_slots = ClusterSlots(tmp_path_factory.getbasetemp().parent, count)
+
+
+def pytest_runtest_logfinish():
+    if Broker.cluster_slots and not any(each.in_cluster and each.running() for each in Broker.instances):
+        Broker.cluster_slots.release()
