@@ -3,12 +3,11 @@
 #
 # Usage: tests/run.sh [--quick | --rest | --lane NAME | --all | --fuzz SECONDS | --sim SECONDS | --cluster SECONDS | --bench]
 #
-#   (nothing)        what must pass before a merge: all lanes
+#   (nothing)        the lanes that must pass before a merge: quick, integration, cluster, tsan and asan
 #   --quick          the lane `quick`: unit tests, fuzz corpora, tidy, lint and conformance
-#   --rest           the other lanes
-#   --lane NAME      one lane: quick, integration, cluster, tsan or asan (docs/internals/development.md)
-#   --all            every test with every build, hostile clients, the slow lint checks, an upgrade from the last release (needs the
-#                    git history), and the chart on a real Kubernetes (needs micromamba)
+#   --rest           the other lanes of a merge
+#   --all            those, and the nightly lanes, which need root, the git history and micromamba
+#   --lane NAME      one lane of either kind (docs/internals/development.md)
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
 #   --cluster SECONDS   real nodes in network namespaces: each fault once, then faults drawn from a new seed for so long (needs root)
@@ -28,8 +27,10 @@ failed=0
 failures=()
 left_out=()
 named=60
-all_lanes=(quick integration cluster tsan asan)
-programs=(skeinmqd skeinmqctl skein_hang) # what the lanes with a sanitizer need
+merge_lanes=(quick integration cluster tsan asan)
+nightly_lanes=(nightly long-1 long-2 faults overload upgrades kubernetes asan-all tsan-all analysis dev)
+all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
+programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
 
 say() { printf '\n==> %s\n' "$*"; }
@@ -82,10 +83,6 @@ has_servers() { [[ -x $root/build/helm/servers/bin/kube-apiserver ]]; }
 finish() {
   say "Sum"
   printf '%s\n' "${times[@]}" "$(printf '%5d s  in all' "$SECONDS")"
-  if [[ $mode == all || ${lanes[*]} =~ integration|cluster ]] && ! has_servers; then
-    echo "not run: the tests with a real kube-apiserver and S3 server; tests/helm/setup.sh --servers fetches these"
-  fi
-  [[ $mode != all ]] || command -v micromamba >/dev/null || echo "not run: tests/kubernetes.sh, which needs micromamba"
   local name
   for name in "${left_out[@]}"; do echo "not run: $name"; done
   # A build that failed has left out too many to name.
@@ -106,19 +103,29 @@ build() { # PRESET [TARGET...]
   configure "$preset" && cmake --build "$root/build/$preset" -j "$jobs" ${1+--target "$@"}
 }
 
-# Most tests wait more than they compute: what they leave of the processors compiles for the next ones, a preset after the
-# other. test_build waits for its own.
-compile_ahead() { # PRESET...
-  local preset before=
-  for preset in "$@"; do
-    (
-      [[ -z $before ]] || while kill -0 "$before" 2>/dev/null; do sleep 1; done
-      configure "$preset" && exec chrt --idle 0 ninja -C "$root/build/$preset" -j "$jobs" "${programs[@]}"
-    ) >"$root/build/$preset-ahead.log" 2>&1 &
-    before=$!
-    ahead[$preset]=$before
-  done
+# Most tests wait more than they compute. This gives what they leave of the processors to a later step, which calls `await NAME`.
+# Such work runs in the order of these calls.
+run_ahead() { # NAME COMMAND...
+  (
+    while kill -0 "$last_ahead" 2>/dev/null; do sleep 1; done
+    exec chrt --idle 0 "${@:2}"
+  ) >"$root/build/$1-ahead.log" 2>&1 &
+  last_ahead=$!
+  ahead[$1]=$!
 }
+
+await() { # NAME
+  local code=0
+  wait "${ahead[$1]}" || code=$?
+  unset "ahead[$1]"
+  cat "$root/build/$1-ahead.log"
+  return "$code"
+}
+
+compile_ahead() { # PRESET [TARGET...]
+  configure "$1" >/dev/null && run_ahead "$1" ninja -C "$root/build/$1" -j "$jobs" "${@:2}"
+}
+last_ahead=
 declare -A ahead=()
 trap '((${#ahead[@]} == 0)) || kill "${ahead[@]}" 2>/dev/null' EXIT
 
@@ -135,8 +142,8 @@ run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
 
 # $MARKS selects by pytest's marks.
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
-  local marks=${MARKS-not long}
-  has_servers || marks+=" and not servers"
+  local marks=${MARKS-not long and not nightly and not servers}
+  has_servers || marks="($marks) and not servers"
   has_chromium || set -- "$@" --deselect tests/integration/test_listeners.py::test_mqttjs_in_a_browsers_page \
     --deselect tests/integration/test_client_programs.py::test_the_page_in_a_browser
   (cd "$root" &&
@@ -145,14 +152,14 @@ run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
 }
 
 finish_build() { # PRESET [TARGET...]
-  [[ -z ${ahead[$1]-} ]] || wait "${ahead[$1]}"
+  [[ -z ${ahead[$1]-} ]] || await "$1" >/dev/null
   build "$@"
 }
 
 declare -A built=()
 test_build() { # PRESET [TARGET...]
-  [[ -n ${built[$1]-} ]] || step "$1: build" - finish_build "$@"
-  built[$1]=1
+  [[ -n ${built[$*]-} ]] || step "$1: build" - finish_build "$@"
+  built[$*]=1
 }
 
 # The tests that need nothing but the build.
@@ -161,22 +168,18 @@ test_units() { # PRESET CTEST-ARGUMENTS...
 }
 
 # New files only. It reads the release build's compile commands and generated headers.
-lint() { # LINT-ARGUMENTS...
-  if ! has_linters; then
-    left_out+=("lint, which needs the linters of Debian 12")
-    return
-  fi
-  step "lint" - "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@"
+start_lint() { # LINT-ARGUMENTS...
+  ! has_linters || run_ahead lint "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@"
+}
+
+finish_lint() {
+  if has_linters; then step "lint" - await lint; else left_out+=("lint, which needs the linters of Debian 12"); fi
 }
 
 # Planted faults must fail the lint. The slow cases install ESLint.
 test_lint() { # PYTEST-ARGUMENTS...
   has_linters || return 0
   step "lint: self-test" "$results/lint.xml" run_pytest release "$results/lint.xml" tests/lint "$@"
-}
-
-check_sources_alone() {
-  step "each source compiles by itself" - "$python" "$root/tests/tidy/alone.py" "$root/build/release"
 }
 
 check_conformance_page() {
@@ -202,12 +205,21 @@ test_conformance_as_tenant() {
     run_pytest release "$results/tenant.xml" tests/conformance -n "$((jobs + 1))"
 }
 
+# A file after the other in each worker. There are more workers than cores, since these tests wait for clocks and for other programs
+# more than they compute; tests/conftest.py bounds the clusters among them.
 test_integration() { # PRESET PYTEST-ARGUMENTS...
-  local preset=$1
+  local preset=$1 workers=$((jobs + 4))
   shift
-  # A file after the other in each of the workers: these tests wait for clocks and for other programs more than they compute.
-  step "$preset: integration" "$results/$preset-integration.xml" \
-    run_pytest "$preset" "$results/$preset-integration.xml" tests/integration -n "$((jobs + 4))" --dist loadfile "$@"
+  [[ $preset == release ]] || workers=$((jobs + 2))
+  step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
+  step "$preset: integration" "$results/$lane-integration.xml" \
+    run_pytest "$preset" "$results/$lane-integration.xml" tests/integration -n "$workers" --dist loadfile "$@"
+}
+
+test_queues_at_full_size() {
+  QUEUES_FULL_SIZE=1 MARKS="not long" step "queues at full size" "$results/queues.xml" run_pytest release "$results/queues.xml" \
+    tests/integration/test_{queues,shared_backlog,large_payloads,retained_delivery,cluster_absence}.py \
+    -k "backlog or burst or fleet or lost_with or test_retained_delivery or was_missed" -o timeout=1800 -n "$jobs" --dist loadfile
 }
 
 # Its types, its parts without a browser, and the page in Chromium, also against a real node.
@@ -237,8 +249,8 @@ run_fuzzers() { # SECONDS
 test_cluster() { # PRESET PYTEST-ARGUMENTS...
   local preset=$1
   shift
-  step "$preset: cluster" "$results/$preset-cluster.xml" \
-    run_pytest "$preset" "$results/$preset-cluster.xml" tests/cluster "$@"
+  step "$preset: cluster" "$results/$lane-cluster.xml" \
+    run_pytest "$preset" "$results/$lane-cluster.xml" tests/cluster "$@"
 }
 
 # Attackers of every kind at once.
@@ -250,8 +262,9 @@ test_hostile() { # PRESET MINUTES
 # The chart: rendered, validated, and its pods run.
 test_helm() { # PRESET
   [[ -z ${fetching-} ]] || wait "$fetching" || cat "$root/build/helm-setup.log"
+  fetching=
   step "helm: tools" - "$root/tests/helm/setup.sh" "$root/build"
-  step "helm" "$results/helm.xml" run_pytest "$1" "$results/helm.xml" tests/helm -n "$((jobs + 1))" --dist loadfile
+  step "helm" "$results/$lane-helm.xml" run_pytest "$1" "$results/$lane-helm.xml" tests/helm -n "$((jobs + 1))" --dist loadfile
 }
 
 # Simulated clusters. The seed of the first is the clock's; a broken promise prints its own.
@@ -267,74 +280,134 @@ run_sim() { # SECONDS
   done
 }
 
-# The clients of the integration tests.
-fetch_clients() {
-  step "clients" - "$root/tests/integration/setup_clients.sh" "$root/build"
+has_micromamba() { # WHAT-NEEDS-IT
+  command -v micromamba >/dev/null && return
+  left_out+=("$1, for lack of micromamba")
+  return 1
 }
 
-# The lanes are independent of each other, so .github/workflows/ci.yml runs each on a machine of its own.
-run_lane() { # NAME
-  case $1 in
+test_upgrade_from() { # COMMIT
+  step "upgrade from $1" "$results/upgrade-$1.xml" "$root/tests/helm/mixed_versions.sh" "$1" --junitxml="$results/upgrade-$1.xml"
+}
+
+test_kubernetes() {
+  step "8d1647b: build" - "$root/tests/helm/mixed_versions.sh" 8d1647b --collect-only
+  step "Kubernetes" "$results/kubernetes.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" --junitxml="$results/kubernetes.xml"
+  step "Kubernetes with IPv6" "$results/ipv6.xml" "$root/tests/kubernetes.sh" --ipv6 -k ipv6 --junitxml="$results/ipv6.xml"
+}
+
+# The lanes are independent of each other, so the workflows in .github run each on a machine of its own.
+run_merge_lane() {
+  case $lane in
     quick)
       test_build release
+      start_lint
       test_units release -LE integration
-      lint
       test_conformance release
       check_conformance_page
+      finish_lint
       ;;
     integration)
       test_build release
-      fetch_clients
-      MARKS="(release or slow or as_released) and not long and not nightly" test_integration release
+      test_integration release
       test_dashboard
       test_lint -k "not slow"
       ;;
     cluster)
       test_build release
       MARKS=release test_cluster release -n "$jobs" --dist loadfile
-      MARKS="not nightly" test_helm release
+      test_helm release
       ;;
     tsan)
       test_build tsan "${programs[@]}"
-      fetch_clients
-      MARKS="tsan and not slow and not long and not nightly" test_integration tsan
+      MARKS="tsan and not (slow or long or nightly or servers)" test_integration tsan --sample 10
       ;;
     asan)
-      test_build asan-ubsan "${programs[@]}"
-      fetch_clients
-      MARKS="asan and not slow and not long and not nightly" test_integration asan-ubsan
+      test_build asan-ubsan
+      test_units asan-ubsan -LE tidy
+      test_conformance asan-ubsan
+      MARKS="asan and not (slow or long or nightly or servers)" test_integration asan-ubsan --sample 25
       ;;
+  esac
+}
+
+run_nightly_lane() {
+  local preset=release
+  [[ $lane != asan-all ]] || preset=asan-ubsan
+  [[ $lane != tsan-all ]] || preset=tsan
+  [[ $lane != dev ]] || preset=dev
+  test_build "$preset"
+  case $lane in
+    nightly)
+      ! has_micromamba "the tests with a real kube-apiserver and S3 server" ||
+        step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
+      MARKS="(nightly or servers) and not long" test_integration release
+      MARKS="nightly or servers" test_helm release
+      test_queues_at_full_size
+      test_conformance_at_edge
+      test_conformance_as_tenant
+      step "load generator" "$results/bench.xml" run_ctest release "$results/bench.xml" -L integration
+      ;;
+    long-[12]) MARKS=long test_integration release --half "${lane#*-}" --dist load -o timeout=1800 ;;
+    faults) MARKS="not release" test_cluster release -n "$jobs" -k "not saturation" ;;
+    overload)
+      test_cluster release -k saturation
+      test_hostile release 1
+      ;;
+    upgrades)
+      test_upgrade_from 8d1647b
+      test_upgrade_from 25255be
+      test_upgrade_from e8d8298
+      ;;
+    kubernetes) ! has_micromamba tests/kubernetes.sh || test_kubernetes ;;
+    asan-all) MARKS="asan and not long" test_integration asan-ubsan ;;
+    tsan-all)
+      test_units tsan -LE tidy
+      test_conformance tsan
+      MARKS="tsan and not long" test_integration tsan
+      ;;
+    analysis)
+      start_lint --all
+      test_lint -k slow
+      step "sample module" - "$root/tests/sample/run.sh"
+      finish_lint
+      ;;
+    dev) ;; # the build is the test: only there each source is compiled by itself, and each library links no more than it names
   esac
 }
 
 # On one machine the sanitizers' builds are compiled while the lanes before them wait.
 run_lanes() {
-  local lane
   for lane in "${lanes[@]}"; do
+    local began=$SECONDS passed_before=$passed failed_before=$failed
     if [[ $lane == integration && ${#lanes[@]} -gt 1 ]]; then
       test_build release
       "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
       fetching=$!
-      compile_ahead tsan asan-ubsan
+      compile_ahead tsan "${programs[@]}"
+      compile_ahead asan-ubsan
     fi
-    run_lane "$lane"
+    if [[ " ${merge_lanes[*]} " == *" $lane "* ]]; then run_merge_lane; else run_nightly_lane; fi
+    times+=("$(printf '%5d s  = lane %s: %d passed and %d failed' $((SECONDS - began)) "$lane" \
+      $((passed - passed_before)) $((failed - failed_before)))")
   done
 }
 
 mode=lanes
 lanes=()
 case ${1-} in
-  "") lanes=("${all_lanes[@]}") ;;
+  "") lanes=("${merge_lanes[@]}") ;;
+  --all) lanes=("${all_lanes[@]}") ;;
   --quick) lanes=(quick) ;;
-  --rest) lanes=("${all_lanes[@]:1}") ;;
+  --rest) lanes=("${merge_lanes[@]:1}") ;;
   --lane)
     lanes=("${2-}")
-    [[ ${2-} =~ ^[a-z]+$ && " ${all_lanes[*]} " == *" $2 "* ]] || {
-      echo "run.sh: --lane: got '${2-}'; allowed: ${all_lanes[*]}" >&2
+    [[ ${2-} =~ ^[a-z0-9-]+$ && " ${all_lanes[*]} " == *" $2 "* ]] || {
+      echo "run.sh: --lane: got '${2-}'; allowed: ${merge_lanes[*]}; nightly: ${nightly_lanes[*]}" >&2
       exit 2
     }
     ;;
-  --all | --bench) mode=${1#--} ;;
+  --bench) mode=${1#--} ;;
   --fuzz | --sim | --cluster)
     mode=${1#--}
     [[ ${2-} =~ ^[0-9]+$ ]] || {
@@ -372,7 +445,7 @@ case $mode in
   sim) run_sim "$2" ;;
   cluster)
     step "release: build" - build release skeinmqd skeinmqd_power_cut power_cut_apply skein_hang skeinmq-bench
-    test_cluster release
+    lane=faults test_cluster release
     for nodes in 3 5; do
       step "cluster: $nodes nodes" - "$root/tests/cluster.sh" --seconds "$(($2 / 2))" --nodes "$nodes"
     done
@@ -389,41 +462,6 @@ case $mode in
     SKEINMQD=$root/build/release/cmd/skeinmqd/skeinmqd step "bench: connectors" - "$python" "$root/tests/bench/connector_rates.py"
     SKEINMQD=$root/build/release/cmd/skeinmqd/skeinmqd step "bench: database" - "$python" "$root/tests/bench/database.py"
     step "bench: TLS" - "$python" "$root/tests/bench/tls.py" --skeinmqd "$root/build/release/cmd/skeinmqd/skeinmqd"
-    ;;
-  all)
-    ! command -v micromamba >/dev/null || step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
-    fetch_clients
-    for preset in release asan-ubsan tsan; do
-      test_build "$preset"
-      test_units "$preset"
-      test_conformance "$preset"
-      test_integration "$preset"
-    done
-    lint --all
-    test_lint
-    check_sources_alone
-    step "dev: build" - build dev # only there each library links no more than it names
-    step "sample module" - "$root/tests/sample/run.sh"
-    check_conformance_page
-    QUEUES_FULL_SIZE=1 step "queues at full size" "$results/queues.xml" \
-      run_pytest release "$results/queues.xml" tests/integration/test_queues.py tests/integration/test_shared_backlog.py \
-      tests/integration/test_large_payloads.py tests/integration/test_retained_delivery.py \
-      tests/integration/test_cluster_absence.py \
-      -k "backlog or burst or fleet or lost_with or test_retained_delivery or was_missed" -o timeout=1800
-    MARKS=long step "long integration tests" "$results/long.xml" \
-      run_pytest release "$results/long.xml" tests/integration -n "$jobs" -o timeout=1800
-    test_conformance_at_edge
-    test_conformance_as_tenant
-    test_dashboard
-    test_cluster release
-    test_hostile release 1
-    test_helm release
-    step "upgrade from 8d1647b" "$results/upgrade.xml" "$root/tests/helm/mixed_versions.sh" 8d1647b --junitxml="$results/upgrade.xml"
-    step "upgrade from 25255be" "$results/upgrade2.xml" "$root/tests/helm/mixed_versions.sh" 25255be --junitxml="$results/upgrade2.xml"
-    step "upgrade from e8d8298" "$results/upgrade3.xml" "$root/tests/helm/mixed_versions.sh" e8d8298 --junitxml="$results/upgrade3.xml"
-    # After those steps, which have built 8d1647b.
-    ! command -v micromamba >/dev/null ||
-      step "Kubernetes" "$results/kubernetes.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" --junitxml="$results/kubernetes.xml"
     ;;
 esac
 finish

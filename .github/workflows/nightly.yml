@@ -1,4 +1,4 @@
-# What takes too long for each push: every test under the sanitizers, the static analyzer, new simulator seeds, and the fuzzers.
+# What takes too long for each push: the nightly lanes of tests/run.sh, new simulator seeds, and the fuzzers.
 name: Nightly
 
 on:
@@ -18,12 +18,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        name: [nightly, long-1, long-2, faults, overload, upgrades, kubernetes, asan-all, tsan-all, analysis, dev]
         include:
-          - { name: all, arguments: --all, minutes: 300 }
-          - { name: simulator, arguments: --sim 3600, minutes: 120 }
-          - { name: fuzzers, arguments: --fuzz 600, minutes: 240 }  # 600 s for each fuzz target, one after the other
+          - { name: simulator, arguments: --sim 3600 }
+          - { name: fuzzers, arguments: --fuzz 600 }  # 600 s for each fuzz target
     runs-on: ubuntu-24.04
-    timeout-minutes: 330  # GitHub ends a job after 360
+    timeout-minutes: 190
     # Tests of clusters and of the chart's pods make network namespaces and mounts.
     container:
       image: debian:bookworm
@@ -37,8 +37,8 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The step's own limit leaves time to save the results of a run that hangs.
-      - run: tests/run.sh ${{ matrix.arguments }}
-        timeout-minutes: ${{ matrix.minutes }}
+      - run: tests/run.sh ${{ matrix.arguments || format('--lane {0}', matrix.name) }}
+        timeout-minutes: 180
       - name: Save results and the inputs that crashed a fuzzer
         if: failure()
         uses: actions/upload-artifact@v4

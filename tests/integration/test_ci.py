@@ -1,5 +1,6 @@
 """No test drops out of CI unnoticed: .ci/run, the workflow and the marks of the integration tests agree with tests/run.sh."""
 
+import itertools
 import pathlib
 import re
 import shutil
@@ -8,11 +9,14 @@ import sys
 
 import pytest
 import yaml
+from support.broker import free_port, program
+from support.cluster_slots import ClusterSlots
 from support.terminal import blocks, chapter
 
 pytestmark = pytest.mark.release  # it starts no broker
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+PYTEST = (sys.executable, "-m", "pytest")
 
 
 def run(*command):
@@ -36,18 +40,60 @@ def test_the_test_command_of_the_readme_installs_no_server_or_browser(tmp_path):
     assert not quick & {"chromium", "postgresql", "influxdb", "maven", "systemd", "etcd-server", "prometheus", "mosquitto"}
 
 
-def test_the_workflow_has_a_job_for_each_lane():
+def test_the_workflows_have_a_job_for_each_lane():
+    def matrix_of(workflow):
+        return yaml.safe_load((ROOT / ".github/workflows" / workflow).read_text())["jobs"]["test"]["strategy"]["matrix"]
+
     refused = run(ROOT / "tests/run.sh", "--lane", "slow")
     assert refused.returncode == 2, refused
-    job = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())["jobs"]["test"]
-    assert job["strategy"]["matrix"]["lane"] == refused.stderr.partition("allowed: ")[2].split()
+    of_merge, nightly = (names.split() for names in refused.stderr.partition("allowed: ")[2].split("; nightly: "))
+    assert (matrix_of("ci.yml")["lane"], matrix_of("nightly.yml")["name"]) == (of_merge, nightly)
+
+
+@pytest.fixture
+def suite(tmp_path):
+    """An empty folder of tests below tests/conftest.py."""
+    shutil.copy(ROOT / "tests/conftest.py", tmp_path)
+    shutil.copytree(ROOT / "tests/support", tmp_path / "support")
+    return tmp_path
+
+
+def test_the_halves_have_every_test_and_a_sample_has_every_file(suite):
+    def selected(*options):
+        return set(re.findall(r"test_(\w)\.py::test_it\[(\d)]", run(*PYTEST, "--collect-only", "-q", suite, *options).stdout))
+
+    for name in "abc":
+        (suite / f"test_{name}.py").write_text("import pytest\n@pytest.mark.parametrize('n', range(3))\ndef test_it(n): pass\n")
+    assert sorted([*selected("--half=1"), *selected("--half=2")]) == list(itertools.product("abc", "012"))
+    assert selected("--sample=2") == set(itertools.product("abc", "02"))
+
+
+def test_a_cluster_needs_a_free_slot(tmp_path):
+    first, second, third = (ClusterSlots(tmp_path, 2) for _ in range(3))
+    for worker in (first, first, second):  # a worker's second node takes no second slot
+        worker.acquire()
+    assert not third.try_acquire()
+    first.release()
+    assert third.try_acquire()
+
+
+@pytest.mark.parametrize("patient", [True, pytest.param(False, marks=pytest.mark.default_timers)])
+def test_timers_are_patient_unless_they_are_the_subject(patient):
+    config = yaml.safe_load(run(program(), "--print-config").stdout)
+    assert (config["limits"]["max_loop_lag_ms"], config["cluster"]["evict_after"]) == (("1m", "30s") if patient else ("1s", "3s"))
+
+
+def test_two_processes_get_no_port_in_common():
+    script = f"import sys; sys.path.append('{ROOT}/tests')\nfrom support.broker import free_port\nfor _ in range(100): print(free_port())"
+    theirs = set(map(int, run(sys.executable, "-c", script).stdout.split()))
+    assert len(theirs | {free_port() for _ in range(100)}) == 200
 
 
 def test_a_file_that_names_no_build_fails_each_lane(tmp_path):
     shutil.copytree(ROOT / "tests", tmp_path / "tests", ignore=shutil.ignore_patterns("test_*.py", "corpus", "fixtures", "unit"))
     folder = tmp_path / "tests/integration"
     (folder / "test_marked.py").write_text("import pytest\npytestmark = pytest.mark.asan\ndef test_it(): pass\n")
-    lane = (sys.executable, "-m", "pytest", "-m", "asan", "-n", "1", folder)
+    lane = (*PYTEST, "-m", "asan", "-n", "1", folder)
     assert (done := run(*lane)).returncode == 0, done
     (folder / "test_unmarked.py").write_text("def test_it(): pass\n")
-    assert (done := run(*lane)).returncode != 0 and "no build would run test_unmarked.py" in done.stdout + done.stderr, done
+    assert (done := run(*lane)).returncode != 0 and "test_unmarked.py names no build" in done.stdout + done.stderr, done
