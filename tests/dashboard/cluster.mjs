@@ -9,14 +9,23 @@ import { until } from "./browser.mjs";
 
 const NODES = ["mq-0", "mq-1", "mq-2"];
 
+// Null if the port is taken.
+function listenOn(port) {
+  const server = createServer().unref();
+  return new Promise((resolve) => server.once("error", () => resolve(null)).listen(port, "127.0.0.1", () => resolve(server)));
+}
+
 // Below the range from which the system picks ports, so that no connection takes one before its node starts.
+// The first port of a hundred stays bound, which keeps the tests of other files away from them.
 async function freePorts(many) {
+  let port = 10_000;
+  while (!(await listenOn(port))) port += 100;
   const ports = [];
-  for (let port = 10_000 + (process.pid % 120) * 16; ports.length < many; port += 1) {
-    const server = createServer();
-    const free = await new Promise((resolve) => server.once("error", () => resolve(false)).listen(port, "127.0.0.1", () => resolve(true)));
+  for (port += 1; ports.length < many; port += 1) {
+    const server = await listenOn(port);
+    if (!server) continue;
     await new Promise((resolve) => server.close(resolve));
-    if (free) ports.push(port);
+    ports.push(port);
   }
   return ports;
 }

@@ -35,6 +35,6 @@ NODE_PATH=$modules "$modules/.bin/esbuild" "$here/unit/lib.test.ts" --bundle --p
   --jsx=automatic --jsx-import-source=preact --external:mqtt --log-level=warning --outfile="$tools/lib.test.mjs"
 
 export SKEINMQ_LIMITS_MAX_LOOP_LAG_MS=60s # or a node that the browser starves sheds clients
-node --test --test-reporter=spec --test-reporter-destination=stdout \
+node --test --test-concurrency="$(nproc)" --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
   "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs"

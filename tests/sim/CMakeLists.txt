@@ -7,7 +7,7 @@ target_compile_options(skein_sim_world PRIVATE ${SKEIN_SIMULATED_FLAGS})
 add_executable(skein_sim main.cc)
 target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 
-skein_test(sim_test
-  SOURCES bridge_test.cc catalog_test.cc outage_test.cc sim_test.cc
-  DEPS skein_sim_world)
-set_tests_properties(sim_test PROPERTIES COST 100) # ctest begins with those that take longest
+# Two programs, so that they run side by side.
+skein_test(sim_test SOURCES sim_test.cc DEPS skein_sim_world)
+skein_test(sim_scenes_test SOURCES bridge_test.cc catalog_test.cc outage_test.cc DEPS skein_sim_world)
+set_tests_properties(sim_test sim_scenes_test PROPERTIES COST 100) # ctest begins with those that take longest
