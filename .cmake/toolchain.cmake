@@ -152,7 +152,7 @@ endif()
 # At -Og g++ 14 cannot inline what xxHash wants always inlined.
 set(SKEIN_COLD_FLAGS $<${as_released}:-Og> -DXXH_NO_INLINE_HINTS=1)
 
-# For the code in which the simulator and the shard's tests spend their time: unoptimised, AddressSanitizer takes eighty times as long.
+# For the code in which the simulator and the shard's tests spend their time, which a merge runs under AddressSanitizer.
 if(SKEIN_SANITIZE MATCHES "address")
   set(SKEIN_SIMULATED_FLAGS -O1)
 endif()

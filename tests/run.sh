@@ -28,7 +28,7 @@ failures=()
 left_out=()
 named=60
 merge_lanes=(quick integration cluster tsan asan)
-nightly_lanes=(nightly long-1 long-2 faults overload upgrades kubernetes asan-all tsan-all analysis dev)
+nightly_lanes=(nightly long-1 long-2 faults overload upgrades kubernetes asan-marked asan-rest tsan-marked tsan-rest analysis dev)
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
@@ -103,15 +103,23 @@ build() { # PRESET [TARGET...]
   configure "$preset" && cmake --build "$root/build/$preset" -j "$jobs" ${1+--target "$@"}
 }
 
-# Most tests wait more than they compute. This gives what they leave of the processors to a later step, which calls `await NAME`.
-# Such work runs in the order of these calls.
-run_ahead() { # NAME COMMAND...
+# Most tests wait more than they compute: what they leave of the processors compiles for the next ones, a preset after the
+# other. test_build waits for its own.
+compile_ahead() { # PRESET [TARGET...]
   (
+    chrt --idle -p 0 "$BASHPID"
     while kill -0 "$last_ahead" 2>/dev/null; do sleep 1; done
-    exec chrt --idle 0 "${@:2}"
+    configure "$1" && exec ninja -C "$root/build/$1" -j "$jobs" "${@:2}"
   ) >"$root/build/$1-ahead.log" 2>&1 &
   last_ahead=$!
   ahead[$1]=$!
+}
+
+# Ends the idle priority of a process and its descendants: on a busy machine they would never finish.
+promote() { # PID
+  local child
+  chrt --all-tasks --other -p 0 "$1" 2>/dev/null
+  for child in $(pgrep -P "$1"); do promote "$child"; done
 }
 
 await() { # NAME
@@ -120,10 +128,6 @@ await() { # NAME
   unset "ahead[$1]"
   cat "$root/build/$1-ahead.log"
   return "$code"
-}
-
-compile_ahead() { # PRESET [TARGET...]
-  configure "$1" >/dev/null && run_ahead "$1" ninja -C "$root/build/$1" -j "$jobs" "${@:2}"
 }
 last_ahead=
 declare -A ahead=()
@@ -152,7 +156,10 @@ run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
 }
 
 finish_build() { # PRESET [TARGET...]
-  [[ -z ${ahead[$1]-} ]] || await "$1" >/dev/null
+  if [[ -n ${ahead[$1]-} ]]; then
+    promote "${ahead[$1]}"
+    await "$1" >/dev/null
+  fi
   build "$@"
 }
 
@@ -169,7 +176,9 @@ test_units() { # PRESET CTEST-ARGUMENTS...
 
 # New files only. It reads the release build's compile commands and generated headers.
 start_lint() { # LINT-ARGUMENTS...
-  ! has_linters || run_ahead lint "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@"
+  has_linters || return 0
+  "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@" >"$root/build/lint-ahead.log" 2>&1 &
+  ahead[lint]=$!
 }
 
 finish_lint() {
@@ -333,8 +342,8 @@ run_merge_lane() {
 
 run_nightly_lane() {
   local preset=release
-  [[ $lane != asan-all ]] || preset=asan-ubsan
-  [[ $lane != tsan-all ]] || preset=tsan
+  [[ $lane != asan-* ]] || preset=asan-ubsan
+  [[ $lane != tsan-* ]] || preset=tsan
   [[ $lane != dev ]] || preset=dev
   test_build "$preset"
   case $lane in
@@ -348,7 +357,7 @@ run_nightly_lane() {
       test_conformance_as_tenant
       step "load generator" "$results/bench.xml" run_ctest release "$results/bench.xml" -L integration
       ;;
-    long-[12]) MARKS=long test_integration release --half "${lane#*-}" --dist load -o timeout=1800 ;;
+    long-[12]) MARKS=long test_integration release --half "${lane#*-}" -n "$((jobs + 1))" --dist load -o timeout=1800 ;;
     faults) MARKS="not release" test_cluster release -n "$jobs" -k "not saturation" ;;
     overload)
       test_cluster release -k saturation
@@ -360,12 +369,13 @@ run_nightly_lane() {
       test_upgrade_from e8d8298
       ;;
     kubernetes) ! has_micromamba tests/kubernetes.sh || test_kubernetes ;;
-    asan-all) MARKS="asan and not long" test_integration asan-ubsan ;;
-    tsan-all)
+    asan-marked) MARKS="asan and not long" test_integration asan-ubsan ;;
+    tsan-marked)
       test_units tsan -LE tidy
       test_conformance tsan
       MARKS="tsan and not long" test_integration tsan
       ;;
+    [at]san-rest) MARKS="not ${lane%-rest} and not long" test_integration "$preset" ;;
     analysis)
       start_lint --all
       test_lint -k slow

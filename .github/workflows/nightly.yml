@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [nightly, long-1, long-2, faults, overload, upgrades, kubernetes, asan-all, tsan-all, analysis, dev]
+        name: [nightly, long-1, long-2, faults, overload, upgrades, kubernetes, asan-marked, asan-rest, tsan-marked, tsan-rest, analysis, dev]
         include:
           - { name: simulator, arguments: --sim 3600 }
           - { name: fuzzers, arguments: --fuzz 600 }  # 600 s for each fuzz target
