@@ -17,6 +17,7 @@ skein_library(shard_core UNIT core
     groups/declared_queues.cc
     retained/retained_feed.cc retained/retained_replay.cc
     routes/route_counts.cc routes/route_order.cc routes/route_replica.cc routes/stale_routes.cc routes/table_sender.cc
+    routes/unwanted_routes.cc
     clients/access.cc clients/admission.cc clients/backlogs.cc clients/claims.cc clients/client_entries.cc clients/client_history.cc
     clients/client_io.cc clients/client_registry.cc clients/clients.cc clients/connect_handler.cc clients/forced_closes.cc
     clients/edge_permits.cc clients/edge_router.cc

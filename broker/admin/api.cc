@@ -11,6 +11,7 @@
 #include "broker/admin/gather.h"
 #include "broker/admin/openapi.h"
 #include "broker/admin/render.h"
+#include "broker/admin/route_listing.h"
 #include "broker/base/status.h"
 #include "broker/users/directory.h"
 
@@ -89,19 +90,6 @@ Reply ShowPartitions(const ApiOptions& api, const Request& /*request*/) {
   ASSIGN_OR_RETURN(const auto table, api.node->Table());
   ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
   return Response{200, RenderTable(table, cluster), {}};
-}
-
-Reply ShowRoutes(const ApiOptions& api, const Request& request) {
-  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
-  inspect::RouteQuery query;
-  query.prefix = ParameterOf(request, "prefix").value_or("");
-  ASSIGN_OR_RETURN(query.limit, LimitOf(request, Api::kDefaultRoutes, Api::kMostRoutes));
-  if (const auto name = ParameterOf(request, "node")) {
-    query.node = NumberOfNode(*name, cluster);
-    if (!query.node) return Fail(404, absl::StrCat("node: there is no node '", *name, "'"));
-  }
-  ASSIGN_OR_RETURN(const auto routes, api.node->Routes(query));
-  return Response{200, RenderRoutes(routes, cluster), {}};
 }
 
 Reply Drain(const ApiOptions& api, const Request& /*request*/) {

@@ -242,6 +242,7 @@ std::string RenderRoutes(const inspect::RouteList& routes, const ClusterStatus& 
     json["routes"].push_back(std::move(each));
   }
   json["truncated"] = routes.truncated;
+  json["silent_nodes"] = Json::array();
   return TextOf(json);
 }
 

@@ -60,6 +60,9 @@ inline constexpr uint32_t kWorkQueuesVersion = 3;
 inline constexpr uint32_t kGroupRulesVersion = 3;
 // From this version on, logins and built-in users can have a tenant, and the catalog has tenants.
 inline constexpr uint32_t kTenantsVersion = 3;
+// From this version on, a route can travel as the key of its filter, so nodes need not keep its
+// text.
+inline constexpr uint32_t kKeyedRoutesVersion = 4;
 // From this version on, a session stores its next packet id.
 inline constexpr uint32_t kPacketIdsVersion = 4;
 // From this version on, a data directory without a coordinator records its list of nodes.
@@ -92,6 +95,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kWorkQueuesVersion, "shared groups as work queues, and declared queues"},
     VersionedFeature{kGroupRulesVersion, "rules of users and roles that name shared groups"},
     VersionedFeature{kTenantsVersion, "tenants"},
+    VersionedFeature{kKeyedRoutesVersion, "compact routes"},
     VersionedFeature{kPacketIdsVersion, "packet ids that keep counting after a restart or move"},
     VersionedFeature{kPeersFileVersion, "the check for nodes that were removed from a fixed list"},
     VersionedFeature{kEvenDealVersion, "partitions dealt evenly over nodes and threads"},

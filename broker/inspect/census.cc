@@ -31,6 +31,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   for (const DroppingClient& client : other.dropping)
     Add(client);
   filters = std::max(filters, other.filters);
+  route_bytes += other.route_bytes;
   for (const auto& [node, count] : other.routes)
     routes[node] += count;
   for (const auto& [node, changes] : other.lag)
@@ -104,6 +105,7 @@ void Census::CountRoutes(const ShardState& state) {
   } else if (state.env.options.id == 0) {
     const NodeRoutes::View routes = state.env.Routes();
     figures_.filters = routes->size();
+    figures_.route_bytes = routes->bytes() * state.env.ports.routes->copies();
     own += routes->CountOf(ClusterMap::ToRoute(cluster.self()));
     for (const ShardAddress other : cluster.others())
       figures_.routes[other.node()] += routes->CountOf(ClusterMap::ToRoute(other));

@@ -45,6 +45,7 @@ struct CensusFigures {
   std::vector<DroppingClient> dropping;  // who has lost most first
   // Filters that somebody has subscribed to, on any node; of shard 0 only, as are routes.
   uint64_t filters = 0;
+  uint64_t route_bytes = 0;
   // Filters that each node has subscribers for.
   std::map<NodeNumber, uint64_t> routes;
   // Changes of this node's routes that a node has not applied yet; the greatest of its shards.

@@ -26,6 +26,8 @@ struct RouteQuery {
   std::string prefix;              // of the filter, as text
   std::optional<NodeNumber> node;  // only what goes there
   size_t limit = 1'000;
+  // Lists the plain routes of the shard's own sessions instead, since keyed routes have no text.
+  bool own = false;
 };
 
 struct RouteRow {
@@ -40,6 +42,7 @@ struct RouteRow {
 struct RouteList {
   std::vector<RouteRow> rows;
   bool truncated = false;  // there are more
+  bool keyed = false;      // the node has keyed routes, which only their owners can list
 };
 
 class RouteScan {
@@ -49,18 +52,23 @@ class RouteScan {
   // True: that was all.
   bool Step(const ShardState& state);
 
+  // Adds the result of another shard.
+  void Merge(const RouteList& other);
   RouteList Take();
 
  private:
   // Filter, whether a partition, its number or the node's.
   using Key = std::tuple<std::string, bool, uint32_t>;
 
+  void AddOwn(const ShardState& state, std::string_view filter);
+  void AddRoute(const ShardState& state, std::string_view filter, uint32_t to, uint32_t weight);
   void Add(std::string_view filter, bool partition, uint32_t number, NodeNumber node,
            uint64_t weight);
 
   const RouteQuery query_;
   size_t part_ = 0;
   bool truncated_ = false;
+  bool keyed_ = false;
   std::map<Key, RouteRow> rows_;
 };
 

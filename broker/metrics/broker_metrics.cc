@@ -124,6 +124,9 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
     const std::string peer = NameOfPeer(figures, node);
     if (!peer.empty()) routes.Set({{"peer", peer}}, count);
   }
+  sheet->Gauge("skeinmq_route_table_bytes",
+               "Estimated memory for the routes of the whole cluster, which every node holds.",
+               census.route_bytes);
   sheet->Gauge("skeinmq_queued_messages", "Messages that wait for this node's sessions.",
                census.queued_messages);
   sheet->Gauge("skeinmq_queued_bytes", "Bytes of the messages that wait.", census.queued_bytes);

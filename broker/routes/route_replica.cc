@@ -17,10 +17,6 @@ bool IsShared(std::string_view filter) {
   return filter.starts_with("$share/");
 }
 
-bool IsIn(const PartitionSet& partitions, Destination to) {
-  return ClusterMap::IsPartition(to) && partitions.Has(ClusterMap::PartitionOf(to));
-}
-
 }  // namespace
 
 uint32_t RouteReplica::PlainWeightOf(const Key& route) const {
@@ -65,7 +61,10 @@ void RouteReplica::OnFullness(const Session& session, FilterId filter) {
 
 // No publish passes a new mark: not here, and not on the node's other shards in their next turn.
 void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
-  env_.ports.routes->Set(filter, to, weight, cluster_.VersionOf(to), env_.now);
+  routing::RouteTable::Update update(filter, to, weight, env_.now);
+  if (env_.ClusterVersion() >= kKeyedRoutesVersion)
+    update.texts_per_shape = env_.options.route_texts_per_shape;
+  env_.ports.routes->Set(update, cluster_.VersionOf(to));
   if (routing::FullnessOf(weight) == Fullness::kNone) return;
   quota_.tight = true;
   quota_.budgets.node().Signal();
@@ -77,6 +76,7 @@ void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
   if (!cluster_.has_others()) return;
   const Destination to = cluster_.RouteTo(session.key);
   if (IsShared(text)) return OnGroup(text, to);
+  if (unwanted_.searching()) unwanted_.OnSubscribed(text, to);
   if (!counts_.OnSubscribed(session, filter)) return;
   Loading* const loading = session.recorded() ? loading_.Find(session.key.partition) : nullptr;
   if (loading == nullptr) return Announce(text, to, 1);
@@ -122,12 +122,6 @@ void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t we
   change.weight = weight;
   change.filter = filter;
   mail_.PostToPeers(change);
-}
-
-bool RouteReplica::IsWanted(std::string_view filter, Destination to) const {
-  const FilterId id = subscriptions_.Find(filter);
-  if (id == routing::kNoFilter) return false;
-  return IsShared(filter) ? owners_.WeightOf(filter, to, nullptr) > 0 : counts_.IsWanted(id, to);
 }
 
 void RouteReplica::TellKnown(ShardAddress owner, PartitionId partition) {
@@ -192,22 +186,14 @@ void RouteReplica::ClaimLoaded(bool recovered) {
   const PartitionSet partitions = std::exchange(unclaimed_, {});
   // Only a node that starts alone has heard of no route.
   if (partitions.empty() || (!recovered && !had_partners_)) return;
-  partitions.ForEach([this](PartitionId partition) { claiming_.Add(partition); });
-  claim_cursor_ = {};
+  unwanted_.Search(partitions);
   ClaimSlice();
 }
 
 bool RouteReplica::ClaimSlice() {
-  std::vector<NodeRoutes::Route> unwanted;
-  const auto collect = [&](std::string_view filter, Destination to, uint32_t /*weight*/) {
-    if (!IsIn(claiming_, to)) return false;
-    if (!IsWanted(filter, to)) unwanted.push_back({std::string(filter), to});
-    return true;
-  };
-  if (env_.Routes()->Walk(&claim_cursor_, env_.options.table_slice, collect)) claiming_.Clear();
-  for (const NodeRoutes::Route& route : unwanted)
+  for (const NodeRoutes::Route& route : unwanted_.NextSlice())
     Announce(route.filter, route.destination, 0);
-  return !claiming_.empty();
+  return unwanted_.searching();
 }
 
 void RouteReplica::OnPeerDown(NodeNumber peer) {

@@ -17,6 +17,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/groups/backlog_owners.h"
 #include "broker/routes/route_counts.h"
+#include "broker/routes/unwanted_routes.h"
 #include "broker/routing/fullness.h"
 #include "broker/shard/services.h"
 
@@ -58,10 +59,10 @@ class RouteReplica final
   // No partition is loading any more: withdraws the routes of those that came which none of their
   // sessions has. recovered: the shard's start is over.
   void ClaimLoaded(bool recovered);
-  bool OnTurn() override { return !claiming_.empty() && ClaimSlice(); }
+  bool OnTurn() override { return unwanted_.searching() && ClaimSlice(); }
   void OnPartitionLeft(session::PartitionId partition) override {
     unclaimed_.Remove(partition);
-    claiming_.Remove(partition);
+    unwanted_.Cancel(partition);
   }
   void OnPeerUp(NodeNumber /*peer*/) override { had_partners_ = true; }
   void OnPeerDown(NodeNumber peer) override;
@@ -100,8 +101,6 @@ class RouteReplica final
   bool Mark(const session::Session& session, routing::FilterId filter, routing::Fullness fullness);
   void Set(std::string_view filter, routing::Destination to, uint32_t weight);
   void Announce(std::string_view filter, routing::Destination to, uint32_t weight);
-  // Whether a session here subscribes to the filter.
-  bool IsWanted(std::string_view filter, routing::Destination to) const;
   // One slice of the work of ClaimLoaded(). Returns true if more is left.
   bool ClaimSlice();
   // What the owner of a partition tells counts, and others only while it is silent.
@@ -111,8 +110,7 @@ class RouteReplica final
   groups::BacklogOwners& owners_;
   bool had_partners_ = false;  // some peer was linked since the start, and may have told routes
   PartitionSet unclaimed_;
-  PartitionSet claiming_;  // the node's routes are being searched for these
-  routing::RouteTable::Cursor claim_cursor_;
+  UnwantedRoutes unwanted_{*this, &owners_};
   RouteCounts counts_{*this};
   // Plain subscriptions of sessions that are full, and how many of each fullness a route has.
   absl::flat_hash_map<std::pair<SessionSlot, routing::FilterId>, routing::Fullness> marks_;

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "broker/base/hash.h"
 
 namespace skein::shard::routes {
 
@@ -15,9 +14,9 @@ void StaleRoutes::Remember(ShardAddress from, const RouteChange& change) {
   if (sweep == sweeps_.end()) return;
   auto& filters = sweep->second.announced[ClusterMap::DestinationOf(from, change)];
   if (change.weight > 0) {
-    filters.insert(StableHash(change.filter));
+    filters.insert(routing::HashOfName(change.filter));
   } else {
-    filters.erase(StableHash(change.filter));
+    filters.erase(routing::HashOfName(change.filter));
   }
 }
 
@@ -62,15 +61,14 @@ void StaleRoutes::SweepSlice(ShardAddress shard) {
             !cluster_.partition(ClusterMap::PartitionOf(to)).serving());
   });
   std::vector<NodeRoutes::Route> stale;
-  const auto collect = [&](std::string_view filter, Destination to, uint32_t /*weight*/) {
-    const auto suspect = sweep.suspects.find(to);
-    if (suspect == sweep.suspects.end()) return false;
-    if (!sweep.announced[to].contains(StableHash(filter)))
-      stale.push_back({std::string(filter), to, suspect->second});
-    return true;
+  const auto is_suspect = [&sweep](Destination to) { return sweep.suspects.contains(to); };
+  const auto collect = [&](std::string_view name, Destination to, uint32_t /*weight*/) {
+    if (!sweep.announced[to].contains(routing::HashOfName(name)))
+      stale.push_back({std::string(name), to, sweep.suspects.at(to)});
   };
-  const bool ended = sweep.suspects.empty() ||
-                     env_.Routes()->Walk(&sweep.cursor, env_.options.table_slice, collect);
+  const bool ended =
+      sweep.suspects.empty() ||
+      env_.Routes()->Walk(&sweep.cursor, env_.options.table_slice, is_suspect, collect);
   env_.ports.routes->Withdraw(stale, env_.now);
   if (ended) sweeps_.erase(shard);
 }

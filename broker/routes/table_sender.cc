@@ -74,17 +74,17 @@ bool TableSender::SendSlice(NodeNumber peer, Transfer* transfer) {
   const ShardAddress partner = cluster_.PartnerAt(peer);
   std::vector<Mail>& box = mail_.To(partner);
   const size_t before = box.size();
-  const auto send = [&](std::string_view filter, routing::Destination to, uint32_t weight) {
-    const bool durable = ClusterMap::IsPartition(to);
-    const PartitionId id = durable ? ClusterMap::PartitionOf(to) : kNoPartition;
+  const auto is_sent = [&](routing::Destination to) {
+    if (!ClusterMap::IsPartition(to)) return to == ClusterMap::ToRoute(cluster_.self());
     // Of a partition that is being loaded, only the other routes will follow as changes.
-    const bool wanted = durable ? transfer->complete.Has(id) || cluster_.IsHere(id)
-                                : to == ClusterMap::ToRoute(cluster_.self());
-    if (wanted)
-      box.emplace_back(RouteChange{cluster_.route_sequence(), id, weight, std::string(filter)});
-    return wanted;
+    const PartitionId id = ClusterMap::PartitionOf(to);
+    return transfer->complete.Has(id) || cluster_.IsHere(id);
   };
-  if (env_.Routes()->Walk(&transfer->cursor, env_.options.table_slice, send)) {
+  const auto send = [&](std::string_view name, routing::Destination to, uint32_t weight) {
+    const PartitionId id = ClusterMap::IsPartition(to) ? ClusterMap::PartitionOf(to) : kNoPartition;
+    box.emplace_back(RouteChange{cluster_.route_sequence(), id, weight, std::string(name)});
+  };
+  if (env_.Routes()->Walk(&transfer->cursor, env_.options.table_slice, is_sent, send)) {
     box.emplace_back(RouteReady{transfer->complete});
     return true;
   }

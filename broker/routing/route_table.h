@@ -2,13 +2,17 @@
 //
 // Purpose: from a topic to the destinations that have subscribers for it, and to the destinations
 // of each shared group. What a destination is its user says: a shard, or a partition of sessions.
+// Shared groups and the filters of rare shapes keep their text. The other routes are *keyed*
+// (filter_key.h, docs/adr/0057). All routes of a filter are of one kind.
 // Thread: any number may read while none writes, see NodeRoutes. Limits: its writers' (fewer than
 // 2^31 filters). Set() and Match() take time by the length of the text.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,15 +23,11 @@
 #include "absl/functional/function_ref.h"
 #include "broker/base/types.h"
 #include "broker/routing/filter_index.h"
+#include "broker/routing/keyed_routes.h"
 #include "broker/routing/slab.h"
 #include "broker/routing/text_index.h"
 
 namespace skein::routing {
-
-using Destination = uint32_t;
-
-// A route's part of its destination's digest, which is the sum of these.
-uint64_t RouteHash(std::string_view filter_text, uint32_t weight);
 
 class RouteTable {
  public:
@@ -35,16 +35,35 @@ class RouteTable {
   RouteTable(const RouteTable&) = delete;
   RouteTable& operator=(const RouteTable&) = delete;
 
-  // Says that the destination has `weight` subscribers (members, for a shared group) of the filter,
-  // written as in SUBSCRIBE; replaces what it said before. 0 withdraws. now: for
-  // SharedRoute::worker_seen_at.
-  void Set(std::string_view filter_text, Destination destination, uint32_t weight, TimeMs now = 0);
-  // Calls visit(text, destination, weight) for all that anybody said; visit must not change it.
-  template <class F>
-  void ForEach(F visit) const {
-    index_.ForEach([&](uint32_t id) { VisitEntry(id, visit); });
+  // Each shape of keyed routes costs every match a look-up. Further shapes keep their text, unless
+  // a route arrives without one.
+  static constexpr size_t kMaxShapes = 64;
+  // A filter with more destinations keeps its text, which is cheaper then. This also bounds the
+  // filters with one hash.
+  static constexpr size_t kMaxRoutesPerHash = 32;
+  static constexpr size_t kAllTexts = SIZE_MAX;
+
+  // The arguments of Set(), with the hashes that it needs. It refers to `name`.
+  struct Update {
+    // name: see KeyName.
+    Update(std::string_view name, Destination to, uint32_t new_weight, TimeMs at = 0);
+
+    std::string_view text;  // empty: only the key is known
+    std::optional<FilterKey> key;
+    uint64_t route_hash = 0;
+    Destination destination;
+    uint32_t weight;
+    TimeMs now;                          // for SharedRoute::worker_seen_at
+    size_t texts_per_shape = kAllTexts;  // further filters of a shape are keyed
+  };
+  // Says that the destination has `weight` subscribers (members, for a shared group) of the filter;
+  // replaces what it said before. 0 withdraws.
+  void Set(const Update& update);
+  void Set(std::string_view name, Destination destination, uint32_t weight, TimeMs now = 0) {
+    Set(Update(name, destination, weight, now));
   }
-  // The same for one of kParts parts, see TextIndex::ForEachIn().
+  // Calls visit(text, destination, weight) for the routes with a text in one of kParts parts, see
+  // TextIndex::ForEachIn(). visit must not change the table.
   static constexpr size_t kParts = TextIndex::kParts;
   template <class F>
   void ForEachIn(size_t part, F visit) const {
@@ -52,17 +71,19 @@ class RouteTable {
   }
 
   // Where a walk goes on. The table may change between two slices: a route that is there all the
-  // while is visited once. Shared groups come first.
+  // while is visited once, or twice if it gets its text meanwhile. Shared groups come first.
   struct Cursor {
     uint32_t group = 0;
+    uint32_t keyed = 0;
     uint32_t entry = 0;
   };
-  // Visits one slice, and returns true if it was the last. visit(text, destination, weight) returns
-  // whether it has worked on the route. A slice ends after about `routes` of those, or after
+  // Calls visit(name, destination, weight) for one slice of the routes to selected destinations,
+  // and returns true if it was the last. A slice ends after about `routes` of those, or after
   // kSkipsPerRoute times as many others.
   static constexpr size_t kSkipsPerRoute = 32;
-  using Visit = absl::FunctionRef<bool(std::string_view, Destination, uint32_t)>;
-  bool Walk(Cursor* cursor, size_t routes, Visit visit) const;
+  using Select = absl::FunctionRef<bool(Destination)>;
+  using Visit = absl::FunctionRef<void(std::string_view, Destination, uint32_t)>;
+  bool Walk(Cursor* cursor, size_t routes, Select select, Visit visit) const;
 
   struct Share {
     Destination destination = 0;
@@ -83,27 +104,22 @@ class RouteTable {
 
    private:
     friend RouteTable;
-    // The match that last yielded a destination.
-    absl::flat_hash_map<Destination, uint64_t> last_seen_;
-    uint64_t match_ = 0;
+    void Clear();
+    void Add(Destination destination);
+
+    std::bitset<UINT16_MAX + 1> listed_;  // the elements of `destinations`
+    std::string filter_;                  // see FilterShape::FilterFor()
   };
   // Replaces *out, which is to be used again. The pointers hold until the next Set(). Returns the
-  // steps it took: see FilterIndex.
+  // steps it took: see FilterIndex. A keyed route matches by FilterKey::hash alone, so a collision
+  // yields a needless destination, as a stale route does.
   size_t Match(std::string_view topic, Matches* out) const;
   size_t Steps(std::string_view topic, size_t most) const { return index_.Steps(topic, most); }
 
-  // Calls visit(text, shares) for each filter and each shared group that matches the topic; shares
-  // is a range of Share. For who only looks.
-  template <class F>
-  void ForEachMatch(std::string_view topic, F visit) const {
-    index_.MatchIds(topic, [&](uint32_t id) {
-      const Entry& entry = index_[id];
-      if (!entry.plain.empty()) visit(index_.text(id), std::span(entry.plain));
-      if (entry.groups == nullptr) return;
-      for (const uint32_t slot : *entry.groups)
-        visit(std::string_view(groups_[slot].text), std::span(groups_[slot].route.shares));
-    });
-  }
+  // Calls visit(text, shares) for each filter and each shared group that matches the topic. For who
+  // only looks.
+  using VisitMatch = absl::FunctionRef<void(std::string_view, std::span<const Share>)>;
+  void ForEachMatch(std::string_view topic, VisitMatch visit) const;
 
   // "$share/{name}/{filter}"; null: nobody said that it has members. Holds as long as Matches.
   const SharedRoute* FindShared(std::string_view filter_text) const {
@@ -113,7 +129,11 @@ class RouteTable {
 
   // Pairs of filter and destination.
   size_t size() const { return size_; }
-  // Those of them that are marked, see fullness.h.
+  // Those of them that have no text.
+  size_t keyed() const { return keyed_.size(); }
+  // An estimate of the table's memory.
+  size_t bytes() const;
+  // The routes that are marked, see fullness.h.
   size_t marked() const { return marked_; }
 
   // What a destination said, in a number to compare replicas by: equal where that is, whatever the
@@ -152,9 +172,16 @@ class RouteTable {
         visit(std::string_view(groups_[slot].text), share.destination, share.weight);
     }
   }
-  void SetPlain(std::string_view topic_filter, Destination destination, uint32_t weight);
-  void SetShared(std::string_view filter_text, std::string_view topic_filter,
-                 Destination destination, uint32_t weight, TimeMs now);
+  // Returns the entry of a filter whose plain routes have a text, or kNone.
+  uint32_t FindText(const Update& update) const;
+  void SetText(uint32_t entry, const Update& update);
+  // Returns false if the route must keep its text.
+  bool SetKeyed(const Update& update);
+  bool MayBeKeyed(const Update& update) const;
+  // Makes an entry for the filter, and moves its keyed routes there.
+  uint32_t AddText(const Update& update);
+  void DropText(uint32_t entry, const std::optional<FilterKey>& key);
+  void SetShared(const Update& update);
   uint32_t FindGroup(std::string_view filter_text) const;
   uint32_t AddGroup(std::string_view filter_text, std::string_view topic_filter);
   void DropGroup(uint32_t group);
@@ -162,8 +189,13 @@ class RouteTable {
   template <class Shares>
   void Assign(std::string_view filter_text, Destination destination, uint32_t weight,
               Shares* shares);
+  void Count(Destination destination, uint32_t weight, uint64_t route_hash);
+  void Uncount(Destination destination, uint32_t weight, uint64_t route_hash);
 
   FilterIndex<Entry> index_;  // by topic filter, without "$share/{name}/"
+  TextIndex texts_by_key_;    // the entries with plain routes
+  absl::flat_hash_map<uint64_t, size_t> texts_by_shape_;  // their number, by FilterShape::bits()
+  KeyedRoutes keyed_;
   Slab<Group> groups_;
   TextIndex group_index_;
   size_t size_ = 0;

@@ -261,7 +261,8 @@ class ClusterMap {
   }
 
  private:
-  static constexpr routing::Destination kPartitionBit = routing::Destination{1} << 31;
+  static constexpr routing::Destination kPartitionBit = routing::Destination{1} << 15;
+  static_assert(kMaxNodes * kMaxShardsANode <= kPartitionBit);
 
   // After a change of what IsServed() looks at.
   void Refresh();

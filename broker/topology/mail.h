@@ -49,7 +49,7 @@ struct RouteChange {
   uint64_t sequence = 0;
   session::PartitionId partition = kNoPartition;
   uint32_t weight = 0;
-  std::string filter;
+  std::string filter;  // the route's name, see routing::KeyName
 };
 
 // What the sender knows of the partition table; the row with the higher epoch is right.

@@ -15,23 +15,23 @@ bool NodeRoutes::IsHeard(routing::Destination destination, Version version) {
   return true;
 }
 
-void NodeRoutes::Set(std::string_view filter_text, routing::Destination destination,
-                     uint32_t weight, Version version, TimeMs now) {
+void NodeRoutes::Set(const routing::RouteTable::Update& update, Version version) {
   MutexLock lock(mutex_);
-  if (!IsHeard(destination, version)) return;
-  Change([&](routing::RouteTable* table) { table->Set(filter_text, destination, weight, now); });
+  if (!IsHeard(update.destination, version)) return;
+  Change([&](routing::RouteTable* table) { table->Set(update); });
 }
 
 void NodeRoutes::Withdraw(const std::vector<Route>& routes, TimeMs now) {
   if (routes.empty()) return;
   MutexLock lock(mutex_);
-  std::vector<const Route*> heard;
+  std::vector<routing::RouteTable::Update> heard;
   for (const Route& route : routes) {
-    if (IsHeard(route.destination, route.version)) heard.push_back(&route);
+    if (IsHeard(route.destination, route.version))
+      heard.emplace_back(route.filter, route.destination, 0, now);
   }
   Change([&](routing::RouteTable* table) {
-    for (const Route* route : heard)
-      table->Set(route->filter, route->destination, 0, now);
+    for (const routing::RouteTable::Update& update : heard)
+      table->Set(update);
   });
 }
 

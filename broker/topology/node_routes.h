@@ -30,7 +30,7 @@ class NodeRoutes {
   // more.
   using Version = uint64_t;
   struct Route {
-    std::string filter;  // as in SUBSCRIBE
+    std::string filter;  // its name, see routing::KeyName
     routing::Destination destination = 0;
     Version version = 0;
   };
@@ -71,9 +71,14 @@ class NodeRoutes {
     }
   }
 
+  size_t copies() const { return readers_ == 1 ? 1 : 2; }
+
   // As routing::RouteTable::Set().
-  void Set(std::string_view filter_text, routing::Destination destination, uint32_t weight,
-           Version version = 0, TimeMs now = 0);
+  void Set(const routing::RouteTable::Update& update, Version version);
+  void Set(std::string_view name, routing::Destination destination, uint32_t weight,
+           Version version = 0) {
+    Set({name, destination, weight}, version);
+  }
   void Withdraw(const std::vector<Route>& routes, TimeMs now = 0);
   // The digest of its routes, which nothing of an earlier version changes from now on.
   uint64_t Seal(routing::Destination destination, Version version);

@@ -73,6 +73,8 @@ struct CommonOptions {
   // How often the places of a cluster compare what they know of each other; 0: when a link comes
   // up.
   TimeMs digest_interval_ms = 0;
+  // The routes of further filters of a shape are keyed, see routing::RouteTable.
+  size_t route_texts_per_shape = 256;
   size_t table_slice = 512;       // routes or retained messages that a peer is sent at a time
   uint32_t drain_rate = 0;        // of the node, see DrainPace
   bool keep_connections = false;  // see Resumption

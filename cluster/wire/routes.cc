@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/routing/filter_key.h"
 #include "broker/routing/group_weight.h"
 #include "cluster/wire/content.h"
 #include "skein/cluster/v1/peer.pb.h"
@@ -16,6 +17,24 @@ using shard::Decoded;
 // Two for each member of a shared group.
 constexpr uint32_t kMostWeight = uint32_t{1} << 30;
 
+void EncodeFilterKey(const routing::KeyName& name, uint32_t weight, v1::FilterKey* out) {
+  out->set_shape(name.key.shape.bits());
+  out->set_hash(name.key.hash);
+  out->set_check(name.key.check);
+  if (weight > 1) out->set_weighted_hash(name.route_hash);
+}
+
+// Leaves the route's name in the field `filter`. Returns false if it has no valid one.
+bool DecodeRouteName(v1::RouteChange* in) {
+  if (!in->has_key()) return !routing::KeyName::Is(in->filter()) && IsFilter(in->filter());
+  const v1::FilterKey& key = in->key();
+  const routing::KeyName name{{routing::FilterShape(key.shape()), key.hash(), key.check()},
+                              in->weight() > 1 ? key.weighted_hash() : key.hash()};
+  if (!in->filter().empty() || !name.key.shape.valid()) return false;
+  name.Pack(in->mutable_filter());
+  return true;
+}
+
 // Message: v1::RouteUpdate or v1::Letter, which have the same names for these fields.
 template <class Message>
 struct RouteEncoder {
@@ -25,7 +44,11 @@ struct RouteEncoder {
     v1::RouteChange& out = *message.mutable_route_change();
     out.set_sequence(change.sequence);
     out.set_weight(change.weight);
-    out.set_filter(std::move(change.filter));
+    if (routing::KeyName::Is(change.filter)) {
+      EncodeFilterKey(routing::KeyName::Unpack(change.filter), change.weight, out.mutable_key());
+    } else {
+      out.set_filter(std::move(change.filter));
+    }
     if (change.partition != shard::kNoPartition) out.set_partition(change.partition);
   }
   void operator()(const shard::RouteApplied& applied) const {
@@ -62,7 +85,7 @@ struct RouteEncoder {
 
 template <class Variant>
 Decoded DecodeChange(v1::RouteChange* in, uint32_t partitions, Variant* out) {
-  if (!IsFilter(in->filter()) || in->weight() % routing::GroupWeight::kHasFlags > kMostWeight)
+  if (!DecodeRouteName(in) || in->weight() % routing::GroupWeight::kHasFlags > kMostWeight)
     return Decoded::kBad;
   if (in->has_partition() && in->partition() >= partitions) return Decoded::kBad;
   *out = shard::RouteChange{in->sequence(),

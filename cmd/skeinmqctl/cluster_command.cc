@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"
@@ -241,6 +242,7 @@ bool PrintRoutes(const Json& json, std::ostream& out, std::ostream& err) {
       *routes, out);
   if (Is(json, "truncated"))
     err << "skeinmqctl: there are more; see --limit, --prefix and --node\n";
+  TellSilent(json, err);
   return true;
 }
 

@@ -262,12 +262,20 @@ absl::StatusOr<size_t> AdminNode::CountUnserved() {
   return most;
 }
 
-// Any shard knows what all have said; the first is asked.
+// Any shard knows the routes that have a text; the first is asked.
 absl::StatusOr<shard::inspect::RouteList> AdminNode::Routes(
     const shard::inspect::RouteQuery& query) {
   const Parts now = parts();
   if (now.broker == nullptr) return admin::Starting();
   const auto scan = std::make_shared<shard::inspect::RouteScan>(query);
+  if (query.own) {
+    using Scan = shard::inspect::RouteScan;
+    ASSIGN_OR_RETURN(const auto scans,
+                     admin::AskShards<Scan>(broker(), query, admin::StepScan<Scan>));
+    for (const auto& each : scans)
+      scan->Merge(each->Take());
+    return scan->Take();
+  }
   const auto question = std::make_shared<shard::inspect::Question>(
       [scan](shard::Core* core) { return admin::StepScan(scan.get(), core); });
   if (!now.broker->Ask(0, question))

@@ -98,7 +98,8 @@ void SessionRows::Write(rocksdb::WriteBatch* batch) {
   for (CachedRow* cached : dirty_) {
     WriteRow(cached, batch);
     cached->dirty = false;
-    if (cached->life == RowLife::kAbsent) deleted_.push_back(cached->key);
+    const bool idle = cached->row.disconnected_at != kNever && cached->row.queued_messages == 0;
+    if (cached->life == RowLife::kAbsent || idle) unneeded_.push_back(cached->key);
   }
   dirty_.clear();
   dirty_bytes_ = 0;
@@ -106,11 +107,11 @@ void SessionRows::Write(rocksdb::WriteBatch* batch) {
 
 // Those written by an earlier checkpoint: what the database says of them is what they say.
 void SessionRows::DropClean() {
-  for (const session::SessionKey& key : deleted_) {
+  for (const session::SessionKey& key : unneeded_) {
     const auto found = rows_.find(key);
     if (found != rows_.end() && !found->second->dirty) rows_.erase(found);
   }
-  deleted_.clear();
+  unneeded_.clear();
   if (rows_.size() - dirty_.size() <= max_clean_) return;
   absl::erase_if(rows_, [](const auto& each) { return !each.second->dirty; });
 }

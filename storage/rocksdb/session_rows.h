@@ -3,7 +3,7 @@
 // Purpose: a write-back cache. A row is read when a record comes for its session, changed in
 // memory, and written with all others by a checkpoint. Owner: PartitionStates. Thread: under its
 // lock. Limits: every row changed since the last checkpoint; of the others a stated number is kept,
-// but not those that a checkpoint has deleted.
+// but not those that a checkpoint has deleted, nor those of offline sessions with empty queues.
 #pragma once
 
 #include <cstddef>
@@ -92,7 +92,7 @@ class SessionRows {
   std::vector<uint64_t> highest_;
   std::vector<CachedRow*> dirty_;
   size_t dirty_bytes_ = 0;
-  std::vector<session::SessionKey> deleted_;  // by the last Write()
+  std::vector<session::SessionKey> unneeded_;  // as of the last Write()
   std::string scratch_;
 };
 

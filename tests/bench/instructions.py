@@ -8,6 +8,9 @@ of the shard alone, between a first batch and the last. With several programs ea
 change. Needs valgrind (deploy/deps.sh install bench). To see what the compiler's hardening costs, build the other program with
 -DSKEIN_HAS_fstack_protector_strong=0 -DSKEIN_HAS_fstack_clash_protection=0.
 
+With --routes the broker has two shards, which share a route table, and offline devices with three filters each. The client is such a
+device, and publishes to one of its own command topics.
+
 valgrind sees nothing of the kernel. With --cpu the same is measured without it, as CPU time of the whole process, kernel included:
 medians of ROUNDS rounds in which the programs take turns. That depends on the machine, and on what else it does.
 """
@@ -31,28 +34,39 @@ from support.broker import accepts, free_port, wait_until  # noqa: E402
 
 PAYLOAD = b"x" * 64
 MESSAGES = 5_000
+DEVICES_A_GATEWAY = 300
 ROUNDS = 7
 SCENARIOS = [(qos, batch) for qos in (0, 1) for batch in (1, 50)]
 PATIENCE = 900
 
 
 class Running:
-    """A broker with one shard; nothing is written to disk."""
+    """A broker that writes nothing to disk."""
 
-    def __init__(self, program, launcher=()):
+    def __init__(self, program, routes, launcher=()):
+        self.filter, self.topic = ("fleet/bench/cmd/#", "fleet/bench/cmd/go") if routes else ("bench/topic", "bench/topic")
         self.address = ("127.0.0.1", free_port())
         keys = subprocess.run([program, "--print-keys"], capture_output=True, text=True, check=True).stdout
         silent = ["--set", "sys.interval=0"] if "sys.interval" in keys else []
         self.process = subprocess.Popen(
-            [*launcher, program, "--shards", "1", "--listen", f"tcp://127.0.0.1:{self.address[1]}", "--admin-listen", "", *silent],
-            stderr=subprocess.DEVNULL)
+            [*launcher, program, "--shards", "2" if routes else "1", "--listen", f"tcp://127.0.0.1:{self.address[1]}",
+             "--admin-listen", "", *silent], stderr=subprocess.DEVNULL)
         wait_until(lambda: accepts(self.address), PATIENCE, "it listens")
+        for first in range(0, routes // 3, DEVICES_A_GATEWAY):
+            self.add_devices(first)
+
+    def add_devices(self, first):
+        gateway = Client(self.address, 4).handshake(f"gateway-{first}", clean=False)
+        gateway.send(wire.subscribe(4, 1, [(f"fleet/device-{number:08}/{leaf}", 1) for number in range(first, first + DEVICES_A_GATEWAY)
+                                           for leaf in ("config", "firmware", "cmd/#")]))
+        assert gateway.receive().kind == wire.SUBACK
+        gateway.disconnect()
 
     def client(self, qos, batch):
         """Connected and subscribed; a first batch is over."""
         client = Client(self.address, 4).handshake("bench")
-        client.subscribe("bench/topic", qos=qos)
-        talk(client, qos, batch, batch)
+        client.subscribe(self.filter, qos=qos)
+        talk(client, self.topic, qos, batch, batch)
         return client
 
     def cpu_micros(self):
@@ -68,10 +82,11 @@ class Running:
 class Counted(Running):
     """The same under callgrind."""
 
-    def __init__(self, program, folder):
+    def __init__(self, program, routes, folder):
         self.folder = pathlib.Path(folder)
-        super().__init__(program, ["valgrind", "--tool=callgrind", "--separate-threads=yes", f"--callgrind-out-file={folder}/out",
-                                   f"--log-file={folder}/log"])
+        super().__init__(program, routes, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--instr-atstart=no",
+                                           f"--callgrind-out-file={folder}/out", f"--log-file={folder}/log"])
+        subprocess.run(["callgrind_control", "--instr=on", str(self.process.pid)], check=True, capture_output=True, timeout=PATIENCE)
 
     def dump(self):
         """What each thread has done since the last time; the busiest one's."""
@@ -84,10 +99,10 @@ class Counted(Running):
         return max(wait_until(totals, PATIENCE, "a dump"))
 
 
-def talk(client, qos, batch, count):
+def talk(client, topic, qos, batch, count):
     """Publishes, awaits the deliveries and all acknowledgements."""
     for _ in range(max(1, count // batch)):
-        client.send(*[wire.publish(4, "bench/topic", PAYLOAD, qos, number + 1 if qos else 0) for number in range(batch)])
+        client.send(*[wire.publish(4, topic, PAYLOAD, qos, number + 1 if qos else 0) for number in range(batch)])
         deliveries, acknowledgements, answers = 0, 0, []
         while deliveries < batch or acknowledgements < (batch if qos else 0):
             got = client.receive()
@@ -102,16 +117,16 @@ def talk(client, qos, batch, count):
         client.receive()
 
 
-def measure(program):
+def measure(program, routes):
     """Instructions a message, by scenario."""
     costs = {}
     with tempfile.TemporaryDirectory() as folder:
-        broker = Counted(program, folder)
+        broker = Counted(program, routes, folder)
         try:
             for qos, batch in SCENARIOS:
                 client = broker.client(qos, batch)
                 broker.dump()
-                talk(client, qos, batch, MESSAGES)
+                talk(client, broker.topic, qos, batch, MESSAGES)
                 costs[qos, batch] = broker.dump() / MESSAGES
                 client.disconnect()
         finally:
@@ -119,9 +134,9 @@ def measure(program):
     return costs
 
 
-def measure_cpu(programs):
+def measure_cpu(programs, routes):
     """For each program microseconds of CPU a message, by scenario."""
-    brokers = [Running(program) for program in programs]
+    brokers = [Running(program, routes) for program in programs]
     costs = [{} for _ in programs]
     try:
         for qos, batch in SCENARIOS:
@@ -130,7 +145,7 @@ def measure_cpu(programs):
             for _ in range(ROUNDS):
                 for broker, client, mine in zip(brokers, clients, found):
                     before = broker.cpu_micros()
-                    talk(client, qos, batch, MESSAGES)
+                    talk(client, broker.topic, qos, batch, MESSAGES)
                     mine.append((broker.cpu_micros() - before) / MESSAGES)
             for cost, mine, client in zip(costs, found, clients):
                 cost[qos, batch] = statistics.median(mine)
@@ -145,9 +160,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("program", nargs="+")
     parser.add_argument("--cpu", action="store_true", help="CPU time, kernel included, instead of instructions")
+    parser.add_argument("--routes", type=int, default=0, help="of offline devices (%(default)s)")
     arguments = parser.parse_args()
     socket.setdefaulttimeout(PATIENCE)
-    all_costs = measure_cpu(arguments.program) if arguments.cpu else [measure(program) for program in arguments.program]
+    routes = arguments.routes
+    all_costs = measure_cpu(arguments.program, routes) if arguments.cpu else [measure(program, routes) for program in arguments.program]
     print("| | " + " | ".join(arguments.program) + " |\n|" + " --- |" * (len(arguments.program) + 1))
     for qos, batch in SCENARIOS:
         first = all_costs[0][qos, batch]

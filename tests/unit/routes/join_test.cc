@@ -118,6 +118,16 @@ TEST(JoinTest, RoutesMayChangeBetweenTheSlices) {
   EXPECT_THAT(scene.node().CompareRoutes(), testing::IsEmpty());
 }
 
+TEST(JoinTest, RoutesAreKeyedOnlyWhenAllNodesCanTakeKeys) {
+  for (const uint32_t version : {kKeyedRoutesVersion - 1, kKeyedRoutesVersion}) {
+    NodeOptions options = ThreeNodes();
+    options.cluster_version = version;
+    Transcript t(options);
+    t.Play(Script("s> connect id=@s0 at=0\ns< connack\ns> subscribe 1 a q1\ns< suback 1 0x01"));
+    EXPECT_EQ(t.node().core(0).state().env.Routes()->keyed() > 0, version == kKeyedRoutesVersion);
+  }
+}
+
 TEST(JoinTest, APeerOfAnOlderReleaseGetsNoNewMailAndIsWaitedFor) {
   JoinScene scene(/*shards=*/1, /*unpaced=*/2);
   scene.node().on_mail = [](ShardId, ShardId, Mail* mail) {

@@ -117,6 +117,8 @@ ShardOptions Node::OptionsOf(ShardId index) const {
   options.node_name = "n" + std::to_string(options.node);
   options.keep_connections = options_.keep_connections;
   options.table_slice = options_.table_slice;
+  // The nodes differ in which routes are keyed.
+  options.route_texts_per_shape = options.node % 3;
   options.drain_rate = options_.drain_rate;
   options.move_wait_ms = options_.move_wait_ms;
   options.defer_acks_ms = options_.defer_acks_ms;

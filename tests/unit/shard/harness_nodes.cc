@@ -337,11 +337,18 @@ Node::Routes Node::RoutesOfSessions() const {
 std::vector<std::string> Node::CompareRoutes() const {
   std::vector<std::string> wrong;
   const Routes right = RoutesOfSessions();
+  std::map<uint64_t, std::string> texts;
+  for (const auto& [route, weight] : right)
+    texts[routing::HashOfName(route.first)] = route.first;
   for (NodeNumber at = 0; at < options_.nodes; ++at) {
     if (!Lives(at)) continue;
     Routes known;
-    processes_[at]->routes.Read(0)->ForEach(
+    routing::RouteTable::Cursor cursor;
+    processes_[at]->routes.Read(0)->Walk(
+        &cursor, UINT32_MAX, [](routing::Destination) { return true; },
         [&](std::string_view filter, routing::Destination to, uint32_t weight) {
+          if (routing::KeyName::Is(filter))
+            filter = texts.try_emplace(routing::HashOfName(filter), "a key").first->second;
           // This mark depends on the group's past, which the sessions do not tell.
           routing::GroupWeight group = routing::GroupWeight::Decode(weight);
           if (std::exchange(group.deserted, false)) weight = group.Encode();

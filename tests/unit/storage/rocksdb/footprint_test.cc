@@ -108,6 +108,20 @@ TEST_F(Footprint, TheManifestDoesNotGrowWithTheDatabasesAge) {
   EXPECT_LT(bytes, 12 * kMiB);
 }
 
+TEST_F(Footprint, RowsOfOfflineSessionsLeaveMemory) {
+  SessionRows rows(database_.get(), 1, /*max_clean=*/1'000);
+  for (uint64_t number = 1; number <= 100; ++number) {
+    CachedRow* const cached = rows.Load({0, number});
+    rows.Create(cached);
+    rows.Touch(cached);
+    if (number <= 90) cached->row.disconnected_at = 5;
+  }
+  Write(&rows);
+  Write(&rows);
+  EXPECT_EQ(rows.size(), 10u);
+  EXPECT_EQ(rows.Load({0, 1})->row.disconnected_at, 5);
+}
+
 TEST_F(Footprint, RowsOfDeletedSessionsLeaveMemory) {
   SessionRows rows(database_.get(), 1, /*max_clean=*/1'000);
   for (uint64_t number = 1; number <= 100; ++number) {
