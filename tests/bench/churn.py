@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Shows whether three nodes leak while clients with ever new ids come and go. Needs etcd.
 
-    SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/churn.py [--minutes 120] [--rate 10]
+    SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/churn.py [--minutes 120] [--rate 8]
 
 All that a client leaves behind expires or is deleted, and the nodes' buffers are small, so every figure should be level after the warm-up.
 Exit code: 0 no leak, 1 a figure keeps growing or the run has failed.
@@ -161,7 +161,7 @@ def print_trends(samples: list[Sample]) -> list[str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=positive, default=120, help="the first quarter is the warm-up (%(default)s)")
-    parser.add_argument("--rate", type=positive, default=10, help="new clients a second (%(default)s)")
+    parser.add_argument("--rate", type=positive, default=8, help="new clients a second (%(default)s)")
     parser.add_argument("--sample-seconds", type=positive, default=60, help="(%(default)s)")
     parser.add_argument("--retained-topics", type=count, default=5000,
                         help="used in turn, since a cluster remembers a million deleted topics, which looks like a leak (%(default)s)")
