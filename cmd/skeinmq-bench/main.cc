@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 
+#include "cmd/skeinmq-bench/devices/scenario.h"
 #include "cmd/skeinmq-bench/options.h"
 #include "cmd/skeinmq-bench/report.h"
 #include "cmd/skeinmq-bench/scenarios.h"
@@ -21,6 +22,17 @@ void RaiseDescriptorLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+template <typename Result>
+ExitCode Print(const skein::bench::Options& options, const absl::StatusOr<Result>& report) {
+  if (!report.ok()) {
+    std::fprintf(stderr, "skeinmq-bench: %s\n", std::string(report.status().message()).c_str());
+    return kFailed;
+  }
+  const std::string text = options.json ? ToJson(options, *report) : ToTable(options, *report);
+  std::fputs(text.c_str(), stdout);
+  return report->clean() ? kFine : kFailed;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -29,13 +41,7 @@ int main(int argc, char** argv) {
   if (const std::optional<int> code = ParseOptions(argc, argv, &options)) return *code;
   RaiseDescriptorLimit();
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
-  const absl::StatusOr<Report> report =
-      options.scenario == Scenario::kConnect ? RunIdle(options) : RunTraffic(options);
-  if (!report.ok()) {
-    std::fprintf(stderr, "skeinmq-bench: %s\n", std::string(report.status().message()).c_str());
-    return kFailed;
-  }
-  const std::string text = options.json ? ToJson(options, *report) : ToTable(options, *report);
-  std::fputs(text.c_str(), stdout);
-  return report->clean() ? kFine : kFailed;
+  if (options.scenario == Scenario::kDevices) return Print(options, devices::Run(options));
+  return Print(options,
+               options.scenario == Scenario::kConnect ? RunIdle(options) : RunTraffic(options));
 }

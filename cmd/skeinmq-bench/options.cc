@@ -5,6 +5,8 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cmath>
+#include <cstdlib>
 #include <iostream>
 #include <utility>
 
@@ -17,11 +19,13 @@ constexpr uint32_t kMaxClients = 1'000'000;
 constexpr uint32_t kMaxPublishers = 65'535;  // a stamp holds 16 bits
 constexpr uint32_t kMaxPayload = 256 * 1024 * 1024 - 128 * 1024;
 constexpr double kMaxSeconds = 24 * 3600;
+constexpr uint32_t kMaxOwnDevices = 10'000'000;
+constexpr char kDevicesGroup[] = "Options of devices";
 
 constexpr std::pair<const char*, Scenario> kScenarios[] = {
-    {"connect", Scenario::kConnect}, {"pairs", Scenario::kPairs}, {"pub", Scenario::kPub},
-    {"sub", Scenario::kSub},         {"fanin", Scenario::kFanin}, {"fanout", Scenario::kFanout},
-    {"backlog", Scenario::kBacklog},
+    {"connect", Scenario::kConnect}, {"pairs", Scenario::kPairs},     {"pub", Scenario::kPub},
+    {"sub", Scenario::kSub},         {"fanin", Scenario::kFanin},     {"fanout", Scenario::kFanout},
+    {"backlog", Scenario::kBacklog}, {"devices", Scenario::kDevices},
 };
 
 constexpr char kFooter[] = R"(
@@ -34,6 +38,11 @@ Scenarios (N is --clients):
   fanout    one publisher, N subscribers; --publishers P: that P times, each with its own topic
   backlog   N pairs: --count messages are published while the durable subscribers are offline,
             and then fetched
+  devices   a fleet with wills, subscriptions, statuses, telemetry and commands, all with QoS 1.
+            Devices reconnect, and a repeated message is no failure. Its defaults: --version 5,
+            --id device-, --topic fleet, --keep-alive 300, --stall-seconds 120, --window 200
+            (devices that enrol at once), --password $SKEINMQ_BENCH_PASSWORD. SIGUSR1 starts a
+            reconnect storm; SIGTERM or SIGINT ends --seconds early
 
 --host and --port may name all nodes of a cluster: as many of both, or many of one. Clients are
 spread evenly, the two of a pair independently of each other.
@@ -54,6 +63,55 @@ void DeclareLogin(CLI::App* app, Options* options) {
   app->add_option("--tls-groups", options->tls_groups,
                   "Key exchanges to offer; the first decides what a handshake costs "
                   "(X25519:P-256:P-384:P-521)");
+}
+
+void DeclareDevices(CLI::App* app, DeviceOptions* devices) {
+  using CLI::Range;
+  const std::map<std::string, Naming> namings = {
+      {"id", Naming::kId}, {"id-last", Naming::kIdLast}, {"serial", Naming::kSerial}};
+  const auto add = [&](const char* name, auto* value, const char* help) {
+    return app->add_option(name, *value, help)->group(kDevicesGroup);
+  };
+  const auto flag = [&](const char* name, bool* value, const char* help) {
+    return app->add_flag(name, *value, help)->group(kDevicesGroup);
+  };
+  add("--devices", &devices->total, "Of all generators together (1000)")
+      ->check(Range(1, 1'000'000'000));
+  add("--generators", &devices->generators, "Processes that share the devices (1)")
+      ->check(Range(1, 100'000));
+  add("--generator-index", &devices->generator_index, "Which of them this is, from 0 on (0)");
+  add("--username", &devices->username, "Of all clients (the client id)");
+  add("--naming", &devices->naming,
+      "id: PREFIX/ID/config; id-last: PREFIX/config/ID; serial: without the client id (id)")
+      ->transform(CLI::CheckedTransformer(namings).description(""));
+  add("--workers", &devices->workers,
+      "Members of this generator's shared group, and as many senders of commands (2)")
+      ->check(Range(1, 1000));
+  add("--telemetry-interval", &devices->telemetry_interval,
+      "Seconds between a device's messages; 0: none (10)")
+      ->check(Range(0.0, kMaxSeconds));
+  add("--command-interval", &devices->command_interval,
+      "Seconds between commands to a device; 0: none (60)")
+      ->check(Range(0.0, kMaxSeconds));
+  add("--storm-at", &devices->storm_at, "All devices reconnect after so many of --seconds")
+      ->check(Range(0.0, kMaxSeconds));
+  add("--connect-rate", &devices->connect_rate,
+      "Devices a second that this generator enrols or visits (0: no limit)")
+      ->check(Range(0.0, 1e8));
+  add("--session-expiry", &devices->session_expiry, "Seconds, with MQTT 5 (86400)")
+      ->check(Range(1u, UINT32_MAX));
+  add("--progress-seconds", &devices->progress_seconds, "Between lines on standard error (10)")
+      ->check(Range(0.1, kMaxSeconds));
+  add("--source", &devices->source_hosts, "Local ADDRESS,... to connect from")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  flag("--transient", &devices->transient, "A device's session ends with its connection");
+  flag("--offline", &devices->offline,
+       "Devices enrol and leave, and fetch their commands after --seconds")
+      ->excludes("--transient", "--storm-at");
+  flag("--no-status", &devices->no_status, "Devices have no retained status and no will");
+  flag("--same-node", &devices->same_node, "A device waits for its node, and tries no other");
+  flag("--clean-up", &devices->clean_up, "Remove the run's sessions and statuses at the end");
 }
 
 void Declare(CLI::App* app, Options* options) {
@@ -118,6 +176,7 @@ void Declare(CLI::App* app, Options* options) {
            "Report the CPU time and memory of the broker, or PID,... of all nodes together")
       ->check(Range(1, 1 << 30));
   app->add_flag("--json", options->json, "One JSON object instead of a table");
+  DeclareDevices(app, &options->devices);
 }
 
 // What is wrong; empty: nothing.
@@ -151,7 +210,64 @@ std::string CompleteBacklog(Options* options) {
   return "";
 }
 
-std::string Complete(Options* options) {
+// What is wrong; empty: nothing.
+std::string FindMisplaced(const CLI::App& app, Scenario scenario) {
+  constexpr std::string_view kCommon[] = {
+      "SCENARIO",   "--host",    "--port",          "--allow-remote", "--version", "--size",
+      "--window",   "--seconds", "--stall-seconds", "--keep-alive",   "--topic",   "--id",
+      "--password", "--tls",     "--tls-groups",    "--json",         "--durable"};
+  for (const CLI::Option* given : app.parse_order()) {
+    const std::string name = given->get_name();
+    if (std::find(std::begin(kCommon), std::end(kCommon), name) != std::end(kCommon)) continue;
+    const bool of_devices = given->get_group() == kDevicesGroup;
+    if (of_devices != (scenario == Scenario::kDevices))
+      return absl::StrCat(name, of_devices ? " is for devices" : " is not for devices");
+  }
+  return "";
+}
+
+void SetDeviceDefaults(const CLI::App& app, Options* options) {
+  if (app.count("--version") == 0) options->version = Version::kV5;
+  if (app.count("--keep-alive") == 0) options->keep_alive = 300;
+  if (app.count("--stall-seconds") == 0) options->stall_seconds = 120;
+  if (options->window == 0) options->window = 200;
+  if (options->id.empty()) options->id = "device-";
+  if (options->topic.empty()) options->topic = "fleet";
+  const char* const password = std::getenv("SKEINMQ_BENCH_PASSWORD");
+  if (options->password.empty() && password != nullptr) options->password = password;
+}
+
+// What is wrong; empty: nothing.
+std::string CompleteDevices(Options* options) {
+  DeviceOptions& devices = options->devices;
+  if (std::isnan(options->seconds + options->stall_seconds + devices.telemetry_interval +
+                 devices.command_interval + devices.connect_rate + devices.progress_seconds +
+                 devices.storm_at.value_or(0)))
+    return "a time or a rate is not a number";
+  if (devices.generator_index >= devices.generators)
+    return "--generator-index counts from 0, and must be below --generators";
+  if (devices.total < devices.generators) return "--devices: at least one for each of --generators";
+  if (devices.count() > kMaxOwnDevices)
+    return absl::StrCat("--devices: at most ", kMaxOwnDevices, " for each of --generators");
+  if (devices.storm_at && *devices.storm_at >= options->seconds)
+    return "--storm-at must be below --seconds";
+  if (options->durable && devices.transient) return "--durable excludes --transient";
+  if (options->id.find_first_of("+#") != std::string::npos)
+    return "--id is part of topics, and so has no wildcards";
+  for (const std::string& host : devices.source_hosts) {
+    absl::StatusOr<Endpoint> source = Resolve(host, 0);
+    if (!source.ok()) return absl::StrCat("--source ", host, " is no address");
+    devices.sources.push_back(*std::move(source));
+  }
+  return ResolveAll(options);
+}
+
+std::string Complete(const CLI::App& app, Options* options) {
+  if (std::string wrong = FindMisplaced(app, options->scenario); !wrong.empty()) return wrong;
+  if (options->scenario == Scenario::kDevices) {
+    SetDeviceDefaults(app, options);
+    return CompleteDevices(options);
+  }
   const bool many_publishers =
       options->scenario != Scenario::kConnect && options->scenario != Scenario::kSub;
   if (many_publishers && options->clients > kMaxPublishers)
@@ -197,7 +313,7 @@ std::optional<int> ParseOptions(int argc, const char* const* argv, Options* opti
   } catch (const CLI::ParseError& error) {
     return app.exit(error, std::cout, std::cerr) == 0 ? 0 : kExitUsage;
   }
-  const std::string wrong = Complete(options);
+  const std::string wrong = Complete(app, options);
   if (wrong.empty()) return std::nullopt;
   std::cerr << "skeinmq-bench: " << wrong << "\n";
   return kExitUsage;

@@ -12,7 +12,40 @@
 
 namespace skein::bench {
 
-enum class Scenario { kConnect, kPairs, kPub, kSub, kFanin, kFanout, kBacklog };
+enum class Scenario { kConnect, kPairs, kPub, kSub, kFanin, kFanout, kBacklog, kDevices };
+
+// A device's topics: PREFIX/ID/config, PREFIX/config/ID, or PREFIX/SERIAL/config.
+enum class Naming { kId, kIdLast, kSerial };
+
+// What only `devices` has. Times are in seconds.
+struct DeviceOptions {
+  uint32_t total = 1000;  // of all generators
+  uint32_t generators = 1;
+  uint32_t generator_index = 0;
+  uint32_t workers = 2;
+  uint32_t session_expiry = 24 * 3600;
+  Naming naming = Naming::kId;
+  std::string username;            // empty: the client id
+  double telemetry_interval = 10;  // of each device; 0: none
+  double command_interval = 60;    // likewise
+  double connect_rate = 0;         // 0: no limit
+  double progress_seconds = 10;
+  std::optional<double> storm_at;
+  bool transient = false;
+  bool offline = false;
+  bool no_status = false;
+  bool same_node = false;
+  bool clean_up = false;
+  std::vector<std::string> source_hosts;
+  std::vector<Endpoint> sources;  // `source_hosts` resolved
+
+  // This generator has count() devices, from the fleet's number first() on.
+  uint32_t first() const { return FirstOf(generator_index); }
+  uint32_t count() const { return FirstOf(generator_index + 1) - first(); }
+  uint32_t FirstOf(uint64_t index) const {
+    return static_cast<uint32_t>(total * index / generators);
+  }
+};
 
 struct Options {
   Scenario scenario = Scenario::kPairs;
@@ -46,6 +79,7 @@ struct Options {
   bool leave = false;      // connect: each client disconnects as soon as it is ready
   bool json = false;
   bool allow_remote = false;
+  DeviceOptions devices;
 
   std::vector<Endpoint> nodes;  // `hosts` and `ports` resolved; at least one
 };

@@ -52,6 +52,22 @@ void Line(std::string& out, const absl::FormatSpec<Values...>& format, const Val
   out += absl::StrFormat(format, values...) + "\n";
 }
 
+void AppendBroker(std::string& out, const Report& report) {
+  const std::optional<BrokerFigures> figures = FiguresOf(report);
+  if (!figures) return;
+  Line(out, "broker CPU        %12.3f s (user %.2f, system %.2f)", figures->cpu_seconds,
+       figures->user_seconds, figures->system_seconds);
+  if (report.messages() > 0) Line(out, "  a message       %12.3f us", figures->cpu_us_per_message);
+  Line(out, "broker memory     %12.1f MiB resident, %.1f MiB private",
+       static_cast<double>(report.broker_after->rss_bytes) / (1 << 20),
+       static_cast<double>(report.broker_after->uss_bytes) / (1 << 20));
+  if (report.connections > 0) {
+    Line(out, "  a connection    %12.0f bytes", figures->bytes_per_connection);
+  }
+}
+
+}  // namespace
+
 void AppendLatency(std::string& out, const char* title, const Histogram& latency) {
   if (latency.count() == 0) return;
   Line(out, "%-17s p50 %.1f  p90 %.1f  p99 %.1f  p99.9 %.1f  max %.1f", title,
@@ -68,22 +84,6 @@ nlohmann::ordered_json LatencyJson(const Histogram& latency) {
           {"p99.9", Micros(latency.Percentile(99.9))},
           {"max", Micros(latency.max())}};
 }
-
-void AppendBroker(std::string& out, const Report& report) {
-  const std::optional<BrokerFigures> figures = FiguresOf(report);
-  if (!figures) return;
-  Line(out, "broker CPU        %12.3f s (user %.2f, system %.2f)", figures->cpu_seconds,
-       figures->user_seconds, figures->system_seconds);
-  if (report.messages() > 0) Line(out, "  a message       %12.3f us", figures->cpu_us_per_message);
-  Line(out, "broker memory     %12.1f MiB resident, %.1f MiB private",
-       static_cast<double>(report.broker_after->rss_bytes) / (1 << 20),
-       static_cast<double>(report.broker_after->uss_bytes) / (1 << 20));
-  if (report.connections > 0) {
-    Line(out, "  a connection    %12.0f bytes", figures->bytes_per_connection);
-  }
-}
-
-}  // namespace
 
 std::string ToTable(const Options& options, const Report& report) {
   std::string out;

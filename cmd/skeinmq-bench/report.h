@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 
@@ -35,6 +36,10 @@ struct Report {
   uint64_t messages() const { return delivered > 0 ? delivered : acknowledged; }
   bool clean() const { return lost == 0 && repeated == 0 && unacknowledged == 0; }
 };
+
+// A line of a table, unless the histogram is empty.
+void AppendLatency(std::string& out, const char* title, const Histogram& latency);
+nlohmann::ordered_json LatencyJson(const Histogram& latency);
 
 std::string ToTable(const Options& options, const Report& report);
 std::string ToJson(const Options& options, const Report& report);

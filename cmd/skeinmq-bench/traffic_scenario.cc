@@ -37,6 +37,7 @@ Wiring WiringOf(const Options& options) {
     case Scenario::kSub:
       return {.subscribers = n};
     case Scenario::kConnect:
+    case Scenario::kDevices:
       break;
   }
   return {};

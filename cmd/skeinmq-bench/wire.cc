@@ -29,7 +29,8 @@ bool ReadProperty(uint8_t id, wire::Reader* in, Connack* connack) {
     case 0x29:  // subscription identifiers available
     case 0x2a:  // shared subscription available
       return in->Bytes(1, &skipped);
-    case 0x13:  // server keep alive
+    case 0x13:
+      return in->TwoByte(&connack->server_keep_alive_s);
     case 0x22:  // topic alias maximum
       return in->Bytes(2, &skipped);
     case 0x11:  // session expiry interval
@@ -54,38 +55,78 @@ bool ReadProperties(Version version, wire::Reader* in, std::string_view* block) 
   return version != Version::kV5 || (in->Varint(&length) && in->Bytes(length, block));
 }
 
+std::string_view BytesOf(const Stamp& stamp) {
+  return {reinterpret_cast<const char*>(&stamp), sizeof stamp};
+}
+
 }  // namespace
 
-std::string EncodeConnect(Version version, std::string_view client_id, uint16_t keep_alive_s,
-                          bool durable, std::string_view password) {
-  constexpr std::string_view kExpiryOfAMinute("\x11\x00\x00\x00\x3c", 5);
+std::string EncodeConnect(Version version, const Login& login) {
+  const bool has_will = !login.will_topic.empty();
+  const bool has_password = !login.password.empty();
+  const bool has_user = has_password || !login.username.empty();
   std::string body;
   wire::AddBinary(&body, "MQTT");
   body.push_back(static_cast<char>(version));
-  const int clean = durable && version == Version::kV311 ? 0x00 : 0x02;
-  body.push_back(static_cast<char>(clean | (password.empty() ? 0x00 : 0xc0)));
-  wire::AddTwoByte(&body, keep_alive_s);
+  body.push_back(static_cast<char>((login.clean ? 0x02 : 0) | (has_will ? 0x2c : 0) |
+                                   (has_password ? 0x40 : 0) | (has_user ? 0x80 : 0)));
+  wire::AddTwoByte(&body, login.keep_alive_s);
   if (version == Version::kV5) {
-    const std::string_view properties = durable ? kExpiryOfAMinute : "";
+    std::string properties;
+    if (login.session_expiry_s > 0) {
+      properties.push_back(0x11);
+      wire::AddFourByte(&properties, login.session_expiry_s);
+    }
     wire::AddVarint(&body, static_cast<uint32_t>(properties.size()));
     body.append(properties);
   }
-  wire::AddBinary(&body, client_id);
-  if (!password.empty()) {
-    wire::AddBinary(&body, client_id);
-    wire::AddBinary(&body, password);
+  wire::AddBinary(&body, login.client_id);
+  if (has_will) {
+    if (version == Version::kV5) wire::AddVarint(&body, 0);
+    wire::AddBinary(&body, login.will_topic);
+    wire::AddBinary(&body, BytesOf(login.will));
   }
+  if (has_user) wire::AddBinary(&body, login.username.empty() ? login.client_id : login.username);
+  if (has_password) wire::AddBinary(&body, login.password);
   return Packet(kConnect << 4, body);
+}
+
+std::string EncodeConnect(Version version, std::string_view client_id, uint16_t keep_alive_s,
+                          bool durable, std::string_view password) {
+  return EncodeConnect(version, {.client_id = std::string(client_id),
+                                 .password = password,
+                                 .clean = !durable || version == Version::kV5,
+                                 .session_expiry_s = durable ? 60u : 0u,
+                                 .keep_alive_s = keep_alive_s});
 }
 
 std::string EncodeSubscribe(Version version, uint16_t packet_id, std::string_view filter,
                             uint8_t qos) {
+  const std::string filters[] = {std::string(filter)};
+  return EncodeSubscribe(version, packet_id, filters, qos);
+}
+
+std::string EncodeSubscribe(Version version, uint16_t packet_id,
+                            std::span<const std::string> filters, uint8_t qos) {
   std::string body;
   wire::AddTwoByte(&body, packet_id);
   if (version == Version::kV5) wire::AddVarint(&body, 0);
-  wire::AddBinary(&body, filter);
-  body.push_back(static_cast<char>(qos));
+  for (const std::string& filter : filters) {
+    wire::AddBinary(&body, filter);
+    body.push_back(static_cast<char>(qos));
+  }
   return Packet(kSubscribe << 4 | 0x02, body);
+}
+
+std::string EncodePublish(Version version, const Publication& message, uint16_t packet_id,
+                          bool dup) {
+  std::string body;
+  wire::AddBinary(&body, message.topic);
+  wire::AddTwoByte(&body, packet_id);
+  if (version == Version::kV5) wire::AddVarint(&body, 0);
+  if (message.payload_bytes > 0)
+    body.append(BytesOf(message.stamp)).append(message.payload_bytes - kStampBytes, 'x');
+  return Packet(kPublish << 4 | (dup ? 0x08 : 0) | 0x02 | (message.retain ? 0x01 : 0), body);
 }
 
 void AppendAck(std::string& out, PacketType type, uint16_t packet_id) {
@@ -133,6 +174,7 @@ std::optional<Connack> DecodeConnack(Version version, std::string_view body) {
   std::string_view block;
   if (!in.Byte(&flags) || !in.Byte(&connack.reason) || !ReadProperties(version, &in, &block))
     return std::nullopt;
+  connack.session_present = (flags & 0x01) != 0;
   wire::Reader properties(block);
   for (uint8_t id = 0; properties.Byte(&id);) {
     if (!ReadProperty(id, &properties, &connack)) return std::nullopt;
@@ -140,12 +182,15 @@ std::optional<Connack> DecodeConnack(Version version, std::string_view body) {
   return connack;
 }
 
-std::optional<Suback> DecodeSuback(Version version, std::string_view body) {
+std::optional<Suback> DecodeSuback(Version version, std::string_view body, size_t filters) {
   wire::Reader in(body);
   Suback suback;
   std::string_view block;
+  std::string_view codes;
   const bool whole = in.TwoByte(&suback.packet_id) && ReadProperties(version, &in, &block) &&
-                     in.Byte(&suback.code) && in.done();
+                     in.Bytes(filters, &codes) && in.done();
+  for (const char code : codes)
+    suback.code = std::max(suback.code, static_cast<uint8_t>(code));
   return whole ? std::optional(suback) : std::nullopt;
 }
 

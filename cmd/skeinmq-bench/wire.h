@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -42,6 +43,18 @@ struct Stamp {
 inline constexpr size_t kStampBytes = sizeof(Stamp);
 static_assert(kStampBytes == 16);
 
+struct Login {
+  std::string client_id;
+  std::string_view username;  // empty: the client id, if there is a password
+  std::string_view password;
+  bool clean = true;
+  uint32_t session_expiry_s = 0;  // MQTT 5
+  uint16_t keep_alive_s = 0;
+  std::string will_topic;  // of a retained will with QoS 1; empty: none
+  Stamp will;
+};
+std::string EncodeConnect(Version version, const Login& login);
+
 // Clean session (3.1.1) or clean start with expiry 0 (5). `durable`: no clean session (3.1.1), or
 // clean start with an expiry of a minute (5). `keep_alive_s` 0: none. With a `password` the user
 // name is the client id.
@@ -49,6 +62,18 @@ std::string EncodeConnect(Version version, std::string_view client_id, uint16_t 
                           bool durable = false, std::string_view password = {});
 std::string EncodeSubscribe(Version version, uint16_t packet_id, std::string_view filter,
                             uint8_t qos);
+std::string EncodeSubscribe(Version version, uint16_t packet_id,
+                            std::span<const std::string> filters, uint8_t qos);
+
+// A message of QoS 1 on a topic that is used too rarely for a PublishImage.
+struct Publication {
+  std::string topic;
+  Stamp stamp;
+  uint32_t payload_bytes = kStampBytes;  // 0, or at least kStampBytes
+  bool retain = false;
+};
+std::string EncodePublish(Version version, const Publication& message, uint16_t packet_id,
+                          bool dup);
 
 // PUBACK, PUBREC, PUBREL, PUBCOMP with success: four bytes in every version.
 void AppendAck(std::string& out, PacketType type, uint16_t packet_id);
@@ -86,6 +111,8 @@ struct Connack {
   uint8_t reason = 0;
   uint16_t receive_maximum = 65535;  // MQTT 5 property 0x21
   uint8_t maximum_qos = 2;           // MQTT 5 property 0x24
+  uint16_t server_keep_alive_s = 0;  // MQTT 5 property 0x13
+  bool session_present = false;
 };
 
 // `body` is the packet after its fixed header. Nothing when it is malformed.
@@ -93,9 +120,9 @@ std::optional<Connack> DecodeConnack(Version version, std::string_view body);
 
 struct Suback {
   uint16_t packet_id = 0;
-  uint8_t code = 0;  // of the only filter
+  uint8_t code = 0;  // the highest of all filters
 };
-std::optional<Suback> DecodeSuback(Version version, std::string_view body);
+std::optional<Suback> DecodeSuback(Version version, std::string_view body, size_t filters = 1);
 
 // Reads a variable byte integer at `at` and moves `at` behind it. Nothing: more bytes are needed,
 // or it is longer than four bytes; `malformed` tells the two apart.
