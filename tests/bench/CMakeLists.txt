@@ -11,5 +11,5 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME bench-smoke COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/smoke_test.py)
 set_tests_properties(bench-smoke PROPERTIES
   LABELS integration
-  TIMEOUT 300
+  TIMEOUT 600
   ENVIRONMENT "SKEINMQD=$<TARGET_FILE:skeinmqd>;SKEINMQ_BENCH=$<TARGET_FILE:skeinmq-bench>")

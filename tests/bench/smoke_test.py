@@ -7,6 +7,7 @@ import collections
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -15,9 +16,10 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+import churn  # noqa: E402
 import outage  # noqa: E402
 from nodes import Client, Fixed, stopping, wait_until  # noqa: E402
-from setups import Skein  # noqa: E402
+from setups import PASSWORD, Skein  # noqa: E402
 from support.broker import Broker  # noqa: E402
 from support.metrics import value  # noqa: E402
 
@@ -129,6 +131,106 @@ class SmokeTest(unittest.TestCase):
         self.assertGreaterEqual(result["pings_answered"], 200)
 
 
+class DevicesTest(unittest.TestCase):
+    """The scenario `devices`. A test of its books causes one kind of loss in the live phase."""
+
+    UNTIL_TOLD = ("--seconds", "100", "--stall-seconds", "5")
+
+    def broker(self, **arguments):
+        broker = Broker.start(shards=1, **arguments)
+        self.addCleanup(broker.discard)
+        return broker
+
+    def start(self, port, *arguments, environment=None):
+        command = [os.environ["SKEINMQ_BENCH"], "devices", "--port", str(port), "--devices", "20", "--json", "--progress-seconds", "0.1",
+                   "--telemetry-interval", "0.2", "--command-interval", "0.2", *arguments]
+        generator = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                                       env=os.environ | (environment or {})))
+        self.addCleanup(generator.kill)
+        return generator
+
+    def wait_for(self, generator, pattern):
+        self.assertTrue(any(re.search(pattern, line) for line in generator.stderr), pattern)
+
+    def result(self, generator, code=0):
+        out, errors = generator.communicate(timeout=120)
+        self.assertEqual(generator.returncode, code, out + errors[-2000:])
+        return json.loads(out)
+
+    def failure(self, generator):
+        generator.terminate()
+        return self.result(generator, code=1)
+
+    def test_generators_side_by_side_keep_their_own_books_and_clean_up(self):
+        broker = self.broker()
+        kinds = (["--storm-at", "0.5"], ["--storm-at", "0.5", "--transient", "--naming", "serial"],
+                 ["--storm-at", "0.5", "--version", "3.1.1", "--naming", "id-last"], ["--offline", "--window", "2"])
+        generators = [self.start(broker.port, "--generators", "4", "--generator-index", str(index), "--seconds", "1", "--clean-up", *kind)
+                      for index, kind in enumerate(kinds)]
+        results = [self.result(generator) for generator in generators]
+        self.assertEqual([(each["enrolled"], each["reconnects"]) for each in results], [(5, 5), (5, 5), (5, 5), (5, 0)])
+        self.assertEqual([results[index]["commands"]["arrived"] for index in (0, 2, 3)], [25] * 3)
+        self.assertEqual(results[3]["telemetry"]["arrived"], 5)
+        wait_until(lambda: value(broker, "skeinmq_sessions") + value(broker, "skeinmq_retained_messages") == 0, 60, "nothing is left")
+
+    def test_tls_and_credentials(self):
+        with Skein(os.environ["SKEINMQD"], nodes=1).start(["bench"]) as running:
+            login = (running.tls_ports[0], "--tls", running.ca_file, "--username", "bench", "--seconds", "1")
+            result = self.result(self.start(*login, environment={"SKEINMQ_BENCH_PASSWORD": PASSWORD}))
+            self.assertEqual((result["telemetry"]["arrived"], result["problems"]), (100, {}))
+            result = self.result(self.start(*login, "--password", "wrong", "--stall-seconds", "2"), code=1)
+            self.assertIn("CONNACK 0x86", result["problems"])
+
+    def test_the_books_catch_commands_that_a_full_queue_drops(self):
+        broker = self.broker(settings={"limits.max_queued_messages": 2})
+        result = self.result(self.start(broker.port, "--offline", "--seconds", "1", "--stall-seconds", "5"), code=1)
+        self.assertEqual((result["commands"]["acknowledged"], result["commands"]["lost"]), (100, 60))
+
+    def test_the_books_catch_telemetry_that_a_stranger_takes(self):
+        broker = self.broker()
+        generator = self.start(broker.port, *self.UNTIL_TOLD)
+        self.wait_for(generator, "phase=live")
+        stranger = Client(broker.address, 5).handshake("stranger")
+        stranger.subscribe("$share/workers/fleet/telemetry/0/#", qos=1)
+        stranger.take()
+        stranger.drop()
+        self.assertEqual(self.failure(generator)["telemetry"]["lost"], 1)
+
+    def test_the_books_catch_a_lost_session(self):
+        for kind in ([], ["--offline"]):
+            with self.subTest(kind):
+                broker = self.broker()
+                generator = self.start(broker.port, *self.UNTIL_TOLD, *kind)
+                self.wait_for(generator, "phase=live")
+                Client(broker.address, 5).handshake("device-7").close()
+                self.wait_for(generator, "phase=live" if kind else "reconnects=1")
+                self.assertEqual(self.failure(generator)["sessions_lost"], 1)
+
+    def test_the_books_catch_an_outdated_and_a_deleted_status(self):
+        broker = self.broker()
+        generator = self.start(broker.port, *self.UNTIL_TOLD)
+        self.wait_for(generator, "phase=live")
+        stranger = Client(broker.address, 5).handshake("stranger")
+        (old,) = stranger.retained("fleet/device-3/status").values()
+        stranger.unsubscribe(old.topic)
+        generator.send_signal(signal.SIGUSR1)
+        self.wait_for(generator, "online=20 reconnects=20")
+        stranger.publish(old.topic, old.payload, qos=1, retain=True)
+        stranger.publish("fleet/device-4/status", b"", qos=1, retain=True)
+        stranger.close()
+        self.assertIn("2 retained statuses are wrong or missing, for example of device-3, device-4", self.failure(generator)["failures"])
+
+    def test_wrong_usage(self):
+        port = self.broker().port
+        for arguments, error in ((["--generator-index", "1"], "must be below --generators"), (["--generators", "21"], "at least one for"),
+                                 (["--storm-at", "10"], "must be below --seconds"), (["--offline", "--transient"], "excludes"),
+                                 (["--clients", "5"], "--clients is not for devices"), (["--seconds", "nan"], "not a number")):
+            with self.subTest(arguments):
+                generator = self.start(port, *arguments)
+                self.assertIn(error, generator.communicate(timeout=60)[1])
+                self.assertEqual(generator.returncode, 2)
+
+
 class ScriptsTest(unittest.TestCase):
     """A run takes up to hours, so wrong arguments end it before it begins, and another broker's failure does not end it."""
 
@@ -159,6 +261,18 @@ class ScriptsTest(unittest.TestCase):
                 done = self.script(*arguments)
                 self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)
                 self.assertIn(error, done.stderr)
+
+    def test_tiny_fleets_lose_nothing_through_a_join_a_kill_and_a_rolling_restart(self):
+        for fleet in ("connected", "offline"):
+            with self.subTest(fleet):
+                done = self.script("large_fleet.py", fleet, "--nodes", "2", "--devices", "100", "--generators", "2",
+                                   "--hold-seconds", "0.5", "--telemetry-rate", "50", "--command-rate", "50")
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+                self.assertRegex(done.stdout, r"commands: [1-9].* 0 lost")
+
+    def test_churn_tells_a_leak_from_a_buffer_that_fills(self):
+        self.assertTrue(churn.keeps_growing([20 + minute / 10 + minute % 5 for minute in range(90)], 2))
+        self.assertFalse(churn.keeps_growing([20 + min(minute, 30) + minute % 5 for minute in range(90)], 2))
 
     def test_a_peer_that_does_not_start_is_reported_in_its_row(self):
         if not {0, 1} <= os.sched_getaffinity(0):
