@@ -1,4 +1,4 @@
-# The container image: skeinmqd, skeinmqctl, and what they load; no shell, no package manager.
+# The container image: skeinmqd, skeinmqctl, skeinmq-bench, and what they load; no shell, no package manager.
 #
 #   docker build -f deploy/Dockerfile -t skeinmq .        (buildah and podman: with --format docker, for the health check)
 #
@@ -27,12 +27,12 @@ ARG SOURCE_DATE_EPOCH
 ARG REVISION
 WORKDIR /src
 # The architecture that was added names the toolchain.
-RUN cmake --preset release -DSKEIN_TESTS=OFF -DSKEIN_BENCH=OFF -DSKEIN_REVISION="$REVISION" \
+RUN cmake --preset release -DSKEIN_TESTS=OFF -DSKEIN_REVISION="$REVISION" \
       $(dpkg --print-foreign-architectures | sed 's|.*|--toolchain /src/.cmake/&.cmake|') \
- && cmake --build build/release --target skeinmqd skeinmqctl \
+ && cmake --build build/release --target skeinmqd skeinmqctl skeinmq-bench \
  && deploy/image_root.sh /out "$(sed -n 's/^CMAKE_PROJECT_VERSION:.*=//p' build/release/CMakeCache.txt)" \
       --npm build/release/broker/admin/dashboard/modules/package-lock.json \
-      build/release/cmd/skeinmqd/skeinmqd build/release/cmd/skeinmqctl/skeinmqctl \
+      build/release/cmd/skeinmqd/skeinmqd build/release/cmd/skeinmqctl/skeinmqctl build/release/cmd/skeinmq-bench/skeinmq-bench \
  && install -m 644 -t /out/usr/share/doc/skeinmq LICENSE
 
 FROM scratch

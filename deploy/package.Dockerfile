@@ -7,7 +7,7 @@
 FROM build AS package
 RUN deploy/deps.sh install package
 # Death tests start themselves again, which qemu cannot.
-RUN cmake -DSKEIN_TESTS=ON build/release && cmake --build build/release --target mqtt_test routing_test session_test \
+RUN cmake -DSKEIN_TESTS=ON -DSKEIN_BENCH=OFF build/release && cmake --build build/release --target mqtt_test routing_test session_test \
  && GTEST_FILTER='-*DeathTest.*' ctest --test-dir build/release --output-on-failure --no-tests=error -R '^(mqtt|routing|session)_test$' \
  && deploy/image_try.sh /out
 ARG SOURCE_DATE_EPOCH

@@ -8,7 +8,7 @@
 #   --ipv6               the cluster that it starts has IPv6 as its primary family, and IPv4 as its second
 #   -k EXPRESSION        selects scenarios; --collect-only lists them; -n 3 runs three at a time
 #
-#   SKEINMQD         this tree's program, with its skeinmqctl beside it; default: the release build
+#   SKEINMQD         this tree's program, with its skeinmqctl and skeinmq-bench beside it; default: the release build
 #   OLDER_SKEINMQD   a program of 8d1647b; default: the one that tests/helm/mixed_versions.sh has built. Without it that upgrade is skipped.
 set -euo pipefail
 

@@ -344,7 +344,7 @@ rbac:
 networkPolicy:
   # -- Clients reach listeners, nodes reach nodes and etcd; other traffic is blocked, except to the admin port.
   enabled: true
-  # -- Sources that may connect as clients, as entries of `from`, beside the pod of `helm test`; empty: all.
+  # -- Sources that may connect as clients, as entries of `from`, beside the pods of `helm test` and the load test; empty: all.
   clients: []
   # -- Sources that may reach the admin port, as entries of `from`; empty: pods of this release and Prometheus in this namespace, with a monitor in every one. `[{podSelector: {}}]`: the whole namespace.
   admin: []
@@ -400,6 +400,31 @@ tests:
   resources:
     requests: {cpu: 10m, memory: 16Mi}
     limits: {cpu: 500m, memory: 64Mi}
+
+# A Job whose pods simulate devices (docs/load-testing.md). deploy/load-test.sh runs it without changing the release.
+loadTest:
+  # -- Above 0, every `helm test` also runs the load test with so many devices.
+  devices: 0
+  # -- At most 30000, unless `args` has `--offline`.
+  devicesPerPod: 20000
+  # -- How long a pod's devices send and receive, after all of them have connected.
+  seconds: 600
+  # -- Halfway through, all devices drop their connections and reconnect.
+  storm: true
+  # -- Default: a tls listener that accepts a password, or else a tcp listener.
+  listener: ""
+  # -- A Secret with `username` and `password`; default: the chart's user. The user needs all rights on `skeinmq/load-test/#`.
+  loginSecret: ""
+  # -- A Secret with the `ca.crt` of the listener's certificate; default: the certificate's own Secret, or else the public authorities.
+  caSecret: ""
+  # -- More arguments of `skeinmq-bench devices`, as `[--telemetry-interval=60]`.
+  args: []
+  # -- Of each pod; default: computed from its devices.
+  resources: {}
+  # -- Replaces the brokers' `nodeSelector` and `affinity`, so that the load comes from other machines.
+  nodeSelector: {}
+  # -- Default: those of the brokers.
+  tolerations: []
 
 # As a subchart, this chart also accepts `enabled`, for the condition of the dependency.
 # -- `imageRegistry` replaces the default registry of every image. `imagePullSecrets` are added to every pod.

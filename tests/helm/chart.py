@@ -72,9 +72,13 @@ def broken_copy(tmp_path, file, before, after):
 
 
 def skeinmqctl_of(skeinmqd):
+    return program_beside(skeinmqd, "skeinmqctl")
+
+
+def program_beside(skeinmqd, name):
     """In the same folder, or where a build puts it."""
     folder = pathlib.Path(skeinmqd).parent
-    return folder / "skeinmqctl" if (folder / "skeinmqctl").exists() else folder.parent / "skeinmqctl" / "skeinmqctl"
+    return folder / name if (folder / name).exists() else folder.parent / name / name
 
 
 with_both = pytest.mark.parametrize("program", PROGRAMS)

@@ -50,7 +50,7 @@ def check_files(root):
         own = path == root / "var/lib/skeinmq"
         assert (status.st_uid, status.st_gid) == ((10001, 10001) if own else (0, 0)), (path, status.st_uid)
     programs = sorted(path.name for path in root.rglob("*") if path.is_file() and os.access(path, os.X_OK) and ".so" not in path.name)
-    assert programs == ["skeinmqctl", "skeinmqd"], programs
+    assert programs == ["skeinmq-bench", "skeinmqctl", "skeinmqd"], programs
     assert size < MOST_MEGABYTES * 1e6, size
     says(f"{size / 1e6:.0f} MB, of programs only {' and '.join(programs)}")
 

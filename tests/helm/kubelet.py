@@ -54,9 +54,9 @@ def known(fields, allowed, where):
     assert set(fields) <= allowed, f"{where}: kubelet.py does not know {sorted(set(fields) - allowed)}"
 
 
-def image_of(folder, skeinmqd):
-    """The file system of the broker's image, with that program and the skeinmqctl beside it."""
-    subprocess.run([IMAGE_ROOT, folder, "0", skeinmqd, skeinmqctl_of(skeinmqd)], check=True)
+def image_of(folder, skeinmqd, *more):
+    """The file system of the broker's image, with that program, the skeinmqctl beside it, and more programs."""
+    subprocess.run([IMAGE_ROOT, folder, "0", skeinmqd, skeinmqctl_of(skeinmqd), *more], check=True)
     return folder
 
 

@@ -11,6 +11,7 @@ from release import BROKER, ETCD
 
 ALL_PODS = (*WITH_ETCD, "--set", "backup.schedule=@daily,backup.s3.url=s3://backups,backup.s3.secret=s3")
 NO_TESTED_LISTENER = ("--set", "listeners.mqtt.options.proxy_from={10.0.0.1}")
+LOAD_TEST = ("--set", "loadTest.devices=1")
 MACHINES = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {
     "nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}}}
 APART = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "kubernetes.io/hostname"}]}}
@@ -32,13 +33,13 @@ def containers_in(tree):
     return [each for pod in pods_in(tree) for each in (*pod.get("initContainers", []), *pod["containers"])]
 
 
-@pytest.mark.parametrize("more", [(), NO_TESTED_LISTENER], ids=["mosquitto", "admin API"])
+@pytest.mark.parametrize("more", [(), NO_TESTED_LISTENER, LOAD_TEST], ids=["mosquitto", "admin API", "load test"])
 def test_every_pod_follows_the_registry_and_the_scheduling_values(more):
     values = {**SCHEDULING, "affinity": {**MACHINES, **APART}, "imagePullSecrets": [{"name": "own"}],
               "serviceAccount": {"create": False, "name": "pulls"},
               "global": {"imageRegistry": "mirror.example/all", "imagePullSecrets": ["text", {"name": "map"}, "own"]}}
     pods = list(pods_in(render(*ALL_PODS, *more, *given(values))))
-    assert len(pods) == 5
+    assert len(pods) == (6 if more == LOAD_TEST else 5)
     for pod in pods:
         name = pod["containers"][0]["name"]
         wanted = {**SCHEDULING, "serviceAccountName": "pulls", "imagePullSecrets": [{"name": each} for each in ("own", "text", "map")],

@@ -90,7 +90,7 @@ def test_an_older_kubernetes_is_refused():
 
 def pods(documents):
     for (kind, name), document in documents.items():
-        if kind == "StatefulSet":
+        if kind in ("StatefulSet", "Job"):
             yield name, document["spec"]["template"]["spec"]
         elif kind == "CronJob":
             yield name, document["spec"]["jobTemplate"]["spec"]["template"]["spec"]
@@ -104,7 +104,7 @@ def test_what_every_pod_may_and_may_not(values):
         assert pod["securityContext"]["runAsNonRoot"] and pod["securityContext"]["runAsUser"] > 10000, name
         assert pod["securityContext"]["seccompProfile"] == {"type": "RuntimeDefault"}, name
         assert pod["enableServiceLinks"] is False, name
-        own = [each for each in pod["containers"] if each["name"] in ("skeinmq", "etcd", "publish", "backup", "config")]
+        own = [each for each in pod["containers"] if each["name"] in ("skeinmq", "etcd", "publish", "backup", "config", "devices")]
         assert len(own) == 1
         context = own[0]["securityContext"]
         assert context == {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}, name

@@ -20,10 +20,11 @@ TOOLS = {"Entrypoint": ["/bin/sleep", "2147483647"], "Env": ["PATH=/usr/local/bi
 
 
 def broker_root(folder, skeinmqd):
-    """As deploy/Dockerfile makes it."""
+    """As deploy/Dockerfile makes it. The builds of older releases have no skeinmq-bench."""
     beside = pathlib.Path(skeinmqd).parent
-    skeinmqctl = beside / "skeinmqctl" if (beside / "skeinmqctl").exists() else beside.parent / "skeinmqctl" / "skeinmqctl"
-    subprocess.run([ROOT / "deploy/image_root.sh", folder, "0", skeinmqd, skeinmqctl], check=True)
+    skeinmqctl, bench = (beside / name if (beside / name).exists() else beside.parent / name / name
+                         for name in ("skeinmqctl", "skeinmq-bench"))
+    subprocess.run([ROOT / "deploy/image_root.sh", folder, "0", skeinmqd, skeinmqctl, *([bench] if bench.exists() else [])], check=True)
 
 
 def tools_root(folder):

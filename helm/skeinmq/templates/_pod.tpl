@@ -198,14 +198,31 @@ certificate, token or PROXY header, and it knows a private authority only from c
 */}}
 {{- define "skeinmq.testedListener" -}}
 {{- $found := dict -}}
-{{- $users := ternary "users" "user-secrets" .Values.auth.enabled -}}
 {{- range $name, $_ := .mq.listeners -}}
-  {{- $open := or .config.allow_anonymous (has $users (default list .config.authentication)) -}}
-  {{- if and $open (not .config.proxy_from) (ne (toString .config.client_certificates) "required") -}}
+  {{- if include "skeinmq.admitsTest" (dict "root" $ "config" .config) -}}
     {{- $secret := dig "tls" "existingSecret" "" . | default $.mq.clientTlsSecret -}}
     {{- $data := and (eq .scheme "tls") (lookup "v1" "Secret" $.mq.namespace $secret).data -}}
     {{- if or (not $data) (get $data "ca.crt") }}{{ $_ = merge $found (dict .scheme $name) }}{{ end -}}
   {{- end -}}
 {{- end -}}
 {{- or $found.tcp $found.tls "" -}}
+{{- end -}}
+
+{{/* "true" if a password is enough for a listener: (dict "root" $ "config" ENTRY). With "ownLogin", any authenticator may know it. */}}
+{{- define "skeinmq.admitsTest" -}}
+{{- $users := ternary "users" "user-secrets" .root.Values.auth.enabled -}}
+{{- $open := or .ownLogin .config.allow_anonymous (has $users (default list .config.authentication)) -}}
+{{- if and $open (not .config.proxy_from) (ne (toString .config.client_certificates) "required") }}true{{ end -}}
+{{- end -}}
+
+{{/* The variables with a test's login: (dict "root" $ "password" VARIABLE), and optionally "secret". Empty: the chart has no user. */}}
+{{- define "skeinmq.testLogin" -}}
+{{- $auth := .root.Values.auth -}}
+{{- with or .secret (and $auth.enabled .root.mq.authSecret) }}
+- {name: USERNAME, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: username}}}
+- {name: {{ $.password }}, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
+{{- else }}{{ with default list $auth.users | first }}
+- {name: USERNAME, value: {{ quote .name }}}
+- {name: {{ $.password }}, valueFrom: {secretKeyRef: {name: {{ quote .secret }}, key: {{ default "password" .key | quote }}}}}
+{{- end }}{{ end }}
 {{- end -}}

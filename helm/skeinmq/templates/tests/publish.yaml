@@ -52,16 +52,8 @@ spec:
           mosquitto_sub -h $first "$@" -i helm-test -E
           [ "$got" = works ]
           echo "through {{ $name }}, published at {{ $last }}, subscribed at {{ $first }}: $got"
-      {{- if $v.auth.enabled }}
-      env:
-        - {name: USERNAME, valueFrom: {secretKeyRef: {name: {{ quote $mq.authSecret }}, key: username}}}
-        - {name: PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote $mq.authSecret }}, key: password}}}
-      {{- else if $v.auth.users }}
-      {{- $user := first $v.auth.users }}
-      env:
-        - {name: USERNAME, value: {{ quote $user.name }}}
-        - name: PASSWORD
-          valueFrom: {secretKeyRef: {name: {{ quote $user.secret }}, key: {{ default "password" $user.key | quote }}}}
+      {{- with include "skeinmq.testLogin" (dict "root" $ "password" "PASSWORD") }}
+      env: {{- indent 8 . }}
       {{- end }}
   {{- with $listener.certificates }}
       volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
