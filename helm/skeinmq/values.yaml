@@ -358,6 +358,8 @@ extraContainers: []
 initContainers: []
 # -- More objects; text in them is a template.
 extraObjects: []
+# -- Changes to the chart's objects, as `[{kind: Service, name: mq-skeinmq-mqtt, merge: {spec: {...}}}]` (docs/kubernetes.md#patches).
+patches: []
 
 serviceMonitor:
   enabled: false

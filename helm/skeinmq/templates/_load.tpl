@@ -1,5 +1,6 @@
 {{/*
-Each file begins with "skeinmq.load". It checks the values, and computes once what several files need:
+Each file begins with "skeinmq.load", most through "skeinmq.objects" (_patch.tpl). It checks the values, and computes once what several
+files need:
 
   .mq            names and switches (skeinmq.names), selectors, labels, replicas and digest
   .mq.running    what the cluster has of this release (_upgrade.tpl); empty for a tool that only renders the chart
@@ -76,6 +77,7 @@ etcd:
     {{ $name }}-etcd-{{ . }}: {{ $name }}-etcd-{{ . }}.{{ $name }}-etcd.{{ $domain }}
     {{- end }}
 {{- end }}
+patched: {}
 headers: # the data of the Secret NAME-headers
   {{- range $v.auth.authenticators }}{{ if .headers }}
   {{ quote .name }}: {{ join "\n" .headers | b64enc | quote }}

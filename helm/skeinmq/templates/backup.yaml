@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.backup.yaml") -}}
+{{- define "skeinmq.backup.yaml" -}}
 {{- $v := .Values -}}
 {{- $mq := .mq -}}
 {{- if $v.backup.schedule -}}
@@ -39,4 +40,5 @@ spec:
           volumes:
             {{- include "skeinmq.adminVolume" . | nindent 12 }}
             {{- include "skeinmq.backupVolumes" $v.backup | indent 12 }}
+{{- end }}
 {{- end }}

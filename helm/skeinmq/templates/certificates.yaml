@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.certificates.yaml") -}}
+{{- define "skeinmq.certificates.yaml" -}}
 {{- $full := .mq.name -}}
 {{- if and .Values.cluster.enabled (eq .Values.internalTls.mode "certManager") -}}
 {{- $manager := .Values.internalTls.certManager -}}
@@ -58,5 +59,6 @@ spec:
   renewBefore: {{ .renewBefore }}
   usages: [digital signature, server auth]
   issuerRef: {{- toYaml .issuerRef | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}

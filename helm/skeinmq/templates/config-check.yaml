@@ -1,5 +1,6 @@
 {{- /* The new program reads the new configuration. If it refuses it, Helm ends before anything has changed. */ -}}
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.config-check.yaml") -}}
+{{- define "skeinmq.config-check.yaml" -}}
 {{- $v := .Values -}}
 {{- $mq := .mq -}}
 {{- if ne (toString ($v.configCheck).enabled) "false" -}}
@@ -7,6 +8,7 @@
 {{- /* The pod runs before anything of the new revision exists. It opens files only if all are there already. */ -}}
 {{- $whole := not (or $v.extraVolumeMounts $v.initContainers $v.extraContainers $v.extraObjects $v.podAnnotations
   (contains "/var/lib/skeinmq/" (toYaml $mq.config))) -}}
+{{- if contains `"volumeMounts"` (toJson $v.patches) }}{{ $whole = false }}{{ end -}}
 {{- range $folder, $sources := $mq.folders }}{{ range $sources -}}
   {{- $keys := lookup "v1" "Secret" $mq.namespace .secret.name | dig "data" dict -}}
   {{- if not $keys }}{{ $whole = false }}{{ end -}}
@@ -107,4 +109,5 @@ spec:
     - {name: users, emptyDir: {}}
     {{- end }}
     {{- with $secrets.volumes }}{{ toYaml . | nindent 4 }}{{ end }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.configmap.yaml") -}}
+{{- define "skeinmq.configmap.yaml" -}}
 {{- $mq := .mq -}}
 apiVersion: v1
 kind: ConfigMap
@@ -49,3 +50,4 @@ data:
   {{- if or .Values.auth.rules $frozen }}
   acl.yaml: | {{- nindent 4 $mq.rules }}
   {{- end }}
+{{- end }}

@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.etcd.yaml") -}}
+{{- define "skeinmq.etcd.yaml" -}}
 {{- if .mq.etcd -}}
 {{- $etcd := .mq.etcd.name -}}
 {{- $host := .mq.etcd.host -}}
@@ -134,4 +135,5 @@ kind: PodDisruptionBudget
 spec:
   maxUnavailable: 1
   selector: {matchLabels: {{ toJson $selector }}}
+{{- end }}
 {{- end }}

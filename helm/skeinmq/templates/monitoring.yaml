@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.monitoring.yaml") -}}
+{{- define "skeinmq.monitoring.yaml" -}}
 {{- $mq := .mq -}}
 {{- $jobs := list -}}
 {{- range $kind, $_ := dict "ServiceMonitor" .Values.serviceMonitor "PodMonitor" .Values.podMonitor }}{{ if .enabled }}
@@ -80,5 +81,6 @@ kind: ConfigMap
   "labels" (dict $dashboards.label $dashboards.labelValue) "annotations" $dashboards.annotations) }}
 data:
   skeinmq-{{ base $path }}: | {{- $.Files.Get $path | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}

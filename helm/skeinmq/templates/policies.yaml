@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.policies.yaml") -}}
+{{- define "skeinmq.policies.yaml" -}}
 {{- $v := .Values -}}
 {{- $mq := .mq -}}
 {{- $metadata := include "skeinmq.metadata" (dict "root" $ "name" $mq.name) -}}
@@ -103,4 +104,5 @@ spec:
 {{- range $v.extraObjects }}
 ---
 {{ tpl (toYaml .) $ }}
+{{- end }}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- /* The dashboard and WebSocket listeners behind an HTTP proxy. */}}
-{{- include "skeinmq.load" . }}
+{{- include "skeinmq.objects" (list . "skeinmq.routes.yaml") -}}
+{{- define "skeinmq.routes.yaml" -}}
 {{- range $name, $target := merge (dict "admin" .Values.admin) .mq.listeners }}
 {{- $service := print $.mq.name "-" $name }}
 {{- $paths := dig "options" "paths" (list (ternary "/" "/mqtt" (eq $name "admin"))) . | default (list "/") }}
@@ -41,5 +42,6 @@ spec:
         - path: {type: PathPrefix, value: {{ quote . }}}
         {{- end }}
       backendRefs: [{name: {{ $service }}, port: {{ dig "service" "port" .port $target }}}]
+{{- end }}
 {{- end }}
 {{- end }}

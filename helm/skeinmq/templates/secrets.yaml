@@ -1,5 +1,6 @@
 {{- /* The first install makes these, and upgrades keep them. */ -}}
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.secrets.yaml") -}}
+{{- define "skeinmq.secrets.yaml" -}}
 {{- $mq := .mq -}}
 {{- /* Devices that have sessions on the volumes also have the password. */ -}}
 {{- $keep := and $mq.keepsVolumes (dict "helm.sh/resource-policy" "keep") -}}
@@ -70,4 +71,5 @@ kind: Secret
 {{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-headers")) }}
 type: Opaque
 data: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.services.yaml") -}}
+{{- define "skeinmq.services.yaml" -}}
 {{- $mq := .mq -}}
 # For the nodes among themselves, and for monitoring: also those that are not ready have a name.
 apiVersion: v1
@@ -51,3 +52,4 @@ spec:
       {{- end }}
     {{- end }}
 {{- end }}{{ end }}
+{{- end }}

@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.statefulset.yaml") -}}
+{{- define "skeinmq.statefulset.yaml" -}}
 {{- $v := .Values -}}
 {{- $mq := .mq -}}
 {{- $annotations := dict "skeinmq/replica-count" (toString $v.replicaCount) "skeinmq/digest" $mq.digest -}}
@@ -145,3 +146,4 @@ spec:
         {{- include "skeinmq.storageClass" .storageClass | nindent 8 }}
         resources: {requests: {storage: {{ .size }}}}
   {{- end }}
+{{- end }}

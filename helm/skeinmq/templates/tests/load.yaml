@@ -1,5 +1,6 @@
 {{- /* The load test. As a test hook it is started by no install, upgrade or rollback, and `helm test` replaces the Job. */ -}}
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.load.yaml") -}}
+{{- define "skeinmq.load.yaml" -}}
 {{- $v := .Values -}}
 {{- $mq := .mq -}}
 {{- if ($v.loadTest).devices -}}
@@ -109,4 +110,5 @@ spec:
       # Optional, so that a pod without the file fails instead of waiting.
       volumes: [{name: tls, secret: {secretName: {{ quote . }}, optional: true, items: [{key: ca.crt, path: ca.crt}]}}]
       {{- end }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,5 @@
-{{- include "skeinmq.load" . -}}
+{{- include "skeinmq.objects" (list . "skeinmq.publish.yaml") -}}
+{{- define "skeinmq.publish.yaml" -}}
 {{- $v := .Values -}}
 {{- $mq := .mq -}}
 {{- $first := printf "%s-0" $mq.name -}}
@@ -87,3 +88,4 @@ spec:
   {{- end }}
   volumes: {{- include "skeinmq.adminVolume" . | nindent 4 }}
   {{- end }}
+{{- end }}
