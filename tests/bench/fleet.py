@@ -2,6 +2,7 @@
 """What a fleet's loads cost on one node and on three, beside an older build and beside other brokers.
 
     tests/bench/fleet.py [--baseline SKEINMQD] [--rabbitmq RABBITMQ-SERVER] [--nats NATS-SERVER] [--flashmq FLASHMQ]
+                         [--bifromq BIN/STANDALONE.SH]
 
 Brokers and etcd share core 0; the generator has core 1. In each round every setup is started anew. Setups that are compared run side by
 side and take turns at each load, since a shared machine changes its speed within minutes. A figure is the median of the rounds, and a
@@ -9,6 +10,9 @@ ratio the median of the rounds' ratios. CPU, syncs and bytes are of all nodes, f
 connecting. PUBACK is the publishers' median wait for it, and "bystander" is that wait for publishers with other subscribers.
 The gap is the longest pause of deliveries after a node has failed. Exit code 1 when a run of SkeinMQ fails, as by a lost
 or repeated message; the failure of another broker is reported in its row.
+
+BifroMQ gets faster for minutes while Java compiles it. So it repeats each load until its CPU figure is steady, and gets no figure if
+that takes longer than --warm-minutes. It keeps three copies and does not sync. Its ratios are to SkeinMQ with three copies, which syncs.
 """
 
 import argparse
@@ -24,18 +28,21 @@ import signal
 import statistics
 import sys
 import tempfile
+import time
 
 import arguments
 import plot
 from compare import BENCH, BROKER_CORE, GENERATOR_CORE, Failure, raise_descriptor_limit, show_progress
 from loads import LOADS, NEAR_SATURATION, SATURATED, STORM_USERS, WARM_UP, WATCHED, Outage
 from offline import fdatasyncs
-from peers import FlashMq, Mosquitto, Nats, RabbitMq
+from peers import BifroMq, FlashMq, Mosquitto, Nats, RabbitMq
 from setups import DATA, Skein
 
 ONE, THREE, BASE = "1 node", "3 nodes", "baseline, "
 UNWAITED = "1 node, ack_wait 0"
 WARM_UP_SECONDS = 16  # and a quarter more
+THREE_COPIES = "3 nodes, 3 copies"
+STEADY_RUNS, STEADY_SECONDS, STEADY_SPREAD = 4, 24, 1.1  # so many successive runs of that length differ by this factor at most
 COLUMNS = {"cpu_us": "CPU us", "per_second": "a second", "p99_ms": "p99 ms", "memory_mib": "MiB", "syncs": "syncs", "bytes": "bytes",
            "puback_ms": "PUBACK ms", "bystander_ms": "bystander", "gap_s": "gap s"}
 
@@ -53,6 +60,8 @@ RATIOS = {
                                 ("RabbitMQ, 3 nodes", THREE, "late back end, 300/s"),
                                 ("RabbitMQ, 3 nodes", THREE, "late back end, saturated"),
                                 ("FlashMQ", ONE, "one in flight, QoS 0"), ("FlashMQ", ONE, "one in flight, QoS 1"))},
+    **{f"BifroMQ against SkeinMQ with three copies, {title}": (1, (title, f"BifroMQ, {THREE}"), (title, THREE_COPIES), "cpu_us")
+       for title in LOADS},
 }
 
 
@@ -85,6 +94,9 @@ def setups_of(options):
     for name, kind, program in (("RabbitMQ", RabbitMq, options.rabbitmq), ("nats-server", Nats, options.nats)):
         if program:
             found |= {f"{name}, {ONE}": (kind(program, 1), "storing"), f"{name}, {THREE}": (kind(program, 3), "storing peer-cluster")}
+    if options.bifromq:
+        found |= {f"BifroMQ, {THREE}": (BifroMq(options.bifromq, 3), "storing"),
+                  THREE_COPIES: (Skein(options.skeinmqd, 3, settings=("cluster.copies=3",)), "storing")}
     return {name: each for name, each in found.items() if not options.setup or name in options.setup}
 
 
@@ -98,6 +110,22 @@ def parties_of(options, setups):
             party = "" if groups in ("one", "three", "unwaited", "memory") else name.removeprefix(BASE)
             parties[(title, name) if isinstance(load, Outage) else party].append((title, name))
     return parties.values()
+
+
+def warm_until_steady(measure, minutes):
+    """Calls `measure` until its results are steady, and raises Failure if they are not after `minutes`. Until then, runs may fail."""
+    costs, end = [], time.monotonic() + 60 * minutes
+    while time.monotonic() < end:
+        try:
+            costs.append(measure())
+        except Failure:
+            costs.append(None)
+            if costs[-STEADY_RUNS:] == [None] * STEADY_RUNS:
+                raise
+        last = costs[-STEADY_RUNS:]
+        if len(last) == STEADY_RUNS and all(last) and max(last) <= STEADY_SPREAD * min(last):
+            return
+    raise Failure(f"not steady within --warm-minutes {minutes:g}; CPU us of the runs: {'; '.join(map(number, costs))}")
 
 
 def run_party(options, setups, turns, runs, failures):
@@ -124,7 +152,9 @@ def run_party(options, setups, turns, runs, failures):
                 load = dataclasses.replace(load, arguments=load.arguments.format(rate=rate))
             show_progress(f"{name}: {title}")
             try:
-                if name in cold and not isinstance(load, Outage):
+                if isinstance(setups[name][0], BifroMq):
+                    warm_until_steady(lambda: load.run(options.bench, running[name], STEADY_SECONDS)["cpu_us"], options.warm_minutes)
+                elif name in cold and not isinstance(load, Outage):
                     cold.remove(name)
                     WARM_UP.run(options.bench, running[name], WARM_UP_SECONDS)
                 figures = load.run(options.bench, running[name], options.seconds)
@@ -196,16 +226,17 @@ def parse_arguments():
     parser.add_argument("--bench", default=os.environ.get("SKEINMQ_BENCH", BENCH))
     parser.add_argument("--baseline", help="another build of skeinmqd")
     parser.add_argument("--mosquitto", default=shutil.which("mosquitto", path="/usr/sbin"))
-    for flag in ("--rabbitmq", "--nats", "--flashmq"):
+    for flag in ("--rabbitmq", "--nats", "--flashmq", "--bifromq"):
         parser.add_argument(flag, metavar="PROGRAM")
     parser.add_argument("--rounds", type=arguments.count, default=3, help="how often each load is run (%(default)s)")
     parser.add_argument("--seconds", type=arguments.positive, default=2, help="measured time of each run (%(default)s)")
+    parser.add_argument("--warm-minutes", type=arguments.positive, default=20, help="time for BifroMQ to become steady (%(default)s)")
     parser.add_argument("--load", action="append", help="only loads whose name contains this; may be repeated")
     parser.add_argument("--setup", action="append", help="only the setup of this name, such as '3 nodes'; may be repeated")
     parser.add_argument("--json", type=arguments.output_file, help="write the medians and all runs to this file")
     parser.add_argument("--svg", type=arguments.output_file, help="draw the CPU of the durable loads on three nodes into this file")
     options = parser.parse_args()
-    for name in ("skeinmqd", "bench", "baseline", "mosquitto", "rabbitmq", "nats", "flashmq"):
+    for name in ("skeinmqd", "bench", "baseline", "mosquitto", "rabbitmq", "nats", "flashmq", "bifromq"):
         if program := getattr(options, name):
             if not os.access(program, os.X_OK):
                 parser.error(f"--{name}: {program} is not an executable file")

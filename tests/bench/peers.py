@@ -4,15 +4,18 @@ import contextlib
 import dataclasses
 import os
 import pathlib
+import re
+import shutil
 import signal
 import subprocess
 import tempfile
+import time
 
 from compare import MOSQUITTO_CONFIG, Failure
 from nodes import Client, free_port, wait_until
 from setups import DATA, Running
 
-START_SECONDS = 180
+START_SECONDS = 300
 
 FLASHMQ_CONFIG = """\
 thread_count 1
@@ -57,6 +60,25 @@ cluster_formation.peer_discovery_backend = classic_config
 # One scheduler for the one core, and none that spins.
 ERLANG_FLAGS = "+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none"
 
+# Three nodes keep three copies. They do not sync before PUBACK; `fsyncWAL` in the inbox store's `walEngineConfig` would make them.
+BIFROMQ_CONFIG = """\
+clusterConfig: {{env: bench, host: 127.0.0.1, port: {own}, seedEndpoints: "127.0.0.1:{seed}"}}
+rpcConfig: {{host: 127.0.0.1}}
+apiServerConfig: {{enable: false}}
+mqttServiceConfig:
+  server:
+    maxConnBandwidth: 1073741824
+    tcpListener: {{host: 127.0.0.1, port: {port}}}
+    wsListener: {{enable: false}}
+"""
+# The defaults throttle a connection and drop from its queue. MinSendPerSec is the least number of messages in flight to a subscriber.
+# MsgPubPerSec cannot be higher. A cold node can be so slow that it would send messages twice.
+BIFROMQ_LIMITS = {"MsgPubPerSec": 1000, "InBoundBandWidth": 2**30, "OutBoundBandWidth": 2**30, "SessionInboxSize": 65535,
+                  "MinSendPerSec": 256, "ReceivingMaximum": 256, "ResendTimeoutSeconds": 600}
+# By default each node takes most of the machine's memory, and a concurrent collector, which has no spare core here.
+BIFROMQ_ENVIRONMENT = {"JVM_HEAP_OPTS": "-Xms1g -Xmx1g", "JVM_GC_OPTS": "-XX:+UseSerialGC",
+                       "EXTRA_JVM_OPTS": " ".join(f"-D{name}={limit}" for name, limit in BIFROMQ_LIMITS.items())}
+
 
 def serves(port):
     try:
@@ -96,14 +118,17 @@ class Processes(contextlib.ExitStack):
             os.killpg(process.pid, signal.SIGKILL)
         process.wait()
 
-    def wait_serving(self, ports):
+    def wait_serving(self, ports, is_formed):
         def ready():
             for process in self.started:
                 if process.poll() is not None:
                     log = (self.folder / "log").read_text(errors="replace")[-500:]
                     raise Failure(f"{process.args[0]} has ended at its start with code {process.returncode}: {' '.join(log.split())}")
-            return all(map(serves, ports))
-        wait_until(ready, START_SECONDS, "the broker serves")
+            return is_formed(self.folder) and all(map(serves, ports))
+        try:
+            wait_until(ready, START_SECONDS, "the broker serves")
+        except AssertionError as error:
+            raise Failure(str(error)) from None
         return Running(ports, [pid for process in self.started for pid in descendants(process.pid)], descendants(self.started[-1].pid))
 
 
@@ -118,10 +143,14 @@ class Peer:
         with Processes() as processes:
             ports = [free_port() for _ in range(self.nodes)]
             self.launch(processes, ports)
-            yield processes.wait_serving(ports)
+            yield processes.wait_serving(ports, self.is_formed)
 
     def launch(self, processes, ports):
         raise NotImplementedError
+
+    def is_formed(self, folder):
+        del folder
+        return True
 
 
 @dataclasses.dataclass(frozen=True)
@@ -165,3 +194,31 @@ class RabbitMq(Peer):
             processes.launch(self.program, **common, RABBITMQ_NODENAME=name, RABBITMQ_DIST_PORT=str(free_port()),
                              RABBITMQ_CONFIG_FILE=processes.write(f"{name}.conf", RABBITMQ_CONFIG.format(port=port) + members),
                              RABBITMQ_MNESIA_BASE=str(processes.folder / name), RABBITMQ_LOG_BASE=str(processes.folder / name))
+
+
+class BifroMq(Peer):
+    """`program` is bin/standalone.sh of Apache BifroMQ 4. It reads the configuration beside it, so each node gets a copy."""
+
+    def launch(self, processes, ports):
+        script = pathlib.Path(self.program).resolve()
+        release = script.parent.parent
+        if not (release / "conf/standalone.yml").exists():
+            raise Failure(f"{self.program} is not bin/standalone.sh of an unpacked release")
+        members = [free_port() for _ in ports]
+        for number, port in enumerate(ports):
+            home = processes.folder / f"n{number}"
+            for folder in ("bin", "conf"):
+                shutil.copytree(release / folder, home / folder, ignore=shutil.ignore_patterns("pid"))
+            (home / "lib").symlink_to(release / "lib")
+            (home / "plugins").mkdir()  # without the release's demonstration plugin, which opens a port and handles every event
+            (home / "conf/standalone.yml").write_text(BIFROMQ_CONFIG.format(own=members[number], seed=members[0], port=port))
+            processes.launch(str(home / "bin" / script.name), "start", "-fg", **BIFROMQ_ENVIRONMENT, DATA_DIR=str(home / "data"),
+                             LOG_DIR=str(home / "logs"), JDK_JAVA_OPTIONS=f"-Djava.io.tmpdir={home}")
+
+    def is_formed(self, folder):
+        """The listeners open a minute before the stores of sessions and routes have a voter on each node."""
+        def voters(store):
+            log = "".join(file.read_text() for file in folder.glob(f"*/logs/basekv/{store}-*-balancer.log"))
+            return [len(names.split(",")) for names in re.findall(r"result\[true\].* voters=\[(.*?)\]", log)]
+        time.sleep(1)  # this process shares the nodes' core
+        return all(self.nodes in voters(store) for store in ("inbox.store", "dist.worker"))

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
@@ -281,6 +282,16 @@ class ScriptsTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"1 node +[0-9]")
         self.assertRegex(done.stdout, r"FlashMQ +failed: /bin/false has ended at its start")
+
+    def test_a_broker_that_still_gets_faster_has_no_figure(self):
+        import fleet
+        costs = mock.Mock(side_effect=[fleet.Failure("cold"), 400, 200, 105, 100, 108, 101, 50])
+        fleet.warm_until_steady(costs, 10)
+        self.assertEqual(costs.call_count, 7)
+        with mock.patch("time.monotonic", side_effect=range(0, 600, 10)), self.assertRaisesRegex(fleet.Failure, "not steady.* 220; 200$"):
+            fleet.warm_until_steady(mock.Mock(side_effect=[280, 260, 240, 220, 200]), 1)
+        with self.assertRaisesRegex(fleet.Failure, "broken"):
+            fleet.warm_until_steady(mock.Mock(side_effect=fleet.Failure("broken")), 10)
 
 
 if __name__ == "__main__":
