@@ -86,7 +86,7 @@ packages_of() {
       ;;
     test)
       packages_of quick
-      echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml procps \
+      echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml procps curl \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
         prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases
       test_tools

@@ -153,6 +153,11 @@ cluster:
   minCopies: 1
   # -- The pod's label that names its zone: copies are in different ones. Kubernetes sets this one from 1.35 on.
   zoneLabel: topology.kubernetes.io/zone
+  zoneLookup:
+    # -- true: an init container reads that label from the pod's machine instead, on any Kubernetes. It needs a ClusterRole.
+    enabled: false
+    # -- Any image with sh and curl.
+    image: {registry: docker.io, repository: curlimages/curl, tag: 8.11.1}
   # -- `auto`: nodes disconnect clients until all pods have about as many. `off`: they do not. Empty: `auto` for a new release; an upgrade keeps what runs.
   rebalance: ""
   # -- The cluster version rises to this once all nodes support it; older programs then refuse the data. 0: unset. Set it after an upgrade, not with it.
@@ -338,7 +343,7 @@ serviceAccount:
   # -- For other containers; the broker's has a token of its own.
   automountToken: false
 rbac:
-  # -- The Role (the one Lease; reading the StatefulSet and the Secrets of auth.users) and its binding.
+  # -- The Role (the one Lease; reading the StatefulSet and the Secrets of auth.users) and its binding; also the ClusterRole of cluster.zoneLookup.
   create: true
 
 networkPolicy:

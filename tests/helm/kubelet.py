@@ -40,7 +40,7 @@ CONTAINER_FIELDS = {
     "readinessProbe", "lifecycle", "resources", "volumeMounts", "envFrom", "terminationMessagePolicy",
 }
 # How the images' programs begin. That of the broker is what its Dockerfile makes; the others' programs are this machine's.
-IMAGES = {"skeinmq": ["skeinmqd"], "etcd": ["etcd"], "eclipse-mosquitto": []}
+IMAGES = {"skeinmq": ["skeinmqd"], "etcd": ["etcd"], "eclipse-mosquitto": [], "curl": ["curl"]}
 PATH = "/usr/local/bin:/usr/bin:/bin"
 IMAGE_ROOT = HERE.parents[1] / "deploy" / "image_root.sh"
 

@@ -104,6 +104,8 @@ class SmallApi:
         folder, name = path.rsplit("/", 1)
         if method == "GET" and folder in self.readable:
             return self.read(self.readable[folder], folder.rsplit("/", 1)[1], name)
+        if method == "GET" and folder == "/api/v1/nodes":
+            return 200, self.documents["Node", name]
         there = self.leases.get(name)
         verbs = {"get"} if method == "GET" else {"update"} if there else {"update", "create"}
         if folder != self.path or not self.allows("leases", name, verbs):

@@ -20,6 +20,8 @@
   {{- fail "etcd.external.endpoints: name an etcd, or let the chart bring one (etcd.enabled: true)" -}}
 {{- else if and .mq.lease $v.etcd.external.endpoints -}}
   {{- fail "etcd.external.endpoints: needs coordinator: etcd" -}}
+{{- else if and .mq.zoneLookup (or (not $v.cluster.zoneLabel) ($v.config.node).zone (get $v.config "node.zone")) -}}
+  {{- fail "cluster.zoneLookup: needs cluster.zoneLabel, and no config.node.zone" -}}
 {{- else if and $existing (not $v.internalTls.nodeSecret) -}}
   {{- fail "internalTls.nodeSecret: needed with internalTls.mode: existing" -}}
 {{- else if and $existing .mq.etcd (not $v.internalTls.etcdSecret) -}}

@@ -47,8 +47,11 @@ peersHost: {{ $name }}-peers.{{ $domain }}
 {{- $registry := or $v.image.registry $mirror (index .Chart.Annotations "skeinmq/registry") }}
 registry: "{{ $registry }}"
 image: "{{ include "skeinmq.image" (merge (dict) $v.image (dict "tag" .Chart.AppVersion "registry" $registry)) }}"
-{{- range $part, $default := dict "etcd" "quay.io" "tests" "docker.io" }}
-  {{- $image := (get $v $part).image | deepCopy }}
+{{- /* --reuse-values brings no defaults for values that the release's chart lacked. */}}
+{{- $curl := merge (dict) (dig "zoneLookup" "image" dict $v.cluster | default dict)
+  (dict "registry" "docker.io" "repository" "curlimages/curl" "tag" "8.11.1") }}
+{{- range $part, $image := dict "etcd" $v.etcd.image "tests" $v.tests.image "zone" $curl | deepCopy }}
+  {{- $default := ternary "quay.io" "docker.io" (eq $part "etcd") }}
   {{- if and $mirror (eq (default $default $image.registry) $default) }}{{ $_ := set $image "registry" $mirror }}{{ end }}
 {{ $part }}Image: "{{ include "skeinmq.image" $image }}"
 {{- end }}
@@ -64,6 +67,7 @@ secondFamily: "{{ rest $families | join "" | lower }}"
 anyAddress: "{{ ternary "[::]" "0.0.0.0" (eq (first $families) "IPv6") }}"
 tls: {{ ne $v.internalTls.mode "off" }}
 lease: {{ and $v.cluster.enabled (eq $v.coordinator "kubernetes") }}
+zoneLookup: {{ and $v.cluster.enabled ($v.cluster.zoneLookup).enabled | empty | not }}
 usersByApi: {{ $usersByApi }}
 usesApi: {{ or $v.cluster.enabled $usersByApi }}
 keepsVolumes: {{ and $v.persistence.enabled (ne (dig "whenDeleted" "" $v.persistence.retention) "Delete") }}

@@ -64,7 +64,7 @@ securityContext: {{ ternary (omit .security "runAsUser" "runAsGroup" "fsGroup") 
 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
 - {name: SKEINMQ_CLUSTER_ADVERTISE, value: "{{ $address }}:{{ $cluster.port }}"}
 - {name: SKEINMQ_NODE_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-  {{- with $cluster.zoneLabel }}
+  {{- with and (not .mq.zoneLookup) $cluster.zoneLabel }}
 - {name: SKEINMQ_NODE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
   {{- end }}
   {{- $_ := set $keys "cluster.kubernetes_statefulset" .mq.name }}

@@ -38,6 +38,21 @@ kind: RoleBinding
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $mq.name }}}
 subjects: [{kind: ServiceAccount, name: {{ quote $mq.account }}, namespace: {{ quote $mq.namespace }}}]
 {{- end }}
+{{- if and $mq.zoneLookup $v.rbac.create }}
+{{- $name := printf "%s.%s.zone" $mq.name $mq.namespace }}
+{{- $global := set (omit (fromYaml $metadata).metadata "namespace") "name" $name | toJson }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {{ $global }}
+rules: [{apiGroups: [""], resources: [nodes], verbs: [get]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {{ $global }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}}
+subjects: [{kind: ServiceAccount, name: {{ quote $mq.account }}, namespace: {{ quote $mq.namespace }}}]
+{{- end }}
 {{- if $v.podDisruptionBudget.enabled }}
 ---
 apiVersion: policy/v1

@@ -50,9 +50,10 @@ spec:
       topologySpreadConstraints:
         {{- with $v.topologySpreadConstraints }}{{ toYaml . | nindent 8 }}
         {{- else }}{{ include "skeinmq.spread" $mq.selectors.broker | indent 8 }}{{ end }}
-      {{- if or $v.initContainers $restore }}
+      {{- if or $v.initContainers $restore $mq.zoneLookup }}
       initContainers:
         {{- with $v.initContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if $mq.zoneLookup }}{{ include "skeinmq.zoneContainer" . | nindent 8 }}{{ end }}
         {{- if $restore }}
         - name: restore
           args: [restore, $(FROM), --node=$(POD), --data-dir=/var/lib/skeinmq, --if-empty]
@@ -66,7 +67,7 @@ spec:
           image: {{ $mq.image }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           securityContext: {{ toJson $v.securityContext }}
-          args: [--config=/etc/skeinmq/config/skeinmq.yaml]
+          args: [--config=/etc/skeinmq/{{ ternary "zone" "config" $mq.zoneLookup }}/skeinmq.yaml]
           env: {{- include "skeinmq.env" . | nindent 12 }}
           {{- with $v.envFrom }}
           envFrom: {{ toJson . }}
@@ -103,6 +104,9 @@ spec:
             {{- if $mq.usesApi }}
             - {name: kubernetes, mountPath: /etc/skeinmq/kubernetes, readOnly: true}
             {{- end }}
+            {{- if $mq.zoneLookup }}
+            - {name: zone, mountPath: /etc/skeinmq/zone, readOnly: true}
+            {{- end }}
             {{- concat $secrets.mounts (default list $v.extraVolumeMounts) | toYaml | nindent 12 }}
         {{- with $v.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
@@ -128,6 +132,9 @@ spec:
               - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
         {{- end }}
         {{- if $restore }}{{ include "skeinmq.backupVolumes" $v.backup | indent 8 }}{{ end }}
+        {{- if $mq.zoneLookup }}
+        - {name: zone, emptyDir: {}}
+        {{- end }}
         {{- if not $v.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}
