@@ -58,6 +58,7 @@ class Nodes(EtcdCluster):
 
     def __init__(self, folder: pathlib.Path, options: argparse.Namespace):
         self.options = options
+        self.settled: set[str] = set()
         self.tcp_ports, self.tls_ports = collections.defaultdict(free_port), collections.defaultdict(free_port)
         self.certificates = Certificates(folder / "tls") if options.tls else None
         super().__init__(folder, names=(), settings=DEFAULT_TIMERS | dict(options.set))
@@ -71,6 +72,7 @@ class Nodes(EtcdCluster):
             certificate, key = self.certificates.files("server")
             self.arguments = ["--listen", f"tls://127.0.0.1:{self.tls_ports[name]}?cert_file={certificate}&key_file={key}"]
         self.start(name, shards=self.options.shards)
+        self.settled.clear()
 
     def kill(self, name: str) -> None:
         with open(self.folder / f"{name}-earlier.log", "a") as log:
@@ -82,10 +84,12 @@ class Nodes(EtcdCluster):
         return ["--port", ",".join(map(str, ports.values())), *(["--tls", self.certificates.ca] if self.certificates else [])]
 
     def unsettled(self) -> str:
-        for name in self.nodes:
+        """Each node has to report a settled cluster once after the last start. Starved nodes rarely all do so at the same time."""
+        for name in sorted(self.nodes.keys() - self.settled):
             status = self.status(name)
             if why := why_unsettled(status, set(self.nodes)) if status else ["no status"]:
                 return f"{name}: {'; '.join(why)}"
+            self.settled.add(name)
         return ""
 
     def figures(self, name: str) -> dict[str, float]:
