@@ -13,6 +13,7 @@
 #include <optional>
 #include <thread>
 
+#include "absl/synchronization/mutex.h"
 #include "broker/base/random.h"
 #include "broker/base/status.h"
 #include "broker/config/checks.h"
@@ -454,6 +455,8 @@ int RunNode(const Options& options, const sigset_t& signals,
 }  // namespace
 
 int RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file_system) {
+  // Debian's Abseil checks the order of all locks, gRPC's too, under one lock for the process.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   connectors::RemoveLibpqVariables();
   Options options;
   if (const auto code =
