@@ -33,14 +33,14 @@ skein_library(shard_core UNIT core
     topology/connected_users.cc topology/holdings.cc
     shard/client_log.cc shard/diagnostics.cc shard/heavy_users.cc shard/tracing.cc
     queues/drop_report.cc queues/user_scale.cc
-    groups/queue_advice.cc
+    groups/borrower.cc groups/lender.cc groups/queue_advice.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/anti_entropy.cc retained/comparison.cc retained/range_sender.cc retained/retained_range.cc retained/sys_topics.cc
     stamps/stamps.cc
     tenants/module/tenant_purge.cc tenants/module/tenant_queues.cc
     routes/enlistment.cc routes/route_check.cc
     clients/client_drain.cc clients/client_events.cc clients/listeners.cc clients/presence.cc clients/resumption.cc
-    clients/dismissals.cc clients/stranded_workers.cc clients/surplus_clients.cc partition/wind_down.cc
+    clients/dismissals.cc clients/surplus_clients.cc partition/wind_down.cc
     partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc
     catalog/keeper/catalog_feed.cc catalog/keeper/catalog_keeper.cc catalog/keeper/catalog_owner.cc catalog/keeper/catalog_peers.cc
     catalog/keeper/catalog_proposals.cc catalog/keeper/catalog_requests.cc catalog/keeper/stored_table.cc

@@ -67,8 +67,7 @@ inline constexpr uint32_t kKeyedRoutesVersion = 4;
 inline constexpr uint32_t kPacketIdsVersion = 4;
 // From this version on, a data directory without a coordinator records its list of nodes.
 inline constexpr uint32_t kPeersFileVersion = 4;
-// From this version on, the cluster's state has format 4 and deals the partitions evenly, and an
-// owner serves the transient workers that are relayed to it.
+// From this version on, the cluster's state has format 4 and deals the partitions evenly.
 inline constexpr uint32_t kEvenDealVersion = 4;
 
 // A feature that needs a cluster version, named for operators.

@@ -32,9 +32,7 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
   Arrival arrival{connection, connect, bytes, std::move(login), partition};
   if (!CountToUser(arrival)) return;
   const bool clustered = cluster_.clustered();
-  const bool relayed = connection.fd < 0 || (stranded_.NeedsOwner(arrival.login.grant.client_id) &&
-                                             cluster_.IsServed(partition));
-  if (clustered && (!connect.clean_start || terms.expiry_seconds > 0 || relayed))
+  if (clustered && (!connect.clean_start || terms.expiry_seconds > 0))
     return BringToOwner(&arrival, kNever);
   if (!cluster_.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
   if (clustered) return Claim(&arrival);
@@ -59,23 +57,16 @@ bool Admission::CountToUser(const Arrival& arrival) {
 }
 
 // 128 unpredictable bits, so that nobody can take over a client that was given its id. One that
-// this shard owns, if it owns any: then no other node has to be asked. Else one that this node
-// owns, so that the client is on a shard that can store jobs.
+// this shard owns, if it owns any: then no other node has to be asked.
 std::string Admission::NewClientId(std::string_view tenant) {
   const bool owns_any = cluster_.ServesAnyHere();
-  const auto fits = [&](PartitionId id) {
-    return owns_any ? cluster_.IsServedHere(id) : cluster_.IsMine(id) && cluster_.IsServed(id);
-  };
-  bool any_fits = false;
-  for (PartitionId id = 0; id < env_.options.partitions && !any_fits; ++id)
-    any_fits = fits(id);
   for (;;) {
     char text[40];
     std::snprintf(text, sizeof text, "auto-%016llx%016llx",
                   static_cast<unsigned long long>(env_.ports.random()),
                   static_cast<unsigned long long>(env_.ports.random()));
     std::string id = tenants::WholeClientId(tenant, text);
-    if (!any_fits || fits(PartitionOf(id, env_.options.partitions))) return id;
+    if (!owns_any || cluster_.IsServedHere(PartitionOf(id, env_.options.partitions))) return id;
   }
 }
 

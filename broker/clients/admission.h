@@ -16,7 +16,6 @@
 #include "broker/clients/claims.h"
 #include "broker/clients/client_registry.h"
 #include "broker/clients/lifecycle.h"
-#include "broker/clients/stranded_workers.h"
 
 namespace skein::shard::clients {
 
@@ -37,14 +36,13 @@ class Admission final : public Module,
   static constexpr TimeMs kPartitionPatienceMs = 10'000;
 
   Admission(Uses uses, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
-            ClientRegistry* registry, EdgePermits* permits, const StrandedWorkers* stranded)
+            ClientRegistry* registry, EdgePermits* permits)
       : Uses(uses),
         lifecycle_(*lifecycle),
         backlogs_(*backlogs),
         claims_(*claims),
         registry_(*registry),
-        permits_(*permits),
-        stranded_(*stranded) {}
+        permits_(*permits) {}
 
   // In both, `bytes` begins with the CONNECT and holds all that has been read.
   // True: another shard of this node has the client id, and the connection leaves for it.
@@ -102,7 +100,6 @@ class Admission final : public Module,
   Claims& claims_;
   ClientRegistry& registry_;
   EdgePermits& permits_;
-  const StrandedWorkers& stranded_;
   std::vector<Waiting> waiting_;
   TimeMs next_at_ = kNever;
 };

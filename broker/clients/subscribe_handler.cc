@@ -181,11 +181,12 @@ void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEnt
              {{"client_id", session.client_id()}, {"group", entry.filter}});
   const bool worker = entry.qos != Qos::kAtMostOnce;
   const routing::SharedGroup& joined = *subscriptions_.FindShared(entry.filter);
-  if ((worker && (session.recorded() || copies_.CanKeep(session))) || !workers_.IsStored(joined))
+  if ((worker && (session.recorded() || copies_.CanKeep(session) || copies_.borrowing())) ||
+      !workers_.IsStored(joined))
     return;
   constexpr std::string_view kNoPartitionText =
-      "the member's thread serves no partition to store its jobs in: let the client reconnect when "
-      "it is asked to, or use a durable session";
+      "the member's node serves no partition to store its jobs in: wait until it does, or use a "
+      "durable session";
   const std::string why = worker ? std::string(kNoPartitionText) : workers_.WhyQos0Starves(joined);
   if (why.empty() || !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
   env_.Log(LogLevel::kWarn, "group.member_skipped",

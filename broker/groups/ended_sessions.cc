@@ -4,33 +4,14 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
+#include "broker/groups/job_records.h"
 #include "broker/groups/queue_names.h"
-#include "broker/publish/dedup_window.h"
 
 namespace skein::shard::groups {
 
 using session::Delivery;
 using session::Outbound;
 using session::Session;
-
-namespace {
-
-// The same for whoever has the queue after a crash. Deduplication windows outlive the queue, whose
-// number a later one may have: the time tells their messages apart.
-uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
-                        const mqtt::Message& message) {
-  return publish::GroupDedupId(
-      sequence, absl::StrCat(queue.partition, "/", queue.number, "/", message.received_at()));
-}
-
-// For a Delivery or a StoredDelivery.
-template <class Job>
-session::Enqueued RecordOf(uint64_t sequence, const Job& job) {
-  return {sequence, job.message, {}, job.qos, false, 0, job.share, static_cast<uint32_t>(job.cost)};
-}
-
-}  // namespace
 
 // --- what comes ---
 
@@ -81,14 +62,16 @@ void EndedSessions::OnUnsubscribed(Session* session, std::string_view filter) {
 
 EndedSessions::Queue& EndedSessions::AddFor(const Session& session, bool stored) {
   const session::SessionKey beside = session.recorded() ? session.key : JobCopies::KeyOf(session);
-  const session::SessionKey key =
-      stored && beside.number != 0 ? CreateJobQueue(&journal_, beside.partition, session, env_.now)
-                                   : session::SessionKey();
+  const session::SessionKey key = stored && beside.number != 0
+                                      ? copies_.CreateQueue(beside.partition, session)
+                                      : session::SessionKey();
   return Add(key, 1, session.client_id(), session.user_name());
 }
 
 void EndedSessions::Store(const session::Enqueued& record, Queue* queue) {
   queue->after = journal_.Append(queue->key, record);
+  if (!IsReadable(*queue))
+    queue->unstored.push_back({record.message, record.share, record.counted, record.sequence});
   if (!queue->charge) return;
   queue->charge->Add(record.cost());
   if (journal_.SharedBytes(*record.message) > 0)
@@ -146,7 +129,7 @@ EndedSessions::Queue& EndedSessions::Add(const session::SessionKey& key, uint64_
   if (queue.stored() && !session::IsConnectorId(client_id))
     queue.charge.emplace(quota_.budgets.Of(queue.holder()));
   queue.after = journal_.last();
-  queue.read_all = !queue.stored();
+  queue.read_all = !IsReadable(queue);
   Schedule(last_id_, env_.now);
   return queue;
 }
@@ -173,12 +156,12 @@ void EndedSessions::Adopt(Session* session, const std::vector<Delivery>& deliver
     }
     Store(RecordOf(++sequence, each), &queue);
     stored_.RemoveLoaded(session, each);
-    if (queue.of_transient && sequence <= kPageMessages && bytes < kPageBytes)
+    if (queue.of_transient && IsReadable(queue) && sequence <= kPageMessages && bytes < kPageBytes)
       queue.items.push_back({each.message, each.share, each.cost, sequence});
     bytes += each.cost;
   }
   queue.cursor.Seek(queue.items.size() + 1);
-  queue.read_all = queue.items.size() == sequence;
+  queue.read_all |= queue.items.size() == sequence;
   quota_.Review(*session);
   // At once: what is on its way to the member that has left must not overtake these.
   if (begun_ && !queue.done && agenda_.erase({env_.now, last_id_}) == 1) Advance(last_id_, &queue);
@@ -213,6 +196,20 @@ void EndedSessions::OnPartitionLeft(session::PartitionId partition) {
   }
   for (const uint64_t id : ids)
     Erase(id);
+}
+
+void EndedSessions::LeaveToLender(session::PartitionId partition) {
+  for (const auto& [id, queue] : queues_) {
+    if (!queue.stored() || queue.key.partition != partition) continue;
+    session::SessionImage image;
+    image.key = queue.key;
+    image.client_id = queue.client_id;
+    image.user_name = queue.user_name;
+    image.disconnected_at = env_.now;
+    image.queued_bytes = queue.charge ? queue.charge->bytes() : 0;
+    journal_.AppendBorrowed(partition, std::move(image));
+  }
+  OnPartitionLeft(partition);
 }
 
 // --- what it counts, and giving way ---
@@ -315,7 +312,7 @@ void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
 void EndedSessions::Advance(uint64_t id, Queue* queue) {
   if (returns_.queue == id) returns_ = {};
   // What is recorded of a partition that is leaving may be lost.
-  if (queue->stored() && !cluster_.IsServedHere(queue->key.partition))
+  if (IsReadable(*queue) && !cluster_.IsServedHere(queue->key.partition))
     return Schedule(id, env_.now + kMostRestMs);
   const bool declined = queue->outcome && !Settle(queue);
   if (queue->being_cut()) CutItems(queue);

@@ -91,6 +91,8 @@ class EndedSessions final : public Module,
   bool DelaysHandover(session::PartitionId partition) override;
   // The partition has another owner, who goes on with what is stored.
   void OnPartitionLeft(session::PartitionId partition) override;
+  // A borrowed partition is returned, and its lender goes on with what is stored.
+  void LeaveToLender(session::PartitionId partition);
   void OnRecovered() override {
     begun_ = true;
     alarm_.SetNow();
@@ -147,7 +149,7 @@ class EndedSessions final : public Module,
     bool refuses = false;        // that queue refuses
     TimeMs page_since = kNever;  // kNever: it is not one of the kPages
     std::deque<Item> items;      // a page
-    std::deque<Item> unstored;   // behind it, of one that is in memory only
+    std::deque<Item> unstored;   // behind it, of one that is not IsReadable()
     std::optional<GroupOffers::Outcome> outcome;
     std::shared_ptr<Pace> pace = std::make_shared<Pace>();
     TimeMs offered_at = 0;  // 0: no offer is open
@@ -167,6 +169,10 @@ class EndedSessions final : public Module,
              std::string_view user_name);
   // An empty one in the store, beside the session's queue or its JobCopies; or in memory only.
   Queue& AddFor(const session::Session& session, bool stored);
+  // A queue in a borrowed partition is stored, but keeps all of its jobs in memory, too.
+  bool IsReadable(const Queue& queue) const {
+    return queue.stored() && !journal_.IsBorrowed(queue.key.partition);
+  }
   void Store(const session::Enqueued& record, Queue* queue);
   // To a queue that is in memory only.
   void Append(const session::Delivery& delivery, Queue* queue);

@@ -7,30 +7,41 @@ namespace skein::shard::groups {
 using session::PartitionId;
 using session::Session;
 
-session::SessionKey CreateJobQueue(Journal* journal, PartitionId partition, const Session& member,
-                                   TimeMs now) {
+session::SessionKey JobCopies::CreateQueue(PartitionId partition, const Session& member) {
   // The number names its QoS 2 messages, and a single node would use it again after a restart.
-  journal->SkipEarlierKeyNumbers();
-  const session::SessionKey key{partition, journal->NewKeyNumber()};
-  journal->Append(key,
+  journal_.SkipEarlierKeyNumbers();
+  const uint64_t number =
+      journal_.IsBorrowed(partition) ? borrower_.NewKeyNumber(partition) : journal_.NewKeyNumber();
+  const session::SessionKey key{partition, number};
+  journal_.Append(key,
                   session::Connected{
                       member.client_id(), 0, member.version, {}, std::string(member.user_name())});
-  journal->Append(key, session::Disconnected{now, 0, kNever});
+  journal_.Append(key, session::Disconnected{env_.now, 0, kNever});
   return key;
 }
 
 bool JobCopies::IsWritable(PartitionId partition) const {
-  return cluster_.IsServedHere(partition) && !cluster_.starved().Has(partition);
+  return (cluster_.IsServedHere(partition) || journal_.IsBorrowed(partition)) &&
+         !cluster_.starved().Has(partition);
+}
+
+bool JobCopies::TakesMembers(PartitionId partition) const {
+  const Home* const home = homes_.Find(partition);
+  return IsWritable(partition) && (home == nullptr || home->avoided_until <= env_.now);
 }
 
 std::optional<PartitionId> JobCopies::PickHome(const Session& member) const {
   for (uint32_t step = 0; step < env_.options.partitions; ++step) {
     const PartitionId partition = (member.key.partition + step) % env_.options.partitions;
-    const Home* const home = homes_.Find(partition);
-    if (IsWritable(partition) && (home == nullptr || home->avoided_until <= env_.now))
-      return partition;
+    if (TakesMembers(partition)) return partition;
   }
   return std::nullopt;
+}
+
+bool JobCopies::CanKeep(const Session& member) const {
+  if (HomeOf(member)) return true;
+  if (KeyOf(member).number == 0) borrower_.Ask();
+  return false;
 }
 
 std::optional<PartitionId> JobCopies::HomeOf(const Session& member) const {
@@ -40,7 +51,7 @@ std::optional<PartitionId> JobCopies::HomeOf(const Session& member) const {
 }
 
 void JobCopies::Open(Session* member, PartitionId partition) {
-  member->notes().job_copies = CreateJobQueue(&journal_, partition, *member, env_.now);
+  member->notes().job_copies = CreateQueue(partition, *member);
   homes_[partition].members[member->token()] = {member->slot(), member->token()};
 }
 
@@ -82,6 +93,7 @@ bool JobCopies::DelaysHandover(PartitionId partition) {
 
 void JobCopies::Move(Session* member, Home* from) {
   const std::optional<PartitionId> to = PickHome(*member);
+  if (!to && borrower_.Ask()) return;
   if (!to) return send_away_(*member, /*gently=*/true);
   from->members.erase(member->token());
   from->moved.push_back(KeyOf(*member));

@@ -4,7 +4,7 @@
 // Each job is written there, and Journal::RecordFinished() removes it. After a crash the queue
 // looks like that of an ended session, so EndedSessions gives its jobs to the group. Before a
 // hand-over the copies move to another partition. Thread: confined to the shard. Limits: those of
-// the member's queue in memory. A shard that serves no partition can keep no copy.
+// the member's queue in memory. A shard that serves no partition borrows one (Borrower).
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,10 @@
 #include <utility>
 #include <vector>
 
+#include "broker/groups/borrower.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::groups {
-
-// Creates a stored queue that has no session, under the names of the member whose jobs it gets.
-session::SessionKey CreateJobQueue(Journal* journal, session::PartitionId partition,
-                                   const session::Session& member, TimeMs now);
 
 class JobCopies final : public Module,
                         private Uses<Env, ClusterMap, Partitions, Journal, SessionTable> {
@@ -28,7 +25,8 @@ class JobCopies final : public Module,
   // Tells a member to connect to another node. gently: it may finish its running jobs first.
   using SendAway = std::function<void(const session::Session& member, bool gently)>;
 
-  JobCopies(Uses uses, SendAway send_away) : Uses(uses), send_away_(std::move(send_away)) {}
+  JobCopies(Uses uses, Borrower* borrower, SendAway send_away)
+      : Uses(uses), borrower_(*borrower), send_away_(std::move(send_away)) {}
 
   // Returns the key of the member's copies; its number is 0 if there are none.
   static session::SessionKey KeyOf(const session::Session& member) {
@@ -38,7 +36,13 @@ class JobCopies final : public Module,
 
   // Returns the partition that would get the member's next copy, if any can.
   std::optional<session::PartitionId> HomeOf(const session::Session& member) const;
-  bool CanKeep(const session::Session& member) const { return HomeOf(member).has_value(); }
+  // If the shard has no partition for a new member, this also begins to borrow one.
+  bool CanKeep(const session::Session& member) const;
+  bool borrowing() const { return borrower_.asking(); }
+  // Returns true if the partition can be written, and is not about to be handed over.
+  bool TakesMembers(session::PartitionId partition) const;
+  // Creates a stored queue that has no session, under the names of the member whose jobs it gets.
+  session::SessionKey CreateQueue(session::PartitionId partition, const session::Session& member);
   // Needs CanKeep(). Gives the delivery its sequence; `gate`, if any, waits for the record.
   void Keep(session::Session* member, session::Delivery* delivery, Gate* gate);
   // No other member may get a QoS 2 job that was sent [MQTT-4.8.2-5]. Its copy is removed, or
@@ -71,6 +75,7 @@ class JobCopies final : public Module,
   void Move(session::Session* member, Home* from);
   void EndMoved();
 
+  Borrower& borrower_;
   const SendAway send_away_;
   PerPartition<Home> homes_{partitions_};
   session::Lsn moved_at_ = session::kMaxLsn;  // the last move's record; kMaxLsn: it is durable

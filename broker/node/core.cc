@@ -88,7 +88,6 @@ void Core::Beat() {
   if (state_.env.options.id == 0 && state_.env.trusts_clock)
     state_.env.ports.retained->Sweep(state_.env.now, kSweepSteps);
   clients_.io().CloseDisplaced();
-  if (serving()) stranded_.Beat();
   cluster_events_.Beat();
 }
 
@@ -181,7 +180,8 @@ void Core::OnStore() {
 }
 
 void Core::OnDurable() {
-  const session::Lsn durable = copies_.OnStore();
+  const session::Lsn durable =
+      std::min(copies_.OnStore(), state_.journal.loan_writes().confirmed());
   state_.journal.set_durable(durable);
   const session::Lsn last = state_.journal.last();
   const auto tell = [&](auto& module) {

@@ -39,7 +39,7 @@ class Core : private Parts {
   // Sends all clients away. Turns go on until stopped(), or for as long as the runner can wait.
   void BeginStop();
   bool stopped() const {
-    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out();
+    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() && borrower_.idle();
   }
   bool has_publishes_under_way() const { return tracker_.size() > 0; }
 

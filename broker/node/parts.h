@@ -25,6 +25,7 @@
 #include "broker/groups/ended_sessions.h"
 #include "broker/groups/group_backlogs.h"
 #include "broker/groups/group_turns.h"
+#include "broker/groups/lender.h"
 #include "broker/groups/share_picker.h"
 #include "broker/inspect/operator_desk.h"
 #include "broker/node/own_mail.h"
@@ -77,7 +78,7 @@ class Parts {
         // Work that is already under way.
         state_.journal, timers_, dismissals_, surplus_, fanout_, replay_, feed_, anti_entropy_,
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, hints_, job_copies_, ended_, declared_,
+        copies_, handover_, window_, hints_, job_copies_, ended_, lender_, borrower_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, pending_receipts_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
@@ -110,15 +111,20 @@ class Parts {
   queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
   publish::HoldQueue hold_{uses_};
   publish::AckTracker tracker_{uses_, &hold_};
-  groups::JobCopies job_copies_{uses_, [this](const session::Session& member, bool gently) {
-                                  Connection& connection = state_.connections[member.connection];
-                                  constexpr auto kReason = mqtt::ReasonCode::kUseAnotherServer;
-                                  constexpr auto kRule =
-                                      "this node can no longer store the client's jobs";
-                                  if (gently)
-                                    return dismissals_.Dismiss(connection, kReason, kRule);
-                                  lifecycle_.SendAway(connection, kReason, kRule);
-                                }};
+  groups::Borrower borrower_{uses_, [this](session::PartitionId id) {
+                               if (job_copies_.DelaysHandover(id) || ended_.DelaysHandover(id))
+                                 return false;
+                               ended_.LeaveToLender(id);
+                               return true;
+                             }};
+  groups::JobCopies job_copies_{
+      uses_, &borrower_, [this](const session::Session& member, bool gently) {
+        Connection& connection = state_.connections[member.connection];
+        constexpr auto kReason = mqtt::ReasonCode::kUseAnotherServer;
+        constexpr auto kRule = "this node can no longer store the client's jobs";
+        if (gently) return dismissals_.Dismiss(connection, kReason, kRule);
+        lifecycle_.SendAway(connection, kReason, kRule);
+      }};
   publish::Deliverer deliverer_{uses_,
                                 &access_,
                                 &sender_,
@@ -158,6 +164,7 @@ class Parts {
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
   groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,
                                &offers_, &report_,     &job_copies_, &groups_alarm_};
+  groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, &rates_, &dispatcher_, &hold_, &hints_};
   clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
@@ -189,9 +196,8 @@ class Parts {
       uses_,   &state_.quota.connector_budgets,   &trimmer_, &ended_, &report_, &lifecycle_,
       &scale_, [this] { return !loader_.idle(); }};
   TenantQueues tenant_queues_{uses_, &trimmer_, &ended_};
-  clients::StrandedWorkers stranded_{uses_, &workers_, &lifecycle_};
-  clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,
-                                &registry_, &edge_permits_, &stranded_};
+  clients::Admission admission_{uses_,    &lifecycle_, &backlogs_,
+                                &claims_, &registry_,  &edge_permits_};
   retained::RetainedReplay replay_{uses_, &deliverer_};
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
   publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,

@@ -85,6 +85,7 @@ DedupWindow::Window& DedupWindow::Open(PartitionId partition) {
 }
 
 void DedupWindow::Remember(uint64_t id, PartitionId partition) {
+  if (journal_.IsBorrowed(partition)) return journal_.AppendBorrowed(partition, LoanDedupId{id});
   Window& window = Open(partition);
   if (window.ids.ids.contains(id)) return;
   const std::array<uint32_t, 2> halves = SplitDedupId(id);

@@ -77,9 +77,14 @@ void Receipts::EndUnmatched(const ForwardedPublish& mail, publish::DedupWindow* 
 
 session::Lsn Receipts::Write(const Position& position, const mqtt::Message& message,
                              const Ending& ending) {
+  const session::PartitionId partition = position.queue.partition;
   // Else the record was discarded too, and the partition's next owner ends the message.
-  if (journal_.MayWrite(position.queue.partition))
-    pending_.Add(position.queue.partition, position.client_id, Issue(position, message, ending));
+  if (journal_.MayWrite(partition)) {
+    pending_.Add(partition, position.client_id, Issue(position, message, ending));
+  } else if (journal_.IsBorrowed(partition)) {
+    journal_.AppendBorrowed(
+        partition, LoanReceipt{std::string(position.client_id), Issue(position, message, ending)});
+  }
   return journal_.last();
 }
 

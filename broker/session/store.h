@@ -291,6 +291,9 @@ class SessionStore {
   // What is retained under the message's topic changed (RetainedStore knows how).
   virtual Lsn AppendRetained(const mqtt::MessagePtr& message) = 0;
 
+  // Uses up a number, as a cancelled record does. Returns that number.
+  virtual Lsn Skip() = 0;
+
   // The Enqueued record with this number need not be written any more: its subscriber has
   // acknowledged. False: too late, it is being written or has been; append Completed then.
   virtual bool Cancel(Lsn lsn) = 0;

@@ -33,7 +33,7 @@ session::Lsn Journal::RecordDurable(session::Session& session, const session::Re
 }
 
 session::Lsn Journal::Append(const session::SessionKey& key, const session::RecordBody& body) {
-  if (!MayWrite(key.partition)) return last_;
+  if (!MayWrite(key.partition)) return AppendIfBorrowed(key, body);
   if (pubacks_at_ != kNever || ack_wait_.held_bytes() > 0) AppendDeferred(key);
   AppendToStore(key, body);
   return last_;
@@ -44,6 +44,25 @@ void Journal::AppendToStore(const session::SessionKey& key, const session::Recor
   if (const auto* enqueued = std::get_if<session::Enqueued>(&body))
     waiting_bytes_.Add(last_, enqueued->cost(), *enqueued->message,
                        SharedBytes(*enqueued->message) > 0);
+}
+
+[[gnu::noinline]] session::Lsn Journal::AppendIfBorrowed(const session::SessionKey& key,
+                                                         const session::RecordBody& body) {
+  if (!IsBorrowed(key.partition)) return last_;
+  LoanRecord record{key, body};
+  if (auto* const connected = std::get_if<session::Connected>(&record.body))
+    record.client_id = std::exchange(connected->client_id, {});
+  // Only other members get a job from the store, and they have identifiers of their own.
+  if (auto* const job = std::get_if<session::Enqueued>(&record.body)) job->subscription_ids = {};
+  AppendBorrowed(key.partition, std::move(record));
+  if (const auto* job = std::get_if<session::Enqueued>(&body))
+    waiting_bytes_.Add(last_, job->cost(), *job->message, SharedBytes(*job->message) > 0);
+  return last_;
+}
+
+[[gnu::noinline]] void Journal::AppendBorrowed(session::PartitionId partition, LoanEntry entry) {
+  last_ = store_.Skip();
+  loan_writes_.Add(partition, last_, std::move(entry));
 }
 
 void Journal::AppendFinished(session::Session& session, const session::Finished& finished) {

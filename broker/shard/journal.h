@@ -16,6 +16,7 @@
 #include "broker/session/session.h"
 #include "broker/shard/ack_wait.h"
 #include "broker/shard/env.h"
+#include "broker/shard/loan_writes.h"
 #include "broker/shard/module.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/publisher_pace.h"
@@ -93,6 +94,13 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   // Notes a record that was appended through another port. Returns `lsn`.
   session::Lsn Appended(session::Lsn lsn) { return last_ = lsn; }
 
+  // --- partitions of groups::Borrower. Append() takes the records of their job queues.
+  bool IsBorrowed(session::PartitionId partition) const {
+    return partitions_[partition].Is(Partition::kBorrowed);
+  }
+  void AppendBorrowed(session::PartitionId partition, LoanEntry entry);
+  LoanWrites& loan_writes() { return loan_writes_; }
+
   session::Lsn last() const { return last_; }
   // The records up to this one are on every disk where they have to be.
   session::Lsn durable() const { return durable_; }
@@ -144,6 +152,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void AppendPubacksDueBy(TimeMs time);
   void AppendAllDeferred();
   void AppendDue();
+  session::Lsn AppendIfBorrowed(const session::SessionKey& key, const session::RecordBody& body);
   // Appends and clears due_.
   void AppendHeld();
   void AppendToStore(const session::SessionKey& key, const session::RecordBody& body);
@@ -166,6 +175,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   const TimeMs batch_ms_ = std::min(6 * TimeMs{env_.limits.ack_wait_ms}, kLongestBatchMs);
   PublisherPace pace_{batch_ms_};
   TimeMs batch_at_ = kNever;
+  LoanWrites loan_writes_;
 };
 
 }  // namespace skein::shard

@@ -30,6 +30,7 @@ class Partition {
     kOffered,   // the coordinator was asked to name the next owner
     kDropping,  // it has another owner, and its connections and sessions here are ending
     kRemote,    // another node owns it, or this node's log is not complete yet
+    kBorrowed,  // another shard of this node serves it, and writes this shard's jobs to it
   };
 
   bool Is(State state) const { return state_ == state; }
@@ -38,7 +39,7 @@ class Partition {
   void Enter(State next) {
     SKEIN_CHECK(MayEnter(next)) << "partition state " << int{state_} << " to " << int{next};
     state_ = next;
-    if (next == kRemote) data_.clear();
+    if (next == kRemote || next == kUnmanaged) data_.clear();
   }
 
  private:
@@ -52,6 +53,8 @@ class Partition {
   bool MayEnter(State next) const {
     if (next == kServing) return state_ == kLoading || state_ == kSealed || state_ == kOffered;
     if (next == kRemote) return state_ == kDropping || state_ == kUnmanaged;
+    if (next == kBorrowed) return state_ == kUnmanaged;
+    if (next == kUnmanaged) return state_ == kBorrowed;
     if (next == kLoading) return state_ == kRemote;
     return next == kDropping || next == state_ + 1;
   }

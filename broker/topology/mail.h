@@ -21,6 +21,7 @@
 #include "broker/replication/logs.h"
 #include "broker/retained/retained_digest.h"
 #include "broker/session/store.h"
+#include "broker/topology/loan_mail.h"
 #include "broker/topology/partition_row.h"
 #include "broker/topology/partition_set.h"
 #include "broker/topology/shard_address.h"
@@ -423,6 +424,6 @@ using Mail =
                  CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
                  RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
                  PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
-                 RetainedQuestion, RetainedAnswer>;
+                 RetainedQuestion, RetainedAnswer, LoanRequest, LoanAnswer>;
 
 }  // namespace skein::shard

@@ -32,6 +32,7 @@ class MemorySessionStore final : public session::SessionStore {
   explicit MemorySessionStore(std::function<void()> wake = {}) : wake_(std::move(wake)) {}
 
   session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) override;
+  session::Lsn Skip() override { return ++last_; }
   session::Lsn AppendRetained(const mqtt::MessagePtr&) override { return ++last_; }
   bool Cancel(session::Lsn) override { return false; }
   void Commit() override { durable_ = last_; }

@@ -46,6 +46,12 @@ class RocksSessionStore final : public session::SessionStore,
     return lsn;
   }
 
+  session::Lsn Skip() override {
+    const session::Lsn lsn = open_.next();
+    open_.records.push_back({{}, Cancelled()});
+    return lsn;
+  }
+
   bool Cancel(session::Lsn lsn) override {
     if (lsn >= open_.first) {
       SKEIN_CHECK(lsn < open_.next());

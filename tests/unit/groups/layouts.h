@@ -42,7 +42,8 @@ class LayoutTest : public ::testing::TestWithParam<Layout> {
 };
 
 inline constexpr std::array kLayouts = {Layout{"OneShard", 1, 1}, Layout{"ThreeShards", 1, 3},
-                                        Layout{"ThreeNodes", 3, 2}};
+                                        Layout{"ThreeNodes", 3, 2},
+                                        Layout{"ShardsWithoutPartitions", 3, 3}};
 
 inline std::string NameOfLayout(const ::testing::TestParamInfo<Layout>& each) {
   return each.param.name;

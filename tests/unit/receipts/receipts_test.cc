@@ -239,6 +239,20 @@ TEST_F(ReceiptsTest, AMessageOfAGroupThatMovesHasNotEnded) {
   EXPECT_THAT(Collect(), ElementsAre("c/1 session_ended")) << "the copy of its own subscription";
 }
 
+TEST_F(ReceiptsTest, AJobInABorrowedPartitionGetsOne) {
+  Begin({.shards = 2, .nodes = 2, .queues = {{"q", "c/+"}}});
+  Play("d> unsubscribe 2 c/#\nd< unsuback 2 0x00");
+  std::string id = "w";
+  while (node().PartitionOf(id) % 2 == 0)
+    id += "w";  // node 0 has no partition on its second shard
+  t_->PlayAndCount("w> connect id=" + id);
+  for (const char* line : {"w> subscribe 1 $queue/q q2", "wait 200", "p> publish 1 c/1 m q1",
+                           "p> publish 2 c/2 m q2", "w> puback 1"})
+    t_->PlayAndCount(line);
+  node().Crash();
+  EXPECT_THAT(Collect(), ElementsAre("c/1 acknowledged sent", "c/2 session_ended sent"));
+}
+
 // The declared queue `q` gets the commands instead of the device.
 class JobReceiptsTest : public ReceiptsTest {
  protected:

@@ -56,7 +56,11 @@ class Crew {
     for (int i = 0; worker.id.empty(); ++i) {
       const std::string id = name + std::to_string(i);
       const session::PartitionId at = clients::PartitionOf(id, 256);
-      if ((at % options_.nodes * options_.shards) + (at % options_.shards) == worker.shard)
+      // With as many shards as nodes, only one shard of each node has partitions.
+      const bool on_its_node =
+          options_.nodes == options_.shards ||
+          static_cast<int>(at % options_.nodes) == worker.shard / options_.shards;
+      if (on_its_node && static_cast<int>(at % options_.shards) == worker.shard % options_.shards)
         worker.id = id;
     }
     return worker;

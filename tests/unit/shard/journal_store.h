@@ -31,6 +31,10 @@ class JournalStore final : public session::SessionStore, public replication::Log
   ~JournalStore() override;
 
   session::Lsn Append(const session::SessionKey& key, const session::RecordBody& body) override;
+  session::Lsn Skip() override {
+    open_.push_back(nullptr);
+    return ++last_;
+  }
   session::Lsn AppendRetained(const mqtt::MessagePtr& message) override;
   bool Cancel(session::Lsn lsn) override;
   bool full() const override { return full_; }

@@ -1,0 +1,28 @@
+// How the jobs in a queue without a session are stored and named.
+//
+// Purpose: what must be the same for each owner of such a queue. Thread: pure.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/strings/str_cat.h"
+#include "broker/publish/dedup_window.h"
+#include "broker/session/store.h"
+
+namespace skein::shard::groups {
+
+// The same for whoever has the queue after a crash. Deduplication windows outlive the queue, whose
+// number a later one may have: the time tells their messages apart.
+inline uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequence,
+                               const mqtt::Message& message) {
+  return publish::GroupDedupId(
+      sequence, absl::StrCat(queue.partition, "/", queue.number, "/", message.received_at()));
+}
+
+// For a Delivery or a StoredDelivery.
+template <class Job>
+session::Enqueued RecordOf(uint64_t sequence, const Job& job) {
+  return {sequence, job.message, {}, job.qos, false, 0, job.share, static_cast<uint32_t>(job.cost)};
+}
+
+}  // namespace skein::shard::groups
