@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "broker/base/check.h"
+#include "broker/catalog/messages.h"
 #include "tests/sim/catalog_run.h"
 #include "tests/support/rounds.h"
 
@@ -150,6 +151,34 @@ TEST_F(CatalogSceneTest, ALostPartitionWaitsForTheLastTable) {
   Start(1);
   EXPECT_EQ(Put(0, "bob").revision, 2u);
   EXPECT_EQ(cluster_->catalog(0).table().count(EntryKind::kUser), 2u);
+}
+
+TEST_F(CatalogSceneTest, LaterRevisionsDoNotConfirmAChangeThatWasLostWithTheOwnersDisk) {
+  Begin(2, /*fixed=*/true);
+  ASSERT_EQ(Put(1, "ann").result, Result::kApplied);
+  bool replied = false;
+  cluster_->node().on_mail = [&replied](ShardId, ShardId, shard::Mail* mail) {
+    const auto* const said = std::get_if<shard::CatalogMail>(mail);
+    if (said == nullptr) return true;
+    const catalog::Message message = catalog::DecodeMail(said->bytes).value();
+    replied |= std::holds_alternative<catalog::Reply>(message);
+    return !std::holds_alternative<catalog::Part>(message);
+  };
+  std::optional<Result> erased;
+  cluster_->catalog(1).Submit({{{EntryKind::kUser, "ann"}}},
+                              [&erased](const Outcome& outcome) { erased = outcome.result; });
+  for (int ticks = 0; !replied; ++ticks) {
+    ASSERT_LT(ticks, 10);
+    cluster_->Tick();
+  }
+  cluster_->Kill(0);
+  cluster_->LoseDisk(0);
+  cluster_->node().on_mail = nullptr;
+  cluster_->Start(0);
+  for (const char* const user : {"bob", "eve"})
+    ASSERT_EQ(Put(1, user).result, Result::kApplied);
+  ASSERT_TRUE(cluster_->catalog(0).table().Find(EntryKind::kUser, "ann"));
+  EXPECT_EQ(erased, Result::kUnknown);
 }
 
 TEST_F(CatalogSceneTest, ALargeTableComesInPartsAndACrashLeavesNoHalf) {

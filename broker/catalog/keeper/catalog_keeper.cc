@@ -21,7 +21,7 @@ CatalogKeeper::CatalogKeeper(Uses uses)
       peers_(uses),
       feed_(uses, &history_, &peers_),
       owner_(uses, &history_, &peers_, &feed_),
-      requests_(uses, &peers_),
+      requests_(uses, &history_, &peers_),
       proposals_(uses, &history_, &peers_, &requests_) {}
 
 void CatalogKeeper::OnStart() {

@@ -68,11 +68,15 @@ shard::NodeNumber CatalogPeers::CurrentAt(const Position& position) const {
   return shard::kNoNode;
 }
 
-std::vector<shard::NodeNumber> CatalogPeers::Behind(const Position& position) const {
+std::vector<shard::NodeNumber> CatalogPeers::Behind(const Position& position,
+                                                    const History* history) const {
+  const auto has_it = [&](const Position& saved) {
+    return saved == position ||
+           (saved.IsNewerThan(position) && (history == nullptr || history->Since(saved)));
+  };
   std::vector<shard::NodeNumber> behind;
   for (const auto& [node, peer] : peers_) {
-    if (peer.report && (peer.report->saved == position || peer.report->saved.IsNewerThan(position)))
-      continue;
+    if (peer.report && has_it(peer.report->saved)) continue;
     const TimeMs lease_ms = std::max(env_.options.lease_ms, peer.lease_ms);
     if (peer.gone_at == kNever || env_.now < peer.gone_at + lease_ms) behind.push_back(node);
   }

@@ -40,8 +40,9 @@ class CatalogPeers : private shard::Uses<shard::Env, shard::ClusterMap, shard::P
   shard::NodeNumber NewestBeyond(Position position) const;
   // Returns a node whose table is current at `position`, or kNoNode.
   shard::NodeNumber CurrentAt(const Position& position) const;
-  // Returns the peers that may still decide logins by a table older than `position`.
-  std::vector<shard::NodeNumber> Behind(const Position& position) const;
+  // Returns the peers that may still decide logins by a table older than `position`. With
+  // `history`, a table that is not part of it counts as older.
+  std::vector<shard::NodeNumber> Behind(const Position& position, const History* history) const;
 
  private:
   struct Peer {

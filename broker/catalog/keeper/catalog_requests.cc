@@ -23,6 +23,7 @@ void CatalogRequests::Submit(Batch batch, Done done) {
 void CatalogRequests::OnLink(shard::NodeNumber peer) {
   for (auto& [id, open] : open_) {
     if (open.phase == Phase::kSent && open.owner == peer) open.phase = Phase::kEnded;
+    if (open.phase == Phase::kCommitted && open.owner == peer) open.may_be_lost = true;
   }
 }
 
@@ -78,7 +79,16 @@ void CatalogRequests::Send(uint64_t id, Open* open, const Report& own) {
 }
 
 void CatalogRequests::Confirm(Open* open, const Report& own) {
-  std::vector<shard::NodeNumber> silent = peers_.Behind(open->position);
+  if (open->may_be_lost && !open->position.IsNewerThan(own.position) &&
+      !history_.Since(open->position)) {
+    open->outcome = {Outcome::Result::kUnknown,
+                     absl::UnavailableError("the catalog's owner failed before the other nodes had "
+                                            "the change, which may be lost; read the entry again")};
+    open->phase = Phase::kEnded;
+    return;
+  }
+  std::vector<shard::NodeNumber> silent =
+      peers_.Behind(open->position, open->may_be_lost ? &history_ : nullptr);
   // A node whose table is not current may not know of every member.
   if (!own.current || open->position.IsNewerThan(own.saved)) silent.push_back(env_.options.node);
   // A fixed member list never evicts, so only an offline node's return would end the wait.

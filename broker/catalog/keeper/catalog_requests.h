@@ -22,7 +22,8 @@ class CatalogRequests : private shard::Uses<shard::Env, shard::ClusterMap> {
 
   using Done = std::function<void(Outcome)>;
 
-  CatalogRequests(Uses uses, CatalogPeers* peers) : Uses(uses), peers_(*peers) {}
+  CatalogRequests(Uses uses, const History* history, CatalogPeers* peers)
+      : Uses(uses), history_(*history), peers_(*peers) {}
   CatalogRequests(const CatalogRequests&) = delete;
   CatalogRequests& operator=(const CatalogRequests&) = delete;
 
@@ -47,6 +48,9 @@ class CatalogRequests : private shard::Uses<shard::Env, shard::ClusterMap> {
     TimeMs retry_at = 0;                       // kUnsent
     shard::NodeNumber owner = shard::kNoNode;  // kSent
     Position position = {};                    // kCommitted
+    // The link to the owner has ended since the commit. An owner that has lost its disk uses the
+    // revision again, so a newer table need not have the change.
+    bool may_be_lost = false;
   };
 
   bool IsOver(const Open& open, TimeMs ms) const {
@@ -55,6 +59,7 @@ class CatalogRequests : private shard::Uses<shard::Env, shard::ClusterMap> {
   void Send(uint64_t id, Open* open, const Report& own);
   void Confirm(Open* open, const Report& own);
 
+  const History& history_;
   CatalogPeers& peers_;
   std::map<uint64_t, Open> open_;
   uint64_t last_id_ = 0;
