@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/slow_disks.h"
 
 namespace skein::admin {
 namespace {
@@ -21,8 +22,9 @@ PeerProgress ProgressIn(const Json& answer) {
   for (const Json& member : answer.value("members", Json())) {
     if (member.contains("linked") && member["linked"] == true)
       peer.partitions[StringOf(member, "node")] = CountOf(member, "partitions");
-    if (member.contains("sockets") && StringOf(member, "node") == StringOf(answer, "node"))
-      peer.sockets = CountOf(member, "sockets");
+    if (StringOf(member, "node") != StringOf(answer, "node")) continue;
+    if (member.contains("sockets")) peer.sockets = CountOf(member, "sockets");
+    if (member.contains("sync_micros")) peer.sync_micros = CountOf(member, "sync_micros");
   }
   peer.version = StringOf(answer, "version");
   if (const auto found = answer.find("rebalance"); found != answer.end())
@@ -74,9 +76,12 @@ ClusterSurvey SurveyCluster(ClusterStatus view, Node* node, Peers* peers, int pa
     survey.peers = AskForProgress(peers, patience_ms);
   if (survey.unsettled.empty()) survey.unsettled = WhyPeersUnsettled(survey.status, survey.peers);
   for (ClusterMember& member : survey.status.members) {
-    if (const auto peer = survey.peers.find(member.node); peer != survey.peers.end())
-      member.sockets = peer->second.sockets;
+    const auto peer = survey.peers.find(member.node);
+    if (peer == survey.peers.end()) continue;
+    member.sockets = peer->second.sockets;
+    member.sync_micros = peer->second.sync_micros;
   }
+  MarkSlowDisks(&survey.status.members);
   return survey;
 }
 

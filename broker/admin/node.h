@@ -57,6 +57,9 @@ struct ClusterMember {
   std::string machine = {};  // likewise
   bool retired = false;      // it is drained or replaced, and has no copies left
   std::optional<uint64_t> sockets = {};  // of clients; none: it has not told
+  // See SyncTimes; none: it has not told, or its disk is idle.
+  std::optional<uint64_t> sync_micros = {};
+  bool slow_disk = false;
 };
 
 struct RebalanceStatus {

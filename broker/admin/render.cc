@@ -209,6 +209,8 @@ std::string RenderCluster(const ClusterStatus& status, bool ready,
     each["linked"] = member.linked;
     each["partitions"] = member.partitions;
     if (member.sockets) each["sockets"] = *member.sockets;
+    if (member.sync_micros) each["sync_micros"] = *member.sync_micros;
+    if (member.slow_disk) each["slow_disk"] = true;
     json["members"].push_back(std::move(each));
   }
   return TextOf(json);

@@ -26,6 +26,7 @@ struct PeerProgress {
   std::optional<uint64_t> state_version;
   std::vector<std::string> unsettled;
   std::optional<uint64_t> sockets = {};
+  std::optional<uint64_t> sync_micros = {};
   RebalanceStatus rebalance = {};
 
   std::string version = {};

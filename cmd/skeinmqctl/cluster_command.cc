@@ -94,6 +94,11 @@ void PrintRisks(const Json& json, std::ostream& out) {
        " partitions have all their copies on one machine, and go offline with it.\n"
        "Run the nodes on at least two machines, and set node.machine on all of them.");
   tell("coordinator_error", "NO FAILOVER until the coordinator is back: ", "");
+  for (const Json& member : json["members"]) {
+    if (!Is(member, "slow_disk") || !member.value("sync_micros", Json()).is_number()) continue;
+    out << "\nSLOW DISK: " << TextOf(member, "node") << " takes "
+        << member.value("sync_micros", 0) / 1'000 << " ms a sync, much longer than its peers.\n";
+  }
 }
 
 void PrintUnfinalized(const Json& json, std::ostream& out) {

@@ -134,6 +134,8 @@ void AdminNode::Tick() {
   admin::NodeHistory::Sample sample = Measure(broker, broker.Totals());
   sample.figures.queued_messages = queued_;
   history_.Add(std::move(sample));
+  if (const storage::Store* const store = parts().store)
+    sync_times_.Add(store->stats().fsync.count(), store->stats().fsync.sum());
 }
 
 absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
@@ -229,7 +231,9 @@ absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
   status.cluster = config_.cluster_name;
   status.cluster_version = now.versions->Status();
   for (admin::ClusterMember& member : status.members) {
-    if (member.self) member.sockets = now.broker->connections();
+    if (!member.self) continue;
+    member.sockets = now.broker->connections();
+    member.sync_micros = sync_times_.TypicalMicros();
   }
   if (now.cluster == nullptr) return status;
   const Phase phase = now.cluster->phase();

@@ -16,6 +16,7 @@
 #include "broker/admin/backend/node_history.h"
 #include "broker/admin/node.h"
 #include "broker/admin/peers.h"
+#include "broker/admin/slow_disks.h"
 #include "broker/base/mutex.h"
 #include "broker/config/config.h"
 #include "broker/connectors/control.h"
@@ -94,6 +95,7 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   const connectors::Control* const connectors_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   admin::NodeHistory history_;
+  admin::SyncTimes sync_times_;
   std::atomic<bool> reload_refused_{false};
   // Of the last census for history_; main's only.
   uint64_t queued_ = 0;

@@ -191,6 +191,9 @@ test("what is wrong is said in words", () => {
   assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { reload_refused: true }))), [
     "b has not applied all changes of its configuration; config.refused in its log says why.",
   ]);
+  assert.deepEqual(troubles({ ...cluster, members: [{ ...member("a"), sync_micros: 300_000, slow_disk: true }] }, overview(1, node("a"))), [
+    "The disk of a takes 300 ms a sync, much longer than its peers' disks.",
+  ]);
   const dropping_clients = [{ client_id: "archive", limit: "max_total_queued_bytes", dropped_messages: 12 }];
   assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { dropping_clients }))), [
     "archive has lost 12 messages at limits.max_total_queued_bytes.",

@@ -64,6 +64,8 @@ export interface Member {
   self: boolean;
   linked: boolean;
   partitions: number;
+  sync_micros?: number;
+  slow_disk?: boolean;
 }
 
 export interface Cluster {

@@ -1,14 +1,16 @@
 // The tables of the overview: traffic and resources of each node, and its listeners.
 import { bytes, count, duration, latency, percent, rate } from "../lib/format";
 import { ratesOfNode, type Rates } from "../lib/rates";
-import type { NodeOverview, Overview, Percentiles } from "../lib/types";
+import type { Member, NodeOverview, Overview, Percentiles } from "../lib/types";
 import { Pill } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
 
 // A node that does not answer has only its name.
-type Row = { node: string } & Partial<NodeOverview & Rates>;
+type Row = { node: string; member?: Member } & Partial<NodeOverview & Rates>;
 
 const both = (of: Percentiles | null | undefined) => `${latency(of?.p50)} / ${latency(of?.p99)}`;
+
+export const syncTime = (member?: Member) => latency(member?.sync_micros === undefined ? null : member.sync_micros / 1e6);
 
 const NAME: Column<{ node: string }> = { title: "Node", head: true, cell: (row) => row.node };
 
@@ -32,6 +34,7 @@ const RESOURCES: Column<Row>[] = [
     title: "Disk free", number: true,
     cell: (row) => (row.disk_size_bytes ? `${bytes(row.disk_free_bytes)} of ${bytes(row.disk_size_bytes)}` : null),
   },
+  { title: "Disk sync", number: true, cell: (row) => syncTime(row.member) + (row.member?.slow_disk ? " (slow)" : "") },
   { title: "Partitions", number: true, cell: (row) => count(row.partitions) },
   { title: "Outbox", number: true, cell: (row) => count(row.outbox_messages) },
   { title: "Up", number: true, cell: (row) => duration(row.uptime_seconds) },
@@ -45,9 +48,11 @@ const LISTENERS: Column<{ node: string; name: string; url: string; connections: 
   { title: "Sockets", number: true, cell: (row) => count(row.connections) },
 ];
 
-export function NodeTables({ overview, before }: { overview: Overview; before: Overview | null }) {
+export function NodeTables({ overview, before, members }: { overview: Overview; before: Overview | null; members: Member[] }) {
   const nodes = [...overview.nodes].sort((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }));
-  const rows: Row[] = nodes.map((node) => ({ ...node, ...ratesOfNode(before, overview, node.node) }));
+  const rows: Row[] = nodes.map((node) => ({
+    ...node, ...ratesOfNode(before, overview, node.node), member: members.find((each) => each.node === node.node),
+  }));
   const silent: Row[] = overview.silent_nodes.map((node) => ({ node }));
   const listeners = nodes.flatMap(({ node, listeners: its = [] }) => its.map((listener) => ({ node, ...listener })));
   return (

@@ -11,7 +11,7 @@ import { Chart, Spark } from "../ui/chart";
 import { ClusterMap } from "../ui/cluster_map";
 import { Loading, Problem, Segments, Title } from "../ui/parts";
 import { LossNotice, LossTotals, recentLosses } from "./loss";
-import { NodeTables } from "./nodes";
+import { NodeTables, syncTime } from "./nodes";
 import { ProblemsNotice } from "./problems";
 
 // What an operator should look at, in words; empty when all is well.
@@ -22,6 +22,7 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
     if (member.state === "offline") found.push(`${member.node} is offline.`);
     else if (member.state === "draining") found.push(`${member.node} is draining.`);
     else if (!member.self && !member.linked) found.push(`${cluster?.node} does not reach ${member.node}.`);
+    if (member.slow_disk) found.push(`The disk of ${member.node} takes ${syncTime(member)} a sync, much longer than its peers' disks.`);
   }
   if (cluster?.lease === false) found.push(`The other nodes do not count on ${cluster.node}.`);
   if (cluster?.offline) found.push(`${plural(cluster.offline, "partition")} of sessions offline.`);
@@ -177,7 +178,7 @@ export function OverviewScreen({ history, error }: { history: History; error: un
             {cluster && cluster.members.length > 1 && <ClusterMap cluster={cluster} overview={overview} />}
           </div>
           <Resources samples={drawn} span={span} />
-          <NodeTables overview={overview} before={history.before} />
+          <NodeTables overview={overview} before={history.before} members={cluster?.members ?? []} />
           <LossTotals overview={overview} />
         </>
       )}
