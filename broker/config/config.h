@@ -366,8 +366,8 @@ struct Config {
   std::vector<tenants::Spec> tenant_list;
   std::string tenants_file;  // Load() reads tenant_list from it
   Limits limits;
-  uint64_t max_users = 2'000'000;
-  uint64_t max_user_bytes = uint64_t{512} << 20;
+  uint64_t max_users = 0;  // 0 in both: see users::FitToMemory()
+  uint64_t max_user_bytes = 0;
 };
 
 }  // namespace skein::config

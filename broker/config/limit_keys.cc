@@ -141,14 +141,15 @@ constexpr Field kLimitKeys[] = {
         "The connectors' quota: bytes in the queues and dead letters of all connectors and rules "
         "that the node runs. Near it: the largest of these queues loses messages.")
         .OrUnlimited(),
-    Number<&Config::max_users>(
-        "limits.max_users", Unit::kCount, {1, 100'000'000},
-        "Built-in users of the cluster, and as many roles. Beyond: adding one gets status 409. The "
-        "same on all nodes."),
-    Number<&Config::max_user_bytes>("limits.max_user_bytes", Unit::kBytes, {kKiB, kTiB},
-                                    "Memory that built-in users and roles take on each node. "
-                                    "Beyond: adding one gets status 409; "
-                                    "deleting and disabling still work."),
+    Number<&Config::max_users>("limits.max_users", Unit::kCount, {0, 10'000'000'000},
+                               "Built-in users of the cluster, and as many roles; 0: one for each "
+                               "KiB of the node's memory, and at least 2 million. Beyond: adding "
+                               "one gets status 409. The same on all nodes."),
+    Number<&Config::max_user_bytes>(
+        "limits.max_user_bytes", Unit::kBytes, {0, kTiB},
+        "Memory that built-in users and roles take on each node; 0: an eighth of the node's "
+        "memory, and at least 512 MiB. Beyond: adding one gets status 409; deleting and disabling "
+        "still work."),
     Number<&Limits::max_client_memory>(
         "limits.max_client_memory", Unit::kBytes, {0, 1024 * kTiB},
         "Memory that clients use on the node, whatever for; 0: half of the memory that the process "

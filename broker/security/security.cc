@@ -86,14 +86,15 @@ constexpr size_t kMaxKeyFileBytes = 1u << 20;
 
 }  // namespace
 
-Security::Security(const config::Config& config, catalog::Catalog* catalog, Logger* log)
+Security::Security(const config::Config& config, catalog::Catalog* catalog, Logger* log,
+                   uint64_t memory_bytes)
     : workers_(config.worker_threads, config.worker_queue),
       scram_secret_(auth::ScramFile::NewSecret()),
       clock_watch_(clocks_, log),
       log_(log),
       bans_(std::make_shared<auth::Bans>(clocks_.wall)),
       users_(std::make_shared<users::Directory>(
-          catalog, users::UserLimits{config.max_users, config.max_user_bytes})),
+          catalog, users::FitToMemory({config.max_users, config.max_user_bytes}, memory_bytes))),
       external_(config.worker_queue, log, clocks_) {}
 
 Security::~Security() = default;

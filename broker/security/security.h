@@ -40,8 +40,9 @@ namespace skein::security {
 
 class Security final : public shard::clients::ConnectionFilter {
  public:
-  // log: hears of back ends that fail; may be null.
-  Security(const config::Config& config, catalog::Catalog* catalog, Logger* log);
+  // log: hears of back ends that fail; may be null. memory_bytes: what the process may have.
+  Security(const config::Config& config, catalog::Catalog* catalog, Logger* log,
+           uint64_t memory_bytes = 0);
   ~Security() override;
 
   // Reads all files that the configuration names and takes it over; or leaves everything as it is.

@@ -39,6 +39,13 @@ bool NamesTenant(const catalog::Change& change) {
 
 }  // namespace
 
+// A user takes about 110 bytes, and a node holds the table twice while it is replaced.
+UserLimits FitToMemory(UserLimits limits, uint64_t memory_bytes) {
+  if (limits.max_users == 0) limits.max_users = std::max<uint64_t>(2'000'000, memory_bytes / 1'024);
+  if (limits.max_bytes == 0) limits.max_bytes = std::max(uint64_t{512} << 20, memory_bytes / 8);
+  return limits;
+}
+
 uint64_t BytesOf(const catalog::Table& table) {
   return table.bytes(EntryKind::kUser) + table.bytes(EntryKind::kRole);
 }

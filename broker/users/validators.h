@@ -20,6 +20,9 @@ struct UserLimits {
   uint64_t max_bytes = UINT64_MAX;  // of users and roles, as they are held in memory
 };
 
+// Replaces each limit of 0 by the default for a node with so much memory.
+UserLimits FitToMemory(UserLimits limits, uint64_t memory_bytes);
+
 // The memory that users and roles take, as UserLimits::max_bytes counts it.
 uint64_t BytesOf(const catalog::Table& table);
 

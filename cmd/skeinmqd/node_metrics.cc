@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/auth/catalog_bans.h"
 #include "broker/metrics/broker_metrics.h"
 #include "broker/metrics/process.h"
 #include "broker/metrics/tenant_metrics.h"
@@ -230,6 +231,15 @@ void NodeMetrics::AddUsers(const Parts& parts, Sheet* sheet) {
   sheet->Gauge("skeinmq_user_bytes",
                "Memory of built-in users and roles, see limits.max_user_bytes.",
                users == nullptr ? 0 : users::BytesOf(users->catalog().table()));
+  const users::UserLimits limits = users == nullptr ? users::UserLimits{0, 0} : users->limits();
+  sheet->Gauge("skeinmq_user_limit_bytes", "limits.max_user_bytes, as it is in force.",
+               limits.max_bytes);
+  metrics::Family most =
+      sheet->Gauge("skeinmq_catalog_limit_entries", "Entries that the catalog can hold.");
+  most.Set({{"kind", "ban"}}, auth::CatalogBans::kMaxBans);
+  most.Set({{"kind", "user"}}, limits.max_users);
+  most.Set({{"kind", "role"}}, limits.max_users);
+  most.Set({{"kind", "tenant"}}, tenants::kMaxTenants);
   metrics::AddTenants(users == nullptr ? nullptr : &users->tenants(), sheet);
 }
 

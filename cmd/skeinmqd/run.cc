@@ -105,7 +105,7 @@ class Node {
         signals_(signals),
         log_(*log),
         reloader_(options, log),
-        security_(options.config, &catalog_, log),
+        security_(options.config, &catalog_, log, process::MemoryLimit()),
         initial_users_(options.config.initial_users_file, security_.users(), log),
         connectors_(&security_.users()->tenants(), log),
         admin_(options.config, &connectors_, &security_, log),

@@ -9,6 +9,7 @@ import pytest
 from admin_client import ask
 from admin_document import api
 from builtin_users import NOT_AUTHORIZED, OWN_TOPICS, answer_to, ctl, log_in, may_publish, start_node
+from support.metrics import value
 
 pytestmark = pytest.mark.release
 
@@ -120,3 +121,9 @@ def test_rules_take_memory_once_however_many_clients_have_them(tmp_path):
             client = clients.enter_context(contextlib.closing(log_in(running.devices, each["name"], each["password"])))
             assert may_publish(client, f"devices/{each['name']}/t") == (each["name"] != "own")
         assert running.resident_bytes() - before < 40 * MIB
+
+
+def test_the_default_limits_follow_the_nodes_memory(node):
+    memory = 2 * value(node, "skeinmq_client_memory_limit_bytes")
+    assert value(node, "skeinmq_catalog_limit_entries", kind="user") == max(2_000_000, memory // 1024)
+    assert value(node, "skeinmq_user_limit_bytes") == max(512 * MIB, memory // 8)
