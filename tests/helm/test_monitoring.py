@@ -18,6 +18,17 @@ def queues(*used):
             for node, each in enumerate(used) for name, value in (("bytes", 100), ("used_bytes", each))}
 
 
+def disks(*sync_ms, syncs=100):
+    """Nodes that sync so often a minute. None is an idle node."""
+    return {f'skeinmq_fsync_seconds_{name}{{namespace="iot",job="mq",instance="mq-{node}"}}': f"1+{step if each else 0}x60"
+            for node, each in enumerate(sync_ms) for name, step in (("count", syncs), ("sum", syncs * (each or 0) / 1000))}
+
+
+def filling(used, limit, well=70, ill=90):
+    """The case of an alert on the share of a limit, in percent."""
+    return *({used: f"{share}x60", limit: "100x60"} for share in (well, ill)), 30
+
+
 # Alert: series that are well, series that are not, and after how many minutes it has to have fired. A value is promtool's notation
 # (start+step x times), a minute each.
 CASES = {
@@ -70,6 +81,10 @@ CASES = {
                    'skeinmq_fsync_seconds_bucket{%s,le="+Inf"}': "0+1000x60"},
                   {'skeinmq_fsync_seconds_bucket{%s,le="0.01"}': "0+900x60", 'skeinmq_fsync_seconds_bucket{%s,le="1"}': "0+1000x60",
                    'skeinmq_fsync_seconds_bucket{%s,le="+Inf"}': "0+1000x60"}, 30),
+    "DiskSlowerThanPeers": (disks(2, 2, 3), disks(2, 2, 300), 30),
+    "CatalogNearLimit": filling('skeinmq_catalog_entries{%s,kind="user"}', 'skeinmq_catalog_limit_entries{%s,kind="user"}'),
+    "UserMemoryNearLimit": filling("skeinmq_user_bytes{%s}", "skeinmq_user_limit_bytes{%s}"),
+    "RouteMemory": filling("skeinmq_route_table_bytes{%s}", "skeinmq_client_memory_limit_bytes{%s}", 40, 60),
     "FdNearLimit": ({"process_open_fds{%s}": "700x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60",
                      'process_open_fds{job="other",instance="x"}': "999x60", 'process_max_fds{job="other",instance="x"}': "1000x60"},
                     {"process_open_fds{%s}": "900x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60"}, 30),
@@ -105,14 +120,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 41
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 45
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "41 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "45 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
@@ -150,6 +165,14 @@ def test_version_skew_fires_for_two_commits_of_one_version(tmp_path, job, commit
               f'skeinmq_build_info{{{second},version="0.1.0"}}': values, f"skeinmq_cluster_version_mismatch{{{WHO}}}": "0x100"}
     firing = 'count(ALERTS{alertname="SkeinMQVersionSkew",alertstate="firing"})'
     promtool_test(tmp_path, series, [(firing, 50, None), (firing, 90, 1 if fires else None)])
+
+
+@pytest.mark.parametrize("series, fires", [
+    (disks(300, 2), True), (disks(300, None, 2), True), (disks(300, *[2] * 7), True), (disks(300), False), (disks(300, None), False),
+    (disks(300, 200, 250), False), (disks(0.9, 0.05, 0.05), False), (disks(300, 2, syncs=1), False), (disks(30, 30, 1), False)])
+def test_only_a_disk_that_is_much_slower_than_its_peers_is_named(tmp_path, series, fires):
+    firing = 'count(ALERTS{alertname="SkeinMQDiskSlowerThanPeers",alertstate="firing",instance%s"mq-0"})'
+    promtool_test(tmp_path, series, [(firing % "=", 30, 1 if fires else None), (firing % "!=", 30, None)])
 
 
 def test_each_certificate_has_an_alert_of_its_own(tmp_path):

@@ -105,6 +105,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps more and more messages for nodes that it cannot reach"
           runbook_url: docs/monitoring.md#skeinmqoutboxgrowing
+      - alert: SkeinMQCatalogNearLimit
+        expr: max by (namespace, job, kind) (skeinmq_catalog_entries / skeinmq_catalog_limit_entries) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has {{ $value | humanizePercentage }} of the {{ $labels.kind }}s that it can hold
+          runbook_url: docs/monitoring.md#skeinmqcatalognearlimit
+      - alert: SkeinMQUserMemoryNearLimit
+        expr: max by (namespace, job) (skeinmq_user_bytes / skeinmq_user_limit_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Built-in users and roles take {{ $value | humanizePercentage }} of limits.max_user_bytes
+          runbook_url: docs/monitoring.md#skeinmqusermemorynearlimit
+      - alert: SkeinMQRouteMemory
+        expr: max by (namespace, job) (skeinmq_route_table_bytes / skeinmq_client_memory_limit_bytes) > 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Routes take {{ $value | humanizePercentage }} of a node's client memory: use larger nodes"
+          runbook_url: docs/monitoring.md#skeinmqroutememory
   - name: skeinmq-traffic
     rules:
       - alert: SkeinMQDropRate
@@ -218,6 +239,17 @@ groups:
         annotations:
           summary: A sync of the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} (p99)
           runbook_url: docs/monitoring.md#skeinmqfsyncslow
+      # The median is taken of syncs a second, so that the faster of two nodes sets it.
+      - alert: SkeinMQDiskSlowerThanPeers
+        expr: |-
+          (increase(skeinmq_fsync_seconds_sum[5m]) / (increase(skeinmq_fsync_seconds_count[5m]) >= 25) > 0.02)
+            > on (namespace, job) group_left () 5 / quantile by (namespace, job) (0.5,
+              (increase(skeinmq_fsync_seconds_count[5m]) >= 25) / increase(skeinmq_fsync_seconds_sum[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} a sync, much longer than its peers' disks
+          runbook_url: docs/monitoring.md#skeinmqdiskslowerthanpeers
       - alert: SkeinMQFdNearLimit
         expr: process_open_fds / process_max_fds > 0.8 and on (namespace, job, instance) skeinmq_build_info
         for: 5m
