@@ -119,6 +119,15 @@ groups:
         annotations:
           summary: Built-in users and roles take {{ $value | humanizePercentage }} of limits.max_user_bytes
           runbook_url: docs/monitoring.md#skeinmqusermemorynearlimit
+      - alert: SkeinMQRetainedNearLimit
+        expr: |-
+          max by (namespace, job) (skeinmq_retained_messages / skeinmq_retained_messages_limit) > 0.8
+            or max by (namespace, job) (skeinmq_retained_bytes / skeinmq_retained_limit_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Retained messages have reached {{ $value | humanizePercentage }} of a limit
+          runbook_url: docs/monitoring.md#skeinmqretainednearlimit
       - alert: SkeinMQRouteMemory
         expr: max by (namespace, job) (skeinmq_route_table_bytes / skeinmq_client_memory_limit_bytes) > 0.5
         for: 15m
