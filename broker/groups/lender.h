@@ -26,9 +26,10 @@ class Lender final : public Module, private Uses<Env, Partitions, Journal, Postb
 
   void OnMail(ShardAddress from, LoanRequest request);
   bool DelaysHandover(session::PartitionId partition) override;
-  bool OnDurable(session::Lsn durable) override {
+  // The records in this shard's own partitions are durable up to here. Journal::durable() also
+  // waits for borrowed partitions, so two shards that borrow from each other would wait forever.
+  void OnOwnDurable(session::Lsn durable) {
     if (!writes_.empty()) Confirm(durable);
-    return false;
   }
 
  private:

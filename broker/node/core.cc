@@ -180,8 +180,9 @@ void Core::OnStore() {
 }
 
 void Core::OnDurable() {
-  const session::Lsn durable =
-      std::min(copies_.OnStore(), state_.journal.loan_writes().confirmed());
+  const session::Lsn own = copies_.OnStore();
+  lender_.OnOwnDurable(own);
+  const session::Lsn durable = std::min(own, state_.journal.loan_writes().confirmed());
   state_.journal.set_durable(durable);
   const session::Lsn last = state_.journal.last();
   const auto tell = [&](auto& module) {

@@ -85,6 +85,28 @@ TEST_F(BorrowerTest, AWorkerIsSentAwayWithTheLastPartitionOfItsNode) {
   ExpectEachJobOnce(50);
 }
 
+TEST_F(BorrowerTest, TwoShardsThatBorrowFromEachOtherDoNotWaitForEachOther) {
+  for (const char* const name : {"on shard 2", "on shard 3", "second"})
+    crew_[name].durable = false;
+  ASSERT_EQ(crew_["second"].shard, kLender);
+  for (const session::PartitionId partition : {2, 4, 6})
+    Give(partition, 1);
+  crew_.Join("transient");
+  crew_.Join("second");
+  crew_.Publish(8);
+  Give(1, 0);
+  HeldMail held(&crew_.node());
+  held.HoldFor<LoanAnswer>(kBorrower);
+  crew_.node().Give(0, 1);
+  crew_.RunUntil([&] { return held.size() > 0; });
+  held.Hold(
+      [](ShardId, ShardId, const Mail& mail) { return std::holds_alternative<LoanRequest>(mail); });
+  crew_.Publish(8);
+  held.Deliver();
+  crew_.Run(100);
+  EXPECT_EQ(crew_.acknowledged().size(), 16U);
+}
+
 TEST_F(BorrowerTest, AWorkerLeavesMoreThanAPageOfJobs) {
   worker().appetite = 0;
   crew_.Join("transient");
