@@ -15,6 +15,7 @@ skein_library(shard_core UNIT core
     groups/job_copies.cc groups/job_range.cc groups/job_reclaimer.cc groups/member_chooser.cc
     groups/paused_groups.cc groups/share_picker.cc groups/workers.cc
     groups/declared_queues.cc
+    publish/retained_quorum.cc
     retained/retained_feed.cc retained/retained_replay.cc
     routes/route_counts.cc routes/route_order.cc routes/route_replica.cc routes/stale_routes.cc routes/table_sender.cc
     routes/unwanted_routes.cc

@@ -283,9 +283,10 @@ run_sim() { # SECONDS
   step "release: build" - build release skein_sim
   say "first seed $seed"
   local options
-  for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --tenants --leavers --outage --catalog; do
+  for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --tenants --leavers --outage --catalog \
+    --power-cut; do
     # shellcheck disable=SC2086
-    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 9) / 10))" --seed "$seed" $options
+    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 10) / 11))" --seed "$seed" $options
   done
 }
 

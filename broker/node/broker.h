@@ -119,6 +119,7 @@ class Broker {
   // What counts towards Limits::max_total_queued_bytes.
   const NodeQueues& queues() const { return *shared_.queues; }
   // Any thread: see NodeProgress.
+  bool peers_synced() const { return shared_.progress.peers_synced.load(); }
   bool lacks_retained() const { return shared_.progress.lacks_retained.load(); }
   bool had_retained() const { return shared_.progress.had_retained.load(); }
   const Limits& limits() const { return options_.limits; }

@@ -79,6 +79,7 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
 // As when the node stops, but the shard goes on running.
 void Core::Retire(bool by_plan) {
   clients_.shedder().set_retired(true);
+  if (by_plan) quorum_.BeginLeave();
   if (!startup_.admitted()) return;
   by_plan ? drain_.BeginPaced() : drain_.DisconnectAll();
 }

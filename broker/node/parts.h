@@ -82,7 +82,7 @@ class Parts {
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, pending_receipts_, presence_, manager_, groups_,
         // Messages go on to other shards and nodes.
-        search_, forwarder_, offers_, receiver_,
+        search_, forwarder_, quorum_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
@@ -158,8 +158,9 @@ class Parts {
   publish::JobSearch search_{uses_, &window_};
   publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_, &window_,
                                 &search_, &picker_, &receipts_, &feed_, &paused_};
+  publish::RetainedQuorum quorum_{uses_, &tracker_, &forwarder_, &feed_};
   publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
-                                  &receipts_, &feed_,   &paused_};
+                                  &receipts_, &feed_,   &paused_,    &quorum_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
   groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,

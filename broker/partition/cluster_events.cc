@@ -9,6 +9,7 @@ void ClusterEvents::On(const LinkUp& up) {
   const NodeNumber peer = up.node;
   if (up.same_process && !cluster_.IsEvicted(peer)) CloseTransientSubscribers();
   cluster_.PeerUp(peer, up.shards, up.paced_join);
+  if (up.retained_syncs) cluster_.SetRetainedSyncs(peer, up.site);
   for (Module* const module : modules_)
     module->OnPeerUp(peer);
   forwarder_.doubtful().Check();
@@ -63,6 +64,7 @@ void ClusterEvents::Apply(const RowsChanged& change) {
       env_.ports.placement->ReportOrphan(placed.partition,
                                          copies_.table()[placed.partition].replica.end());
     }
+    cluster_.SetCopies(placed.partition, placed.row);
     cluster_.SetStarved(placed.partition, placed.starved);
     homes_.resize(cluster_.partitions(), kNoNode);
     homes_[placed.partition] = placed.home;

@@ -146,8 +146,12 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     TraceMatched(*message, &plan);
   outcome.matched = plan.leaves();
   std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages, or is queued
+  bool needs_quorum = false;
   if (message->retain() && !options.retained) {
+    const session::Lsn before = gate == nullptr ? session::kNoLsn : gate->lsn;
     const mqtt::MessagePtr kept = RetainHere(message, gate);
+    needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
+    if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
     if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
     outcome.retained_full = !kept;
     if (kept) forwarder_.PlanRetained(kept->received_at());
@@ -162,6 +166,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   if (doubt) [[unlikely]]
     forwarder_.doubtful().Add(number);
   forwarder_.Send(plan, message, options.dedup, number, gate);
+  if (needs_quorum) quorum_.Await(number, options.will_partition);
   Publication publication{message, gate};
   publication.dedup = options.dedup;
   std::vector<std::string> groups = std::move(plan.here.groups);

@@ -16,6 +16,7 @@
 #include "broker/publish/fanout.h"
 #include "broker/publish/fence.h"
 #include "broker/publish/forwarder.h"
+#include "broker/publish/retained_quorum.h"
 #include "broker/receipts/receipts.h"
 #include "broker/retained/retained_feed.h"
 #include "broker/shard/services.h"
@@ -27,7 +28,7 @@ class Dispatcher
  public:
   Dispatcher(Uses uses, Fanout* fanout, Forwarder* forwarder, AckTracker* tracker,
              receipts::Receipts* receipts, retained::RetainedFeed* feed,
-             groups::PausedGroups* paused)
+             groups::PausedGroups* paused, RetainedQuorum* quorum)
       : Uses(uses),
         fanout_(*fanout),
         forwarder_(*forwarder),
@@ -35,6 +36,7 @@ class Dispatcher
         receipts_(*receipts),
         feed_(*feed),
         paused_(*paused),
+        quorum_(*quorum),
         dedup_salt_(env_.ports.random()) {}
 
   struct Options {
@@ -45,6 +47,8 @@ class Dispatcher
     bool retained = false;  // it has been retained already
     NodeNumber client_owner = kNoNode;  // from EdgeRouter: the node of the publisher's session
     Fence* fence = nullptr;  // of a relayed client's QoS 0: the destinations are added to it
+    // The partition that stores the publisher's retained will, if that has the message's topic.
+    session::PartitionId will_partition = kNoPartition;
 
     // It is refused, and not counted, unless all its destinations can take it now.
     bool at_edge() const { return client_owner != kNoNode; }
@@ -132,6 +136,7 @@ class Dispatcher
   receipts::Receipts& receipts_;
   retained::RetainedFeed& feed_;
   groups::PausedGroups& paused_;
+  RetainedQuorum& quorum_;
   uint64_t dedup_salt_;
   const uint32_t shallow_levels_ =
       static_cast<uint32_t>(std::bit_width(env_.limits.max_match_steps + 1u)) - 2;

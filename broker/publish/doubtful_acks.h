@@ -23,6 +23,10 @@ class DoubtfulAcks : private Uses<Env, ClusterMap> {
     tracker_.Await(number);
     numbers_.push_back(number);
   }
+  // For a publication that has waited for a peer whose link has ended.
+  void AddIfInDoubt(PublicationId number) {
+    if (cluster_.InDoubt(env_.now) || !cluster_.counted()) Add(number);
+  }
   // After a change of links, members or lease, and once a second.
   void Check() {
     if (numbers_.empty()) return;

@@ -280,7 +280,7 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   // What it was given before has to be durable, too.
   if (mail.dedup.repeated || (mail.dedup.id != 0 && search_.MeetsOtherCopy(&mail)))
     gate.lsn = journal_.last();
-  if (mail.retained_at != 0) gate.lsn = feed_.Retain(*mail.message, mail.retained_at);
+  if (mail.retained_at != 0) gate.lsn = std::max(gate.lsn, feed_.RetainFrom(from, mail));
   PartitionSet unserved = TakeUnserved(from, &mail);
   gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
                    mail.token != kNoToken && unserved.empty();
@@ -334,7 +334,7 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
       for (const std::string& group : part.groups)
         SendToGroup(message, dedup, number, group, {});
     }
-    if (!stored && (cluster_.InDoubt(env_.now) || !cluster_.counted())) doubtful_.Add(number);
+    if (!stored) doubtful_.AddIfInDoubt(number);
     tracker_.Answered(number, stored);
   }
 }

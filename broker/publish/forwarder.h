@@ -91,16 +91,19 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   std::optional<DropReason> WhyNoPromise(const Plan& plan, const mqtt::Message& message) const;
   // No part of the plan has to wait for an owner or for a slow link.
   bool LeavesAtOnce(const Plan& plan) const;
-  // Every peer is to retain it, as this node has at that time. A peer that starts is waited for
-  // only if the message would otherwise be on too few disks.
-  void PlanRetained(TimeMs retained_at) {
+  // Without the peers that start, a retained message would be on too few disks.
+  bool NeedsStartingDisks() const {
     size_t disks = 1;
     for (const ShardAddress partner : cluster_.partners())
       disks += cluster_.other(partner).skipped ? 0 : 1;
+    return disks < std::max(2U, env_.options.min_copies);
+  }
+  // Every peer is to retain it, as this node has at that time.
+  void PlanRetained(TimeMs retained_at) {
+    const bool needs_skipped = NeedsStartingDisks();
     for (const ShardAddress partner : cluster_.partners()) {
       Part& part = PartFor(partner);
-      part.awaited = !cluster_.other(partner).skipped ||
-                     disks < std::max(2U, env_.options.min_copies) || !part.scope.empty() ||
+      part.awaited = !cluster_.other(partner).skipped || needs_skipped || !part.scope.empty() ||
                      !part.groups.empty();
     }
     // Whichever shard there comes first: no replay may give the older value behind this one.

@@ -329,6 +329,15 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
                              OriginFor(env_, init->topic, init->retain, session.client_id(), user));
 }
 
+session::PartitionId PublishHandler::WillPartitionOf(const Session& session,
+                                                     const mqtt::Message& message) const {
+  const bool is_status = message.retain() && session.will != nullptr &&
+                         session.will->message->retain() &&
+                         session.will->message->topic() == message.topic();
+  return is_status ? clients::PartitionOf(session.client_id(), env_.options.partitions)
+                   : kNoPartition;
+}
+
 void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
@@ -342,6 +351,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   const bool once = publish_.qos == Qos::kExactlyOnce;
   Dispatcher::Options options;
   if (once) options.dedup = DedupIdOf(session);
+  if (publish_.retain) options.will_partition = WillPartitionOf(session, *message);
   Gate gate{.may_defer = !once};
   const Dispatcher::Outcome outcome = dispatcher_.Publish(message, &gate, options);
   if (!outcome.matched && !publish_.retain && !outcome.refused)
@@ -393,6 +403,7 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
   Delayed& delayed = delayed_.emplace_back();
   delayed.message = std::move(message);
   delayed.dedup = DedupIdOf(session);
+  delayed.will_partition = WillPartitionOf(session, *delayed.message);
   delayed.v5 = connection.hears_refusals();
   delayed.lsn = journal_.last();
   ++delayed_of_[session.token()];
@@ -430,6 +441,7 @@ void PublishHandler::Release(Delayed delayed) {
   Dispatcher::Options options;
   options.dedup = delayed.dedup;
   options.number = delayed.number;
+  options.will_partition = delayed.will_partition;
   const bool waits = delayed.number != kNoPublication;
   const Dispatcher::Outcome outcome =
       dispatcher_.Publish(delayed.message, waits ? &gate : nullptr, options);

@@ -61,6 +61,7 @@ class PublishHandler final : public Module,
     mqtt::MessagePtr message;
     PublicationId number = kNoPublication;  // none at QoS 0
     DedupId dedup;
+    session::PartitionId will_partition = kNoPartition;
     bool v5 = false;
     bool refused = false;  // one before it was, see Connection::refusing
   };
@@ -79,6 +80,9 @@ class PublishHandler final : public Module,
   mqtt::MessagePtr MakeMessage(const Connection& connection, const session::Session& session);
   mqtt::MessagePtr MakeWithExtras(const session::Session& session, mqtt::Message::Init* init);
   DedupId DedupIdOf(session::Session& session);
+  // See Dispatcher::Options::will_partition.
+  session::PartitionId WillPartitionOf(const session::Session& session,
+                                       const mqtt::Message& message) const;
   void Deliver(Connection& connection, session::Session& session);
   bool MustDelay(const session::Session& session) const;
   void Delay(Connection& connection, session::Session& session, mqtt::MessagePtr message);

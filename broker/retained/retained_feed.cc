@@ -26,6 +26,31 @@ session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_
   return journal_.last() == before ? journal_.AppendRetained(stamped) : journal_.last();
 }
 
+session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish& publish) {
+  const uint64_t refusals = refusals_;
+  const session::Lsn lsn = Retain(*publish.message, publish.retained_at);
+  if (refusals_ != refusals) refused_.insert(from);
+  return cluster_.other(from).retained_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;
+}
+
+void RetainedFeed::OnMail(ShardAddress from, const RetainedSync& sync) {
+  syncs_.push_back({from, journal_.last(), {sync.round, refused_.erase(from) == 0}});
+}
+
+void RetainedFeed::AnswerSyncs() {
+  const session::Lsn synced = journal_.store().durable();
+  for (; !syncs_.empty() && syncs_.front().lsn <= synced; syncs_.pop_front()) {
+    Sync& sync = syncs_.front();
+    sync.answer.counts &= !leaving_;
+    mail_.To(sync.asker).emplace_back(sync.answer);
+  }
+}
+
+void RetainedFeed::OnPeerDown(NodeNumber peer) {
+  links_changed_at_ = env_.now;
+  std::erase_if(syncs_, [peer](const Sync& sync) { return sync.asker.node() == peer; });
+}
+
 void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
   switch (env_.ports.retained->Merge(message, env_.ExpiryNow())) {
     case RetainedStore::PutResult::kStored:
@@ -36,6 +61,7 @@ void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
         env_.ports.on_kept(*message);
       return;
     case RetainedStore::PutResult::kFull:
+      ++refusals_;
       env_.stats.Drop(DropReason::kRetainedFull);
       env_.stats.Hit(LimitHit::kMaxRetained);
       return;

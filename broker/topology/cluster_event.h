@@ -14,6 +14,7 @@
 #include "broker/base/types.h"
 #include "broker/replication/row.h"
 #include "broker/session/store.h"
+#include "broker/topology/site.h"
 
 namespace skein::shard {
 
@@ -37,6 +38,8 @@ struct LinkUp {
   bool same_process = false;            // the previous link went to the same process
   std::shared_ptr<RouteStream> routes;  // null: the peer's routes travel as mail
   bool paced_join = false;              // the peer speaks the protocol of docs/adr/0054
+  bool retained_syncs = false;          // both ends speak that of docs/adr/0058
+  Site site = {};
 };
 
 struct LinkDown {

@@ -11,7 +11,9 @@ ClusterMap::ClusterMap(const ShardOptions& options)
       shard_(options.id),
       shards_(options.count),
       members_(options.members),
-      partitions_(options.table.size()) {
+      partitions_(options.table.size()),
+      sites_{{options.node, options.site}},
+      rows_(options.rows) {
   SKEIN_CHECK(options.partitions <= kMaxPartitions) << options.partitions << " partitions";
   table_.resize(ShardAddress(node_, shards_).index());
   for (ShardId shard = 0; shard < shards_; ++shard) {
@@ -94,6 +96,19 @@ void ClusterMap::PeerDown(NodeNumber node) {
     if (partition.served.node == node) partition.served = {};
   ListOthers();
   Refresh();
+}
+
+void ClusterMap::SetRetainedSyncs(NodeNumber node, Site site) {
+  for (ShardId shard = 0; shard < ShardsOf(node); ++shard)
+    other({node, shard}).retained_syncs = true;
+  sites_[node] = std::move(site);
+}
+
+bool ClusterMap::IsInSync(PartitionId id, NodeNumber node) const {
+  const auto is_there = [node](const replication::Copy& copy) { return copy.node == node; };
+  return OwnerOf(id) == node ||
+         (id < rows_.size() &&
+          std::any_of(rows_[id].in_sync.begin(), rows_[id].in_sync.end(), is_there));
 }
 
 void ClusterMap::SetSkipped(NodeNumber node, bool skipped) {

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "broker/routing/route_table.h"
 #include "broker/session/store.h"
@@ -56,6 +57,7 @@ class ClusterMap {
   struct Other {
     bool up = false;
     bool paced_join = false;      // see LinkUp
+    bool retained_syncs = false;  // see LinkUp
     bool skipped = false;         // its node starts, and no acknowledgement waits for it
     bool routes_known = false;    // all that it had when its link came up
     bool resyncing = false;       // it tells its routes again
@@ -88,6 +90,10 @@ class ClusterMap {
   }
   void PeerUp(NodeNumber node, ShardId shards, bool paced_join = false);
   void PeerDown(NodeNumber node);
+  // For a peer that is up, and whose link has LinkUp::retained_syncs.
+  void SetRetainedSyncs(NodeNumber node, Site site);
+  // Needs this node or such a peer.
+  const Site& SiteOf(NodeNumber node) const { return sites_.at(node); }
   // See routes::Enlistment: this shard skips a peer, or no longer; and no peer skips this node.
   void SetSkipped(NodeNumber node, bool skipped);
   void SetEnlisted() { enlisted_ = true; }
@@ -180,6 +186,11 @@ class ClusterMap {
   bool IsHere(session::PartitionId id) const { return id % shards_ == shard_ && IsMine(id); }
   bool IsOwnerUp(session::PartitionId id) const {
     return OwnerOf(id) != kNoNode && IsUp(OwnerOf(id));
+  }
+  // The node is its owner, or has a copy that is in sync.
+  bool IsInSync(session::PartitionId id, NodeNumber node) const;
+  void SetCopies(session::PartitionId id, const replication::Row& row) {
+    if (id < rows_.size() && row.epoch >= rows_[id].epoch) rows_[id] = row;
   }
   // The shard that this node has for it, whoever owns it.
   bool IsOurPart(session::PartitionId id) const { return id % shards_ == shard_; }
@@ -302,6 +313,8 @@ class ClusterMap {
   uint64_t route_sequence_ = 0;
   uint64_t moves_ = 0;
   uint64_t version_ = 0;
+  absl::flat_hash_map<NodeNumber, Site> sites_;
+  std::vector<replication::Row> rows_;  // empty: there is no coordinator
 };
 
 }  // namespace skein::shard

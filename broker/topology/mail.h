@@ -259,6 +259,15 @@ struct RetainedChange {
   bool repair = false;  // the receiver should have it already
 };
 
+// Asks for an answer once the receiver's disk has what was sent before, see RetainedQuorum.
+struct RetainedSync {
+  uint64_t round = 0;
+};
+struct RetainedSynced {
+  uint64_t round = 0;
+  bool counts = false;  // false: the sender had no room for a message, or is about to leave
+};
+
 // What the sender retains, see AntiEntropy.
 struct RetainedDigestMail {
   std::unique_ptr<RetainedDigest> digest;
@@ -424,6 +433,7 @@ using Mail =
                  CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
                  RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
                  PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
-                 RetainedQuestion, RetainedAnswer, LoanRequest, LoanAnswer>;
+                 RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
+                 LoanAnswer>;
 
 }  // namespace skein::shard

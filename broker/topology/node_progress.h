@@ -21,6 +21,8 @@ struct NodeProgress {
   std::atomic<bool> lacks_retained{false};
   // Since its start, it has once had all that its peers of this release had.
   std::atomic<bool> had_retained{false};
+  // Since a planned drain began, the peers have synced their retained messages.
+  std::atomic<bool> peers_synced{false};
   // A link has ended while its peer skipped this node, so acknowledged changes may be missing here.
   std::atomic<bool> missed_changes{false};
 };

@@ -17,6 +17,7 @@
 #include "broker/stamps/stamps.h"
 #include "broker/topology/partition_row.h"
 #include "broker/topology/share_strategy.h"
+#include "broker/topology/site.h"
 
 namespace skein::shard {
 
@@ -59,6 +60,7 @@ struct ListenerInfo {
 struct CommonOptions {
   uint32_t partitions = 256;
   NodeNumber node = 0;
+  Site site;
   // Who belongs to the cluster, as far as it is known at the start.
   std::vector<NodeNumber> members;
   // The partition table as far as it is known at the start; empty: there is no cluster.
@@ -67,6 +69,7 @@ struct CommonOptions {
   std::vector<replication::Row> rows;
   replication::StoreId store = 0;  // names the data directory
   bool damaged = false;            // a copy that is not in sync is replaced, not caught up
+  uint32_t copies = 1;             // of each partition
   uint32_t min_copies = 1;         // no row is made smaller
   TimeMs lease_ms = 0;             // cluster.lease_seconds; 0: there is no coordinator
   TimeMs join_timeout_ms = 0;      // how long the runner waits for the other nodes before it serves

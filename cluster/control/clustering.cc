@@ -89,6 +89,9 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   net_options_.partitions = options->partitions;
   net_options_.tenants_root = config_.tenants_root;
   net_options_.shards = options->shards;
+  net_options_.site = options->site = {config_.node_zone, config_.node_machine};
+  net_options_.syncs =
+      !config_.data_dir.empty() && config_.durability == config::Durability::kFsync;
   RETURN_IF_ERROR(certificates_.Read(config_));
   net_options_.credentials = certificates_.nodes();
   net_options_.log = log_;
@@ -220,6 +223,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   options->store = joined->store;
   options->damaged = joined->damaged;
   options->lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
+  options->copies = config_.cluster_copies;
   options->min_copies = config_.cluster_min_copies;
   options->members = joined->members;
   for (const RowEntry& entry : joined->rows) {
@@ -274,9 +278,15 @@ CoordinatorEvents Clustering::Events() {
   CoordinatorEvents events;
   events.observe = [this] {
     std::vector<PeerLink> links = net_->Links();  // no time in them is after `now`
-    return Observation{
-        broker_->Now(), net::Clock::Wall(), std::move(links),          broker_->serving(),
-        disk_(),        broker_->emptied(), broker_->lacks_retained(), admin_->OwnQueues()};
+    return Observation{broker_->Now(),
+                       net::Clock::Wall(),
+                       std::move(links),
+                       broker_->serving(),
+                       disk_(),
+                       broker_->emptied(),
+                       broker_->lacks_retained(),
+                       admin_->OwnQueues(),
+                       broker_->peers_synced()};
   };
   events.carry_out = [this](MembershipEffects effects) { CarryOut(std::move(effects)); };
   events.on_state = [this](uint64_t version, const std::string& text) {

@@ -45,6 +45,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
   wall_ = observation.wall;
   serving_ = observation.serving;
   emptied_ = observation.emptied;
+  peers_synced_ = observation.peers_synced;
   queues_ = observation.queues;
   if (started_at_ == 0) started_at_ = phase_since_ = now_;
   catches_up_ = observation.lacks_retained && now_ - phase_since_ < kLongestCatchUpMs;
@@ -258,8 +259,9 @@ void MembershipCore::StepDrain() {
   if (intent_ != Intent::kLeave || now_ < remind_at_) return;
   remind_at_ = now_ + kRemindMs;
   const std::string error =
-      store_silent()
-          ? "the coordinator does not answer"
+      store_silent() ? "the coordinator does not answer"
+      : !peers_synced_
+          ? "other nodes have not synced their retained messages"
           : absl::StrCat("it has copies of ", CopiesOf(options_.node, state_), " partitions");
   log_.Log(LogLevel::kWarn, "cluster.cannot_leave",
            {{"error", error}, {"text", "it is tried again"}});
@@ -431,7 +433,7 @@ void MembershipCore::Wish(ClusterState* state) {
   std::erase_if(state->nodes, [&](const auto& node) {
     // A node that was given up long ago is forgotten, for example after a scale-down.
     const bool forgotten = options_.policy.HasGivenUp(node.second, wall_ - kForgetMs);
-    const bool leaves = node.second.number == self_ && intent_ == Intent::kLeave &&
+    const bool leaves = node.second.number == self_ && intent_ == Intent::kLeave && peers_synced_ &&
                         now_ - drained_at_ >= kSecondMs;  // its clients had time to go
     return (forgotten || leaves) && CopiesOf(node.first, *state) == 0;
   });

@@ -73,6 +73,7 @@ struct Observation {
   bool emptied = true;  // the shards have sent their clients away, if a drain has told them to
   bool lacks_retained = false;  // see shard::NodeProgress
   QueueLoad queues = {};
+  bool peers_synced = true;  // see shard::NodeProgress
 };
 
 struct MembershipEffects {
@@ -205,6 +206,7 @@ class MembershipCore {
   bool serving_ = false;
   bool emptied_ = true;
   QueueLoad queues_;
+  bool peers_synced_ = false;
   bool catches_up_ = false;  // the node still fetches retained messages that it missed
   bool restores_ = false;    // see RowFeed::Counts::restorer
   bool deposed_ = false;

@@ -200,6 +200,8 @@ void LinkLoop::OnHello(Stream* stream, StreamState* state, const v1::Hello& hell
   state->shards = static_cast<ShardId>(hello.shards());
   state->process = hello.process();
   state->paced_join = hello.paced_join();
+  state->retained_syncs = hello.retained_syncs() && options_.syncs;
+  state->site = {hello.zone(), hello.machine()};
   state->heartbeat.emplace(&options_, &table_, peer.member.number, hello);
   state->sockets.emplace(&options_, hello, state->ours);
   if (state->ours) why = state->sockets->Connect(stream->address);
@@ -320,6 +322,8 @@ void LinkLoop::SetUp(StreamState* state) {
   event.shards = state->shards;
   event.routes = state->routes;
   event.paced_join = state->paced_join;
+  event.retained_syncs = state->retained_syncs;
+  event.site = state->site;
   event.same_process =
       std::exchange(peer.process, state->process) == state->process && peer.process != 0;
   event.epoch = table_.SetUp(event.node);

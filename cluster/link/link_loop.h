@@ -99,6 +99,8 @@ class LinkLoop {
     ShardId shards = 0;
     uint64_t process = 0;
     bool paced_join = false;
+    bool retained_syncs = false;
+    shard::Site site;
     std::optional<LinkSockets> sockets;
     std::optional<Heartbeat> heartbeat;
     std::shared_ptr<RouteQueues> routes;  // null: the peer has no route stream

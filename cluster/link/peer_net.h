@@ -29,6 +29,7 @@
 #include "broker/base/log.h"
 #include "broker/tenants/names.h"
 #include "broker/topology/peers.h"
+#include "broker/topology/site.h"
 #include "cluster/link/clog_meter.h"
 #include "cluster/link/credentials.h"
 #include "cluster/link/loss_meter.h"
@@ -129,6 +130,8 @@ struct PeerNetOptions {
   std::string peer_domain;
   uint32_t partitions = 256;
   ShardId shards = 1;
+  shard::Site site;
+  bool syncs = false;  // this node has a disk, and syncs each commit
   // A link whose peer says nothing for so long ends; so does, 2 s later, one without pings, or
   // with a connection for mail that takes nothing.
   TimeMs silence_ms = 6'000;

@@ -192,6 +192,13 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
   switch (letter->kind_case()) {
     case v1::Letter::kRetained:
       return DecodeRetained(letter->retained(), mail);
+    case v1::Letter::kRetainedSync:
+      *mail = shard::RetainedSync{letter->retained_sync()};
+      return true;
+    case v1::Letter::kRetainedSynced:
+      *mail = shard::RetainedSynced{letter->retained_synced().round(),
+                                    letter->retained_synced().counts()};
+      return true;
     case v1::Letter::kRetainedDigest:
       return DecodeDigest(letter->retained_digest(), mail);
     case v1::Letter::kRetainedQuestion:

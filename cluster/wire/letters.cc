@@ -37,6 +37,11 @@ struct Encoder {
     Put(*change.message, &out);
     out.set_repair(change.repair);
   }
+  void operator()(shard::RetainedSync& sync) const { letter.set_retained_sync(sync.round); }
+  void operator()(shard::RetainedSynced& synced) const {
+    letter.mutable_retained_synced()->set_round(synced.round);
+    letter.mutable_retained_synced()->set_counts(synced.counts);
+  }
   void operator()(shard::RetainedDigestMail& mail) const {
     Put(*mail.digest, letter.mutable_retained_digest());
     letter.mutable_retained_digest()->set_uptime_ms(mail.uptime_ms);

@@ -1,6 +1,7 @@
 skein_library(sim_world
   COLD_SOURCES backlog.cc books.cc client.cc machines.cc mutations.cc outage.cc presence_judge.cc requests.cc work_queue.cc world.cc
     commands.cc fault.cc machine_links.cc relay_races.cc tenancy.cc visitors.cc catalog_cluster.cc catalog_run.cc world_options.cc
+    power_cut.cc
   PUBLIC_DEPS skein::cluster_coordinator skein::connectors_core skein_shard_harness skein_test_support)
 target_compile_options(skein_sim_world PRIVATE ${SKEIN_SIMULATED_FLAGS})
 
@@ -9,5 +10,5 @@ target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 
 # Two programs, so that they run side by side.
 skein_test(sim_test SOURCES sim_test.cc DEPS skein_sim_world)
-skein_test(sim_scenes_test SOURCES bridge_test.cc catalog_test.cc outage_test.cc DEPS skein_sim_world)
+skein_test(sim_scenes_test SOURCES bridge_test.cc catalog_test.cc outage_test.cc power_cut_test.cc DEPS skein_sim_world)
 set_tests_properties(sim_test sim_scenes_test PROPERTIES COST 100) # ctest begins with those that take longest

@@ -54,6 +54,7 @@ Machines::Machines(const Options& options, std::mt19937_64* random)
     MakeCore(&machine);
   }
   shards.partitions = kPartitions;
+  shards.copies = static_cast<NodeNumber>(options.policy.copies);
   shards.min_copies = static_cast<uint32_t>(options.policy.min_copies);
   shards.placement = [this](NodeNumber number) { return machines_[number].get(); };
   node_ = std::make_unique<shard::Node>(shards);
@@ -134,6 +135,7 @@ void Machines::Kill(NodeNumber number) {
   machine.drain.reset();
   machine.sync_began = machine.end_at = kNever;
   node_->Die(number);
+  node_->LoseUnsyncedRetained(number);
 }
 
 void Machines::Start(NodeNumber number) {
@@ -337,6 +339,7 @@ void Machines::Step(Machine* machine) {
       now(), now(), {}, node_->Serves(machine->number), {}, node_->IsEmptied(machine->number)};
   // The machine's clock may have been set since the process started.
   observation.wall += machine->is.clock_ahead_ms - node_->ClockAhead(machine->number);
+  observation.peers_synced = node_->HavePeersSynced(machine->number);
   observation.lacks_retained = node_->LacksRetained(machine->number);
   for (const Machine::End& end : machine->ends) {
     if (end.link.node != machine->number && end.wanted) observation.links.push_back(end.link);

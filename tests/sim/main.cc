@@ -3,6 +3,7 @@
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
 //             [--route-stream] [--payloads] [--receipts] [--tenants] [--leavers]
 //   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
+//   skein_sim --power-cut [--seed N] [--runs N] [--seconds N] [--trace]
 //   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
 //
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
@@ -22,6 +23,7 @@
 
 #include "tests/sim/catalog_run.h"
 #include "tests/sim/outage.h"
+#include "tests/sim/power_cut.h"
 #include "tests/sim/world.h"
 
 namespace {
@@ -94,6 +96,23 @@ int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_
   return broken == 0 ? 0 : 1;
 }
 
+int RunPowerCuts(skein::sim::PowerCutOptions options,
+                 const std::function<bool(uint64_t done)>& go_on) {
+  uint64_t done = 0, broken = 0;
+  int64_t behind = 0;
+  for (; go_on(done) && broken < 20; ++done, ++options.seed) {
+    NameSeedOnAbort(options.seed);
+    skein::sim::PowerCut cut(options);
+    const auto wrong = cut.Run();
+    behind += cut.nodes_behind();
+    broken += wrong.empty() ? 0 : 1;
+    if (!wrong.empty()) std::cout << "seed " << options.seed << ": " << wrong.front() << std::endl;
+  }
+  std::cout << done << " runs, " << behind << " nodes had to catch up, " << broken
+            << " runs with a broken promise\n";
+  return broken == 0 ? 0 : 1;
+}
+
 int RunCatalogs(uint64_t seed, skein::sim::CatalogBug bug, bool trace,
                 const std::function<bool(uint64_t done)>& go_on) {
   uint64_t done = 0, broken = 0, confirmed = 0;
@@ -117,7 +136,7 @@ int main(int argc, char** argv) {
   skein::sim::WorldOptions options;
   uint64_t runs = 1;
   int64_t seconds = 0;
-  bool outage = false, catalog = false;
+  bool outage = false, catalog = false, power_cut = false;
   auto flaw = skein::sim::Flaw::kNone;
   std::optional<skein::sim::Fault> fault;
   const std::map<std::string, bool*> switches = {
@@ -125,7 +144,7 @@ int main(int argc, char** argv) {
       {"--payloads", &options.payloads}, {"--route-stream", &options.route_stream},
       {"--catalog", &catalog},           {"--outage", &outage},
       {"--receipts", &options.receipts}, {"--tenants", &options.tenants},
-      {"--leavers", &options.leavers}};
+      {"--leavers", &options.leavers},   {"--power-cut", &power_cut}};
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     if (const auto found = switches.find(option); found != switches.end()) {
@@ -165,6 +184,7 @@ int main(int argc, char** argv) {
   if (catalog)
     return RunCatalogs(options.seed, static_cast<skein::sim::CatalogBug>(flaw), options.trace,
                        go_on);
+  if (power_cut) return RunPowerCuts({options.seed, options.nodes, false, options.trace}, go_on);
   if (outage) return RunOutages({options.seed, fault, 0, flaw, options.trace}, go_on);
   return RunWorlds(options, go_on);
 }

@@ -39,7 +39,7 @@ PORTS = (
 )
 # What cluster/ speaks: mail between shards, and the port it comes through; operators' questions.
 MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/partition_row.h", "broker/admin/http.h",
-        "broker/auth/claim_rules.h", "broker/topology/route_stream.h", "broker/topology/cluster_event.h")
+        "broker/auth/claim_rules.h", "broker/topology/route_stream.h", "broker/topology/cluster_event.h", "broker/topology/site.h")
 
 # What below a shard everybody may know.
 BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",

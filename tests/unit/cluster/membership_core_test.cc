@@ -41,8 +41,15 @@ class MembershipCoreTest : public ::testing::Test {
       for (PeerLink& link : links_)
         link.heard_at = link.confirmed_at = now_;
       const DiskHealth disk{hung_at_ == kNever ? 0 : now_ - hung_at_, full_};
-      const MembershipEffects effects =
-          core_->Step({now_, now_ + wall_ahead_, links_, true, disk, emptied_, lacks_retained_});
+      const MembershipEffects effects = core_->Step({now_,
+                                                     now_ + wall_ahead_,
+                                                     links_,
+                                                     true,
+                                                     disk,
+                                                     emptied_,
+                                                     lacks_retained_,
+                                                     {},
+                                                     peers_synced_});
       fate_ = effects.fate;
       for (const shard::ClusterEvent& event : effects.for_shards) {
         if (const auto* change = std::get_if<shard::MembersChanged>(&event))
@@ -72,6 +79,7 @@ class MembershipCoreTest : public ::testing::Test {
   bool guards_budget_ = false;
   bool emptied_ = true;
   bool lacks_retained_ = false;
+  bool peers_synced_ = true;
 };
 
 TEST_F(MembershipCoreTest, ANodeWhoseDiskHangsStaysOutUntilTheDiskAnswers) {
@@ -277,6 +285,10 @@ TEST_F(MembershipCoreTest, ANodeLeavesOnlyWhenItsClientsAreGone) {
   Pass(30'000);
   EXPECT_FALSE(core_->View().drained);
   emptied_ = true;
+  peers_synced_ = false;
+  Pass(30'000);
+  EXPECT_EQ(fate_, std::nullopt);
+  peers_synced_ = true;
   Pass(2'000);
   EXPECT_EQ(fate_, Fate::kLeft);
 }

@@ -101,6 +101,8 @@ ShardOptions Node::OptionsOf(ShardId index) const {
   options.node = NodeOf(index);
   options.store = disks_[options.node];
   options.partitions = options_.partitions;
+  options.site = SiteOf(options.node);
+  options.copies = options_.copies;
   options.min_copies = options_.min_copies;
   for (const PlacedRow& placed : placed_) {
     if (options_.nodes == 1) break;

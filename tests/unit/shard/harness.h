@@ -64,6 +64,7 @@ struct NodeOptions {
   bool vary_packet_ids = true;
   size_t table_slice = ShardOptions().table_slice;
   NodeNumber unpaced = kNoNode;  // its links are those of an older release, see LinkUp::paced_join
+  std::vector<Site> sites;       // by node; empty: none is known
 };
 
 // Answers as the script in user name and data says.
@@ -177,6 +178,8 @@ class Node : private Placement {
   // For what does not wait for the mail to be delivered (tests/sim):
   // Dies, and nobody notices yet; is started, and reads its disk, but has joined nobody.
   void Die(NodeNumber node);
+  // The retained store outlives a process. This cuts a dead node's back to what its disk has.
+  void LoseUnsyncedRetained(NodeNumber node);
   void Boot(NodeNumber node, bool damaged = false, TimeMs clock_ahead_ms = 0);
   bool Joined(NodeNumber node);
   // Admits it, and runs its shards until they serve.
@@ -187,6 +190,7 @@ class Node : private Placement {
   bool IsEmptied(NodeNumber node) const {
     return processes_[node]->progress.emptied == options_.shards;
   }
+  bool HavePeersSynced(NodeNumber node) const { return processes_[node]->progress.peers_synced; }
   bool LacksRetained(NodeNumber node) const { return processes_[node]->progress.lacks_retained; }
   bool HadRetained(NodeNumber node) const { return processes_[node]->progress.had_retained; }
   // Only `at` notices that the link has broken; nothing goes through it any more.
@@ -274,6 +278,9 @@ class Node : private Placement {
   Ports PortsOf(ShardId index);
   // Reads what its disk has; nobody else hears of it.
   void Load(NodeNumber node);
+  Site SiteOf(NodeNumber node) const {
+    return options_.sites.empty() ? Site() : options_.sites[node];
+  }
   NodeNumber NodeOf(ShardId index) const { return index / options_.shards; }
   ShardId First(NodeNumber node) const { return static_cast<ShardId>(node * options_.shards); }
   ShardId IndexOf(ShardAddress address) const {

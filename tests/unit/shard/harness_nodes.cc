@@ -12,11 +12,14 @@ void Node::Join(NodeNumber a, NodeNumber b, bool same_processes) {
   if (sees_[a][b]) Lose(a, b);
   if (sees_[b][a]) Lose(b, a);
   sees_[a][b] = sees_[b][a] = true;
+  const bool current = a != options_.unpaced && b != options_.unpaced;
   for (const auto& [at, peer] : {std::pair{a, b}, std::pair{b, a}}) {
     Tell(at, LinkUp{.node = peer,
                     .shards = options_.shards,
                     .same_process = same_processes,
-                    .paced_join = a != options_.unpaced && b != options_.unpaced});
+                    .paced_join = current,
+                    .retained_syncs = current,
+                    .site = SiteOf(peer)});
     if (!options_.placement) Tell(at, EvictionChanged{.node = peer, .evicted = false});
   }
 }
@@ -157,6 +160,14 @@ void Node::Die(NodeNumber node) {
       LoseMail(other, index);
   }
   sees_[node].assign(options_.nodes, false);
+}
+
+void Node::LoseUnsyncedRetained(NodeNumber node) {
+  retained_[node] = std::make_unique<storage::MemoryRetainedStore>(options_.limits);
+  for (ShardId index = First(node); index < First(node) + options_.shards; ++index) {
+    for (const auto& [topic, message] : stores_[index]->retained())
+      retained_[node]->Merge(message, now_);
+  }
 }
 
 void Node::Kill(NodeNumber node) {

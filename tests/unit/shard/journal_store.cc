@@ -5,6 +5,7 @@
 
 #include "broker/base/check.h"
 #include "broker/publish/hint_target.h"
+#include "storage/log/retained_stamp.h"
 
 namespace skein::shard {
 
@@ -87,8 +88,9 @@ Lsn JournalStore::AppendRetained(const mqtt::MessagePtr& message) {
   open_.push_back(nullptr);
   ++last_;
   OnDisk([this, message](Disk*) {
-    TimeMs& written_at = retained_[std::string(message->topic())];
-    written_at = std::max(written_at, message->received_at());
+    mqtt::MessagePtr& newest = retained_[std::string(message->topic())];
+    if (!newest || storage::RetainedStamp::Of(*newest) < storage::RetainedStamp::Of(*message))
+      newest = message;
   });
   return last_;
 }

@@ -95,7 +95,10 @@ class JournalStore final : public session::SessionStore, public replication::Log
   // Partitions for which it has ever been given a hint queue.
   const PartitionSet& hinted() const { return hinted_; }
   // When the newest retained message or removal of the topic on the disk was written; 0: none was.
-  TimeMs RetainedOnDisk(const std::string& topic) { return retained_[topic]; }
+  TimeMs RetainedOnDisk(const std::string& topic) const {
+    return retained_.contains(topic) ? retained_.at(topic)->received_at() : 0;
+  }
+  const std::map<std::string, mqtt::MessagePtr>& retained() const { return retained_; }
   // May change each record before it is stored; false: it is lost.
   std::function<bool(session::RecordBody* body)> on_record;
   void set_full(bool full) { full_ = full; }
@@ -173,7 +176,7 @@ class JournalStore final : public session::SessionStore, public replication::Log
   PartitionSet set_aside_;
   PartitionSet hinted_;
   size_t snapshot_reads_ = 0;
-  std::map<std::string, TimeMs> retained_;
+  std::map<std::string, mqtt::MessagePtr> retained_;
 
   // Of the process:
   bool shared_ = false;  // somebody says what is complete
