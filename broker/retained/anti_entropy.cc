@@ -20,6 +20,10 @@ void AntiEntropy::OnPeerUp(NodeNumber peer) {
 
 void AntiEntropy::OnPeerDown(NodeNumber peer) {
   if (sides_.erase(peer) == 0) return;
+  for (auto& [other, side] : sides_) {
+    for (Difference& difference : side.differences)
+      difference = {.suspect = true};
+  }
   if (comparison_ && comparison_->task().peer == peer) comparison_.reset();
   std::erase_if(tasks_, [peer](const Comparison::Task& task) { return task.peer == peer; });
   ReportProgress();
@@ -116,15 +120,27 @@ void AntiEntropy::OnFirstDigest(ShardAddress from, const RetainedDigestMail& mai
   tasks_.push_back({from.node(), differ});
 }
 
+// A lost message leaves the same XOR each time, whatever else both nodes apply. Messages under way
+// leave another each time. They can also hide a loss, so a suspect bucket is repaired anyway.
+bool AntiEntropy::Difference::Note(uint64_t now) {
+  if (now == 0) {
+    *this = {};
+    return false;
+  }
+  if (std::exchange(last, now) != now && times > 0 && !suspect) return false;
+  ++times;
+  const bool due =
+      times >= kPatience && (std::has_single_bit(times) || times % kLongestPatience == 0);
+  suspect &= !due;
+  return due;
+}
+
 void AntiEntropy::RepairIfDue(ShardAddress from, const RetainedDigest& theirs, Side* side) {
   const RetainedDigest ours = DigestBeside(theirs, env_);
   if (side->role == Role::kAnswers || ours.as_of != theirs.as_of) return;
-  RetainedBuckets due = ours.DifferenceTo(theirs);
-  for (size_t bucket = 0; bucket < due.size(); ++bucket) {
-    const uint32_t times = side->times[bucket] = due[bucket] ? side->times[bucket] + 1 : 0;
-    due[bucket] =
-        times >= kPatience && (std::has_single_bit(times) || times % kLongestPatience == 0);
-  }
+  RetainedBuckets due;
+  for (size_t bucket = 0; bucket < due.size(); ++bucket)
+    due[bucket] = side->differences[bucket].Note(ours.buckets[bucket] ^ theirs.buckets[bucket]);
   if (due.none()) return;
   if (side->role == Role::kAsks) return tasks_.push_back({from.node(), due, /*repair=*/true});
   env_.Log(LogLevel::kInfo, "retained.repair", {{"node", from.node()}, {"buckets", due.count()}});

@@ -5,8 +5,8 @@
 // it has missed from its first peer, and finds the others equal. A peer of an older release takes
 // no questions: each side sends all that it has in the buckets that differ, and then a second
 // digest. Thread: confined to the shard; only a node's first shard acts. Limits: a bucket is
-// repaired when it has differed kPatience times in a row, and then ever less often, because some
-// differences stay, as between nodes with other limits.
+// repaired when it has differed in the same way kPatience times, and then ever less often, because
+// some differences stay, as between nodes with other limits.
 #pragma once
 
 #include <array>
@@ -47,14 +47,23 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
     kAnswers,
     kPushes,  // the peer runs an older release
   };
+  // How one bucket has differed from a peer's since they were last equal.
+  struct Difference {
+    uint64_t last = 0;  // the XOR of both digests
+    uint32_t times = 0;
+    bool suspect = false;  // a link has ended, so a message may have reached only some nodes
+
+    // Returns true if a repair is due.
+    bool Note(uint64_t now);
+  };
   // This node's side of a link that is up.
   struct Side {
     Role role = Role::kUnknown;
     TimeMs uptime_ms = 0;  // as the peer was told
     bool awaited = true;   // the peer is still to say that it has sent what this node has missed
     bool peer_empty = false;
-    std::array<uint32_t, routing::kRetainedBuckets> times{};  // in a row that a bucket differed
-    std::list<RangeSender> senders;                           // the first one runs
+    std::array<Difference, routing::kRetainedBuckets> differences{};
+    std::list<RangeSender> senders;  // the first one runs
   };
 
   TimeMs NextDigest() const;

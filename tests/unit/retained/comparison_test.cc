@@ -111,5 +111,57 @@ TEST_P(ComparisonTest, AnotherPeerSendsTheRestWhenTheFirstOneFails) {
 
 INSTANTIATE_TEST_SUITE_P(Releases, ComparisonTest, testing::Values(kNoNode, 0, 3));
 
+// One topic changes so often that node 1 is always one message behind node 0.
+class BusyTopicTest : public testing::Test {
+ protected:
+  static constexpr TimeMs kDigestMs = 10'000;
+
+  BusyTopicTest() {
+    node_.on_mail = [this](ShardId, ShardId, Mail* mail) {
+      const auto* const question = std::get_if<RetainedQuestion>(mail);
+      pages_ += question != nullptr && question->kind == RetainedQuestion::Kind::kPage ? 1 : 0;
+      return true;
+    };
+  }
+
+  void PassDigests(int digests) {
+    for (; digests > 0; --digests) {
+      for (NodeNumber each = 0; each < node_.nodes(); ++each) {
+        const TimeMs written = node_.now() - (each == 1 ? 1 : 0);
+        node_.retained(each).Merge(
+            mqtt::Message::Make({.topic = "busy", .payload = "x", .received_at = written}),
+            node_.now());
+      }
+      node_.Advance(kDigestMs);
+    }
+  }
+
+  Node node_{{.nodes = 3, .fixed = true, .digest_interval_ms = kDigestMs}};
+  int pages_ = 0;
+};
+
+TEST_F(BusyTopicTest, StartsNoRepair) {
+  PassDigests(100);
+  EXPECT_EQ(pages_, 0);
+}
+
+TEST_F(BusyTopicTest, DoesNotHideWhatAFailedNodeHasLeftWithOnePeer) {
+  const auto bucket_of = [](const std::string& topic) {
+    return routing::RetainedBucket(routing::EncodeRetainedKey(topic));
+  };
+  std::string topic = "t";
+  for (int number = 0; bucket_of(topic) != bucket_of("busy"); ++number)
+    topic = "t" + std::to_string(number);
+  node_.retained(0).Merge(
+      mqtt::Message::Make({.topic = topic, .payload = "last", .received_at = node_.now()}),
+      node_.now());
+  node_.Kill(2);
+  PassDigests(2);
+  EXPECT_EQ(node_.Retains(1, topic), "last");
+  pages_ = 0;
+  PassDigests(10);
+  EXPECT_EQ(pages_, 0);
+}
+
 }  // namespace
 }  // namespace skein::shard::retained

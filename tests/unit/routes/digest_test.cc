@@ -306,8 +306,16 @@ TEST_F(DigestTest, WhatMayStillBeOnItsWayIsNotCounted) {
   std::string same = "r0";
   for (int i = 1; bucket(same) != bucket("r"); ++i)
     same = "r" + std::to_string(i);
-  Play("p> publish - r old retain\nwait 10000\nwait 9999\np> publish - " + same +
-       " young retain\nwait 1");
+  Play("p> publish - r old retain\nwait 10000");
+  node().on_mail = [&](ShardId, ShardId, Mail* mail) {
+    if (!std::holds_alternative<RetainedQuestion>(*mail)) return true;
+    const auto young =
+        mqtt::Message::Make({.topic = same, .payload = "young", .received_at = node().now()});
+    for (const NodeNumber each : {0, 1})
+      node().retained(each).Merge(young, node().now());
+    return true;
+  };
+  Play("wait 10000");
   EXPECT_EQ(node().Retains(2, "r"), "old");
   EXPECT_EQ(node().Retains(2, same), "young");
   ExpectDivergence(0, 1);
