@@ -121,7 +121,6 @@ class Broker {
   // Any thread: see NodeProgress.
   bool peers_synced() const { return shared_.progress.peers_synced.load(); }
   bool lacks_retained() const { return shared_.progress.lacks_retained.load(); }
-  bool had_retained() const { return shared_.progress.had_retained.load(); }
   const Limits& limits() const { return options_.limits; }
   ShardId shards() const { return options_.shards; }
   uint32_t partitions() const { return options_.partitions; }

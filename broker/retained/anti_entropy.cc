@@ -14,7 +14,6 @@ void AntiEntropy::OnPeerUp(NodeNumber peer) {
   OnPeerDown(peer);
   sides_[peer].uptime_ms = env_.now - started_at_;
   lacks_old_removals_ |= env_.ports.retained->Digest(env_.now).empty();
-  ReportProgress();
   SendDigest(peer);
 }
 
@@ -36,23 +35,24 @@ void AntiEntropy::OnRecovered() {
     if (env_.ports.progress->missed_changes && cluster_.other({peer, 0}).paced_join)
       tasks_.push_back({peer, RetainedBuckets().set()});
   }
+  give_up_at_ = env_.now + kLongestStallMs;
   busy_ = true;
   ReportProgress();
 }
 
 void AntiEntropy::ReportProgress() {
-  bool lacks = false;
-  bool differs = false;  // an older release may never say that it has sent all
-  for (const auto& [peer, side] : sides_) {
-    lacks |= side.awaited;
-    differs |= side.awaited && side.role != Role::kPushes;
-  }
-  for (const Comparison::Task& task : tasks_) {
-    lacks |= !task.repair;
-    differs |= !task.repair && task.buckets.any();
-  }
-  env_.ports.progress->lacks_retained = lacks;
-  if (cluster_.enlisted() && !differs) env_.ports.progress->had_retained = true;
+  if (give_up_at_ == kNever) return;
+  const bool lacks =
+      absl::c_any_of(sides_, [](const auto& side) { return side.second.awaited; }) ||
+      absl::c_any_of(tasks_, [](const Comparison::Task& task) { return !task.repair; });
+  if (lacks && env_.now < give_up_at_) return;
+  if (lacks) env_.Log(LogLevel::kWarn, "retained.catch_up_stalled", {});
+  give_up_at_ = kNever;
+  env_.ports.progress->lacks_retained = false;
+}
+
+void AntiEntropy::NoteStep() {
+  if (give_up_at_ != kNever) give_up_at_ = env_.now + kLongestStallMs;
 }
 
 bool AntiEntropy::IsBusyWith(NodeNumber peer) const {
@@ -157,6 +157,7 @@ void AntiEntropy::Push(ShardAddress to, const RetainedBuckets& buckets, bool rep
 void AntiEntropy::OnMail(ShardAddress from, const RetainedQuestion& question) {
   if (!sides_.contains(from.node())) return;
   std::list<RangeSender>& senders = sides_.at(from.node()).senders;
+  if (!question.repair) NoteStep();
   busy_ = true;
   switch (question.kind) {
     case RetainedQuestion::Kind::kDigest:
@@ -174,11 +175,14 @@ void AntiEntropy::OnMail(ShardAddress from, const RetainedQuestion& question) {
 }
 
 void AntiEntropy::OnMail(ShardAddress from, const RetainedAnswer& answer) {
-  if (comparison_ && comparison_->task().peer == from.node()) comparison_->OnAnswer(answer);
+  if (!comparison_ || comparison_->task().peer != from.node()) return;
+  NoteStep();
+  comparison_->OnAnswer(answer);
 }
 
 bool AntiEntropy::Run() {
   if (env_.now >= digest_at_) SendDigests();
+  if (env_.now >= give_up_at_) ReportProgress();
   bool more = !tasks_.empty() && RunComparison();
   busy_ = !tasks_.empty();
   for (auto& [peer, side] : sides_) {

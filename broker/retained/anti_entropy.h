@@ -9,6 +9,7 @@
 // some differences stay, as between nodes with other limits.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <deque>
@@ -26,6 +27,9 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
  public:
   static constexpr uint32_t kPatience = 2;
   static constexpr uint32_t kLongestPatience = 64;
+  // A node that starts waits no longer for the next step of its catch-up. An older release may
+  // never say that it has sent all.
+  static constexpr TimeMs kLongestStallMs = 120'000;
   static constexpr TimeMs kWarnMs = 3'600'000;
 
   explicit AntiEntropy(Uses uses) : Uses(uses), started_at_(env_.now), digest_at_(NextDigest()) {}
@@ -33,8 +37,8 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
   void OnPeerUp(NodeNumber peer) override;
   void OnPeerDown(NodeNumber peer) override;
   void OnRecovered() override;
-  bool OnTurn() override { return (busy_ || env_.now >= digest_at_) && Run(); }
-  TimeMs NextWake() const override { return digest_at_; }
+  bool OnTurn() override { return (busy_ || env_.now >= NextWake()) && Run(); }
+  TimeMs NextWake() const override { return std::min(digest_at_, give_up_at_); }
 
   void OnMail(ShardAddress from, const RetainedDigestMail& mail);
   void OnMail(ShardAddress from, const RetainedQuestion& question);
@@ -77,10 +81,12 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
   void Push(ShardAddress to, const RetainedBuckets& buckets, bool repair);
   bool IsBusyWith(NodeNumber peer) const;
   void ReportProgress();
+  void NoteStep();
   void WarnOfForgotten();
 
   const TimeMs started_at_;
   TimeMs digest_at_;
+  TimeMs give_up_at_ = kNever;  // set from the enlistment until the node has caught up
   std::map<NodeNumber, Side> sides_;
   std::deque<Comparison::Task> tasks_;
   std::optional<Comparison> comparison_;  // of the first task

@@ -17,10 +17,9 @@ struct NodeProgress {
   std::atomic<uint32_t> serving{0};    // the shard admits clients
   std::atomic<uint32_t> emptied{0};    // the shard has finished a planned drain
   std::atomic<uint32_t> stopped{0};    // the shard stops, and has passed on what it has read
-  // Linked peers may have retained messages that this node has missed. The first shard sets it.
-  std::atomic<bool> lacks_retained{false};
-  // Since its start, it has once had all that its peers of this release had.
-  std::atomic<bool> had_retained{false};
+  // The node has not yet compared its retained messages with all linked peers, so it is not ready.
+  // AntiEntropy clears it, once for each process.
+  std::atomic<bool> lacks_retained{true};
   // Since a planned drain began, the peers have synced their retained messages.
   std::atomic<bool> peers_synced{false};
   // A link has ended while its peer skipped this node, so acknowledged changes may be missing here.

@@ -16,8 +16,6 @@ using shard::NodeNumber;
 
 constexpr TimeMs kForgetMs = 60'000;  // a replaced node without copies is forgotten after this
 constexpr TimeMs kSecondMs = 1'000;
-constexpr TimeMs kLongestCatchUpMs =
-    120'000;  // an older peer without digests never reports the end of a catch-up
 constexpr TimeMs kRemindMs = 5'000;
 constexpr const char* kRevertedStore = "its data directory is older than a copy of it";
 // Nodes that start together have this long to link before they take each other's partitions.
@@ -48,7 +46,7 @@ MembershipEffects MembershipCore::Step(Observation observation) {
   peers_synced_ = observation.peers_synced;
   queues_ = observation.queues;
   if (started_at_ == 0) started_at_ = phase_since_ = now_;
-  catches_up_ = observation.lacks_retained && now_ - phase_since_ < kLongestCatchUpMs;
+  catches_up_ = observation.lacks_retained;
   detector_.Observe(std::move(observation.links), now_);
   disk_.Observe(observation.disk, now_);
   FollowIdentity();
@@ -327,8 +325,8 @@ bool MembershipCore::MayPromise() const {
 }
 
 bool MembershipCore::IsReady() const {
-  return serving_ && MayPromise() && has_copies_ && !restores_ && now_ >= refusing_until_ &&
-         intent_ == Intent::kStay;
+  return serving_ && MayPromise() && has_copies_ && !catches_up_ && !restores_ &&
+         now_ >= refusing_until_ && intent_ == Intent::kStay;
 }
 
 NodeView MembershipCore::View() const {
@@ -357,7 +355,7 @@ NodeView MembershipCore::View() const {
     view.not_ready = absl::StrCat("the node waits to join: ", waits_for_);
   } else if (phase_ > NodePhase::kServing && !waits_for_.empty()) {
     view.not_ready = absl::StrCat("the node is out of service: ", waits_for_);
-  } else if (phase_ == NodePhase::kServing && !has_copies_ && catches_up_) {
+  } else if (phase_ == NodePhase::kServing && serving_ && catches_up_) {
     view.not_ready = "the node waits for the retained messages that it has missed";
   } else if (phase_ == NodePhase::kServing && (!has_copies_ || restores_)) {
     view.not_ready =

@@ -176,7 +176,7 @@ admin::Readiness AdminNode::Ready() {
   const Phase phase = now.cluster->phase();
   readiness.lease = view.may_promise;
   readiness.problem = view.status.not_ready;
-  if (readiness.problem.empty() && readiness.serving && !now.broker->had_retained())
+  if (readiness.problem.empty() && readiness.serving && now.broker->lacks_retained())
     readiness.problem = "the node waits for the retained messages that it has missed";
   readiness.draining |= phase != Phase::kMember && phase != Phase::kAside;
   return readiness;

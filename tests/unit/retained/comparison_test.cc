@@ -65,6 +65,9 @@ TEST_P(ComparisonTest, TwoNewNodesGetEachMessageOnce) {
       node_.Join(each, peer);
   }
   node_.Settle();
+  for (const NodeNumber each : {2, 3})
+    node_.FinishBoot(each);
+  node_.Settle();
   ExpectAllEqual();
   ExpectSent(2 * kTopics);
 }
@@ -101,12 +104,29 @@ TEST_P(ComparisonTest, AnotherPeerSendsTheRestWhenTheFirstOneFails) {
   while (sent_ < kTopics / 2)
     node_.Step();
   EXPECT_TRUE(node_.LacksRetained(3));
-  EXPECT_TRUE(GetParam() != kNoNode || !node_.HadRetained(3));
   node_.Part(0, 3);
   node_.Settle();
-  EXPECT_TRUE(node_.HadRetained(3));
   ExpectAllEqual();
   ExpectSent(kTopics);
+}
+
+TEST_P(ComparisonTest, ACatchUpIsAwaitedUntilItStalls) {
+  node_.Kill(3);
+  for (int number = 0; number < kTopics; ++number)
+    Write(number, "x", 0, 2);
+  node_.Boot(3);
+  for (const NodeNumber peer : {0, 1, 2})
+    node_.Join(3, peer);
+  node_.FinishBoot(3);
+  // An older release takes no steps that could be seen.
+  while (GetParam() == kNoNode && sent_ < kTopics / 2) {
+    node_.Sneak(AntiEntropy::kLongestStallMs / 8);
+    node_.Step();
+  }
+  EXPECT_TRUE(node_.LacksRetained(3));
+  node_.mail_runs = false;
+  node_.Advance(AntiEntropy::kLongestStallMs);
+  EXPECT_FALSE(node_.LacksRetained(3));
 }
 
 INSTANTIATE_TEST_SUITE_P(Releases, ComparisonTest, testing::Values(kNoNode, 0, 3));

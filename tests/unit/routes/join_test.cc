@@ -146,9 +146,14 @@ TEST(JoinTest, APeerOfAnOlderReleaseGetsNoNewMailAndIsWaitedFor) {
 
 TEST(JoinTest, ANodeDoesNotTrustTheTableOfAPeerThatFailedWhileItSkippedTheNode) {
   JoinScene scene;
+  int digests = 0;
+  scene.node().on_mail = [&](ShardId from, ShardId to, Mail* mail) {
+    digests += from == 2 && to == 1 && std::holds_alternative<RetainedDigestMail>(*mail) ? 1 : 0;
+    return true;
+  };
   while (!scene.node().Joined(2))
     scene.Round();
-  ASSERT_FALSE(scene.node().LacksRetained(2));
+  ASSERT_EQ(digests, 2) << "the second one ends the comparison with the peer that survives";
   scene.Play(R"(
     s> subscribe 2 new q1
     s> publish 3 r kept q1 retain

@@ -192,7 +192,6 @@ class Node : private Placement {
   }
   bool HavePeersSynced(NodeNumber node) const { return processes_[node]->progress.peers_synced; }
   bool LacksRetained(NodeNumber node) const { return processes_[node]->progress.lacks_retained; }
-  bool HadRetained(NodeNumber node) const { return processes_[node]->progress.had_retained; }
   // Only `at` notices that the link has broken; nothing goes through it any more.
   void Lose(NodeNumber at, NodeNumber peer);
   bool Sees(NodeNumber at, NodeNumber peer) const { return sees_[at][peer]; }
