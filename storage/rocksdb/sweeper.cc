@@ -2,6 +2,7 @@
 #include "storage/rocksdb/sweeper.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 
 #include <rocksdb/db.h>
@@ -42,7 +43,6 @@ bool Sweeper::Run(size_t max_steps, rocksdb::WriteBatch* batch) {
     work_.pop_front();
     waiting_.erase({key.partition, key.number});
   }
-  queue_.reset();
   return !work_.empty();
 }
 
@@ -66,25 +66,28 @@ bool Sweeper::ReleaseGarbage(CachedRow* cached, size_t* steps) {
   SessionRow& row = cached->row;
   row.DoomUnshared();
   if (row.garbage.empty()) return true;
-  if (queue_ == nullptr) {
-    queue_.reset(
-        database_->db()->NewIterator(rocksdb::ReadOptions(), database_->family(Family::kQueue)));
-  }
+  // Without the bound, a seek could step through the deleted entries of all later sessions.
+  const Key last = QueueKey(cached->key, row.garbage.intervals().back().last + 1);
+  const rocksdb::Slice bound = AsSlice(last.view());
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &bound;
+  const std::unique_ptr<rocksdb::Iterator> queue(
+      database_->db()->NewIterator(options, database_->family(Family::kQueue)));
   while (!row.garbage.empty()) {
     const Interval run = row.garbage.intervals().front();
     uint64_t next = run.first;
     const Key end = QueueKey(cached->key, run.last + 1);
-    queue_->Seek(AsSlice(QueueKey(cached->key, run.first).view()));
-    for (; next <= run.last; queue_->Next()) {
+    queue->Seek(AsSlice(QueueKey(cached->key, run.first).view()));
+    for (; next <= run.last; queue->Next()) {
       if (*steps == 0) break;
-      if (!queue_->Valid() || queue_->key().compare(AsSlice(end.view())) >= 0) {
-        database_->CheckRead(queue_->status(), "sweeping");
+      if (!queue->Valid() || queue->key().compare(AsSlice(end.view())) >= 0) {
+        database_->CheckRead(queue->status(), "sweeping");
         next = run.last + 1;
         break;
       }
       --*steps;
-      ReleaseBody(cached->key, queue_->value().ToStringView());
-      next = ParseQueueKey(queue_->key().ToStringView()).value_or(run.last) + 1;
+      ReleaseBody(cached->key, queue->value().ToStringView());
+      next = ParseQueueKey(queue->key().ToStringView()).value_or(run.last) + 1;
       if (next > run.last) break;  // what lies behind may be a long run of deleted entries
     }
     if (next > run.first) row.doomed.Add(run.first, next - 1);

@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <deque>
-#include <memory>
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/session/store.h"
@@ -16,7 +15,6 @@
 #include "storage/rocksdb/session_rows.h"
 
 namespace rocksdb {
-class Iterator;
 class WriteBatch;
 }  // namespace rocksdb
 
@@ -48,7 +46,6 @@ class Sweeper {
   BodyUses* const bodies_;
   std::deque<session::SessionKey> work_;
   absl::flat_hash_set<std::pair<session::PartitionId, uint64_t>> waiting_;  // those in work_
-  std::unique_ptr<rocksdb::Iterator> queue_;                                // during Run()
 };
 
 }  // namespace skein::storage
