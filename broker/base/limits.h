@@ -157,6 +157,10 @@ struct Limits {
   uint64_t max_retained_messages = 1'000'000;
   // Bytes of retained messages a node, topics and properties included. Beyond: as above.
   uint64_t max_retained_bytes = uint64_t{1} << 30;
+  // The limit above is not configured, and grows with the node's memory or disk. Nodes may differ
+  // in size, so it binds only the node's own publishers.
+  bool derives_retained_messages = false;
+  bool derives_retained_bytes = false;
 
   // --- fairness
   // --------------------------------------------------------------------------------------------

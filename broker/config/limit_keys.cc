@@ -175,10 +175,12 @@ constexpr Field kLimitKeys[] = {
     Number<&Limits::max_retained_messages>(
         "limits.max_retained_messages", Unit::kCount, {0, kMany},
         "Retained messages of the node. Beyond: delivered but not retained, 0x97 for QoS 1 and 2. "
-        "While one user has most of them, other users may retain an eighth more."),
-    Number<&Limits::max_retained_bytes>("limits.max_retained_bytes", Unit::kBytes, {0, kTiB},
-                                        "Bytes of retained messages of the node, topics and "
-                                        "properties included. Beyond: as above."),
+        "While one user has most of them, other users may retain an eighth more. If not set, it "
+        "grows with limits.max_client_memory on a node with data_dir."),
+    Number<&Limits::max_retained_bytes>(
+        "limits.max_retained_bytes", Unit::kBytes, {0, kTiB},
+        "Bytes of retained messages of the node, topics and "
+        "properties included. Beyond: as above. If not set, it grows to an eighth of the disk."),
     Number<&Limits::fanout_slice>(
         "limits.fanout_slice", Unit::kCount, {1, 1'000'000},
         "Subscribers served of one publish before a shard turns to other work."),

@@ -283,6 +283,12 @@ void CheckBans(const Config& config, Problems* problems) {
   }
 }
 
+void CompleteRetained(const Origins& origins, Config* config) {
+  if (config->data_dir.empty()) return;
+  config->limits.derives_retained_messages = !origins.contains("limits.max_retained_messages");
+  config->limits.derives_retained_bytes = !origins.contains("limits.max_retained_bytes");
+}
+
 // A quota that is given alone refuses, and then no user may fill it for the others.
 void CompleteQuota(const Origins& origins, Limits* limits) {
   if (!origins.contains("limits.max_total_queued_bytes") ||
@@ -464,6 +470,7 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
   if (!config.tenants_file.empty()) ReadTenantsFile(&config, problems);
   CompleteQuota(*origins, &config.limits);
+  CompleteRetained(*origins, &config);
   TellApart(&config);
   CompleteAuthenticators(&config);
   Check(config, *origins, problems);

@@ -85,9 +85,7 @@ void Core::Retire(bool by_plan) {
 }
 
 void Core::Beat() {
-  constexpr size_t kSweepSteps = 1'000;
-  if (state_.env.options.id == 0 && state_.env.trusts_clock)
-    state_.env.ports.retained->Sweep(state_.env.now, kSweepSteps);
+  feed_.Sweep();
   clients_.io().CloseDisplaced();
   cluster_events_.Beat();
 }

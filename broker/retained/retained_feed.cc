@@ -46,6 +46,14 @@ void RetainedFeed::AnswerSyncs() {
   }
 }
 
+void RetainedFeed::Sweep() {
+  constexpr size_t kSlice = 1'000;
+  constexpr TimeMs kPauseMs = 1'000 * kSlice / RetainedStore::kExpiredASecond;
+  const bool more =
+      env_.options.id == 0 && env_.trusts_clock && env_.ports.retained->Sweep(env_.now, kSlice);
+  sweep_at_ = more ? env_.now + kPauseMs : kNever;
+}
+
 void RetainedFeed::OnPeerDown(NodeNumber peer) {
   links_changed_at_ = env_.now;
   std::erase_if(syncs_, [peer](const Sync& sync) { return sync.asker.node() == peer; });

@@ -31,6 +31,14 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   void SetLeaving() { leaving_ = true; }
   bool leaving() const { return leaving_; }
 
+  // Call once a second. The first shard drops expired messages, a slice at a time.
+  void Sweep();
+
+  bool OnTurn() override {
+    if (env_.now >= sweep_at_) Sweep();
+    return false;
+  }
+  TimeMs NextWake() const override { return sweep_at_; }
   bool OnDurable(session::Lsn /*durable*/) override {
     if (!syncs_.empty()) AnswerSyncs();
     return false;
@@ -55,6 +63,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   void Merge(const mqtt::MessagePtr& message, bool repair);
 
   TimeMs links_changed_at_ = 0;
+  TimeMs sweep_at_ = kNever;
   std::deque<Sync> syncs_;          // by lsn
   uint64_t refusals_ = 0;           // messages for which there was no room
   std::set<ShardAddress> refused_;  // these have sent such a message since their last RetainedSync

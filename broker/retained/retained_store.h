@@ -48,6 +48,9 @@ class RetainedReader {
 
 class RetainedStore {
  public:
+  // The pace at which expired messages are dropped, and deleted from the disk.
+  static constexpr size_t kExpiredASecond = 20'000;
+
   virtual ~RetainedStore() = default;
 
   enum class PutResult : uint8_t {
@@ -84,13 +87,18 @@ class RetainedStore {
                                                std::function<void()> wake) = 0;
 
   // Drops expired messages [MQTT-3.3.2-5], at most `max_steps` of them; the next call goes on.
-  virtual void Sweep(TimeMs now, size_t max_steps) = 0;
+  // Returns true if more have expired.
+  virtual bool Sweep(TimeMs now, size_t max_steps) = 0;
 
   struct Stats {
     uint64_t messages = 0;
     uint64_t bytes = 0;
     uint64_t refused = 0;                 // Put() calls that returned kFull
     TimeMs removals_forgotten_until = 0;  // for want of room; 0: none was
+    uint64_t max_messages = 0;
+    uint64_t max_bytes = 0;
+    uint64_t removal_bytes = 0;  // memory of the removals that are remembered
+    uint64_t max_removal_bytes = 0;
   };
   virtual Stats stats() const = 0;
   // The bytes of the messages whose origin has this tenants::HolderOf().

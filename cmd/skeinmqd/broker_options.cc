@@ -1,6 +1,7 @@
 #include "cmd/skeinmqd/broker_options.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <memory>
 #include <utility>
 
@@ -39,6 +40,27 @@ void FitToMemory(bool on_disk, Limits* limits) {
   limits->max_retained_bytes = std::min(limits->max_retained_bytes, part);
 }
 
+// The folder may not exist yet. Returns 0 if the size is not known.
+uint64_t DiskSizeAt(const std::string& folder) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(folder, error);
+  while (path.has_relative_path() && !std::filesystem::exists(path, error))
+    path = path.parent_path();
+  const std::filesystem::space_info disk = std::filesystem::space(path, error);
+  return error ? 0 : disk.capacity;
+}
+
+// Both grow in whole multiples of their defaults, so that similar machines get the same limits.
+void GrowRetainedLimits(const std::string& data_dir, Limits* limits) {
+  constexpr uint64_t kMemoryAMessage = 320;  // the index takes about a quarter of that
+  const auto grow = [](uint64_t room, uint64_t* limit) {
+    *limit *= std::max<uint64_t>(room / *limit, 1);
+  };
+  if (limits->derives_retained_messages)
+    grow(limits->max_client_memory / kMemoryAMessage, &limits->max_retained_messages);
+  if (limits->derives_retained_bytes) grow(DiskSizeAt(data_dir) / 8, &limits->max_retained_bytes);
+}
+
 }  // namespace
 
 shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::Security* security) {
@@ -47,6 +69,7 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.shards = static_cast<ShardId>(config.shards != 0 ? config.shards : cores);
   options.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &options.limits);
+  GrowRetainedLimits(config.data_dir, &options.limits);
   options.has_users = !config.authentication.empty() || security->users()->tenants().used();
   options.queue_rules =
       skein::connectors::WithConnectorRules(config.queue_rules, config.connectors);

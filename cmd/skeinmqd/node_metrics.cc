@@ -86,6 +86,15 @@ void NodeMetrics::AddBroker(const Parts& parts, Sheet* sheet) const {
   figures.retained_bytes = retained.bytes;
   figures.now = parts.broker->Now();
   metrics::AddBroker(figures, sheet);
+  sheet->Gauge("skeinmq_retained_messages_limit", "Retained messages that the node allows.",
+               retained.max_messages);
+  sheet->Gauge("skeinmq_retained_limit_bytes", "Bytes of retained messages that the node allows.",
+               retained.max_bytes);
+  sheet->Gauge("skeinmq_retained_deletions_bytes",
+               "Memory that remembers deleted and expired retained messages.",
+               retained.removal_bytes);
+  sheet->Gauge("skeinmq_retained_deletions_limit_bytes",
+               "Beyond it the oldest deletions are forgotten.", retained.max_removal_bytes);
   sheet->Gauge("skeinmq_sockets", "Client sockets that this node holds, relayed ones included.",
                uint64_t{parts.broker->connections()});
   metrics::AddCatalog(*parts.catalog, sheet);

@@ -33,10 +33,11 @@ RetainedCharge RetainedCharge::Of(const mqtt::Message& message) {
 bool RetainedRoom::Admits(const RetainedCharge& next, const std::optional<RetainedCharge>& before,
                           Source source) {
   const RetainedCharge old = before.value_or(RetainedCharge());
-  const bool fits =
-      (before.has_value() || FitsWithin(max_messages_, &messages_, next.user, 1, source)) &&
-      (!Grows(next, old) ||
-       FitsWithin(max_bytes_, &bytes_, next.user, next.bytes - old.bytes, source));
+  const bool of_peer = source == Source::kPeer;
+  const bool fits = (before.has_value() || (of_peer && derives_messages_) ||
+                     FitsWithin(max_messages_, &messages_, next.user, 1, source)) &&
+                    (!Grows(next, old) || (of_peer && derives_bytes_) ||
+                     FitsWithin(max_bytes_, &bytes_, next.user, next.bytes - old.bytes, source));
   if (!fits) ++refused_;
   return fits;
 }

@@ -30,7 +30,10 @@ class RetainedRoom {
   enum class Source : uint8_t { kClient, kPeer };
 
   explicit RetainedRoom(const Limits& limits)
-      : max_messages_(limits.max_retained_messages), max_bytes_(limits.max_retained_bytes) {}
+      : max_messages_(limits.max_retained_messages),
+        max_bytes_(limits.max_retained_bytes),
+        derives_messages_(limits.derives_retained_messages),
+        derives_bytes_(limits.derives_retained_bytes) {}
 
   // Whether `next` may be retained in place of `before`. A refusal is counted.
   bool Admits(const RetainedCharge& next, const std::optional<RetainedCharge>& before,
@@ -45,11 +48,15 @@ class RetainedRoom {
 
   uint64_t messages() const { return messages_.total(); }
   uint64_t bytes() const { return bytes_.total(); }
+  uint64_t max_messages() const { return max_messages_; }
+  uint64_t max_bytes() const { return max_bytes_; }
   uint64_t refused() const { return refused_; }
 
  private:
   const uint64_t max_messages_;
   const uint64_t max_bytes_;
+  const bool derives_messages_;
+  const bool derives_bytes_;
   UserLedger messages_;
   UserLedger bytes_;
   uint64_t refused_ = 0;

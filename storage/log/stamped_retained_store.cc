@@ -71,7 +71,9 @@ shard::RetainedDigest StampedRetainedStore::Digest(TimeMs now) {
 
 shard::RetainedStore::Stats StampedRetainedStore::stats() const {
   MutexLock lock(mutex_);
-  return {room_.messages(), room_.bytes(), room_.refused(), tombstones_.forgotten_until()};
+  return {
+      room_.messages(),     room_.bytes(),     room_.refused(),     tombstones_.forgotten_until(),
+      room_.max_messages(), room_.max_bytes(), tombstones_.bytes(), Tombstones::kMostBytes};
 }
 
 uint64_t StampedRetainedStore::BytesOf(std::string_view holder) const {

@@ -47,6 +47,7 @@ class Tombstones {
   // Appends up to `limit` of those after *key, as messages without a payload, and advances *key.
   // Returns true if there are more.
   bool ReadAfter(std::string* key, size_t limit, std::vector<mqtt::MessagePtr>* out) const;
+  uint64_t bytes() const { return bytes_; }
   size_t size() const { return stamps_.size(); }
   // The stamp of the youngest one that was forgotten; 0: none was.
   TimeMs forgotten_until() const { return forgotten_until_; }

@@ -94,7 +94,7 @@ std::unique_ptr<shard::RetainedReader> MemoryRetainedStore::Open(std::string_vie
   return std::make_unique<Reader>(this, topic_filter);
 }
 
-void MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
+bool MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
   std::vector<mqtt::MessagePtr> dropped;  // freed after the lock
   MutexLock lock(mutex_);
   sums_.AsOf(now);
@@ -103,6 +103,7 @@ void MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
     if (remembers_expired_) tombstones_.Set(entry->first, entry->second->received_at());
     dropped.push_back(Replace(entry, mqtt::MessagePtr()));
   }
+  return !expiries_.empty() && expiries_.begin()->first <= now;
 }
 
 mqtt::MessagePtr MemoryRetainedStore::Replace(Messages::iterator entry, mqtt::MessagePtr message) {

@@ -30,7 +30,7 @@ class MemoryRetainedStore : public StampedRetainedStore {
   // Never wakes: no read is ever pending.
   std::unique_ptr<shard::RetainedReader> Open(std::string_view topic_filter,
                                               std::function<void()> wake) override;
-  void Sweep(TimeMs now, size_t max_steps) override;
+  bool Sweep(TimeMs now, size_t max_steps) override;
 
  private:
   class Reader;

@@ -25,9 +25,8 @@
 namespace skein::storage {
 namespace {
 
-constexpr size_t kSweepSteps = 256;  // after each write of state, and at a time when idle
-constexpr int kQuietSeconds = 10;    // without a commit
-constexpr size_t kExpiredASecond = 1'000;
+constexpr size_t kSweepSteps = 256;   // after each write of state, and at a time when idle
+constexpr int kQuietSeconds = 10;     // without a commit
 constexpr uint64_t kFreeSeconds = 5;  // between looks for payloads that nothing holds
 // A batch keeps its memory when it is cleared.
 constexpr size_t kKeptLogBatch = size_t{8} << 20;
@@ -409,7 +408,7 @@ bool Committer::Housekeep() {
 }
 
 void Committer::EverySecond() {
-  parts_.retained->CollectExpired(kExpiredASecond, &log_batch_);
+  parts_.retained->CollectExpired(RocksRetainedStore::kExpiredASecond, &log_batch_);
   records_ = 0;
   if (log_batch_.Count() > 0) WriteLog();
   // A node that has become quiet makes its checkpoint: garbage goes, and a start replays nothing.

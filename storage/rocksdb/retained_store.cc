@@ -56,7 +56,7 @@ absl::Status RocksRetainedStore::Load() {
     if (message->payload().empty()) {
       SetTombstone(key, message->received_at());
     } else {
-      Insert(key, index_.try_emplace(Hash(key)).first, *message);
+      Insert(key, Hash(key), *message);
     }
   }
   if (each.status().ok()) return absl::OkStatus();
@@ -69,13 +69,13 @@ uint64_t RocksRetainedStore::Hash(std::string_view key) const {
 }
 
 RetainedCharge RocksRetainedStore::ChargeOf(const std::string& key) const {
-  const auto entry = index_.find(Hash(key));
-  return entry == index_.end() ? RetainedCharge() : entry->second.charge;
+  const Entry* const entry = index_.Find(Hash(key));
+  return entry == nullptr ? RetainedCharge() : entry->charge;
 }
 
 std::optional<RetainedStamp> RocksRetainedStore::FindStamp(const std::string& key) const {
-  if (const auto entry = index_.find(Hash(key)); entry != index_.end())
-    return RetainedStamp{entry->second.time, entry->second.tie};
+  if (const Entry* const entry = index_.Find(Hash(key)); entry != nullptr)
+    return RetainedStamp{entry->time, entry->tie};
   return std::nullopt;
 }
 
@@ -88,11 +88,11 @@ shard::RetainedStore::PutResult RocksRetainedStore::Remove(const std::string& ke
                                                            std::optional<TimeMs> tombstone,
                                                            mqtt::MessagePtr* replaced) {
   if (tombstone) SetTombstone(key, *tombstone);
-  const auto entry = index_.find(Hash(key));
-  if (entry == index_.end() && !tombstone) return PutResult::kRemoved;
-  if (entry != index_.end()) {
-    Forget(key, entry->second);
-    index_.erase(entry);
+  const Entry* const entry = index_.Find(Hash(key));
+  if (entry == nullptr && !tombstone) return PutResult::kRemoved;
+  if (entry != nullptr) {
+    Forget(key, *entry);
+    index_.Erase(Hash(key));
   }
   Change& change = overlay_[key];
   *replaced = std::exchange(change.message, {});
@@ -105,29 +105,25 @@ shard::RetainedStore::PutResult RocksRetainedStore::Store(const std::string& key
                                                           RetainedRoom::Source source,
                                                           mqtt::MessagePtr* replaced) {
   const uint64_t hash = Hash(key);
-  auto entry = index_.find(hash);
-  const bool known = entry != index_.end();
-  const auto before = known ? std::optional(entry->second.charge) : std::nullopt;
+  const Entry* const entry = index_.Find(hash);
+  const bool known = entry != nullptr;
+  const auto before = known ? std::optional(entry->charge) : std::nullopt;
   if (!room_.Admits(RetainedCharge::Of(*message), before, source)) return PutResult::kFull;
-  if (known) {
-    Forget(key, entry->second);
-  } else {
-    entry = index_.try_emplace(hash).first;
-  }
+  if (known) Forget(key, *entry);
   ++version_;
-  Insert(key, entry, *message);
+  Insert(key, hash, *message);
   Change& change = overlay_[key];
   *replaced = std::exchange(change.message, message);
   change.version = version_;
   return PutResult::kStored;
 }
 
-void RocksRetainedStore::Insert(std::string_view key, Index::iterator entry,
-                                const mqtt::Message& message) {
+void RocksRetainedStore::Insert(std::string_view key, uint64_t hash, const mqtt::Message& message) {
   const RetainedStamp stamp = RetainedStamp::Of(message);
-  entry->second = {RetainedCharge::Of(message), stamp.tie, stamp.time, version_,
-                   message.expires_at()};
-  room_.Add(entry->second.charge);
+  const Entry entry{RetainedCharge::Of(message), stamp.tie, stamp.time, version_,
+                    message.expires_at()};
+  index_.Set(hash, entry);
+  room_.Add(entry.charge);
   sums_.Flip(key, stamp, message.expires_at());
   if (message.has_expiry()) expiries_.emplace(message.expires_at(), key);
 }
@@ -144,7 +140,7 @@ std::unique_ptr<shard::RetainedReader> RocksRetainedStore::Open(std::string_view
                                                std::move(wake));
 }
 
-void RocksRetainedStore::Sweep(TimeMs now, size_t max_steps) {
+bool RocksRetainedStore::Sweep(TimeMs now, size_t max_steps) {
   std::vector<mqtt::MessagePtr> dropped;  // freed after the lock
   MutexLock lock(mutex_);
   sums_.AsOf(now);
@@ -155,6 +151,7 @@ void RocksRetainedStore::Sweep(TimeMs now, size_t max_steps) {
     Remove(key, tombstone, &dropped.emplace_back());
     expired_.push_back(std::move(key));
   }
+  return !expiries_.empty() && expiries_.begin()->first <= now;
 }
 
 void RocksRetainedStore::Collect(std::string_view topic, rocksdb::WriteBatch* batch) {
@@ -174,7 +171,7 @@ void RocksRetainedStore::CollectSomeExpired(size_t max, rocksdb::WriteBatch* bat
     const std::string key = std::move(expired_.back());
     expired_.pop_back();
     if (CollectChange(key, batch)) continue;
-    if (index_.contains(Hash(key)) || tombstones_.Find(key)) continue;  // set anew since
+    if (index_.Find(Hash(key)) != nullptr || tombstones_.Find(key)) continue;  // set anew since
     batch->Delete(database_->family(Family::kRetained), key);
   }
 }
@@ -239,9 +236,9 @@ RocksRetainedStore::Currency RocksRetainedStore::Check(uint64_t version,
   const std::string key = routing::EncodeRetainedKey((*message)->topic());
   const uint64_t hash = Hash(key);
   MutexLock lock(mutex_);
-  const auto found = index_.find(hash);
-  if (found == index_.end()) return Currency::kGone;
-  if (found->second.version <= version) return Currency::kCurrent;
+  const Entry* const found = index_.Find(hash);
+  if (found == nullptr) return Currency::kGone;
+  if (found->version <= version) return Currency::kCurrent;
   *message = {};
   if (const auto changed = overlay_.find(key); changed != overlay_.end()) {
     *message = changed->second.message;
@@ -252,7 +249,7 @@ RocksRetainedStore::Currency RocksRetainedStore::Check(uint64_t version,
 bool RocksRetainedStore::Exists(std::string_view topic) const {
   const uint64_t hash = Hash(routing::EncodeRetainedKey(topic));
   MutexLock lock(mutex_);
-  return index_.contains(hash);
+  return index_.Find(hash) != nullptr;
 }
 
 }  // namespace skein::storage

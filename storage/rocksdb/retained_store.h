@@ -14,7 +14,7 @@
 //
 // Owner: cmd/. Thread: Put(), Open(), Sweep(), stats() on any; Collect(), CollectExpired(),
 // Written() on the committer's. Life: the database outlives this object, this object its readers.
-// Limits: Limits::max_retained_*; about 64 bytes of memory a topic, and the topic once more if its
+// Limits: Limits::max_retained_*; 56 to 112 bytes of memory a topic, and the topic once more if its
 // message expires; the overlay holds what is not committed yet. Errors: damaged data or a failing
 // read ends the process.
 #pragma once
@@ -30,10 +30,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "broker/routing/retained_scan.h"
 #include "storage/log/stamped_retained_store.h"
+#include "storage/rocksdb/divided_map.h"
 
 namespace rocksdb {
 class WriteBatch;
@@ -56,7 +56,7 @@ class RocksRetainedStore : public StampedRetainedStore {
 
   std::unique_ptr<shard::RetainedReader> Open(std::string_view topic_filter,
                                               std::function<void()> wake) override;
-  void Sweep(TimeMs now, size_t max_steps) override;
+  bool Sweep(TimeMs now, size_t max_steps) override;
 
   // Appends what is retained under the topic now, unless the database has it.
   void Collect(std::string_view topic, rocksdb::WriteBatch* batch);
@@ -102,7 +102,6 @@ class RocksRetainedStore : public StampedRetainedStore {
     uint64_t collected = 0;  // the version that was put into a batch
   };
   using Overlay = std::map<std::string, Change, std::less<>>;
-  using Index = absl::flat_hash_map<uint64_t, Entry>;
 
   RocksRetainedStore(Database* database, const Limits& limits);
 
@@ -118,7 +117,7 @@ class RocksRetainedStore : public StampedRetainedStore {
                    mqtt::MessagePtr* replaced) override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SetTombstone(std::string_view key, TimeMs stamp) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t Hash(std::string_view key) const;
-  void Insert(std::string_view key, Index::iterator entry, const mqtt::Message& message)
+  void Insert(std::string_view key, uint64_t hash, const mqtt::Message& message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Forget(std::string_view key, const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool CollectChange(std::string_view key, rocksdb::WriteBatch* batch)
@@ -129,7 +128,7 @@ class RocksRetainedStore : public StampedRetainedStore {
   Database* const database_;
   const uint64_t seed_;  // so that nobody can make topics collide in the index
 
-  Index index_ ABSL_GUARDED_BY(mutex_);  // by hash of the key
+  DividedMap<Entry> index_ ABSL_GUARDED_BY(mutex_);  // by hash of the key
   Overlay overlay_ ABSL_GUARDED_BY(mutex_);
   // Keys of those with an expiry, by when they expire.
   std::set<std::pair<TimeMs, std::string>> expiries_ ABSL_GUARDED_BY(mutex_);

@@ -23,7 +23,7 @@ if(SKEIN_PURE_TESTS)
       publish/large_payloads_test.cc publish/packet_ids_test.cc publish/refusal_order_test.cc publish/upgrade_qos0_test.cc
       publish/job_search_test.cc publish/once_test.cc publish/outbox_test.cc publish/own_messages_test.cc publish/promises_test.cc
       publish/qos0_room_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/work_test.cc
-      publish/retained_quorum_test.cc
+      publish/retained_quorum_test.cc retained/retained_expiry_test.cc
       queues/heavy_users_test.cc queues/queue_expiry_test.cc queues/queue_quota_test.cc queues/queue_refusal_test.cc
       queues/connector_quota_test.cc queues/stored_queue_test.cc
       receipts/receipts_test.cc

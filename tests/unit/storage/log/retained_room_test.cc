@@ -23,6 +23,15 @@ TEST(RetainedRoomTest, APeersMessagesFitInAnyOrder) {
   EXPECT_EQ(merge("hog", 32), MemoryRetainedStore::PutResult::kFull);
 }
 
+TEST(RetainedRoomTest, DerivedLimitsDoNotRefuseWhatALargerPeerHasAccepted) {
+  MemoryRetainedStore store({.max_retained_messages = 0,
+                             .max_retained_bytes = 0,
+                             .derives_retained_messages = true,
+                             .derives_retained_bytes = true});
+  EXPECT_EQ(store.Put(Make("a", "1")), MemoryRetainedStore::PutResult::kFull);
+  EXPECT_EQ(store.Merge(Make("a", "1")->ReceivedAt(1), 0), MemoryRetainedStore::PutResult::kStored);
+}
+
 TEST(RetainedRoomTest, ALongerNameDoesNotMakeAReplacementGrow) {
   Limits limits;
   limits.max_retained_bytes = Make("a", "1")->cost();
