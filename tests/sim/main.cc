@@ -6,6 +6,7 @@
 //   skein_sim --power-cut [--seed N] [--runs N] [--seconds N] [--trace]
 //   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
 //
+// --nodes N, from 2 to 32, replaces the number of nodes that the seed gives, except with --catalog.
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
 #include <sys/personality.h>
@@ -164,6 +165,8 @@ int main(int argc, char** argv) {
       seconds = static_cast<int64_t>(value);
     else if (option == "--calm" && value > 0)
       options.calm = value;
+    else if (option == "--nodes" && value >= 2 && value <= skein::sim::Machines::kPartitions)
+      options.nodes = static_cast<skein::shard::NodeNumber>(value);
     else if (option == "--steps")
       options.steps = static_cast<int>(value);
     else if (option == "--mutation" && value <= skein::sim::kMutations)
@@ -185,6 +188,6 @@ int main(int argc, char** argv) {
     return RunCatalogs(options.seed, static_cast<skein::sim::CatalogBug>(flaw), options.trace,
                        go_on);
   if (power_cut) return RunPowerCuts({options.seed, options.nodes, false, options.trace}, go_on);
-  if (outage) return RunOutages({options.seed, fault, 0, flaw, options.trace}, go_on);
+  if (outage) return RunOutages({options.seed, fault, options.nodes, flaw, options.trace}, go_on);
   return RunWorlds(options, go_on);
 }

@@ -35,6 +35,13 @@ TEST(SimTest, KeepsItsPromisesWhenFaultsOverlap) {
     EXPECT_EQ(World({.seed = seed, .calm = 6}).Run(), std::vector<std::string>{}) << seed;
 }
 
+TEST(SimTest, ALargeClusterKeepsItsPromises) {
+  World world({.seed = 10, .nodes = test::kSanitized ? 8 : 30, .steps = 200, .calm = 6});
+  EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--nodes 30 --steps 200 --calm 6 --seed 10";
+  EXPECT_GT(world.faults(), 0);
+  EXPECT_GT(world.books().acknowledged(), 0u);
+}
+
 TEST(SimTest, EachCommandHasOneOutcome) {
   std::set<std::string> outcomes;
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 40); ++seed) {

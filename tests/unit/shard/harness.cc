@@ -312,14 +312,16 @@ bool Node::MoveMail() {
   for (ShardId from = 0; from < shards(); ++from) {
     if (!Alive(from)) continue;
     ShardState& state = cores_[from]->state();
+    if (!mail_runs && state.mail.addressed.empty())
+      continue;  // a large cluster has many such calls
     if (options_.route_stream && options_.order_bug != OrderBug::kAnyShardFirst)
       routes::PutPartnersFirst(state.cluster, &state.mail.addressed);
     for (const ShardAddress address : std::exchange(state.mail.addressed, {})) {
       std::vector<Mail>& box = state.mail.boxes[address.index()];
       if (!box.empty()) Post(from, IndexOf(address), &box);
     }
-    for (ShardId to = 0; to < shards(); ++to) {
-      if (mail_runs && Alive(to)) moved |= DeliverAll(from, to, SIZE_MAX);
+    for (ShardId to = 0; mail_runs && to < shards(); ++to) {
+      if (Alive(to)) moved |= DeliverAll(from, to, SIZE_MAX);
     }
   }
   if (mail_runs) moved |= streamed_->CarryAll();
