@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -82,9 +83,14 @@ class FilterTrie {
 
 template <class F>
 size_t FilterTrie::Match(std::string_view topic, F visit, size_t most) const {
-  absl::InlinedVector<uint32_t, 16> levels;
+  // A level is looked up only when a node has named children for it.
+  struct Level {
+    std::string_view text;
+    std::optional<uint32_t> interned;
+  };
+  absl::InlinedVector<Level, 16> levels;
   for (LevelIterator it(topic); !it.done(); it.Next())
-    levels.push_back(levels_.Find(it.level()));
+    levels.push_back({it.level(), std::nullopt});
 
   struct Todo {
     NodeId node;
@@ -106,9 +112,11 @@ size_t FilterTrie::Match(std::string_view topic, F visit, size_t most) const {
       continue;
     }
     if (node.plus != kNone && wildcards) stack.push_back({node.plus, todo.depth + 1});
-    const uint32_t level = levels[todo.depth];
-    if (node.children == 0 || level == LevelInterner::kNone) continue;
-    const NodeId child = Child(todo.node, level);
+    if (node.children == 0) continue;
+    Level& level = levels[todo.depth];
+    if (!level.interned.has_value()) level.interned = levels_.Find(level.text);
+    if (level.interned == LevelInterner::kNone) continue;
+    const NodeId child = Child(todo.node, *level.interned);
     if (child != kNone) stack.push_back({child, todo.depth + 1});
   }
   return visited;
