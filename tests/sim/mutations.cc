@@ -98,6 +98,10 @@ void World::MutateRecords() {
 
 bool World::MutateAnswers(ShardId from, ShardId to, Mail* mail) {
   if (options_.mutation == Mutation::kRetainedOnOneDisk) {
+    auto* const forward = std::get_if<shard::ForwardedPublish>(mail);
+    if (forward != nullptr && forward->retained_at != 0 && forward->token != shard::kNoToken)
+      node_->Bring(to, from,
+                   shard::PublishDone{std::exchange(forward->token, shard::kNoToken), false, {}});
     const auto* const sync = std::get_if<shard::RetainedSync>(mail);
     if (sync != nullptr) node_->Bring(to, from, shard::RetainedSynced{sync->round, true});
     return sync == nullptr;
