@@ -84,6 +84,8 @@ CASES = {
     "DiskSlowerThanPeers": (disks(2, 2, 3), disks(2, 2, 300), 30),
     "CatalogNearLimit": filling('skeinmq_catalog_entries{%s,kind="user"}', 'skeinmq_catalog_limit_entries{%s,kind="user"}'),
     "UserMemoryNearLimit": filling("skeinmq_user_bytes{%s}", "skeinmq_user_limit_bytes{%s}"),
+    "RetainedDeletionsNearLimit": (*({"skeinmq_retained_deletions_bytes{%s}": "90x60", 'skeinmq_peer_up{%s,peer="b"}': up,
+                                      "skeinmq_retained_deletions_limit_bytes{%s}": "100x60"} for up in ("1x60", "0x60")), 10),
     "RetainedNearLimit": filling("skeinmq_retained_messages{%s}", "skeinmq_retained_messages_limit{%s}"),
     "RouteMemory": filling("skeinmq_route_table_bytes{%s}", "skeinmq_client_memory_limit_bytes{%s}", 40, 60),
     "FdNearLimit": ({"process_open_fds{%s}": "700x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60",
@@ -121,14 +123,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 46
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 47
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "46 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "47 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):

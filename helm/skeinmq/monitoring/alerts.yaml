@@ -128,6 +128,15 @@ groups:
         annotations:
           summary: Retained messages have reached {{ $value | humanizePercentage }} of a limit
           runbook_url: docs/monitoring.md#skeinmqretainednearlimit
+      - alert: SkeinMQRetainedDeletionsNearLimit
+        expr: |-
+          max by (namespace, job) (skeinmq_retained_deletions_bytes / skeinmq_retained_deletions_limit_bytes) > 0.8
+            and min by (namespace, job) (skeinmq_peer_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An offline node could bring deleted retained messages back
+          runbook_url: docs/monitoring.md#skeinmqretaineddeletionsnearlimit
       - alert: SkeinMQRouteMemory
         expr: max by (namespace, job) (skeinmq_route_table_bytes / skeinmq_client_memory_limit_bytes) > 0.5
         for: 15m
