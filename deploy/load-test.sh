@@ -84,6 +84,8 @@ if [[ $shown == *"; Failed"* ]]; then
   of_pods "{.metadata.name}: {$ended.reason}, exit code {$ended.exitCode} {$ended.message}"
   fail "a pod has found a loss, has stalled, or could not run"
 fi
+logs=$("${kubectl[@]}" logs -l "job-name=$job" --tail=-1 --ignore-errors) || true
+[[ $logs != *"stopped early"* ]] || fail "nothing was lost, but a pod was stopped before its time"
 last_start=$(of_pods "{$ended.startedAt}" | sort | tail -n 1)
 first_end=$(of_pods "{$ended.finishedAt}" | sort -r | tail -n 1)
 [[ $last_start < $first_end ]] || fail "nothing was lost, but the pods did not all run at the same time; the cluster needs room for $pods"

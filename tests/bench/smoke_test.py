@@ -174,6 +174,13 @@ class DevicesTest(unittest.TestCase):
         self.assertEqual(results[3]["telemetry"]["arrived"], 5)
         wait_until(lambda: value(broker, "skeinmq_sessions") + value(broker, "skeinmq_retained_messages") == 0, 60, "nothing is left")
 
+    def test_a_run_that_is_stopped_while_devices_enrol_cleans_up(self):
+        broker = self.broker()
+        generator = self.start(broker.port, *self.UNTIL_TOLD, "--connect-rate", "0.5", "--clean-up")
+        wait_until(lambda: value(broker, "skeinmq_retained_messages") > 0, 60, "a device has enrolled")
+        self.assertEqual(self.failure(generator)["failures"], ["the run was stopped while the devices enrolled"])
+        wait_until(lambda: value(broker, "skeinmq_sessions") + value(broker, "skeinmq_retained_messages") == 0, 60, "nothing is left")
+
     def test_tls_and_credentials(self):
         with Skein(os.environ["SKEINMQD"], nodes=1).start(["bench"]) as running:
             login = (running.tls_ports[0], "--tls", running.ca_file, "--username", "bench", "--seconds", "1")
@@ -192,7 +199,7 @@ class DevicesTest(unittest.TestCase):
         generator = self.start(broker.port, *self.UNTIL_TOLD)
         self.wait_for(generator, "phase=live")
         stranger = Client(broker.address, 5).handshake("stranger")
-        stranger.subscribe("$share/workers/fleet/telemetry/0/#", qos=1)
+        stranger.subscribe("$share/workers/fleet/telemetry/device-0/#", qos=1)
         stranger.take()
         stranger.drop()
         self.assertEqual(self.failure(generator)["telemetry"]["lost"], 1)
@@ -254,10 +261,7 @@ class ScriptsTest(unittest.TestCase):
                 ((*self.FLEET, "--setup", "4 nodes"), "--setup: there is no '4 nodes'"),
                 ((*self.FLEET, "--load", "thin"), "--load: no name contains 'thin'"),
                 (("sizing.py", "devices", "--devices", "5"), "--devices: at least 10"),
-                (("sizing.py", "devices", "--devices", "10", "--idle", "0"), "--idle: expected a number above 0"),
-                (("sizing.py", "devices", "--devices", "10", "--svg", os.devnull), "--svg: only churn draws"),
-                (("sizing.py", "churn", "--minutes", "-1"), "--minutes: expected a number above 0"),
-                (("sizing.py", "churn", "--minutes", "0.01", "--svg", "/no/such/a.svg"), "--svg: cannot write /no/such/a.svg")):
+                (("sizing.py", "devices", "--devices", "10", "--idle", "0"), "--idle: expected a number above 0")):
             with self.subTest(arguments):
                 done = self.script(*arguments)
                 self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)

@@ -44,7 +44,8 @@ std::string Names::Topic(uint32_t device, const char* subject) const {
 }
 
 std::string Names::TelemetryPrefix() const {
-  return absl::StrCat(options_.topic, "/telemetry/", options_.devices.generator_index, "/");
+  return absl::StrCat(options_.topic, "/telemetry/", options_.id, options_.devices.generator_index,
+                      "/");
 }
 
 }  // namespace skein::bench::devices

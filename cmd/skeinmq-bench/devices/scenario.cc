@@ -22,13 +22,13 @@ namespace {
 constexpr size_t kNamedDevices = 5;  // in a failure
 constexpr uint32_t kSpareDescriptors = 16;
 
-std::atomic<bool> living = false;
+std::atomic<bool> stop_wanted = false;
 std::atomic<bool> storm_wanted = false;
 
 void HandleSignal(int number) {
   if (number == SIGUSR1) {
     storm_wanted = true;
-  } else if (!living.exchange(false)) {
+  } else if (stop_wanted.exchange(true)) {
     _exit(128 + number);
   }
 }
@@ -47,6 +47,10 @@ class Schedule {
     const auto due = static_cast<uint32_t>(
         std::min({double{UINT32_MAX}, issued_ + kMaxAtOnce, seconds * rate_}));
     return due - std::exchange(issued_, due);
+  }
+  // The messages that the generator was too slow for.
+  uint64_t Overdue(double seconds) const {
+    return static_cast<uint64_t>(seconds * rate_) - issued_;
   }
 
  private:
@@ -77,26 +81,29 @@ class Phases {
  private:
   bool Enrol() {
     population_.StartServices();
-    if (!Complete("start", [&] { return population_.ServicesNotReady(); })) return false;
+    if (!Complete("start", [&] { return stop_wanted ? 0 : population_.ServicesNotReady(); }))
+      return false;
     const auto under_way = [&] {
       return devices_.offline ? pool_.Count(Task::kDevice)
                               : started_ - population_.enrolled().count();
     };
-    return Complete("enrol", [&] {
-      while (started_ < count_ && Admit(under_way()))
+    const bool ended = Complete("enrol", [&] {
+      while (!stop_wanted && started_ < count_ && Admit(under_way()))
         population_.StartDevice(started_++);
-      return count_ - started_ + under_way();
+      return (stop_wanted ? 0 : count_ - started_) + under_way();
     });
+    if (ended && started_ < count_) Fail("the run was stopped while the devices enrolled");
+    return ended && started_ == count_;
   }
 
   void Live() {
     Schedule telemetry(count_, devices_.offline ? 0 : devices_.telemetry_interval);
     Schedule commands(count_, devices_.command_interval);
     bool storm_planned = devices_.storm_at.has_value();
-    living = true;
     BeginPhase("live");
-    while (living) {
-      const double seconds = std::min(SecondsSince(phase_ns_), options_.seconds);
+    double seconds = 0;
+    while (seconds < options_.seconds && !stop_wanted) {
+      seconds = std::min(SecondsSince(phase_ns_), options_.seconds);
       if (storm_planned && seconds >= *devices_.storm_at)
         storm_wanted = std::exchange(storm_planned, false);
       if (storm_wanted.exchange(false)) {
@@ -108,8 +115,11 @@ class Phases {
       for (uint32_t due = commands.Advance(seconds); due > 0; --due)
         population_.SendCommand();
       Turn();
-      if (seconds >= options_.seconds) living = false;
     }
+    outcome_.telemetry.skipped += telemetry.Overdue(seconds);
+    outcome_.commands.skipped += commands.Overdue(seconds);
+    if (seconds < options_.seconds)
+      std::fprintf(stderr, "The traffic was stopped early, after %.0f s.\n", seconds);
     EndPhase();
   }
 
