@@ -41,7 +41,9 @@ class Core : private Parts {
   bool stopped() const {
     return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() && borrower_.idle();
   }
-  bool has_publishes_under_way() const { return tracker_.size() > 0; }
+  bool needs_other_shards() const {
+    return !borrower_.idle() || (tracker_.size() > 0 && !state_.cluster.queuing_qos0().empty());
+  }
 
   clients::Clients& clients() { return clients_; }
   groups::EndedSessions& ended_sessions() { return ended_; }

@@ -84,7 +84,7 @@ void Shard::Stop() {
   while (!core_.stopped() && shared_.clock.Now() < deadline)
     Turn(50);
   core_.clients().CloseAll();
-  if (!state_.cluster.queuing_qos0().empty()) AwaitQueuedQos0();
+  if (state_.cluster.clustered() || !state_.cluster.queuing_qos0().empty()) AwaitOtherShards();
   // What they were told last has to arrive.
   const TimeMs farewell = shared_.clock.Now() + kStopGraceMs;
   while (!peers_.Finish() && shared_.clock.Now() < farewell)
@@ -93,10 +93,11 @@ void Shard::Stop() {
 }
 
 // No publisher repeats QoS 0, so each shard runs until what any shard has read is in its queues.
-void Shard::AwaitQueuedQos0() {
+// A shard that has lent a partition also has to write the borrower's last records.
+void Shard::AwaitOtherShards() {
   constexpr int kPollMs = 5;
   const TimeMs deadline = shared_.clock.Now() + 3 * kStopGraceMs;
-  while (core_.has_publishes_under_way() && shared_.clock.Now() < deadline)
+  while (core_.needs_other_shards() && shared_.clock.Now() < deadline)
     Turn(kPollMs);
   shared_.progress.stopped.fetch_add(1);
   while (shared_.progress.stopped.load() < shared_.shards.size() && shared_.clock.Now() < deadline)

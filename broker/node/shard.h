@@ -85,7 +85,7 @@ class Shard {
   bool stopping() const { return stop_.load(std::memory_order_acquire); }
 
   void Stop();
-  void AwaitQueuedQos0();
+  void AwaitOtherShards();
 
   void Turn(int timeout_ms);
   void LookAtMemory();
