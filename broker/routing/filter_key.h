@@ -72,9 +72,9 @@ struct KeyName {
   uint64_t route_hash = 0;  // RouteHash() with the route's weight
 };
 
-// Equal for both names of a route.
+// Equal for both names of a route. No client can make it equal to that of another route.
 inline uint64_t HashOfName(std::string_view name) {
-  return KeyName::Is(name) ? KeyName::Unpack(name).key.hash : FilterKey::HashOf(name);
+  return KeyName::Is(name) ? KeyName::Unpack(name).key.check : FilterKey::CheckOf(name);
 }
 
 }  // namespace skein::routing

@@ -401,7 +401,9 @@ TEST(ClusterWorkQueueTest, AHungMemberKeepsItsJobsUntilTheClusterIsFinalized) {
   crew.Join("idle");
   crew.Run(1'000);
   EXPECT_TRUE(crew.done().empty());
-  crew.node().core(0).state().env.Routes()->ForEach(
+  routing::RouteTable::Cursor cursor;
+  crew.node().core(0).state().env.Routes()->Walk(
+      &cursor, UINT32_MAX, [](routing::Destination) { return true; },
       [](std::string_view, routing::Destination, uint32_t weight) { EXPECT_EQ(weight, 2U); });
   version = 3;
   crew.Run(1'000);
