@@ -278,7 +278,8 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
   Gate gate;
   // What it was given before has to be durable, too.
-  if (mail.dedup.repeated || (mail.dedup.id != 0 && search_.MeetsOtherCopy(&mail)))
+  const bool only_retained = mail.retained_at != 0 && mail.scope.empty() && mail.groups.empty();
+  if (mail.dedup.repeated ? !only_retained : mail.dedup.id != 0 && search_.MeetsOtherCopy(&mail))
     gate.lsn = journal_.last();
   if (mail.retained_at != 0) gate.lsn = std::max(gate.lsn, feed_.RetainFrom(from, mail));
   PartitionSet unserved = TakeUnserved(from, &mail);

@@ -93,7 +93,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   bool LeavesAtOnce(const Plan& plan) const;
   // Without the peers that start, a retained message would be on too few disks.
   bool NeedsStartingDisks() const {
-    size_t disks = 1;
+    size_t disks = feed_.leaving() ? 0 : 1;
     for (const ShardAddress partner : cluster_.partners())
       disks += cluster_.other(partner).skipped ? 0 : 1;
     return disks < std::max(2U, env_.options.min_copies);

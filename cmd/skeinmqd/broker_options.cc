@@ -52,7 +52,7 @@ uint64_t DiskSizeAt(const std::string& folder) {
 
 // Both grow in whole multiples of their defaults, so that similar machines get the same limits.
 void GrowRetainedLimits(const std::string& data_dir, Limits* limits) {
-  constexpr uint64_t kMemoryAMessage = 320;  // the index takes about a quarter of that
+  constexpr uint64_t kMemoryAMessage = 500;  // the index takes a sixth of that; half with expiries
   const auto grow = [](uint64_t room, uint64_t* limit) {
     *limit *= std::max<uint64_t>(room / *limit, 1);
   };

@@ -13,7 +13,7 @@ GIB = 1 << 30
 
 
 @pytest.mark.parametrize(("memory", "configured", "messages"),
-                         [("4GiB", False, 13_000_000), ("256MiB", False, 1_000_000), ("4GiB", True, 1_000_000)])
+                         [("4GiB", False, 8_000_000), ("256MiB", False, 1_000_000), ("4GiB", True, 1_000_000)])
 def test_limits(tmp_path: pathlib.Path, memory: str, configured: bool, messages: int) -> None:
     limits = {"limits.max_retained_messages": 1_000_000, "limits.max_retained_bytes": "1GiB"} if configured else {}
     node = Broker.start(data_dir=tmp_path / "new", settings={"limits.max_client_memory": memory, **limits})

@@ -83,6 +83,20 @@ TEST_F(RetainedQuorumTest, AStatusWaitsForTheDisksThatKeepItsWill) {
   ExpectPubackAfter({0, 1, kOwner + 1, kOwner});
 }
 
+TEST_F(RetainedQuorumTest, NodesThatOnlyRetainAWillAnswerBeforeTheirDisks) {
+  Start({}, " will=status:offline willretain willqos=1");
+  ExpectPubackAfter({0, 1});  // node 4 has an unsynced record now
+  bool answered = false;
+  node().on_mail = [&answered](ShardId from, ShardId /*to*/, Mail* mail) {
+    answered |= from == 4 && std::holds_alternative<PublishDone>(*mail);
+    return true;
+  };
+  Play("p drops\ndisk 0\ndisk 3");
+  EXPECT_EQ(node().Retains(4, "status"), "offline");
+  EXPECT_TRUE(answered);
+  node().on_mail = nullptr;
+}
+
 TEST_F(RetainedQuorumTest, AWillOnAnotherTopicAddsNoDisk) {
   Start({.copies = 2}, " will=status:offline willretain");
   ExpectPubackAfter({0, 1});
