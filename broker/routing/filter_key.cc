@@ -1,13 +1,11 @@
 #include "broker/routing/filter_key.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
-#include <array>
 #include <cstring>
 
 #include "broker/base/check.h"
 #include "broker/base/hash.h"
+#include "broker/base/strong_hash.h"
 #include "broker/routing/topic.h"
 
 namespace skein::routing {
@@ -65,15 +63,7 @@ std::optional<FilterKey> FilterKey::Of(std::string_view filter_text) {
 }
 
 uint64_t FilterKey::CheckOf(std::string_view filter) {
-  // Fetching the algorithm takes a lock, and longer than the hash.
-  static const EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  SKEIN_CHECK(EVP_Digest(filter.data(), filter.size(), digest.data(), nullptr, kSha256, nullptr) ==
-              1);
-  uint64_t first = 0;
-  for (size_t i = 0; i < sizeof first; ++i)
-    first = first << 8 | digest[i];
-  return first;
+  return StrongHash(filter);
 }
 
 KeyName KeyName::Unpack(std::string_view name) {

@@ -426,14 +426,13 @@ struct CatalogMail {
   std::string bytes;
 };
 
-using Mail =
-    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
-                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
-                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
-                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
-                 RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
-                 PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
-                 RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
-                 LoanAnswer>;
+using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
+                          RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
+                          RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
+                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
+                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker,
+                          GroupOffer, GroupAnswer, PayloadWanted, PayloadSent, CatalogMail,
+                          RelayPermit, RelayTraffic, RoutePace, RouteEnlistment, RetainedQuestion,
+                          RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest, LoanAnswer>;
 
 }  // namespace skein::shard

@@ -42,15 +42,6 @@ bool Is(const Json& json, const char* key) {
   return found != json.end() && found->is_boolean() && found->get<bool>();
 }
 
-// The rows below `key`, or null.
-const Json* ListOf(const Json& json, const char* key) {
-  if (!json.contains(key) || !json[key].is_array()) return nullptr;
-  const Json& list = json[key];
-  const bool objects =
-      std::all_of(list.begin(), list.end(), [](const Json& each) { return each.is_object(); });
-  return objects ? &list : nullptr;
-}
-
 std::string JoinTexts(const Json& list, const char* between) {
   return absl::StrJoin(list, between, [](std::string* out, const Json& each) {
     out->append(each.is_string() ? each.get<std::string>() : "?");

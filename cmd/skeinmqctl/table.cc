@@ -32,6 +32,14 @@ std::string TextOf(const nlohmann::json& row, const std::string& key) {
   return EscapeControlsInJson(found->dump());
 }
 
+const nlohmann::json* ListOf(const nlohmann::json& json, const char* key) {
+  if (!json.contains(key) || !json[key].is_array()) return nullptr;
+  const nlohmann::json& list = json[key];
+  const bool objects = std::all_of(list.begin(), list.end(),
+                                   [](const nlohmann::json& each) { return each.is_object(); });
+  return objects ? &list : nullptr;
+}
+
 void PrintTable(const std::vector<Column>& columns, const nlohmann::json& rows, std::ostream& out) {
   std::vector<TextRow> texts(1);
   for (const Column& column : columns)

@@ -19,6 +19,9 @@ void PrintRows(const std::vector<TextRow>& rows, std::ostream& out);
 // "-" for null and what is not there; lists and objects as JSON.
 std::string TextOf(const nlohmann::json& row, const std::string& key);
 
+// The rows below `key`, or null.
+const nlohmann::json* ListOf(const nlohmann::json& json, const char* key);
+
 struct Column {
   std::string title;
   std::string key;

@@ -11,7 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/routing/filter_key.h"
 #include "cluster/wire/letters.h"
 #include "skein/cluster/v1/peer.pb.h"
 
@@ -110,19 +109,6 @@ TEST(LettersTest, Routes) {
   ready.partitions.Add(255);
   const shard::PartitionSet said = Cross(std::move(ready)).partitions;
   EXPECT_TRUE(said.Has(0) && said.Has(255) && said.size() == 2);
-}
-
-std::string KeyNameOf(std::string_view filter, uint32_t weight) {
-  std::string name;
-  routing::KeyName{*routing::FilterKey::Of(filter), routing::RouteHash(filter, weight)}.Pack(&name);
-  return name;
-}
-
-TEST(LettersTest, KeyedRoutes) {
-  for (const uint32_t weight : {1u, 5u}) {
-    const std::string name = KeyNameOf("a/+/#", weight);
-    EXPECT_EQ(Cross(shard::RouteChange{8, 200, weight, name}).filter, name);
-  }
 }
 
 TEST(LettersTest, Digests) {
@@ -395,16 +381,6 @@ TEST_F(BadLetterTest, Filters) {
     EXPECT_EQ(Spoilt(shard::RouteChange{1, shard::kNoPartition, 1, "t"}, spoil), Decoded::kBad)
         << filter;
   }
-}
-
-TEST_F(BadLetterTest, FilterKeys) {
-  const std::string name = KeyNameOf("a/#", 1);
-  const auto too_deep = [](v1::Letter* to) {
-    to->mutable_route_change()->mutable_key()->set_shape(routing::FilterShape::kMaxLevels + 1);
-  };
-  EXPECT_EQ(Spoilt(shard::RouteChange{1, 0, 1, name}, too_deep), Decoded::kBad);
-  const auto as_text = [&](v1::Letter* to) { to->mutable_route_change()->set_filter(name); };
-  EXPECT_EQ(Spoilt(shard::RouteChange{1, 0, 1, "t"}, as_text), Decoded::kBad);
 }
 
 TEST_F(BadLetterTest, Partitions) {

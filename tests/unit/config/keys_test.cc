@@ -40,7 +40,8 @@ TEST(Keys, EveryLimitHasAKey) {
   int fields = 0;
   for (std::sregex_iterator it(header.begin(), header.end(), field), end; it != end; ++it) {
     ++fields;
-    const std::string name = (*it)[1];
+    // A field derives_X says that the key of max_X is not set.
+    const std::string name = std::regex_replace((*it)[1].str(), std::regex("^derives_"), "max_");
     const std::string key = name == "ack_wait_ms" ? "storage.ack_wait" : "limits." + name;
     EXPECT_NE(FindKey(key), nullptr) << name;
   }

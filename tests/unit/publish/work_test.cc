@@ -39,6 +39,10 @@ TEST_P(WorkTest, AMessageThatTakesTooLongToMatchIsRefusedAndReachesNobody) {
   NodeOptions options;
   options.shards = GetParam();
   options.limits.max_match_steps = 100;
+  // Each filter has a shape of its own, so a real node keys none of them.
+  options.complete = [](ShardOptions* shard, Ports*) {
+    shard->route_texts_per_shape = ShardOptions().route_texts_per_shape;
+  };
   Transcript t(options);
   t.Play("s> connect\ns< connack\ns> subscribe 1" + Mixtures(6) + "\ns< suback 1" +
          Repeat(" 0x00", 64));
