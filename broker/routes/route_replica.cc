@@ -13,6 +13,11 @@ using session::Session;
 
 namespace {
 
+// All other mail waits behind the routes of a loaded partition, so few of them may be under way.
+constexpr uint64_t kMostUnappliedRoutes = 2'048;
+// A peer that confirms nothing delays the partition for so long.
+constexpr TimeMs kMostPacedMs = 2'000;
+
 bool IsShared(std::string_view filter) {
   return filter.starts_with("$share/");
 }
@@ -167,6 +172,10 @@ RouteReplica::Announced RouteReplica::AnnounceSlice(PartitionId partition) {
     return Announced::kEnough;
   if (!loading->told && loading->known.size() < cluster_.partners().size() &&
       env_.now < loading->began + kAnswersMs)
+    return Announced::kNone;
+  const uint64_t sent = cluster_.route_sequence();
+  if (sent > kMostUnappliedRoutes && env_.now < loading->began + kMostPacedMs &&
+      !cluster_.RoutesApplied(sent - kMostUnappliedRoutes))
     return Announced::kNone;
   AnnounceUntold(partition, loading);
   return Announced::kSome;

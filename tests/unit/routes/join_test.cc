@@ -128,6 +128,31 @@ TEST(JoinTest, RoutesAreKeyedOnlyWhenAllNodesCanTakeKeys) {
   }
 }
 
+TEST(JoinTest, ANewOwnerAnnouncesRoutesNoFasterThanItsPeersApplyThem) {
+  constexpr int kFilters = 4'000;
+  Transcript t({.nodes = 3});
+  std::string subscribe = "s> subscribe 1";
+  for (int i = 0; i < kFilters; ++i)
+    absl::StrAppend(&subscribe, " f/", i);
+  t.Play(Script("s> connect id=@s0 keep expiry=1000 at=0\ns< connack"));
+  t.PlayAndCount(subscribe);
+  t.Play("s drops");
+  int announced = 0;
+  t.node().on_mail = [&announced](ShardId from, ShardId to, Mail* mail) {
+    announced += from == 1 && to == 2 && std::holds_alternative<RouteChange>(*mail) ? 1 : 0;
+    return from != 2 || !(std::holds_alternative<RoutesKnown>(*mail) ||
+                          std::holds_alternative<RouteApplied>(*mail));
+  };
+  const session::PartitionId partition = t.node().PartitionOf(IdOf(0, "s"));
+  t.node().Give(partition, 1);
+  t.Play("wait 500");
+  EXPECT_THAT(announced, testing::AllOf(testing::Gt(0), testing::Lt(3'000)));
+  t.Play("wait 2000");  // a peer that confirms nothing does not keep the partition offline
+  EXPECT_EQ(announced, kFilters);
+  EXPECT_TRUE(t.node().core(1).state().cluster.IsServedHere(partition));
+  t.node().on_mail = nullptr;
+}
+
 TEST(JoinTest, APeerOfAnOlderReleaseGetsNoNewMailAndIsWaitedFor) {
   JoinScene scene(/*shards=*/1, /*unpaced=*/2);
   scene.node().on_mail = [](ShardId, ShardId, Mail* mail) {
