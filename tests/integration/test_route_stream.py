@@ -124,7 +124,7 @@ def test_a_whole_table_travels_in_pieces_and_apart_from_the_pings(pair, name):
     assert subscriber.take().payload == b"last"
     wait_value(pair.nodes["b"], "skeinmq_routes", count, DEADLINE, peer="a")
     stream = pair.proxy.route_streams()[-1]
-    assert sum(stream.message_sizes()) > 200 * count
+    assert sum(stream.message_sizes()) > 24 * count  # most routes travel as keys
     assert max(stream.message_sizes()) < 400_000
     assert not stream.calls("Link")
     assert pair.proxy.protocols_that_carried(f"{name}/{'x' * 200}/0") == {"grpc"}
