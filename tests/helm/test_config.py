@@ -9,7 +9,8 @@ from chart import CI, WITH_ETCD, config_of, helm, render, CHART
 from rendered_config import check, secret
 from support.broker import program
 
-PLAIN = [path for path in CI if not path.stem.startswith(("production", "external", "second-day", "argocd", "eks", "gateway", "openshift"))]
+WITH_USERS_SECRETS = ("production", "external", "second-day", "argocd", "eks", "gateway", "openshift", "load-test")
+PLAIN = [path for path in CI if not path.stem.startswith(WITH_USERS_SECRETS)]
 
 
 @pytest.mark.parametrize("values", PLAIN, ids=lambda path: path.stem)
