@@ -16,7 +16,7 @@ def filters_of(gateway):
 
 @pytest.fixture
 def cluster(tmp_path):
-    nodes = Cluster(tmp_path, settings={"cluster.join_timeout_ms": 1000})
+    nodes = Cluster(tmp_path, settings={"cluster.join_timeout_ms": 1000, "limits.hold_ms": 100})
     try:
         for gateway in range(GATEWAYS):
             client = nodes.join("a", f"gateway-{gateway}", lasting=True)
