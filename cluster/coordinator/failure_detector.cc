@@ -87,7 +87,7 @@ bool FailureDetector::IsCutOff(const ClusterState& state) const {
 std::vector<shard::NodeNumber> FailureDetector::Ended(const ClusterState& state) const {
   std::vector<shard::NodeNumber> ended;
   for (const PeerLink* const link : MemberLinks(state)) {
-    if (link->ended && HearsMajority(state)) ended.push_back(link->node);
+    if (link->ended() && HearsMajority(state)) ended.push_back(link->node);
   }
   return ended;
 }
@@ -96,7 +96,7 @@ TimeMs FailureDetector::ConfirmedByAll(const ClusterState& state) const {
   const bool majority = HearsMajority(state);
   TimeMs confirmed = now_;
   for (const PeerLink* const link : MemberLinks(state)) {
-    if (!link->ended || !majority) confirmed = std::min(confirmed, link->confirmed_at);
+    if (!link->ended() || !majority) confirmed = std::min(confirmed, link->confirmed_at);
   }
   return confirmed;
 }
@@ -126,7 +126,9 @@ TimeMs FailureDetector::SilenceOf(const PeerLink& link, const Watch& watch) cons
 std::string FailureDetector::WhyEvict(const NodeEntry& node, const Watch& watch,
                                       size_t witnesses) const {
   const PeerLink& link = LinkTo(node.number);
-  if (link.refused && node.status == NodeStatus::kStopping) return "it was stopped";
+  // The port of a node that has stopped stays open behind a proxy, and silent in a deleted pod.
+  if ((link.refused || link.hung_up) && node.status == NodeStatus::kStopping)
+    return "it was stopped";
   if (now_ - resumed_at_ < kResumeMs) return {};
   const std::string seen = link.refused
                                ? "its port is closed"

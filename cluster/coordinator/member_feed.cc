@@ -36,7 +36,7 @@ bool MemberFeed::WasMember(const NodeEntry& node) const {
 
 bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
                                      uint32_t cluster_version, TimeMs now) const {
-  if (link.report.aside || link.ended || !WasMember(node)) return false;
+  if (link.report.aside || link.ended() || !WasMember(node)) return false;
   // A node holds its acknowledgements once a member has answered no ping for most of its lease. A
   // ping that is answered after the eviction does not extend the lease: the state with the eviction
   // reaches the node first.

@@ -1,7 +1,7 @@
 // Finds out whether the process of a peer has ended.
 //
 // Purpose: after a link has ended, tries the port at which the peer listened, and watches the
-// link's witness (see v1::Hello). The two give PeerLink::refused and PeerLink::ended. Owner and
+// link's witness (see v1::Hello). The two give PeerLink::refused and PeerLink::hung_up. Owner and
 // thread: LinkLoop. Life: from one link to the peer until the next. Limits: a probe waits 20 ms.
 #pragma once
 
@@ -26,7 +26,7 @@ class ExitProbe {
   // Notes when the witness was closed. Call it once a second, also while the link is up.
   void WatchWitness(TimeMs now);
   // Whether the peer has closed the witness, and was not heard afterwards.
-  bool HasHungUp(TimeMs heard_at) const;
+  bool HasHungUp(TimeMs heard_at, Port port) const;
 
  private:
   net::PeerAddress address_;

@@ -405,8 +405,8 @@ void LinkLoop::ProbePort(Peer* peer, TimeMs now) {
     peer->pause = kFirstPauseMs;
   }
   const bool refused = port == ExitProbe::Port::kRefused;
-  const bool ended = refused && peer->probe.HasHungUp(before.heard_at);
-  if (table_.SetPort(peer->member.number, refused, ended)) options_.on_links();
+  const bool hung_up = peer->probe.HasHungUp(before.heard_at, port);
+  if (table_.SetPort(peer->member.number, refused, hung_up)) options_.on_links();
 }
 
 // The node with the smaller number dials, while there is neither a link nor an attempt.

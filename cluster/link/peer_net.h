@@ -91,11 +91,13 @@ struct PeerLink {
   NodeReport report = {};
   // The smaller of what its two clocks are ahead of ours: one that was set is no dispute.
   std::optional<TimeMs> clock_ahead_ms = {};
-  // Its port is closed, and the peer itself has closed the link. A firewall can only refuse.
-  bool ended = false;
+  // The peer itself, or a proxy, has closed the link in order. A firewall can only refuse.
+  bool hung_up = false;
   int loss = 0;  // LossMeter::evidence() of what is sent to the peer
   std::map<shard::NodeNumber, int> losses = {};  // the same of its links, by its own word
   Clog clog = Clog::kNone;                       // of what is sent to the peer
+
+  bool ended() const { return refused && hung_up; }
 };
 
 // What the link to a peer has counted since the peer was heard of.

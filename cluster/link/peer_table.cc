@@ -164,7 +164,7 @@ uint32_t PeerTable::SetUp(NodeNumber node) {
   peer.link.up = true;
   peer.link.up_since = peer.link.heard_at = peer.ping_heard_at = options_.clock();
   peer.link.clock_ahead_ms.reset();
-  peer.link.refused = peer.link.ended = false;
+  peer.link.refused = peer.link.hung_up = false;
   return ++peer.epoch;
 }
 
@@ -173,12 +173,12 @@ bool PeerTable::SetDown(NodeNumber node) {
   return std::exchange(peers_[node].link.up, false);
 }
 
-bool PeerTable::SetPort(NodeNumber node, bool refused, bool ended) {
+bool PeerTable::SetPort(NodeNumber node, bool refused, bool hung_up) {
   const MutexLock lock(mutex_);
   PeerLink& link = peers_[node].link;
-  const bool changed = link.refused != refused || link.ended != ended;
+  const bool changed = link.refused != refused || link.hung_up != hung_up;
   link.refused = refused;
-  link.ended = ended;
+  link.hung_up = hung_up;
   return changed;
 }
 

@@ -52,8 +52,8 @@ class PeerTable {
   uint32_t SetUp(shard::NodeNumber node);
   // Returns false if the link was not up.
   bool SetDown(shard::NodeNumber node);
-  // Sets PeerLink::refused and PeerLink::ended. Returns true if either has changed.
-  bool SetPort(shard::NodeNumber node, bool refused, bool ended);
+  // Sets PeerLink::refused and PeerLink::hung_up. Returns true if either has changed.
+  bool SetPort(shard::NodeNumber node, bool refused, bool hung_up);
   // If the peer's link is up but too silent, returns the time since the peer's last ping.
   std::optional<TimeMs> CheckSilence(shard::NodeNumber node, TimeMs now);
   // Call it once a second.

@@ -108,6 +108,8 @@ def test_packets_that_cross_the_move_reach_the_session(pods, replicas):
         assert sorted(watcher.expect(PUBLISH).topic for _ in devices) == sorted(f"said/{n}" for n in range(60))
         pods.nodes[leaver].process.wait(4 * DEADLINE)
         pods.end(leaver)
+        # The proxy keeps the leaver's port open, as a sidecar does.
+        wait_until(lambda: any('why="it was stopped"' in pod.log() for pod in pods.nodes.values()), DEADLINE, "the leaver is evicted")
         for n in range(1, 60, 2):
             wait_until(lambda n=n: ask(pods.nodes["mq-0"], f"/api/v1/clients/device{n}")[0] != 200, DEADLINE, f"device{n} has left")
         for device in devices[::2]:

@@ -62,8 +62,8 @@ void Machines::RunLink(Machine* at, Machine* peer) {
     const Wire wire = at->is.to[peer->number];
     const bool closed = !peer->core && !peer->is.dark && peer->is.to[at->number] == Wire::kOpen;
     end.link.refused = end.life != 0 && (wire == Wire::kRejects || (wire == Wire::kOpen && closed));
-    end.link.ended = end.link.refused && ((closed && end.life == peer->life) ||
-                                          options_.flaw == Flaw::kRefusalEndsLease);
+    end.link.hung_up = end.link.refused && ((closed && end.life == peer->life) ||
+                                            options_.flaw == Flaw::kRefusalEndsLease);
     const int loss = at->is.loss_percent[peer->number];  // a link needs several handshakes
     if (other.link.up || !end.wanted || !other.wanted || !Passes(*at, *peer) ||
         !OneIn(5 + static_cast<uint64_t>(loss)))
