@@ -435,14 +435,21 @@ absl::Status Coordinator::Edit(SharedState::Edit edit) {
 }
 
 absl::StatusOr<bool> Coordinator::RestoreState(bool lose_newer) {
-  const absl::Status status = Do([this, lose_newer] {
+  const auto restore = [this, lose_newer] {
     const absl::Status read = shared_.Read();
     if (!absl::IsNotFound(read)) return read.ok() ? absl::AlreadyExistsError("") : read;
     if (lose_newer || core_->detector().FindUnlinked(state_) == nullptr) return shared_.Restore();
     return absl::FailedPreconditionError(
         "the coordinator has lost the cluster's state, and a node that may know a newer one than "
         "this node cannot be reached; start it, or give it up with --lose-newer");
-  });
+  };
+  absl::Status status = Do(restore);
+  // The status lists a new link as up before the peer has answered its first ping.
+  for (TimeMs waited = 0; absl::IsFailedPrecondition(status) && waited < PeerLink::kHeardMs;
+       waited += kStepMs) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(kStepMs));
+    status = Do(restore);
+  }
   if (absl::IsAlreadyExists(status)) return false;
   if (!status.ok()) return status;
   options_.log->Log(LogLevel::kWarn, "coordinator.restored");
