@@ -163,7 +163,13 @@ void Handover::OnRow(PartitionId partition, bool left) {
 void Handover::OnStart() {
   if (copies_.used()) return;
   for (PartitionId id = env_.options.id; id < env_.options.partitions; id += env_.options.count)
-    loader_.Load(id);
+    Load(id);
+}
+
+void Handover::Load(PartitionId partition) {
+  if (cluster_.clustered()) routes_.BeginLoading(partition);
+  loader_.Load(partition);
+  busy_ = true;
 }
 
 void Handover::LoadWhole() {
@@ -172,10 +178,9 @@ void Handover::LoadWhole() {
     partitions_[partition].Enter(Partition::kLoading);
     if (begun_) {
       env_.stats.handovers_in.Add();
-      routes_.BeginLoading(partition);
       SetServing(partition, false);
     }
-    loader_.Load(partition);
+    Load(partition);
   });
 }
 
@@ -202,13 +207,13 @@ void Handover::ServeLoaded() {
               {"sessions", SessionsOf(partition).size()}});
   });
   if (begun_) manager_.BeginRestored();
-  if (loader_.idle()) routes_.ClaimLoaded(begun_);
 }
 
 void Handover::Run() {
   if (copies_.any_whole()) LoadWhole();
   announces_ = false;
-  if (!loader_.idle() || !loaded_.empty()) ServeLoaded();
+  if (IsLoadingAny()) ServeLoaded();
+  if (!IsLoadingAny()) routes_.ClaimLoaded(begun_);
   std::erase_if(sizes_, [this](const auto& each) {
     return !preparing_.ids().Has(each.first) && !cluster_.IsMoving(each.first);
   });
@@ -227,6 +232,7 @@ void Handover::Run() {
   }
   leaving_.ForEach(
       [this](PartitionId partition, Leaving& leaving) { Advance(partition, &leaving); });
+  busy_ = poll_at_ != kNever || !leaving_.empty() || IsLoadingAny();
 }
 
 }  // namespace skein::shard::partition

@@ -52,7 +52,7 @@ class Handover final
         modules_(*modules) {}
 
   void OnStart() override;
-  bool IsStarting() const override { return !loader_.idle(); }
+  bool IsStarting() const override { return IsLoadingAny(); }
   // A new row of a partition of this shard. left: it has had another owner since it was ours.
   void OnRow(session::PartitionId partition, bool left);
   // It is on its way to that node.
@@ -68,10 +68,7 @@ class Handover final
   TimeMs NextWake() const override { return poll_at_; }
   // Clients may come from now on: what is loaded later serves them at once.
   void OnRecovered() override { begun_ = true; }
-  bool idle() const {
-    return poll_at_ == kNever && leaving_.empty() && loader_.idle() && loaded_.empty() &&
-           !copies_.any_whole() && copies_.heirs().empty();
-  }
+  bool idle() const { return !busy_ && !copies_.any_whole() && copies_.heirs().empty(); }
 
  private:
   struct Leaving {
@@ -103,6 +100,8 @@ class Handover final
   Connection* ConnectionOf(const SessionRef& ref);
   // Transient sessions stay where their clients are.
   std::vector<SessionRef> SessionsOf(session::PartitionId partition);
+  bool IsLoadingAny() const { return !loader_.idle() || !loaded_.empty(); }
+  void Load(session::PartitionId partition);
   void LoadWhole();
   void ServeLoaded();
   // Serves it from now on, or does not, and says so.
@@ -119,6 +118,7 @@ class Handover final
   clients::Dismissals& dismissals_;
   const Modules& modules_;
   bool begun_ = false;
+  bool busy_ = false;       // a partition is on its way in or out
   PartitionSet loaded_;     // they are served when the peers have been sent their routes
   bool announces_ = false;  // that needs another turn
   // Sessions and subscriptions of the partitions that leave, until their heirs serve them.

@@ -16,7 +16,7 @@ namespace {
 // All other mail waits behind the routes of a loaded partition, so few of them may be under way.
 constexpr uint64_t kMostUnappliedRoutes = 2'048;
 // A peer that confirms nothing delays the partition for so long.
-constexpr TimeMs kMostPacedMs = 2'000;
+constexpr TimeMs kMostStalledMs = 2'000;
 
 bool IsShared(std::string_view filter) {
   return filter.starts_with("$share/");
@@ -157,12 +157,27 @@ bool RouteReplica::AllHaveRoutesOf(PartitionId partition, const Loading& loading
 
 void RouteReplica::AnnounceUntold(PartitionId partition, Loading* loading) {
   const Destination to = ClusterMap::ToRoute(partition);
+  const bool told = loading->told;
   for (size_t i = 0; i < env_.options.table_slice && !loading->untold.empty(); ++i) {
     const FilterId filter = loading->untold.back();
     loading->untold.pop_back();
     if (counts_.IsWanted(filter, to))
       Announce(subscriptions_.text(filter), to, PlainWeightOf({filter, to}));
   }
+  loading->told = told;  // the digest covers these routes, so a late answer still counts
+}
+
+// Only a node that starts waits for another one that starts.
+bool RouteReplica::AwaitsSlowestPeer() {
+  const uint64_t sent = cluster_.route_sequence();
+  uint64_t applied = sent;
+  for (const ShardAddress partner : cluster_.partners()) {
+    const ClusterMap::Other& peer = cluster_.other(partner);
+    if (!peer.skipped || !cluster_.enlisted()) applied = std::min(applied, peer.routes_applied);
+  }
+  const bool behind = sent - applied > kMostUnappliedRoutes;
+  if (!behind || applied != slowest_.applied) slowest_ = {applied, env_.now};
+  return behind && env_.now < slowest_.since + kMostStalledMs;
 }
 
 RouteReplica::Announced RouteReplica::AnnounceSlice(PartitionId partition) {
@@ -173,10 +188,7 @@ RouteReplica::Announced RouteReplica::AnnounceSlice(PartitionId partition) {
   if (!loading->told && loading->known.size() < cluster_.partners().size() &&
       env_.now < loading->began + kAnswersMs)
     return Announced::kNone;
-  const uint64_t sent = cluster_.route_sequence();
-  if (sent > kMostUnappliedRoutes && env_.now < loading->began + kMostPacedMs &&
-      !cluster_.RoutesApplied(sent - kMostUnappliedRoutes))
-    return Announced::kNone;
+  if (AwaitsSlowestPeer()) return Announced::kNone;
   AnnounceUntold(partition, loading);
   return Announced::kSome;
 }

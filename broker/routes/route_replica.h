@@ -43,11 +43,12 @@ class RouteReplica final
   // Session::fullness has changed; or, while it is not kNone, one subscription has.
   void OnFullness(const session::Session& session);
   void OnFullness(const session::Session& session, routing::FilterId filter);
-  // A partition has come from another node. The routes of the sessions that are loaded until
-  // OnPartitionLoaded() are told only if some node has others.
+  // The routes of the sessions that are loaded from now until OnPartitionLoaded() are announced
+  // only if some node has others.
   void BeginLoading(session::PartitionId partition) { loading_[partition] = {.began = env_.now}; }
   // Its sessions are loaded. Call until kEnough, so that OnPartitionLoaded() has one slice at most
-  // to announce. kNone: it waits for the peers to say what they have, for kAnswersMs at most.
+  // to announce. kNone: it waits for the peers to say what they have (for kAnswersMs at most), or
+  // to apply the earlier slices.
   enum class Announced : uint8_t { kNone, kSome, kEnough };
   static constexpr TimeMs kAnswersMs = 100;
   Announced AnnounceSlice(session::PartitionId partition);
@@ -86,11 +87,17 @@ class RouteReplica final
   struct Loading {
     std::vector<routing::FilterId> untold;
     uint64_t digest = 0;  // of these
-    bool told = false;    // something of it was, so that digests say nothing
+    bool told = false;    // another route of it was, so that digests say nothing
     absl::flat_hash_map<NodeNumber, uint64_t> known;
     TimeMs began = 0;
   };
 
+  struct Progress {
+    uint64_t applied = 0;  // a route sequence
+    TimeMs since = 0;
+  };
+
+  bool AwaitsSlowestPeer();
   bool AllHaveRoutesOf(session::PartitionId partition, const Loading& loading);
   void AnnounceUntold(session::PartitionId partition, Loading* loading);
   // Returns true if some node has other routes of the partition than its sessions have.
@@ -109,6 +116,7 @@ class RouteReplica final
 
   groups::BacklogOwners& owners_;
   bool had_partners_ = false;  // some peer was linked since the start, and may have told routes
+  Progress slowest_;
   PartitionSet unclaimed_;
   UnwantedRoutes unwanted_{*this, &owners_};
   RouteCounts counts_{*this};

@@ -128,29 +128,88 @@ TEST(JoinTest, RoutesAreKeyedOnlyWhenAllNodesCanTakeKeys) {
   }
 }
 
-TEST(JoinTest, ANewOwnerAnnouncesRoutesNoFasterThanItsPeersApplyThem) {
-  constexpr int kFilters = 4'000;
-  Transcript t({.nodes = 3});
-  std::string subscribe = "s> subscribe 1";
-  for (int i = 0; i < kFilters; ++i)
-    absl::StrAppend(&subscribe, " f/", i);
-  t.Play(Script("s> connect id=@s0 keep expiry=1000 at=0\ns< connack"));
-  t.PlayAndCount(subscribe);
-  t.Play("s drops");
-  int announced = 0;
-  t.node().on_mail = [&announced](ShardId from, ShardId to, Mail* mail) {
-    announced += from == 1 && to == 2 && std::holds_alternative<RouteChange>(*mail) ? 1 : 0;
-    return from != 2 || !(std::holds_alternative<RoutesKnown>(*mail) ||
-                          std::holds_alternative<RouteApplied>(*mail));
-  };
-  const session::PartitionId partition = t.node().PartitionOf(IdOf(0, "s"));
-  t.node().Give(partition, 1);
-  t.Play("wait 500");
-  EXPECT_THAT(announced, testing::AllOf(testing::Gt(0), testing::Lt(3'000)));
-  t.Play("wait 2000");  // a peer that confirms nothing does not keep the partition offline
-  EXPECT_EQ(announced, kFilters);
-  EXPECT_TRUE(t.node().core(1).state().cluster.IsServedHere(partition));
-  t.node().on_mail = nullptr;
+// One session of node 0 has many filters. Node 2 answers the announcer only when the test says so.
+class AnnouncementTest : public testing::Test {
+ protected:
+  static constexpr int kFilters = 6'000;
+
+  AnnouncementTest() {
+    std::string subscribe = "s> subscribe 1";
+    for (int i = 0; i < kFilters; ++i)
+      absl::StrAppend(&subscribe, " f/", i);
+    t_.Play(Script("s> connect id=@s0 keep expiry=1000 at=0\ns< connack"));
+    t_.PlayAndCount(subscribe);
+    t_.Play("s drops");
+  }
+  ~AnnouncementTest() override { t_.node().on_mail = nullptr; }
+
+  void HoldAnswersTo(ShardId announcer) {
+    announcer_ = announcer;
+    t_.node().on_mail = [this](ShardId from, ShardId to, Mail* mail) {
+      if (from == announcer_ && to == 2 && std::holds_alternative<RouteChange>(*mail)) ++announced_;
+      if (from != 2 || to != announcer_ || answers_) return true;
+      if (const auto* known = std::get_if<RoutesKnown>(mail)) known_ = *known;
+      return !std::holds_alternative<RoutesKnown>(*mail) &&
+             !std::holds_alternative<RouteApplied>(*mail);
+    };
+  }
+  void Answer(Mail mail) {
+    answers_ = true;
+    t_.node().Bring(2, announcer_, std::move(mail));
+    answers_ = false;
+  }
+  void HandOver() {
+    HoldAnswersTo(1);
+    t_.node().Give(partition(), 1);
+    t_.Play("wait 500");
+  }
+  session::PartitionId partition() { return t_.node().PartitionOf(IdOf(0, "s")); }
+  bool IsServed() { return t_.node().core(announcer_).state().cluster.IsServedHere(partition()); }
+  bool IsHalfway() const { return announced_ > 0 && announced_ < kFilters; }
+
+  Transcript t_{{.nodes = 3, .copies = 3}};
+  ShardId announcer_ = 0;
+  int announced_ = 0;
+  bool answers_ = false;
+  RoutesKnown known_;
+};
+
+TEST_F(AnnouncementTest, APeerThatConfirmsNothingDoesNotKeepThePartitionOffline) {
+  HandOver();
+  EXPECT_TRUE(IsHalfway()) << announced_;
+  t_.Play("wait 2000");
+  EXPECT_EQ(announced_, kFilters);
+  EXPECT_TRUE(IsServed());
+}
+
+TEST_F(AnnouncementTest, ASlowPeerSetsThePaceForAsLongAsItConfirms) {
+  HandOver();
+  for (uint64_t applied = 500; applied <= 2'000; applied += 500) {
+    Answer(RouteApplied{applied});
+    t_.Play("wait 1000");
+  }
+  EXPECT_TRUE(IsHalfway()) << announced_;
+}
+
+TEST_F(AnnouncementTest, ALateDigestEndsTheAnnouncement) {
+  HandOver();
+  Answer(known_);
+  t_.Play("wait 10");
+  EXPECT_TRUE(IsHalfway()) << announced_;
+  EXPECT_TRUE(IsServed());
+  EXPECT_THAT(t_.node().CompareRoutes(), testing::IsEmpty());
+}
+
+TEST_F(AnnouncementTest, ANodeThatStartsWithPartitionsKeepsThePace) {
+  t_.node().table_runs = false;  // no other node takes its partitions
+  t_.Play("s> connect id=" + IdOf(0, "s") + " keep expiry=1000 at=0\ns< connack present");
+  t_.Play("hold mail\ns drops\ncrash 0");  // it loads when its copies have the last record
+  HoldAnswersTo(0);
+  t_.Play("release mail\nrevive 0\nwait 500");
+  EXPECT_TRUE(IsHalfway()) << announced_;
+  t_.Play("wait 2000");
+  EXPECT_TRUE(IsServed());
+  EXPECT_THAT(t_.node().CompareRoutes(), testing::IsEmpty());
 }
 
 TEST(JoinTest, APeerOfAnOlderReleaseGetsNoNewMailAndIsWaitedFor) {
