@@ -69,6 +69,8 @@ bool Resumption::IsQuiet(const Connection& connection, const session::Session& s
 // The client's topic aliases and its authentication method are not transferred.
 bool Resumption::MayFollow(const session::Session& session) const {
   const Connection& connection = connections_[session.connection];
+  // The new owner would route the client's next messages past those in this shard's outbox.
+  if (connection.traffic.messages_in > 0 && !outbox_.empty()) return false;
   return env_.options.keep_connections && env_.ClusterVersion() >= kResumptionVersion &&
          session.expiry_seconds >= kLeastExpirySeconds && !connection.internal &&
          !connection.dismissed && connection.auth == nullptr &&

@@ -11,6 +11,7 @@
 
 #include "broker/clients/lifecycle.h"
 #include "broker/clients/session_manager.h"
+#include "broker/publish/hint_queue.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::clients {
@@ -24,8 +25,9 @@ class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
   // A session that could expire on the way loses its connection instead.
   static constexpr uint32_t kLeastExpirySeconds = 30;
 
-  Resumption(Uses uses, Lifecycle* lifecycle, SessionManager* manager)
-      : Uses(uses), lifecycle_(*lifecycle), manager_(*manager) {}
+  Resumption(Uses uses, Lifecycle* lifecycle, SessionManager* manager,
+             const publish::HintQueue* outbox)
+      : Uses(uses), lifecycle_(*lifecycle), manager_(*manager), outbox_(*outbox) {}
 
   // Takes a connected session offline before its partition moves, and puts its connection in
   // ConnectionTable::departures. Returns false and changes nothing if it cannot resume.
@@ -42,6 +44,7 @@ class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
 
   Lifecycle& lifecycle_;
   SessionManager& manager_;
+  const publish::HintQueue& outbox_;
 };
 
 }  // namespace skein::shard::clients

@@ -37,6 +37,10 @@ void Timers::OnConnectionTimer(Connection& connection) {
     case Connection::State::kAwaitConnect:
     case Connection::State::kAuthenticating:
       env_.stats.connect_timeouts.Add();
+      if (connection.auth != nullptr && connection.auth->login != nullptr) {
+        return lifecycle_.Close(connection, ReasonCode::kServerBusy,
+                                "no node served the client's session in time");
+      }
       env_.stats.Hit(LimitHit::kConnectTimeout);
       return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
                               "no complete CONNECT within limits.connect_timeout_ms");

@@ -70,5 +70,35 @@ TEST(CrossingTest, TheNextConnectionWaitsForTheDisconnectOfAResumedConnection) {
   ExpectNoWillAfterDisconnectInHandover<RelayData>();
 }
 
+TEST(CrossingTest, AClientWhoseSessionDoesNotArriveIsNotBlamedForItsKeepAlive) {
+  RelayedDevice test({.nodes = 3, .copies = 3, .keep_connections = true});
+  test.node().table_runs = false;
+  test.Play("wait 100\n give @d1 2\n wait 100\n wait 10100\n d< disconnect 0x89\n d< closed");
+}
+
+// The new owner would route the client's next message past the one in the old owner's outbox.
+TEST(CrossingTest, APublisherDoesNotFollowItsSessionWhileTheOutboxHasMessages) {
+  Transcript({.nodes = 3, .keep_connections = true}).Play(Script(R"(
+    s> connect keep expiry=1000 at=2 id=@s2
+    s< connack
+    s> subscribe 1 t q1
+    s< suback 1 0x01
+    s drops
+    d> connect keep expiry=1000 at=1 id=@d1
+    d< connack
+    l> connect keep expiry=1000 at=1 id=@listener1
+    l< connack
+    crash 2
+    d> publish 1 t first q1
+    wait 16000
+    d< puback 1
+    give @listener1 0
+    wait 100
+    give @d1 0
+    d< disconnect 0x9c
+    d< closed
+  )"));
+}
+
 }  // namespace
 }  // namespace skein::shard::clients
