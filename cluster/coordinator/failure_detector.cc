@@ -126,8 +126,12 @@ TimeMs FailureDetector::SilenceOf(const PeerLink& link, const Watch& watch) cons
 std::string FailureDetector::WhyEvict(const NodeEntry& node, const Watch& watch,
                                       size_t witnesses) const {
   const PeerLink& link = LinkTo(node.number);
-  // The port of a node that has stopped stays open behind a proxy, and silent in a deleted pod.
-  if ((link.refused || link.hung_up) && node.status == NodeStatus::kStopping)
+  // The port of a node that has stopped stays open behind a proxy, and silent in a deleted pod. But
+  // this node's own proxy may have closed the link, so other peers have to agree.
+  const bool agreed = witnesses > 0 || absl::c_all_of(links_, [&](const PeerLink& each) {
+                        return each.node == self_ || each.node == node.number;
+                      });
+  if (node.status == NodeStatus::kStopping && (link.refused || (link.hung_up && agreed)))
     return "it was stopped";
   if (now_ - resumed_at_ < kResumeMs) return {};
   const std::string seen = link.refused

@@ -34,6 +34,7 @@ class FailureDetectorTest : public ::testing::Test {
         links.back().up_since = flapped_at_;
         links.back().heard_at = std::min(now_, flapped_at_ + 500);
       }
+      links.back().hung_up = proxied_ && !Hears(node, peer);
       links.back().confirmed_at = links.back().heard_at;
       for (shard::NodeNumber third = 0; third < 3; ++third) {
         if (Hears(peer, third)) links.back().hears.push_back(third);
@@ -63,6 +64,7 @@ class FailureDetectorTest : public ::testing::Test {
   std::vector<FailureDetector> detectors_;
   std::set<std::pair<int, int>> cut_;
   std::set<int> closed_;
+  bool proxied_ = false;   // the cut links were closed in order
   TimeMs flapped_at_ = 0;  // the cut links came up then, and fell silent 500 ms later
   TimeMs now_ = 100'000;
 };
@@ -109,6 +111,15 @@ TEST_F(FailureDetectorTest, AClosedPortEvictsAtOnceOnlyWithAMajority) {
   closed_.insert(1);
   EXPECT_EQ(Run({0}, kEvictMs), "01");
   EXPECT_EQ(Run({0}, 300), "0");
+}
+
+TEST_F(FailureDetectorTest, AStoppingNodeThatHasHungUpIsEvictedOnlyByAMajority) {
+  state_.nodes["2"].status = NodeStatus::kStopping;
+  proxied_ = true;
+  cut_ = {{0, 1}, {0, 2}};
+  EXPECT_EQ(Run({0, 1, 2}, 500), "012");
+  cut_ = {{0, 2}, {1, 2}};
+  EXPECT_EQ(Run({0, 1}, 100), "01");
 }
 
 TEST_F(FailureDetectorTest, ANodeWhoseConnectionsAreRefusedEvictsNobody) {
