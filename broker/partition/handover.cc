@@ -188,9 +188,10 @@ void Handover::ServeLoaded() {
   using Announced = routes::RouteReplica::Announced;
   loader_.TakeLoaded().ForEach([this](PartitionId id) { loaded_.Set(id, cluster_.IsMine(id)); });
   loaded_.ForEach([this](PartitionId partition) {
+    if (announces_) return;  // one slice a turn
     if (const Announced announced = routes_.AnnounceSlice(partition);
         announced != Announced::kEnough) {
-      announces_ |= announced == Announced::kSome;
+      announces_ = announced == Announced::kSome;
       poll_at_ = std::min(poll_at_, env_.now + clients::Dismissals::kPollMs);
       return;
     }

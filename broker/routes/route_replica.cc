@@ -167,17 +167,20 @@ void RouteReplica::AnnounceUntold(PartitionId partition, Loading* loading) {
   loading->told = told;  // the digest covers these routes, so a late answer still counts
 }
 
-// Only a node that starts waits for another one that starts.
-bool RouteReplica::AwaitsSlowestPeer() {
-  const uint64_t sent = cluster_.route_sequence();
-  uint64_t applied = sent;
+bool RouteReplica::AwaitsSlowPeer() {
+  bool awaits = false;
   for (const ShardAddress partner : cluster_.partners()) {
     const ClusterMap::Other& peer = cluster_.other(partner);
-    if (!peer.skipped || !cluster_.enlisted()) applied = std::min(applied, peer.routes_applied);
+    // Only a node that starts waits for another one that starts.
+    if ((peer.skipped && cluster_.enlisted()) || cluster_.IsEvicted(partner.node()) ||
+        cluster_.route_sequence() <= peer.routes_applied + kMostUnappliedRoutes)
+      continue;
+    const Progress now{peer.routes_applied, env_.now};
+    Progress& last = progress_.try_emplace(partner.node(), now).first->second;
+    if (last.applied != now.applied) last = now;
+    awaits |= env_.now < last.since + kMostStalledMs;
   }
-  const bool behind = sent - applied > kMostUnappliedRoutes;
-  if (!behind || applied != slowest_.applied) slowest_ = {applied, env_.now};
-  return behind && env_.now < slowest_.since + kMostStalledMs;
+  return awaits;
 }
 
 RouteReplica::Announced RouteReplica::AnnounceSlice(PartitionId partition) {
@@ -188,7 +191,7 @@ RouteReplica::Announced RouteReplica::AnnounceSlice(PartitionId partition) {
   if (!loading->told && loading->known.size() < cluster_.partners().size() &&
       env_.now < loading->began + kAnswersMs)
     return Announced::kNone;
-  if (AwaitsSlowestPeer()) return Announced::kNone;
+  if (AwaitsSlowPeer()) return Announced::kNone;
   AnnounceUntold(partition, loading);
   return Announced::kSome;
 }
@@ -218,6 +221,7 @@ bool RouteReplica::ClaimSlice() {
 }
 
 void RouteReplica::OnPeerDown(NodeNumber peer) {
+  progress_.erase(peer);
   loading_.ForEach([peer](PartitionId, Loading& loading) { loading.known.erase(peer); });
 }
 

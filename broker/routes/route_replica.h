@@ -97,7 +97,7 @@ class RouteReplica final
     TimeMs since = 0;
   };
 
-  bool AwaitsSlowestPeer();
+  bool AwaitsSlowPeer();
   bool AllHaveRoutesOf(session::PartitionId partition, const Loading& loading);
   void AnnounceUntold(session::PartitionId partition, Loading* loading);
   // Returns true if some node has other routes of the partition than its sessions have.
@@ -116,7 +116,7 @@ class RouteReplica final
 
   groups::BacklogOwners& owners_;
   bool had_partners_ = false;  // some peer was linked since the start, and may have told routes
-  Progress slowest_;
+  absl::flat_hash_map<NodeNumber, Progress> progress_;  // of peers that have been behind
   PartitionSet unclaimed_;
   UnwantedRoutes unwanted_{*this, &owners_};
   RouteCounts counts_{*this};

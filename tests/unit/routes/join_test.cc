@@ -191,6 +191,15 @@ TEST_F(AnnouncementTest, ASlowPeerSetsThePaceForAsLongAsItConfirms) {
   EXPECT_TRUE(IsHalfway()) << announced_;
 }
 
+TEST_F(AnnouncementTest, AStalledPeerDoesNotEndThePaceForAnother) {
+  HandOver();
+  t_.node().on_mail = [hold = t_.node().on_mail](ShardId from, ShardId to, Mail* mail) {
+    return hold(from, to, mail) && !(from == 0 && std::holds_alternative<RouteApplied>(*mail));
+  };
+  t_.Play("wait 2000");
+  EXPECT_TRUE(IsHalfway()) << announced_;
+}
+
 TEST_F(AnnouncementTest, ALateDigestEndsTheAnnouncement) {
   HandOver();
   Answer(known_);
