@@ -89,7 +89,8 @@ def test_a_will_that_is_older_than_a_check_is_checked_with_its_client_id(tmp_pat
         site.start().wait_whole()
         devices = [site.connect(name, will=wire.will(f"state/{name}", name.encode() if name in good else b"?", 1, True))
                    for name in sorted(bad | good)]
-        for device in devices:
+        for name, device in zip(sorted(bad | good), devices, strict=True):
+            device.publish(f"state/{name}", b"", 1, retain=True)  # waits for the will's disk
             device.publish("z", b"end", 1, retain=True)
         write_config(tmp_path, [], checks=[{"name": "own", "topics": ["state/+"], "require": "text() = client_id"}])
         api(site.nodes["c"], "/api/v1/config/reload", "POST")

@@ -3,7 +3,9 @@
 import pytest
 from admin_document import api
 from fixed_cluster import Cluster
-from support.metrics import value
+from mqtt_client import DEADLINE
+from support.broker import wait_until
+from support.metrics import value, wait_value
 
 pytestmark = pytest.mark.asan
 
@@ -43,12 +45,15 @@ def test_a_listing_asks_the_owners_and_names_a_silent_one(cluster):
 
 def test_a_node_that_starts_learns_the_routes_of_an_offline_owner(cluster):
     cluster.kill("c")
+    wait_until(lambda: "peer.down node=c" in cluster.nodes["a"].log(), DEADLINE, "a misses c")
     cluster.kill("b")
     cluster.start("b")
+    routes = value(cluster.nodes["a"], "skeinmq_routes", peer="c")
+    assert routes > 0
+    wait_value(cluster.nodes["b"], "skeinmq_routes", routes, DEADLINE, peer="c")
     publisher = cluster.join("b")
     for gateway in range(GATEWAYS):
         publisher.publish(f"fleet/{gateway:02}-199/pump/cmd/stop", qos=1)
-    assert value(cluster.nodes["b"], "skeinmq_routes", peer="c") == value(cluster.nodes["a"], "skeinmq_routes", peer="c") > 0
     cluster.start("c")
     cluster.wait_whole()
     for gateway in range(GATEWAYS):

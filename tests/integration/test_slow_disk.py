@@ -25,4 +25,5 @@ def test_both_of_two_nodes_name_the_slow_one(tmp_path):
 
         for node in site.nodes.values():
             wait_until(lambda node=node: named_by(node) == ["b"], 2 * DEADLINE, "the slow disk is named")
-        assert "SLOW DISK: b takes " in ctl(site.nodes["a"], "cluster", "status").stdout
+        wait_until(lambda: named_by(site.nodes["a"]) and "SLOW DISK: b takes " in ctl(site.nodes["a"], "cluster", "status").stdout,
+                   DEADLINE, "the command names it")
