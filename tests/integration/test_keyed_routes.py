@@ -5,7 +5,7 @@ from admin_document import api
 from fixed_cluster import Cluster
 from mqtt_client import DEADLINE
 from support.broker import wait_until
-from support.metrics import value, wait_value
+from support.metrics import Scrape, value
 
 pytestmark = pytest.mark.asan
 
@@ -50,7 +50,7 @@ def test_a_node_that_starts_learns_the_routes_of_an_offline_owner(cluster):
     cluster.start("b")
     routes = value(cluster.nodes["a"], "skeinmq_routes", peer="c")
     assert routes > 0
-    wait_value(cluster.nodes["b"], "skeinmq_routes", routes, DEADLINE, peer="c")
+    wait_until(lambda: ("skeinmq_routes", {"peer": "c"}, routes) in Scrape(cluster.nodes["b"]).samples, DEADLINE, "b has the routes of c")
     publisher = cluster.join("b")
     for gateway in range(GATEWAYS):
         publisher.publish(f"fleet/{gateway:02}-199/pump/cmd/stop", qos=1)
