@@ -1,6 +1,7 @@
 #include "broker/clients/client_io.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <string>
 #include <utility>
 
@@ -19,6 +20,14 @@ uint64_t EventId(const Connection& connection) {
 
 uint64_t TagOf(const Connection& connection) {
   return EventTag(EventSource::kClient, EventId(connection));
+}
+
+// A client that closes its socket with unread output resets the connection. Its last packets, such
+// as DISCONNECT, can still be read. So the read that follows the hang-up ends such a connection.
+bool SurvivesWrite(const Connection& connection, const net::IoResult& wrote) {
+  if (wrote.status == net::IoStatus::kOk || wrote.status == net::IoStatus::kWouldBlock) return true;
+  return (wrote.error == ECONNRESET || wrote.error == EPIPE) && connection.open() &&
+         !connection.handshaking && !connection.read_paused;
 }
 
 }  // namespace
@@ -274,7 +283,7 @@ bool ClientIo::Settle(Connection& connection) {
   if (connection.write_shut) connection.out.Clear(connections_.chunks);
   const bool had_output = !connection.out.empty();
   const bool flushed = transport == nullptr || !transport->wants_write() ||
-                       transport->Flush().status != net::IoStatus::kError;
+                       SurvivesWrite(connection, transport->Flush());
   if (!flushed || (had_output && !Write(connection, transport))) {
     if (connection.handshaking) LogTransportFailure(connection);
     lifecycle_.OnTransportClosed(connection);
@@ -310,8 +319,7 @@ bool ClientIo::Write(Connection& connection, net::Transport* transport) {
   while (!connection.out.empty()) {
     const int count = static_cast<int>(connection.out.Gather(parts, kIovecs));
     const net::IoResult wrote = SocketOf(connection, transport).Write(parts, count);
-    if (wrote.status == net::IoStatus::kWouldBlock) return true;
-    if (wrote.status != net::IoStatus::kOk) return false;
+    if (wrote.status != net::IoStatus::kOk) return SurvivesWrite(connection, wrote);
     env_.stats.bytes_out.Add(wrote.bytes);
     connection.traffic.bytes_out += wrote.bytes;
     connection.out.Consume(connections_.chunks, wrote.bytes);

@@ -156,6 +156,7 @@ class TlsTransport final : public Transport {
   bool wants_write_ = false;
   bool drained_ = true;  // OpenSSL has asked for more input since it last gave some
   bool heard_ = false;
+  bool peer_gone_ = false;   // writes fail, but input may be left
   bool plain_text_ = false;  // the first byte was not TLS
   bool broken_ = false;      // no further call may be made
 };
@@ -190,6 +191,11 @@ int TlsTransport::BioWrite(BIO* bio, const char* data, int size) {
   const iovec part{const_cast<char*>(data), static_cast<size_t>(size)};
   const IoResult put = Writev(self->fd_, self->below_.get(), &part, 1);
   if (put.status == IoStatus::kOk) return static_cast<int>(put.bytes);
+  // OpenSSL allows no read after a failed write, so it is not told of this failure.
+  if (!self->handshaking_ && (put.error == ECONNRESET || put.error == EPIPE)) {
+    self->peer_gone_ = true;
+    return size;
+  }
   if (put.status == IoStatus::kWouldBlock) BIO_set_retry_write(bio);
   self->error_ = put.error;
   return -1;
@@ -277,6 +283,7 @@ IoResult TlsTransport::SendHeld() {
     held_.reset();
     held_at_ = held_size_ = 0;
   }
+  if (peer_gone_) return {IoStatus::kError, 0, EPIPE};
   return {IoStatus::kOk};
 }
 
@@ -297,6 +304,7 @@ IoResult TlsTransport::Write(const iovec* parts, int count) {
   if (size == 0) return {IoStatus::kOk};
   size_t taken = 0;
   const int result = SSL_write_ex(ssl_, scratch.data(), size, &taken);
+  if (peer_gone_) return {IoStatus::kError, 0, EPIPE};
   if (result == 1) return {IoStatus::kOk, taken};
   const IoResult why = Explain(result);
   if (why.status != IoStatus::kWouldBlock) return why;

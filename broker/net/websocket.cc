@@ -133,9 +133,9 @@ IoResult WebSocketTransport::Decode(char* buffer, size_t size) {
   // One answer waits at most: later pings replace the one that is not answered yet.
   if (decoder_.pong_due() && control_.empty() && !close_sent_)
     QueueControl(kOpPong, decoder_.TakePong());
-  if (const IoResult flushed = FlushControl(); flushed.status == IoStatus::kError)
-    return Pass(flushed);
-  if (payload > 0) return {IoStatus::kOk, payload};
+  const IoResult flushed = FlushControl();
+  if (payload > 0) return {IoStatus::kOk, payload};  // the next write reports a failed flush
+  if (flushed.status == IoStatus::kError) return Pass(flushed);
   if (!closed_) return {IoStatus::kWouldBlock};
   told_closed_ = true;
   return {IoStatus::kClosed};

@@ -1,4 +1,4 @@
-// A relayed client's connection ends while the broker has not handled all that the client has sent.
+// A client's connection ends while the broker has not handled all that the client has sent.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -131,6 +131,23 @@ TEST(LastInputTest, AFailedWriteLosesNothingThatWaitsForRoutedQos1) {
   test.node().Feed(kDevice, Burst(900, 1'000) + Disconnect());
   test.node().link(kDevice).reset = test.node().link(kDevice).input_ended = true;  // no event yet
   EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 900}}));
+}
+
+TEST(LastInputTest, AFailedWriteLosesNothingThatALocalClientHasSent) {
+  for (const bool orderly : {true, false}) {
+    RelayedDevice test;
+    test.Play("n> connect at=1 id=@n1 keep expiry=100 will=t/will:gone\n n< connack");
+    test.Play("n> subscribe 1 down\n n< suback 1 0x00");
+    Link& link = test.node().link(kDevice + 1);
+    link.input = Burst(900, 1'000) + (orderly ? Disconnect() : "");
+    link.reset = link.input_ended = true;  // no event yet
+    test.node().Feed(RelayedDevice::kSubscriberLink,
+                     testing_support::EncodePublish({.topic = "down", .payload = "x"}));
+    Counts got = ReceivedWithin(test.node(), 0);
+    EXPECT_EQ(got["t/b"], 900);
+    EXPECT_EQ(got["t/will"], orderly ? 0 : 1);
+    EXPECT_FALSE(link.open);
+  }
 }
 
 TEST(LastInputTest, ATakeoverWaitsForWhatWaitsAtTheEdge) {

@@ -306,6 +306,21 @@ TEST_F(TlsTest, GarbageIsNamedAndHurtsNobodyElse) {
   EXPECT_EQ(transport_->Read(buffer, sizeof buffer).status, IoStatus::kClosed);
 }
 
+TEST_F(TlsTest, InputCanBeReadAfterAWriteFoundThePeerGone) {
+  Client client;
+  ASSERT_EQ(Talk(Load(Server()), &client), "");
+  ASSERT_EQ(SSL_write(client.ssl, "last", 4), 4);
+  client_fd_.Reset();
+  char buffer[100] = {};
+  for (const size_t size : {50U, 1U}) {
+    const iovec part{buffer, size};
+    EXPECT_EQ(transport_->Write(&part, 1).error, EPIPE);
+  }
+  EXPECT_EQ(transport_->Read(buffer, sizeof buffer).status, IoStatus::kOk);
+  EXPECT_STREQ(buffer, "last");
+  EXPECT_EQ(transport_->Read(buffer, sizeof buffer).status, IoStatus::kClosed);
+}
+
 // What the descriptor refuses is kept once, said to be waiting, and not mixed with what comes next.
 TEST_F(TlsTest, RefusedRecordsAreTakenAndFlushed) {
   const auto context = Load(Server());

@@ -253,6 +253,17 @@ TEST_F(WebSocketTransportTest, ACloseIsEchoedAfterWhatCameBefore) {
   EXPECT_EQ(Hear(), std::string("\x88\x02\x03\xe8", 4));
 }
 
+TEST_F(WebSocketTransportTest, ACloseThatCannotBeEchoedLosesNothingThatCameBefore) {
+  Say(Request());
+  std::string payload;
+  Read(&payload);
+  Say(Frame(0x82, "last") + Frame(0x88, ""));
+  client_.Reset();
+  EXPECT_EQ(Read(&payload).status, IoStatus::kOk);
+  EXPECT_EQ(payload, "last");
+  EXPECT_EQ(Read(&payload).status, IoStatus::kClosed);
+}
+
 TEST_F(WebSocketTransportTest, ARefusalIsAnsweredAndNamed) {
   Say("GET /mqtt HTTP/1.1\r\n\r\n");
   std::string payload;
