@@ -28,7 +28,8 @@ failures=()
 left_out=()
 named=60
 merge_lanes=(quick integration cluster tsan asan)
-nightly_lanes=(nightly long-1 long-2 faults overload upgrades kubernetes asan-marked asan-rest tsan-marked tsan-rest analysis dev)
+nightly_lanes=(nightly long-1 long-2 faults overload upgrades kubernetes
+  asan-marked asan-rest-1 asan-rest-2 tsan-marked tsan-rest-1 tsan-rest-2 analysis dev)
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
@@ -376,7 +377,7 @@ run_nightly_lane() {
       test_conformance tsan
       MARKS="tsan and not long" test_integration tsan
       ;;
-    [at]san-rest) MARKS="not ${lane%-rest} and not long" test_integration "$preset" ;;
+    [at]san-rest-[12]) MARKS="not ${lane%%-*} and not long" test_integration "$preset" --half "${lane##*-}" ;;
     analysis)
       start_lint --all
       test_lint -k slow

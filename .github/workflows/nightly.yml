@@ -18,7 +18,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [nightly, long-1, long-2, faults, overload, upgrades, kubernetes, asan-marked, asan-rest, tsan-marked, tsan-rest, analysis, dev]
+        name: [nightly, long-1, long-2, faults, overload, upgrades, kubernetes,
+               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, analysis, dev]
         include:
           - { name: simulator, arguments: --sim 3600 }
           - { name: fuzzers, arguments: --fuzz 600 }  # 600 s for each fuzz target
