@@ -131,7 +131,14 @@ Delivery LocalSessions::Read(const mqtt::Publish& packet) {
   return delivery;
 }
 
+void LocalSessions::OnQueueLength(uint64_t messages, TimeMs asked_at) {
+  delivered_before_ = messages == 0 ? asked_at : delivered_before_.value_or(0);
+}
+
 void LocalSessions::OnQueued(Delivery delivery) {
+  // QoS 0 can overtake the queue.
+  if (delivered_before_ && delivery.packet_id != 0)
+    delivered_before_ = delivery.message->received_at();
   if (delivery.message->topic() == letters_.replay_topic()) {
     if (std::optional<DeadLetter> letter = DeadLetter::Open(*delivery.message)) {
       letter->delivery.packet_id = delivery.packet_id;

@@ -62,6 +62,11 @@ class LocalSessions {
     return queue_.failure().ok() ? dead_.failure() : queue_.failure();
   }
 
+  // The broker's count of the queue's messages, which was asked for at `asked_at`.
+  void OnQueueLength(uint64_t messages, TimeMs asked_at);
+  // The queue may still deliver messages that it had at `time`. False before OnQueueLength().
+  bool MayHaveBacklog(TimeMs time) const { return delivered_before_ && *delivered_before_ <= time; }
+
   // A refusal by this broker ends both directions. After one, what comes in waits a while: what
   // goes out may be what makes room.
   bool refused() const { return queue_.refusal() == mqtt::ReasonCode::kQuotaExceeded; }
@@ -97,6 +102,7 @@ class LocalSessions {
   std::set<std::string> notes_;
   std::string scratch_;
   TimeMs receives_from_ = 0;
+  std::optional<TimeMs> delivered_before_;  // the queue has delivered all older messages
   const bool wants_origin_ = WantsOrigin(spec_);
   uint64_t id_salt_ = 0;
   TimeMs salted_since_ = kNever;  // older messages keep the ids that they may have been sent with

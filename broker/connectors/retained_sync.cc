@@ -125,8 +125,9 @@ bool RetainedSync::BacklogIsOver(const Flow& out, const Flow& in, TimeMs now) {
   if (out.oldest() <= step_began_ || !local_.settled() ||
       (in.oldest() != kNever && AwaitsRemoteQueue(now)))
     active_at_ = now;
-  // Some brokers retain a QoS 2 message only at its PUBREL.
-  return now - active_at_ >= (out.in_handshakes() ? kLongestFetchMs : kQuietMs);
+  // Some brokers retain a QoS 2 message only at its PUBREL. A slow disk makes the queue pause.
+  const bool expects_more = out.in_handshakes() || local_.MayHaveBacklog(step_began_);
+  return now - active_at_ >= (expects_more ? kLongestFetchMs : kQuietMs);
 }
 
 void RetainedSync::EndBacklog(TimeMs now) {

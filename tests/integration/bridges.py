@@ -23,4 +23,7 @@ def wait_retained(broker, wanted):
 
     def now():
         return {topic: message.payload for topic, message in guest(broker).retained("state/#", skip_live=True).items()}
-    wait_until(lambda: now() == wanted, DEADLINE, f"{wanted} is retained")
+    try:
+        wait_until(lambda: now() == wanted, DEADLINE, f"{wanted} is retained")
+    except AssertionError as error:
+        raise AssertionError(f"{error}; {type(broker).__name__} has {now()}") from error

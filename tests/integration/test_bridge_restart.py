@@ -7,6 +7,7 @@ import pytest
 from bridges import bridge, guest, wait_retained
 from connectors import Site
 from retained_load import messages, publish_many
+from support.broker import hang
 from targets import Mosquitto
 
 pytestmark = pytest.mark.release
@@ -58,3 +59,17 @@ def test_a_local_change_behind_a_backlog_stays(tmp_path, value, clean_session):
         site.again("kill")
         remote.start()
         expect_on_both_sides(site, remote, value)
+
+
+@pytest.mark.nightly
+def test_a_wait_for_the_disk_is_not_the_end_of_the_backlog(tmp_path, monkeypatch):
+    with outage(tmp_path, "state/# both 1", clean_session=True, window=10) as (site, remote):
+        publish_many(guest(site), ["state/data"] * 300, retain=False)
+        guest(site).publish("state/1", b"new", qos=1, retain=True)
+        with monkeypatch.context() as patch:
+            for name, value in hang(tmp_path).items():
+                patch.setenv(name, value)
+            site.again("kill")
+        (tmp_path / "delay").write_text("300")
+        remote.start()
+        expect_on_both_sides(site, remote, b"new")

@@ -166,7 +166,10 @@ Result Connector::Serve(const ConnectorFacts& facts) {
     }
     if (now >= look_at) {
       look_at = now + kLookEveryMs;
-      if (const std::optional<ConnectorFacts> now_facts = host_.Look(spec_.name)) Post(*now_facts);
+      if (const std::optional<ConnectorFacts> now_facts = host_.Look(spec_.name)) {
+        life.local.OnQueueLength(now_facts->queue.messages, now);
+        Post(*now_facts);
+      }
     }
     loop_->Wait(more ? 0 : kTickMs);
   }
