@@ -66,6 +66,7 @@ def test_through_a_bucket_into_a_larger_cluster(original, bucket, tmp_path, monk
         assert not any("store.replaced" in node.log() for node in restored.nodes.values())
         publish(restored, "mq-3", b"afterwards")
         restored.kill("mq-0")
+        restored.wait_balanced()  # a session that moves disconnects its client
         expect_everywhere(restored, "mq-3", [*PAYLOADS, b"afterwards"])
         client = restored.join("mq-3")
         client.subscribe("state")

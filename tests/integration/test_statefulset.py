@@ -101,7 +101,7 @@ def test_a_cluster_that_comes_back_too_small_names_the_pods_that_it_needs(pods):
     assert needed and set(needed) <= {"mq-1", "mq-2"}
     shown = control("status", "--server", pods.nodes["mq-0"].admin_url())
     assert f"NEEDED: their copies are on {', '.join(needed)}." in shown
-    assert re.search(r"ADDRESS +ZONE\nmq-0 .* north\n", shown)
+    assert re.search(r"ADDRESS +ZONE +SOCKETS\nmq-0 .* north +\S+\n", shown)
     pods.settle(3)
     for client_id in clients:
         client = pods.join("mq-1", client_id, lasting=True)

@@ -119,9 +119,12 @@ def test_5_to_0_is_quick_and_3_say_which_pods_they_need(release):
     until(lambda: not release.pods(), "all pods have ended")
     seconds = round(time.monotonic() - began)
     release.scale(3)
-    said = until(lambda: [line for number in range(3) for line in release.log(number).splitlines() if "cluster.nodes_needed" in line],
-                 "the pods say that some are missing")
-    assert "mq-skeinmq-3" in said[-1] or "mq-skeinmq-4" in said[-1]
+
+    def name_a_missing_pod():
+        """While the missing pods still count as members, the event names the pods that wait to join them."""
+        said = [line for number in range(3) for line in release.log(number).splitlines() if "cluster.nodes_needed" in line]
+        return said and re.search(r"mq-skeinmq-[34].* at least [45] running pods", said[-1])
+    until(name_a_missing_pod, "the pods say which pods are missing")
     release.scale(5)
     release.finish(seconds_to_stop=seconds)
     assert seconds < 45, "a drain in vain takes 60 s"
