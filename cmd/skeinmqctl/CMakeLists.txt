@@ -7,8 +7,8 @@ skein_library(skeinmqctl_run
     password_prompt.cc rule_trials.cc tenants_command.cc user_lists.cc users_bulk.cc users_command.cc users_rotation.cc
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::str_format absl::strings skein::admin skein::auth
-    absl::time skein::cluster_coordinator skein::commit skein::config skein::connectors skein::entries_proto skein::net_http
-    skein::mosquitto skein::session skein::storage_tools skein::user_import skein::user_json yaml-cpp OpenSSL::Crypto)
+    absl::time skein::cluster_coordinator skein::cluster_transition skein::commit skein::config skein::connectors skein::entries_proto
+    skein::net_http skein::mosquitto skein::session skein::storage_tools skein::user_import skein::user_json yaml-cpp OpenSSL::Crypto)
 
 add_executable(skeinmqctl main.cc)
 target_link_libraries(skeinmqctl PRIVATE skein_flags skein::skeinmqctl_run)

@@ -6,6 +6,7 @@
 #include "broker/base/json_text.h"
 #include "cluster/coordinator/cluster_state.h"
 #include "cluster/coordinator/node_file.h"
+#include "cluster/transition/peers_file.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "storage/rocksdb/verify.h"
 
@@ -72,6 +73,8 @@ void PrintText(const storage::VerifyReport& report, std::ostream& out) {
 int VerifyStore(const VerifyOptions& options, std::ostream& out, std::ostream& /*err*/) {
   storage::VerifyReport report = storage::VerifyStore(options.data_dir);
   VerifyNodeFile(options.data_dir, &report);
+  if (const auto peers = cluster::PeersFile::Load(options.data_dir); !peers.ok())
+    report.Problem(std::string(peers.status().message()));
   if (options.json) {
     PrintJson(report, out);
   } else {

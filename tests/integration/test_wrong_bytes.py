@@ -110,6 +110,10 @@ def test_the_last_record_of_the_log(sound, tmp_path):
     assert try_wrong_byte(sound, tmp_path, max(sound.glob("db/*.log")).relative_to(sound), -3)
 
 
+def test_the_file_of_peers(sound, tmp_path):
+    assert try_wrong_byte(sound, tmp_path, (sound / "peers").relative_to(sound), 0)
+
+
 def try_seed(sound, folder, seed):
     """Any file, and often its first or last bytes: there a table has what is read only when a scan moves on to it."""
     draw = random.Random(seed)
