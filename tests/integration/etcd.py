@@ -6,6 +6,7 @@ import contextlib
 import json
 import shutil
 import subprocess
+import sys
 import urllib.request
 
 import mqtt_wire as wire
@@ -154,3 +155,6 @@ class EtcdCluster:
             each.callback(self.etcd.stop)
             for name in self.nodes:
                 each.callback(self.kill, name)
+            if sys.exc_info()[0]:  # a test fails, and the logs are removed before its report is made
+                for name, node in self.nodes.items():
+                    print(f"--- log of {name} (end)\n{node.log()[-8000:]}")

@@ -1,5 +1,6 @@
 """A fleet that is sent one large payload: devices that fetch it all at once, and what that costs the nodes."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -45,9 +46,13 @@ class Download:
 
     def __init__(self, address, version, opening, payload):
         self.version, self.payload = version, payload
-        self.socket = socket.create_connection(address, timeout=DEADLINE)
-        # A slow line: what the device has not read stays in the broker, not in the kernel.
-        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
+        self.socket = socket.socket()
+        self.socket.settimeout(DEADLINE)
+        # A slow line: what the device has not read stays in the broker, not in the kernel. The broker's send buffer grows with the
+        # segment size. With that of loopback the fleet would exceed net.ipv4.tcp_mem, and the kernel would drop the nodes' packets.
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 15)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1_400)
+        self.socket.connect(address)
         self.socket.sendall(opening)
         self.head, self.packet_id, self.got, self.done = b"", None, 0, False
 
@@ -84,9 +89,9 @@ class Download:
 def download(nodes, version, openings, payload):
     """All devices are connected before the first one reads. Each gets the payload, and acknowledges it."""
     devices = [Download(nodes[index % len(nodes)].address, version, opening, payload) for index, opening in enumerate(openings)]
-    with selectors.DefaultSelector() as selector:
+    with selectors.DefaultSelector() as selector, contextlib.ExitStack() as sockets:
         for device in devices:
-            selector.register(device.socket, selectors.EVENT_READ, device)
+            selector.register(sockets.enter_context(device.socket), selectors.EVENT_READ, device)
         while selector.get_map():
             ready = selector.select(DEADLINE)
             assert ready, f"{len(selector.get_map())} devices have not got the payload"

@@ -16,7 +16,7 @@ from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from offline_commands import Store
 from support.broker import Broker, wait_until
-from support.metrics import Scrape
+from support.metrics import Scrape, fetch, names
 
 pytestmark = pytest.mark.tsan
 
@@ -31,6 +31,8 @@ def lift(node, client_id="pump"):
 def wait_current(nodes):
     """All gates are open, on one table; returns its revision."""
     def revision():
+        if not all("skeinmq_catalog_revision" in names(fetch(node)) for node in nodes):
+            return None  # a node still starts
         scrapes = [Scrape(node) for node in nodes]
         revisions = {scrape("skeinmq_catalog_revision") for scrape in scrapes}
         return len(revisions) == 1 and all(scrape("skeinmq_catalog_gate_open") for scrape in scrapes) and revisions
