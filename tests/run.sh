@@ -28,7 +28,7 @@ failures=()
 left_out=()
 named=60
 merge_lanes=(quick integration cluster tsan asan)
-nightly_lanes=(nightly long-1 long-2 faults overload upgrades kubernetes
+nightly_lanes=(nightly queues long-1 long-2 faults overload upgrades kubernetes
   asan-marked asan-rest-1 asan-rest-2 tsan-marked tsan-rest-1 tsan-rest-2 analysis dev)
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
@@ -354,11 +354,11 @@ run_nightly_lane() {
         step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
       MARKS="(nightly or servers) and not long" test_integration release
       MARKS="nightly or servers" test_helm release
-      test_queues_at_full_size
       test_conformance_at_edge
       test_conformance_as_tenant
       step "load generator" "$results/bench.xml" run_ctest release "$results/bench.xml" -L integration
       ;;
+    queues) test_queues_at_full_size ;;
     long-[12]) MARKS=long test_integration release --half "${lane#*-}" -n "$((jobs + 1))" --dist load -o timeout=1800 ;;
     faults) MARKS="not release" test_cluster release -n "$jobs" -k "not saturation" ;;
     overload)

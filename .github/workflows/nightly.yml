@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [nightly, long-1, long-2, faults, overload, upgrades, kubernetes,
+        name: [nightly, queues, long-1, long-2, faults, overload, upgrades, kubernetes,
                asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, analysis, dev]
         include:
           - { name: simulator, arguments: --sim 3600 }
