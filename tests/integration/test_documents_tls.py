@@ -101,7 +101,9 @@ def wait_shared(terminal):
     rows = re.findall(r"^ {4}(mq-\d +active .*)$", (DOCS / "clustering.md").read_text(), re.M)
     assert len(rows) == len(NODES)
     for row in rows:
-        terminal.paste(f"until skeinmqctl cluster status | grep -F '{row}' >/dev/null; do sleep 0.1; done\n", PATIENCE)
+        pattern = re.sub(" 8[56] ", " 8[56] ", row)  # the order of joining decides which node has one partition more
+        terminal.paste(f"until skeinmqctl cluster status | grep '{pattern}' >/dev/null; do sleep 0.1; done\n", PATIENCE)
+    terminal.paste("skeinmqctl cluster wait\n", PATIENCE)
 
 
 def node_of_the_device(site, terminal, other_than=None):

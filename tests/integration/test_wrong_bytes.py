@@ -78,7 +78,8 @@ def try_wrong_byte(sound, folder, name, offset, mask=0xFF):
             node.running.expected_exit = node.running.process.wait(DEADLINE)
         told = node.running.log() if node.running else str(error)
         assert re.search(r"store[. ]failed.*(Corruption|damaged|FORMAT)", told), f"{where}: {told}"
-        assert name.name in told or name.name == "CURRENT", f"{where}: {told}"
+        by_number = f"table properties for file {name.stem.lstrip('0')} "  # as RocksDB names this damage
+        assert name.name in told or by_number in told or name.name == "CURRENT", f"{where}: {told}"
         assert verified.returncode == 1 or name.name == "FORMAT", f"{where}: {told}"  # verify takes any number of partitions
         return True
     finally:
