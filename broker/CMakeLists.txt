@@ -12,7 +12,7 @@ skein_library(shard_core UNIT core
     publish/qos0_upgrade.cc publish/sender.cc
     queues/full_queues.cc queues/queue_trimmer.cc queues/quota_enforcer.cc queues/stored_queues.cc
     groups/backlog_owners.cc groups/backlog_receiver.cc groups/ended_sessions.cc groups/group_backlogs.cc groups/group_offers.cc
-    groups/job_copies.cc groups/job_range.cc groups/job_reclaimer.cc groups/member_chooser.cc
+    groups/job_copies.cc groups/job_window.cc groups/member_chooser.cc
     groups/paused_groups.cc groups/share_picker.cc groups/workers.cc
     groups/declared_queues.cc
     publish/retained_quorum.cc
@@ -35,6 +35,8 @@ skein_library(shard_core UNIT core
     shard/client_log.cc shard/diagnostics.cc shard/heavy_users.cc shard/tracing.cc
     queues/drop_report.cc queues/user_scale.cc
     groups/borrower.cc groups/lender.cc groups/queue_advice.cc
+    groups/ack_deadlines.cc groups/dead_letter_replays.cc groups/job_failures.cc
+    groups/job_puller.cc groups/job_reader.cc groups/job_taker.cc groups/ordered_moves.cc groups/transit_queue.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/anti_entropy.cc retained/comparison.cc retained/range_sender.cc retained/retained_range.cc retained/sys_topics.cc
     stamps/stamps.cc

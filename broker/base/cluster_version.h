@@ -69,6 +69,8 @@ inline constexpr uint32_t kPacketIdsVersion = 4;
 inline constexpr uint32_t kPeersFileVersion = 4;
 // From this version on, the cluster's state has format 4 and deals the partitions evenly.
 inline constexpr uint32_t kEvenDealVersion = 4;
+// From this version on, a declared queue counts a job's deliveries, and keeps dead letters.
+inline constexpr uint32_t kFailingJobsVersion = 4;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -98,6 +100,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kPacketIdsVersion, "packet ids that keep counting after a restart or move"},
     VersionedFeature{kPeersFileVersion, "the check for nodes that were removed from a fixed list"},
     VersionedFeature{kEvenDealVersion, "partitions dealt evenly over nodes and threads"},
+    VersionedFeature{kFailingJobsVersion, "max_deliveries and dead letters of declared queues"},
 };
 
 // What a node tells its peers.

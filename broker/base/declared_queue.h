@@ -14,6 +14,8 @@ namespace skein {
 inline constexpr size_t kMaxDeclaredQueues = 1'000;
 
 struct DeclaredQueue {
+  static constexpr uint32_t kMqtt3Window = 32;  // such a worker cannot state a Receive Maximum
+
   std::string name;
   std::string from;  // a topic filter
   // As in QueueRule.
@@ -23,6 +25,10 @@ struct DeclaredQueue {
   QueueRule::WhenFull when_full = QueueRule::WhenFull::kDefault;
   bool queue_qos0 = false;
   bool upgrade_qos0 = false;
+
+  uint32_t max_deliveries = 20;
+  uint32_t ack_deadline_seconds = 0;  // 0: none
+  uint32_t window = 0;                // 0: kMqtt3Window for MQTT 3.x, else none
 
   // The shared subscription of the queue and of its workers.
   std::string Group() const { return "$share/" + name + "/" + from; }

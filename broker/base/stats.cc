@@ -59,7 +59,8 @@ void ShardStats::Merge(const ShardStats& other) {
      &S::subscriptions, &S::relays, &S::routed_at_edge, &S::stamped, &S::stamps_replaced);
   up(&S::messages_dropped, &S::limit_hits, &S::refusals, &S::access_refused, &S::publish_allowed,
      &S::subscribe_allowed, &S::mailbox_full, &S::publish_rate_limited, &S::reads_paused,
-     &S::qos0_queued, &S::wills_sent, &S::messages_redispatched, &S::jobs_reclaimed);
+     &S::qos0_queued, &S::wills_sent, &S::messages_redispatched, &S::jobs_reclaimed,
+     &S::jobs_rejected, &S::jobs_retried, &S::jobs_buried);
   up(&S::held_publishes, &S::outbox_messages, &S::outbox_bytes, &S::outbox_stored, &S::outbox_sent,
      &S::route_divergence, &S::retained_divergence, &S::trace_events, &S::trace_events_lost,
      &S::handovers_out, &S::handovers_in, &S::handovers_failed, &S::handover);

@@ -40,12 +40,13 @@ enum class DropReason : uint8_t {
   kLargestQueue,     // the queue gives way at max_total_queued_bytes or max_total_connector_bytes
   kQueueRefuses,     // a queue is full, and its rule says when_full: refuse: the publisher is told
   kTenantQueues,     // the queue gives way at its tenant's max_queued_bytes
+  kRejected,  // a worker has answered with an error code, and its group keeps no dead letters
 };
 inline constexpr auto kDropReasonNames = std::to_array<std::string_view>({
     "qos0_slow",     "queue_full",    "queue_bytes",   "total_queue_bytes",  "expired",
     "too_large",     "retained_full", "session_ended", "peer_down",          "disk_full",
     "not_allowed",   "outbox_full",   "no_subscriber", "qos0_offline",       "user_queue_bytes",
-    "client_memory", "largest_queue", "queue_refuses", "tenant_queue_bytes",
+    "client_memory", "largest_queue", "queue_refuses", "tenant_queue_bytes", "rejected",
 });
 
 // False: MQTT or the access rules ask for this drop, so a healthy broker has it, too.
@@ -303,6 +304,9 @@ struct alignas(64) ShardStats {
   Counter wills_sent;
   Counter messages_redispatched;  // a member of a shared group went, another one has its message
   Counter jobs_reclaimed;         // from a member that lags or has unsubscribed
+  Counter jobs_rejected;          // these three: see groups::JobFailures
+  Counter jobs_retried;
+  Counter jobs_buried;
 
   // --- the cluster
   Gauge held_publishes;   // wait in memory for partitions that are not served now

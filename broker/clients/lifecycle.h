@@ -16,6 +16,7 @@
 #include "broker/clients/presence.h"
 #include "broker/clients/session_manager.h"
 #include "broker/clients/wills.h"
+#include "broker/groups/job_failures.h"
 #include "broker/mqtt/packets.h"
 #include "broker/publish/dispatcher.h"
 #include "broker/publish/promises.h"
@@ -37,7 +38,8 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
 
   Lifecycle(Uses uses, Access* access, publish::Sender* sender, publish::Dispatcher* dispatcher,
             publish::Promises* promises, SessionManager* manager, Wills* wills,
-            routes::RouteReplica* routes, Claims* claims, Presence* presence, EdgePermits* permits)
+            routes::RouteReplica* routes, Claims* claims, Presence* presence, EdgePermits* permits,
+            groups::JobFailures* failures)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -48,6 +50,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
         claims_(*claims),
         presence_(*presence),
         permits_(*permits),
+        failures_(*failures),
         events_(uses, dispatcher),
         history_(uses) {}
 
@@ -148,6 +151,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   Claims& claims_;
   Presence& presence_;
   EdgePermits& permits_;
+  groups::JobFailures& failures_;
   ClientEvents events_;
   ClientHistory history_;
 };

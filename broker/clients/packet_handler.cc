@@ -50,6 +50,8 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
     return Refuse(connection, *error);
   Session& session = sessions_[connection.session];
   if (ack.type == PacketType::kPubrel) return publishes_.OnPubrel(connection, ack);
+  if (mqtt::IsError(ack.reason) && failures_.OnError(&session, ack)) [[unlikely]]
+    return deliverer_.Pump(session);
   if (any_receipts_ && AckWithReceipt(connection, session, ack)) [[unlikely]]
     return;
   if (ack.type == PacketType::kPubrec) return OnPubrec(connection, session, ack);
@@ -63,7 +65,7 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
                           : outbound->OnPubcomp(ack.packet_id, &finished);
   if (result == Outbound::AckResult::kMismatch) return AckMismatch(connection);
   if (result == Outbound::AckResult::kUnknown) return;
-  outbound->NoteMove(env_.now);
+  outbound->NoteAck(env_.now);
   if (ack.type == PacketType::kPuback && session.recorded()) {
     journal_.RecordPuback(connection, session, finished);
   } else {
@@ -86,7 +88,7 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
     const Gate gate{.lsn = receipts_.Release(session, sent, ending)};
     promises_.Ack(connection, gate, PacketType::kPubrel, ack.packet_id, ReasonCode::kSuccess);
   } else {
-    outbound->NoteMove(env_.now);
+    outbound->NoteAck(env_.now);
     receipts_.EndInFlight(session, sent, ending);
     deliverer_.Pump(session);
   }
@@ -126,7 +128,7 @@ void PacketHandler::OnPubrec(Connection& connection, Session& session, const mqt
         connection.v5() ? ReasonCode::kPacketIdentifierNotFound : ReasonCode::kSuccess);
   }
   if (error) {
-    session.outbound().NoteMove(env_.now);
+    session.outbound().NoteAck(env_.now);
     journal_.RecordFinished(session, finished);
     return deliverer_.Pump(session);
   }

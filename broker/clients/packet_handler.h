@@ -20,7 +20,7 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
   PacketHandler(Uses uses, publish::Sender* sender, publish::Deliverer* deliverer,
                 publish::Promises* promises, Lifecycle* lifecycle,
                 publish::PublishHandler* publishes, SubscribeHandler* subscriptions,
-                receipts::Receipts* receipts)
+                receipts::Receipts* receipts, groups::JobFailures* failures)
       : Uses(uses),
         sender_(*sender),
         deliverer_(*deliverer),
@@ -28,7 +28,8 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
         lifecycle_(*lifecycle),
         publishes_(*publishes),
         subscribes_(*subscriptions),
-        receipts_(*receipts) {}
+        receipts_(*receipts),
+        failures_(*failures) {}
 
   // A packet on a connection that has a session. CONNECT and AUTH are the ConnectHandler's.
   void Handle(Connection& connection, const mqtt::Frame& frame);
@@ -57,6 +58,7 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
   publish::PublishHandler& publishes_;
   SubscribeHandler& subscribes_;
   receipts::Receipts& receipts_;
+  groups::JobFailures& failures_;
   const bool any_receipts_ = receipts_.on();
 };
 

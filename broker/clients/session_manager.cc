@@ -138,6 +138,7 @@ void SessionManager::Free(Session& session) {
 }
 
 void SessionManager::DropSubscriptions(Session& session) {
+  if (session.shares) owners_.OnSessionEnd(session);
   for (const auto& [filter, handle] : session.subscriptions) {
     routes_.OnUnsubscribing(session, filter);
     subscriptions_.Remove(handle);
@@ -180,7 +181,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   for (const auto& [filter, options] : image.subscriptions) {
     if (options.left) {
       session.shares = true;
-      reclaimer_.OnLeft(session, filter, image.last_sequence);
+      owners_.OnLeft(session, filter, image.last_sequence);
     } else {
       AddSubscription(session, filter, options);
     }

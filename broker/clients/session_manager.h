@@ -11,7 +11,6 @@
 #include "broker/clients/presence.h"
 #include "broker/clients/wills.h"
 #include "broker/groups/ended_sessions.h"
-#include "broker/groups/job_reclaimer.h"
 #include "broker/queues/stored_queues.h"
 #include "broker/routes/route_replica.h"
 #include "broker/shard/services.h"
@@ -26,12 +25,12 @@ class SessionManager final : public Module,
   static constexpr TimeMs kPauseMs = 50;
 
   SessionManager(Uses uses, queues::StoredQueues* stored, groups::EndedSessions* ended,
-                 groups::JobReclaimer* reclaimer, routes::RouteReplica* routes, Wills* wills,
+                 groups::BacklogOwners* owners, routes::RouteReplica* routes, Wills* wills,
                  Presence* presence)
       : Uses(uses),
         stored_(*stored),
         ended_(*ended),
-        reclaimer_(*reclaimer),
+        owners_(*owners),
         routes_(*routes),
         wills_(*wills),
         presence_(*presence) {}
@@ -76,7 +75,7 @@ class SessionManager final : public Module,
 
   queues::StoredQueues& stored_;
   groups::EndedSessions& ended_;
-  groups::JobReclaimer& reclaimer_;
+  groups::BacklogOwners& owners_;
   routes::RouteReplica& routes_;
   Wills& wills_;
   Presence& presence_;

@@ -172,7 +172,6 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
 void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEntry& entry,
                                 bool existed) {
   if (existed) routes_.OnGroup(entry.filter, cluster_.RouteTo(session.key));
-  reclaimer_.OnSubscribed(session, entry.filter);
   const ClientLog::Source client{{}, session.user_name(), session.client_id()};
   const std::string_view group = routing::ParseFilter(entry.filter).share_name;
   if (!env_.options.queues.empty() && tenants::OwnGroupName(group) == "$queue" &&
@@ -320,7 +319,7 @@ ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filt
     return valid ? ReasonCode::kNoSubscriptionExisted : ReasonCode::kTopicFilterInvalid;
   }
   const bool shared = filter.starts_with("$share/");
-  const bool has_jobs = shared && reclaimer_.OnUnsubscribing(session, id);
+  const bool has_jobs = shared && backlogs_.OnUnsubscribing(session, id);
   routes_.OnUnsubscribing(session, id);
   subscriptions_.Remove(known->second);
   session.subscriptions.erase(known);

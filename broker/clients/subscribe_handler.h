@@ -14,6 +14,7 @@
 #include "broker/clients/access.h"
 #include "broker/clients/lifecycle.h"
 #include "broker/groups/ended_sessions.h"
+#include "broker/groups/group_backlogs.h"
 #include "broker/mqtt/codec.h"
 #include "broker/publish/promises.h"
 #include "broker/retained/retained_replay.h"
@@ -25,7 +26,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                                       SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
  public:
   SubscribeHandler(Uses uses, Access* access, routes::RouteReplica* routes,
-                   groups::EndedSessions* ended, groups::JobReclaimer* reclaimer,
+                   groups::EndedSessions* ended, groups::GroupBacklogs* backlogs,
                    groups::Workers* workers, const groups::JobCopies* copies,
                    publish::Promises* promises, Lifecycle* lifecycle,
                    retained::RetainedReplay* replay)
@@ -33,7 +34,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
         access_(*access),
         routes_(*routes),
         ended_(*ended),
-        reclaimer_(*reclaimer),
+        backlogs_(*backlogs),
         workers_(*workers),
         copies_(*copies),
         promises_(*promises),
@@ -80,7 +81,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   Access& access_;
   routes::RouteReplica& routes_;
   groups::EndedSessions& ended_;
-  groups::JobReclaimer& reclaimer_;
+  groups::GroupBacklogs& backlogs_;
   groups::Workers& workers_;
   const groups::JobCopies& copies_;
   publish::Promises& promises_;

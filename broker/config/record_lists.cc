@@ -350,6 +350,16 @@ constexpr Field kDeclaredQueueFields[] = {
     Flag<&DeclaredQueue::upgrade_qos0>("upgrade_qos0",
                                        "Workers get QoS 0 messages with QoS 1, which departs from "
                                        "MQTT. It switches `queue_qos0` on."),
+    Number<&DeclaredQueue::max_deliveries>(
+        "max_deliveries", Unit::kCount, {1, UINT32_MAX},
+        "After so many failed deliveries, a job is a dead letter. Needs cluster version 4.")
+        .OrUnlimited(),
+    Number<&DeclaredQueue::ack_deadline_seconds>(
+        "ack_deadline", Unit::kSeconds, {0, 604'800},
+        "A worker that keeps a job unacknowledged for so long loses its connection; 0: never."),
+    Number<&DeclaredQueue::window>("window", Unit::kCount, {0, UINT16_MAX},
+                                   "Unacknowledged jobs of one worker; 0: its Receive Maximum, or "
+                                   "32 with MQTT 3.x from cluster version 4 on."),
 };
 
 template <tenants::Quota kWhich>

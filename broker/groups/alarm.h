@@ -10,6 +10,14 @@
 
 namespace skein::shard::groups {
 
+inline constexpr TimeMs kPollMs = 50;
+
+// Returns when to poll again. With thousands of items, polling stays a small share of the time.
+inline TimeMs NextPoll(TimeMs now, size_t polled) {
+  constexpr size_t kPolledAMs = 20;
+  return now + kPollMs + static_cast<TimeMs>(polled / kPolledAMs);
+}
+
 class Alarm {
  public:
   void SetAt(TimeMs at) { at_ = std::min(at_, at); }

@@ -18,14 +18,16 @@ bool BacklogOwners::IsOrdered(std::string_view group) const {
 // --- what happens to members ---
 
 void BacklogOwners::OnSubscribed(const Session& session, FilterId group) {
-  const Handle member = session.subscriptions.at(group);
+  const std::string_view text = subscriptions_.text(group);
   if (!workers_.enabled() && !std::exchange(lacks_flags_, true)) alarm_.SetNow();
-  NoteWaiting(member, session);
-  if (session.connected()) return Touch(subscriptions_.text(group));
-  if (session.of_queue()) declared_[group] = member;
+  if (session.connected()) {
+    if (Backlog* const left = Find(session.token(), text)) Set(left, State::kIdle);
+    NoteWaiting(text, session);
+    return Touch(text);
+  }
+  if (session.of_queue()) declared_[group] = session.subscriptions.at(group);
   NoteWorker(session, group, session.connected_at);  // of a loaded session: when it went offline
-  HolderOf(member, session).offline_since = env_.now;
-  Enter(member, State::kRestored);
+  Set(&BacklogOf(session, text), State::kRestored);
 }
 
 void BacklogOwners::OnUnsubscribing(const Session& session, FilterId group) {
@@ -35,11 +37,30 @@ void BacklogOwners::OnUnsubscribing(const Session& session, FilterId group) {
   if (session.of_queue()) declared_.erase(group);
   if (session.connected() || !session.durable()) NoteWorker(session, group, env_.now);
   if (subscriptions_.subscribers(group) == 1) deserting_.erase({DesertedAt(group), group});
-  waiting_.erase(member);
-  unannounced_.erase(member);
-  if (Find(member) == nullptr) return;
-  Enter(member, State::kIdle);
-  holders_.erase(member);
+  Backlog* const backlog = Find(session.token(), subscriptions_.text(group));
+  if (backlog != nullptr && backlog->state != State::kLeft) Erase(backlog);
+}
+
+void BacklogOwners::OnLeft(const Session& session, std::string_view group, uint64_t last) {
+  Backlog& backlog = BacklogOf(session, group);
+  backlog.jobs.Rewind();
+  backlog.jobs.Extend(last);
+  backlog.searched_at = 0;
+  Set(&backlog, State::kLeft);
+}
+
+void BacklogOwners::OnSessionEnd(const Session& session) {
+  while (backlogs_.contains(session.token()))
+    Erase(&backlogs_.at(session.token()).begin()->second);
+}
+
+void BacklogOwners::OnOutdated(const Session& session, uint64_t sequence) {
+  const auto found = backlogs_.find(session.token());
+  if (found == backlogs_.end()) return;
+  for (auto& [group, backlog] : found->second) {
+    sequence == 0 ? backlog.jobs.Rewind() : backlog.jobs.Forget(sequence);
+    backlog.searched_at = 0;
+  }
 }
 
 bool BacklogOwners::BeginDeparture(FilterId group) {
@@ -61,8 +82,8 @@ void BacklogOwners::CheckVersion() {
     if (!session.shares) return;
     for (const auto& [filter, member] : session.subscriptions) {
       if (subscriptions_.IsPlain(filter)) continue;
-      unannounced_.insert(member);
-      NoteWaiting(member, session);
+      Outdate(subscriptions_.text(filter), session);
+      NoteWaiting(subscriptions_.text(filter), session);
     }
   });
 }
@@ -83,11 +104,9 @@ void BacklogOwners::CheckDeserted() {
     const auto [at, group] = *deserting_.begin();
     if (at > env_.now || left == 0) return alarm_.SetAt(at);
     deserting_.erase(deserting_.begin());
-    std::set<routing::Destination> outdated;
     for (const routing::Subscriber& member : subscriptions_.members(group)) {
       const Session& session = sessions_[member.session];
-      if (!session.connected() && outdated.insert(cluster_.RouteTo(session.key)).second)
-        unannounced_.insert(member.handle);
+      if (!session.connected()) Outdate(subscriptions_.text(group), session);
     }
   }
 }
@@ -97,16 +116,15 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
   const std::string_view text = subscriptions_.text(group);
   Touch(text);
   const State before = StateOf(member);
-  if (session.connected()) {
-    if (before != State::kIdle && before != State::kMoving) Enter(member, State::kIdle);
-    return NoteWaiting(member, session);
+  const bool worker = subscriptions_.options(member).qos != Qos::kAtMostOnce;
+  if (session.connected() || !worker) {
+    if (before != State::kIdle && before != State::kMoving)
+      Set(&BacklogOf(session, text), State::kIdle);
+    return NoteWaiting(text, session);
   }
-  if (subscriptions_.options(member).qos == Qos::kAtMostOnce) return;
   NoteWorker(session, group, env_.now);
-  Holder& holder = HolderOf(member, session);
-  holder.last = session.last_sequence();
-  holder.unwanted = false;
-  holder.offline_since = env_.now;
+  Backlog& backlog = BacklogOf(session, text);
+  backlog.jobs.Extend(session.last_sequence());
   if (before == State::kMoving) return;
   State next = session.stored.messages > 0 ? State::kHolding : State::kIdle;
   if (IsOrdered(text)) {
@@ -115,94 +133,195 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
     // Even with an empty queue, because messages may be on their way to this member.
     if (!others.has_backlog()) next = State::kHolding;
   }
-  holder.present_since =
-      next == State::kReceiving ? std::min(holder.present_since, session.connected_at) : kNever;
-  Enter(member, next);
+  Set(&backlog, next);
+  backlog.present_since =
+      next == State::kReceiving ? std::min(backlog.present_since, session.connected_at) : kNever;
 }
 
-void BacklogOwners::OnQueued(const routing::Subscriber& member, const Session& session, State as) {
-  if (session.stored.messages == 0) return;
-  Holder& holder = HolderOf(member.handle, session);
-  if (holder.state == State::kIdle && session.connected()) return;
-  if (holder.state == State::kIdle) holder.from = session.last_sequence();
-  if (as == State::kUnwanted) {
-    holder.unwanted = true;
-  } else {
-    holder.last = session.last_sequence();
+void BacklogOwners::NoteWaiting(std::string_view group, const Session& session, State as) {
+  if (!session.connected() || !session.has_queued() || !workers_.enabled() || IsOrdered(group))
+    return;
+  Backlog& backlog = BacklogOf(session, group);
+  backlog.jobs.Extend(session.last_sequence());
+  backlog.searched_at = 0;
+  if (backlog.state == State::kIdle || as == State::kUnwanted) Set(&backlog, as);
+}
+
+void BacklogOwners::OnQueued(std::string_view group, const Session& session, State as) {
+  Backlog& backlog = BacklogOf(session, group);
+  if (session.connected() && backlog.state != State::kMoving) {
+    NoteWaiting(group, session, as == State::kUnwanted ? as : State::kBusy);
+    if (backlog.state == State::kBusy && !workers_.MayBuffer(session, group))
+      Set(&backlog, State::kLagging);
+    return;
   }
-  if (holder.state == State::kIdle) {
-    Set(member.handle, as);
-    if (as == State::kReceiving) holder.present_since = env_.now;
+  if (backlog.state == State::kIdle) backlog.jobs.StartAt(session.last_sequence());
+  backlog.jobs.Extend(session.last_sequence());
+  if (as == State::kUnwanted) backlog.jobs.Skip(session.last_sequence());
+  if (backlog.state != State::kIdle && backlog.state != State::kUnwanted) return;
+  Set(&backlog, as);
+  if (as == State::kReceiving) backlog.present_since = env_.now;
+}
+
+// --- the table ---
+
+const Backlog* BacklogOwners::Find(const Session& session, std::string_view group) const {
+  const auto all = backlogs_.find(session.token());
+  if (all == backlogs_.end()) return nullptr;
+  const auto found = all->second.find(group);
+  return found == all->second.end() ? nullptr : &found->second;
+}
+
+Backlog* BacklogOwners::Find(uint64_t token, std::string_view group) {
+  const auto all = backlogs_.find(token);
+  if (all == backlogs_.end()) return nullptr;
+  const auto found = all->second.find(group);
+  return found == all->second.end() ? nullptr : &found->second;
+}
+
+const Backlog* BacklogOwners::Find(Handle member) const {
+  return Find(sessions_[subscriptions_.session(member)],
+              subscriptions_.text(subscriptions_.filter(member)));
+}
+
+Backlog& BacklogOwners::BacklogOf(const Session& session, std::string_view group) {
+  if (Backlog* const known = Find(session.token(), group)) return *known;
+  Backlog& backlog = backlogs_[session.token()][std::string(group)];
+  backlog.session = {session.slot(), session.token()};
+  backlog.group = routing::ShareRef(group);
+  return backlog;
+}
+
+void BacklogOwners::Erase(Backlog* backlog) {
+  Set(backlog, State::kIdle);
+  const auto all = backlogs_.find(backlog->session.token);
+  all->second.erase(all->second.find(backlog->group.text()));
+  if (all->second.empty()) backlogs_.erase(all);
+}
+
+void BacklogOwners::EraseIfIdle(const std::string& group) {
+  if (groups_.at(group).ended.empty() &&
+      std::ranges::all_of(groups_.at(group).by_state, &Backlogs::empty))
+    groups_.erase(group);
+}
+
+void BacklogOwners::Touch(std::string_view group, TimeMs at) {
+  if (!groups_.contains(group)) return;
+  touched_.emplace(group);
+  alarm_.SetAt(at);
+}
+
+void BacklogOwners::CheckInvariants() const {
+  for (const auto& [token, all] : backlogs_) {
+    const Session* const session = sessions_.Find(all.begin()->second.session);
+    SKEIN_CHECK(session != nullptr && session->stored.moving == Count(*session, State::kMoving));
+    for (const auto& [group, backlog] : all) {
+      const State state = backlog.state;
+      SKEIN_CHECK(state == State::kIdle || groups_.at(group).in(state).at(token) == &backlog);
+      SKEIN_CHECK(session->subscriptions.contains(subscriptions_.Find(group)) ==
+                  (state != State::kLeft));
+      SKEIN_CHECK((backlog.move != nullptr) == (state == State::kMoving));
+      SKEIN_CHECK(!backlog.takes_new || (session->of_queue() && state == State::kHolding));
+      if (state == State::kBusy || state == State::kLagging)
+        SKEIN_CHECK(session->connected() && !IsOrdered(group));
+      if (state == State::kHolding || state == State::kReceiving)
+        SKEIN_CHECK(!session->connected());
+      if (state == State::kIdle && session->of_queue())
+        SKEIN_CHECK(session->stored.messages == 0) << "jobs are stranded in " << group;
+    }
   }
-  if (holder.state != State::kUnwanted || !session.of_queue()) return;
-  constexpr TimeMs kRetryMs = 1'000;  // each try rewrites the unwanted jobs
-  TimeMs& retry_at = groups_.find(GroupOf(member.handle))->second.retry_at;
-  retry_at = std::min(retry_at, env_.now + kRetryMs);
 }
 
 // --- states ---
 
-BacklogOwners::Holder* BacklogOwners::Find(Handle member) {
-  const auto found = holders_.find(member);
-  return found == holders_.end() ? nullptr : &found->second;
-}
-
 BacklogOwners::State BacklogOwners::StateOf(Handle member) const {
-  const auto found = holders_.find(member);
-  return found == holders_.end() ? State::kIdle : found->second.state;
+  const Backlog* const backlog = Find(member);
+  return backlog == nullptr ? State::kIdle : backlog->state;
 }
 
-BacklogOwners::Holder& BacklogOwners::HolderOf(Handle member, const Session& session) {
-  Holder& holder = holders_[member];
-  holder.session = {session.slot(), session.token()};
-  return holder;
+bool BacklogOwners::Has(std::string_view group, State state) const {
+  const auto found = groups_.find(group);
+  return found != groups_.end() && !found->second.in(state).empty();
 }
 
-std::string_view BacklogOwners::GroupOf(Handle member) const {
-  return subscriptions_.text(subscriptions_.filter(member));
+size_t BacklogOwners::Count(const Session& session, State state) const {
+  const auto all = backlogs_.find(session.token());
+  if (all == backlogs_.end()) return 0;
+  const auto is_in = [state](const auto& each) { return each.second.state == state; };
+  return static_cast<size_t>(std::ranges::count_if(all->second, is_in));
 }
 
-void BacklogOwners::Set(Handle member, State state, bool pausing) {
-  SKEIN_CHECK(state == State::kMoving || !pausing);
-  Holder& holder = holders_.at(member);
-  if (holder.state == state && holder.pausing == pausing) return;
-  holder.pausing = pausing;
-  holder.present_since = kNever;
-  Enter(member, state);
-  if (!IsOrdered(GroupOf(member)) && !sessions_.Find(holder.session)->of_queue()) return;
-  unannounced_.insert(member);
-  alarm_.SetNow();
+bool BacklogOwners::HasJobsInTransit(const Session& session, std::string_view group) const {
+  const Backlog* const backlog = Find(session, group);
+  return backlog != nullptr && backlog->in_transit > 0;
 }
 
-void BacklogOwners::Enter(Handle member, State state) {
-  const State before = std::exchange(holders_.at(member).state, state);
+BacklogOwners::State BacklogOwners::StateWithoutJobs(const Backlog& backlog) {
+  return backlog.jobs.has_skipped() || backlog.jobs.at_most_gaps() ? State::kUnwanted
+                                                                   : State::kIdle;
+}
+
+void BacklogOwners::Set(Backlog* backlog, State state) {
+  const State before = std::exchange(backlog->state, state);
   if (before == state) return;
-  const std::string_view text = GroupOf(member);
-  const auto group = groups_.try_emplace(std::string(text)).first;
-  auto& by_state = group->second.by_state;
-  if (before != State::kIdle) by_state[static_cast<size_t>(before)].erase(member);
-  if (state != State::kIdle) by_state[static_cast<size_t>(state)].insert(member);
-  if (before == State::kUnwanted) group->second.retry_at = kNever;
-  // A member that joins during a move has not seen the jobs that were declined before.
-  if (state == State::kMoving || (state == State::kUnwanted && before != State::kMoving))
-    group->second.unwanted_by = Survey(text).connected_digest + permissions_.epoch();
+  const std::string_view text = backlog->group.text();
+  Session& session = SessionOf(*backlog);
+  auto& by_state = groups_[std::string(text)].by_state;
+  if (before != State::kIdle) by_state[static_cast<size_t>(before)].erase(session.token());
+  if (state != State::kIdle) by_state[static_cast<size_t>(state)][session.token()] = backlog;
+  backlog->since = env_.now;
+  if (state == State::kIdle) backlog->jobs.DropPage();
+  if (state == State::kMoving) ++session.stored.moving;
+  if (before == State::kMoving) {
+    --session.stored.moving;
+    backlog->move = nullptr;
+    backlog->pausing = false;
+  }
+  // A member that joins later has not seen the jobs that were declined before.
+  if (state == State::kUnwanted ? before == State::kIdle || session.connected()
+                                : state == State::kMoving && !backlog->jobs.has_skipped())
+    backlog->unwanted_by = DigestOf(Survey(text));
+  if (IsOrdered(text)) {
+    Outdate(text, session);
+  } else if (session.of_queue()) {
+    SetTakesNew(backlog, state == State::kHolding && Survey(text).traits.workers <= 1);
+    backlog->drained_at = backlog->takes_new ? 0 : env_.now;
+  } else {
+    UpdateLagging(&session);
+  }
   Touch(text);
-  if (std::all_of(by_state.begin(), by_state.end(), [](const auto& set) { return set.empty(); }))
-    groups_.erase(group);
 }
 
-void BacklogOwners::Touch(std::string_view group) {
-  if (!groups_.contains(group)) return;
-  touched_.emplace(group);
-  alarm_.SetNow();
+void BacklogOwners::SetTakesNew(Backlog* backlog, bool takes_new) {
+  if (std::exchange(backlog->takes_new, takes_new) != takes_new)
+    Outdate(backlog->group.text(), SessionOf(*backlog));
+}
+
+void BacklogOwners::Restart(Backlog* backlog, const GroupSurvey& survey) {
+  const Session& session = SessionOf(*backlog);
+  backlog->jobs.Rewind();
+  backlog->unwanted_by = DigestOf(survey);
+  if (backlog->state == State::kLeft) return;
+  backlog->jobs.Extend(session.last_sequence());
+  backlog->present_since = kNever;
+  if (session.connected()) return Set(backlog, State::kLagging);
+  const Handle member = session.subscriptions.at(subscriptions_.Find(backlog->group.text()));
+  const bool holds = session.stored.messages > 0 && IsWorker(subscriptions_.At(member));
+  Set(backlog, holds ? State::kHolding : State::kIdle);
+}
+
+void BacklogOwners::UpdateLagging(Session* session) {
+  const bool lags = session->connected() &&
+                    Count(*session, State::kLagging) + Count(*session, State::kUnwanted) > 0;
+  if (std::exchange(session->lagging, lags) == lags || !session->connected()) return;
+  for (const auto& [filter, member] : session->subscriptions) {
+    if (!subscriptions_.IsPlain(filter)) Outdate(subscriptions_.text(filter), *session);
+  }
 }
 
 bool BacklogOwners::FindBacklog(std::string_view group) const {
-  const auto found = groups_.find(group);
-  if (found == groups_.end() || !IsOrdered(group)) return false;
-  const Group& each = found->second;
-  return !each.in(State::kHolding).empty() || !each.in(State::kMoving).empty() ||
-         !each.in(State::kReceiving).empty();
+  return IsOrdered(group) && (Has(group, State::kHolding) || Has(group, State::kMoving) ||
+                              Has(group, State::kReceiving));
 }
 
 uint8_t BacklogOwners::PrecedenceOf(Handle member) const {
@@ -211,14 +330,25 @@ uint8_t BacklogOwners::PrecedenceOf(Handle member) const {
   return state == State::kReceiving ? 1 : 0;
 }
 
+bool BacklogOwners::TakesNew(Handle queue) const {
+  const Backlog* const backlog = groups_.empty() ? nullptr : Find(queue);
+  return backlog != nullptr && backlog->takes_new;
+}
+
 uint8_t BacklogOwners::SeniorityOf(Handle member, const Session& session, TimeMs since) const {
-  const auto found = holders_.find(member);
-  const TimeMs present_since = found == holders_.end() ? kNever : found->second.present_since;
+  const Backlog* const backlog = Find(member);
+  const TimeMs present_since = backlog == nullptr ? kNever : backlog->present_since;
   if (std::min(session.connected_at, present_since) <= since) return 2;
   return present_since == kNever ? 0 : 1;
 }
 
 // --- routes ---
+
+void BacklogOwners::Outdate(std::string_view group, const Session& session) {
+  if (!cluster_.has_others()) return;
+  unannounced_.emplace(session.token(), session.slot(), group);
+  alarm_.SetNow();
+}
 
 uint32_t BacklogOwners::WeightOf(std::string_view group, routing::Destination to,
                                  const Session* without) const {
@@ -239,7 +369,7 @@ uint32_t BacklogOwners::WeightOf(std::string_view group, routing::Destination to
     if (state == State::kMoving) {
       ++weight.holders;
       weight.moving = true;
-      weight.pausing |= holders_.at(member.handle).pausing;
+      weight.pausing |= Find(member.handle)->pausing;
       continue;
     }
     weight.connected += session.connected() ? 1 : 0;
@@ -274,7 +404,7 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
   if (queue == nullptr) return;
   weight->declared = true;
   weight->fullness = sessions_[queue->session].fullness;
-  if (!ordered) weight->holders = PrecedenceOf(queue->handle) > 0 ? 1 : 0;
+  if (!ordered) weight->holders = TakesNew(queue->handle) ? 1 : 0;
 }
 
 GroupSurvey BacklogOwners::Survey(std::string_view group) const {
@@ -292,7 +422,6 @@ GroupSurvey BacklogOwners::Survey(std::string_view group) const {
                             : cluster_.IsUp(ClusterMap::AddressOf(to));
     survey.places.push_back({to, weight, served});
     if (!served) return;
-    survey.any_ready |= weight.connected > 0 && !weight.watching && !weight.lagging;
     survey.sum.connected += weight.connected;
     survey.sum.holders += weight.holders;
     survey.sum.receivers += weight.receivers;

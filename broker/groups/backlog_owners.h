@@ -1,8 +1,8 @@
-// Which durable members of shared groups have messages that other members should get.
+// Which members of shared groups have jobs that other members should get.
 //
-// Purpose: the state of each such membership on this shard, and what a group's routes say of it.
-// GroupBacklogs moves the messages; docs/adr/0024 has the reasons. Thread: confined to the shard.
-// Limits: one entry for each shared subscription of a durable session that has been offline.
+// Purpose: the table of this shard's backlogs, and what a group's routes say of them. GroupBacklogs
+// acts on them. Thread: confined to the shard. Limits: one entry for each shared subscription whose
+// session has been offline or busy.
 #pragma once
 
 #include <array>
@@ -12,12 +12,13 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/container/node_hash_map.h"
 #include "broker/groups/alarm.h"
-#include "broker/groups/job_range.h"
+#include "broker/groups/backlog.h"
 #include "broker/groups/workers.h"
 #include "broker/routing/group_weight.h"
 #include "broker/shard/services.h"
@@ -36,7 +37,6 @@ struct GroupSurvey {
 
   routing::GroupTraits traits;
   // The rest covers only the served places. In a stored group, only workers count as connected.
-  bool any_ready = false;  // a connected worker does not lag
   routing::GroupWeight sum;
   uint64_t connected_digest = 0;
 };
@@ -45,37 +45,18 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
  public:
   using Handle = routing::SubscriptionHandle;
 
-  enum class State : uint8_t {
-    kRestored,   // just loaded; the member's queue is not known yet
-    kHolding,    // offline; its messages move when another member is connected
-    kReceiving,  // went offline during an ordered move, and gets the rest of that backlog first
-    kMoving,     // its messages are moving
-    kUnwanted,   // offline, with messages that none of the connected members may have
-    kIdle,
-  };
-  struct Holder : JobRange {
-    SessionRef session;
-    State state = State::kIdle;
-    // Since when the member has been connected or receiving. kNever: since its last CONNECT.
-    TimeMs present_since = kNever;
-    TimeMs offline_since = 0;
-    bool pausing = false;   // see GroupWeight
-    bool unwanted = false;  // messages after `last` are unwanted by connected members
-  };
-  // The memberships of a group that are not idle, by state.
+  using State = Backlog::State;
+  using Backlogs = std::map<uint64_t, Backlog*>;  // by the session's token
+  // The backlogs of a group that are not idle.
   struct Group {
-    std::array<std::set<Handle>, static_cast<size_t>(State::kIdle)> by_state;
-    uint64_t unwanted_by = 0;  // digest of the connected members and access rules at kUnwanted
-    TimeMs retry_at = kNever;  // the declared queue has new jobs behind its unwanted ones
+    std::array<Backlogs, static_cast<size_t>(State::kIdle)> by_state;
+    std::set<uint64_t> ended;  // the queues of EndedSessions that wait for a request
 
-    const std::set<Handle>& in(State state) const { return by_state[static_cast<size_t>(state)]; }
+    const Backlogs& in(State state) const { return by_state[static_cast<size_t>(state)]; }
   };
   using Groups = std::map<std::string, Group, std::less<>>;
-  // The pause of a group that keeps its order.
-  struct Pause {
-    TimeMs since = kNever;
-    uint64_t route = 0;  // the RouteChange that announces the pause; 0: not known yet
-  };
+  using Routes =
+      std::set<std::tuple<uint64_t, SessionSlot, std::string>>;  // a member and its group
   // Groups that pause because a member has left: its messages go to the others first.
   using Departures = std::map<std::string, Pause, std::less<>>;
 
@@ -92,10 +73,15 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   void OnSubscribed(const session::Session& session, routing::FilterId group);
   void OnUnsubscribing(const session::Session& session, routing::FilterId group);
   void OnPresence(const session::Session& session, routing::FilterId group);
-  // The member was given a group message. as: its new state, if it is offline and was idle.
-  void OnGiven(const routing::Subscriber& member, const session::Session& session, State as) {
-    if (!session.connected() || session.stored.moving > 0) OnQueued(member, session, as);
-    NoteWaiting(member.handle, session);
+  // The session has left the group, and may have jobs of it up to the sequence `last`.
+  void OnLeft(const session::Session& session, std::string_view group, uint64_t last);
+  void OnSessionEnd(const session::Session& session);
+  // See StoredQueues::OnOutdated.
+  void OnOutdated(const session::Session& session, uint64_t sequence);
+  // The member was given a group message. as: its new state, if it is offline and was idle;
+  // kUnwanted: no other connected member may have the message.
+  void OnGiven(std::string_view group, const session::Session& session, State as) {
+    if (session.has_queued()) OnQueued(group, session, as);
   }
   // A member is about to leave. Returns true if its group pauses until its jobs have moved.
   bool BeginDeparture(routing::FilterId group);
@@ -106,12 +92,30 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   // Outdates the routes of the groups whose workers have now been offline for qos0_after.
   void CheckDeserted();
 
-  // Returns null if the member has never held a backlog.
-  Holder* Find(Handle member);
+  // Returns null if the session has never held a backlog of the group.
+  Backlog* Find(uint64_t token, std::string_view group);
+  session::Session& SessionOf(const Backlog& backlog) const {
+    return sessions_[backlog.session.slot];
+  }
   State StateOf(Handle member) const;
-  std::string_view GroupOf(Handle member) const;
-  void Set(Handle member, State state, bool pausing = false);
-  const Groups& groups() const { return groups_; }
+  bool Has(std::string_view group, State state) const;
+  size_t Count(const session::Session& session, State state) const;
+  bool HasJobsInTransit(const session::Session& session, std::string_view group) const;
+  static State StateWithoutJobs(const Backlog& backlog);
+  // Changes when other members may want the jobs that were unwanted.
+  uint64_t DigestOf(const GroupSurvey& survey) const {
+    return survey.connected_digest + permissions_.epoch();
+  }
+
+  void Set(Backlog* backlog, State state);
+  void SetTakesNew(Backlog* backlog, bool takes_new);
+  // Makes all jobs in the member's queue available again.
+  void Restart(Backlog* backlog, const GroupSurvey& survey);
+  void Erase(Backlog* backlog);
+  // A Group stays valid until this call.
+  void EraseIfIdle(const std::string& group);
+  void CheckInvariants() const;
+  Groups& groups() { return groups_; }
   // A caller that removes an entry must announce the group's route.
   Departures& departures() { return departures_; }
 
@@ -119,6 +123,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   bool HasBacklog(std::string_view group) const { return !groups_.empty() && FindBacklog(group); }
   // The member's rank for new messages of a group with a backlog; see Member::precedence.
   uint8_t PrecedenceOf(Handle member) const;
+  bool TakesNew(Handle queue) const;  // see Backlog
 
   // The member's rank for a move that began at `since`: 2 if it has been connected or receiving
   // ever since, 1 if it began to receive later, else 0.
@@ -136,36 +141,35 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   GroupSurvey Survey(std::string_view group) const;
 
   // Schedules a check of the group, after an event that its backlog may have waited for.
-  void Touch(std::string_view group);
+  void Touch(std::string_view group, TimeMs at = 0);
   std::set<std::string> TakeTouched() { return std::exchange(touched_, {}); }
-  // Members whose routes Set() has outdated.
-  std::set<Handle> TakeUnannounced() { return std::exchange(unannounced_, {}); }
-  // Connected members for which new jobs may wait.
-  std::set<Handle> TakeWaiting() { return std::exchange(waiting_, {}); }
+  // The routes that have changed here, and that the caller has to announce.
+  Routes TakeUnannounced() { return std::exchange(unannounced_, {}); }
 
  private:
-  void NoteWaiting(Handle member, const session::Session& session) {
-    if (session.connected() && session.has_queued() && waiting_.insert(member).second)
-      alarm_.SetNow();
-  }
+  void NoteWaiting(std::string_view group, const session::Session& session,
+                   State as = State::kBusy);
+  void Outdate(std::string_view group, const session::Session& session);
   void AddFlags(routing::FilterId group, routing::Destination to, const session::Session* without,
                 routing::GroupWeight* weight) const;
-  void OnQueued(const routing::Subscriber& member, const session::Session& session, State as);
+  void OnQueued(std::string_view group, const session::Session& session, State as);
   TimeMs DesertedAt(routing::FilterId group) const {
     return subscriptions_.GroupAt(group).worker_seen_at + env_.options.qos0_after_ms;
   }
   bool FindBacklog(std::string_view group) const;
-  Holder& HolderOf(Handle member, const session::Session& session);
-  void Enter(Handle member, State state);
+  const Backlog* Find(const session::Session& session, std::string_view group) const;
+  const Backlog* Find(Handle member) const;
+  Backlog& BacklogOf(const session::Session& session, std::string_view group);
+  void UpdateLagging(session::Session* session);
 
   const Workers& workers_;
   Alarm& alarm_;
-  absl::node_hash_map<Handle, Holder> holders_;
+  // By the session's token, and by group.
+  absl::node_hash_map<uint64_t, std::map<std::string, Backlog, std::less<>>> backlogs_;
   Groups groups_;
   Departures departures_;
   std::set<std::string> touched_;
-  std::set<Handle> unannounced_;
-  std::set<Handle> waiting_;
+  Routes unannounced_;
   std::map<routing::FilterId, Handle> declared_;
   std::set<std::pair<TimeMs, routing::FilterId>>
       deserting_;             // by DesertedAt(); a group is in it once

@@ -7,10 +7,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 
-#include "absl/container/flat_hash_set.h"
 #include "broker/clients/access.h"
 #include "broker/groups/backlog_owners.h"
+#include "broker/groups/job_puller.h"
 #include "broker/groups/share_picker.h"
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/deliverer.h"
@@ -23,12 +25,13 @@ class BacklogReceiver final : public Module,
                                            SessionTable, SubscriptionTable, Quota, Tracing> {
  public:
   static constexpr uint64_t kMemoryParts = 2;
-  // A member whose full window has not moved for so long gets no job of an unordered group.
-  static constexpr TimeMs kHungMs = 250;
+  // Returns the session with a declared queue's dead letters.
+  using DeadLettersOf = std::function<session::Session&(const session::Session& queue)>;
 
   BacklogReceiver(Uses uses, clients::Access* access, publish::Deliverer* deliverer,
                   publish::AckTracker* tracker, SharePicker* picker, BacklogOwners* owners,
-                  const Workers* workers, const JobCopies* copies)
+                  const Workers* workers, const JobCopies* copies, JobPuller* puller,
+                  DeadLettersOf dead_letters_of)
       : Uses(uses),
         access_(*access),
         deliverer_(*deliverer),
@@ -36,7 +39,9 @@ class BacklogReceiver final : public Module,
         picker_(*picker),
         owners_(*owners),
         workers_(*workers),
-        copies_(*copies) {}
+        copies_(*copies),
+        puller_(*puller),
+        dead_letters_of_(std::move(dead_letters_of)) {}
 
   void OnMail(ShardAddress from, const GroupOffer& offer);
 
@@ -46,12 +51,16 @@ class BacklogReceiver final : public Module,
     routing::SharedGroup group;
     bool ordered = false;
     bool stored = false;
-    absl::flat_hash_set<SessionSlot> behind;  // below cluster version 3, for a paced offer
+    session::Session* queue = nullptr;  // the declared queue, if the offer may be for it
   };
 
   Candidates CandidatesFor(const GroupOffer& offer) const;
-  GroupAnswer::Verdict Accept(const GroupOffer& offer, const GroupOffer::Entry& entry,
-                              Candidates* candidates);
+  GroupAnswer::Verdict Accept(ShardAddress from, const GroupOffer& offer,
+                              const GroupOffer::Entry& entry, Candidates* candidates);
+  GroupAnswer::Verdict GiveToMember(const GroupOffer& offer, const GroupOffer::Entry& entry,
+                                    Candidates* candidates, publish::Publication* job);
+  void ReturnToQueue(session::Session& queue, publish::Publication* job, bool unwanted);
+  void KeepDeadLetter(const session::Session& queue, publish::Publication* letter);
   Member Assess(const GroupOffer& offer, const Candidates& candidates,
                 const routing::Subscriber& subscriber, const mqtt::Message& message);
   bool Takes(const GroupOffer& offer, const Candidates& candidates,
@@ -69,6 +78,8 @@ class BacklogReceiver final : public Module,
   BacklogOwners& owners_;
   const Workers& workers_;
   const JobCopies& copies_;
+  JobPuller& puller_;
+  const DeadLettersOf dead_letters_of_;
   uint32_t turn_ = 0;  // see SharedGroup::next
 };
 

@@ -19,6 +19,7 @@ QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
     rule.when_full = queue.when_full;
     rule.queue_qos0 = queue.queue_qos0;
     rule.upgrade_qos0 = queue.upgrade_qos0;
+    all.emplace_back(QueueRule(rule)).client_id += session::kDeadLettersSuffix;
   }
   all.insert(all.end(), rules.begin(), rules.end());
   return all;
@@ -60,10 +61,17 @@ void DeclaredQueues::Provide(const DeclaredQueue& queue, PartitionId partition) 
     session = nullptr;
   }
   if (session == nullptr) session = &Create(client_id, partition);
+  quota_.Review(*session);  // its dead letters may have been purged
   const std::string group = queue.Group();
   if (session->subscriptions.contains(subscriptions_.Find(group))) return;
   manager_.ReplaceSubscriptions(*session, group, {Qos::kExactlyOnce});
   env_.Log(LogLevel::kInfo, "queue.declared", {{"queue", queue.name}, {"from", queue.from}});
+}
+
+Session& DeclaredQueues::DeadLettersOf(const Session& queue) {
+  const std::string client_id = session::DeadLettersIdOf(queue.client_id());
+  Session* const letters = sessions_.Find(client_id);
+  return letters != nullptr ? *letters : Create(client_id, queue.key.partition);
 }
 
 Session& DeclaredQueues::Create(const std::string& client_id, PartitionId partition) {

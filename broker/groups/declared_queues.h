@@ -15,7 +15,7 @@ namespace skein::shard::groups {
 
 class DeclaredQueues final
     : public Module,
-      private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable> {
+      private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
  public:
   // No event says that the cluster version has risen.
   static constexpr TimeMs kVersionPollMs = 100;
@@ -26,6 +26,8 @@ class DeclaredQueues final
   QueueRules WithOwnRules(const QueueRules& rules) const;
   // Makes the partition's queues that are missing. The shard must be able to write its log.
   void Provide(session::PartitionId partition);
+  // Makes that session if the queue has no dead letters yet.
+  session::Session& DeadLettersOf(const session::Session& queue);
 
   void OnPartitionLoaded(session::PartitionId partition) override { Provide(partition); }
   void OnPartitionLeft(session::PartitionId partition) override { postponed_.Remove(partition); }

@@ -4,9 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/groups/job_records.h"
-#include "broker/groups/queue_names.h"
-
 namespace skein::shard::groups {
 
 using session::Delivery;
@@ -18,7 +15,7 @@ using session::Session;
 bool EndedSessions::TakeOver(Session* session) {
   if (session->of_queue()) {
     Purge(*session);
-    if (!receipts_.on()) return false;
+    if (!receipts_.Watches(*session)) return false;
   }
   if (!session->shares && !receipts_.Watches(*session)) return false;
   if (!session->recorded()) {
@@ -35,21 +32,16 @@ bool EndedSessions::TakeOver(Session* session) {
   Queue& queue =
       Add(session->key, session->stored.cursor.next(), session->client_id(), session->user_name());
   queue.purged = session->of_queue();
-  if (!queue.charge) return true;
-  queue.charge->Add(session->stored.bytes);
-  if (session->has_payloads()) queue.charge->payloads().AddAll(*session->payloads());
+  queue.Charge(*session);
   return true;
 }
 
 void EndedSessions::Purge(const Session& declared) {
-  if (!receipts_.on()) env_.stats.Drop(DropReason::kSessionEnded, declared.offered_jobs());
   for (auto next = queues_.begin(); next != queues_.end();) {
     auto& [id, queue] = *next++;
     if (queue.client_id != declared.client_id()) continue;
     queue.purged = true;
-    if (receipts_.on()) continue;
-    journal_.Append(queue.key, session::Ended{});
-    Erase(id);
+    if (queue.in_place || !receipts_.on()) End(id, queue);
   }
 }
 
@@ -72,27 +64,40 @@ void EndedSessions::Store(const session::Enqueued& record, Queue* queue) {
   queue->after = journal_.Append(queue->key, record);
   if (!IsReadable(*queue))
     queue->unstored.push_back({record.message, record.share, record.counted, record.sequence});
-  if (!queue->charge) return;
-  queue->charge->Add(record.cost());
-  if (journal_.SharedBytes(*record.message) > 0)
-    queue->charge->payloads().Add(session::PayloadOf(record.sequence, *record.message));
+  queue->Charge(record, /*shares_payload=*/journal_.SharedBytes(*record.message) > 0);
 }
 
 void EndedSessions::Adopt(Session* session, const std::vector<session::StoredDelivery>& entries,
-                          std::shared_ptr<Pace> pace, std::function<void()> done) {
-  Queue& queue = AddFor(*session, /*stored=*/true);
+                          Errand errand) {
+  // A job with an id is offered only when a restart would find it in transit.
+  const bool at_once =
+      !errand.demands.empty() &&
+      std::ranges::none_of(entries, [this](const auto& job) { return NeedsId(*job.message); });
+  const bool in_place =
+      at_once && session->of_queue() && std::ranges::all_of(entries, [session](const auto& job) {
+        return job.sequence < queues::FirstStored(*session);
+      });
+  Queue& queue = in_place ? Add(session->key, 1, session->client_id(), session->user_name())
+                          : AddFor(*session, /*stored=*/true);
+  queue.errand = std::move(errand);
+  queue.in_place = in_place;
+  queue.read_all = at_once;
+  if (in_place) queue.charge.reset();
   uint64_t sequence = 0;
   for (const session::StoredDelivery& entry : entries) {
-    Store(RecordOf(++sequence, entry), &queue);
-    stored_.Remove(session, entry);
+    sequence = in_place ? entry.sequence : sequence + 1;
+    if (!in_place) Store(RecordOf(sequence, entry), &queue);
+    in_place ? stored_.Lend(session, entry) : stored_.Remove(session, entry);
+    if (at_once)
+      queue.items.push_back(
+          {entry.message, entry.share, static_cast<uint32_t>(entry.cost), sequence});
   }
   quota_.Review(*session);
-  queue.pace = std::move(pace);
-  queue.done = std::move(done);
 }
 
 bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
-  if (!dispatcher_.HasMembers(delivery.share.text())) return false;
+  const std::string_view group = delivery.share.text();
+  if (!dispatcher_.HasMembers(group) && !IsDeadLetter(env_, group, *delivery.message)) return false;
   if (returns_.session != session.token() || !queues_.contains(returns_.queue)) {
     AddFor(session, owners_.BacklogsMove()).unwanted = DropReason::kNotAuthorized;
     returns_ = {last_id_, session.token(), 0};
@@ -108,14 +113,7 @@ bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
 
 bool EndedSessions::RestoreQueue(const session::SessionImage& image) {
   if (image.disconnected_at == kNever || image.expiry_seconds != 0) return false;
-  Queue& queue = Add(image.key, image.first_sequence, image.client_id, image.user_name);
-  queue.doubt_since = env_.now;
-  // Unlike the pages that it offers, a declared queue has a subscription.
-  queue.purged = session::IsQueueId(image.client_id) && !image.subscriptions.empty();
-  if (!queue.charge) return true;
-  queue.charge->Add(image.queued_bytes);
-  for (const session::QueuedPayload& payload : image.payloads)
-    queue.charge->payloads().Add(payload);
+  Add(image.key, image.first_sequence, image.client_id, image.user_name).Restore(image, env_.now);
   return true;
 }
 
@@ -140,12 +138,11 @@ void EndedSessions::Append(const Delivery& delivery, Queue* queue) {
 }
 
 void EndedSessions::Adopt(Session* session, const std::vector<Delivery>& deliveries,
-                          std::function<void()> done) {
+                          Errand errand) {
   if (deliveries.empty()) return;
   const auto is_stored = [](const Delivery& each) { return each.sequence != 0; };
   Queue& queue = AddFor(*session, std::any_of(deliveries.begin(), deliveries.end(), is_stored));
-  queue.pace->offer = kPageMessages;
-  queue.done = std::move(done);
+  queue.errand = std::move(errand);
   queue.of_transient = !session->recorded();
   uint64_t sequence = 0;
   uint64_t bytes = 0;
@@ -164,50 +161,35 @@ void EndedSessions::Adopt(Session* session, const std::vector<Delivery>& deliver
   queue.read_all |= queue.items.size() == sequence;
   quota_.Review(*session);
   // At once: what is on its way to the member that has left must not overtake these.
-  if (begun_ && !queue.done && agenda_.erase({env_.now, last_id_}) == 1) Advance(last_id_, &queue);
+  if (begun_ && !queue.errand.done && agenda_.erase({env_.now, last_id_}) == 1)
+    Advance(last_id_, &queue);
 }
 
 bool EndedSessions::HasJobsOfTransient(std::string_view group) const {
-  const auto has = [group](const std::deque<Item>& items) {
-    return std::any_of(items.begin(), items.end(),
-                       [group](const Item& item) { return item.group.text() == group; });
-  };
-  return std::any_of(queues_.begin(), queues_.end(), [&has](const auto& each) {
+  return std::any_of(queues_.begin(), queues_.end(), [group](const auto& each) {
     const Queue& queue = each.second;
     if (queue.stored() && !queue.of_transient) return false;
-    return !queue.read_all || has(queue.items) || has(queue.unstored);
+    return !queue.read_all || queue.Count(group) > 0;
   });
 }
 
 bool EndedSessions::DelaysHandover(session::PartitionId partition) {
-  bool delays = false;
-  for (auto& [id, queue] : queues_) {
-    if (!queue.stored() || queue.key.partition != partition) continue;
-    queue.next_offer = env_.now + kMostRestMs;
-    delays |= queue.offered_at > env_.now - kPatienceMs;
-  }
-  return delays;
+  held_until_[partition] = env_.now + kMostRestMs;
+  return std::ranges::any_of(queues_, [&](const auto& each) {
+    return each.second.IsIn(partition) && each.second.offered_at > env_.now - kPatienceMs;
+  });
 }
 
 void EndedSessions::OnPartitionLeft(session::PartitionId partition) {
-  std::vector<uint64_t> ids;
-  for (const auto& [id, queue] : queues_) {
-    if (queue.stored() && queue.key.partition == partition) ids.push_back(id);
+  for (auto next = queues_.begin(); next != queues_.end();) {
+    const auto& [id, queue] = *next++;
+    if (queue.IsIn(partition)) Erase(id);
   }
-  for (const uint64_t id : ids)
-    Erase(id);
 }
 
 void EndedSessions::LeaveToLender(session::PartitionId partition) {
   for (const auto& [id, queue] : queues_) {
-    if (!queue.stored() || queue.key.partition != partition) continue;
-    session::SessionImage image;
-    image.key = queue.key;
-    image.client_id = queue.client_id;
-    image.user_name = queue.user_name;
-    image.disconnected_at = env_.now;
-    image.queued_bytes = queue.charge ? queue.charge->bytes() : 0;
-    journal_.AppendBorrowed(partition, std::move(image));
+    if (queue.IsIn(partition)) journal_.AppendBorrowed(partition, queue.ToImage(env_.now));
   }
   OnPartitionLeft(partition);
 }
@@ -220,7 +202,8 @@ std::vector<EndedSessions::Charged> EndedSessions::charged() const {
     if (!queue.charge) continue;
     const QueueRule* const rule = FindQueueRule(quota_.rules, queue.user_name, queue.client_id);
     all.push_back({id, KeyOfUser(queue.holder()), queue.charge->bytes(), queue.charge->weight(),
-                   queue.refuses || session::RefusesAtQuota(rule, env_.limits), queue.declared});
+                   queue.cut.refuses || session::RefusesAtQuota(rule, env_.limits),
+                   queue.cut.declared});
   }
   return all;
 }
@@ -235,34 +218,26 @@ bool EndedSessions::Cut(uint64_t id, uint64_t keep_bytes, LimitHit limit) {
   if (found == queues_.end() || !begun_) return false;
   Queue& queue = found->second;
   if (!queue.being_cut()) ++cutting_;
-  queue.keep_bytes = keep_bytes;
-  queue.cut_by = limit;
+  queue.cut.keep_bytes = keep_bytes;
+  queue.cut.by = limit;
   // Else its page or the outcome of its offer is on the way.
   if (agenda_.erase({queue.due, id}) == 1 || std::erase(unread_, id) == 1) Schedule(id, env_.now);
   return true;
 }
 
 void EndedSessions::CutItems(Queue* queue) {
-  const uint64_t before = queue->cut_messages;
-  const auto is_spared = [queue] {
-    return queue->cut_by == LimitHit::kTenantQueuedBytes ? queue->declared : queue->refuses;
-  };
-  for (; queue->charge->bytes() > queue->keep_bytes && !queue->items.empty();
-       queue->items.pop_front()) {
-    const std::string_view group = queue->items.front().group.text();
-    queue->declared = FindByGroup(env_.options, group) != nullptr;
-    queue->refuses = IsRefusingQueue(env_.options, group);
-    if (is_spared()) break;
+  const uint64_t before = queue->cut.messages;
+  for (; queue->CutsFirstJob(env_.options); queue->items.pop_front()) {
     Drop(*queue, queue->items.front(), DropReason::kLargestQueue);
-    ++queue->cut_messages;
+    ++queue->cut.messages;
   }
-  if (queue->cut_messages > before) {
-    report_.LostWithoutSession({queue->client_id, queue->user_name, queue->cut_by,
-                                queue->cut_messages, queue->items.size(), queue->charge->bytes()},
-                               &queue->next_warning);
+  if (queue->cut.messages > before) {
+    report_.LostWithoutSession({queue->client_id, queue->user_name, queue->cut.by,
+                                queue->cut.messages, queue->items.size(), queue->charge->bytes()},
+                               &queue->cut.next_warning);
   }
-  if (queue->charge->bytes() > queue->keep_bytes && !is_spared()) return;
-  queue->keep_bytes = UINT64_MAX;
+  if (queue->MustShrink()) return;
+  queue->cut.keep_bytes = UINT64_MAX;
   --cutting_;
 }
 
@@ -275,13 +250,14 @@ bool EndedSessions::AwaitsMember(const Queue& queue, const Item& item) const {
 bool EndedSessions::GivesUp(const Queue& queue) const {
   const auto held = unstored_bytes_.find(KeyOfUser(queue.holder()));
   if (queue.stored() || held == unstored_bytes_.end()) return false;
-  return (IsStalled(queue) && held->second > env_.limits.max_session_memory) ||
+  return (queue.IsStalled(env_.now) && held->second > env_.limits.max_session_memory) ||
          (quota_.LosesBacklogs(queue.holder()) && held->second > MemoryWatch::kSmallBacklog);
 }
 
 // --- steps ---
 
 void EndedSessions::Schedule(uint64_t id, TimeMs at) {
+  queues_.at(id).state = State::kScheduled;
   queues_.at(id).due = at;
   agenda_.emplace(at, id);
   alarm_.SetAt(at);
@@ -304,6 +280,7 @@ void EndedSessions::Run() {
 
 void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
   ++pages_;
+  queue->state = State::kReading;
   queue->page_since = env_.now;
   journal_.queues().Read(queue->key, queue->after, &queue->cursor, &page_budget_,
                          [this, id](CursorPage* page) { OnPage(id, page); });
@@ -317,12 +294,10 @@ void EndedSessions::Advance(uint64_t id, Queue* queue) {
   const bool declined = queue->outcome && !Settle(queue);
   if (queue->being_cut()) CutItems(queue);
   if (declined && !queue->items.empty()) return Rest(id, queue);
-  for (; !queue->unstored.empty() && queue->items.size() < kPageMessages;
-       queue->unstored.pop_front())
-    queue->items.push_back(std::move(queue->unstored.front()));
+  queue->Refill();
   std::erase_if(queue->items, [&](const Item& item) {
     // A member may have the job, so the offer's receiver has to write the receipt.
-    const bool in_doubt = queue->doubt_since != kNever && GetsReceipt(*queue, *item.message);
+    const bool in_doubt = queue->doubt_since != kNever && GetsReceipt(*queue, item);
     const bool expired = item.message->expired(env_.ExpiryNow()) && !in_doubt;
     if (!expired && !queue->purged) return false;
     Drop(*queue, item, expired ? DropReason::kExpired : DropReason::kSessionEnded);
@@ -332,15 +307,17 @@ void EndedSessions::Advance(uint64_t id, Queue* queue) {
   if (!queue->unstored.empty()) return Schedule(id, env_.now);
   FreePage(queue);
   if (queue->read_all) {
-    if (queue->stored()) journal_.Append(queue->key, session::Ended{});
-    Erase(id);
+    End(id, *queue);
   } else if (queue->being_cut()) {
     ReadPage(id, queue);
-  } else if (queue->done) {
-    unread_.push_front(id);  // its group may be paused
   } else {
-    unread_.push_back(id);
+    AwaitRoom(id, queue, /*first=*/queue->errand.done != nullptr);  // a worker or a pause waits
   }
+}
+
+void EndedSessions::AwaitRoom(uint64_t id, Queue* queue, bool first) {
+  queue->state = State::kAwaitsRoom;
+  unread_.insert(first ? unread_.begin() : unread_.end(), id);
 }
 
 void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
@@ -349,16 +326,21 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
   for (session::StoredDelivery& entry : page->entries) {
     const bool sent = entry.packet_id != 0;
     const bool ends = !entry.share || queue.purged || (sent && entry.qos == Qos::kExactlyOnce);
-    const bool covered = ends && !entry.released && GetsReceipt(queue, *entry.message);
+    Item item{std::move(entry.message), std::move(entry.share), static_cast<uint32_t>(entry.cost),
+              entry.sequence, sent};
+    const bool covered = ends && !entry.released && GetsReceipt(queue, item);
     if (covered && (!cluster_.Serves(queue.key) || (receipts_.congested() && !queue.being_cut()))) {
       queue.cursor.Seek(entry.sequence);
       queue.read_all = false;
       return Schedule(id, env_.now + kMostRestMs);
     }
-    Item item{std::move(entry.message), std::move(entry.share), static_cast<uint32_t>(entry.cost),
-              entry.sequence, sent};
     if (entry.released) {
       Release(queue, item);
+    } else if (ends && !queue.purged && FindWithDeadLetters(env_, item.group.text()) != nullptr) {
+      item.message = session::RenewedWithLabels(*item.message, {1, kLostWithSessionText},
+                                                item.message->received_at());
+      env_.stats.jobs_buried.Add();
+      queue.items.push_back(std::move(item));
     } else if (ends) {
       Drop(queue, item, DropReason::kSessionEnded);
     } else {
@@ -368,30 +350,61 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
   Schedule(id, env_.now);
 }
 
+bool EndedSessions::IsPulled(const Queue& queue, std::string_view group) const {
+  if (!IsReadable(queue) || queue.of_transient || queue.errand.done) return false;
+  const GroupSurvey survey = owners_.Survey(group);
+  return owners_.BacklogsMove() && !owners_.IsOrdered(group) && !survey.traits.declared &&
+         survey.sum.connected > 0;
+}
+
+bool EndedSessions::IsPulled(uint64_t id, std::string_view group) const {
+  const auto found = queues_.find(id);
+  return found != queues_.end() && IsPulled(found->second, group) && found->second.Count(group) > 0;
+}
+
+void EndedSessions::Serve(uint64_t id, const std::string& group, std::vector<Demand>* demands) {
+  Queue& queue = queues_.at(id);
+  if (demands->empty() || queue.outcome || !queue.requested.empty() ||
+      agenda_.erase({queue.due, id}) == 0)
+    return;
+  queue.TakeDemands(group, demands);
+  Schedule(id, env_.now);
+}
+
+const TransitJob* EndedSessions::NextToOffer(uint64_t id, Queue* queue) {
+  if (const Item* const requested = queue->FindRequested()) return requested;
+  std::set<std::string_view> pulled;
+  for (const Item& item : queue->items) {
+    const std::string_view group = item.group.text();
+    if (!pulled.insert(group).second) continue;
+    if (!IsPulled(*queue, group)) return &item;
+    owners_.groups()[std::string(group)].ended.insert(id);
+    owners_.Touch(group);
+  }
+  return nullptr;
+}
+
 // An offer is for one group.
 void EndedSessions::Offer(uint64_t id, Queue* queue) {
-  if (env_.now < queue->next_offer) return Schedule(id, queue->next_offer);
-  queue->offered_at = env_.now;
-  const std::string group(queue->items.front().group.text());
+  if (queue->stored() && IsHeld(queue->key.partition))
+    return Schedule(id, held_until_[queue->key.partition]);
+  const Item* const first = NextToOffer(id, queue);
+  if (first == nullptr) return Rest(id, queue);
+  const std::string group(first->group.text());
+  GroupOffers::Terms terms = queue->BeginOffer(env_.now);
+  terms.dead = IsDead(*first);
   std::vector<GroupOffer::Entry> entries;
   uint64_t bytes = 0;
   for (Item& item : queue->items) {
-    if (entries.size() >= queue->pace->offer || bytes >= kPageBytes) break;
-    if (item.group.text() != group) continue;
+    if (entries.size() >= queue->offer_size || bytes >= kPageBytes) break;
+    if (item.group.text() != group || IsDead(item) != terms.dead) continue;
     item.offered = true;
     bytes += item.cost;
-    const bool named = queue->stored() && (item.message->qos() == Qos::kExactlyOnce ||
-                                           receipts_.Covers(*item.message));
+    const bool named = queue->stored() && NeedsId(*item.message);
     entries.push_back(
         {item.message, named ? DedupIdOfEntry(queue->key, item.sequence, *item.message) : 0});
   }
-  GroupOffers::Terms terms;
-  // New jobs cannot starve a declared queue, because they enter it while the workers lag.
-  const bool starves = IsStalled(*queue) && !session::IsQueueId(queue->client_id);
-  terms.paced = (queue->stored() || queue->done) && !owners_.IsOrdered(group) && !starves;
   terms.stored = queue->stored() && env_.ClusterVersion() >= kWorkQueuesVersion;
-  terms.doubt_since = queue->doubt_since;
-  terms.first = queue->pace->first;
   offers_.Give(group, std::move(entries), std::move(terms),
                [this, id](GroupOffers::Outcome outcome) {
                  const auto found = queues_.find(id);
@@ -401,27 +414,18 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
                });
 }
 
-bool EndedSessions::IsStalled(const Queue& queue) const {
-  return queue.stalled_since <= env_.now - kPatienceMs;
-}
-
 bool EndedSessions::Settle(Queue* queue) {
   using Fate = GroupOffers::Fate;
-  const GroupOffers::Outcome outcome = *std::exchange(queue->outcome, std::nullopt);
-  queue->offered_at = 0;
-  if (outcome.answer_lost) queue->doubt_since = env_.now;
-  if (outcome.strayed) queue->pace->first.places.clear();
-  queue->pace->returned |= outcome.returned;
+  const std::vector<Fate> fates = queue->EndOffer(env_.now);
   const bool gives_up = GivesUp(*queue);
   size_t index = 0;
-  size_t taken = 0;
   std::deque<Item> left;
   for (Item& item : queue->items) {
-    const Fate fate = std::exchange(item.offered, false) ? outcome.fates[index++] : Fate::kOpen;
+    const Fate fate = std::exchange(item.offered, false) ? fates[index++] : Fate::kOpen;
     if (fate == Fate::kTaken) {
-      ++taken;
       env_.stats.messages_redispatched.Add();
       Release(*queue, item);
+      if (item.sent && IsDead(item)) WriteReceipt(*queue, item, DropReason::kSessionEnded);
     } else if ((fate == Fate::kNobody && !AwaitsMember(*queue, item)) ||
                (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);
@@ -431,28 +435,15 @@ bool EndedSessions::Settle(Queue* queue) {
   }
   const bool all = left.size() + index == queue->items.size();
   queue->items = std::move(left);
-  if (taken > 0) {
-    queue->rest = kLeastRestMs;
-    queue->stalled_since = kNever;
-  }
-  uint32_t& offer = queue->pace->offer;
-  offer = std::clamp(all ? 2 * offer : offer / 2, kLeastOffer, kPageMessages);
   return all;
 }
 
 void EndedSessions::Rest(uint64_t id, Queue* queue) {
-  queue->stalled_since = std::min(queue->stalled_since, env_.now);
-  if (!unread_.empty() && queue->page_since <= env_.now - kPatienceMs) {  // others go first
-    queue->cursor.Seek(queue->items.front().sequence);
-    queue->after = journal_.last();
-    queue->read_all = false;
-    queue->items.clear();
-    FreePage(queue);
-    unread_.push_back(id);
-    return;
-  }
-  Schedule(id, env_.now + queue->rest);
-  queue->rest = std::min(2 * queue->rest, kMostRestMs);
+  if (unread_.empty() || queue->page_since > env_.now - kPatienceMs)
+    return Schedule(id, queue->RestUntil(env_.now));
+  queue->DropPage(journal_.last());  // others go first
+  FreePage(queue);
+  AwaitRoom(id, queue, /*first=*/false);
 }
 
 // --- what goes ---
@@ -461,8 +452,6 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
   if (queue.stored()) {
     journal_.Append(queue.key, session::Completed{item.sequence, item.cost});
     if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
-    Session* const source = queue.done && !queue.purged ? sessions_.Find(queue.client_id) : nullptr;
-    if (source != nullptr && source->offered_jobs() > 0) --source->notes().offered_jobs;
     return;
   }
   const auto held = unstored_bytes_.find(KeyOfUser(queue.holder()));
@@ -472,7 +461,11 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
 void EndedSessions::Drop(Queue& queue, const Item& item, DropReason reason) {
   env_.stats.Drop(reason);
   Release(queue, item);
-  if (!GetsReceipt(queue, *item.message)) return;
+  WriteReceipt(queue, item, reason);
+}
+
+void EndedSessions::WriteReceipt(const Queue& queue, const Item& item, DropReason reason) {
+  if (!GetsReceipt(queue, item)) return;
   receipts_.Write({queue.key, queue.client_id, item.sequence, item.group.text()}, *item.message,
                   receipts::EndingOf(reason, item.sent));
 }
@@ -483,13 +476,23 @@ void EndedSessions::FreePage(Queue* queue) {
   if (!unread_.empty()) alarm_.SetNow();
 }
 
+void EndedSessions::End(uint64_t id, const Queue& queue) {
+  if (queue.stored() && !queue.in_place) journal_.Append(queue.key, session::Ended{});
+  Erase(id);
+}
+
+void EndedSessions::CheckQueues() const {
+  for (const auto& [id, queue] : queues_)
+    queue.CheckState(agenda_.contains({queue.due, id}), std::ranges::count(unread_, id) == 1);
+}
+
 void EndedSessions::Erase(uint64_t id) {
   auto ended = queues_.extract(id);
   Queue& queue = ended.mapped();
   if (queue.being_cut()) --cutting_;
   queue.charge.reset();
   FreePage(&queue);
-  if (queue.done) queue.done();
+  if (queue.errand.done) queue.errand.done();
 }
 
 }  // namespace skein::shard::groups

@@ -3,7 +3,7 @@
 // Purpose: what a session that ends had not acknowledged of its shared groups is given to other
 // members, wherever they are: what waited, and of QoS 1 also what was sent. A QoS 2 message that
 // was sent is not, for the client may have it [MQTT-4.8.2-5]. So is what a transient session has
-// waiting when it unsubscribes [MQTT-3.10.4-3], and what GroupBacklogs and JobReclaimer take.
+// waiting when it unsubscribes [MQTT-3.10.4-3], and what JobTaker takes.
 // Stored messages stay in their queue, which has no session, until others have them: its records
 // end (session::Ended) after that, also when the process was ended meanwhile. So a crash loses
 // none; it may give one of QoS 1 twice, and those of QoS 2 have a deduplication id.
@@ -14,6 +14,7 @@
 // (DropReason::kSessionEnded).
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -28,6 +29,8 @@
 
 #include "broker/groups/alarm.h"
 #include "broker/groups/group_offers.h"
+#include "broker/groups/job_records.h"
+#include "broker/groups/transit_queue.h"
 #include "broker/publish/dispatcher.h"
 #include "broker/queues/drop_report.h"
 #include "broker/queues/stored_queues.h"
@@ -41,21 +44,10 @@ class EndedSessions final : public Module,
                             private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
  public:
   static constexpr size_t kPages = 32;
-  static constexpr uint32_t kPageMessages = 1'024;
+  static constexpr uint32_t kPageMessages = Demand::kMostJobs;
   static constexpr uint64_t kPageBytes = uint64_t{1} << 20;
-  // Offers grow from here to a page while they are taken, and shrink when they are not.
-  static constexpr uint32_t kLeastOffer = 32;
-  static constexpr TimeMs kLeastRestMs = 2;
-  static constexpr TimeMs kMostRestMs = 128;
-  // After so long without progress an offer is not paced: new messages cannot starve a backlog.
-  static constexpr TimeMs kPatienceMs = 2'000;
-
-  // What the queues of one backlog, which come one after the other, have in common.
-  struct Pace {
-    uint32_t offer = kLeastOffer;
-    FirstMembers first;
-    bool returned = false;  // see GroupOffers::Outcome
-  };
+  static constexpr TimeMs kMostRestMs = TransitQueue::kMostRestMs;
+  static constexpr TimeMs kPatienceMs = TransitQueue::kPatienceMs;
 
   EndedSessions(Uses uses, publish::Dispatcher* dispatcher, queues::StoredQueues* stored,
                 receipts::Receipts* receipts, BacklogOwners* owners, GroupOffers* offers,
@@ -76,19 +68,21 @@ class EndedSessions final : public Module,
   bool TakeOver(session::Session* session);
   // A connected session has left a group.
   void OnUnsubscribed(session::Session* session, std::string_view filter);
-  // Moves the messages from the session's stored queue, in one commit, to a queue of their
-  // own. done: that queue has ended, or left with its partition.
+  // Takes the jobs from the session's stored queue. They move to a queue of their own in one
+  // commit, unless a declared queue can keep them in place until a worker has them.
   void Adopt(session::Session* session, const std::vector<session::StoredDelivery>& entries,
-             std::shared_ptr<Pace> pace, std::function<void()> done);
-  // The same for messages that were taken out of the session's memory. done: may be empty.
+             Errand errand);
+  // The same for messages that were taken out of the session's memory.
   void Adopt(session::Session* session, const std::vector<session::Delivery>& deliveries,
-             std::function<void()> done = {});
+             Errand errand = {});
   // See Deliverer::ReturnToGroup. The message leaves the session's queue in the same commit.
   bool Return(const session::Session& session, const session::Delivery& delivery);
 
   bool RestoreQueue(const session::SessionImage& image) override;
   // The next owner would repeat an offer that has no answer yet.
   bool DelaysHandover(session::PartitionId partition) override;
+  // A hand-over of the partition waits, so no further offer begins.
+  bool IsHeld(session::PartitionId partition) const { return env_.now < held_until_[partition]; }
   // The partition has another owner, who goes on with what is stored.
   void OnPartitionLeft(session::PartitionId partition) override;
   // A borrowed partition is returned, and its lender goes on with what is stored.
@@ -97,10 +91,14 @@ class EndedSessions final : public Module,
     begun_ = true;
     alarm_.SetNow();
   }
+  void CheckQueues() const;
   bool begun() const { return begun_; }
 
   // Gives what there is to give, and hears what became of it.
   void Run();
+  // For the ids in BacklogOwners::Group::ended. Serve() removes the demands that it meets.
+  bool IsPulled(uint64_t id, std::string_view group) const;
+  void Serve(uint64_t id, const std::string& group, std::vector<Demand>* demands);
   // A transient session has left messages of the group that no other member has yet.
   bool HasJobsOfTransient(std::string_view group) const;
 
@@ -111,7 +109,7 @@ class EndedSessions final : public Module,
     uint64_t bytes = 0;
     uint64_t weight = 0;  // see Session::weight()
     bool refuses = false;
-    bool declared = false;  // see Queue
+    bool declared = false;  // see TransitQueue::Cut
   };
   std::vector<Charged> charged() const;
   void WeighUnstored(Tally* memory) const;
@@ -121,49 +119,9 @@ class EndedSessions final : public Module,
   size_t cutting() const { return cutting_; }
 
  private:
-  struct Item {
-    mqtt::MessagePtr message;
-    routing::ShareRef group;
-    uint32_t cost = 0;
-    uint64_t sequence = 0;  // in the stored queue
-    bool sent = false;
-    bool offered = false;  // in the round at hand
-  };
-  // It is on the agenda, or waits for one of: a page's room, a page, the outcome of an offer.
-  struct Queue {
-    session::SessionKey key;  // number 0: it is in memory only
-    session::QueueCursor cursor;
-    std::string client_id;  // of its session
-    std::string user_name;
-    std::optional<session::QueueCharge> charge;  // of a stored one, but for a connector's
-    uint64_t keep_bytes = UINT64_MAX;            // less while it is being cut
-    LimitHit cut_by = LimitHit::kMaxTotalQueuedBytes;
-    uint64_t cut_messages = 0;
-    TimeMs next_warning = 0;
-    TimeMs due = 0;  // its last place on the agenda
-    session::Lsn after = {};
-    bool read_all = false;
-    bool of_transient = false;
-    bool purged = false;         // its jobs are read only for their receipts
-    bool declared = false;       // a cut has met a job of a declared queue
-    bool refuses = false;        // that queue refuses
-    TimeMs page_since = kNever;  // kNever: it is not one of the kPages
-    std::deque<Item> items;      // a page
-    std::deque<Item> unstored;   // behind it, of one that is not IsReadable()
-    std::optional<GroupOffers::Outcome> outcome;
-    std::shared_ptr<Pace> pace = std::make_shared<Pace>();
-    TimeMs offered_at = 0;  // 0: no offer is open
-    TimeMs next_offer = 0;  // later while a hand-over waits
-    TimeMs rest = kLeastRestMs;
-    TimeMs stalled_since = kNever;
-    TimeMs doubt_since = kNever;  // see GroupOffers::Terms
-    std::function<void()> done;
-    DropReason unwanted = DropReason::kSessionEnded;  // of a message that no member takes
-
-    std::string_view holder() const { return tenants::HolderOf(client_id, user_name); }
-    bool stored() const { return key.number != 0; }
-    bool being_cut() const { return keep_bytes != UINT64_MAX; }
-  };
+  using Item = TransitJob;
+  using Queue = TransitQueue;
+  using State = TransitQueue::State;
 
   Queue& Add(const session::SessionKey& key, uint64_t next, std::string_view client_id,
              std::string_view user_name);
@@ -189,12 +147,27 @@ class EndedSessions final : public Module,
   // False: some of the offer was declined.
   bool Settle(Queue* queue);
   void Rest(uint64_t id, Queue* queue);
-  bool IsStalled(const Queue& queue) const;
+  // The queue's jobs of the group wait for a worker's request.
+  bool IsPulled(const Queue& queue, std::string_view group) const;
+  // Returns the first job of the next offer, or null if all jobs wait for a request.
+  const Item* NextToOffer(uint64_t id, Queue* queue);
   // The message is with another member, or lost: it need not be kept.
   void Release(Queue& queue, const Item& item);
-  bool GetsReceipt(const Queue& queue, const mqtt::Message& message) const {
-    return queue.stored() && !session::IsConnectorId(queue.client_id) && receipts_.Covers(message);
+  bool GetsReceipt(const Queue& queue, const Item& item) const {
+    return queue.stored() && !session::IsConnectorId(queue.client_id) &&
+           receipts_.Covers(*item.message) && (item.sent || !IsDead(item));
   }
+  bool IsDead(const Item& item) const {
+    return IsDeadLetter(env_, item.group.text(), *item.message);
+  }
+  // A second copy of the job would do harm, so it travels with a deduplication id.
+  bool NeedsId(const mqtt::Message& job) const {
+    return job.qos() == Qos::kExactlyOnce || receipts_.Covers(job);
+  }
+  void AwaitRoom(uint64_t id, Queue* queue, bool first);
+  // Records the end of a queue that has no job left, and erases it.
+  void End(uint64_t id, const Queue& queue);
+  void WriteReceipt(const Queue& queue, const Item& item, DropReason reason);
   void Drop(Queue& queue, const Item& item, DropReason reason);
   void FreePage(Queue* queue);
   void Erase(uint64_t id);
@@ -216,6 +189,7 @@ class EndedSessions final : public Module,
   std::set<std::pair<TimeMs, uint64_t>> agenda_;
   std::deque<uint64_t> unread_;  // those that wait for a page's room
   size_t pages_ = 0;
+  std::array<TimeMs, kMaxPartitions> held_until_{};
   PageBudget page_budget_{kPageMessages, kPageBytes};
   // The queue that Return() adds to, until it has its first step: so messages keep their order.
   struct Returns {

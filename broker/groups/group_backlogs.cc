@@ -2,245 +2,221 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 namespace skein::shard::groups {
 
 using session::Session;
-using session::StoredDelivery;
+
+bool GroupBacklogs::OnUnsubscribing(Session& session, routing::FilterId group) {
+  const std::string_view text = subscriptions_.text(group);
+  if (session.held_bytes() == 0 || !workers_.enabled()) return false;
+  deadlines_.OnUnsubscribing(session);
+  // EndedSessions takes a transient member's waiting jobs at once, so they overtake its window.
+  if (!session.recorded() && !owners_.IsOrdered(text)) return false;
+  if (owners_.Count(session, State::kLeft) >= kMostLeft) return false;
+  owners_.OnLeft(session, text, session.last_sequence());
+  ordered_.BeginDeparture(session, group, text);
+  return true;
+}
 
 void GroupBacklogs::Run() {
   owners_.CheckVersion();
   owners_.CheckDeserted();
-  std::set<std::string> groups = owners_.TakeTouched();
-  groups.merge(std::exchange(ending_, {}));
-  for (const std::string& group : groups)
-    CheckGroup(group);
+  for (const std::string& group : owners_.TakeTouched())
+    CheckGroup(group, /*polled=*/false);
   if (env_.now >= poll_at_) PollGroups();
-  while (!queued_.empty() && pages_.free_reads > 0) {
-    const std::string group = std::move(queued_.front());
-    queued_.pop_front();
-    const auto found = moves_.find(group);
-    if (found == moves_.end() || found->second.phase != Move::Phase::kQueued) continue;
-    found->second.phase = Move::Phase::kReady;
-    CheckGroup(group);
+  ordered_.EndDepartures();
+  std::set<std::pair<std::string, routing::Destination>> outdated;
+  for (const auto& [token, slot, group] : owners_.TakeUnannounced()) {
+    if (const Session* const member = sessions_.Find(SessionRef{slot, token}))
+      outdated.emplace(group, cluster_.RouteTo(member->key));
   }
-  EndDepartures();
-  Announce();
+  for (const auto& [group, to] : outdated)
+    routes_.OnGroup(group, to);
   if (!owners_.groups().empty()) alarm_.SetAt(poll_at_);
 }
 
-void GroupBacklogs::Announce() {
-  for (const BacklogOwners::Handle member : owners_.TakeUnannounced()) {
-    const Session& session = sessions_[subscriptions_.session(member)];
-    routes_.OnGroup(owners_.GroupOf(member), cluster_.RouteTo(session.key));
-  }
-}
-
-// --- when a backlog moves ---
-
 // Polls, because no event reports a member that connects on another shard or node.
 void GroupBacklogs::PollGroups() {
-  constexpr size_t kPolledAMs = 100;  // keeps polling a small share of the shard's time
   for (size_t left = kGroupsATurn; left > 0; --left) {
     const auto next = owners_.groups().upper_bound(polled_up_to_);
     if (next == owners_.groups().end()) {
       polled_up_to_.clear();
-      poll_at_ = env_.now + kPollMs + static_cast<TimeMs>(std::exchange(polled_, 0) / kPolledAMs);
+      poll_at_ = NextPoll(env_.now, std::exchange(polled_, 0));
       return;
     }
     polled_up_to_ = next->first;
-    polled_ += next->second.in(State::kHolding).size() + 4;
-    CheckGroup(polled_up_to_);
+    CheckGroup(polled_up_to_, /*polled=*/true);
   }
 }
 
-void GroupBacklogs::CheckGroup(const std::string& group) {
-  const GroupSurvey survey = owners_.Survey(group);
-  Review(group, survey);
-  if (!moves_.contains(group)) Begin(group, survey);
-  if (const auto found = moves_.find(group); found != moves_.end())
-    Advance(group, &found->second, survey);
-}
-
-void GroupBacklogs::Review(const std::string& group, const GroupSurvey& survey) {
-  const auto found = owners_.groups().find(group);
+void GroupBacklogs::CheckGroup(const std::string& name, bool polled) {
+  const auto found = owners_.groups().find(name);
   if (found == owners_.groups().end()) return;
-  std::vector<BacklogOwners::Handle> members;
-  const auto add = [&](State state) {
-    members.insert(members.end(), found->second.in(state).begin(), found->second.in(state).end());
-  };
-  add(State::kRestored);
-  if (!survey.sum.moving) add(State::kReceiving);
-  if (found->second.unwanted_by != survey.connected_digest + permissions_.epoch() ||
-      found->second.retry_at <= env_.now)
-    add(State::kUnwanted);
-  for (const BacklogOwners::Handle member : members) {
-    Holder& holder = *owners_.Find(member);
-    const Session& session = *sessions_.Find(holder.session);
-    holder.last = session.last_sequence();
-    holder.unwanted = false;
-    const bool holds =
-        session.stored.messages > 0 && subscriptions_.options(member).qos != Qos::kAtMostOnce;
-    owners_.Set(member, holds ? State::kHolding : State::kIdle);
+  Group& group = found->second;
+  std::erase_if(group.ended, [&](uint64_t id) { return !ended_.IsPulled(id, name); });
+  const GroupSurvey survey = owners_.Survey(name);
+  // Thousands of members can be offline, and each request comes here.
+  std::vector<Backlog*> reviewed;
+  for (const State state : {State::kRestored, State::kReceiving, State::kLeft, State::kBusy,
+                            State::kLagging, State::kHolding, State::kUnwanted}) {
+    constexpr size_t kFew = 16;
+    if (!polled && state != State::kRestored && group.in(state).size() > kFew) continue;
+    for (const auto& [token, backlog] : group.in(state))
+      reviewed.push_back(backlog);
+  }
+  if (polled) polled_ += reviewed.size();
+  for (Backlog* const backlog : reviewed)
+    Review(backlog, survey);
+  if (owners_.IsOrdered(name)) ordered_.Advance(group, survey);
+  Serve(name, group, survey);
+  owners_.EraseIfIdle(name);
+}
+
+// --- states ---
+
+void GroupBacklogs::Review(Backlog* backlog, const GroupSurvey& survey) {
+  const Session& session = owners_.SessionOf(*backlog);
+  const bool unwanted = backlog->state == State::kUnwanted || backlog->jobs.has_skipped();
+  const TimeMs retry_at = std::max(backlog->since, backlog->pulled_at) + kRetryMs +
+                          static_cast<TimeMs>(session.stored.messages);
+  if (backlog->state == State::kRestored ||
+      (backlog->state == State::kReceiving && !survey.sum.moving) ||
+      (unwanted && backlog->unwanted_by != owners_.DigestOf(survey)) ||
+      ((backlog->state == State::kUnwanted || backlog->jobs.at_most_gaps()) && env_.now > retry_at))
+    owners_.Restart(backlog, survey);
+  if (env_.now > backlog->pulled_at + kKeepPageMs) backlog->jobs.DropPage();
+  if (backlog->in_transit == 0 && IsHandedOver(*backlog, survey) && taker_.MayTake(*backlog))
+    taker_.Take(backlog, {});
+  if (backlog->state == State::kLeft) {
+    ReviewLeft(backlog);
+  } else if (session.connected()) {
+    ReviewConnected(backlog);
+  } else if (backlog->state == State::kHolding && !owners_.IsOrdered(backlog->group.text())) {
+    ReviewHolder(backlog, survey);
   }
 }
 
-bool GroupBacklogs::HasTaker(const std::string& group, const Holder& holder,
-                             const GroupSurvey& survey) const {
-  if (survey.sum.connected > 0) return true;
-  return survey.traits.declared && !sessions_.Find(holder.session)->of_queue() &&
-         !owners_.IsOrdered(group) && holder.offline_since <= env_.now - kReconnectMs;
+void GroupBacklogs::ReviewConnected(Backlog* backlog) {
+  if (workers_.RoomOf(owners_.SessionOf(*backlog), backlog->group.text()) > 0) {
+    if (backlog->in_transit == 0) owners_.Set(backlog, State::kIdle);
+  } else if (backlog->state == State::kBusy && env_.now >= backlog->since + kLagMs) {
+    owners_.Set(backlog, State::kLagging);
+  }
 }
 
-void GroupBacklogs::Begin(const std::string& group, const GroupSurvey& survey) {
-  const auto found = owners_.groups().find(group);
-  if (found == owners_.groups().end() || (survey.sum.connected == 0 && !survey.traits.declared) ||
-      !ended_.begun() || connections_.draining || !owners_.BacklogsMove())
-    return;
-  for (const BacklogOwners::Handle member : found->second.in(State::kHolding)) {
-    const SessionRef ref = owners_.Find(member)->session;
-    Session& session = *sessions_.Find(ref);
-    if (!cluster_.Serves(session.key) || !HasTaker(group, *owners_.Find(member), survey)) continue;
-    Move& move = moves_[group];
-    move.id = ++last_id_;
-    move.member = member;
-    move.session = ref;
-    owners_.Find(member)->in_run = false;
-    move.ordered = owners_.IsOrdered(group);
-    if (move.ordered) {
-      // Another shard's time may be a tick ahead.
-      *move.pace = {EndedSessions::kPageMessages, {survey.places, env_.now + 1}};
-      ++session.stored.moving;
+// Under steady load, a queue that gets every new job would never be empty. So it stops taking them
+// once it holds only the latest. A single worker gains nothing from that, and keeps its order.
+void GroupBacklogs::ReviewHolder(Backlog* backlog, const GroupSurvey& survey) {
+  if (backlog->in_transit == 0 && !taker_.HasJobs(backlog)) {
+    owners_.Set(backlog, BacklogOwners::StateWithoutJobs(*backlog));
+  } else if (owners_.SessionOf(*backlog).of_queue()) {
+    owners_.SetTakesNew(backlog,
+                        survey.traits.workers <= 1 || env_.now >= backlog->drained_at + kLagMs);
+  }
+}
+
+void GroupBacklogs::ReviewLeft(Backlog* backlog) {
+  Session& session = owners_.SessionOf(*backlog);
+  bool holds = !cluster_.Serves(session.key) || backlog->in_transit > 0 ||
+               backlog->jobs.Left(session) > 0 || backlog->jobs.at_most_gaps() ||
+               (session.connected() && session.stored.sent > 0);
+  if (const session::Outbound* const outbound = session.outbound_if_any()) {
+    outbound->ForEach([&](const session::Delivery& delivery, PacketId) {
+      holds |= delivery.share.text() == backlog->group.text();
+      return !holds;
+    });
+  }
+  if (holds) return;
+  journal_.Record(session, session::Unsubscribed{backlog->group.text()}, nullptr);
+  owners_.Erase(backlog);
+}
+
+bool GroupBacklogs::IsHandedOver(const Backlog& backlog, const GroupSurvey& survey) const {
+  const Session& session = owners_.SessionOf(backlog);
+  const TimeMs lasted = env_.now - backlog.since;
+  if (owners_.IsOrdered(backlog.group.text())) {
+    return backlog.state == State::kLeft && survey.traits.has_worker() &&
+           (!session.connected() || lasted >= kLeavingMs);
+  }
+  if (!survey.traits.declared || session.of_queue()) return false;
+  if (backlog.state == State::kHolding) return survey.sum.connected > 0 || lasted >= kReconnectMs;
+  // By then, the jobs that were on their way to a lagging member have arrived.
+  return backlog.state == State::kLeft || (backlog.state == State::kLagging && lasted >= kPollMs);
+}
+
+// --- notices and requests ---
+
+void GroupBacklogs::OnMail(ShardAddress from, const JobRequest& request) {
+  if (!owners_.groups().contains(request.group))
+    return mail_.Post(from, JobNotice{request.group, JobNotice::Kind::kNone});
+  Pullers& pullers = pullers_[request.group];
+  pullers.notified.erase(from);
+  pullers.quiet_since = kNever;
+  std::erase_if(pullers.asking, [from](const Demand& each) { return each.requester == from; });
+  const uint32_t jobs = std::clamp(request.jobs, 1U, Demand::kMostJobs);
+  pullers.asking.push_back({from, jobs, std::clamp(request.suspects, 1U, jobs)});
+  owners_.Touch(request.group);
+}
+
+void GroupBacklogs::OnPeerDown(NodeNumber peer) {
+  for (auto& [group, pullers] : pullers_) {
+    std::erase_if(pullers.asking,
+                  [peer](const auto& each) { return each.requester.node() == peer; });
+    std::erase_if(pullers.notified, [peer](const auto& each) { return each.first.node() == peer; });
+  }
+}
+
+Backlog* GroupBacklogs::NextToPull(const Group& group, const GroupSurvey& survey) {
+  for (const State state : {State::kLeft, State::kHolding, State::kLagging}) {
+    for (const auto& [token, backlog] : group.in(state)) {
+      if (owners_.IsOrdered(backlog->group.text())) return nullptr;
+      if ((!survey.traits.declared || owners_.SessionOf(*backlog).of_queue()) &&
+          taker_.MayTake(*backlog) && taker_.HasJobs(backlog))
+        return backlog;
     }
-    return owners_.Set(move.member, State::kMoving);
   }
+  return nullptr;
 }
 
-GroupBacklogs::Holder* GroupBacklogs::HolderOf(const Move& move) {
-  Holder* const holder = owners_.Find(move.member);
-  const bool same = holder != nullptr && holder->state == State::kMoving &&
-                    holder->session.token == move.session.token;
-  return same ? holder : nullptr;
-}
-
-void GroupBacklogs::Advance(const std::string& group, Move* move, const GroupSurvey& survey) {
-  const Holder* const holder = HolderOf(*move);
-  if (holder == nullptr) return End(group, State::kIdle);
-  const Session& session = *sessions_.Find(move->session);
-  move->blocks_since = session.connected() ? std::min(move->blocks_since, env_.now) : kNever;
-  if (session.connected() && (!move->ordered || move->blocks_since <= env_.now - kMostPauseMs))
-    return End(group, State::kIdle);
-  const uint64_t from = std::max(holder->from, session.stored.cursor.next());
-  const uint64_t left =
-      from > holder->last ? 0 : std::min(holder->last - from + 1, session.stored.messages);
-  const bool ready = move->phase == Move::Phase::kReady;
-  const bool in_vain =
-      !HasTaker(group, *holder, survey) && (!move->ordered || move->pace->returned);
-  if (ready && (in_vain || !cluster_.Serves(session.key))) return End(group, State::kHolding);
-  const bool over = ready && left == 0;
-  if (move->ordered) {
-    const TimeMs since = move->pause.since == kNever ? kNever : env_.now - move->pause.since;
-    const bool begins = left <= kLastMessages && since >= 2 * kMostPauseMs;
-    Pause(group, move, over || (holder->pausing ? since < kMostPauseMs : begins));
-  }
-  if (!over) {
-    if (ready) Read(group, move);
-    return;
-  }
-  if (move->ordered && !IsKnown(move->pause)) {
-    ending_.insert(group);
-    return alarm_.SetAt(env_.now + PausedGroups::kPollMs);
-  }
-  End(group, holder->unwanted ? State::kUnwanted : State::kIdle);
-}
-
-void GroupBacklogs::Pause(const std::string& group, Move* move, bool pausing) {
-  if (HolderOf(*move)->pausing == pausing) return;
-  owners_.Set(move->member, State::kMoving, pausing);
-  if (!pausing) return;
-  Announce();
-  paused_.Pause(group);
-  move->pause = {env_.now, cluster_.route_sequence()};
-}
-
-bool GroupBacklogs::IsKnown(const BacklogOwners::Pause& pause) {
-  const TimeMs lasted = env_.now - pause.since;
-  return lasted >= kMostPauseMs || (lasted >= kLeastPauseMs && cluster_.RoutesApplied(pause.route));
-}
-
-void GroupBacklogs::EndDepartures() {
-  BacklogOwners::Departures& departures = owners_.departures();
-  for (auto each = departures.begin(); each != departures.end();) {
-    auto& [group, pause] = *each;
-    if (pause.route == 0) pause.route = cluster_.route_sequence();
-    const bool needed =
-        !IsKnown(pause) || ended_.HasJobsOfTransient(group) || reclaimer_.HasLeftJobs(group);
-    if (needed && env_.now - pause.since < kMostPauseMs) {
-      paused_.Pause(group);
-      ++each;
+void GroupBacklogs::Serve(const std::string& name, const Group& group, const GroupSurvey& survey) {
+  if (survey.sum.connected == 0 && !pullers_.contains(name)) return;
+  Pullers& pullers = pullers_[name];
+  for (const uint64_t id : group.ended)
+    ended_.Serve(id, name, &pullers.asking);
+  Backlog* backlog = NextToPull(group, survey);
+  for (; !pullers.asking.empty(); backlog = NextToPull(group, survey)) {
+    const Demand demand = pullers.asking.front();
+    if (backlog == nullptr) {
+      if (!group.ended.empty()) break;
+      mail_.Post(demand.requester, JobNotice{name, JobNotice::Kind::kNone});
+    } else if (backlog->in_transit >= kMostInTransit || !taker_.Take(backlog, demand)) {
+      if (taker_.HasJobs(backlog)) break;
       continue;
     }
-    const auto over = departures.extract(each++);
-    routes_.OnGroup(over.key(), ClusterMap::ToRoute(cluster_.self()));
+    pullers.asking.erase(pullers.asking.begin());
   }
+  if (backlog != nullptr || !group.ended.empty()) return Notify(name, backlog, survey, &pullers);
+  pullers_.erase(name);
 }
 
-void GroupBacklogs::End(const std::string& group, State next) {
-  const auto ended = moves_.extract(group);
-  const Move& move = ended.mapped();
-  Session* const session = sessions_.Find(move.session);
-  if (HolderOf(move) != nullptr)
-    owners_.Set(move.member, session->connected() ? State::kIdle : next);
-  owners_.Touch(group);
-  if (session == nullptr || !move.ordered) return;
-  --session->stored.moving;
-  deliverer_.Pump(*session);
-}
-
-// --- a page ---
-
-void GroupBacklogs::Read(const std::string& group, Move* move) {
-  if (pages_.free_reads == 0) {
-    move->phase = Move::Phase::kQueued;
-    queued_.push_back(group);
-    return;
+void GroupBacklogs::Notify(const std::string& name, const Backlog* backlog,
+                           const GroupSurvey& survey, Pullers* pullers) {
+  const State state = backlog == nullptr ? State::kHolding : backlog->state;
+  const bool offline = state == State::kHolding;
+  pullers->quiet_since = std::min(pullers->quiet_since, env_.now);
+  const bool overdue = state != State::kLagging && env_.now >= pullers->quiet_since + kOverdueMs;
+  const JobNotice notice{name, overdue ? JobNotice::Kind::kOverdue : JobNotice::Kind::kWaiting};
+  for (const GroupSurvey::Place& place : survey.places) {
+    if (!place.served || place.weight.connected == 0 || (place.weight.watching && !offline))
+      continue;
+    const ShardAddress to = cluster_.ShardOf(place.to);
+    if (std::ranges::count(pullers->asking, to, &Demand::requester) > 0) continue;
+    Notice& last = pullers->notified[to];
+    if (last.kind == notice.kind && env_.now < last.sent_at + JobNotice::kRenewMs) continue;
+    last = {notice.kind, env_.now};
+    mail_.Post(to, notice);
   }
-  const Session& session = *sessions_.Find(move->session);
-  move->phase = Move::Phase::kReading;
-  move->cursor.Seek(HolderOf(*move)->BeginPage(session));
-  // A page that has left a declared queue no longer counts in the queue's bounds and metrics.
-  pages_.messages = session.of_queue() ? move->pace->offer : EndedSessions::kPageMessages;
-  journal_.queues().Read(session, session.stored.last_lsn, &move->cursor, &pages_,
-                         [this, group, move](CursorPage* page) { OnPage(group, move, page); });
-}
-
-void GroupBacklogs::OnPage(const std::string& group, Move* move, CursorPage* page) {
-  alarm_.SetNow();
-  move->phase = Move::Phase::kReady;
-  owners_.Touch(group);
-  if (page->stale || HolderOf(*move) == nullptr) return;
-  const Session& session = *sessions_.Find(move->session);
-  if (cluster_.Serves(session.key) && (move->ordered || !session.connected()))
-    MovePage(group, move, page);
-}
-
-void GroupBacklogs::MovePage(const std::string& group, Move* move, session::QueuePage* page) {
-  Session& session = *sessions_.Find(move->session);
-  const std::vector<StoredDelivery> taken =
-      HolderOf(*move)->TakeJobs(&session, group, page, /*with_sent=*/true);
-  if (taken.empty()) return;
-  move->phase = Move::Phase::kGiving;
-  if (session.of_queue()) {
-    session.notes().offered_jobs += taken.size();
-    session.notes().offered_since = taken.front().message->received_at();
-  }
-  ended_.Adopt(&session, taken, move->pace, [this, group, id = move->id] {
-    const auto found = moves_.find(group);
-    if (found == moves_.end() || found->second.id != id) return;
-    found->second.phase = Move::Phase::kReady;
-    owners_.Touch(group);
-  });
 }
 
 }  // namespace skein::shard::groups

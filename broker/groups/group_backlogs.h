@@ -1,112 +1,105 @@
-// Moves the queued messages of a shared group's offline members to connected members.
+// Lets workers pull the jobs that wait on this shard.
 //
-// Purpose: makes a group a work queue (docs/adr/0024). When a group has a connected member, its
-// messages leave an offline member's queue a page at a time, through EndedSessions. A QoS 2 message
-// that was sent stays [MQTT-4.8.2-4]. A move ends when its member returns or no other is connected.
-// An ordered move goes on, but blocks a returned member for kMostPauseMs at most. Thread: confined
-// to the shard. Limits: one move a group, kReads pages read at a time. Other shards' members are
-// polled every kPollMs, less often with thousands of groups.
+// Purpose: the holder's side of a pull (docs/adr/0059). Each shard with workers gets one JobNotice,
+// and each JobRequest is answered with a batch or with JobNotice::Kind::kNone. If the group has a
+// declared queue, workers pull only from there, and the other backlogs return to it. Thread:
+// confined to the shard. Limits: one request for each shard and group; kMostInTransit batches of a
+// backlog. A session has at most kMostLeft groups that it has left; it keeps the jobs of more.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <memory>
-#include <set>
 #include <string>
+#include <string_view>
+#include <vector>
 
-#include "broker/groups/alarm.h"
-#include "broker/groups/backlog_owners.h"
-#include "broker/groups/ended_sessions.h"
-#include "broker/groups/job_reclaimer.h"
-#include "broker/groups/paused_groups.h"
-#include "broker/publish/deliverer.h"
+#include "broker/groups/ack_deadlines.h"
+#include "broker/groups/job_taker.h"
+#include "broker/groups/ordered_moves.h"
 #include "broker/routes/route_replica.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::groups {
 
-class GroupBacklogs : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
-                                   SubscriptionTable, Permissions> {
+class GroupBacklogs final
+    : public Module,
+      private Uses<Env, ClusterMap, Journal, Postbox, SessionTable, SubscriptionTable> {
  public:
-  static constexpr size_t kReads = 16;
-  static constexpr TimeMs kPollMs = 50;
   // If no worker is connected, an offline one's jobs return to the declared queue after so long.
   static constexpr TimeMs kReconnectMs = 1'000;
+  // In an ordered group, the jobs behind a leaving member's window wait so long for its DISCONNECT.
+  static constexpr TimeMs kLeavingMs = 1'000;
+  static constexpr TimeMs kOverdueMs = 2'000;  // see JobNotice::Kind
+  static constexpr TimeMs kKeepPageMs = 10'000;
+  // Unwanted jobs are tried again after so long, and later if they are many: a try rewrites them.
+  static constexpr TimeMs kRetryMs = 30'000;
+  static constexpr uint32_t kMostInTransit = 64;
+  static constexpr size_t kMostLeft = 256;
   static constexpr size_t kGroupsATurn = 1'000;
-  // An ordered group is paused for its backlog's last kLastMessages. A pause lasts kLeastPauseMs at
-  // least, so that publishers learn of it. After kMostPauseMs it is lifted for equally long.
-  static constexpr uint64_t kLastMessages = 4'096;
-  static constexpr TimeMs kLeastPauseMs = 20;
-  static constexpr TimeMs kMostPauseMs = PausedGroups::kMostMs;
 
-  GroupBacklogs(Uses uses, BacklogOwners* owners, const JobReclaimer* reclaimer,
-                publish::Deliverer* deliverer, PausedGroups* paused, routes::RouteReplica* routes,
-                EndedSessions* ended, Alarm* alarm)
+  GroupBacklogs(Uses uses, const Workers* workers, BacklogOwners* owners, JobTaker* taker,
+                OrderedMoves* ordered, EndedSessions* ended, AckDeadlines* deadlines,
+                routes::RouteReplica* routes, Alarm* alarm)
       : Uses(uses),
+        workers_(*workers),
         owners_(*owners),
-        reclaimer_(*reclaimer),
-        deliverer_(*deliverer),
-        paused_(*paused),
-        routes_(*routes),
+        taker_(*taker),
+        ordered_(*ordered),
         ended_(*ended),
+        deadlines_(*deadlines),
+        routes_(*routes),
         alarm_(*alarm) {}
 
+  // Returns true if the session may hold jobs of the group. The caller then records that it has
+  // left the group (SubscriptionOptions::left).
+  bool OnUnsubscribing(session::Session& session, routing::FilterId group);
+  void OnMail(ShardAddress from, const JobRequest& request);
+  void OnPeerDown(NodeNumber peer) override;
   void Run();
 
  private:
-  using Holder = BacklogOwners::Holder;
-  using State = BacklogOwners::State;
+  using Group = BacklogOwners::Group;
+  using State = Backlog::State;
 
-  // The move of one member's backlog.
-  struct Move {
-    enum class Phase : uint8_t { kReady, kQueued, kReading, kGiving };
-
-    uint64_t id = 0;
-    BacklogOwners::Handle member = 0;
-    SessionRef session;
-    Phase phase = Phase::kReady;
-    bool ordered = false;
-    session::QueueCursor cursor;
-    TimeMs blocks_since = kNever;  // since when the reconnected client has waited
-    BacklogOwners::Pause pause;    // the latest pause
-    std::shared_ptr<EndedSessions::Pace> pace = std::make_shared<EndedSessions::Pace>();
+  struct Notice {
+    JobNotice::Kind kind = JobNotice::Kind::kNone;
+    TimeMs sent_at = 0;
+  };
+  // The shards with a group's workers.
+  struct Pullers {
+    std::vector<Demand> asking;  // in the order of their requests
+    std::map<ShardAddress, Notice> notified;
+    TimeMs quiet_since = kNever;  // the first notice after the last request
   };
 
   void PollGroups();
-  void CheckGroup(const std::string& group);
-  // Sets members whose reason to wait is over to kHolding, or to kIdle if they hold nothing.
-  void Review(const std::string& group, const GroupSurvey& survey);
-  bool HasTaker(const std::string& group, const Holder& holder, const GroupSurvey& survey) const;
-  void Begin(const std::string& group, const GroupSurvey& survey);
-  void Advance(const std::string& group, Move* move, const GroupSurvey& survey);
-  // Returns null if the member has left the group.
-  Holder* HolderOf(const Move& move);
-  void Pause(const std::string& group, Move* move, bool pausing);
-  // Returns true if publishers have had time to learn of the pause.
-  bool IsKnown(const BacklogOwners::Pause& pause);
-  void EndDepartures();
-  void Read(const std::string& group, Move* move);
-  void MovePage(const std::string& group, Move* move, session::QueuePage* page);
-  void End(const std::string& group, State next);
-  void Announce();
-  void OnPage(const std::string& group, Move* move, CursorPage* page);
+  void CheckGroup(const std::string& name, bool polled);
+  // Makes the changes of state that no event causes.
+  void Review(Backlog* backlog, const GroupSurvey& survey);
+  void ReviewConnected(Backlog* backlog);
+  void ReviewHolder(Backlog* backlog, const GroupSurvey& survey);
+  void ReviewLeft(Backlog* backlog);
+  // Returns true if the jobs leave without a request: for the declared queue, or by their keys.
+  bool IsHandedOver(const Backlog& backlog, const GroupSurvey& survey) const;
+  // Returns the backlog that workers pull from next, or null.
+  Backlog* NextToPull(const Group& group, const GroupSurvey& survey);
+  void Serve(const std::string& name, const Group& group, const GroupSurvey& survey);
+  // backlog: null if only ended sessions have jobs.
+  void Notify(const std::string& name, const Backlog* backlog, const GroupSurvey& survey,
+              Pullers* pullers);
 
+  const Workers& workers_;
   BacklogOwners& owners_;
-  const JobReclaimer& reclaimer_;
-  publish::Deliverer& deliverer_;
-  PausedGroups& paused_;
-  routes::RouteReplica& routes_;
+  JobTaker& taker_;
+  OrderedMoves& ordered_;
   EndedSessions& ended_;
+  AckDeadlines& deadlines_;
+  routes::RouteReplica& routes_;
   Alarm& alarm_;
-  std::map<std::string, Move> moves_;  // by group
-  PageBudget pages_{EndedSessions::kPageMessages, EndedSessions::kPageBytes, kReads};
-  std::deque<std::string> queued_;  // groups whose move waits for one of the kReads
-  std::set<std::string> ending_;    // groups whose move waits until its pause is known
-  uint64_t last_id_ = 0;
+  std::map<std::string, Pullers> pullers_;  // by group
   TimeMs poll_at_ = 0;
   std::string polled_up_to_;  // empty: no pass over the groups is under way
-  size_t polled_ = 0;         // groups and holders visited in this pass
+  size_t polled_ = 0;         // backlogs visited in this pass
 };
 
 }  // namespace skein::shard::groups

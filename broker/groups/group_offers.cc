@@ -29,8 +29,11 @@ void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries
 void GroupOffers::Advance(uint64_t number) {
   Round& round = rounds_.at(number);
   const GroupSurvey survey = owners_.Survey(round.group);
+  round.paced = survey.traits.declared && !owners_.IsOrdered(round.group);
   while (round.stage != Stage::kOver && !round.interrupted) {
-    Wave wave = round.stage == Stage::kAsk ? PlanAsking(&round, survey) : PlanGiving(round, survey);
+    Wave wave = round.stage == Stage::kAsk         ? PlanAsking(&round, survey)
+                : round.stage == Stage::kRequester ? PlanRequested(&round)
+                                                   : PlanGiving(round, survey);
     for (auto& [index, entries] : wave)
       Send(number, &round, ShardAddress::At(index), std::move(entries));
     if (!wave.empty()) return;
@@ -62,11 +65,25 @@ GroupOffers::Wave GroupOffers::PlanAsking(Round* round, const GroupSurvey& surve
   return wave;
 }
 
+GroupOffers::Wave GroupOffers::PlanRequested(Round* round) const {
+  Wave wave;
+  size_t next = 0;
+  for (const Demand& demand : std::exchange(round->terms.demands, {})) {
+    if (!cluster_.IsUp(demand.requester)) continue;
+    for (const size_t end = std::min(next + demand.jobs, round->entries.size()); next < end;
+         ++next) {
+      if (round->outcome.fates[next] == Fate::kOpen) wave[demand.requester.index()].push_back(next);
+    }
+  }
+  return wave;
+}
+
 GroupOffers::Wave GroupOffers::PlanGiving(const Round& round, const GroupSurvey& survey) {
   const routing::RouteTable::SharedRoute route = RouteOf(round, survey);
   Wave wave;
   for (size_t i = 0; i < round.entries.size() && !route.shares.empty(); ++i) {
     if (round.outcome.fates[i] != Fate::kOpen) continue;
+    if (round.stage == Stage::kQueue && round.entries[i].unwanted) continue;
     const std::optional<routing::Destination> to =
         picker_.PickDestination(route, *round.entries[i].message, round.progress[i].tried);
     if (to) wave[cluster_.ShardOf(*to).index()].push_back(i);
@@ -78,9 +95,12 @@ routing::RouteTable::SharedRoute GroupOffers::RouteOf(const Round& round,
                                                       const GroupSurvey& survey) const {
   routing::RouteTable::SharedRoute route{round.group, {}, survey.number};
   const std::vector<GroupSurvey::Place>& first = round.terms.first.places;
+  const bool returns =
+      survey.traits.declared && (round.terms.dead || !owners_.IsOrdered(round.group));
   for (const GroupSurvey::Place& place : survey.places) {
     if (!place.served) continue;
-    if (round.stage == Stage::kAnybody) {
+    if (round.stage == Stage::kQueue || round.stage == Stage::kAnybody) {
+      if (returns ? !place.weight.declared : round.stage == Stage::kQueue) continue;
       route.shares.push_back({place.to, place.weight.Encode()});
       continue;
     }
@@ -110,6 +130,7 @@ GroupOffer::Kind GroupOffers::KindOf(Stage stage) {
       return GroupOffer::Kind::kAsk;
     case Stage::kIdle:
       return GroupOffer::Kind::kIdle;
+    case Stage::kQueue:
     case Stage::kAnybody:
       return GroupOffer::Kind::kAnybody;
     default:
@@ -127,6 +148,11 @@ void GroupOffers::EndStage(Round* round, const GroupSurvey& survey) const {
     Fate& fate = round->outcome.fates[i];
     Progress& progress = round->progress[i];
     if (fate != Fate::kOpen || ended == Stage::kFirstMembers) continue;
+    if (ended == Stage::kRequester || ended == Stage::kQueue) {
+      if (ended == Stage::kQueue && round->terms.dead) fate = Fate::kLater;
+      progress = {};
+      continue;
+    }
     // While a route names a connected member in vain, jobs would circle through the offline ones.
     const bool outdated =
         ended == Stage::kConnected && progress.absent && !round->entries[i].unwanted;
@@ -145,7 +171,7 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   offer.token = ++last_number_;
   offer.group = round->group;
   offer.kind = KindOf(round->stage);
-  offer.paced = round->terms.paced;
+  offer.paced = round->paced && round->stage != Stage::kRequester;
   offer.stored = round->terms.stored;
   offer.since = round->terms.first.since;
   for (const size_t entry : entries) {
@@ -178,7 +204,8 @@ void GroupOffers::OnMail(ShardAddress from, const GroupAnswer& answer) {
 void GroupOffers::OnAnswerLost(const Sent& sent) {
   Round& round = rounds_.at(sent.round);
   round.interrupted = true;
-  if (env_.ports.placement != nullptr || !search_.has_trails() || round.stage == Stage::kAsk) {
+  if (env_.ports.placement != nullptr || !search_.has_trails() || round.stage == Stage::kAsk ||
+      round.terms.dead) {
     round.outcome.answer_lost = true;
     return;
   }

@@ -1,9 +1,10 @@
 // Gives acknowledged messages of a shared group to its members, wherever they are.
 //
 // Purpose: the sender's side of GroupOffer. Unlike a publish, an offer may be declined, and the
-// caller still has the message then. Connected members are asked first, shard after shard; offline
-// members get only what no connected member may have. Thread: confined to the shard. Limits: the
-// caller's; in each stage a message is offered to a shard once.
+// caller still has the message then. The shard that has asked for it comes first, then the declared
+// queue, then connected members, shard after shard; offline members get only what no connected
+// member may have. Thread: confined to the shard. Limits: the caller's; in each stage a message is
+// offered to a shard once.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +29,23 @@ struct FirstMembers {
   TimeMs since = 0;
 };
 
+// What a shard has asked for; see JobRequest. The default is a page for any member.
+struct Demand {
+  static constexpr uint32_t kMostJobs = 1'024;
+
+  ShardAddress requester = {};
+  uint32_t jobs = kMostJobs;
+  uint32_t suspects = kMostJobs;
+};
+
+// What the pages of an ordered move have in common.
+struct OrderedMove {
+  FirstMembers first;
+  bool returned = false;         // see GroupOffers::Outcome
+  TimeMs blocks_since = kNever;  // since when the reconnected client has waited
+  Pause pause;                   // the latest pause
+};
+
 class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> {
  public:
   enum class Fate : uint8_t {
@@ -37,8 +55,9 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
     kNobody,  // the group has no member that may have it
   };
   struct Terms {
-    bool paced = false;           // see GroupOffer
-    bool stored = false;          // the same
+    std::vector<Demand> demands;
+    bool dead = false;            // they are dead letters
+    bool stored = false;          // see GroupOffer
     TimeMs doubt_since = kNever;  // when the answer to an earlier offer was lost
     FirstMembers first;
   };
@@ -65,7 +84,16 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   void OnPeerDown(NodeNumber peer) override;
 
  private:
-  enum class Stage : uint8_t { kAsk, kFirstMembers, kConnected, kIdle, kAnybody, kOver };
+  enum class Stage : uint8_t {
+    kAsk,
+    kRequester,
+    kQueue,
+    kFirstMembers,
+    kConnected,
+    kIdle,
+    kAnybody,
+    kOver
+  };
   // What has become of a message in the round.
   struct Progress {
     std::vector<ShardAddress> tried;
@@ -81,6 +109,7 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
     std::vector<Progress> progress;
     Outcome outcome;
     size_t unanswered = 0;
+    bool paced = false;                // see GroupOffer
     bool interrupted = false;          // a link has ended, so no further offer is sent
     std::optional<uint64_t> asked_at;  // ClusterMap::moves() when the stage kAsk began
   };
@@ -94,6 +123,7 @@ class GroupOffers final : public Module, private Uses<Env, ClusterMap, Postbox> 
   // Sends the next offers, or ends the round.
   void Advance(uint64_t number);
   Wave PlanAsking(Round* round, const GroupSurvey& survey) const;
+  Wave PlanRequested(Round* round) const;
   Wave PlanGiving(const Round& round, const GroupSurvey& survey);
   // The part of the group's route that the stage chooses from.
   routing::RouteTable::SharedRoute RouteOf(const Round& round, const GroupSurvey& survey) const;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/groups/alarm.h"
+#include "broker/groups/dead_letter_replays.h"
 #include "broker/groups/ended_sessions.h"
 #include "broker/groups/group_backlogs.h"
 #include "broker/publish/dispatcher.h"
@@ -12,12 +13,13 @@ namespace skein::shard::groups {
 
 class GroupTurns final : public Module {
  public:
-  GroupTurns(const TimeMs* now, Alarm* alarm, GroupBacklogs* backlogs, JobReclaimer* reclaimer,
-             EndedSessions* ended, publish::Dispatcher* dispatcher)
+  GroupTurns(const TimeMs* now, Alarm* alarm, GroupBacklogs* backlogs, JobPuller* puller,
+             DeadLetterReplays* replays, EndedSessions* ended, publish::Dispatcher* dispatcher)
       : now_(*now),
         alarm_(*alarm),
         backlogs_(*backlogs),
-        reclaimer_(*reclaimer),
+        puller_(*puller),
+        replays_(*replays),
         ended_(*ended),
         dispatcher_(*dispatcher) {}
 
@@ -30,16 +32,18 @@ class GroupTurns final : public Module {
  private:
   [[gnu::noinline]] void Run() {
     alarm_.Clear();
+    replays_.Run();
     backlogs_.Run();
-    reclaimer_.Run();
     ended_.Run();
+    puller_.Run();
     dispatcher_.ResumeGroups();
   }
 
   const TimeMs& now_;
   Alarm& alarm_;
   GroupBacklogs& backlogs_;
-  JobReclaimer& reclaimer_;
+  JobPuller& puller_;
+  DeadLetterReplays& replays_;
   EndedSessions& ended_;
   publish::Dispatcher& dispatcher_;
 };

@@ -6,7 +6,9 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
+#include "broker/groups/queue_names.h"
 #include "broker/publish/dedup_window.h"
+#include "broker/session/job_labels.h"
 #include "broker/session/store.h"
 
 namespace skein::shard::groups {
@@ -17,6 +19,20 @@ inline uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequen
                                const mqtt::Message& message) {
   return publish::GroupDedupId(
       sequence, absl::StrCat(queue.partition, "/", queue.number, "/", message.received_at()));
+}
+
+inline constexpr std::string_view kLostWithSessionText =
+    "it was sent with QoS 2, and its worker's session has ended";
+
+// Returns null if the group keeps no dead letters.
+inline const DeclaredQueue* FindWithDeadLetters(const Env& env, std::string_view group) {
+  return env.ClusterVersion() < kFailingJobsVersion ? nullptr : FindByGroup(env.options, group);
+}
+
+// Elsewhere the label is a user property like any other.
+inline bool IsDeadLetter(const Env& env, std::string_view group, const mqtt::Message& job) {
+  return job.has_properties_or_origin() && !session::LabelsOf(job).dead_for.empty() &&
+         FindWithDeadLetters(env, group) != nullptr;
 }
 
 // For a Delivery or a StoredDelivery.

@@ -78,9 +78,7 @@ void MemberChooser::WarnOfQos0(routing::SharedGroup* group, const Session& membe
 
 const routing::Subscriber* MemberChooser::QueueBefore(const routing::SharedGroup& group) const {
   const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
-  if (queue == nullptr || group.members.size() == 1 || owners_.PrecedenceOf(*queue) == 0 ||
-      !owners_.Survey(group.text()).traits.backlog_first())
-    return nullptr;
+  if (queue == nullptr || !owners_.TakesNew(*queue)) return nullptr;
   const routing::Subscriber& member = subscriptions_.At(*queue);
   return cluster_.Serves(sessions_[member.session].key) ? &member : nullptr;
 }
@@ -99,12 +97,14 @@ MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
     if (session.of_queue()) return MemberState::kQueue;
     return full ? MemberState::kFull : MemberState::kAway;
   }
-  const bool ready = workers_.IsReady(session);
+  const bool ready =
+      job ? workers_.IsReadyFor(session, group.text(), message) : workers_.IsReady(session);
   if (!env_.options.queues.empty() && IsSaferInQueue(group, member, message, ready))
     return MemberState::kUnfit;
   if (full) return MemberState::kFull;
   if (ready) return MemberState::kReady;
-  return session.lagging ? MemberState::kLagging : MemberState::kBusy;
+  return session.lagging || !workers_.MayBuffer(session, group.text()) ? MemberState::kLagging
+                                                                       : MemberState::kBusy;
 }
 
 bool MemberChooser::IsSaferInQueue(const routing::SharedGroup& group,

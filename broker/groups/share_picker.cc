@@ -141,7 +141,7 @@ std::optional<routing::Destination> SharePicker::PickDestination(
     if (const auto to = PickDestination(Qos0PartOf(route), message, tried)) return to;
   }
   const auto tier_of = [&](const Share& share) {
-    return TierOf(share, strategy, job && (hash || group.backlog_first()), group.stored);
+    return TierOf(share, strategy, job && (hash || group.declared), group.stored);
   };
   uint32_t tier = UINT32_MAX;
   uint64_t members = 0;  // in that tier

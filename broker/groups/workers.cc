@@ -8,6 +8,27 @@
 
 namespace skein::shard::groups {
 
+uint32_t Workers::RoomOf(const session::Session& member, std::string_view group) const {
+  if (!IsReady(member)) return 0;
+  const session::Outbound* const outbound = member.outbound_if_any();
+  const size_t window = connections_[member.connection].send_window();
+  const size_t used = outbound == nullptr ? 0 : std::min(outbound->in_flight(), window - 1);
+  return static_cast<uint32_t>(std::min(window - used, RoomInJobWindow(env_, member, group)));
+}
+
+bool Workers::IsAcknowledging(const session::Session& member) const {
+  const session::Outbound* const outbound = member.outbound_if_any();
+  return outbound != nullptr && env_.now < outbound->acked_at() + kLagMs;
+}
+
+bool Workers::MayBuffer(const session::Session& member, std::string_view group) const {
+  constexpr uint64_t kBeyondWindow = 16;
+  if (FindByGroup(env_.options, group) == nullptr) return true;
+  return IsAcknowledging(member) &&
+         member.waiting_messages() + member.outbound_if_any()->in_flight() <
+             connections_[member.connection].receive_maximum + kBeyondWindow;
+}
+
 bool Workers::IsStored(const routing::SharedGroup& group) {
   if (cluster_.has_others()) {
     const NodeRoutes::View routes = env_.Routes();

@@ -13,13 +13,14 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/container/flat_hash_map.h"
+#include "broker/groups/job_window.h"
 #include "broker/publish/delivery_policy.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::groups {
 
-// A worker gets so many jobs of a backlog beyond its window, so that it does not wait for each.
-inline constexpr uint64_t kPrefetchedJobs = 16;
+// A worker lags when it has had no room for so long.
+inline constexpr TimeMs kLagMs = 100;
 
 inline constexpr std::string_view kDesertedText =
     "no member with QoS 1 or 2 has been connected for shared_subscriptions.qos0_after, so members "
@@ -61,6 +62,19 @@ class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Sub
     return connection != nullptr && publish::HasRoom(*connection, env_.limits) &&
            member.SendsAtOnce(connection->send_window(), env_.limits);
   }
+  // The same for one job, which also has to fit its declared queue's window.
+  bool IsReadyFor(const session::Session& member, std::string_view group,
+                  const mqtt::Message& job) const {
+    return IsReady(member) &&
+           (env_.options.queues.empty() || FitsJobWindow(env_, member, group, job));
+  }
+  // Returns how many jobs of the group would be sent to the member at once.
+  uint32_t RoomOf(const session::Session& member, std::string_view group) const;
+  // Returns true if the member has acknowledged a message within kLagMs.
+  bool IsAcknowledging(const session::Session& member) const;
+  // Returns true if one more job may wait with the connected member. With a declared queue, that is
+  // only for a short burst: the queue's bounds do not see such a job.
+  bool MayBuffer(const session::Session& member, std::string_view group) const;
 
  private:
   bool HasWaitedOut(std::string_view group, TimeMs worker_seen_at, TimeMs at) const;

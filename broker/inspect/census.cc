@@ -67,10 +67,9 @@ bool Census::Step(const ShardState& state) {
 
 void Census::Count(const Session& session, const ShardState& state) {
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
-  if (session.of_queue()) {
+  if (session.of_queue() && !session.of_dead_letters()) {
     figures_.declared_queues[std::string(session::QueueNameOf(session.client_id()))] = {
-        session.waiting_messages() + session.offered_jobs(), session.held_bytes(),
-        session.queued_since()};
+        session.waiting_messages(), session.held_bytes(), session.queued_since()};
   } else {
     ++(session.connected() ? kind.connected : kind.offline);
   }

@@ -192,6 +192,13 @@ void AddTraffic(const ShardStats& totals, Sheet* sheet) {
   sheet->Counter("skeinmq_group_jobs_reclaimed_total",
                  "Messages that a shared group took back from a lagging or unsubscribed member.",
                  totals.jobs_reclaimed);
+  sheet->Counter("skeinmq_group_jobs_rejected_total",
+                 "Jobs that a worker answered with an error code.", totals.jobs_rejected);
+  sheet->Counter("skeinmq_group_jobs_retried_total",
+                 "Failed deliveries after which a declared queue tries the job again.",
+                 totals.jobs_retried);
+  sheet->Counter("skeinmq_group_dead_letters_total",
+                 "Jobs that became dead letters of a declared queue.", totals.jobs_buried);
   sheet->Counter("skeinmq_trace_events_total", "Steps that were written down for traces.",
                  totals.trace_events);
   sheet->Counter("skeinmq_trace_events_lost_total",

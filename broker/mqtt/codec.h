@@ -84,6 +84,21 @@ bool AreForwardable(std::string_view block);
 // user property. False when there is none.
 bool NextUserProperty(std::string_view* block, std::string_view* key, std::string_view* value);
 
+// Sets *out to the block without the user properties whose name `omits` accepts.
+template <typename Omits>
+void CopyWithoutUserProperties(std::string_view block, Omits omits, std::string* out) {
+  constexpr size_t kFraming = 5;  // of a user property: its identifier and two lengths
+  out->clear();
+  std::string_view rest = block;
+  for (std::string_view name, value; NextUserProperty(&rest, &name, &value);) {
+    if (!omits(name)) continue;
+    const size_t size = kFraming + name.size() + value.size();
+    out->append(block.substr(0, block.size() - rest.size() - size));
+    block = rest;
+  }
+  out->append(block);
+}
+
 // Calls visit(key, value) for each user property in order.
 template <typename Visit>
 void ForEachUserProperty(const Properties& properties, Visit visit) {

@@ -47,6 +47,7 @@ class Core : private Parts {
 
   clients::Clients& clients() { return clients_; }
   groups::EndedSessions& ended_sessions() { return ended_; }
+  groups::DeadLetterReplays& dead_letter_replays() { return replays_; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }
   const partition::Copies& copies() const { return copies_; }
@@ -59,6 +60,11 @@ class Core : private Parts {
   void CheckInvariants() const {
     for (const Module* const module : modules_)
       module->CheckInvariants();
+  }
+  // The same for the backlogs of groups, which are too many to visit every second.
+  void CheckBacklogs() const {
+    owners_.CheckInvariants();
+    ended_.CheckQueues();
   }
 
   void BeginTick(TimeMs now) { BeginTurn(now * 1'000); }

@@ -20,6 +20,7 @@
 #include "broker/clients/surplus_clients.h"
 #include "broker/clients/timers.h"
 #include "broker/clients/wills.h"
+#include "broker/groups/ack_deadlines.h"
 #include "broker/groups/backlog_receiver.h"
 #include "broker/groups/declared_queues.h"
 #include "broker/groups/ended_sessions.h"
@@ -80,7 +81,8 @@ class Parts {
         // Partitions arrive and leave before the modules run that have waited for them.
         copies_, handover_, window_, hints_, job_copies_, ended_, lender_, borrower_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
-        publish_handler_, wills_, pending_receipts_, presence_, manager_, groups_,
+        publish_handler_, wills_, pending_receipts_, presence_, manager_, deadlines_,
+        group_backlogs_, puller_, groups_,
         // Messages go on to other shards and nodes.
         search_, forwarder_, quorum_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.
@@ -103,8 +105,9 @@ class Parts {
   clients::ClientEntries entries_{uses_};
   receipts::PendingReceipts pending_receipts_{uses_, &entries_, &dispatcher_};
   receipts::Receipts receipts_{uses_, &pending_receipts_};
-  queues::StoredQueues stored_{uses_, &receipts_,
-                               [this](session::Session& session) { deliverer_.Pump(session); }};
+  queues::StoredQueues stored_{
+      uses_, &receipts_, [this](session::Session& session) { deliverer_.Pump(session); },
+      [this](const auto& session, uint64_t sequence) { owners_.OnOutdated(session, sequence); }};
   receipts::Withdrawals withdrawals_{uses_, &stored_};
   publish::DedupWindow window_{uses_};
   queues::DropReport report_{uses_};
@@ -137,7 +140,8 @@ class Parts {
                                 &receipts_,
                                 [this](const auto& session, const auto& delivery) {
                                   return ended_.Return(session, delivery);
-                                }};
+                                },
+                                [this](session::Session* worker) { puller_.OnRoom(worker); }};
   groups::SharePicker picker_{
       state_.env.options.shares,
       &state_.cluster,
@@ -148,8 +152,19 @@ class Parts {
   groups::Alarm groups_alarm_;  // of GroupTurns
   groups::Workers workers_{uses_};
   groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
-  groups::BacklogReceiver receiver_{uses_,    &access_, &deliverer_, &tracker_,
-                                    &picker_, &owners_, &workers_,   &job_copies_};
+  groups::JobPuller puller_{uses_, &workers_, &owners_, &job_copies_, &groups_alarm_};
+  groups::BacklogReceiver receiver_{uses_,
+                                    &access_,
+                                    &deliverer_,
+                                    &tracker_,
+                                    &picker_,
+                                    &owners_,
+                                    &workers_,
+                                    &job_copies_,
+                                    &puller_,
+                                    [this](const session::Session& queue) -> session::Session& {
+                                      return declared_.DeadLettersOf(queue);
+                                    }};
   groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
   groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
   publish::Fanout fanout_{uses_, &deliverer_, &tracker_, &chooser_, &owners_, &workers_};
@@ -172,17 +187,21 @@ class Parts {
                         &feed_, &entries_, &edge_permits_};
   clients::Presence presence_{uses_, &wills_, &entries_};
   routes::RouteReplica routes_{uses_, &owners_};
-  groups::JobReclaimer reclaimer_{uses_,    &workers_, &owners_,    &ended_,
-                                  &paused_, &routes_,  &deliverer_, &groups_alarm_};
-  groups::GroupBacklogs group_backlogs_{uses_,    &owners_, &reclaimer_, &deliverer_,
-                                        &paused_, &routes_, &ended_,     &groups_alarm_};
+  groups::JobTaker taker_{uses_, &owners_, &ended_, &deliverer_};
+  groups::OrderedMoves ordered_{uses_, &owners_, &taker_, &ended_, &deliverer_, &paused_, &routes_};
+  groups::GroupBacklogs group_backlogs_{uses_,   &workers_,   &owners_, &taker_,       &ordered_,
+                                        &ended_, &deadlines_, &routes_, &groups_alarm_};
+  groups::JobFailures failures_{uses_, &ended_, &receipts_};
+  groups::DeadLetterReplays replays_{uses_, &stored_, &deliverer_, &owners_, &groups_alarm_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
-  clients::SessionManager manager_{uses_,    &stored_, &ended_,   &reclaimer_,
+  clients::SessionManager manager_{uses_,    &stored_, &ended_,   &owners_,
                                    &routes_, &wills_,  &presence_};
   groups::DeclaredQueues declared_{uses_, &manager_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
-  clients::Lifecycle lifecycle_{uses_,   &access_, &sender_, &dispatcher_, &promises_,    &manager_,
-                                &wills_, &routes_, &claims_, &presence_,   &edge_permits_};
+  clients::Lifecycle lifecycle_{uses_,      &access_,   &sender_,       &dispatcher_,
+                                &promises_, &manager_,  &wills_,        &routes_,
+                                &claims_,   &presence_, &edge_permits_, &failures_};
+  groups::AckDeadlines deadlines_{uses_, &lifecycle_};
   clients::Dismissals dismissals_{uses_, &lifecycle_, &deliverer_};
   clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_, &edge_permits_};
   clients::Backlogs backlogs_{uses_, &lifecycle_};
@@ -203,12 +222,13 @@ class Parts {
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
   publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
                                            &promises_, &lifecycle_, &rates_,      &edge_permits_};
-  clients::SubscribeHandler subscribe_handler_{uses_,       &access_,  &routes_,     &ended_,
-                                               &reclaimer_, &workers_, &job_copies_, &promises_,
-                                               &lifecycle_, &replay_};
+  clients::SubscribeHandler subscribe_handler_{
+      uses_,     &access_,     &routes_,   &ended_,     &group_backlogs_,
+      &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
   clients::PacketHandler packet_handler_{
       uses_,       &sender_,          &deliverer_,         &promises_,
-      &lifecycle_, &publish_handler_, &subscribe_handler_, &receipts_};
+      &lifecycle_, &publish_handler_, &subscribe_handler_, &receipts_,
+      &failures_};
   clients::PacketReader reader_{uses_,
                                 &fanout_,
                                 &lifecycle_,
@@ -240,8 +260,8 @@ class Parts {
   clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};
   clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
   clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
-  groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_,
-                             &reclaimer_,     &ended_,        &dispatcher_};
+  groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_, &puller_,
+                             &replays_,       &ended_,        &dispatcher_};
   OwnMail own_mail_{&state_.mail.own,
                     [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
   Startup startup_{uses_, &enlistment_};

@@ -76,6 +76,10 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
       JudgeDelivery(session, connection, *message, grant, ids, env_.limits, disk_full);
   if (judgement.room != Room::kFree) [[unlikely]]
     judgement = JudgeAgain(session, *message, grant, ids, disk_full, judgement);
+  if (publication->share != nullptr && judgement.verdict == Verdict::kSend &&
+      (qos != Qos::kAtMostOnce || grant.upgraded) &&
+      !FitsJobWindow(session, *publication->share, *message)) [[unlikely]]
+    judgement = JudgeQueueing(session, *message, env_.limits, disk_full);
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, qos, judgement);
   if (qos == Qos::kAtMostOnce) {
     if (judgement.verdict != Verdict::kSend || grant.upgraded) [[unlikely]]
@@ -106,6 +110,15 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   if (outlasts_pause ? EndPauseNearBound(session, connection, message->cost(), env_.limits)
                      : EndPause(connection))
     Pump(session);
+}
+
+std::optional<session::StoredDelivery> Deliverer::Requeue(Publication* job, Session& queue) {
+  if (!Admits(job, queue)) return std::nullopt;
+  const Qos qos = std::max(job->message->qos(), Qos::kAtLeastOnce);
+  Delivery delivery = MakeDelivery(*job, qos, /*retain=*/false, {});
+  const uint32_t cost = delivery.cost;
+  Queue(queue, std::move(delivery), nullptr);
+  return {{queue.last_sequence(), job->message, {}, qos, false, 0, false, cost, *job->share}};
 }
 
 [[gnu::noinline]] void Deliverer::KeepQos0(const Publication& publication, Session& session,
@@ -220,7 +233,9 @@ bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) 
       Overflow(session);
       break;
     }
-    const bool must_read = receipts_.Watches(session) && session.stored.messages > 0;
+    const bool must_read =
+        (receipts_.Watches(session) || (session.shares && session.stored.holes > 0)) &&
+        session.stored.messages > 0;
     if (must_read && !OutrunsTrimmer(session, *delivery.message)) {
       trimmer_.CutBack(session, room);  // it reads what it drops
       break;
@@ -389,6 +404,8 @@ void Deliverer::Resume(Session& session) {
 void Deliverer::Pump(Session& session) {
   Connection* connection = ServingConnection(connections_, session);
   if (connection == nullptr) return;
+  if (session.awaits_room) [[unlikely]]
+    on_room_(&session);
   if (session.fullness != routing::Fullness::kNone) [[unlikely]]
     quota_.Review(session);
   if (session.stored.messages > 0) stored_.Fetch(&session);
@@ -399,7 +416,8 @@ void Deliverer::Pump(Session& session) {
   if (outbound->has_qos0()) [[unlikely]]
     full_at += PumpQos0(session, *connection);
   while (connection->out.bytes() < full_at) {
-    Outbound::InFlight* sent = outbound->NextToResend(connection->receive_maximum);
+    const bool alone = session.had_suspect && groups::RunsSuspect(env_, session);
+    Outbound::InFlight* sent = outbound->NextToResend(alone ? 1 : connection->receive_maximum);
     if (sent == nullptr) break;
     Resend(session, *connection, sent);
   }
@@ -408,6 +426,7 @@ void Deliverer::Pump(Session& session) {
     if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(env_.limits)) break;
     const mqtt::Message& message = *outbound->front().message;
     if (message.retain() && retained::AwaitsQos2(*outbound, message, outbound->front().qos)) break;
+    if (outbound->front().share && !FitsJobWindow(session, outbound->front().share, message)) break;
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
       receipts_.End(session, delivery, Abandon(*reason, session, delivery));

@@ -15,6 +15,7 @@
 
 #include "broker/clients/access.h"
 #include "broker/groups/job_copies.h"
+#include "broker/groups/job_window.h"
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/dedup_window.h"
 #include "broker/publish/delivery_policy.h"
@@ -35,11 +36,13 @@ class Deliverer final : public Module,
   // Takes a message that the session may not have any more, for the other members of its shared
   // group. It gives nothing to anybody during the call. False: there are none.
   using ReturnToGroup = std::function<bool(const session::Session&, const session::Delivery&)>;
+  // A session with Session::awaits_room may have room now.
+  using OnRoom = std::function<void(session::Session*)>;
 
   Deliverer(Uses uses, clients::Access* access, Sender* sender, AckTracker* tracker,
             queues::StoredQueues* stored, DedupWindow* window, queues::QueueTrimmer* trimmer,
             queues::DropReport* report, groups::JobCopies* copies, receipts::Receipts* receipts,
-            ReturnToGroup return_to_group)
+            ReturnToGroup return_to_group, OnRoom on_room)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -50,11 +53,15 @@ class Deliverer final : public Module,
         report_(*report),
         copies_(*copies),
         receipts_(*receipts),
-        return_to_group_(std::move(return_to_group)) {}
+        return_to_group_(std::move(return_to_group)),
+        on_room_(std::move(on_room)) {}
 
   // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
   void Offer(Publication* publication, session::Session& session, Qos granted, bool retain,
              std::span<const uint32_t> ids);
+  // Stores a job that was accepted earlier in a declared queue or with its dead letters, whatever
+  // their bounds. Returns nothing if the partition has had this job.
+  std::optional<session::StoredDelivery> Requeue(Publication* job, session::Session& queue);
 
   // Sends what the session has for its client as far as window and output allow: buffered QoS 0,
   // then again what was in flight when the last connection ended, in order [MQTT-4.4.0-1]
@@ -97,6 +104,10 @@ class Deliverer final : public Module,
 
   // The publication is for this session, which does not have it yet; if so that is noted.
   bool Admits(Publication* publication, const session::Session& session);
+  bool FitsJobWindow(const session::Session& session, const routing::ShareRef& group,
+                     const mqtt::Message& job) const {
+    return env_.options.queues.empty() || groups::FitsJobWindow(env_, session, group.text(), job);
+  }
   // The message has met a bound, where expired messages may hold the room.
   Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Grant grant,
                        std::span<const uint32_t> ids, bool disk_full, const Judgement& first);
@@ -157,6 +168,7 @@ class Deliverer final : public Module,
   groups::JobCopies& copies_;
   receipts::Receipts& receipts_;
   const ReturnToGroup return_to_group_;
+  const OnRoom on_room_;
   std::deque<WaitingSend> waiting_sends_;  // by lsn
   std::vector<SessionRef> resumed_;
 };

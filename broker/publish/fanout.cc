@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "broker/base/absl_view.h"
+#include "broker/groups/queue_names.h"
+#include "broker/session/job_labels.h"
 
 namespace skein::shard::publish {
 namespace {
@@ -86,6 +88,10 @@ bool Fanout::DeliverToSomeGroups(Publication* publication, std::vector<std::stri
 
 bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* group) {
   const mqtt::Message& message = *publication->message;
+  if (message.has_properties_or_origin() && !env_.options.queues.empty() &&
+      session::LabelsOf(message).any() &&
+      groups::FindByGroup(env_.options, group->text()) != nullptr) [[unlikely]]
+    return DeliverWithoutLabels(*publication, group);
   const DedupId dedup{GroupDedupId(publication->dedup.id, group->text()),
                       publication->dedup.repeated};
   if (deliverer_.AnybodyHas(dedup)) return true;
@@ -100,8 +106,17 @@ bool Fanout::DeliverToGroup(Publication* publication, routing::SharedGroup* grou
                    IdsOf(member->identifier));
   if (dedup.id != 0 && (own.gate == nullptr || !own.gate->refused)) deliverer_.Remember(&own);
   if (IsJob(env_.options.queues, group->text(), message) || session.queues_qos0())
-    owners_.OnGiven(*member, session, groups::BacklogOwners::State::kHolding);
+    owners_.OnGiven(group->text(), session, groups::BacklogOwners::State::kHolding);
   return true;
+}
+
+// A worker may publish its result with the properties of its job.
+[[gnu::noinline]] bool Fanout::DeliverWithoutLabels(const Publication& publication,
+                                                    routing::SharedGroup* group) {
+  const mqtt::MessagePtr job = session::WithLabels(*publication.message, {});
+  Publication unlabelled{job, publication.gate};
+  unlabelled.dedup = publication.dedup;
+  return DeliverToGroup(&unlabelled, group);
 }
 
 bool Fanout::IsOwn(const routing::Subscriber& subscriber, const Session& session,

@@ -111,6 +111,7 @@ class Fanout final : public Module,
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.
   bool DeliverToGroup(Publication* publication, routing::SharedGroup* group);
+  bool DeliverWithoutLabels(const Publication& publication, routing::SharedGroup* group);
   // The subscription matches and does not bring the message all the same: No Local.
   bool IsOwn(const routing::Subscriber& subscriber, const session::Session& session,
              const mqtt::Message& message);

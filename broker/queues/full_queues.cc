@@ -37,10 +37,17 @@ void FullQueues::Review(Session& session) {
     TimeMs& since = session.notes().nearly_full_since;
     since = std::min(since, env_.now);
   }
+  if (session.of_queue() && !session.of_dead_letters()) {
+    const Session* const letters = sessions_.Find(session::DeadLettersIdOf(session.client_id()));
+    session.notes().dead_letters_full = letters != nullptr && letters->fullness == Fullness::kQueue;
+  }
   const Fullness fullness = quota_.FullnessOf(session);
   if (std::exchange(session.fullness, fullness) == fullness) return;
   if (fullness == Fullness::kQueue) report_.Refusing(session);
   routes_.OnFullness(session);
+  if (!session.of_dead_letters()) return;
+  if (Session* const queue = sessions_.Find(session::QueueIdOf(session.client_id())))
+    Review(*queue);
 }
 
 void FullQueues::WarnNodeFull() {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/job_labels.h"
+
 namespace skein::shard::queues {
 
 using session::Outbound;
@@ -54,8 +56,10 @@ bool StoredQueues::DropOldest(Session* session, DropReason reason) {
   }
   if (stored.cursor.next() == stored.oldest) stored.cursor.Seek(stored.oldest + 1);
   ++stored.oldest;
-  stored.removed_lsn = stored.last_lsn =
-      journal_.Record(*session, session::DroppedOldest{stored.oldest, 1, cost}, nullptr);
+  session::RecordBody record = session::DroppedOldest{stored.oldest, 1, cost};
+  // That record would also remove the jobs that a declared queue has lent.
+  if (session->of_queue()) record = session::Completed{stored.oldest - 1, cost};
+  stored.removed_lsn = stored.last_lsn = journal_.Record(*session, record, nullptr);
   Uncount(session, cost);
   return true;
 }
@@ -64,7 +68,8 @@ void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry
   StoredQueue& stored = session->stored;
   stored.removed_lsn = stored.last_lsn =
       journal_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
-  OutdatePages(session);
+  stored.cursor.Cancel();  // so that Fetch() can read again at once
+  journal_.queues().Omit(session->key, entry.sequence);
   Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
   if (entry.packet_id != 0 && stored.sent > 0) --stored.sent;
   if (entry.packet_id != 0 || entry.sequence > std::max(stored.cursor.next(), stored.oldest))
@@ -75,9 +80,17 @@ void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry
   if (session->waiting_messages() > stored.messages) stored.holes = std::max(stored.holes, 1U);
 }
 
+void StoredQueues::Lend(Session* session, const session::StoredDelivery& entry) {
+  StoredQueue& stored = session->stored;
+  if (session->has_payloads()) session->RemovePayload(entry.sequence);
+  Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
+  stored.since = std::max(stored.since, entry.message->received_at());
+}
+
 void StoredQueues::OutdatePages(Session* session) {
   session->stored.cursor.Cancel();  // so that Fetch() can read again at once
   journal_.queues().MarkStale(session->key);
+  if (session->shares) on_outdated_(*session, 0);
 }
 
 // Its record is not cancelled: the publisher's PUBACK would then wait for no record at all.
@@ -89,6 +102,7 @@ void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& deliv
 void StoredQueues::End(Session* session, const session::StoredDelivery& entry,
                        const receipts::Ending& ending) {
   Remove(session, entry);
+  if (entry.share) on_outdated_(*session, entry.sequence);
   if (!receipts_.Covers(*session, entry)) return;
   receipts_.Write({session->key, session->client_id(), entry.sequence, entry.share.text()},
                   *entry.message, ending);
@@ -199,6 +213,8 @@ void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {
   delivery.cost = static_cast<uint32_t>(entry->cost);
   delivery.sequence = entry->sequence;
   delivery.share = std::move(entry->share);
+  if (delivery.share && delivery.message)
+    session->had_suspect |= session::IsSuspect(*delivery.message);
   if (entry->packet_id != 0) {
     if (session->stored.sent > 0) --session->stored.sent;
     session->outbound().Restore(

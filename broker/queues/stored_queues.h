@@ -31,9 +31,16 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
  public:
   // Called when a page of the session's queue has been put into memory.
   using OnLoaded = std::function<void(session::Session& session)>;
+  // Called for members of shared groups, when a page that was read earlier may be wrong: the
+  // message with that sequence has ended, or with 0, the session's memory has returned to the
+  // store.
+  using OnOutdated = std::function<void(const session::Session& session, uint64_t sequence)>;
 
-  StoredQueues(Uses uses, receipts::Receipts* receipts, OnLoaded on_loaded)
-      : Uses(uses), receipts_(*receipts), on_loaded_(std::move(on_loaded)) {}
+  StoredQueues(Uses uses, receipts::Receipts* receipts, OnLoaded on_loaded, OnOutdated on_outdated)
+      : Uses(uses),
+        receipts_(*receipts),
+        on_loaded_(std::move(on_loaded)),
+        on_outdated_(std::move(on_outdated)) {}
 
   // Whether a recorded delivery has to stay in the store only.
   bool MustStore(const session::Session& session) const;
@@ -46,6 +53,8 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
 
   // A message that is in the store only, as a page has shown it, moves to another queue.
   void Remove(session::Session* session, const session::StoredDelivery& entry);
+  // The same for a message below FirstStored(), but the caller appends Completed later.
+  void Lend(session::Session* session, const session::StoredDelivery& entry);
   // The same for a message that was taken out of memory.
   void RemoveLoaded(session::Session* session, const session::Delivery& delivery);
   // Such messages end.
@@ -77,6 +86,7 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
 
   receipts::Receipts& receipts_;
   const OnLoaded on_loaded_;
+  const OnOutdated on_outdated_;
   PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};
 };
 

@@ -29,8 +29,8 @@ class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
   // job with a copy on disk (groups::JobCopies).
   template <class AnyDelivery>
   bool Covers(const session::Session& session, const AnyDelivery& delivery) const {
-    return on() && delivery.sequence != 0 && !session.of_connector() && delivery.message &&
-           Covers(*delivery.message);
+    return on() && delivery.sequence != 0 && !session.of_connector() &&
+           !session.of_dead_letters() && delivery.message && Covers(*delivery.message);
   }
 
   // Records the end of a delivery that was taken from the session's Outbound, and its receipt if

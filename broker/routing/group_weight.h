@@ -125,9 +125,6 @@ struct GroupTraits {
 
   bool has_worker() const { return stored || workers > 0; }
   bool deserted() const { return stored && workers == 0 && !declared && !awaits_worker; }
-  // A single worker gets a declared queue's backlog before newer jobs. Several workers get new jobs
-  // directly, so that the queue's shard does not limit them.
-  bool backlog_first() const { return declared && workers <= 1; }
   // Returns true if a job that has to wait may do so at this destination.
   bool WaitsAt(const GroupWeight& weight) const {
     if (backlog) return weight.has_backlog();

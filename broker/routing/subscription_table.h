@@ -41,7 +41,7 @@ struct SubscriptionOptions {
   bool retain_as_published = false;
   uint8_t retain_handling = 0;
   uint32_t identifier = 0;  // 0 = none, identifiers start at 1
-  bool left = false;  // only in a store: the client has unsubscribed, see groups::JobReclaimer
+  bool left = false;        // only in a store: the client has unsubscribed, see groups::Backlog
 
   bool operator==(const SubscriptionOptions&) const = default;
 };

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/base/types.h"
+#include "broker/session/queue_ids.h"
 
 namespace skein::session {
 
@@ -33,9 +34,9 @@ inline bool IsMarkOfRule(std::string_view name, std::string_view value) {
   return name == kViaProperty && IsConnectorId(value);
 }
 
-// What of a client id decides its partition: the sessions of one connector stay together.
+// What of a client id decides its partition: the sessions of one connector or queue stay together.
 inline std::string_view PartitionKey(std::string_view client_id) {
-  if (!IsConnectorId(client_id)) return client_id;
+  if (!IsConnectorId(client_id)) return QueueIdOf(client_id);
   return client_id.substr(0, client_id.find('/', kConnectorIdPrefix.size()));
 }
 

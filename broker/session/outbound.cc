@@ -300,10 +300,14 @@ std::optional<Delivery> Outbound::Take(uint64_t sequence) {
   return std::move(taken.front());
 }
 
-std::vector<Delivery> Outbound::TakeWaiting(std::string_view group) {
+std::vector<Delivery> Outbound::TakeWaiting(std::string_view group, size_t most) {
   std::vector<Delivery> taken;
-  const auto pick = [group](const Delivery& each) { return each.share.text() == group; };
-  TakeQueued(pick, &taken);
+  const auto pick = [&](const Delivery& each) {
+    return taken.size() < most && each.share.text() == group;
+  };
+  while (!queue_.empty() && pick(front()))
+    taken.push_back(TakeFront());
+  if (taken.size() < most) TakeQueued(pick, &taken);
   return taken;
 }
 

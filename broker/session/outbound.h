@@ -8,6 +8,7 @@
 // acknowledged takes one place of the window and one packet id, and holds up no other message.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -85,8 +86,10 @@ class Outbound {
   AckResult OnPubcomp(PacketId id, Finished* finished);
 
   // When the client last completed a handshake, or a message entered the empty window.
-  TimeMs moved_at() const { return moved_at_; }
+  TimeMs moved_at() const { return std::max(moved_at_, acked_at_); }
   void NoteMove(TimeMs now) { moved_at_ = now; }
+  TimeMs acked_at() const { return acked_at_; }
+  void NoteAck(TimeMs now) { acked_at_ = now; }
 
   // What is in flight with this packet id, null if nothing.
   InFlight* Find(PacketId id);
@@ -134,8 +137,8 @@ class Outbound {
   std::optional<Delivery> Take(uint64_t sequence);
 
   // --- what other clients may have ---
-  // Takes out what waits and came through the shared group.
-  std::vector<Delivery> TakeWaiting(std::string_view group);
+  // Takes out what waits and came through the shared group, the oldest `most` of it.
+  std::vector<Delivery> TakeWaiting(std::string_view group, size_t most = SIZE_MAX);
   // The session is over: takes out what waits and came through any group, and of QoS 1 also what
   // was sent. In order.
   std::vector<Delivery> TakeShared();
@@ -205,6 +208,7 @@ class Outbound {
   uint64_t next_to_send_ = 0;  // ordinal: entries before it were sent on this connection
   uint64_t unbuffered_ = 0;
   TimeMs moved_at_ = 0;
+  TimeMs acked_at_ = 0;
   uint32_t qos0_ = 0;
   uint32_t unfinished_ = 0;
   uint32_t outstanding_ = 0;  // see InFlight

@@ -41,10 +41,7 @@ struct QueueNotes {
   RetainedTopics retained;
   std::vector<ReplayMark> replays;  // that go on when the client is back
   SessionKey job_copies;            // of a transient session, see groups::JobCopies
-  TimeMs slow_until = 0;            // of a worker that gets no jobs of a backlog beyond its window
-  // Of a declared queue: the jobs that it offers to its workers, and when the oldest one came.
-  uint64_t offered_jobs = 0;
-  TimeMs offered_since = kNever;
+  bool dead_letters_full = false;   // of a declared queue that refuses
 
   // The queue gives way at the node's quota: it may hold so many bytes.
   uint64_t cap = UINT64_MAX;

@@ -125,6 +125,7 @@ class Session {
 
   bool of_connector() const { return IsConnectorId(client_id_); }
   bool of_queue() const { return IsQueueId(client_id_); }
+  bool of_dead_letters() const { return IsDeadLettersId(client_id_); }
   bool of_client() const { return !of_connector() && !of_queue(); }
   bool connected() const { return connection != kOffline; }
   bool durable() const { return expiry_seconds > 0; }
@@ -138,12 +139,10 @@ class Session {
   const Inbound* inbound_if_any() const { return inbound_.get(); }
   // About when the oldest message that waits came; kNever: none waits.
   TimeMs queued_since() const {
-    if (offered_jobs() > 0) return notes_->offered_since;
     if (outbound_ != nullptr && !outbound_->queue_empty())
       return outbound_->front().message->received_at();
     return stored.messages > 0 ? stored.since : kNever;
   }
-  uint64_t offered_jobs() const { return notes_ == nullptr ? 0 : notes_->offered_jobs; }
   bool has_queued() const {
     return stored.messages > 0 || (outbound_ != nullptr && !outbound_->queue_empty());
   }
@@ -253,8 +252,10 @@ class Session {
   bool rules_unknown = false;
   // It is or was a member of shared groups.
   bool shares = false;
-  // It has had no room for a while, so its groups prefer other members (groups::JobReclaimer).
+  // It has had no room for a while, so its groups prefer other members (groups::Backlog).
   bool lagging = false;
+  bool awaits_room : 1 = false;                           // see groups::JobPuller
+  bool had_suspect : 1 = false;                           // see groups/job_window.h
   routing::Fullness fullness = routing::Fullness::kNone;  // as its routes say
   bool in_review = false;                                 // see ShardState::Review()
   uint32_t access_epoch = 0;  // of the rules its subscriptions were judged with

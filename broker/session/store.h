@@ -108,6 +108,8 @@ struct Enqueued {
 struct Sent {
   uint64_t sequence = 0;
   PacketId packet_id = 0;
+  // From cluster version 4 on, the record is repeated when a job's delivery has failed.
+  uint32_t delivery = 0;  // the number of the next one
 };
 // PUBREC came for it.
 struct Released {
@@ -209,6 +211,7 @@ struct StoredDelivery {
   bool released = false;
   uint64_t cost = 0;
   routing::ShareRef share;
+  uint32_t delivery = 0;  // see Sent
 };
 
 // Asks for the messages of a queue from a sequence on, in ascending order.

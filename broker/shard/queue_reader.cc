@@ -1,6 +1,7 @@
 #include "broker/shard/queue_reader.h"
 
 #include "broker/base/check.h"
+#include "broker/session/job_labels.h"
 #include "broker/shard/journal.h"
 
 namespace skein::shard {
@@ -30,6 +31,12 @@ void QueueReader::MarkStale(const session::SessionKey& queue) {
     read->second.stale = true;
 }
 
+void QueueReader::Omit(const session::SessionKey& queue, uint64_t sequence) {
+  const auto end = pending_.upper_bound({queue, UINT64_MAX});
+  for (auto read = pending_.lower_bound({queue, 0}); read != end; ++read)
+    read->second.omitted.insert(sequence);
+}
+
 // Out of line, so that a turn without pages pays nothing for them.
 [[gnu::noinline]] void QueueReader::CallHandlers() {
   for (session::QueuePage& arrived : pages_) {
@@ -40,6 +47,14 @@ void QueueReader::MarkStale(const session::SessionKey& queue) {
     session::QueueCursor* const cursor = read.link.Release();
     if (cursor == nullptr) continue;
     if (!read.stale) cursor->Seek(arrived.next);
+    if (!read.omitted.empty()) {
+      std::erase_if(arrived.entries,
+                    [&read](const auto& entry) { return read.omitted.contains(entry.sequence); });
+    }
+    for (session::StoredDelivery& job : arrived.entries) {
+      if (job.delivery != 0 && job.message)
+        job.message = session::WithLabels(*job.message, {job.delivery});
+    }
     CursorPage page{std::move(arrived), read.from, read.stale};
     read.handler(&page);
   }

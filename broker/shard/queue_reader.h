@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "broker/session/queue_cursor.h"
 #include "broker/session/session.h"
 
@@ -45,6 +46,8 @@ class QueueReader {
             PageBudget* budget, Handler handler);
   // Marks the queue's pages that are on their way as stale.
   void MarkStale(const session::SessionKey& queue);
+  // The message has left the queue, so the pages that are on their way will not show it.
+  void Omit(const session::SessionKey& queue, uint64_t sequence);
 
   // Calls the handlers of the pages that have arrived. Returns true if there were any.
   bool Deliver() {
@@ -60,6 +63,7 @@ class QueueReader {
 
     uint64_t from;
     bool stale = false;
+    absl::flat_hash_set<uint64_t> omitted;
     PageBudget* budget = nullptr;
     Handler handler;
     session::QueueCursor::Link link;

@@ -70,8 +70,9 @@ routing::Fullness Quota::FullnessOf(const session::Session& session) const {
   const uint64_t parts = session.fullness == Fullness::kQueue ? 16 : 0;
   if (bounds.refuses && session.has_queued() && Reaches(session, bounds, parts))
     return Fullness::kQueue;
-  if (!IsNearlyFull(session)) return Fullness::kNone;
   const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes != nullptr && notes->dead_letters_full) return Fullness::kQueue;
+  if (!IsNearlyFull(session)) return Fullness::kNone;
   const bool in_vain = notes != nullptr && notes->nearly_full_since <= env_.now - kThrottleAtMostMs;
   return in_vain ? Fullness::kNone : Fullness::kNearly;
 }

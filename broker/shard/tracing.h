@@ -40,7 +40,8 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "the node's queues are full, and this is the largest: limits.max_total_queued_bytes, or for a "
     "connector max_total_connector_bytes",
     "a queue is full, and queue_rules say when_full: refuse; the publish is refused",
-    "the tenant's queues are full, and this is the largest: its max_queued_bytes"};
+    "the tenant's queues are full, and this is the largest: its max_queued_bytes",
+    "a member of its shared group answered with an error code"};
 
 inline std::string_view DropText(DropReason reason) {
   return kDropTexts[static_cast<size_t>(reason)];

@@ -16,19 +16,6 @@ bool IsStamp(std::string_view name) {
   return absl::c_any_of(kKinds, [name](const Kind& kind) { return kind.property == name; });
 }
 
-void CopyWithoutStamps(std::string_view block, std::string* out) {
-  constexpr size_t kFraming = 5;  // of a user property: its identifier and two lengths
-  out->clear();
-  std::string_view rest = block;
-  for (std::string_view name, value; mqtt::NextUserProperty(&rest, &name, &value);) {
-    if (!IsStamp(name)) continue;
-    const size_t stamp_size = kFraming + name.size() + value.size();
-    out->append(block.substr(0, block.size() - rest.size() - stamp_size));
-    block = rest;
-  }
-  out->append(block);
-}
-
 // A user name from a token or a certificate may be no MQTT string.
 bool FitsProperty(std::string_view value) {
   return !value.empty() && value.size() <= UINT16_MAX && mqtt::IsUtf8(value);
@@ -66,7 +53,7 @@ void Stamps::Apply(const mqtt::Origin& publisher, mqtt::Message::Init* message, 
                    ShardStats* stats) const {
   const Kinds kinds = KindsFor(message->topic);
   if (kinds.none()) return;
-  CopyWithoutStamps(message->properties, buffer);
+  mqtt::CopyWithoutUserProperties(message->properties, IsStamp, buffer);
   if (stats != nullptr) {
     stats->stamped.Add();
     if (buffer->size() < message->properties.size()) stats->stamps_replaced.Add();

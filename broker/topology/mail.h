@@ -216,6 +216,26 @@ struct PublishDone {
   uint16_t more = 0;      // so many of the following publications have the same answer
 };
 
+// The sender has jobs of the group for the receiver's workers. Older nodes ignore it.
+struct JobNotice {
+  static constexpr TimeMs kRenewMs = 5'000;
+  // The values go over the wire.
+  enum class Kind : uint8_t {
+    kNone,  // answers a JobRequest that gets no job
+    kWaiting,
+    kOverdue,  // nobody has asked for a while, so a worker that never runs dry should ask, too
+  };
+  std::string group;
+  Kind kind = Kind::kNone;
+};
+
+// Answers a JobNotice: the sender's workers have room for so many jobs.
+struct JobRequest {
+  std::string group;
+  uint32_t jobs = 0;
+  uint32_t suspects = 0;  // instead of those: one for each worker with room
+};
+
 // Acknowledged messages of a shared group, for the receiver's members. The sender keeps what is not
 // taken. Between nodes from cluster version 2 on.
 struct GroupOffer {
@@ -236,7 +256,7 @@ struct GroupOffer {
   std::vector<Entry> entries;
   TimeMs since = 0;  // see FirstMembers
   Kind kind = Kind::kAsk;
-  bool paced = false;   // not for members for which messages wait
+  bool paced = false;   // only for workers with room
   bool stored = false;  // they have to stay on a disk; from cluster version 3 on
 };
 
@@ -426,13 +446,14 @@ struct CatalogMail {
   std::string bytes;
 };
 
-using Mail = std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
-                          RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone,
-                          RetainedChange, RetainedDigestMail, RelayOpen, RelayData, RelayCredit,
-                          RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer, ClientClaim,
-                          ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker,
-                          GroupOffer, GroupAnswer, PayloadWanted, PayloadSent, CatalogMail,
-                          RelayPermit, RelayTraffic, RoutePace, RouteEnlistment, RetainedQuestion,
-                          RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest, LoanAnswer>;
+using Mail =
+    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
+                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
+                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
+                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
+                 RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
+                 PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
+                 RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
+                 LoanAnswer, JobNotice, JobRequest>;
 
 }  // namespace skein::shard

@@ -35,7 +35,9 @@ enum class Kind : uint8_t {
   kGroupAnswer,
   kPayloadWanted,
   kPayloadSent,
-  kTimedPublish
+  kTimedPublish,
+  kJobNotice,
+  kJobRequest
 };
 
 // Numbers are gathered, and appended when a text follows.

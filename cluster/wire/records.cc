@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/wire/content.h"
+#include "cluster/wire/job_records.h"
 #include "cluster/wire/letters.h"
 #include "cluster/wire/record_bytes.h"
 #include "cluster/wire/record_flags.h"
@@ -113,6 +114,17 @@ struct RecordEncoder {
     if (age > 0) return writer.Put(static_cast<uint8_t>(age));
     PutHead(message, now, &writer);
     writer.PutBytes(message.payload());
+  }
+  void operator()(const shard::JobNotice& notice) const {
+    Writer writer(out, Kind::kJobNotice, to);
+    writer.Put(notice.kind);
+    writer.PutText(notice.group);
+  }
+  void operator()(const shard::JobRequest& request) const {
+    Writer writer(out, Kind::kJobRequest, to);
+    writer.Put(request.jobs);
+    writer.Put(request.suspects);
+    writer.PutText(request.group);
   }
   void operator()(const shard::GroupOffer& offer) const {
     Writer writer(out, Kind::kGroupOffer, to);
@@ -340,16 +352,6 @@ bool DecodeGroupOffer(Reader* reader, TimeMs now, Mail* mail) {
   return reader->ok() && IsGroup(offer.group) && offer.kind <= shard::GroupOffer::Kind::kAnybody;
 }
 
-bool DecodeGroupAnswer(Reader* reader, Mail* mail) {
-  using Verdict = shard::GroupAnswer::Verdict;
-  shard::GroupAnswer& answer = mail->emplace<shard::GroupAnswer>();
-  answer.token = reader->Take<uint64_t>();
-  while (reader->ok() && !reader->done()) {
-    if (answer.verdicts.emplace_back(reader->Take<Verdict>()) > Verdict::kAbsent) return false;
-  }
-  return reader->ok();
-}
-
 bool DecodeRelay(Kind kind, Reader* reader, Mail* mail) {
   const auto flags = reader->Take<uint8_t>();
   const bool to_owner = (flags & kToOwner) != 0;
@@ -446,6 +448,10 @@ Decoded DecodeRecord(std::string_view record, shard::NodeNumber from, uint32_t p
       return judge(DecodePublish<true>(&reader, partitions, now, shared, mail), "publish");
     case Kind::kPublishDone:
       return judge(DecodeDone(&reader, partitions, mail), "publish_done");
+    case Kind::kJobNotice:
+      return judge(DecodeJobNotice(&reader, mail), "job_notice");
+    case Kind::kJobRequest:
+      return judge(DecodeJobRequest(&reader, mail), "job_request");
     case Kind::kGroupOffer:
       return judge(DecodeGroupOffer(&reader, now, mail), "group_offer");
     case Kind::kGroupAnswer:

@@ -57,6 +57,7 @@ struct Encode {
   void operator()(const session::Sent& body) const {
     out->mutable_sent()->set_sequence(body.sequence);
     out->mutable_sent()->set_packet_id(body.packet_id);
+    out->mutable_sent()->set_delivery(body.delivery);
   }
   void operator()(const session::Released& body) const {
     out->mutable_released()->set_sequence(body.sequence);

@@ -65,7 +65,10 @@ struct Apply {
     session.image.last_sequence = std::max(session.image.last_sequence, record.sequence);
   }
   void operator()(const session::Sent& record) const {
-    if (StoredDelivery* stored = Find(record.sequence)) stored->packet_id = record.packet_id;
+    if (StoredDelivery* stored = Find(record.sequence)) {
+      stored->packet_id = record.packet_id;
+      stored->delivery = record.delivery;
+    }
   }
   void operator()(const session::Released& record) const {
     if (StoredDelivery* stored = Find(record.sequence)) {

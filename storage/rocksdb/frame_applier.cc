@@ -106,7 +106,8 @@ void FrameApplier::ApplyToSession(CachedRow* cached, uint64_t sequence, const v1
       ApplyEnqueued(cached, sequence, record.enqueued(), batch);
       break;
     case v1::Record::kSent:
-      row.Send(record.sent().sequence(), static_cast<PacketId>(record.sent().packet_id()));
+      row.Send(record.sent().sequence(), static_cast<PacketId>(record.sent().packet_id()),
+               record.sent().delivery());
       break;
     case v1::Record::kReleased:
       row.Release(record.released().sequence());

@@ -2,10 +2,12 @@
 //
 // Purpose: says which messages of a queue are gone, and which are still to be deleted, in a few
 // numbers. Thread: a plain value. Limits: none of its own; in a queue there are about as many runs
-// as messages in flight. Adding at the end or beside a run is cheap, between runs it is linear.
+// as messages in flight. Changes at either end or beside a run are cheap, others are linear.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 namespace skein::storage {
@@ -34,14 +36,24 @@ class IntervalSet {
   uint64_t NextPresent(uint64_t from) const;
 
   bool empty() const { return intervals_.empty(); }
-  void clear() { intervals_.clear(); }
+  void clear() {
+    intervals_.clear();
+    head_ = 0;
+  }
   // Ascending; between two of them there is a gap.
-  const std::vector<Interval>& intervals() const { return intervals_; }
+  std::span<const Interval> intervals() const { return std::span(intervals_).subspan(head_); }
 
-  bool operator==(const IntervalSet&) const = default;
+  bool operator==(const IntervalSet& other) const {
+    return std::ranges::equal(intervals(), other.intervals());
+  }
 
  private:
+  using Iterator = std::vector<Interval>::iterator;
+
+  void Erase(Iterator begin, Iterator end);
+
   std::vector<Interval> intervals_;
+  size_t head_ = 0;  // so many at the front are unused, and fewer than the others
 };
 
 }  // namespace skein::storage

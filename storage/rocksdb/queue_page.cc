@@ -132,6 +132,7 @@ absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value
   if (const SentMessage* sent = queue_.sent.Find(sequence); sent != nullptr) {
     entry.packet_id = sent->packet_id;
     entry.released = sent->released;
+    entry.delivery = sent->delivery;
   }
   bytes_ += entry.cost;
   page_->next = sequence + 1;

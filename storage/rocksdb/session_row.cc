@@ -65,10 +65,11 @@ bool SessionRow::Enqueue(uint64_t sequence, PacketId packet_id, uint64_t cost, u
   return true;
 }
 
-bool SessionRow::Send(uint64_t sequence, PacketId packet_id) {
+bool SessionRow::Send(uint64_t sequence, PacketId packet_id, uint32_t delivery) {
   if (!queue.Queued(sequence)) return false;
   if (SentMessage* entry = queue.sent.Find(sequence); entry != nullptr) {
     entry->packet_id = packet_id;
+    entry->delivery = delivery;
     return true;
   }
   queue.sent.Insert({sequence, packet_id});

@@ -27,6 +27,7 @@ struct SentMessage {
   // Otherwise only its entry knows.
   bool body_known = false;
   uint64_t body = 0;
+  uint32_t delivery = 0;  // see session::Sent
   bool operator==(const SentMessage&) const = default;
 };
 
@@ -98,7 +99,7 @@ struct SessionRow {
   // the message is not queued (or, of Enqueue, was before).
   // body: the shared one it uses; 0: none.
   bool Enqueue(uint64_t sequence, PacketId packet_id, uint64_t cost, uint64_t body);
-  bool Send(uint64_t sequence, PacketId packet_id);
+  bool Send(uint64_t sequence, PacketId packet_id, uint32_t delivery = 0);
   bool Release(uint64_t sequence);
   // *body: give up a use of this one; 0: of none, or the entry has to be read first.
   bool Complete(uint64_t sequence, uint64_t cost, uint64_t* body);

@@ -58,6 +58,7 @@ void EncodeRow(const SessionRow& row, std::string* value) {
     entry->set_sequence(each.sequence);
     entry->set_packet_id(each.packet_id);
     entry->set_released(each.released);
+    entry->set_delivery(each.delivery);
     if (each.body_known) entry->set_body(each.body);
   }
   EncodeIntervals(row.queue.gone, out.mutable_gone());
@@ -100,7 +101,7 @@ bool DecodeRow(std::string_view value, SessionRow* row) {
   row->queue.sent = {};
   for (const v1::SentEntry& each : in.sent()) {
     row->queue.sent.Insert({each.sequence(), static_cast<PacketId>(each.packet_id()),
-                            each.released(), each.has_body(), each.body()});
+                            each.released(), each.has_body(), each.body(), each.delivery()});
   }
   row->doomed.clear();
   row->may_share_bodies = in.may_share_bodies();

@@ -43,14 +43,19 @@ PATIENCE = 900
 class Running:
     """A broker that writes nothing to disk."""
 
-    def __init__(self, program, routes, launcher=()):
+    def __init__(self, program, routes, launcher=(), group=None):
         self.filter, self.topic = ("fleet/bench/cmd/#", "fleet/bench/cmd/go") if routes else ("bench/topic", "bench/topic")
+        self.filter = "$share/jobs/" + self.filter if group else self.filter
         self.address = ("127.0.0.1", free_port())
         keys = subprocess.run([program, "--print-keys"], capture_output=True, text=True, check=True).stdout
         silent = ["--set", "sys.interval=0"] if "sys.interval" in keys else []
+        window = ", window: 256" if "queues[].window" in keys else ""  # a batch is acknowledged as a whole
+        self.config = tempfile.NamedTemporaryFile(buffering=0)
+        self.config.write(f"queues: [{{name: jobs, from: {self.topic}{window}}}]".encode())
+        queues = ["--config", self.config.name] if group == "declared" else []
         self.process = subprocess.Popen(
             [*launcher, program, "--shards", "2" if routes else "1", "--listen", f"tcp://127.0.0.1:{self.address[1]}",
-             "--admin-listen", "", *silent], stderr=subprocess.DEVNULL)
+             "--admin-listen", "", *silent, *queues], stderr=subprocess.DEVNULL)
         wait_until(lambda: accepts(self.address), PATIENCE, "it listens")
         for first in range(0, routes // 3, DEVICES_A_GATEWAY):
             self.add_devices(first)
@@ -82,10 +87,10 @@ class Running:
 class Counted(Running):
     """The same under callgrind."""
 
-    def __init__(self, program, routes, folder):
+    def __init__(self, program, routes, folder, group):
         self.folder = pathlib.Path(folder)
         super().__init__(program, routes, ["valgrind", "--tool=callgrind", "--separate-threads=yes", "--instr-atstart=no",
-                                           f"--callgrind-out-file={folder}/out", f"--log-file={folder}/log"])
+                                           f"--callgrind-out-file={folder}/out", f"--log-file={folder}/log"], group)
         subprocess.run(["callgrind_control", "--instr=on", str(self.process.pid)], check=True, capture_output=True, timeout=PATIENCE)
 
     def dump(self):
@@ -117,11 +122,11 @@ def talk(client, topic, qos, batch, count):
         client.receive()
 
 
-def measure(program, routes):
+def measure(program, routes, group):
     """Instructions a message, by scenario."""
     costs = {}
     with tempfile.TemporaryDirectory() as folder:
-        broker = Counted(program, routes, folder)
+        broker = Counted(program, routes, folder, group)
         try:
             for qos, batch in SCENARIOS:
                 client = broker.client(qos, batch)
@@ -134,9 +139,9 @@ def measure(program, routes):
     return costs
 
 
-def measure_cpu(programs, routes):
+def measure_cpu(programs, routes, group):
     """For each program microseconds of CPU a message, by scenario."""
-    brokers = [Running(program, routes) for program in programs]
+    brokers = [Running(program, routes, group=group) for program in programs]
     costs = [{} for _ in programs]
     try:
         for qos, batch in SCENARIOS:
@@ -161,10 +166,11 @@ def main():
     parser.add_argument("program", nargs="+")
     parser.add_argument("--cpu", action="store_true", help="CPU time, kernel included, instead of instructions")
     parser.add_argument("--routes", type=int, default=0, help="of offline devices (%(default)s)")
+    parser.add_argument("--group", choices=["shared", "declared"], help="the client is the member of such a group")
     arguments = parser.parse_args()
     socket.setdefaulttimeout(PATIENCE)
-    routes = arguments.routes
-    all_costs = measure_cpu(arguments.program, routes) if arguments.cpu else [measure(program, routes) for program in arguments.program]
+    terms = arguments.routes, arguments.group
+    all_costs = measure_cpu(arguments.program, *terms) if arguments.cpu else [measure(program, *terms) for program in arguments.program]
     print("| | " + " | ".join(arguments.program) + " |\n|" + " --- |" * (len(arguments.program) + 1))
     for qos, batch in SCENARIOS:
         first = all_costs[0][qos, batch]

@@ -5,7 +5,7 @@ import pathlib
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-for folder in (HERE, HERE.parent, HERE.parent / "cluster", HERE.parent / "integration", HERE.parent / "conformance"):
+for folder in (HERE, HERE.parent, *(HERE.parent / name for name in ("compat", "cluster", "integration", "conformance"))):
     sys.path.insert(0, str(folder))
 
 os.environ.setdefault("CONFORMANCE_DEADLINE", "60")

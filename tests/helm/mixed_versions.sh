@@ -44,4 +44,4 @@ OLDER_SKEINMQD=$(realpath "$OLDER_SKEINMQD")
 export OLDER_SKEINMQD
 "$root/tests/helm/setup.sh"
 cd "$root"
-exec "$python" -m pytest -q -s -rfE -p no:cacheprovider tests/helm/mixed_versions.py tests/helm/test_package_upgrade.py "${@:2}"
+exec "$python" -m pytest -q -s -rfE -p no:cacheprovider tests/helm/mixed_{versions,queues}.py tests/helm/test_package_upgrade.py "${@:2}"

@@ -170,11 +170,11 @@ def test_jobs_that_no_worker_has_taken_are_counted_and_purged(tmp_path):
     with Site(tmp_path, "single") as site:
         site.restart(DECLARATION).publish(TOPIC, range(30))
         hung = hung_worker(site)
-        wait_until(lambda: site.queue("jobs")["queued_messages"] == 13, DEADLINE, "all but the window and 16 more are counted")
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 29, DEADLINE, "all but the window are counted")
         api(site.node(), path_of("jobs") + "/session", "DELETE")
         hung.close()
-        wait_until(lambda: site.queue("jobs")["queued_messages"] == 17, DEADLINE, "the offline worker's jobs are back")
-        finish(site, range(17))
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 1, DEADLINE, "the offline worker's job is back")
+        finish(site, range(1))
 
 
 def test_a_misspelt_queue_and_a_lost_qos2_job_are_reported(tmp_path):
@@ -183,7 +183,7 @@ def test_a_misspelt_queue_and_a_lost_qos2_job_are_reported(tmp_path):
         site.publish(TOPIC, [1], qos=2)
         worker.expect(wire.PUBLISH)
         worker.drop()
-        wait_until(lambda: value(site.node(), "skeinmq_messages_dropped_total", reason="session_ended") == 1, DEADLINE, "it is counted")
+        wait_until(lambda: value(site.node(), "skeinmq_group_dead_letters_total") == 1, DEADLINE, "it is counted")
         site.worker("$queue/job")
         site.wait_log("queue.unknown")
 

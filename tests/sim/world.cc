@@ -106,6 +106,8 @@ void World::TellMail(ShardId from, ShardId to, const Mail& mail) const {
     text = "offer to " + offer->group + ", kind " + std::to_string(static_cast<int>(offer->kind));
     for (const auto& entry : offer->entries)
       text += " " + std::string(entry.message->payload());
+  } else if (const auto* request = std::get_if<shard::JobRequest>(&mail)) {
+    text = "request to " + request->group + " for " + std::to_string(request->jobs);
   } else if (const auto* row = std::get_if<shard::RowChange>(&mail)) {
     const bool moves = row->row.epoch > 1 || !row->serving;
     if (moves)

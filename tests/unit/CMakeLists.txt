@@ -28,7 +28,7 @@ if(SKEIN_PURE_TESTS)
       queues/connector_quota_test.cc queues/stored_queue_test.cc
       receipts/receipts_test.cc
       retained/deleted_tenant_test.cc retained/retained_order_test.cc retained/retained_pace_test.cc retained/retained_resume_test.cc
-      retained/comparison_test.cc groups/borrower_test.cc
+      retained/comparison_test.cc groups/borrower_test.cc groups/job_failures_test.cc groups/job_puller_test.cc
       routes/digest_test.cc routes/join_test.cc routes/route_order_test.cc
     DEPS skein_shard_harness skein_test_support skein::cluster_link skein::cluster_wire skein::shard skein::storage_memory)
 endif()

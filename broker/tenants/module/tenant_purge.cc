@@ -39,8 +39,7 @@ void TenantPurge::Begin(Core* core) {
 // A declared queue of the tenant is only emptied: the desk makes it anew.
 bool TenantPurge::IsOfTenant(const Env& env, const session::Session& session) const {
   if (const auto* const queue = groups::FindDeclared(env.options, session.client_id()))
-    return tenants::OwnsQueue(prefix_, *queue) &&
-           (session.has_queued() || session.offered_jobs() > 0);
+    return tenants::OwnsQueue(prefix_, *queue) && session.has_queued();
   return tenants::TenantOfId(session.client_id()) == tenant_;
 }
 

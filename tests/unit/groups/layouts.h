@@ -22,6 +22,36 @@ inline ::testing::AssertionResult KeysInOrder(const std::vector<int>& jobs) {
   return ::testing::AssertionSuccess();
 }
 
+// A worker that acknowledges nothing. Its window holds 10 jobs.
+inline void JoinHung(Crew* crew, const std::string& name, bool durable = true) {
+  (*crew)[name].appetite = 0;
+  (*crew)[name].durable = durable;
+  crew->Join(name);
+}
+
+inline NodeOptions Declaring(NodeOptions options, const DeclaredQueue& queue = {"g", "jobs/#"}) {
+  options.queues = {queue};
+  return options;
+}
+
+inline uint64_t WaitingIn(Crew* crew, const std::string& client_id = "$queue/g") {
+  const session::Session* const queue = crew->node().session(client_id);
+  return queue == nullptr ? 0 : queue->waiting_messages();
+}
+
+inline Core& OwnerOfQueue(Crew* crew) {
+  ShardId shard = 0;
+  while (crew->node().core(shard).state().sessions.Find("$queue/g") == nullptr)
+    ++shard;
+  return crew->node().core(shard);
+}
+
+inline void PurgeQueue(Crew* crew, const std::string& client_id = "$queue/g") {
+  session::Lsn lsn = {};
+  OwnerOfQueue(crew).desk().EndSession(client_id, &lsn);
+  crew->Run(10);
+}
+
 struct Layout {
   const char* name;
   NodeNumber nodes;

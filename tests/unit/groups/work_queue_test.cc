@@ -16,18 +16,6 @@ namespace {
 using WorkQueueTest = LayoutTest;
 INSTANTIATE_TEST_SUITE_P(Layouts, WorkQueueTest, ::testing::ValuesIn(kLayouts), NameOfLayout);
 
-// A worker that acknowledges nothing. Its window holds 10 jobs.
-void JoinHung(Crew* crew, const std::string& name, bool durable = true) {
-  (*crew)[name].appetite = 0;
-  (*crew)[name].durable = durable;
-  crew->Join(name);
-}
-
-NodeOptions Declaring(NodeOptions options, const DeclaredQueue& queue = {"g", "jobs/#"}) {
-  options.queues = {queue};
-  return options;
-}
-
 // --- a member that has unsubscribed ---
 
 TEST_P(WorkQueueTest, AMemberThatUnsubscribesKeepsOnlyItsWindowAndOnlyWhileConnected) {
@@ -264,7 +252,7 @@ TEST_P(WorkQueueTest, ADeclaredQueueRefusesAtItsBoundBesideHungAndOfflineWorkers
   }
   const std::set<int>& accepted = crew.acknowledged();
   EXPECT_GE(accepted.size(), 60U);
-  EXPECT_LE(accepted.size(), 90U) << "the bound, the window and the prefetched jobs";
+  EXPECT_LE(accepted.size(), 61U) << "the bound, the window and a job on its way";
   crew.Leave("hung");
   crew.Join("worker");
   crew.Run(1'000);
@@ -294,7 +282,7 @@ TEST_P(WorkQueueTest, JobsDoNotCircleBetweenSlowWorkers) {
     crew.Run(170);
   }
   crew.Finish(100);
-  EXPECT_LE(crew.Moved(), 300U);
+  EXPECT_EQ(crew.Moved(), 100U);
 }
 
 TEST_P(WorkQueueTest, ADeclaredQueueDrainsWhileTheDiskIsFull) {

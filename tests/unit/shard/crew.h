@@ -37,6 +37,7 @@ class Crew {
     int appetite = INT_MAX;       // it leaves later messages unacknowledged
     Qos qos = Qos::kExactlyOnce;  // of its subscriptions
     TimeMs job_ms = 0;            // it takes one job after the other, and needs so long for each
+    bool rejects = false;         // it answers each job with an error code
     TimeMs busy_until = 0;
     std::deque<testing_support::ServerPacket> unread;
     int link = -1;
@@ -130,6 +131,8 @@ class Crew {
   bool one_topic_a_key = true;
   size_t padding = 0;
   std::string properties;
+  std::set<int> poison;  // a worker that reads such a job loses its connection
+  std::map<int, std::vector<int>> deliveries;  // by job: the numbers with which workers read it
 
   void Serve() {
     for (bool any = true; any;) {
@@ -143,6 +146,7 @@ class Crew {
     for (Serve(); ms > 0; ms -= 10) {
       node_.Advance(10);
       Serve();
+      node_.CheckInvariants();
     }
   }
   void RunUntil(const std::function<bool()>& reached) {
@@ -185,10 +189,28 @@ class Crew {
         std::exchange(node_.link(worker->link).output, {}), mqtt::ProtocolVersion::k5);
     std::string answers;
     worker->unread.insert(worker->unread.end(), packets.value().begin(), packets.value().end());
-    for (; !worker->unread.empty() && worker->busy_until <= node_.now(); worker->unread.pop_front())
-      answers += Answer(worker, worker->unread.front());
+    bool dies = false;
+    for (; !dies && !worker->unread.empty() && worker->busy_until <= node_.now();
+         worker->unread.pop_front()) {
+      const testing_support::ServerPacket& packet = worker->unread.front();
+      if (packet.type == mqtt::PacketType::kPublish) dies = poison.contains(NoteDelivery(packet));
+      if (!dies) answers += Answer(worker, packet);
+    }
     if (!answers.empty()) node_.Feed(worker->link, answers);
-    return !answers.empty();
+    if (dies) {
+      node_.Settle();
+      node_.Drop(worker->link);
+    }
+    return dies || !answers.empty();
+  }
+  // Returns the job.
+  int NoteDelivery(const testing_support::ServerPacket& packet) {
+    const int job = std::atoi(packet.payload.c_str());
+    int& number = deliveries[job].emplace_back(1);
+    for (const testing_support::ServerProperty& property : packet.properties) {
+      if (property.text == "skeinmq-delivery") number = std::stoi(property.value);
+    }
+    return job;
   }
   std::string Answer(Worker* worker, const testing_support::ServerPacket& packet) {
     using mqtt::PacketType;
@@ -208,6 +230,11 @@ class Crew {
     worker->packet_ids.push_back(packet.packet_id);
     if (worker->appetite == 0) return {};
     const bool once = packet.qos == Qos::kExactlyOnce;
+    if (worker->rejects) {
+      return testing_support::EncodeClientAck(once ? PacketType::kPubrec : PacketType::kPuback,
+                                              packet.packet_id,
+                                              mqtt::ReasonCode::kUnspecifiedError);
+    }
     if (!once || worker->begun.insert(packet.packet_id).second) {
       --worker->appetite;
       worker->busy_until = node_.now() + worker->job_ms;

@@ -313,7 +313,9 @@ std::string Node::CheckCopies(session::PartitionId partition) {
 
 void Node::CheckInvariants() const {
   for (const auto& core : cores_) {
-    if (core != nullptr) core->CheckInvariants();
+    if (core == nullptr) continue;
+    core->CheckInvariants();
+    core->CheckBacklogs();
   }
 }
 

@@ -25,6 +25,7 @@ const LOSS_REASONS = new Map(Object.entries({
   queue_full: "A queue reached its limit of messages",
   queue_bytes: "A queue reached its limit of bytes",
   tenant_queue_bytes: "A tenant's queues reached their quota",
+  rejected: "A worker answered with an error code",
   user_queue_bytes: "A user's queues reached their quota",
   largest_queue: "The largest queue gave way at the node's quota",
   too_large: "The message was larger than the subscriber accepts",

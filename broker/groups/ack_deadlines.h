@@ -1,0 +1,52 @@
+// Closes the connection of a worker that keeps a job for longer than its queue's `ack_deadline`.
+//
+// Purpose: looks at the workers' windows every kScanMs, so that a delivery pays nothing for the
+// deadline. Thread: confined to the shard. Limits: a connection is closed up to two scans late.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <tuple>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/clients/lifecycle.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+class AckDeadlines final : public Module,
+                           private Uses<Env, ConnectionTable, SessionTable, SubscriptionTable> {
+ public:
+  static constexpr TimeMs kScanMs = 200;
+
+  AckDeadlines(Uses uses, clients::Lifecycle* lifecycle) : Uses(uses), lifecycle_(*lifecycle) {}
+
+  // The next scan would not find this worker among the members.
+  void OnUnsubscribing(const session::Session& worker) {
+    if (scan_at_ != kNever) watched_.insert(worker.slot());
+  }
+
+  void OnRecovered() override { scan_at_ = env_.now; }
+  bool OnTurn() override {
+    if (scan_at_ <= env_.now) [[unlikely]]
+      Scan();
+    return false;
+  }
+  TimeMs NextWake() const override { return scan_at_; }
+
+ private:
+  // A connection, its generation, and a job's packet id.
+  using Job = std::tuple<ConnectionSlot, uint32_t, PacketId>;
+  using Running = absl::flat_hash_map<Job, TimeMs>;  // when a scan first saw it
+
+  void Scan();
+  // Adds the worker's jobs to `running`. Returns the queue of a job that is overdue, or null.
+  const DeclaredQueue* FindOverdue(session::Session* worker, Running* running) const;
+
+  clients::Lifecycle& lifecycle_;
+  Running running_;
+  std::set<SessionSlot> watched_;  // the next scan visits them, too
+  TimeMs scan_at_ = kNever;
+};
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,44 @@
+// What becomes of a job whose delivery fails.
+//
+// Purpose: a delivery fails when the worker answers with an error code, or when its connection ends
+// without a planned move. In a declared queue, the job is then retried as a suspect, or becomes a
+// dead letter (docs/adr/0059). Thread: confined to the shard. Limits: a worker's window.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "broker/groups/ended_sessions.h"
+#include "broker/mqtt/packets.h"
+#include "broker/receipts/receipts.h"
+#include "broker/shard/services.h"
+
+namespace skein::shard::groups {
+
+class JobFailures : private Uses<Env, ClusterMap, Journal, Tracing> {
+ public:
+  JobFailures(Uses uses, EndedSessions* ended, receipts::Receipts* receipts)
+      : Uses(uses), ended_(*ended), receipts_(*receipts) {}
+
+  // `ack` has an error code. Returns true if it answers a job, which has then left the window.
+  bool OnError(session::Session* worker, const mqtt::Ack& ack);
+  // Call it before the session goes offline.
+  void OnConnectionEnd(const Connection& connection, session::Session* worker, EndReason why);
+
+ private:
+  using InFlight = session::Outbound::InFlight;
+
+  const DeclaredQueue* QueueOf(const session::Delivery& job) const {
+    return FindWithDeadLetters(env_, job.share.text());
+  }
+  void OnFailed(const Connection& connection, session::Session* worker, InFlight* sent,
+                const DeclaredQueue& queue);
+  // Starts the dead letter's transit. The caller ends the job in the same commit.
+  void Bury(const session::Session& worker, session::Delivery* job, std::string_view reason);
+  bool MayLog(const session::Session& worker) const;
+
+  EndedSessions& ended_;
+  receipts::Receipts& receipts_;
+};
+
+}  // namespace skein::shard::groups

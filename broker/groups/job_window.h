@@ -1,0 +1,25 @@
+// How many jobs of a declared queue a worker may have in flight.
+//
+// Purpose: the queue's `window`, and the rule that a suspect is its worker's only job. Both apply
+// on top of the connection's own window. Thread: pure. Limits: linear in the declared queues; at a
+// full window of a worker with several subscriptions, also in that window.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "broker/session/session.h"
+#include "broker/shard/env.h"
+
+namespace skein::shard::groups {
+
+bool RunsSuspect(const Env& env, const session::Session& worker);
+
+// Returns the queue's window for this worker; SIZE_MAX: it has none.
+size_t JobWindowOf(const Env& env, const session::Session& worker, const DeclaredQueue& queue);
+// Returns how many more jobs of the group may be sent, if none of them is a suspect.
+size_t RoomInJobWindow(const Env& env, const session::Session& worker, std::string_view group);
+bool FitsJobWindow(const Env& env, const session::Session& worker, std::string_view group,
+                   const mqtt::Message& job);
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,46 @@
+"""A group's jobs through an upgrade from a release with declared queues. mixed_versions.sh runs it."""
+
+import subprocess
+
+import mqtt_wire as wire
+import pytest
+from declared_queues import Site
+from job_workers import DECLARATION, GROUP, publish_jobs
+from older import OLDER_SKEINMQD
+from persistence import LASTING
+from restarting_workers import RestartingWorkers
+
+KEYS = subprocess.run([OLDER_SKEINMQD, "--print-keys"], capture_output=True, text=True, check=True).stdout
+CONFIGS = {"declared": DECLARATION, "undeclared": "{}", "ordered": DECLARATION + "shared_subscriptions: {strategy: hash_topic}"}
+
+pytestmark = pytest.mark.only_if("`queues[].from`" in KEYS)
+
+
+@pytest.fixture(params=CONFIGS)
+def site(tmp_path, request):
+    """Older nodes with a backlog of 3,000 jobs."""
+    with Site(tmp_path, "etcd") as made:
+        made.binary = OLDER_SKEINMQD
+        made.restart(CONFIGS[request.param]).worker(GROUP, client_id="offline", props=LASTING).disconnect()
+        publish_jobs(made.node().address, range(3_000), set())
+        made.binary = None
+        yield made
+
+
+def test_a_backlog_that_was_stored_during_a_move_arrives_whole(site):
+    hung = site.join("hung", props=[(wire.RECEIVE_MAXIMUM, 1), *LASTING])
+    hung.send(wire.subscribe(5, 1, [(GROUP, 1)]))
+    assert {hung.receive().kind, hung.receive().kind} == {wire.SUBACK, wire.PUBLISH}
+    site.kill()
+    with RestartingWorkers(site.start().wait_whole(), 2) as workers:
+        workers.finish(range(3_000))
+
+
+def test_a_rolling_upgrade_and_a_rollback_lose_no_job(site):
+    with RestartingWorkers(site, 4, job_seconds=0.005) as workers:
+        published = 3_000
+        for name, binary in (("a", None), ("b", None), ("a", OLDER_SKEINMQD), ("c", None), ("a", None)):
+            site.stop(name)
+            site.start(name, binary=binary).wait_whole()
+            workers.publish(range(published, published := published + 1_000))
+        workers.finish(range(published))

@@ -1,0 +1,62 @@
+"""Jobs that fail, with real processes. tests/unit/groups has the single rules."""
+
+import random
+
+import mqtt_wire as wire
+import pytest
+from admin_client import ask
+from declared_queues import Site, path_of
+from job_workers import DECLARATION, GROUP, TOPIC
+from mqtt_client import DEADLINE, Client
+from persistence import LASTING
+from restarting_workers import RestartingWorkers
+from support.broker import wait_until
+
+pytestmark = pytest.mark.release
+
+
+def dead_jobs(site):
+    status, answer = ask(site.node(), path_of("jobs/dead") + "/queue?limit=100")
+    return {int(each["payload"]) for each in answer["messages"]} if status == 200 else set()
+
+
+@pytest.mark.parametrize("kind", ["single", "etcd"])
+@pytest.mark.parametrize(("jobs", "kills"), [(2_000, 1), pytest.param(100_000, 20, marks=pytest.mark.long)])
+def test_each_job_is_done_or_dead_and_no_sound_job_is_dead(tmp_path, kind, jobs, kills):
+    chance, share, poison = random.Random(kills), jobs // kills, set(range(500, jobs, 1_000))
+    with Site(tmp_path, kind) as site, RestartingWorkers(site.restart(DECLARATION), 4, poison) as workers:
+        for first in range(0, jobs, share):
+            workers.publish(range(first, first + share))
+            workers.finish(set(range(first + share // 4)) - poison)
+            workers.kill()
+            site.kill(victim := chance.choice(site.names))
+            site.start(victim).wait_whole()
+        workers.finish(set(range(jobs)) - poison)
+        dead = wait_until(lambda: (found := dead_jobs(site)) >= poison and found, 2 * DEADLINE, "the poison jobs are dead letters")
+        assert dead == poison
+
+
+def test_a_rolling_restart_fails_no_delivery(tmp_path):
+    """The durable workers are connected to one node and owned by any, so some are relayed."""
+    with Site(tmp_path, "etcd", {"cluster.move_wait_ms": 200}) as site:
+        site.restart("queues: [{name: jobs, from: plant/+/job, max_deliveries: 1, window: 1}]").publish(TOPIC, range(8))
+        for number in range(8):
+            worker = Client(site.nodes["a"].address, 5).handshake(f"worker-{number}", props=LASTING if number else [])
+            site.clients.callback(worker.close)
+            worker.send(wire.subscribe(5, 1, [(GROUP, 1)]))
+            assert {worker.receive().kind, worker.receive().kind} == {wire.SUBACK, wire.PUBLISH}
+        site.stop("a")
+        site.start("a").wait_whole()
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 8, DEADLINE, "all jobs are back, so none is a dead letter")
+
+
+@pytest.mark.parametrize(("setting", "window"), [("", 32), (", window: 2", 2)])
+def test_the_window_binds_a_worker_of_mqtt_3(tmp_path, setting, window):
+    with Site(tmp_path, "single") as site:
+        site.restart("queues: [{name: jobs, from: plant/+/job" + setting + "}]")
+        worker = site.worker(GROUP, version=4)
+        site.publish(TOPIC, range(50))
+        for _ in range(window):
+            worker.expect(wire.PUBLISH)
+        wait_until(lambda: site.queue("jobs")["queued_messages"] == 50 - window, DEADLINE, "the other jobs wait in the queue")
+        worker.barrier()
