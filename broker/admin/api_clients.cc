@@ -72,7 +72,7 @@ Json SubscriptionRow(const std::string& filter, const routing::SubscriptionOptio
 Json QueuedJson(const session::SessionKey& queue, const session::StoredDelivery& delivery) {
   Json json;
   const bool there = static_cast<bool>(delivery.message);  // PUBREC has come: it is not needed
-  const bool has_id = there && queue.number != 0 && !delivery.share;
+  const bool has_id = there && queue.number != 0 && delivery.sequence != 0;
   json["id"] = has_id
                    ? Json(shard::receipts::MessageId(queue, delivery.sequence, *delivery.message))
                    : Json();
@@ -249,12 +249,12 @@ Reply ShowQueue(const ApiOptions& api, const Request& request, const std::string
   return Ok(json);
 }
 
-Response WithdrawMessage(const ApiOptions& api, const Request& request,
-                         const std::string& client_id) {
+Reply WithdrawMessage(const ApiOptions& api, const Request& request, const std::string& client_id) {
   const std::string id = ParameterOf(request, "id").value_or("");
   if (shard::receipts::SequenceOf(id) == 0)
     return Fail(400, "id: the id of a message, as the client's queue lists it");
-  const absl::Status status = api.clients->Withdraw(client_id, id);
+  ASSIGN_OR_RETURN(const auto force, FlagOf(request, "force"));
+  const absl::Status status = api.clients->Withdraw(client_id, id, force.value_or(false));
   return FirstOf(request, api.peers, status.ok() ? Ok({{"withdrawn", true}}) : Fail(status));
 }
 
@@ -366,7 +366,7 @@ void AddClientRoutes(const ApiOptions& api, Router* router) {
               &api, ListClients);
   router->Add("GET", "/api/v1/clients/{client_id}", Role::kRead, {}, &api, FindClient);
   router->Add("GET", "/api/v1/clients/{client_id}/queue", Role::kRead, {"limit"}, &api, ShowQueue);
-  router->Add("DELETE", "/api/v1/clients/{client_id}/queue", Role::kOperate, {"id"}, &api,
+  router->Add("DELETE", "/api/v1/clients/{client_id}/queue", Role::kOperate, {"id", "force"}, &api,
               WithdrawMessage);
   router->Add("DELETE", "/api/v1/clients/{client_id}/connection", Role::kOperate, {}, &api,
               KickClient);

@@ -70,7 +70,8 @@ class Clients {
   // Returns when it is gone for good.
   virtual absl::Status EndSession(const std::string& client_id) = 0;
   // Returns when the message is gone permanently. FailedPrecondition: it does not wait any more.
-  virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id) = 0;
+  virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
+                                bool force) = 0;
   // Adds this node's sessions to the passwords that *uses names.
   virtual absl::Status CountPasswords(auth::PasswordUses* uses) = 0;
 };

@@ -92,6 +92,7 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view cli
     if (outbound == nullptr) return peek;
     outbound->ForEach([&](const session::Delivery& delivery, PacketId id) {
       session::StoredDelivery& each = peek->messages.emplace_back();
+      each.sequence = delivery.sequence;
       each.message = delivery.message;
       each.qos = delivery.qos;
       each.retain = delivery.retain;

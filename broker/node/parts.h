@@ -108,7 +108,6 @@ class Parts {
   queues::StoredQueues stored_{
       uses_, &receipts_, [this](session::Session& session) { deliverer_.Pump(session); },
       [this](const auto& session, uint64_t sequence) { owners_.OnOutdated(session, sequence); }};
-  receipts::Withdrawals withdrawals_{uses_, &stored_};
   publish::DedupWindow window_{uses_};
   queues::DropReport report_{uses_};
   queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
@@ -142,6 +141,7 @@ class Parts {
                                   return ended_.Return(session, delivery);
                                 },
                                 [this](session::Session* worker) { puller_.OnRoom(worker); }};
+  receipts::Withdrawals withdrawals_{uses_, &stored_, &deliverer_};
   groups::SharePicker picker_{
       state_.env.options.shares,
       &state_.cluster,

@@ -103,8 +103,23 @@ void StoredQueues::End(Session* session, const session::StoredDelivery& entry,
                        const receipts::Ending& ending) {
   Remove(session, entry);
   if (entry.share) on_outdated_(*session, entry.sequence);
-  if (!receipts_.Covers(*session, entry)) return;
-  receipts_.Write({session->key, session->client_id(), entry.sequence, entry.share.text()},
+  WriteReceipt(*session, entry, ending);
+}
+
+// The client may hold the packet id of a QoS 2 message, and only PUBREL frees it there.
+void StoredQueues::EndSent(Session* session, const session::StoredDelivery& entry,
+                           const receipts::Ending& ending) {
+  if (entry.qos != Qos::kExactlyOnce) return End(session, entry, ending);
+  session->stored.removed_lsn = session->stored.last_lsn =
+      journal_.Record(*session, session::Released{entry.sequence}, nullptr);
+  WriteReceipt(*session, entry, ending);
+  OutdatePages(session);
+}
+
+void StoredQueues::WriteReceipt(const Session& session, const session::StoredDelivery& entry,
+                                const receipts::Ending& ending) {
+  if (!receipts_.Covers(session, entry)) return;
+  receipts_.Write({session.key, session.client_id(), entry.sequence, entry.share.text()},
                   *entry.message, ending);
 }
 

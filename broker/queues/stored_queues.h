@@ -65,6 +65,9 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
   // Ends a message of a page that is not stale, wherever it waits. False: it waits no more.
   bool EndIfWaiting(session::Session* session, const session::StoredDelivery& entry,
                     const receipts::Ending& ending);
+  // Ends a message of such a page that is in flight. The session must be offline.
+  void EndSent(session::Session* session, const session::StoredDelivery& entry,
+               const receipts::Ending& ending);
   // No message before this one waits in the store only.
   static void SkipTo(session::Session* session, uint64_t sequence);
 
@@ -80,6 +83,8 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
  private:
   // after: the page shows all records up to this one.
   void OnPage(session::Session* session, session::Lsn after, CursorPage* page);
+  void WriteReceipt(const session::Session& session, const session::StoredDelivery& entry,
+                    const receipts::Ending& ending);
   void OutdatePages(session::Session* session);
   void TakeEntry(session::Session* session, session::StoredDelivery* entry);
   void Uncount(session::Session* session, uint64_t cost);

@@ -1,20 +1,23 @@
 #include "broker/receipts/withdrawals.h"
 
+#include "broker/groups/job_copies.h"
 #include "broker/receipts/receipt.h"
 
 namespace skein::shard::receipts {
 
 std::shared_ptr<const Withdrawal> Withdrawals::Begin(std::string_view client_id,
-                                                     std::string_view message_id) {
+                                                     std::string_view message_id, bool force) {
   const auto withdrawal = std::make_shared<Withdrawal>();
-  const session::Session* const session = sessions_.Find(client_id);
+  session::Session* const session = sessions_.Find(client_id);
   if (session == nullptr) {
     withdrawal->state = State::kNoSession;
     return withdrawal;
   }
   withdrawal->message_id = message_id;
+  withdrawal->force = force;
   withdrawal->session = {session->slot(), session->token()};
-  withdrawal->state = Read(*session, withdrawal);
+  withdrawal->state = session->recorded() ? Read(*session, withdrawal)
+                                          : EndJobOfTransient(session, withdrawal.get());
   return withdrawal;
 }
 
@@ -22,7 +25,7 @@ std::shared_ptr<const Withdrawal> Withdrawals::Begin(std::string_view client_id,
 Withdrawal::State Withdrawals::Read(const session::Session& session,
                                     const std::shared_ptr<Withdrawal>& withdrawal) {
   const uint64_t sequence = SequenceOf(withdrawal->message_id);
-  if (!session.recorded() || sequence > session.last_sequence()) return State::kNotQueued;
+  if (sequence > session.last_sequence()) return State::kNotQueued;
   if (!cluster_.Serves(session.key) || pages_.free_reads == 0 || ++withdrawal->tries > kTries)
     return State::kBusy;
   withdrawal->cursor.Seek(sequence);
@@ -40,16 +43,46 @@ Withdrawal::State Withdrawals::OnPage(const CursorPage& page,
   if (page.stale) return Read(*session, withdrawal);
   if (page.entries.empty()) return State::kNotQueued;
   const session::StoredDelivery& entry = page.entries.front();
-  if (entry.released || entry.share ||
+  if (entry.released ||
       MessageId(session->key, entry.sequence, *entry.message) != withdrawal->message_id)
     return State::kNotQueued;
-  if (!stored_.EndIfWaiting(session, entry, {ReceiptOutcome::kWithdrawn})) return State::kSent;
+  if (!stored_.EndIfWaiting(session, entry, {ReceiptOutcome::kWithdrawn})) {
+    if (session->connected()) return State::kSent;
+    if (entry.packet_id == 0)
+      return State::kNotQueued;  // it is on its way to a worker, or was dropped
+    if (!withdrawal->force) return State::kNeedsForce;
+    stored_.EndSent(session, entry, {.outcome = ReceiptOutcome::kWithdrawn, .sent = true});
+  }
+  return OnEnded(session, *entry.message, withdrawal.get());
+}
+
+// Only a job with a copy on disk has an id.
+Withdrawal::State Withdrawals::EndJobOfTransient(session::Session* worker, Withdrawal* withdrawal) {
+  const session::SessionKey copies = groups::JobCopies::KeyOf(*worker);
+  const uint64_t sequence = SequenceOf(withdrawal->message_id);
+  if (copies.number == 0 || sequence == 0) return State::kNotQueued;
+  if (!cluster_.Serves(copies) && !journal_.IsBorrowed(copies.partition)) return State::kBusy;
+  bool found = false;
+  worker->outbound().ForEach([&](const session::Delivery& each, PacketId) {
+    found = each.sequence == sequence && each.message &&
+            MessageId(copies, sequence, *each.message) == withdrawal->message_id;
+    return !found;
+  });
+  if (!found) return State::kNotQueued;
+  const std::optional<session::Delivery> job = worker->outbound().Take(sequence);
+  if (!job) return State::kSent;
+  stored_.EndLoaded(worker, *job, {ReceiptOutcome::kWithdrawn});
+  return OnEnded(worker, *job->message, withdrawal);
+}
+
+Withdrawal::State Withdrawals::OnEnded(session::Session* session, const mqtt::Message& message,
+                                       Withdrawal* withdrawal) {
   withdrawal->lsn = journal_.last();
   env_.stats.messages_withdrawn.Add();
   if (tracing_.on())
-    tracing_.Note(trace::Step::kDropped, *session, *entry.message, "an operator has withdrawn it");
+    tracing_.Note(trace::Step::kDropped, *session, message, "an operator has withdrawn it");
   quota_.Review(*session);
-  if (session->connected()) stored_.Fetch(session);
+  deliverer_.Pump(*session);  // the message may have held up others
   return State::kWithdrawn;
 }
 

@@ -18,6 +18,7 @@ struct ClientLine {
   ListOptions list;
   std::string subject;  // a client or a user
   std::string message_id;
+  bool force = false;
   size_t peeked = 20;
   bool connected = false;
   bool offline = false;
@@ -200,8 +201,11 @@ int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
   });
 }
 
-int WithdrawMessage(AskedNode& node, const std::string& client_id, const std::string& message_id) {
-  return Do(node, {"DELETE", PathOf(client_id, "/queue"), {{"id", message_id}}}, "withdrawn");
+int WithdrawMessage(AskedNode& node, const std::string& client_id, const std::string& message_id,
+                    bool force) {
+  HttpRequest request{"DELETE", PathOf(client_id, "/queue"), {{"id", message_id}}};
+  if (force) request.query.emplace_back("force", "true");
+  return Do(node, request, "withdrawn");
 }
 
 // follow: goes on until the process is ended.
@@ -346,11 +350,14 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   queue->add_option("CLIENT", line->subject, "Its client id")->required();
   AddOption(queue, "--limit", "N", &line->peeked, "Show at most N rows (default: 20)")
       ->check(CLI::Range(1, 100));
-  CLI::App* const withdraw = commands->Add(
-      app, "withdraw", "Remove a message that has not been sent from a client's queue",
-      [line](AskedNode& node) { return WithdrawMessage(node, line->subject, line->message_id); });
+  CLI::App* const withdraw =
+      commands->Add(app, "withdraw", "Remove a waiting message, job or dead letter from a queue",
+                    [line](AskedNode& node) {
+                      return WithdrawMessage(node, line->subject, line->message_id, line->force);
+                    });
   withdraw->add_option("CLIENT", line->subject, "Its client id")->required();
   withdraw->add_option("ID", line->message_id, "The message's id, as `queue` shows it")->required();
+  withdraw->add_flag("--force", line->force, "Also if it was sent to a client that is offline now");
   CLI::App* const subscriptions = commands->Add(
       app, "subscriptions", "Show subscriptions with their clients", [line](AskedNode& node) {
         return ShowList(node, "/api/v1/subscriptions", "subscriptions", line->list,

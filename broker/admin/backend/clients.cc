@@ -29,7 +29,7 @@ struct QueueLook {
       if (session == nullptr) return Left::kNothing;
       const inspect::ClientRow row = inspect::RowOf(*session, core->state());
       total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
-      key = session->key;
+      key = session->recorded() ? session->key : shard::groups::JobCopies::KeyOf(*session);
       peek = core->desk().PeekQueue(client_id, limit, &busy);
       if (peek == nullptr) return Left::kNothing;
     }
@@ -68,12 +68,13 @@ struct EndOrder {
 
 struct WithdrawOrder {
   Left Step(shard::Core* core) {
-    if (withdrawal == nullptr) withdrawal = core->withdrawals().Begin(client_id, message_id);
+    if (withdrawal == nullptr) withdrawal = core->withdrawals().Begin(client_id, message_id, force);
     return core->withdrawals().IsDone(*withdrawal) ? Left::kNothing : Left::kWaits;
   }
 
   const std::string client_id;
   const std::string message_id;
+  const bool force;
   std::shared_ptr<const shard::receipts::Withdrawal> withdrawal = {};
 };
 
@@ -231,9 +232,10 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
   return status;
 }
 
-absl::Status AdminClients::Withdraw(const std::string& client_id, const std::string& message_id) {
+absl::Status AdminClients::Withdraw(const std::string& client_id, const std::string& message_id,
+                                    bool force) {
   using State = shard::receipts::Withdrawal::State;
-  const WithdrawOrder wanted{client_id, message_id};
+  const WithdrawOrder wanted{client_id, message_id, force};
   ASSIGN_OR_RETURN(const auto orders,
                    AskShards<WithdrawOrder>(node_.serving(), wanted, &WithdrawOrder::Step));
   for (const auto& order : orders) {
@@ -243,7 +245,13 @@ absl::Status AdminClients::Withdraw(const std::string& client_id, const std::str
       case State::kWithdrawn:
         return absl::OkStatus();
       case State::kSent:
-        return absl::FailedPreconditionError("too late: the message has been sent");
+        return absl::FailedPreconditionError(
+            "too late: the message has been sent; once the client is offline, --force (force=true) "
+            "ends it");
+      case State::kNeedsForce:
+        return absl::FailedPreconditionError(
+            "too late: the message has been sent, and the client may have it; --force (force=true) "
+            "keeps it from being sent again");
       case State::kNotQueued:
         return absl::FailedPreconditionError("no message with this id waits for the client");
       default:

@@ -30,7 +30,8 @@ class AdminClients final : public Clients {
       const inspect::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
-  absl::Status Withdraw(const std::string& client_id, const std::string& message_id) override;
+  absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
+                        bool force) override;
   absl::Status CountPasswords(auth::PasswordUses* uses) override;
   absl::StatusOr<tenants::Purged> Purge(const std::string& tenant);
 

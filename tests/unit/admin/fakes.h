@@ -90,7 +90,7 @@ class FakeClients final : public Clients {
     return answer;
   }
   absl::Status EndSession(const std::string&) override { return answer; }
-  absl::Status Withdraw(const std::string&, const std::string&) override { return answer; }
+  absl::Status Withdraw(const std::string&, const std::string&, bool) override { return answer; }
 
   shard::inspect::ClientList list;
   absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");

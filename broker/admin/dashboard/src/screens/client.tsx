@@ -109,16 +109,18 @@ function Subscriptions({ rows }: { rows: Subscription[] }) {
   );
 }
 
-function Withdraw({ client, message, done }: { client: string; message: QueuedMessage; done: () => void }) {
+function Withdraw({ client, connected, message, done }: { client: string; connected: boolean; message: QueuedMessage; done: () => void }) {
   const id = message.id;
-  if (!id || message.packet_id) return null;
+  const sent = Boolean(message.packet_id);
+  if (!id || (sent && connected)) return null;
+  const effect = sent ? `It was sent already, so ${client} may have it. It is not sent again.` : "It is not delivered.";
   return (
     <div class="payload">
       <ConfirmButton
         small needs="DELETE clients/{client_id}/queue" label="Withdraw" question={`Withdraw this message on ${message.topic}?`}
-        text={`${client} will not get it. This cannot be undone.`}
+        text={`${effect} This cannot be undone.`}
         act={async () => {
-          await ask(`clients/${segment(client)}/queue`, { method: "DELETE", parameters: { id } });
+          await ask(`clients/${segment(client)}/queue`, { method: "DELETE", parameters: sent ? { id, force: "true" } : { id } });
           return "The message is withdrawn.";
         }}
         done={done}
@@ -153,7 +155,7 @@ function Waiting({ message, open, turn, children }: WaitingProps) {
   );
 }
 
-function Queue({ id }: { id: string }) {
+function Queue({ id, connected }: { id: string; connected: boolean }) {
   const { data, error, refresh } = usePoll(`queue ${id}`, (signal) =>
     ask<{ messages: QueuedMessage[]; total: number }>(`clients/${segment(id)}/queue`, { parameters: { limit: PEEK }, signal }),
   );
@@ -174,7 +176,7 @@ function Queue({ id }: { id: string }) {
           const key = message.id ?? index;
           return (
             <Waiting key={key} message={message} open={open === key} turn={() => setOpen(open === key ? null : key)}>
-              <Withdraw client={id} message={message} done={refresh} />
+              <Withdraw client={id} connected={connected} message={message} done={refresh} />
             </Waiting>
           );
         })}
@@ -297,7 +299,7 @@ export function ClientScreen({ id }: { id: string }) {
           <h2>Subscriptions</h2>
           <Subscriptions rows={client.subscription_list ?? []} />
           <h2>Queue</h2>
-          <Queue id={id} />
+          <Queue id={id} connected={client.connected} />
         </>
       )}
       <h2>Events</h2>
