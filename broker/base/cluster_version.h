@@ -71,6 +71,8 @@ inline constexpr uint32_t kPeersFileVersion = 4;
 inline constexpr uint32_t kEvenDealVersion = 4;
 // From this version on, a declared queue counts a job's deliveries, and keeps dead letters.
 inline constexpr uint32_t kFailingJobsVersion = 4;
+// Stored subscriptions and jobs say that they are a declared queue's.
+inline constexpr uint32_t kQueueMarksVersion = 4;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -101,6 +103,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kPeersFileVersion, "the check for nodes that were removed from a fixed list"},
     VersionedFeature{kEvenDealVersion, "partitions dealt evenly over nodes and threads"},
     VersionedFeature{kFailingJobsVersion, "max_deliveries and dead letters of declared queues"},
+    VersionedFeature{kQueueMarksVersion, "workers that follow a queue whose filter changes"},
 };
 
 // What a node tells its peers.

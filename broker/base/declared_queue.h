@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -42,5 +43,14 @@ struct DeclaredQueue {
   }
   bool operator==(const DeclaredQueue&) const = default;
 };
+
+// Returns null if no queue has this name.
+inline const DeclaredQueue* FindQueue(std::span<const DeclaredQueue> queues,
+                                      std::string_view name) {
+  for (const DeclaredQueue& queue : queues) {
+    if (queue.name == name) return &queue;
+  }
+  return nullptr;
+}
 
 }  // namespace skein

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/clients/lifecycle.h"
+#include "broker/groups/queue_followers.h"
 #include "broker/groups/queue_names.h"
 #include "broker/retained/retained_order.h"
 
@@ -168,6 +169,36 @@ void SessionManager::ReplaceSubscriptions(Session& session, std::string_view fil
   AddSubscription(session, filter, options);
 }
 
+// The access rules judge the queue's group when the client returns; see Session::rules_unknown.
+void SessionManager::RestoreSubscription(Session& session, const std::string& filter,
+                                         routing::SubscriptionOptions options) {
+  const DeclaredQueue* const queue = groups::FindFollowed(env_, session, filter, options.mark);
+  if (queue == nullptr) return AddSubscription(session, filter, options);
+  if (options.mark == routing::QueueMark::kNone && env_.ClusterVersion() >= kQueueMarksVersion) {
+    options.mark = routing::QueueMark::kWorker;
+    journal_.Record(session, session::Subscribed{filter, options}, nullptr);
+  }
+  const std::string group = queue->Group();
+  if (group != filter) session.notes().former_filters.push_back({filter, group});
+  if (!session.subscriptions.contains(subscriptions_.Find(group)))
+    AddSubscription(session, group, options);
+}
+
+void SessionManager::RestoreLeft(Session& session, const std::string& filter,
+                                 const routing::SubscriptionOptions& options, uint64_t last) {
+  const DeclaredQueue* const queue = options.mark == routing::QueueMark::kWorker
+                                         ? groups::FindFollowed(env_, session, filter, options.mark)
+                                         : nullptr;
+  const std::string group = queue == nullptr ? filter : queue->Group();
+  const bool is_member = session.subscriptions.contains(subscriptions_.Find(group));
+  if (is_member || group != filter)
+    journal_.Record(session, session::Unsubscribed{filter}, nullptr);
+  if (is_member) return;
+  if (group != filter) journal_.Record(session, session::Subscribed{group, options}, nullptr);
+  session.shares = true;
+  owners_.OnLeft(session, group, last);
+}
+
 Session& SessionManager::Restore(session::SessionImage& image) {
   Session& session = sessions_.Create(image.client_id, image.key.partition);
   if (session.of_client()) env_.stats.sessions.Add(1);
@@ -179,12 +210,10 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   if (!session.of_queue()) session.last_seen = TakeLastSeen(image, env_.now);
   journal_.SkipKeyNumbers(image.key.number);
   for (const auto& [filter, options] : image.subscriptions) {
-    if (options.left) {
-      session.shares = true;
-      owners_.OnLeft(session, filter, image.last_sequence);
-    } else {
-      AddSubscription(session, filter, options);
-    }
+    if (!options.left) RestoreSubscription(session, filter, options);
+  }
+  for (const auto& [filter, options] : image.subscriptions) {
+    if (options.left) RestoreLeft(session, filter, options, image.last_sequence);
   }
   session.RestoreSequence(image.last_sequence);
   RestorePacketId(env_, image, &session);

@@ -68,6 +68,11 @@ class SessionManager final : public Module,
   void FindRule(session::Session* session) const;
   void AddSubscription(session::Session& session, std::string_view filter,
                        const routing::SubscriptionOptions& options);
+  void RestoreSubscription(session::Session& session, const std::string& filter,
+                           routing::SubscriptionOptions options);
+  // The session has left the group, and may have jobs of it up to the sequence `last`.
+  void RestoreLeft(session::Session& session, const std::string& filter,
+                   const routing::SubscriptionOptions& options, uint64_t last);
   bool IsUndeclaredQueue(const session::Session& session) const;
   void DropSubscriptions(session::Session& session);
   TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;

@@ -4,6 +4,7 @@
 
 #include <forward_list>
 #include "broker/groups/queue_advice.h"
+#include "broker/groups/queue_followers.h"
 #include "broker/groups/queue_names.h"
 #include "broker/routing/topic.h"
 #include "broker/tenants/group_names.h"
@@ -93,9 +94,12 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
 // A connector matches topics against its own filters, so these stand for themselves.
 std::optional<std::string> SubscribeHandler::FilterMeantBy(const Session& session,
                                                            std::string_view filter) const {
-  if (session.tenant != 0)
-    return FilterOfTenant(env_.options, env_.tenants.PrefixOf(session), filter);
-  return session.of_connector() ? std::nullopt : groups::GroupMeantBy(env_.options, filter);
+  if (session.of_connector()) return std::nullopt;
+  const std::optional<std::string> whole =
+      session.tenant == 0 ? groups::GroupMeantBy(env_.options, filter)
+                          : FilterOfTenant(env_.options, env_.tenants.PrefixOf(session), filter);
+  const std::string_view meant = groups::FollowedGroup(env_, session, whole ? *whole : filter);
+  return whole || meant != filter ? std::optional<std::string>(meant) : std::nullopt;
 }
 
 ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEntry& entry,
@@ -159,14 +163,21 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
       replay_.PlanFor(session, entry.filter, options, existed, changed);
   if (replay == retained::RetainedReplay::Plan::kMarked) {
     journal_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
-  } else if (changed) {
-    journal_.Record(session, session::Subscribed{entry.filter, options}, gate);
+  } else if (changed || groups::HasFollowed(session, entry.filter)) {
+    Record(session, entry.filter, options, gate);
   } else if (session.recorded()) {
     gate->lsn = journal_.last();
   }
   diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
   granted->push_back({entry.filter, replay});
   return static_cast<ReasonCode>(entry.qos);
+}
+
+void SubscribeHandler::Record(Session& session, std::string_view filter,
+                              const routing::SubscriptionOptions& options, Gate* gate) {
+  const routing::SubscriptionOptions marked = groups::WithQueueMark(env_, session, filter, options);
+  groups::UpdateFormerFilters(&journal_, &session, filter, marked);
+  journal_.Record(session, session::Subscribed{filter, marked}, gate);
 }
 
 void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEntry& entry,
@@ -331,8 +342,9 @@ ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filt
   // again.
   if (shared || (cluster_.clustered() && session.recorded()))
     gate->routes = cluster_.route_sequence() + 1;
+  groups::RemoveFormerFilters(&journal_, &session, filter);
   if (has_jobs) {
-    journal_.Record(session, session::Subscribed{filter, {.left = true}}, gate);
+    Record(session, filter, {.left = true}, gate);
   } else {
     journal_.Record(session, session::Unsubscribed{filter}, gate);
   }

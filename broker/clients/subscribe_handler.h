@@ -66,6 +66,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,
                              uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
   mqtt::ReasonCode Unsubscribe(session::Session& session, std::string_view filter, Gate* gate);
+  void Record(session::Session& session, std::string_view filter,
+              const routing::SubscriptionOptions& options, Gate* gate);
   // The session has joined a shared group, or changed its QoS there.
   void OnJoined(const session::Session& session, const mqtt::SubscribeEntry& entry, bool existed);
   // Warns if a granted subscription may not bring the client a queue's jobs. typed: as the client

@@ -1,6 +1,7 @@
 #include "broker/groups/declared_queues.h"
 
 #include "broker/clients/lifecycle.h"
+#include "broker/groups/queue_followers.h"
 #include "broker/groups/queue_names.h"
 
 namespace skein::shard::groups {
@@ -51,6 +52,23 @@ void DeclaredQueues::ProvidePostponed() {
     postponed_.Remove(partition);
     Provide(partition);
   });
+}
+
+void DeclaredQueues::MarkWorkers() {
+  if (env_.ClusterVersion() < kQueueMarksVersion) return;
+  owes_marks_ = false;
+  for (const DeclaredQueue& queue : env_.options.queues) {
+    const routing::SharedGroup* const group = subscriptions_.FindShared(queue.Group());
+    if (group == nullptr) continue;
+    for (const routing::Subscriber& member : group->members) {
+      Session& worker = sessions_[member.session];
+      if (!worker.of_client()) continue;
+      const auto options =
+          WithQueueMark(env_, worker, group->text(), subscriptions_.options(member.handle));
+      UpdateFormerFilters(&journal_, &worker, group->text(), options);
+      journal_.Record(worker, session::Subscribed{group->text(), options}, nullptr);
+    }
+  }
 }
 
 void DeclaredQueues::Provide(const DeclaredQueue& queue, PartitionId partition) {

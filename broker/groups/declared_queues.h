@@ -35,6 +35,8 @@ class DeclaredQueues final
   bool OnTurn() override {
     if (poll_at_ != kNever) [[unlikely]]
       ProvidePostponed();
+    if (owes_marks_) [[unlikely]]
+      MarkWorkers();
     return false;
   }
   TimeMs NextWake() const override { return poll_at_; }
@@ -42,12 +44,15 @@ class DeclaredQueues final
  private:
   bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
   void ProvidePostponed();
+  // Once the cluster version allows it, records which of the loaded sessions are workers.
+  void MarkWorkers();
   void Provide(const DeclaredQueue& queue, session::PartitionId partition);
   session::Session& Create(const std::string& client_id, session::PartitionId partition);
 
   clients::SessionManager& manager_;
   PartitionSet postponed_;  // their queues wait for the cluster version
   TimeMs poll_at_ = kNever;
+  bool owes_marks_ = !env_.options.queues.empty();
 };
 
 }  // namespace skein::shard::groups

@@ -242,6 +242,11 @@ void EndedSessions::CutItems(Queue* queue) {
 }
 
 bool EndedSessions::AwaitsMember(const Queue& queue, const Item& item) const {
+  // In a rolling restart, the declared queue may still have its former group.
+  if (queue.stored() && item.message->qos() != Qos::kAtMostOnce &&
+      env_.ClusterVersion() >= kQueueMarksVersion &&
+      FindByGroup(env_.options, item.group.text()) != nullptr)
+    return true;
   const Session* const source = sessions_.Find(queue.client_id);
   return queue.stored() && source != nullptr && source->recorded() && source->shares &&
          env_.ClusterVersion() >= kWorkQueuesVersion && !dispatcher_.HasMembers(item.group.text());

@@ -19,10 +19,7 @@ inline std::string ClientIdOf(const DeclaredQueue& queue) {
 // Returns null if the client id is not that of a declared queue.
 inline const DeclaredQueue* FindDeclared(const CommonOptions& options, std::string_view client_id) {
   if (!session::IsQueueId(client_id)) return nullptr;
-  for (const DeclaredQueue& queue : options.queues) {
-    if (queue.name == session::QueueNameOf(client_id)) return &queue;
-  }
-  return nullptr;
+  return FindQueue(options.queues, session::QueueNameOf(client_id));
 }
 
 // Returns the declared queue whose group is `filter`, or null.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "broker/groups/queue_successor.h"
 
 namespace skein::shard::publish {
 namespace {
@@ -313,9 +314,15 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
   for (const std::string& group : mail->groups) {
     const bool passed = PassToGroup(mail->message, mail->dedup, number, group,
                                     mail->trail == nullptr ? GroupTrail() : *mail->trail);
+    if (passed || number == kNoPublication) continue;
+    const auto* queue = groups::FindSuccessor(env_.options.queues, group, mail->message->topic());
     // There may be members whose nodes have not said so yet, as when this one has just started.
-    if (!passed && number != kNoPublication && !cluster_.KnowsAllRoutes(env_.now))
+    if (!cluster_.KnowsAllRoutes(env_.now)) {
       tracker_.Find(number)->refused = true;
+    } else if (queue != nullptr && cluster_.clustered()) {
+      const DedupId dedup{mail->dedup.id, /*repeated=*/mail->dedup.id != 0};
+      SendGroupPart(cluster_.self(), queue->Group(), mail->message, dedup, number, {});
+    }
   }
   return number == kNoPublication ? asker : tracker_.Asked(number);
 }

@@ -34,6 +34,13 @@ using SubscriptionHandle = uint32_t;
 inline constexpr FilterId kNoFilter = UINT32_MAX;
 inline constexpr SubscriptionHandle kNoSubscription = UINT32_MAX;
 
+// What a stored shared subscription has to do with a declared queue (groups/queue_followers.h).
+enum class QueueMark : uint8_t {
+  kNone,
+  kWorker,
+  kOtherGroup,  // it looks like the queue's alias, but the client has asked for the group "$queue"
+};
+
 // MQTT 5.0 section 3.8.3.1.
 struct SubscriptionOptions {
   Qos qos = Qos::kAtMostOnce;  // the maximum the client wants
@@ -42,6 +49,7 @@ struct SubscriptionOptions {
   uint8_t retain_handling = 0;
   uint32_t identifier = 0;  // 0 = none, identifiers start at 1
   bool left = false;        // only in a store: the client has unsubscribed, see groups::Backlog
+  QueueMark mark = QueueMark::kNone;  // only in a store
 
   bool operator==(const SubscriptionOptions&) const = default;
 };

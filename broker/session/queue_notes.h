@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "broker/base/stats.h"
@@ -34,6 +35,12 @@ struct QueueExpiry {
   }
 };
 
+// A stored subscription that stands for the group which its declared queue has now.
+struct FormerFilter {
+  std::string filter;
+  std::string group;
+};
+
 struct QueueNotes {
   QueueExpiry expiry;
   TimeMs next_sweep = 0;  // expired messages are not looked for before then
@@ -42,6 +49,7 @@ struct QueueNotes {
   std::vector<ReplayMark> replays;  // that go on when the client is back
   SessionKey job_copies;            // of a transient session, see groups::JobCopies
   bool dead_letters_full = false;   // of a declared queue that refuses
+  std::vector<FormerFilter> former_filters;
 
   // The queue gives way at the node's quota: it may hold so many bytes.
   uint64_t cap = UINT64_MAX;

@@ -101,6 +101,7 @@ struct Enqueued {
   PacketId packet_id = 0;
   routing::ShareRef share{};  // the shared group that it came through, if any
   uint32_t counted = 0;       // Delivery::cost; 0: that of the message
+  bool of_queue = false;      // `share` is the group of a declared queue; the Journal sets it
 
   uint64_t cost() const { return counted != 0 ? counted : message->cost(); }
 };
@@ -212,6 +213,7 @@ struct StoredDelivery {
   uint64_t cost = 0;
   routing::ShareRef share;
   uint32_t delivery = 0;  // see Sent
+  bool of_queue = false;  // see Enqueued
 };
 
 // Asks for the messages of a queue from a sequence on, in ascending order.

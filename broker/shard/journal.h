@@ -165,7 +165,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   session::Lsn durable_ = {};
   uint64_t key_number_ = 0;
   WaitingBytes waiting_bytes_{env_.limits.max_waiting_bytes};
-  QueueReader queues_{this, &store_};
+  QueueReader queues_{this, &store_, &env_.options.queues};
   TimeMs defer_ms_ = env_.options.defer_acks_ms;
   PerPartition<std::vector<Puback>> pubacks_{partitions_};
   TimeMs pubacks_at_ = kNever;

@@ -1,6 +1,7 @@
 #include "broker/shard/queue_reader.h"
 
 #include "broker/base/check.h"
+#include "broker/routing/topic.h"
 #include "broker/session/job_labels.h"
 #include "broker/shard/journal.h"
 
@@ -37,6 +38,12 @@ void QueueReader::Omit(const session::SessionKey& queue, uint64_t sequence) {
     read->second.omitted.insert(sequence);
 }
 
+void QueueReader::FollowQueue(session::StoredDelivery* job) const {
+  const std::string_view group = job->share.text();
+  const DeclaredQueue* const queue = FindQueue(declared_, routing::ParseFilter(group).share_name);
+  if (queue != nullptr && !queue->HasGroup(group)) job->share = routing::ShareRef(queue->Group());
+}
+
 // Out of line, so that a turn without pages pays nothing for them.
 [[gnu::noinline]] void QueueReader::CallHandlers() {
   for (session::QueuePage& arrived : pages_) {
@@ -52,6 +59,7 @@ void QueueReader::Omit(const session::SessionKey& queue, uint64_t sequence) {
                     [&read](const auto& entry) { return read.omitted.contains(entry.sequence); });
     }
     for (session::StoredDelivery& job : arrived.entries) {
+      if (job.of_queue) FollowQueue(&job);
       if (job.delivery != 0 && job.message)
         job.message = session::WithLabels(*job.message, {job.delivery});
     }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "broker/base/declared_queue.h"
 #include "broker/session/queue_cursor.h"
 #include "broker/session/session.h"
 
@@ -35,7 +36,9 @@ class QueueReader {
  public:
   using Handler = std::function<void(CursorPage* page)>;
 
-  QueueReader(Journal* journal, session::SessionStore* store) : journal_(journal), store_(store) {}
+  QueueReader(Journal* journal, session::SessionStore* store,
+              const std::vector<DeclaredQueue>* declared)
+      : journal_(journal), store_(store), declared_(*declared) {}
 
   // Reads a queue that has no session. The page shows the records up to `after`. A later Deliver()
   // moves the cursor behind the page and calls the handler. The budget must have a free read.
@@ -70,9 +73,12 @@ class QueueReader {
   };
 
   void CallHandlers();
+  // Gives the job the group that its declared queue has now.
+  void FollowQueue(session::StoredDelivery* job) const;
 
   Journal* const journal_;
   session::SessionStore* const store_;
+  const std::vector<DeclaredQueue>& declared_;
   uint64_t last_token_ = 0;
   std::map<std::pair<session::SessionKey, uint64_t>, Pending> pending_;  // by queue and token
   std::vector<session::QueuePage> pages_;

@@ -45,6 +45,8 @@ struct Encode {
     subscribed->set_retain_handling(static_cast<uint32_t>(body.options.retain_handling));
     subscribed->set_identifier(body.options.identifier);
     subscribed->set_left(body.options.left);
+    if (body.options.mark != routing::QueueMark::kNone)
+      subscribed->set_of_queue(body.options.mark == routing::QueueMark::kWorker);
     if (body.replay_after) subscribed->set_replay_after(*body.replay_after);
   }
   void operator()(const session::Unsubscribed& body) const {
@@ -116,6 +118,7 @@ void EncodeEnqueued(uint64_t session, const session::Enqueued& enqueued, v1::Rec
     record->add_subscription_ids(id);
   const std::string_view share = enqueued.share.text();
   if (!share.empty()) record->set_share(share.data(), share.size());
+  record->set_of_queue(enqueued.of_queue);
 }
 
 }  // namespace skein::storage

@@ -61,6 +61,7 @@ struct Apply {
     stored.retain = record.retain;
     stored.packet_id = record.packet_id;
     stored.share = record.share;
+    stored.of_queue = record.of_queue;
     stored.cost = record.cost();
     session.image.last_sequence = std::max(session.image.last_sequence, record.sequence);
   }

@@ -129,6 +129,7 @@ absl::Status PageReader::AddEntry(uint64_t sequence, const rocksdb::Slice& value
   entry.subscription_ids.assign(enqueued_.subscription_ids().begin(),
                                 enqueued_.subscription_ids().end());
   if (!enqueued_.share().empty()) entry.share = ShareOf(enqueued_.share());
+  entry.of_queue = enqueued_.of_queue();
   if (const SentMessage* sent = queue_.sent.Find(sequence); sent != nullptr) {
     entry.packet_id = sent->packet_id;
     entry.released = sent->released;

@@ -71,6 +71,9 @@ void ReadSubscriptions(const Database& database, uint64_t number, KindScan* subs
     options.retain_handling = static_cast<uint8_t>(subscribed.retain_handling());
     options.identifier = subscribed.identifier();
     options.left = subscribed.left();
+    if (subscribed.has_of_queue())
+      options.mark =
+          subscribed.of_queue() ? routing::QueueMark::kWorker : routing::QueueMark::kOtherGroup;
     image->subscriptions.emplace_back(subscriptions->rest(), options);
     if (subscribed.has_replay_after())
       image->replays.push_back({std::string(subscriptions->rest()), subscribed.replay_after()});

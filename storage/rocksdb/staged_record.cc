@@ -38,6 +38,7 @@ struct Keep {
     staged.packet_id = body.packet_id;
     staged.counted = body.counted;
     staged.share = body.share;
+    staged.of_queue = body.of_queue;
     return staged;
   }
 };
@@ -53,7 +54,7 @@ struct StagedEncoder {
   void operator()(const StagedEnqueued& body) const {
     EncodeEnqueued(session,
                    {body.sequence, body.message, body.subscription_ids.view(), body.qos,
-                    body.retain, body.packet_id, body.share, body.counted},
+                    body.retain, body.packet_id, body.share, body.counted, body.of_queue},
                    out);
   }
   void operator()(const EncodedRecord& record) const {

@@ -50,6 +50,7 @@ struct StagedEnqueued {
   PacketId packet_id = 0;
   uint32_t counted = 0;
   routing::ShareRef share;
+  bool of_queue = false;
 };
 
 using StagedBody =
