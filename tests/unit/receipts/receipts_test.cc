@@ -383,7 +383,7 @@ TEST_F(ReceiptsTest, OnlyAMessageThatWaitsCanBeWithdrawn) {
   EXPECT_EQ(Withdraw(IdAt(0)), State::kSent);
   EXPECT_EQ(Withdraw(IdAt(2)), State::kWithdrawn);
   Play("d drops");
-  EXPECT_EQ(Withdraw(IdAt(0)), State::kSent);
+  EXPECT_EQ(Withdraw(IdAt(0)), State::kNeedsForce);
   const std::string stored = IdAt(2);
   EXPECT_EQ(Withdraw("0123456789abcdef-4"), State::kNotQueued) << "that of an earlier session";
   EXPECT_EQ(Withdraw(stored), State::kWithdrawn);
