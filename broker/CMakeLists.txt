@@ -48,7 +48,7 @@ skein_library(shard_core UNIT core
     catalog/keeper/catalog_feed.cc catalog/keeper/catalog_keeper.cc catalog/keeper/catalog_owner.cc catalog/keeper/catalog_peers.cc
     catalog/keeper/catalog_proposals.cc catalog/keeper/catalog_requests.cc catalog/keeper/stored_table.cc
     inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/password_scan.cc
-    inspect/question_queue.cc inspect/route_scan.cc
+    inspect/question_queue.cc inspect/route_scan.cc inspect/work_queue_scan.cc
     node/startup.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     skein::catalog skein::net skein::rules skein::tenants

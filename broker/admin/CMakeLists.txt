@@ -16,6 +16,7 @@ skein_library(admin UNIT core
     subscription_json.cc token.cc
     api_backups.cc api_rotations.cc api_user_import.cc api_users.cc user_batch.cc user_writer.cc
     api_problems.cc api_rules.cc api_status.cc api_tenants.cc api_topics.cc oidc.cc problem_json.cc settling.cc
+    api_queues.cc queue_survey.cc
     cluster_survey.cc rebalance_plan.cc rebalancer.cc
     slow_disks.cc
     "${CMAKE_CURRENT_BINARY_DIR}/openapi.cc"

@@ -129,6 +129,7 @@ Api::Api(ApiOptions options)
   AddRoutes();
   AddClientRoutes(options_, &router_);
   AddConnectorRoutes(options_, &router_);
+  AddQueueRoutes(options_, &router_);
   AddRuleRoutes(options_, &router_);
   AddCopyRoutes(options_, &router_);
   AddMessageRoutes(options_, &router_);

@@ -37,6 +37,7 @@ class Directory;
 namespace skein::admin {
 
 class Rebalancer;
+class WorkQueues;
 
 // Who may read the metrics. They have no client ids, topics or user names in them.
 enum class MetricsAccess : uint8_t {
@@ -63,6 +64,7 @@ struct ApiOptions {
   // One pass over this node, see shard::TenantPurge.
   std::function<absl::StatusOr<tenants::Purged>(const std::string& tenant)> purge_tenant = {};
   Rebalancer* rebalancer = nullptr;
+  WorkQueues* queues = nullptr;  // null: there are none
 };
 
 // The requests about built-in users also share these. Without `users`, each of them answers 409.
@@ -77,6 +79,7 @@ void AddConnectorRoutes(const ApiOptions& api, Router* router);
 void AddCopyRoutes(const ApiOptions& api, Router* router);
 void AddMessageRoutes(const ApiOptions& api, Router* router);
 void AddProblemRoutes(const ApiOptions& api, Router* router);
+void AddQueueRoutes(const ApiOptions& api, Router* router);
 void AddRuleRoutes(const ApiOptions& api, Router* router);
 void AddSettingsRoutes(const ApiOptions& api, Router* router);
 void AddBackupRoutes(const ApiOptions& api, Router* router);

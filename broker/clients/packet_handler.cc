@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "broker/groups/queue_names.h"
+
 namespace skein::shard::clients {
 
 using mqtt::PacketType;
@@ -52,8 +54,10 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
   if (ack.type == PacketType::kPubrel) return publishes_.OnPubrel(connection, ack);
   if (mqtt::IsError(ack.reason) && failures_.OnError(&session, ack)) [[unlikely]]
     return deliverer_.Pump(session);
-  if (any_receipts_ && AckWithReceipt(connection, session, ack)) [[unlikely]]
-    return;
+  if (watches_acks_) [[unlikely]] {
+    if (session.shares) CountDoneJob(session, ack);
+    if (receipts_.on() && AckWithReceipt(connection, session, ack)) return;
+  }
   if (ack.type == PacketType::kPubrec) return OnPubrec(connection, session, ack);
   Outbound* outbound = session.outbound_if_any();
   if (outbound == nullptr) return;  // an acknowledgement of nothing is ignored
@@ -72,6 +76,17 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
     journal_.RecordFinished(session, finished);
   }
   deliverer_.Pump(session);
+}
+
+[[gnu::noinline]] void PacketHandler::CountDoneJob(Session& session, const mqtt::Ack& ack) {
+  Outbound* const outbound = session.outbound_if_any();
+  const Outbound::InFlight* const sent =
+      outbound == nullptr ? nullptr : outbound->Find(ack.packet_id);
+  if (sent == nullptr || !sent->delivery.message) return;
+  const bool once = sent->delivery.qos == Qos::kExactlyOnce;
+  if (ack.type != (once ? PacketType::kPubrec : PacketType::kPuback)) return;
+  if (const auto* const queue = groups::FindByGroup(env_.options, sent->delivery.share.text()))
+    env_.job_counts.Add(*queue, JobOutcome::kDone);
 }
 
 [[gnu::noinline]] bool PacketHandler::AckWithReceipt(Connection& connection, Session& session,

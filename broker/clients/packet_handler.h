@@ -44,6 +44,8 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
   // Returns false, and does nothing, unless `ack` is the awaited answer to a message that gets a
   // receipt.
   bool AckWithReceipt(Connection& connection, session::Session& session, const mqtt::Ack& ack);
+  // Counts the job of a declared queue that `ack` completes, if there is one.
+  void CountDoneJob(session::Session& session, const mqtt::Ack& ack);
   void AckMismatch(Connection& connection);
   void TraceAck(session::Session& session, const mqtt::Ack& ack);
   void OnDisconnect(Connection& connection, const mqtt::Frame& frame);
@@ -59,7 +61,8 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
   SubscribeHandler& subscribes_;
   receipts::Receipts& receipts_;
   groups::JobFailures& failures_;
-  const bool any_receipts_ = receipts_.on();
+  // One test on the path of an acknowledgement covers both features.
+  const bool watches_acks_ = receipts_.on() || !env_.options.queues.empty();
 };
 
 }  // namespace skein::shard::clients

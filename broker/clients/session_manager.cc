@@ -252,7 +252,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   CountForUser(&session);
   if (image.disconnected_at != kNever)
     session.expires_at = ExpiryOf(session, image.disconnected_at);
-  if (IsUndeclaredQueue(session)) {
+  if (IsUndeclaredQueue(session) && !session.of_dead_letters()) {
     env_.Log(LogLevel::kWarn, "queue.undeclared",
              {{"queue", session::QueueNameOf(image.client_id)},
               {"messages", image.queued_messages},

@@ -96,6 +96,7 @@ void JobFailures::OnFailed(const Connection& connection, Session* worker, InFlig
   const bool fits = !publish::TooLarge(connection, *suspect, job.qos, job.ids.view());
   if (number < queue.max_deliveries && fits) {
     env_.stats.jobs_retried.Add();
+    env_.job_counts.Add(queue, JobOutcome::kRetried);
     job.message = suspect;
     journal_.Record(*worker, session::Sent{job.sequence, sent->id, number + 1}, nullptr);
     return;
@@ -122,6 +123,7 @@ void JobFailures::Bury(const Session& worker, Delivery* job, std::string_view re
   // A cancelled record would release the publisher's PUBACK before the dead letter is durable.
   job->lsn = session::kNoLsn;
   env_.stats.jobs_buried.Add();
+  env_.job_counts.Add(*QueueOf(*job), JobOutcome::kDead);
   if (tracing_.on()) {
     tracing_.Note(trace::Step::kDropped, worker, *job->message,
                   "it becomes a dead letter: " + std::string(reason));

@@ -15,7 +15,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   };
   add(&transient, other.transient);
   add(&durable, other.durable);
-  declared_queues.insert(other.declared_queues.begin(), other.declared_queues.end());
+  work.Merge(other.work);
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
   queued_bytes += other.queued_bytes;
@@ -46,9 +46,10 @@ void CensusFigures::Add(DroppingClient client) {
   if (dropping.size() > DroppingClient::kMostNamed) dropping.pop_back();
 }
 
-bool Census::Step(const ShardState& state) {
+bool Census::Step(const ShardState& state, const groups::BacklogOwners& owners) {
   if (next_ == 0) {
     CountRoutes(state);
+    work_.Begin(state);
     const session::QueueBudget& all = state.quota.budgets.all();
     figures_.quota_bytes = state.env.limits.max_total_queued_bytes;
     figures_.quota_used_bytes = state.env.options.id == 0 ? all.counted() : all.without_payloads();
@@ -57,22 +58,20 @@ bool Census::Step(const ShardState& state) {
       figures_.connector_quota_used_bytes = state.quota.connector_budgets.node().used();
     figures_.partition_bytes.resize(state.env.options.partitions);
   }
-  const auto end =
-      static_cast<SessionSlot>(std::min<size_t>(state.sessions.slots(), size_t{next_} + kSlice));
-  for (; next_ < end; ++next_) {
-    if (const Session* session = state.sessions.At(next_)) Count(*session, state);
+  for (size_t cost = 0; cost < kSlice && next_ < state.sessions.slots(); ++next_, ++cost) {
+    const Session* const session = state.sessions.At(next_);
+    if (session == nullptr) continue;
+    Count(*session, state);
+    cost += work_.Count(*session, state, owners);
   }
-  return next_ >= state.sessions.slots();
+  if (next_ < state.sessions.slots()) return false;
+  figures_.work = work_.report();
+  return true;
 }
 
 void Census::Count(const Session& session, const ShardState& state) {
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
-  if (session.of_queue() && !session.of_dead_letters()) {
-    figures_.declared_queues[std::string(session::QueueNameOf(session.client_id()))] = {
-        session.waiting_messages(), session.held_bytes(), session.queued_since()};
-  } else {
-    ++(session.connected() ? kind.connected : kind.offline);
-  }
+  if (!session.of_queue()) ++(session.connected() ? kind.connected : kind.offline);
   kind.subscriptions += session.subscriptions.size();
   if (session.shares) {
     for (const auto& [filter, handle] : session.subscriptions)
@@ -88,7 +87,8 @@ void Census::Count(const Session& session, const ShardState& state) {
     figures_.queued_bytes += outbound->queued_bytes();
   }
   figures_.queued_messages += waiting;
-  figures_.queued_since = std::min(figures_.queued_since, session.queued_since());
+  if (!session.of_dead_letters())  // they wait for an operator, and have their own alert
+    figures_.queued_since = std::min(figures_.queued_since, session.queued_since());
   const session::QueueNotes* const notes = session.notes_if_any();
   if (notes != nullptr && notes->dropped > 0 &&
       state.env.now < notes->dropped_at + DroppingClient::kLatelyMs)

@@ -13,6 +13,7 @@
 
 #include <string>
 #include "broker/inspect/dropping_client.h"
+#include "broker/inspect/work_queue_scan.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard::inspect {
@@ -23,12 +24,7 @@ struct CensusFigures {
     uint64_t offline = 0;
     uint64_t subscriptions = 0;
   };
-  struct Queue {
-    uint64_t messages = 0;
-    uint64_t bytes = 0;
-    TimeMs since = kNever;
-  };
-  std::map<std::string, Queue> declared_queues;  // by name
+  WorkQueueReport work;
   Kind transient;
   Kind durable;
   uint64_t shared_subscriptions = 0;  // of those
@@ -60,7 +56,7 @@ class Census {
   static constexpr size_t kSlice = 2'000;
 
   // True: that was all.
-  bool Step(const ShardState& state);
+  bool Step(const ShardState& state, const groups::BacklogOwners& owners);
   const CensusFigures& figures() const { return figures_; }
 
  private:
@@ -68,6 +64,7 @@ class Census {
   void CountRoutes(const ShardState& state);
 
   SessionSlot next_ = 0;
+  WorkQueueScan work_;
   CensusFigures figures_;
 };
 

@@ -136,6 +136,9 @@ bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (!session.client_id().starts_with(query_.prefix)) return false;
   if (!session.of_client() && query_.prefix.empty() && query_.order != ClientOrder::kQueued)
     return false;
+  // The list of "$queue/" is the list of the declared queues.
+  if (session.of_dead_letters() && !query_.prefix.empty() && query_.prefix != session.client_id())
+    return false;
   if (!query_.after.empty() && session.client_id() <= query_.after) return false;
   if (query_.user_name && *query_.user_name != session.user_name()) return false;
   if (!query_.listener && !query_.node) return true;

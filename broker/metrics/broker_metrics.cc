@@ -90,17 +90,45 @@ double AgeInSeconds(TimeMs since, TimeMs now) {
 }
 
 void AddDeclaredQueues(const shard::inspect::CensusFigures& census, TimeMs now, Sheet* sheet) {
-  Family messages = sheet->Gauge("skeinmq_work_queue_messages",
-                                 "Jobs that wait in a declared queue of this node.");
-  for (const auto& [name, queue] : census.declared_queues)
-    messages.Set({{"queue", name}}, queue.messages);
-  Family bytes = sheet->Gauge("skeinmq_work_queue_bytes", "Bytes of the jobs that wait.");
-  for (const auto& [name, queue] : census.declared_queues)
-    bytes.Set({{"queue", name}}, queue.bytes);
-  Family age = sheet->Gauge("skeinmq_work_queue_oldest_age_seconds",
-                            "About how long the oldest job has waited on this node.");
-  for (const auto& [name, queue] : census.declared_queues)
-    age.Set({{"queue", name}}, AgeInSeconds(queue.since, now));
+  using Queue = shard::inspect::WorkQueueFigures;
+  const auto where_stored = [&](Family family, auto value) {
+    for (const auto& [name, queue] : census.work.queues) {
+      if (queue.session) family.Set({{"queue", name}}, value(*queue.session, queue));
+    }
+  };
+  where_stored(sheet->Gauge("skeinmq_work_queue_messages",
+                            "Jobs that wait in a declared queue of this node."),
+               [](const auto& row, const Queue&) { return row.queued_messages; });
+  where_stored(sheet->Gauge("skeinmq_work_queue_bytes", "Bytes of the jobs that wait."),
+               [](const auto& row, const Queue&) { return row.queued_bytes; });
+  where_stored(
+      sheet->Gauge("skeinmq_work_queue_oldest_age_seconds",
+                   "About how long the oldest job has waited on this node."),
+      [now](const auto& row, const Queue&) { return AgeInSeconds(row.queued_since, now); });
+  where_stored(sheet->Gauge("skeinmq_work_queue_dead_letters",
+                            "Dead letters of a declared queue of this node."),
+               [](const auto&, const Queue& queue) { return queue.dead_letters; });
+  const auto where_declared = [&](Family family, uint64_t Queue::*value) {
+    for (const auto& [name, queue] : census.work.queues) {
+      if (queue.settings) family.Set({{"queue", name}}, queue.*value);
+    }
+  };
+  where_declared(sheet->Gauge("skeinmq_work_queue_workers",
+                              "Connected workers whose session is on this node."),
+                 &Queue::workers);
+  where_declared(sheet->Gauge("skeinmq_work_queue_assigned_messages",
+                              "Jobs that wait in the queues of this node's workers."),
+                 &Queue::assigned);
+  where_declared(sheet->Gauge("skeinmq_work_queue_running_messages",
+                              "Jobs that this node's workers have not acknowledged yet."),
+                 &Queue::running);
+  Family ended = sheet->Counter("skeinmq_work_queue_deliveries_total",
+                                "Deliveries to this node's workers, by how they ended.");
+  for (const auto& [name, queue] : census.work.queues) {
+    for (size_t i = 0; queue.settings && i < queue.outcomes.size(); ++i)
+      ended.Set({{"queue", name}, {"outcome", std::string(shard::kJobOutcomeNames[i])}},
+                queue.outcomes[i]);
+  }
 }
 
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {

@@ -19,6 +19,7 @@
 #include "broker/session/store.h"
 #include "broker/shard/client_log.h"
 #include "broker/shard/connection.h"
+#include "broker/shard/job_counts.h"
 #include "broker/tenants/seats.h"
 #include "broker/topology/node_progress.h"
 #include "broker/topology/node_queues.h"
@@ -147,6 +148,7 @@ struct Env {
   // index, or other work that takes about as long. See PacketReader::Process().
   uint64_t steps = 0;
   tenants::Seats tenants{ports.tenants, options.id, ports.log, &now};
+  JobCounts job_counts{options.queues};
 };
 
 }  // namespace skein::shard

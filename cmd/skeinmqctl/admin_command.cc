@@ -169,21 +169,6 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
   return json->value("silent_nodes", OrderedJson()).empty() ? kExitOk : kExitProblem;
 }
 
-int ListDeclaredQueues(AskedNode& node) {
-  ListOptions list;
-  list.all = true;
-  list.query.emplace_back("prefix", "$queue/");
-  return ShowList(node, "/api/v1/clients", "clients", list,
-                  {{"QUEUE", "client_id"},
-                   {"OWNER", "owner"},
-                   {"JOBS", "queued_messages"},
-                   {"BYTES", "queued_bytes"},
-                   {"DROPPED", "dropped_messages"},
-                   {"OLDEST", "queued_since"},
-                   {"SUBSCRIBE-TO", "worker_filter"},
-                   {"IN-TENANT", "tenant_worker_filter"}});
-}
-
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
   const HttpRequest request{"GET", PathOf(client_id, "/queue"), {{"limit", std::to_string(limit)}}};
   return node.Show(request, [&](const Json& queue) {
@@ -342,8 +327,7 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
       ->add_option("--username", line->subject, "The user")
       ->type_name("NAME")
       ->required();
-  commands->Add(app, "queues", "Show the declared work queues, and what workers subscribe to",
-                &ListDeclaredQueues);
+  AddQueueCommands(app, commands);
   CLI::App* const queue = commands->Add(
       app, "queue", "Show the first messages that wait for a client",
       [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });

@@ -1,6 +1,7 @@
 #include "cmd/skeinmqctl/node_commands.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 
 namespace skein::ctl {
 
@@ -29,7 +30,8 @@ CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Co
 
 std::optional<int> NodeCommands::Run(std::ostream& out, std::ostream& err) const {
   for (const auto& [app, command] : commands_) {
-    if (!app->parsed()) continue;
+    const auto is_command = [](const CLI::App* below) { return !below->get_name().empty(); };
+    if (!app->parsed() || std::ranges::any_of(app->get_subcommands(), is_command)) continue;
     AskedNode node{server_, json_, out, err};
     return command(node);
   }

@@ -82,6 +82,7 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       messages_(&node_),
       settings_(config, &board_, log),
       traces_(&node_),
+      queues_(&node_),
       metrics_(config),
       rebalancer_({{config.cluster_drain_rate, config.cluster_move_wait_ms},
                    config.cluster_rebalance == config::Rebalance::kAuto,
@@ -92,7 +93,8 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       api_({GateOf(config), &node_, &clients_, &messages_, &settings_, &traces_, &node_, log,
             static_cast<admin::MetricsAccess>(config.metrics), [this] { return metrics_.Text(); },
             connectors, security->users(), !config.data_dir.empty(), &security->external_logins(),
-            [this](const std::string& tenant) { return clients_.Purge(tenant); }, &rebalancer_}),
+            [this](const std::string& tenant) { return clients_.Purge(tenant); }, &rebalancer_,
+            &queues_}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         const std::shared_ptr<const admin::Oidc> oidc = api_.gate().oidc();

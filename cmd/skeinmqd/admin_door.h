@@ -11,6 +11,7 @@
 #include "broker/admin/backend/messages.h"
 #include "broker/admin/backend/settings.h"
 #include "broker/admin/backend/traces.h"
+#include "broker/admin/backend/work_queues.h"
 #include "broker/admin/http_server.h"
 #include "broker/admin/rebalancer.h"
 #include "broker/admin/static_files.h"
@@ -62,6 +63,7 @@ class AdminDoor {
   admin::AdminMessages messages_;
   admin::AdminSettings settings_;
   admin::AdminTraces traces_;
+  admin::AdminWorkQueues queues_;
   NodeMetrics metrics_;
   admin::Rebalancer rebalancer_;
   admin::Api api_;

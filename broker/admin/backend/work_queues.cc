@@ -1,0 +1,46 @@
+#include "broker/admin/backend/work_queues.h"
+
+#include <optional>
+
+#include "broker/admin/backend/shards.h"
+#include "broker/base/status.h"
+#include "broker/session/queue_ids.h"
+
+namespace skein::admin {
+
+absl::StatusOr<inspect::WorkQueueReport> AdminWorkQueues::Report(
+    const inspect::WorkQueueQuery& query) {
+  const auto step = [](inspect::WorkQueueScan* scan, shard::Core* core) {
+    return scan->Step(core->state(), core->backlog_owners()) ? inspect::Question::Left::kNothing
+                                                             : inspect::Question::Left::kMore;
+  };
+  ASSIGN_OR_RETURN(const auto scans,
+                   AskShards<inspect::WorkQueueScan>(node_.broker(), query, step));
+  inspect::WorkQueueReport all;
+  for (const auto& scan : scans)
+    all.Merge(scan->report());
+  return all;
+}
+
+absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, uint64_t most) {
+  struct Begun {
+    bool moving = false;
+    uint64_t letters = 0;
+  };
+  const std::string id = std::string(session::kQueueIdPrefix) + name;
+  const auto begin = [id, most](shard::Core* core) -> std::optional<Begun> {
+    const shard::ShardState& state = core->state();
+    const session::Session* const queue = state.sessions.Find(id);
+    if (queue == nullptr) return std::nullopt;
+    if (!state.cluster.Serves(queue->key)) return Begun{.moving = true};
+    const session::Session* const letters = state.sessions.Find(session::DeadLettersIdOf(id));
+    if (letters == nullptr) return Begun{};
+    return Begun{.letters = core->dead_letter_replays().Begin(*letters, most)};
+  };
+  const absl::Status missing = absl::NotFoundError("this node does not have the queue");
+  ASSIGN_OR_RETURN(const Begun begun, FindOnShards<Begun>(node_.serving(), begin, missing));
+  if (begun.moving) return absl::UnavailableError("the queue is moving to another node; try again");
+  return begun.letters;
+}
+
+}  // namespace skein::admin

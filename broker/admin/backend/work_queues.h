@@ -1,0 +1,24 @@
+// This node's declared queues as the admin API sees them.
+//
+// Purpose: asks the shards, and puts their parts together. Thread: any of the admin API's. Limits:
+// see shards.h.
+#pragma once
+
+#include "broker/admin/backend/broker_source.h"
+#include "broker/admin/work_queues.h"
+
+namespace skein::admin {
+
+class AdminWorkQueues final : public WorkQueues {
+ public:
+  explicit AdminWorkQueues(BrokerSource* node) : node_(*node) {}
+
+  absl::StatusOr<shard::inspect::WorkQueueReport> Report(
+      const shard::inspect::WorkQueueQuery& query) override;
+  absl::StatusOr<uint64_t> Replay(const std::string& name, uint64_t most) override;
+
+ private:
+  BrokerSource& node_;
+};
+
+}  // namespace skein::admin

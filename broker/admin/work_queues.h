@@ -1,0 +1,26 @@
+// The port to this node's part of the declared queues.
+//
+// Purpose: what the requests below /api/v1/queues need beyond Clients. Owner: cmd/. Thread: any of
+// the API's. Errors: Unavailable if the node is busy, or the queue is moving.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "broker/inspect/work_queue_scan.h"
+
+namespace skein::admin {
+
+class WorkQueues {
+ public:
+  virtual ~WorkQueues() = default;
+
+  virtual absl::StatusOr<shard::inspect::WorkQueueReport> Report(
+      const shard::inspect::WorkQueueQuery& query) = 0;
+  // Begins to replay the oldest dead letters, and returns their number. NotFound: this node does
+  // not have the queue.
+  virtual absl::StatusOr<uint64_t> Replay(const std::string& name, uint64_t most) = 0;
+};
+
+}  // namespace skein::admin

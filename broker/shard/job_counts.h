@@ -1,0 +1,40 @@
+// How the deliveries of each declared queue's jobs have ended on this shard.
+//
+// Purpose: the source of a queue's rates. A delivery counts where its worker's session is. Thread:
+// confined to the shard. Limits: one entry for each declared queue.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "broker/base/declared_queue.h"
+
+namespace skein::shard {
+
+enum class JobOutcome : uint8_t { kDone, kRetried, kDead };
+inline constexpr auto kJobOutcomeNames =
+    std::to_array<std::string_view>({"done", "retried", "dead"});
+using JobOutcomes = std::array<uint64_t, kJobOutcomeNames.size()>;
+
+class JobCounts {
+ public:
+  // `queues` outlives this. The methods take references into it.
+  explicit JobCounts(std::span<const DeclaredQueue> queues)
+      : first_(queues.data()), counts_(queues.size()) {}
+
+  void Add(const DeclaredQueue& queue, JobOutcome outcome) {
+    ++counts_[IndexOf(queue)][static_cast<size_t>(outcome)];
+  }
+  const JobOutcomes& Of(const DeclaredQueue& queue) const { return counts_[IndexOf(queue)]; }
+
+ private:
+  size_t IndexOf(const DeclaredQueue& queue) const { return static_cast<size_t>(&queue - first_); }
+
+  const DeclaredQueue* first_;
+  std::vector<JobOutcomes> counts_;
+};
+
+}  // namespace skein::shard
