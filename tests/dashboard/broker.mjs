@@ -13,7 +13,8 @@ export const READ_TOKEN = "read-0123456789abcdef0123456789abcdef";
 export const USERS_TOKEN = "users-0123456789abcdef0123456789abcdef";
 
 export class Broker {
-  constructor() {
+  // more: further lines of its configuration.
+  constructor(more = []) {
     this.folder = mkdtempSync(join(tmpdir(), "skeinmq-dashboard-"));
     const token = join(this.folder, "token");
     const config = join(this.folder, "broker.yaml");
@@ -27,7 +28,7 @@ export class Broker {
       "authentication: [{name: fleet, type: builtin}]", "authorization: {allow_without_rules: true}", "listeners:",
       '  - {url: "tcp://127.0.0.1:0", name: devices}', '  - {url: "ws://127.0.0.1:0", name: web}',
       '  - {url: "tcp://127.0.0.1:0", name: closed, allow_anonymous: false}',
-      '  - {url: "tcp://127.0.0.1:0", name: fleet, authentication: [fleet]}', "",
+      '  - {url: "tcp://127.0.0.1:0", name: fleet, authentication: [fleet]}', ...more, "",
     ].join("\n"));
     const log = openSync(this.logFile(), "a");
     const options = { stdio: ["ignore", log, log] };

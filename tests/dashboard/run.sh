@@ -37,4 +37,5 @@ NODE_PATH=$modules "$modules/.bin/esbuild" "$here/unit/lib.test.ts" --bundle --p
 export SKEINMQ_LIMITS_MAX_LOOP_LAG_MS=60s # or a node that the browser starves sheds clients
 node --test --test-concurrency="$(nproc)" --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
-  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs"
+  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs" \
+  "$here/queues.test.mjs"

@@ -42,6 +42,7 @@ if(SKEINMQ_DASHBOARD)
     src/lib/tree.ts
     src/lib/types.ts
     src/lib/visible.ts
+    src/lib/work_queues.ts
     src/screens/bans.tsx
     src/screens/client.tsx
     src/screens/client_traffic.tsx
@@ -57,6 +58,8 @@ if(SKEINMQ_DASHBOARD)
     src/screens/overview.tsx
     src/screens/partitions.tsx
     src/screens/problems.tsx
+    src/screens/queue_jobs.tsx
+    src/screens/queues.tsx
     src/screens/retained.tsx
     src/screens/roles.tsx
     src/screens/rotation.tsx
@@ -84,6 +87,7 @@ if(SKEINMQ_DASHBOARD)
     src/ui/payload.tsx
     src/ui/sign_in.tsx
     src/ui/table.tsx
+    src/ui/tile.tsx
     src/ui/toast.tsx
     src/ui/topic_tree.tsx)
   set(dashboard_files "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cc")

@@ -22,6 +22,7 @@ import { LiveScreen } from "./screens/live";
 import { OverviewScreen } from "./screens/overview";
 import { PartitionsScreen } from "./screens/partitions";
 import { ProblemsScreen } from "./screens/problems";
+import { QueueScreen, QueuesScreen } from "./screens/queues";
 import { RetainedScreen } from "./screens/retained";
 import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
@@ -72,6 +73,8 @@ function Screen({ route, history, error }: { route: Route; history: History; err
       return <SqlScreen key={query} route={route} />;
     case "partitions":
       return <PartitionsScreen />;
+    case "queues":
+      return route.id ? <QueueScreen key={route.id} name={route.id} /> : <QueuesScreen />;
     case "connectors":
       return route.id ? <ConnectorScreen name={route.id} /> : <ConnectorsScreen />;
     case "config":

@@ -102,7 +102,7 @@ export function plural(many: number, one: string, more = `${one}s`): string {
   return `${count(many)} ${many === 1 ? one : more}`;
 }
 
-export function workerFilter(queue: { worker_filter?: string; tenant_worker_filter?: string }): string {
+export function workerFilter(queue: { worker_filter?: string | null; tenant_worker_filter?: string | null }): string {
   const whole = queue.worker_filter ?? "–";
   return queue.tenant_worker_filter ? `${whole} (inside the tenant: ${queue.tenant_worker_filter})` : whole;
 }

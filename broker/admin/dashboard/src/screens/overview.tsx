@@ -7,9 +7,10 @@ import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { LIVE_SPAN, SPANS, type Span } from "../lib/scale";
 import type { Cluster, Connector, NodeFigures, Overview } from "../lib/types";
-import { Chart, Spark } from "../ui/chart";
+import { Chart } from "../ui/chart";
 import { ClusterMap } from "../ui/cluster_map";
 import { Loading, Problem, Segments, Title } from "../ui/parts";
+import { Tile } from "../ui/tile";
 import { LossNotice, LossTotals, recentLosses } from "./loss";
 import { NodeTables, syncTime } from "./nodes";
 import { ProblemsNotice } from "./problems";
@@ -69,18 +70,6 @@ function Health({ cluster, overview, connectors }: { cluster: Cluster; overview:
     <div class="notice notice-warn" role="status">
       {found.length > 0 && <p>{found.join(" ")}</p>}
       {stuck.map((row) => <p key={row.name}>Connector <a href={hashOf("connectors", row.name)}>{row.name}</a> {connectorTrouble(row)}.</p>)}
-    </div>
-  );
-}
-
-function Tile({ name, value, unit, values, times, tone }: {
-  name: string; value: string; unit?: string; values: (number | null)[]; times: number[]; tone?: 1 | 2 | 3 | 4;
-}) {
-  return (
-    <div class="tile panel">
-      <span class="tile-name">{name}</span>
-      <span class="tile-value">{value}{unit && <small> {unit}</small>}</span>
-      <Spark values={values} times={times} tone={tone} />
     </div>
   );
 }

@@ -22,6 +22,7 @@ const GROUPS: Record<string, Entry[]> = {
   Messages: [
     ["live", "Live topics", "GET retained"],
     ["retained", "Retained", "GET retained"],
+    ["queues", "Work queues", "GET queues"],
     ["topics", "Try topics", "GET overview"],
     ["explain", "Explain", "GET explain"],
     ["trace", "Trace", "GET traces"],

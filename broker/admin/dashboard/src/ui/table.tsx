@@ -67,9 +67,11 @@ export function NameLink({ href, name }: { href: string; name: string }) {
   return <a class={name.length <= UNBROKEN ? "mono nowrap" : "mono long-name"} href={href}>{name}</a>;
 }
 
-// The session of a connector leads to the connector.
+// The session of a connector or a work queue leads to that screen.
 export function ClientLink({ id }: { id: string | null | undefined }) {
   if (!id) return <>–</>;
+  const queue = id.match(/^\$queue\/([^/]+)/)?.[1];
+  if (queue) return <NameLink href={hashOf("queues", queue)} name={id} />;
   const connector = id.match(/^\$connector\/([^/]+)/)?.[1];
   return <NameLink href={connector ? hashOf("connectors", connector) : hashOf("clients", id)} name={id} />;
 }

@@ -1,0 +1,56 @@
+// The answers below /api/v1/queues; docs/openapi.json describes their fields.
+export const queuePath = (name: string) => `queues/${encodeURIComponent(name)}`;
+
+export interface QueueSettings {
+  max_messages: number;
+  max_bytes: number;
+  when_full: string;
+  max_deliveries: number | null;
+  ack_deadline_seconds: number;
+  window: number;
+}
+
+export interface WorkQueue {
+  name: string;
+  owner: string | null;
+  worker_filter: string | null;
+  tenant_worker_filter: string | null;
+  waiting: number | null;
+  waiting_bytes: number | null;
+  waiting_since: string | null;
+  assigned: number | null;
+  running: number | null;
+  dead_letters: number | null;
+  dropped: number | null;
+  workers: number | null;
+  done_total: number | null;
+  retried_total: number | null;
+  dead_total: number | null;
+  settings: QueueSettings | null;
+}
+
+export interface QueueWorker {
+  client_id: string;
+  node: string | null;
+  connected: boolean;
+  subscribed: boolean;
+  address: string | null;
+  running: number;
+  assigned: number;
+}
+
+export interface QueueDetail extends WorkQueue {
+  worker_list: QueueWorker[];
+  silent_nodes: string[];
+}
+
+export interface Job {
+  id: string | null;
+  worker: string | null;
+  topic: string;
+  delivery: number;
+  reason: string | null;
+  received_at: string;
+  payload_bytes: number;
+  payload_base64: string;
+}

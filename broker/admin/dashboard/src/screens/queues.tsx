@@ -1,0 +1,181 @@
+// Declared work queues: their figures, settings and workers.
+import { useRef } from "preact/hooks";
+import { ask } from "../lib/api";
+import { ago, bytes, count, duration, plural, rate, short, workerFilter } from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { rateOf } from "../lib/rates";
+import { hashOf } from "../lib/route";
+import { queuePath, type QueueDetail, type QueueSettings, type QueueWorker, type WorkQueue } from "../lib/work_queues";
+import { ConfirmButton } from "../ui/confirm";
+import { Empty, Facts, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { ClientLink, NameLink, Table, type Column } from "../ui/table";
+import { Tile } from "../ui/tile";
+import { QueueJobs } from "./queue_jobs";
+
+const EVERY_MS = 2_000;
+const SAMPLES = 60;
+
+type Total = "done_total" | "retried_total" | "dead_total";
+interface Sample {
+  time: number;
+  queues: WorkQueue[];
+  silent: string;
+}
+
+// Returns a function that adds an answer to the earlier ones, and returns the newest `most`.
+function useSamples(most: number): (queues: WorkQueue[], silent: string[]) => Sample[] {
+  const samples = useRef<Sample[]>([]);
+  return (queues, silent) => {
+    samples.current = [...samples.current, { time: Date.now(), queues, silent: silent.join() }].slice(-most);
+    return samples.current;
+  };
+}
+
+// Totals of different sets of nodes give no rate.
+function ratesOf(samples: Sample[], name: string, total: Total): (number | null)[] {
+  const totalOf = (sample: Sample) => sample.queues.find((queue) => queue.name === name)?.[total] ?? undefined;
+  return samples.map((after, index) => {
+    const before = samples[index - 1];
+    return before?.silent === after.silent ? rateOf(totalOf(before), totalOf(after), after.time - before.time) : null;
+  });
+}
+
+function State({ queue }: { queue: WorkQueue }) {
+  if (!queue.settings) return <Pill tone="warn">not declared</Pill>;
+  if (!queue.owner) return <Pill tone="bad">unavailable</Pill>;
+  if (!queue.waiting && !queue.assigned && !queue.running) return <Pill tone="plain">idle</Pill>;
+  return queue.workers ? <Pill tone="good">working</Pill> : <Pill tone="bad">no workers</Pill>;
+}
+
+const columnsOf = (samples: Sample[]): Column<WorkQueue>[] => [
+  { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("queues", row.name)} name={row.name} /> },
+  { title: "State", cell: (row) => <State queue={row} /> },
+  { title: "Workers", number: true, cell: (row) => count(row.workers) },
+  { title: "Waiting", number: true, cell: (row) => count(row.waiting) },
+  { title: "Assigned", number: true, cell: (row) => count(row.assigned) },
+  { title: "Running", number: true, cell: (row) => count(row.running) },
+  { title: "Dead letters", number: true, cell: (row) => count(row.dead_letters) },
+  { title: "Done/s", number: true, cell: (row) => rate(ratesOf(samples, row.name, "done_total").pop()) },
+  { title: "Oldest", wide: true, class: "nowrap", cell: (row) => ago(row.waiting_since) },
+];
+
+export function QueuesScreen() {
+  const record = useSamples(2);
+  const { data, error } = usePoll("queues", async (signal) => {
+    const answer = await ask<{ queues: WorkQueue[]; silent_nodes: string[] }>("queues", { signal });
+    return { ...answer, samples: record(answer.queues, answer.silent_nodes) };
+  }, EVERY_MS);
+  return (
+    <>
+      <Title>Work queues</Title>
+      <Problem error={error} />
+      <Silent nodes={data?.silent_nodes} />
+      {!data && !error && <Loading />}
+      {data?.queues.length === 0 && <Empty>The configuration declares no work queues.</Empty>}
+      {data && data.queues.length > 0 && (
+        <Table cards label="Work queues" columns={columnsOf(data.samples)} rows={data.queues} keyOf={(row) => row.name} />
+      )}
+    </>
+  );
+}
+
+function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) {
+  const button = (verb: string, what: string, text: string, method: "POST" | "DELETE", path: string, result: string) => (
+    <ConfirmButton
+      key={verb} needs={`${method} queues/{name}/${path}`} label={`${verb} ${what}s`} question={`${verb} all ${what}s of ${queue.name}?`}
+      text={text} danger={method === "DELETE"} done={changed}
+      act={async () => {
+        const answer = await ask<{ purged?: number; dead_letters?: number }>(`${queuePath(queue.name)}/${path}`, { method });
+        return `${result} ${plural(answer.purged ?? answer.dead_letters ?? 0, what)}.`;
+      }}
+    />
+  );
+  const lost = "They are lost. This cannot be undone.";
+  return (
+    <div class="row">
+      {!!queue.dead_letters && button("Replay", "dead letter", "They go to the end of the queue.", "POST", "dead/replay", "Replaying")}
+      {!!queue.dead_letters && button("Drop", "dead letter", lost, "DELETE", "dead", "Dropped")}
+      {!!queue.waiting && button("Purge", "waiting job", `${lost} Assigned and running jobs stay.`, "DELETE", "waiting", "Purged")}
+    </div>
+  );
+}
+
+function Tiles({ queue, samples }: { queue: WorkQueue; samples: Sample[] }) {
+  const times = samples.map((sample) => sample.time);
+  const level = (field: "workers" | "waiting" | "assigned" | "running" | "dead_letters") =>
+    ({ times, value: short(queue[field]), values: samples.map((sample) => sample.queues[0]?.[field] ?? null) });
+  const flow = (total: Total) => {
+    const values = ratesOf(samples, queue.name, total);
+    return { times, values, value: rate(values[values.length - 1]), unit: "/s" };
+  };
+  return (
+    <div class="tiles">
+      <Tile name="Workers" {...level("workers")} />
+      <Tile name="Waiting" {...level("waiting")} tone={3} />
+      <Tile name="Assigned" {...level("assigned")} tone={3} />
+      <Tile name="Running" {...level("running")} tone={2} />
+      <Tile name="Dead letters" {...level("dead_letters")} tone={4} />
+      <Tile name="Done" {...flow("done_total")} tone={2} />
+      <Tile name="Retried" {...flow("retried_total")} tone={3} />
+      <Tile name="Dead" {...flow("dead_total")} tone={4} />
+    </div>
+  );
+}
+
+const WORKER_COLUMNS: Column<QueueWorker>[] = [
+  { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
+  { title: "State", cell: (row) => <Pill>{row.connected ? (row.subscribed ? "connected" : "unsubscribed") : "offline"}</Pill> },
+  { title: "Running", number: true, cell: (row) => count(row.running) },
+  { title: "Assigned", number: true, cell: (row) => count(row.assigned) },
+  { title: "Node", wide: true, class: "nowrap", cell: (row) => row.node },
+  { title: "Address", wide: true, class: "mono", cell: (row) => row.address },
+];
+
+const factsOf = (settings: QueueSettings): [string, string][] => [
+  ["Max deliveries", settings.max_deliveries ? count(settings.max_deliveries) : "unlimited"],
+  ["Ack deadline", settings.ack_deadline_seconds ? duration(settings.ack_deadline_seconds) : "none"],
+  ["Window", settings.window ? count(settings.window) : "default"],
+  ["Max messages", settings.max_messages ? count(settings.max_messages) : "default"],
+  ["Max bytes", settings.max_bytes ? bytes(settings.max_bytes) : "default"],
+  ["When full", settings.when_full],
+];
+
+export function QueueScreen({ name }: { name: string }) {
+  const record = useSamples(SAMPLES);
+  const { data, error, refresh } = usePoll(`queue ${name}`, async (signal) => {
+    const queue = await ask<QueueDetail>(queuePath(name), { signal });
+    return { ...queue, samples: record([queue], queue.silent_nodes) };
+  }, EVERY_MS);
+  return (
+    <>
+      <a class="back" href={hashOf("queues")}>All work queues</a>
+      <Title aside={data && <Actions queue={data} changed={refresh} />}><span class="mono break">{name}</span></Title>
+      <Problem error={error} />
+      <Silent nodes={data?.silent_nodes} />
+      {!data && !error && <Loading />}
+      {data && (
+        <>
+          <Tiles queue={data} samples={data.samples} />
+          <div class="panel">
+            <Facts
+              rows={[
+                ["State", <State key="state" queue={data} />],
+                ["Workers subscribe to", <span key="filter" class="mono break">{workerFilter(data)}</span>],
+                ["Stored on", data.owner ?? "–"],
+                ["Size", bytes(data.waiting_bytes)],
+                ["Oldest job", ago(data.waiting_since)],
+                ["Dropped", count(data.dropped)],
+                ...(data.settings ? factsOf(data.settings) : []),
+              ]}
+            />
+          </div>
+          <QueueJobs name={name} changed={refresh} />
+          <h2>Workers</h2>
+          {data.worker_list.length === 0
+            ? <Empty>{data.settings ? "No worker has subscribed." : "Only a declared queue lists its workers."}</Empty>
+            : <Table cards label="Workers" columns={WORKER_COLUMNS} rows={data.worker_list} keyOf={(row) => row.client_id} />}
+        </>
+      )}
+    </>
+  );
+}

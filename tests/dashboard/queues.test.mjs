@@ -1,0 +1,114 @@
+// The screen of a work queue, against a real broker. Each test has its own queue.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Broker, READ_TOKEN, TOKEN } from "./broker.mjs";
+import { LAPTOP, PHONE, startBrowser, until, Visit } from "./browser.mjs";
+
+const UNSPECIFIED_ERROR = 0x80;
+const clients = [];
+let browser;
+let broker;
+
+before(async () => {
+  const queues = ["welds", "paint", "scrap"].map((name) => `{name: ${name}, from: ${name}/+, window: 1}`);
+  broker = await new Broker([`queues: [${queues.join(", ")}]`]).ready();
+  browser = await startBrowser();
+});
+after(async () => {
+  for (const client of clients) client.end(true);
+  await browser?.close();
+  await broker?.stop();
+});
+
+async function signedIn(hash, token = TOKEN) {
+  const visit = await Visit.open(browser, broker.url, { hash, viewport: LAPTOP });
+  visit.expect(/401/);
+  await visit.page.getByLabel("Token").fill(token);
+  await visit.page.getByLabel("Token").press("Enter");
+  return visit;
+}
+
+async function joined(id, fields) {
+  const client = broker.client(0, id, { keepalive: 0, ...fields });
+  clients.push(client);
+  await new Promise((resolve, reject) => client.once("connect", resolve).once("error", reject));
+  return client;
+}
+
+const counted = (name, wanted) => until(async () => {
+  const queue = await (await broker.ask(`queues/${name}`)).json();
+  return Object.entries(wanted).every(([field, value]) => queue[field] === value);
+}, `${name} has ${JSON.stringify(wanted)}`);
+
+// Leaves one dead letter, one running job and two waiting ones.
+async function fill(name) {
+  const customHandleAcks = (topic, _payload, _packet, answer) => topic.endsWith("/bad") && answer(UNSPECIFIED_ERROR);
+  const worker = await joined(`${name}-worker`, { customHandleAcks });
+  await worker.subscribeAsync(`$share/${name}/${name}/+`, { qos: 1 });
+  const source = await joined(`${name}-source`);
+  const publish = (job) => source.publishAsync(`${name}/${job}`, `part ${job}`, { qos: 1 });
+  await publish("bad");
+  await counted(name, { dead_letters: 1 });
+  await publish("slow");
+  await counted(name, { running: 1 });
+  await publish("third");
+  await publish("fourth");
+  await counted(name, { waiting: 2 });
+}
+
+const press = (visit, name) => visit.page.getByRole("button", { name, exact: true }).click();
+
+test("an operator sees a queue's jobs and workers, replays and purges", async () => {
+  await fill("welds");
+  const visit = await signedIn("#/queues");
+  await visit.text("working");
+  await visit.pictures("queues");
+  assert.deepEqual([await visit.findings(), await visit.cutOff()], [[], []]);
+  await visit.page.getByRole("link", { name: "welds" }).click();
+  await visit.text("$share/welds/welds/+");
+  await visit.text("welds/fourth");
+  await visit.page.getByRole("link", { name: "welds-worker" }).waitFor();
+  await visit.page.locator(".tile", { hasText: /^Done0/ }).waitFor();
+  await press(visit, "Running");
+  await visit.text("sent to welds-worker");
+  await press(visit, "Dead letters");
+  await press(visit, /^welds\/bad.*the worker answered/);
+  await visit.text("part bad");
+  await visit.pictures("queue");
+  assert.deepEqual([await visit.findings(), await visit.cutOff()], [[], []]);
+  await visit.page.setViewportSize(PHONE);
+  assert.equal(await visit.overflow(), 0);
+  await visit.page.setViewportSize(LAPTOP);
+  await visit.submit("Replay dead letters");
+  await visit.text("There are no dead letters.");
+  await counted("welds", { waiting: 3 });
+  await visit.submit("Purge waiting jobs");
+  await counted("welds", { waiting: 0, running: 1 });
+  await visit.close();
+});
+
+test("a reader has no buttons, and an admin drops the dead letters", async () => {
+  await fill("paint");
+  const reader = await signedIn("#/queues/paint", READ_TOKEN);
+  await press(reader, /^paint\/third/);
+  await reader.text("part third");
+  assert.deepEqual((await reader.buttons()).filter((name) => /Replay|Drop|Purge|Remove/.test(name)), []);
+  await reader.close();
+  const admin = await signedIn("#/queues/paint");
+  await admin.submit("Drop dead letters");
+  await counted("paint", { dead_letters: 0, waiting: 2 });
+  await admin.close();
+});
+
+test("an operator removes one waiting job and one dead letter", async () => {
+  await fill("scrap");
+  const visit = await signedIn("#/queues/scrap");
+  await press(visit, /^scrap\/third/);
+  await visit.submit("Remove");
+  await counted("scrap", { waiting: 1, dead_letters: 1 });
+  await press(visit, "Dead letters");
+  await press(visit, /^scrap\/bad/);
+  await visit.submit("Remove");
+  await counted("scrap", { waiting: 1, dead_letters: 0 });
+  await visit.close();
+});
