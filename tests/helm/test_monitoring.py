@@ -24,6 +24,14 @@ def disks(*sync_ms, syncs=100):
             for node, each in enumerate(sync_ms) for name, step in (("count", syncs), ("sum", syncs * (each or 0) / 1000))}
 
 
+def work_queue(waiting=0, assigned=0, running=0, workers=0):
+    """One node stores the queue, and another one has its workers."""
+    nodes = ({"messages": waiting, "assigned_messages": 0, "running_messages": 0, "workers": 0},
+             {"assigned_messages": assigned, "running_messages": running, "workers": workers})
+    return {f'skeinmq_work_queue_{name}{{namespace="iot",job="mq",instance="mq-{node}",queue="jobs"}}': f"{value}x60"
+            for node, figures in enumerate(nodes) for name, value in figures.items()}
+
+
 def filling(used, limit, well=70, ill=90):
     """The case of an alert on the share of a limit, in percent."""
     return *({used: f"{share}x60", limit: "100x60"} for share in (well, ill)), 30
@@ -109,6 +117,8 @@ CASES = {
     "TenantAtQuota": ({"skeinmq_tenant_quota_hits_total{%s}": "0x25 9x30"}, {"skeinmq_tenant_quota_hits_total{%s}": "0+5x60"}, 30),
     "WorkQueueBehind": ({"skeinmq_work_queue_oldest_age_seconds{%s}": "300x60"},
                         {"skeinmq_work_queue_oldest_age_seconds{%s}": "0+60x60"}, 30),
+    "WorkQueueNoWorkers": (work_queue(waiting=5, workers=1), work_queue(waiting=5), 10),
+    "WorkQueueDeadLetters": ({"skeinmq_work_queue_dead_letters{%s}": "0x60"}, {"skeinmq_work_queue_dead_letters{%s}": "1x60"}, 10),
     "ReceiptsLost": ({"skeinmq_receipts_lost_total{%s}": "3x60"}, {"skeinmq_receipts_lost_total{%s}": "0x27 1x30"}, 30),
     "RecheckBehind": ({"skeinmq_recheck_age_seconds{%s}": "0x9 60 0x60"}, {"skeinmq_recheck_age_seconds{%s}": "0x9 0+60x60"}, 15),
     "ReloadRefused": ({"skeinmq_config_last_reload_successful{%s}": "1x9 0x2 1x60"},
@@ -123,14 +133,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 47
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 49
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "47 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "49 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
@@ -252,6 +262,16 @@ def test_the_query_for_keda_counts_the_sockets_of_its_release(tmp_path):
     series = {f'skeinmq_sockets{{namespace="iot",job="{name}-skeinmq-peers",instance="{pod}"}}': "5x5"
               for name in ("mq", "other") for pod in "ab"}
     promtool_test(tmp_path, series, [(trigger["metadata"]["query"], 1, 10)])
+
+
+def test_the_example_that_scales_workers_counts_every_unfinished_job(tmp_path):
+    (trigger,) = yaml.safe_load((ROOT / "deploy/keda/workers.yaml").read_text())["spec"]["triggers"]
+    promtool_test(tmp_path, work_queue(waiting=100, assigned=20, running=3), [(trigger["metadata"]["query"], 1, 123)])
+
+
+@pytest.mark.parametrize("assigned, fires", [(0, None), (1, 1)])
+def test_an_empty_queue_needs_a_worker_only_for_assigned_jobs(tmp_path, assigned, fires):
+    promtool_test(tmp_path, work_queue(assigned=assigned), [('count(ALERTS{alertname="SkeinMQWorkQueueNoWorkers"})', 10, fires)])
 
 
 def test_panels_that_show_0_without_data_ask_for_metrics_that_exist():

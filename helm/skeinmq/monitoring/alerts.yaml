@@ -199,6 +199,23 @@ groups:
         annotations:
           summary: A job in queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}
           runbook_url: docs/monitoring.md#skeinmqworkqueuebehind
+      - alert: SkeinMQWorkQueueNoWorkers
+        expr: |-
+          max by (namespace, job, queue) (skeinmq_work_queue_messages)
+            + sum by (namespace, job, queue) (skeinmq_work_queue_assigned_messages) > 0
+            and sum by (namespace, job, queue) (skeinmq_work_queue_workers) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} has {{ $value }} jobs and no worker
+          runbook_url: docs/monitoring.md#skeinmqworkqueuenoworkers
+      - alert: SkeinMQWorkQueueDeadLetters
+        expr: max by (namespace, job, queue) (skeinmq_work_queue_dead_letters) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} has {{ $value }} dead letters
+          runbook_url: docs/monitoring.md#skeinmqworkqueuedeadletters
       - alert: SkeinMQTenantAtQuota
         expr: sum by (namespace, job, tenant) (rate(skeinmq_tenant_quota_hits_total[5m])) > 0
         for: 15m
