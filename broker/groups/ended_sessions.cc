@@ -243,10 +243,8 @@ void EndedSessions::CutItems(Queue* queue) {
 
 bool EndedSessions::AwaitsMember(const Queue& queue, const Item& item) const {
   // In a rolling restart, the declared queue may still have its former group.
-  if (queue.stored() && item.message->qos() != Qos::kAtMostOnce &&
-      env_.ClusterVersion() >= kQueueMarksVersion &&
-      FindByGroup(env_.options, item.group.text()) != nullptr)
-    return true;
+  const bool job = queue.stored() && item.message->qos() != Qos::kAtMostOnce;
+  if (job && FindWithDeadLetters(env_, item.group.text()) != nullptr) return true;
   const Session* const source = sessions_.Find(queue.client_id);
   return queue.stored() && source != nullptr && source->recorded() && source->shares &&
          env_.ClusterVersion() >= kWorkQueuesVersion && !dispatcher_.HasMembers(item.group.text());
@@ -342,9 +340,7 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
     if (entry.released) {
       Release(queue, item);
     } else if (ends && !queue.purged && FindWithDeadLetters(env_, item.group.text()) != nullptr) {
-      item.message = session::RenewedWithLabels(*item.message, {1, kLostWithSessionText},
-                                                item.message->received_at());
-      env_.stats.jobs_buried.Add();
+      item.message = BuryWithSession(&env_, item.group.text(), *item.message);
       queue.items.push_back(std::move(item));
     } else if (ends) {
       Drop(queue, item, DropReason::kSessionEnded);

@@ -29,6 +29,15 @@ inline const DeclaredQueue* FindWithDeadLetters(const Env& env, std::string_view
   return env.ClusterVersion() < kFailingJobsVersion ? nullptr : FindByGroup(env.options, group);
 }
 
+// Counts and returns the dead letter for a sent QoS 2 job of an ended session. The letter keeps the
+// job's time, and so its deduplication id. The group must keep dead letters.
+inline mqtt::MessagePtr BuryWithSession(Env* env, std::string_view group,
+                                        const mqtt::Message& job) {
+  env->stats.jobs_buried.Add();
+  env->job_counts.Add(*FindWithDeadLetters(*env, group), JobOutcome::kDead);
+  return session::RenewedWithLabels(job, {1, kLostWithSessionText}, job.received_at());
+}
+
 // Elsewhere the label is a user property like any other.
 inline bool IsDeadLetter(const Env& env, std::string_view group, const mqtt::Message& job) {
   return job.has_properties_or_origin() && !session::LabelsOf(job).dead_for.empty() &&

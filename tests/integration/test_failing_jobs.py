@@ -1,11 +1,12 @@
 """Jobs that fail, with real processes. tests/unit/groups has the single rules."""
 
+import base64
 import random
 
 import mqtt_wire as wire
 import pytest
 from admin_client import ask
-from declared_queues import Site, path_of
+from declared_queues import Site
 from job_workers import DECLARATION, GROUP, TOPIC
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
@@ -16,8 +17,8 @@ pytestmark = pytest.mark.release
 
 
 def dead_jobs(site):
-    status, answer = ask(site.node(), path_of("jobs/dead") + "/queue?limit=100")
-    return {int(each["payload"]) for each in answer["messages"]} if status == 200 else set()
+    status, answer = ask(site.node(), "/api/v1/queues/jobs/dead?limit=100")
+    return {int(base64.b64decode(each["payload_base64"])) for each in answer["messages"]} if status == 200 else set()
 
 
 @pytest.mark.parametrize("kind", ["single", "etcd"])
