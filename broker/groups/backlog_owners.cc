@@ -222,12 +222,12 @@ void BacklogOwners::CheckInvariants() const {
                   (state != State::kLeft));
       SKEIN_CHECK((backlog.move != nullptr) == (state == State::kMoving));
       SKEIN_CHECK(!backlog.takes_new || (session->of_queue() && state == State::kHolding));
-      if (state == State::kBusy || state == State::kLagging)
-        SKEIN_CHECK(session->connected() && !IsOrdered(group));
-      if (state == State::kHolding || state == State::kReceiving)
-        SKEIN_CHECK(!session->connected());
-      if (state == State::kIdle && session->of_queue())
-        SKEIN_CHECK(session->stored.messages == 0) << "jobs are stranded in " << group;
+      const bool waits_for_window = state == State::kBusy || state == State::kLagging;
+      SKEIN_CHECK(!waits_for_window || (session->connected() && !IsOrdered(group)));
+      SKEIN_CHECK(!session->connected() ||
+                  (state != State::kHolding && state != State::kReceiving));
+      SKEIN_CHECK(state != State::kIdle || !session->of_queue() || session->stored.messages == 0)
+          << "jobs are stranded in " << group;
     }
   }
 }

@@ -116,6 +116,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   void EraseIfIdle(const std::string& group);
   void CheckInvariants() const;
   Groups& groups() { return groups_; }
+  const Groups& groups() const { return groups_; }
   // A caller that removes an entry must announce the group's route.
   Departures& departures() { return departures_; }
 

@@ -205,7 +205,7 @@ class Crew {
   }
   // Returns the job.
   int NoteDelivery(const testing_support::ServerPacket& packet) {
-    const int job = std::atoi(packet.payload.c_str());
+    const auto job = static_cast<int>(std::strtol(packet.payload.c_str(), nullptr, 10));
     int& number = deliveries[job].emplace_back(1);
     for (const testing_support::ServerProperty& property : packet.properties) {
       if (property.text == "skeinmq-delivery") number = std::stoi(property.value);
