@@ -2,8 +2,6 @@
 
 #include <string>
 
-#include "broker/groups/queue_names.h"
-
 namespace skein::shard::clients {
 
 using mqtt::PacketType;
@@ -85,7 +83,7 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
   if (sent == nullptr || !sent->delivery.message) return;
   const bool once = sent->delivery.qos == Qos::kExactlyOnce;
   if (ack.type != (once ? PacketType::kPubrec : PacketType::kPuback)) return;
-  if (const auto* const queue = groups::FindByGroup(env_.options, sent->delivery.share.text()))
+  if (const auto* const queue = env_.declared.Of(sent->delivery.share))
     env_.job_counts.Add(*queue, JobOutcome::kDone);
 }
 

@@ -14,8 +14,7 @@
 
 namespace skein::shard::groups {
 
-class AckDeadlines final : public Module,
-                           private Uses<Env, ConnectionTable, SessionTable, SubscriptionTable> {
+class AckDeadlines : private Uses<Env, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
   static constexpr TimeMs kScanMs = 200;
 
@@ -26,13 +25,11 @@ class AckDeadlines final : public Module,
     if (scan_at_ != kNever) watched_.insert(worker.slot());
   }
 
-  void OnRecovered() override { scan_at_ = env_.now; }
-  bool OnTurn() override {
-    if (scan_at_ <= env_.now) [[unlikely]]
-      Scan();
-    return false;
+  // Returns when to call it again.
+  TimeMs Run() {
+    if (scan_at_ <= env_.now) Scan();
+    return scan_at_;
   }
-  TimeMs NextWake() const override { return scan_at_; }
 
  private:
   // A connection, its generation, and a job's packet id.
@@ -46,7 +43,7 @@ class AckDeadlines final : public Module,
   clients::Lifecycle& lifecycle_;
   Running running_;
   std::set<SessionSlot> watched_;  // the next scan visits them, too
-  TimeMs scan_at_ = kNever;
+  TimeMs scan_at_ = 0;             // kNever: no queue has a deadline
 };
 
 }  // namespace skein::shard::groups

@@ -20,6 +20,7 @@ bool GroupBacklogs::OnUnsubscribing(Session& session, routing::FilterId group) {
 }
 
 void GroupBacklogs::Run() {
+  alarm_.SetAt(deadlines_.Run());
   owners_.CheckVersion();
   owners_.CheckDeserted();
   for (const std::string& group : owners_.TakeTouched())

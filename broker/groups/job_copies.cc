@@ -58,7 +58,9 @@ void JobCopies::Open(Session* member, PartitionId partition) {
 void JobCopies::Keep(Session* member, session::Delivery* delivery, Gate* gate) {
   if (KeyOf(*member).number == 0) Open(member, PickHome(*member).value());
   delivery->sequence = member->NextSequence();
-  const session::Lsn lsn = journal_.Append(KeyOf(*member), EnqueuedOf(*delivery, 0));
+  session::RecordBody record = EnqueuedOf(*delivery, 0);
+  std::get<session::Enqueued>(record).of_queue = journal_.NeedsQueueMark(delivery->share);
+  const session::Lsn lsn = journal_.Append(KeyOf(*member), record);
   if (gate != nullptr) gate->lsn = lsn;
 }
 

@@ -22,4 +22,18 @@ size_t RoomInJobWindow(const Env& env, const session::Session& worker, std::stri
 bool FitsJobWindow(const Env& env, const session::Session& worker, std::string_view group,
                    const mqtt::Message& job);
 
+// The same, but the usual job is judged without a look into the window.
+[[gnu::always_inline]] inline bool FitsJobWindow(const Env& env, const session::Session& worker,
+                                                 const routing::ShareRef& group,
+                                                 const mqtt::Message& job) {
+  const DeclaredQueue* const queue = env.declared.Of(group);
+  const session::Outbound* const outbound = worker.outbound_if_any();
+  if (queue == nullptr || outbound == nullptr) return true;
+  const bool below = queue->window != 0 ? outbound->in_flight() < queue->window
+                                        : worker.version == 5 ||
+                                              outbound->in_flight() < DeclaredQueue::kMqtt3Window;
+  // A suspect sets `had_suspect` before it is delivered.
+  return (below && !worker.had_suspect) || FitsJobWindow(env, worker, group.text(), job);
+}
+
 }  // namespace skein::shard::groups

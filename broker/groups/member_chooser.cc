@@ -27,7 +27,8 @@ MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
       member.precedence = owners_.PrecedenceOf(each.handle);
     return member;
   };
-  const routing::Subscriber* member = job && !backlog ? QueueBefore(*group) : nullptr;
+  const routing::Subscriber* member =
+      job && !backlog && !owners_.groups().empty() ? QueueBefore(*group) : nullptr;
   if (job && group->had_qos0_member && workers_.IsDeserted(*group, message.received_at()))
     member = ChooseQos0(group, message);
   if (member == nullptr) member = picker_.PickMember(group, message, look, backlog);
@@ -98,7 +99,7 @@ MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
     return full ? MemberState::kFull : MemberState::kAway;
   }
   const bool ready =
-      job ? workers_.IsReadyFor(session, group.text(), message) : workers_.IsReady(session);
+      workers_.IsReady(session) && (!job || FitsJobWindow(env_, session, group.name, message));
   if (!env_.options.queues.empty() && IsSaferInQueue(group, member, message, ready))
     return MemberState::kUnfit;
   if (full) return MemberState::kFull;

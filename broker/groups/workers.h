@@ -65,8 +65,7 @@ class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Sub
   // The same for one job, which also has to fit its declared queue's window.
   bool IsReadyFor(const session::Session& member, std::string_view group,
                   const mqtt::Message& job) const {
-    return IsReady(member) &&
-           (env_.options.queues.empty() || FitsJobWindow(env_, member, group, job));
+    return IsReady(member) && FitsJobWindow(env_, member, group, job);
   }
   // Returns how many jobs of the group would be sent to the member at once.
   uint32_t RoomOf(const session::Session& member, std::string_view group) const;

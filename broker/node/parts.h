@@ -81,8 +81,8 @@ class Parts {
         // Partitions arrive and leave before the modules run that have waited for them.
         copies_, handover_, window_, hints_, job_copies_, ended_, lender_, borrower_, declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
-        publish_handler_, wills_, pending_receipts_, presence_, manager_, deadlines_,
-        group_backlogs_, puller_, groups_,
+        publish_handler_, wills_, pending_receipts_, presence_, manager_, group_backlogs_, puller_,
+        groups_,
         // Messages go on to other shards and nodes.
         search_, forwarder_, quorum_, offers_, receiver_,
         // The way back: these find out what is complete, and Promises then releases the replies.

@@ -78,7 +78,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     judgement = JudgeAgain(session, *message, grant, ids, disk_full, judgement);
   if (publication->share != nullptr && judgement.verdict == Verdict::kSend &&
       (qos != Qos::kAtMostOnce || grant.upgraded) &&
-      !FitsJobWindow(session, *publication->share, *message)) [[unlikely]]
+      !groups::FitsJobWindow(env_, session, *publication->share, *message)) [[unlikely]]
     judgement = JudgeQueueing(session, *message, env_.limits, disk_full);
   if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, qos, judgement);
   if (qos == Qos::kAtMostOnce) {
@@ -426,7 +426,7 @@ void Deliverer::Pump(Session& session) {
     if (outbound->bytes() - outbound->queued_bytes() >= session.WindowBytes(env_.limits)) break;
     const mqtt::Message& message = *outbound->front().message;
     if (message.retain() && retained::AwaitsQos2(*outbound, message, outbound->front().qos)) break;
-    if (outbound->front().share && !FitsJobWindow(session, outbound->front().share, message)) break;
+    if (!groups::FitsJobWindow(env_, session, outbound->front().share, message)) break;
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
       receipts_.End(session, delivery, Abandon(*reason, session, delivery));

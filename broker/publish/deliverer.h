@@ -104,10 +104,6 @@ class Deliverer final : public Module,
 
   // The publication is for this session, which does not have it yet; if so that is noted.
   bool Admits(Publication* publication, const session::Session& session);
-  bool FitsJobWindow(const session::Session& session, const routing::ShareRef& group,
-                     const mqtt::Message& job) const {
-    return env_.options.queues.empty() || groups::FitsJobWindow(env_, session, group.text(), job);
-  }
   // The message has met a bound, where expired messages may hold the room.
   Judgement JudgeAgain(session::Session& session, const mqtt::Message& message, Grant grant,
                        std::span<const uint32_t> ids, bool disk_full, const Judgement& first);

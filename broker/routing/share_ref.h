@@ -31,6 +31,8 @@ class ShareRef {
   }
 
   explicit operator bool() const { return name_ != nullptr; }
+  // Equal names that were made apart are not the same.
+  bool IsSameRef(const ShareRef& other) const { return name_ == other.name_; }
   // Empty: of no group.
   std::string_view text() const {
     return name_ == nullptr ? std::string_view() : std::string_view(name_->text);

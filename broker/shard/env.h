@@ -20,6 +20,7 @@
 #include "broker/shard/client_log.h"
 #include "broker/shard/connection.h"
 #include "broker/shard/job_counts.h"
+#include "broker/shard/queue_finder.h"
 #include "broker/tenants/seats.h"
 #include "broker/topology/node_progress.h"
 #include "broker/topology/node_queues.h"
@@ -149,6 +150,7 @@ struct Env {
   uint64_t steps = 0;
   tenants::Seats tenants{ports.tenants, options.id, ports.log, &now};
   JobCounts job_counts{options.queues};
+  QueueFinder declared{options.queues};
 };
 
 }  // namespace skein::shard

@@ -1,20 +1,8 @@
 #include "broker/shard/journal.h"
 
-#include <algorithm>
 #include <variant>
 
 namespace skein::shard {
-namespace {
-
-bool NeedsQueueMark(const Env& env, const session::Enqueued& job) {
-  const auto has_job = [&job](const DeclaredQueue& queue) {
-    return queue.HasGroup(job.share.text());
-  };
-  return std::ranges::any_of(env.options.queues, has_job) &&
-         env.ClusterVersion() >= kQueueMarksVersion;
-}
-
-}  // namespace
 
 Journal::Journal(Uses uses) : Uses(uses), store_(*env_.ports.store) {
   if (cluster_.clustered()) SkipEarlierKeyNumbers();
@@ -53,7 +41,8 @@ session::Lsn Journal::Append(const session::SessionKey& key, const session::Reco
 
 void Journal::AppendToStore(const session::SessionKey& key, const session::RecordBody& body) {
   const auto* const enqueued = std::get_if<session::Enqueued>(&body);
-  if (enqueued != nullptr && enqueued->share && NeedsQueueMark(env_, *enqueued)) [[unlikely]] {
+  if (enqueued != nullptr && enqueued->share && !enqueued->of_queue &&
+      NeedsQueueMark(enqueued->share)) [[unlikely]] {
     session::Enqueued job = *enqueued;
     job.of_queue = true;
     last_ = store_.Append(key, std::move(job));

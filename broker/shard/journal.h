@@ -41,6 +41,11 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   static constexpr size_t kMostPubacks = 256;
   static constexpr TimeMs kLongestBatchMs = 18;
 
+  // See Enqueued::of_queue. A record that lacks its mark is copied and marked here.
+  bool NeedsQueueMark(const routing::ShareRef& group) const {
+    return env_.declared.Of(group) != nullptr && env_.ClusterVersion() >= kQueueMarksVersion;
+  }
+
   explicit Journal(Uses uses);
 
   session::SessionStore& store() const { return store_; }
