@@ -1,11 +1,14 @@
-"""What all suites share: patient timers, a bound on the clusters that run at once, and the selection of tests."""
+"""What all suites share: patient timers, bounds on clusters and on the files that tests leave, and the selection of tests."""
 
 import collections
 import os
+import shutil
 
 import pytest
 from support.broker import PATIENT_TIMERS, Broker, sanitized
 from support.cluster_slots import ClusterSlots
+
+FOLDER_TO_REMOVE = pytest.StashKey()
 
 
 def pytest_addoption(parser):
@@ -50,3 +53,13 @@ def cluster_slots(tmp_path_factory):
 def pytest_runtest_logfinish():
     if Broker.cluster_slots and not any(each.in_cluster and each.running() for each in Broker.instances):
         Broker.cluster_slots.release()
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    """Only a failed test keeps its tmp_path. Each node preallocates its log, so the folders of a whole run would fill a disk."""
+    report = (yield).get_result()
+    if report.when == "call" and report.passed:
+        item.stash[FOLDER_TO_REMOVE] = item.funcargs.get("tmp_path")
+    elif report.when == "teardown" and report.passed and (folder := item.stash.get(FOLDER_TO_REMOVE, None)):
+        shutil.rmtree(folder, ignore_errors=True)
