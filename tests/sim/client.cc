@@ -273,6 +273,12 @@ void Client::OnPublish(const ServerPacket& packet) {
     owed_.push_back(testing_support::EncodeClientAck(PacketType::kPubrec, packet.packet_id));
     if (!unreleased_.insert(packet.packet_id).second) return;
   } else if (packet.qos == Qos::kAtLeastOnce) {
+    const Reaction reaction = react ? react(packet) : Reaction::kAcknowledge;
+    if (reaction == Reaction::kReject) {
+      owed_.push_back(testing_support::EncodeClientAck(PacketType::kPuback, packet.packet_id,
+                                                       mqtt::ReasonCode::kUnspecifiedError));
+    }
+    if (reaction != Reaction::kAcknowledge) return;
     owed_.push_back(testing_support::EncodeClientAck(PacketType::kPuback, packet.packet_id));
   }
   const std::string payload = packet.payload.substr(0, packet.payload.find(' '));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,6 +27,11 @@ inline bool MostlyQos1(uint64_t seed) {
 
 class Client {
  public:
+  // A message that is not acknowledged does not count as received.
+  enum class Reaction : uint8_t { kAcknowledge, kReject, kIgnore };
+
+  // For messages with QoS 1; null: it acknowledges all.
+  std::function<Reaction(const testing_support::ServerPacket&)> react;
   bool trace = false;
   size_t payload_bytes = 0;  // what it publishes is padded to so many
   uint32_t session_expiry_s = UINT32_MAX;

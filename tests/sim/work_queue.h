@@ -2,7 +2,9 @@
 //
 // Purpose: workers are durable or transient. They hang, stop cleanly or lose their link, and their
 // successors have other client ids. No acknowledged job may be lost, or wait beside an idle worker
-// unless a hung worker has it in its window. Thread: confined to the run.
+// unless a hung worker has it in its window. Where jobs fail, workers reject some jobs and die of
+// others. Those must arrive once the workers are mended and the dead letters are replayed. Thread:
+// confined to the run.
 #pragma once
 
 #include <array>
@@ -21,10 +23,16 @@ class WorkQueue {
   static constexpr const char* kName = "jobs";
   static constexpr const char* kTopic = "j/0";
 
-  // pass: lets the whole cluster run for a moment. declared: the nodes declare the queue; else an
-  // offline member keeps the group.
-  WorkQueue(shard::Node* node, Books* books, uint64_t seed, bool declared,
-            std::function<void()> pass);
+  enum class Kind : uint8_t {
+    kUndeclared,  // an offline member keeps the group
+    kDeclared,
+    kFailing,  // declared, and some jobs fail
+  };
+
+  static DeclaredQueue Declaration(Kind kind, uint64_t seed);
+
+  // pass: lets the whole cluster run for a moment.
+  WorkQueue(shard::Node* node, Books* books, uint64_t seed, Kind kind, std::function<void()> pass);
 
   // One step. at: a shard that serves clients.
   void Act(ShardId at);
@@ -36,17 +44,25 @@ class WorkQueue {
   struct Worker {
     std::unique_ptr<Client> client;
     bool hangs = false;  // it reads nothing
+    // Of the jobs that it has read in this turn, and so has not answered.
+    uint32_t jobs = 0;
+    bool has_suspect = false;
+    bool dies = false;
   };
 
   std::unique_ptr<Client> MakeClient(bool durable);
   std::unique_ptr<Client> Join(bool durable);
   void Act(Worker* worker, ShardId at);
+  Client::Reaction React(Worker* worker, const testing_support::ServerPacket& job);
+  void ReplayDeadLetters();
   // Returns false if the condition does not hold within 5 s.
   bool PassUntil(Client* client, const std::function<bool()>& condition);
 
   shard::Node& node_;
   Books& books_;
   const std::function<void()> pass_;
+  const Kind kind_;
+  const DeclaredQueue queue_;
   std::mt19937_64 random_;
   int clients_ = 0;
   std::unique_ptr<Client> publisher_ = MakeClient(/*durable=*/false);

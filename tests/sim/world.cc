@@ -57,8 +57,8 @@ World::World(const WorldOptions& options)
                                          /*session_expiry_s=*/UINT32_MAX, pass);
   }
   if (HasWorkQueue(options_))
-    work_queue_ = std::make_unique<WorkQueue>(node_, &books_, options_.seed,
-                                              HasDeclaredQueue(options_), pass);
+    work_queue_ =
+        std::make_unique<WorkQueue>(node_, &books_, options_.seed, WorkQueueOf(options_), pass);
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)
     node_->on_mail = [this](ShardId from, ShardId to, Mail* mail) {

@@ -5,7 +5,6 @@
 #include "tests/sim/backlog.h"
 #include "tests/sim/commands.h"
 #include "tests/sim/tenancy.h"
-#include "tests/sim/work_queue.h"
 
 namespace skein::sim {
 namespace {
@@ -41,8 +40,9 @@ bool HasWorkQueue(const WorldOptions& world) {
   return world.seed % 23 < 9 && world.mutation == Mutation::kNone;
 }
 
-bool HasDeclaredQueue(const WorldOptions& world) {
-  return HasWorkQueue(world) && world.seed % 23 % 2 == 0;
+WorkQueue::Kind WorkQueueOf(const WorldOptions& world) {
+  if (!HasWorkQueue(world) || world.seed % 23 % 2 != 0) return WorkQueue::Kind::kUndeclared;
+  return world.seed % 31 % 4 == 0 ? WorkQueue::Kind::kDeclared : WorkQueue::Kind::kFailing;
 }
 
 bool HasOrderedJobs(const WorldOptions& world) {
@@ -69,7 +69,8 @@ Machines::Options MachinesOf(const WorldOptions& world) {
   options.drain_rate = seed % 13 > 6 ? 4 : 0;
   options.move_wait_ms = seed % 17 > 4 ? 5'000 : 0;
   if (HasBacklog(world)) options.limits.max_total_queued_bytes = Backlog::kQuota;
-  if (HasDeclaredQueue(world)) options.queues.push_back({WorkQueue::kName, WorkQueue::kTopic});
+  if (const WorkQueue::Kind kind = WorkQueueOf(world); kind != WorkQueue::Kind::kUndeclared)
+    options.queues.push_back(WorkQueue::Declaration(kind, seed));
   if (HasOrderedJobs(world))
     options.shares.groups[WorkQueue::kName] = shard::ShareStrategy::kHashTopic;
   if (seed % 4 == 1) options.limits.max_catch_up_bytes = 4'000;  // tails are given up

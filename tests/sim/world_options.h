@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "tests/sim/machines.h"
+#include "tests/sim/work_queue.h"
 
 namespace skein::sim {
 
@@ -66,7 +67,7 @@ struct WorldOptions {
 WorldOptions WithWhatItsMutationNeeds(WorldOptions options);
 bool HasBacklog(const WorldOptions& world);
 bool HasWorkQueue(const WorldOptions& world);
-bool HasDeclaredQueue(const WorldOptions& world);
+WorkQueue::Kind WorkQueueOf(const WorldOptions& world);
 bool HasOrderedJobs(const WorldOptions& world);
 Machines::Options MachinesOf(const WorldOptions& world);
 
