@@ -331,7 +331,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   events_.Disconnected(connection, why);
   Session& session = sessions_[connection.session];
   if (session.tenant != 0) --env_.tenants[session.tenant].tenant->connections;
-  failures_.OnConnectionEnd(connection, &session, why);
+  failures_.OnConnectionEnd(connection, &session, why, detail);
   if (connection.edge) permits_.Recall(session.client_id());
   if (connection.claim == 0)
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);

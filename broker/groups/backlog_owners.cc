@@ -158,6 +158,7 @@ void BacklogOwners::OnQueued(std::string_view group, const Session& session, Sta
   if (backlog.state == State::kIdle) backlog.jobs.StartAt(session.last_sequence());
   backlog.jobs.Extend(session.last_sequence());
   if (as == State::kUnwanted) backlog.jobs.Skip(session.last_sequence());
+  if (backlog.jobs.has_set_aside()) Touch(group);  // workers may have heard only of suspects
   if (backlog.state != State::kIdle && backlog.state != State::kUnwanted) return;
   Set(&backlog, as);
   if (as == State::kReceiving) backlog.present_since = env_.now;
@@ -189,6 +190,7 @@ Backlog& BacklogOwners::BacklogOf(const Session& session, std::string_view group
   Backlog& backlog = backlogs_[session.token()][std::string(group)];
   backlog.session = {session.slot(), session.token()};
   backlog.group = routing::ShareRef(group);
+  if (session.of_queue() && !IsOrdered(group)) backlog.jobs.SetSuspectsAside();
   return backlog;
 }
 

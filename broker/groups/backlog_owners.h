@@ -94,6 +94,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
 
   // Returns null if the session has never held a backlog of the group.
   Backlog* Find(uint64_t token, std::string_view group);
+  const Backlog* Find(const session::Session& session, std::string_view group) const;
   session::Session& SessionOf(const Backlog& backlog) const {
     return sessions_[backlog.session.slot];
   }
@@ -158,7 +159,6 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
     return subscriptions_.GroupAt(group).worker_seen_at + env_.options.qos0_after_ms;
   }
   bool FindBacklog(std::string_view group) const;
-  const Backlog* Find(const session::Session& session, std::string_view group) const;
   const Backlog* Find(Handle member) const;
   Backlog& BacklogOf(const session::Session& session, std::string_view group);
   void UpdateLagging(session::Session* session);

@@ -134,11 +134,7 @@ GroupAnswer::Verdict BacklogReceiver::GiveToMember(const GroupOffer& offer,
        !workers_.IsReadyFor(session, offer.group, message)))
     return GroupAnswer::Verdict::kBusy;
   job->stored_job = candidates->stored && !session.recorded();
-  if (session::IsSuspect(message)) {
-    session.had_suspect = true;
-    // It waits here until the worker's other jobs are done. Else no busy worker would ever get it.
-    unwanted |= !candidates->ordered && workers_.RoomOf(session, offer.group) > 0;
-  }
+  if (session::IsSuspect(message)) session.had_suspect = true;
   if (tracing_.on()) [[unlikely]]
     tracing_.Note(trace::Step::kPicked, session, message, "from the backlog of " + offer.group);
   deliverer_.Offer(job, session, member->qos(), message.retain() && member->retain_as_published(),
@@ -174,6 +170,8 @@ Member BacklogReceiver::Assess(const GroupOffer& offer, const Candidates& candid
     if (session.connected() && !workers_.IsReadyFor(session, offer.group, message))
       member.state =
           workers_.RoomOf(session, offer.group) > 0 ? MemberState::kBusy : MemberState::kLagging;
+    if (workers_.IsHeldBack(session) && !session::IsSuspect(message))
+      member.state = MemberState::kLagging;
     if (!Takes(offer, candidates, subscriber, message)) member.state = MemberState::kFull;
   } else if (offer.kind == GroupOffer::Kind::kConnected) {
     member.precedence = owners_.SeniorityOf(subscriber.handle, session, offer.since);

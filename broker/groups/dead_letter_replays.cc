@@ -11,7 +11,8 @@ using session::Session;
 uint64_t DeadLetterReplays::Begin(const Session& letters, uint64_t most) {
   Replay& replay = replays_[letters.token()];
   replay.letters = {letters.slot(), letters.token()};
-  replay.left = std::min(most, letters.stored.messages);
+  replay.left =
+      std::min(replay.left + std::min(most, letters.stored.messages), letters.stored.messages);
   replay.last = letters.last_sequence();
   alarm_.SetNow();
   return replay.left;

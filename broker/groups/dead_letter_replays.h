@@ -21,7 +21,8 @@ class DeadLetterReplays
                     BacklogOwners* owners, Alarm* alarm)
       : Uses(uses), stored_(*stored), deliverer_(*deliverer), owners_(*owners), alarm_(*alarm) {}
 
-  // Replays the oldest letters of the session, `most` at most. Returns how many these are.
+  // Replays the oldest letters of the session, `most` more than an earlier replay still owes.
+  // Returns how many these are together.
   uint64_t Begin(const session::Session& letters, uint64_t most);
   void Run();
 

@@ -156,7 +156,7 @@ void GroupBacklogs::OnMail(ShardAddress from, const JobRequest& request) {
   pullers.quiet_since = kNever;
   std::erase_if(pullers.asking, [from](const Demand& each) { return each.requester == from; });
   const uint32_t jobs = std::clamp(request.jobs, 1U, Demand::kMostJobs);
-  pullers.asking.push_back({from, jobs, std::clamp(request.suspects, 1U, jobs)});
+  pullers.asking.push_back({from, jobs, std::min(request.suspects, jobs)});
   owners_.Touch(request.group);
 }
 
@@ -188,34 +188,67 @@ void GroupBacklogs::Serve(const std::string& name, const Group& group, const Gro
   Backlog* backlog = NextToPull(group, survey);
   for (; !pullers.asking.empty(); backlog = NextToPull(group, survey)) {
     const Demand demand = pullers.asking.front();
-    if (backlog == nullptr) {
+    if (backlog == nullptr || !taker_.HasJobs(backlog, demand)) {
       if (!group.ended.empty()) break;
       mail_.Post(demand.requester, JobNotice{name, JobNotice::Kind::kNone});
     } else if (backlog->in_transit >= kMostInTransit || !taker_.Take(backlog, demand)) {
-      if (taker_.HasJobs(backlog)) break;
+      if (taker_.HasJobs(backlog, demand)) break;
       continue;
     }
+    if (backlog != nullptr && taker_.HasSuspects(backlog))
+      BeginHoldBack(demand, &pullers.hold_back);
     pullers.asking.erase(pullers.asking.begin());
   }
   if (backlog != nullptr || !group.ended.empty()) return Notify(name, backlog, survey, &pullers);
   pullers_.erase(name);
 }
 
-void GroupBacklogs::Notify(const std::string& name, const Backlog* backlog,
-                           const GroupSurvey& survey, Pullers* pullers) {
+// A shard that asks has a worker that is alive.
+void GroupBacklogs::BeginHoldBack(const Demand& demand, HoldBack* hold_back) const {
+  constexpr TimeMs kLongestMs = 3'600'000;
+  if (hold_back->shard) {
+    if (demand.suspects > 0) hold_back->until = env_.now + hold_back->lasts;
+  } else if (env_.now >= hold_back->until) {
+    hold_back->shard = demand.requester;
+    hold_back->round = static_cast<uint8_t>((hold_back->round % UINT8_MAX) + 1);
+    hold_back->lasts = std::min(2 * hold_back->lasts, kLongestMs);
+    hold_back->until = env_.now + hold_back->lasts;
+  }
+}
+
+void GroupBacklogs::ReviewHoldBack(const GroupSurvey& survey, HoldBack* hold_back) const {
+  if (!hold_back->shard) return;
+  const auto has_worker = [&](const GroupSurvey::Place& place) {
+    return place.served && place.weight.has_connected_worker() &&
+           cluster_.ShardOf(place.to) == hold_back->shard;
+  };
+  if (std::ranges::none_of(survey.places, has_worker)) {
+    *hold_back = {};
+  } else if (env_.now >= hold_back->until) {
+    hold_back->shard = {};
+    hold_back->until = env_.now + hold_back->lasts;
+  }
+}
+
+void GroupBacklogs::Notify(const std::string& name, Backlog* backlog, const GroupSurvey& survey,
+                           Pullers* pullers) {
   const State state = backlog == nullptr ? State::kHolding : backlog->state;
   const bool offline = state == State::kHolding;
   pullers->quiet_since = std::min(pullers->quiet_since, env_.now);
   const bool overdue = state != State::kLagging && env_.now >= pullers->quiet_since + kOverdueMs;
-  const JobNotice notice{name, overdue ? JobNotice::Kind::kOverdue : JobNotice::Kind::kWaiting};
+  JobNotice notice{name, overdue ? JobNotice::Kind::kOverdue : JobNotice::Kind::kWaiting};
+  notice.only_suspects = backlog != nullptr && !taker_.HasJobs(backlog, {.suspects = 0});
+  if (backlog == nullptr || !taker_.HasSuspects(backlog)) pullers->hold_back = {};
+  ReviewHoldBack(survey, &pullers->hold_back);
   for (const GroupSurvey::Place& place : survey.places) {
     if (!place.served || place.weight.connected == 0 || (place.weight.watching && !offline))
       continue;
     const ShardAddress to = cluster_.ShardOf(place.to);
     if (std::ranges::count(pullers->asking, to, &Demand::requester) > 0) continue;
+    notice.hold_back = to == pullers->hold_back.shard ? pullers->hold_back.round : 0;
     Notice& last = pullers->notified[to];
-    if (last.kind == notice.kind && env_.now < last.sent_at + JobNotice::kRenewMs) continue;
-    last = {notice.kind, env_.now};
+    if (last.mail == notice && env_.now < last.sent_at + JobNotice::kRenewMs) continue;
+    last = {notice, env_.now};
     mail_.Post(to, notice);
   }
 }

@@ -2,9 +2,10 @@
 //
 // Purpose: the holder's side of a pull (docs/adr/0059). Each shard with workers gets one JobNotice,
 // and each JobRequest is answered with a batch or with JobNotice::Kind::kNone. If the group has a
-// declared queue, workers pull only from there, and the other backlogs return to it. Thread:
-// confined to the shard. Limits: one request for each shard and group; kMostInTransit batches of a
-// backlog. A session has at most kMostLeft groups that it has left; it keeps the jobs of more.
+// declared queue, workers pull only from there, and the other backlogs return to it. While suspects
+// wait there, one shard is told to hold a worker back. Thread: confined to the shard. Limits: one
+// request for each shard and group; kMostInTransit batches of a backlog. A session has at most
+// kMostLeft groups that it has left; it keeps the jobs of more.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +34,9 @@ class GroupBacklogs final
   static constexpr TimeMs kKeepPageMs = 10'000;
   // Unwanted jobs are tried again after so long, and later if they are many: a try rewrites them.
   static constexpr TimeMs kRetryMs = 30'000;
+  // A worker that is held back may never run dry. So if no suspect leaves for so long, none is held
+  // back for equally long, and then another for twice as long.
+  static constexpr TimeMs kHoldBackMs = 10'000;
   static constexpr uint32_t kMostInTransit = 64;
   static constexpr size_t kMostLeft = 256;
   static constexpr size_t kGroupsATurn = 1'000;
@@ -62,14 +66,22 @@ class GroupBacklogs final
   using State = Backlog::State;
 
   struct Notice {
-    JobNotice::Kind kind = JobNotice::Kind::kNone;
+    JobNotice mail;
     TimeMs sent_at = 0;
+  };
+  // The shard that lets one of its workers run dry, for the suspects.
+  struct HoldBack {
+    ShardAddress shard;  // empty: none does
+    uint8_t round = 0;   // see JobNotice::hold_back
+    TimeMs lasts = kHoldBackMs / 2;
+    TimeMs until = 0;  // without a shard: the end of the pause
   };
   // The shards with a group's workers.
   struct Pullers {
     std::vector<Demand> asking;  // in the order of their requests
     std::map<ShardAddress, Notice> notified;
     TimeMs quiet_since = kNever;  // the first notice after the last request
+    HoldBack hold_back;
   };
 
   void PollGroups();
@@ -84,8 +96,11 @@ class GroupBacklogs final
   // Returns the backlog that workers pull from next, or null.
   Backlog* NextToPull(const Group& group, const GroupSurvey& survey);
   void Serve(const std::string& name, const Group& group, const GroupSurvey& survey);
+  // Call when a demand has been answered, and suspects still wait.
+  void BeginHoldBack(const Demand& demand, HoldBack* hold_back) const;
+  void ReviewHoldBack(const GroupSurvey& survey, HoldBack* hold_back) const;
   // backlog: null if only ended sessions have jobs.
-  void Notify(const std::string& name, const Backlog* backlog, const GroupSurvey& survey,
+  void Notify(const std::string& name, Backlog* backlog, const GroupSurvey& survey,
               Pullers* pullers);
 
   const Workers& workers_;

@@ -63,7 +63,8 @@ bool JobFailures::OnError(Session* worker, const mqtt::Ack& ack) {
   return true;
 }
 
-void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker, EndReason why) {
+void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker, EndReason why,
+                                  std::string_view detail) {
   session::Outbound* const outbound = worker->outbound_if_any();
   if (!worker->shares || outbound == nullptr || connection.internal ||
       !cluster_.Serves(worker->key))
@@ -83,13 +84,14 @@ void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker,
       Bury(*worker, &sent->delivery, kLostWithSessionText);
       receipts_.EndInFlight(*worker, sent, receipts::Ending{ReceiptOutcome::kSessionEnded});
     } else if (sent->outstanding && !planned) {
-      OnFailed(connection, worker, sent, *queue);
+      OnFailed(connection, worker, sent, *queue,
+               detail.empty() ? kEndReasonNames[static_cast<size_t>(why)] : detail);
     }
   }
 }
 
 void JobFailures::OnFailed(const Connection& connection, Session* worker, InFlight* sent,
-                           const DeclaredQueue& queue) {
+                           const DeclaredQueue& queue, std::string_view cause) {
   Delivery& job = sent->delivery;
   const uint32_t number = NumberOfDelivery(job);
   const mqtt::MessagePtr suspect = session::WithLabels(*job.message, {number + 1});
@@ -102,7 +104,7 @@ void JobFailures::OnFailed(const Connection& connection, Session* worker, InFlig
     return;
   }
   Bury(*worker, &job,
-       fits ? "no worker has acknowledged it within max_deliveries"
+       fits ? "max_deliveries is reached; the last connection ended with: " + std::string(cause)
             : "with the number of its delivery, it is over the worker's Maximum Packet Size");
   constexpr receipts::Ending kEnding{ReceiptOutcome::kDropped, "max_deliveries", true};
   if (job.qos == Qos::kExactlyOnce) {

@@ -22,8 +22,9 @@ class JobFailures : private Uses<Env, ClusterMap, Journal, Tracing> {
 
   // `ack` has an error code. Returns true if it answers a job, which has then left the window.
   bool OnError(session::Session* worker, const mqtt::Ack& ack);
-  // Call it before the session goes offline.
-  void OnConnectionEnd(const Connection& connection, session::Session* worker, EndReason why);
+  // Call it before the session goes offline. detail: of `why`, for operators.
+  void OnConnectionEnd(const Connection& connection, session::Session* worker, EndReason why,
+                       std::string_view detail);
 
  private:
   using InFlight = session::Outbound::InFlight;
@@ -32,7 +33,7 @@ class JobFailures : private Uses<Env, ClusterMap, Journal, Tracing> {
     return FindWithDeadLetters(env_, job.share.text());
   }
   void OnFailed(const Connection& connection, session::Session* worker, InFlight* sent,
-                const DeclaredQueue& queue);
+                const DeclaredQueue& queue, std::string_view cause);
   // Starts the dead letter's transit. The caller ends the job in the same commit.
   void Bury(const session::Session& worker, session::Delivery* job, std::string_view reason);
   bool MayLog(const session::Session& worker) const;

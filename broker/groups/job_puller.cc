@@ -8,15 +8,15 @@ namespace skein::shard::groups {
 
 void JobPuller::OnMail(ShardAddress from, const JobNotice& notice) {
   Group& group = groups_[notice.group];
-  const auto known = std::ranges::find(group.sources, from, &Source::shard);
+  Schedule(notice.group);
   if (notice.kind == JobNotice::Kind::kNone) {
     if (group.asked == from) group.asked = {};
-  } else if (known != group.sources.end()) {
-    *known = {from, notice.kind, env_.now};
-  } else {
-    group.sources.push_back({from, notice.kind, env_.now});
+    return;
   }
-  Schedule(notice.group);
+  const auto known = std::ranges::find(group.sources, from, &Source::shard);
+  Source& source = known != group.sources.end() ? *known : group.sources.emplace_back();
+  source = {from, notice.kind, notice.only_suspects, env_.now};
+  group.hold_back = notice.hold_back;
 }
 
 void JobPuller::OnOffer(ShardAddress from, const GroupOffer& offer, bool declined) {
@@ -57,9 +57,9 @@ void JobPuller::Run() {
     for (auto each = groups_.begin(); each != groups_.end();) {
       auto& [name, group] = *each;
       Pull(name, &group);
-      each = group.sources.empty() && !group.asked && env_.now >= group.rests_until
-                 ? groups_.erase(each)
-                 : std::next(each);
+      const bool over = group.sources.empty() && !group.asked && env_.now >= group.rests_until;
+      if (over) workers_.HoldBack(name, 0);
+      each = over ? groups_.erase(each) : std::next(each);
     }
     poll_at_ = NextPoll(env_.now, groups_.size());
   }
@@ -73,35 +73,53 @@ void JobPuller::Pull(const std::string& name, Group* group) {
     return env_.now > source.heard_at + (2 * JobNotice::kRenewMs);
   });
   if (group->sources.empty() || env_.now < group->rests_until) return;
-  const Room room = RoomOf(name);
-  const auto source = std::ranges::find_if(group->sources, [&room](const Source& each) {
-    return room.jobs > 0 || (each.kind == JobNotice::Kind::kOverdue && room.behind_queues > 0);
+  const Room room = RoomOf(name, group->hold_back);
+  const auto fits = [&room](const Source& each) {
+    return (each.only_suspects ? room.suspects : room.jobs) > 0;
+  };
+  const auto source = std::ranges::find_if(group->sources, [&](const Source& each) {
+    return fits(each) || (each.kind == JobNotice::Kind::kOverdue && room.behind_queues > 0);
   });
   if (source == group->sources.end()) return;
   group->asked = source->shard;
   group->asked_at = env_.now;
+  mail_.Post(group->asked, fits(*source) ? JobRequest{name, room.jobs, room.suspects}
+                                         : JobRequest{name, room.behind_queues, 1});
   group->sources.erase(source);
-  mail_.Post(group->asked,
-             JobRequest{name, room.jobs > 0 ? room.jobs : room.behind_queues, room.workers});
 }
 
-JobPuller::Room JobPuller::RoomOf(const std::string& name) {
-  Room room;
-  const routing::SharedGroup* const group = subscriptions_.FindShared(name);
-  if (group == nullptr) return room;
-  const bool stored = workers_.IsStored(*group);
-  for (const routing::Subscriber& member : group->members) {
+std::vector<session::Session*> JobPuller::WorkersOf(const routing::SharedGroup& group) {
+  std::vector<session::Session*> workers;
+  const bool stored = workers_.IsStored(group);
+  for (const routing::Subscriber& member : group.members) {
     session::Session& worker = sessions_[member.session];
     if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
     if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
+    workers.push_back(&worker);
+  }
+  return workers;
+}
+
+JobPuller::Room JobPuller::RoomOf(const std::string& name, uint8_t hold_back) {
+  Room room;
+  const routing::SharedGroup* const group = subscriptions_.FindShared(name);
+  if (group == nullptr) return room;
+  const std::vector<session::Session*> workers = WorkersOf(*group);
+  const session::Session* const held =
+      hold_back == 0 || workers.empty() ? nullptr : workers[hold_back % workers.size()];
+  workers_.HoldBack(name, held == nullptr ? 0 : held->token());
+  const bool declared = env_.declared.Of(group->name) != nullptr;
+  for (session::Session* const worker : workers) {
     // The jobs that it is returning are older than those that it would get.
-    if (worker.lagging && owners_.HasJobsInTransit(worker, name)) continue;
-    worker.awaits_room = true;
-    const uint32_t jobs = workers_.RoomOf(worker, name);
-    room.jobs += jobs;
-    room.workers += jobs > 0 ? 1 : 0;
-    if (worker.has_queued() && workers_.IsAcknowledging(worker))
-      room.behind_queues += connections_[worker.connection].send_window();
+    if (worker->lagging && owners_.HasJobsInTransit(*worker, name)) continue;
+    worker->awaits_room = true;
+    const uint32_t jobs = workers_.RoomOf(*worker, name);
+    const bool idle = jobs > 0 && (!declared || !RunsJob(env_, *worker));
+    const bool rests = declared && workers_.IsHeldBack(*worker) && !(idle && worker == held);
+    room.jobs += rests ? 0 : jobs;
+    room.suspects += idle ? 1 : 0;
+    if (worker->has_queued() && workers_.IsAcknowledging(*worker))
+      room.behind_queues += connections_[worker->connection].send_window();
   }
   return room;
 }

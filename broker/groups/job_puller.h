@@ -2,8 +2,9 @@
 //
 // Purpose: the worker's side of a pull. A shard with waiting jobs sends one JobNotice. When a
 // worker has room, this shard answers with a JobRequest, and gets the jobs as a GroupOffer. Several
-// shards with jobs are asked in turn. Thread: confined to the shard. Limits: one open request a
-// group, for kPatienceMs at most. A notice ends if it is not renewed.
+// shards with jobs are asked in turn. Only a worker that runs no job asks for a suspect. Thread:
+// confined to the shard. Limits: one open request a group, for kPatienceMs at most. A notice ends
+// if it is not renewed.
 #pragma once
 
 #include <functional>
@@ -40,6 +41,7 @@ class JobPuller final
   struct Source {
     ShardAddress shard;
     JobNotice::Kind kind = JobNotice::Kind::kWaiting;
+    bool only_suspects = false;
     TimeMs heard_at = 0;
   };
   struct Group {
@@ -47,17 +49,20 @@ class JobPuller final
     ShardAddress asked;           // empty: no request is open
     TimeMs asked_at = 0;
     TimeMs rests_until = 0;
+    uint8_t hold_back = 0;  // of the last notice
   };
   struct Room {
     uint32_t jobs = 0;
-    uint32_t workers = 0;
+    uint32_t suspects = 0;
     uint32_t behind_queues = 0;  // the windows of workers that work off a queue of their own
   };
 
   void Schedule(const std::string& name);
   void Pull(const std::string& name, Group* group);
-  // Also sets Session::awaits_room.
-  Room RoomOf(const std::string& name);
+  // Returns the members here that can be given jobs.
+  std::vector<session::Session*> WorkersOf(const routing::SharedGroup& group);
+  // Also sets Session::awaits_room, and chooses the worker to hold back.
+  Room RoomOf(const std::string& name, uint8_t hold_back);
 
   Workers& workers_;
   const BacklogOwners& owners_;

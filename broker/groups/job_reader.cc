@@ -5,6 +5,7 @@
 
 #include "broker/base/check.h"
 #include "broker/queues/stored_queues.h"
+#include "broker/session/job_labels.h"
 
 namespace skein::shard::groups {
 
@@ -17,7 +18,7 @@ void JobReader::Skip(uint64_t sequence) {
 }
 
 void JobReader::PutFirst(StoredDelivery job) {
-  if (first_bytes_ >= kMostFirstBytes) return;
+  if (first_bytes_ >= kMostFirstBytes || suspect_bytes_ >= kMostFirstBytes) return;
   first_bytes_ += job.cost;
   const uint64_t sequence = job.sequence;
   first_.push_back({std::move(job), sequence});
@@ -40,6 +41,8 @@ void JobReader::Forget(uint64_t sequence) {
   for (Ring<Job>* const jobs : {&first_, &page_}) {
     if (Job* const job = Find(jobs, sequence)) job->entry.message = {};
   }
+  if (const auto found = suspects_.find(sequence); found != suspects_.end())
+    found->second.entry.message = {};
 }
 
 void JobReader::Rewind() {
@@ -57,7 +60,8 @@ void JobReader::DropPage() {
 
 uint64_t JobReader::Unread(const Session& session) const {
   const uint64_t from = std::max(from_, session.stored.cursor.next());
-  return from > last_ || at_most_gaps() ? 0 : last_ - from + 1;
+  const bool stopped = at_most_gaps() || suspect_bytes_ >= kMostFirstBytes;
+  return from > last_ || stopped ? 0 : last_ - from + 1;
 }
 
 uint64_t JobReader::Left(const Session& session) const {
@@ -74,19 +78,31 @@ JobReader::Job JobReader::TakeFront() {
 }
 
 const StoredDelivery* JobReader::Front(const Session& session) {
-  for (; !first_.empty() || !page_.empty(); TakeFront()) {
+  while (!first_.empty() || !page_.empty()) {
     const StoredDelivery& job = (first_.empty() ? page_ : first_)[0].entry;
     const bool sent_and_stored = job.packet_id != 0 && session.stored.messages > 0 &&
                                  job.sequence >= session.stored.cursor.next();
-    if (job.message && (sent_and_stored || queues::StillWaits(session, job))) return &job;
+    if (!job.message || !(sent_and_stored || queues::StillWaits(session, job))) {
+      TakeFront();
+    } else if (sets_aside_ && session::IsSuspect(*job.message)) {
+      suspect_bytes_ += job.cost;
+      const uint64_t sequence = job.sequence;
+      SKEIN_CHECK(suspects_.emplace(sequence, TakeFront()).second);
+    } else {
+      return &job;
+    }
   }
   return nullptr;
 }
 
 StoredDelivery JobReader::Pop(Session* session) {
   // A declared queue holds nothing but jobs, so no message stays ahead of its page.
-  const bool is_oldest = first_.empty() && session->of_queue() && skipped_.empty();
-  Job job = TakeFront();
+  const bool is_oldest = first_.empty() && session->of_queue() && skipped_.empty() &&
+                         (suspects_.empty() || suspects_.begin()->first > page_[0].entry.sequence);
+  return Leave(session, TakeFront(), is_oldest);
+}
+
+StoredDelivery JobReader::Leave(Session* session, Job job, bool is_oldest) {
   if (job.entry.packet_id != 0) return std::move(job.entry);
   if (is_oldest || job.gap_from <= queues::FirstStored(*session)) {
     queues::StoredQueues::SkipTo(session, job.entry.sequence + 1);
@@ -94,6 +110,37 @@ StoredDelivery JobReader::Pop(Session* session) {
     session->stored.holes = std::max(session->stored.holes, 1U);
   }
   return std::move(job.entry);
+}
+
+JobReader::Job JobReader::TakeSuspect() {
+  Job job = std::move(suspects_.extract(suspects_.begin()).mapped());
+  suspect_bytes_ -= job.entry.cost;
+  return job;
+}
+
+bool JobReader::HasSuspect(const Session& session) {
+  Front(session);
+  for (; !suspects_.empty(); TakeSuspect()) {
+    const StoredDelivery& job = suspects_.begin()->second.entry;
+    if (job.message && queues::StillWaits(session, job)) return true;
+  }
+  return false;
+}
+
+StoredDelivery JobReader::PopSuspect(Session* session) {
+  return Leave(session, TakeSuspect(), /*is_oldest=*/false);
+}
+
+std::vector<StoredDelivery> JobReader::Preferred(const Session& session, size_t most) const {
+  std::vector<StoredDelivery> jobs;
+  const auto add = [&](const StoredDelivery& job) {
+    if (job.message && queues::StillWaits(session, job)) jobs.push_back(job);
+  };
+  for (auto each = suspects_.begin(); each != suspects_.end() && jobs.size() < most; ++each)
+    add(each->second.entry);
+  for (size_t i = 0; i < std::min(first_.size(), most); ++i)
+    add(first_[i].entry);
+  return jobs;
 }
 
 void JobReader::Read(const Session& session, const Terms& terms, QueueReader* queues,
@@ -125,7 +172,7 @@ void JobReader::OnPage(const Session& session, const Terms& terms, CursorPage* p
         !(waits || (terms.with_sent && entry.qos != Qos::kExactlyOnce)) ||
         std::ranges::binary_search(skipped_, sequence)) {
       gaps_ += std::exchange(next_to_stay, sequence + 1) == sequence ? 0 : 1;
-    } else if (Find(&first_, sequence) == nullptr) {
+    } else if (Find(&first_, sequence) == nullptr && !suspects_.contains(sequence)) {
       page_.push_back({std::move(entry), gap_from});
     }
     if (waits) gap_from = sequence + 1;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "broker/session/job_labels.h"
-
 namespace skein::shard::groups {
 
 using session::Session;
@@ -24,16 +22,11 @@ bool JobTaker::HasUnsearchedMemory(const Backlog& backlog) const {
          backlog.searched_at != session.stored.cursor.next();
 }
 
-bool JobTaker::HasJobs(Backlog* backlog) const {
+bool JobTaker::HasJobs(Backlog* backlog, const Demand& demand) const {
   const Session& session = owners_.SessionOf(*backlog);
-  return HasUnsearchedMemory(*backlog) || backlog->jobs.Front(session) != nullptr ||
-         backlog->jobs.Left(session) > 0;
-}
-
-bool JobTaker::HasSuspectFirst(Backlog* backlog) const {
-  const Session& session = owners_.SessionOf(*backlog);
-  const session::StoredDelivery* const job = backlog->jobs.Front(session);
-  return job != nullptr && session.of_queue() && session::IsSuspect(*job->message);
+  const bool suspects = HasSuspects(backlog);
+  return (suspects && demand.suspects > 0) || HasUnsearchedMemory(*backlog) ||
+         backlog->jobs.Front(session) != nullptr || backlog->jobs.Left(session) > 0;
 }
 
 bool JobTaker::Take(Backlog* backlog, const Demand& demand) {
@@ -68,15 +61,17 @@ bool JobTaker::TakeFromMemory(Backlog* backlog, const Demand& demand) {
 // A worker that asks gets either suspects or other jobs.
 bool JobTaker::TakeFromPage(Backlog* backlog, const Demand& demand) {
   Session& session = owners_.SessionOf(*backlog);
-  const bool suspects = HasSuspectFirst(backlog);
+  JobReader& reader = backlog->jobs;
+  const bool suspects = demand.suspects > 0 && reader.HasSuspect(session);
   std::vector<session::StoredDelivery> jobs;
   uint64_t bytes = 0;
   while (jobs.size() < (suspects ? demand.suspects : demand.jobs) &&
-         bytes < EndedSessions::kPageBytes && backlog->jobs.Front(session) != nullptr &&
-         (!demand.requester || HasSuspectFirst(backlog) == suspects))
-    bytes += jobs.emplace_back(backlog->jobs.Pop(&session)).cost;
-  if (backlog->jobs.Front(session) == nullptr)
-    backlog->drained_at = std::max(backlog->drained_at, backlog->jobs.saw_end_at());
+         bytes < EndedSessions::kPageBytes &&
+         (suspects ? reader.HasSuspect(session) : reader.Front(session) != nullptr))
+    bytes += jobs.emplace_back(suspects ? reader.PopSuspect(&session) : reader.Pop(&session)).cost;
+  // While a suspect waits, new jobs must pass the queue, or they would keep every worker busy.
+  if (reader.Front(session) == nullptr && !reader.HasSuspect(session))
+    backlog->drained_at = std::max(backlog->drained_at, reader.saw_end_at());
   if (!jobs.empty()) Send(backlog, jobs, demand);
   return !jobs.empty();
 }

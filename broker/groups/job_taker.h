@@ -24,14 +24,16 @@ class JobTaker : private Uses<Env, ClusterMap, Journal, ConnectionTable, Session
 
   // Returns false while the backlog's partition is loading or leaving.
   bool MayTake(const Backlog& backlog) const;
-  // Returns false if the backlog has no job that another member could get now.
-  bool HasJobs(Backlog* backlog) const;
+  // Returns false if the backlog has no job that could meet the demand now.
+  bool HasJobs(Backlog* backlog, const Demand& demand = {}) const;
+  bool HasSuspects(Backlog* backlog) const {
+    return backlog->jobs.HasSuspect(owners_.SessionOf(*backlog));
+  }
   // Returns false if it has taken nothing. The group is touched when a page or a transit has ended.
   bool Take(Backlog* backlog, const Demand& demand);
 
  private:
   void OnPage(const Backlog& backlog);
-  bool HasSuspectFirst(Backlog* backlog) const;
   bool HasUnsearchedMemory(const Backlog& backlog) const;
   bool TakeFromMemory(Backlog* backlog, const Demand& demand);
   bool TakeFromPage(Backlog* backlog, const Demand& demand);

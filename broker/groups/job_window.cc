@@ -23,6 +23,10 @@ const mqtt::Message* OldestRunningJob(const Env& env, const session::Session& wo
 
 }  // namespace
 
+bool RunsJob(const Env& env, const session::Session& worker) {
+  return OldestRunningJob(env, worker) != nullptr;
+}
+
 // No job is sent before or behind a suspect, so only the oldest one can be a suspect.
 bool RunsSuspect(const Env& env, const session::Session& worker) {
   const mqtt::Message* const job = worker.had_suspect ? OldestRunningJob(env, worker) : nullptr;
@@ -55,7 +59,7 @@ size_t RoomInJobWindow(const Env& env, const session::Session& worker, std::stri
 bool FitsJobWindow(const Env& env, const session::Session& worker, std::string_view group,
                    const mqtt::Message& job) {
   if (session::IsSuspect(job) && FindByGroup(env.options, group) != nullptr)
-    return OldestRunningJob(env, worker) == nullptr;
+    return !RunsJob(env, worker);
   return RoomInJobWindow(env, worker, group) > 0;
 }
 

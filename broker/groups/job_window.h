@@ -13,6 +13,8 @@
 
 namespace skein::shard::groups {
 
+// Returns true if a job of any declared queue is in flight.
+bool RunsJob(const Env& env, const session::Session& worker);
 bool RunsSuspect(const Env& env, const session::Session& worker);
 
 // Returns the queue's window for this worker; SIZE_MAX: it has none.

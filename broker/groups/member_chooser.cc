@@ -22,14 +22,15 @@ MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
       if (*stored && (!IsWorker(each) || journal_.disk_full() || !copies_.CanKeep(session)))
         return Member();
     }
-    Member member{StateOf(*group, each, message), session.client_hash()};
+    Member member{StateOf(*group, each, message, job), session.client_hash()};
     if (backlog && member.state != MemberState::kUnfit)
       member.precedence = owners_.PrecedenceOf(each.handle);
     return member;
   };
   const routing::Subscriber* member =
       job && !backlog && !owners_.groups().empty() ? QueueBefore(*group) : nullptr;
-  if (job && group->had_qos0_member && workers_.IsDeserted(*group, message.received_at()))
+  if (job && group->had_qos0_member && env_.declared.Of(group->name) == nullptr &&
+      workers_.IsDeserted(*group, message.received_at()))
     member = ChooseQos0(group, message);
   if (member == nullptr) member = picker_.PickMember(group, message, look, backlog);
   if (member == nullptr) {
@@ -58,7 +59,8 @@ MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
       candidates.members.push_back(member);
   }
   const auto look = [&](const routing::Subscriber& each) {
-    return Member{StateOf(*group, each, message), sessions_[each.session].client_hash()};
+    return Member{StateOf(*group, each, message, /*job=*/true),
+                  sessions_[each.session].client_hash()};
   };
   const routing::Subscriber* const picked = picker_.PickMember(&candidates, message, look);
   if (picked == nullptr) return nullptr;
@@ -85,13 +87,12 @@ const routing::Subscriber* MemberChooser::QueueBefore(const routing::SharedGroup
 }
 
 MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
-                                   const routing::Subscriber& member,
-                                   const mqtt::Message& message) const {
+                                   const routing::Subscriber& member, const mqtt::Message& message,
+                                   bool job) const {
   const Session& session = sessions_[member.session];
   if (!access_.MayReceive(session, message.topic(), &group.name)) return MemberState::kUnfit;
   // It is about to be somewhere else, or not all here yet.
   if (!cluster_.Serves(session.key)) return MemberState::kUnfit;
-  const bool job = publish::IsJob(env_.options.queues, group.text(), message);
   const bool full = job && routing::Refuses(session.fullness) && IsWorker(member);
   if (publish::ServingConnection(connections_, session) == nullptr) {
     if (!job && !session.queues_qos0()) return MemberState::kUnfit;
@@ -100,7 +101,8 @@ MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
   }
   const bool ready =
       workers_.IsReady(session) && (!job || FitsJobWindow(env_, session, group.name, message));
-  if (!env_.options.queues.empty() && IsSaferInQueue(group, member, message, ready))
+  if (!env_.options.queues.empty() && IsBetterQueued(group, member, message, job, ready) &&
+      owners_.Survey(group.text()).traits.declared)
     return MemberState::kUnfit;
   if (full) return MemberState::kFull;
   if (ready) return MemberState::kReady;
@@ -108,25 +110,24 @@ MemberState MemberChooser::StateOf(const routing::SharedGroup& group,
                                                                        : MemberState::kBusy;
 }
 
-bool MemberChooser::IsSaferInQueue(const routing::SharedGroup& group,
+bool MemberChooser::IsBetterQueued(const routing::SharedGroup& group,
                                    const routing::Subscriber& member, const mqtt::Message& message,
-                                   bool ready) const {
+                                   bool job, bool ready) const {
+  const auto keeps_qos0 = [&group](const DeclaredQueue& queue) {
+    return queue.queue_qos0 && queue.name == group.share_name();
+  };
+  if (!job && absl::c_none_of(env_.options.queues, keeps_qos0)) return false;
   const Session& session = sessions_[member.session];
-  const bool job = publish::IsJob(env_.options.queues, group.text(), message);
-  bool at_risk =
-      publish::TooLarge(connections_[session.connection], message,
-                        job ? Qos::kAtLeastOnce : Qos::kAtMostOnce, member.identifiers());
-  if (!job) {
-    const auto keeps_it = [&group](const DeclaredQueue& queue) {
-      return queue.queue_qos0 && queue.name == group.share_name();
-    };
-    at_risk =
-        (at_risk || !ready || !IsWorker(member)) && absl::c_any_of(env_.options.queues, keeps_it);
-  } else if (!ready) {
-    at_risk |= session.RoomFor(message.cost(), env_.limits, &message) != session::Room::kFree ||
-               !env_.tenants.HasRoomFor(session, message.cost());
-  }
-  return at_risk && owners_.Survey(group.text()).traits.declared;
+  if (publish::TooLarge(connections_[session.connection], message,
+                        job ? Qos::kAtLeastOnce : Qos::kAtMostOnce, member.identifiers()))
+    return true;
+  if (!job) return !ready || !IsWorker(member);
+  if (workers_.IsHeldBack(session) && !owners_.IsOrdered(group.text())) return true;
+  if (ready) return false;
+  // Behind a job that no other worker may have, it would not return to the queue.
+  return owners_.StateOf(member.handle) == Backlog::State::kUnwanted ||
+         session.RoomFor(message.cost(), env_.limits, &message) != session::Room::kFree ||
+         !env_.tenants.HasRoomFor(session, message.cost());
 }
 
 void MemberChooser::TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group) {

@@ -39,10 +39,10 @@ class MemberChooser : private Uses<Env, ClusterMap, Journal, ConnectionTable, Se
   // Returns the declared queue if a new job has to get behind its backlog, else null.
   const routing::Subscriber* QueueBefore(const routing::SharedGroup& group) const;
   MemberState StateOf(const routing::SharedGroup& group, const routing::Subscriber& member,
-                      const mqtt::Message& message) const;
-  // The message could be lost with this connected member, and a declared queue would keep it.
-  bool IsSaferInQueue(const routing::SharedGroup& group, const routing::Subscriber& member,
-                      const mqtt::Message& message, bool ready) const;
+                      const mqtt::Message& message, bool job) const;
+  // Returns true if a declared queue should have the message rather than this connected member.
+  bool IsBetterQueued(const routing::SharedGroup& group, const routing::Subscriber& member,
+                      const mqtt::Message& message, bool job, bool ready) const;
   void TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group);
   void TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
                    const session::Session& member);

@@ -29,6 +29,14 @@ bool Workers::MayBuffer(const session::Session& member, std::string_view group) 
              connections_[member.connection].receive_maximum + kBeyondWindow;
 }
 
+void Workers::HoldBack(const std::string& group, uint64_t token) {
+  if (token == 0) {
+    held_back_.erase(group);
+  } else {
+    held_back_[group] = token;
+  }
+}
+
 bool Workers::IsStored(const routing::SharedGroup& group) {
   if (cluster_.has_others()) {
     const NodeRoutes::View routes = env_.Routes();

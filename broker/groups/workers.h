@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -75,9 +76,19 @@ class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Sub
   // only for a short burst: the queue's bounds do not see such a job.
   bool MayBuffer(const session::Session& member, std::string_view group) const;
 
+  // The worker gets no job of any declared queue but a suspect, until this group holds back another
+  // or none (0). See JobNotice::hold_back.
+  void HoldBack(const std::string& group, uint64_t token);
+  bool IsHeldBack(const session::Session& worker) const {
+    return !held_back_.empty() && absl::c_any_of(held_back_, [&worker](const auto& each) {
+      return each.second == worker.token();
+    });
+  }
+
  private:
   bool HasWaitedOut(std::string_view group, TimeMs worker_seen_at, TimeMs at) const;
 
+  std::map<std::string, uint64_t> held_back_;  // a session's token, by group
   // Of a single shard, which keeps no routes.
   absl::flat_hash_map<routing::FilterId, bool> stored_;
   uint64_t version_ = 0;  // of the subscriptions that stored_ describes

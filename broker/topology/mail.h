@@ -227,13 +227,19 @@ struct JobNotice {
   };
   std::string group;
   Kind kind = Kind::kNone;
+  bool only_suspects = false;
+  // Not 0: one worker is to finish its jobs, so that it can run a suspect. Each value picks
+  // another.
+  uint8_t hold_back = 0;
+
+  bool operator==(const JobNotice&) const = default;
 };
 
 // Answers a JobNotice: the sender's workers have room for so many jobs.
 struct JobRequest {
   std::string group;
   uint32_t jobs = 0;
-  uint32_t suspects = 0;  // instead of those: one for each worker with room
+  uint32_t suspects = 0;  // instead of those: one for each worker that runs no job
 };
 
 // Acknowledged messages of a shared group, for the receiver's members. The sender keeps what is not

@@ -10,6 +10,8 @@ namespace skein::cluster {
 inline bool DecodeJobNotice(wire::Reader* reader, shard::Mail* mail) {
   shard::JobNotice& notice = mail->emplace<shard::JobNotice>();
   notice.kind = reader->Take<shard::JobNotice::Kind>();
+  notice.only_suspects = reader->Take<uint8_t>() != 0;
+  notice.hold_back = reader->Take<uint8_t>();
   notice.group = reader->TakeText();
   return reader->ok() && IsGroup(notice.group) && notice.kind <= shard::JobNotice::Kind::kOverdue;
 }

@@ -118,6 +118,8 @@ struct RecordEncoder {
   void operator()(const shard::JobNotice& notice) const {
     Writer writer(out, Kind::kJobNotice, to);
     writer.Put(notice.kind);
+    writer.Put(static_cast<uint8_t>(notice.only_suspects));
+    writer.Put(notice.hold_back);
     writer.PutText(notice.group);
   }
   void operator()(const shard::JobRequest& request) const {

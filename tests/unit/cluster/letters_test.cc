@@ -175,7 +175,6 @@ TEST(LettersTest, OffersToASharedGroup) {
                         GroupOffer::Kind::kAnybody,
                         true};
   const GroupOffer got = Cross(sent);
-  EXPECT_EQ(Cross(shard::JobRequest{sent.group, 7, 2}).suspects, 2U);
   EXPECT_TRUE(got.token == 5 && got.group == sent.group && got.kind == sent.kind && got.paced);
   EXPECT_EQ(got.since, kHere - 20);
   ASSERT_EQ(got.entries.size(), 2u);

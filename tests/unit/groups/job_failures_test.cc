@@ -166,21 +166,100 @@ TEST_P(FailureTest, ASentQos2JobReachesNoSecondWorker) {
   }
 }
 
-TEST_P(FailureTest, ASuspectHoldsBackOneWorkerAndNotTheQueue) {
+// Jobs 1 to 3 never end, and each keeps one worker busy. Jobs 4 to 7 are suspects.
+void MakeSuspectsBesideBusyWorkers(Crew* crew) {
+  crew->endless = {1, 2, 3};
+  for (const char* name : {"a", "b", "c"}) {
+    crew->Join(name);
+    crew->Publish(1);
+    crew->Unsubscribe(name);
+  }
+  JoinHung(crew, "dies", /*durable=*/false);
+  crew->Publish(4);
+  crew->Run(300);
+  for (const char* name : {"a", "b", "c"})
+    crew->Join(name);
+  crew->Leave("dies");
+  crew->Run(1'000);
+}
+
+TEST_P(FailureTest, SuspectsWaitInTheQueueAndDoNotHoldItUp) {
   Crew crew(Declaring(Options()));
-  crew["dies"].window = 1;
-  for (const char* name : {"dies", "a", "b"})
-    JoinHung(&crew, name, /*durable=*/false);
-  while (crew["dies"].packet_ids.empty() || crew["a"].packet_ids.empty() ||
-         crew["b"].packet_ids.empty())
-    crew.Publish(1);
-  crew.Run(300);
-  crew.Leave("dies");
-  crew.Publish(50);
+  MakeSuspectsBesideBusyWorkers(&crew);
+  crew.Publish(100);
   crew.Run(1'000);
-  EXPECT_EQ(std::max(crew["a"].packet_ids.size(), crew["b"].packet_ids.size()), 10U);
-  for (const auto& [job, numbers] : crew.deliveries)
-    EXPECT_EQ(numbers, std::vector{1}) << "the suspect was not sent alone";
+  EXPECT_EQ(crew.Sorted(), Numbers(8, 107));
+  EXPECT_EQ(WaitingIn(&crew), 4U);
+  const uint64_t moved = crew.Moved();
+  crew.Run(40'000);
+  EXPECT_EQ(crew.Moved(), moved) << "suspects travel beside busy workers";
+  crew.Join("idle");
+  crew.Run(300);
+  EXPECT_EQ(crew["idle"].done.size(), 4U);
+  EXPECT_EQ(crew.Sorted(), Numbers(4, 107));
+  EXPECT_EQ(WaitingIn(&crew), 0U);
+}
+
+TEST_P(FailureTest, ASuspectRunsAlthoughNoWorkerRunsDryAndOneHasHung) {
+  for (const char* hung : {"a", "b", "c"}) {
+    SCOPED_TRACE(hung);
+    Crew crew(Declaring(Options()));
+    crew.AllAway({"1", "2", "3", "4", "5", "6"});  // no offline worker may take a turn
+    crew["dies"].window = 1;
+    JoinHung(&crew, "dies", /*durable=*/false);
+    crew.Publish(4'000);
+    for (const char* name : {"a", "b", "c"}) {
+      crew[name].job_ms = 50;
+      crew.Join(name);
+    }
+    crew.Run(500);
+    crew[hung].appetite = 0;
+    crew.Leave("dies");
+    crew.RunUntil([&] { return crew.deliveries[1].size() == 2; });
+    EXPECT_GT(WaitingIn(&crew), 1'000U) << "the workers have run dry";
+  }
+}
+
+TEST_P(FailureTest, AnotherQueueDoesNotKeepTheOnlyWorkerFromASuspect) {
+  NodeOptions options = Declaring(Options());
+  options.queues.push_back({"h", "other/#"});
+  Crew crew(options);
+  crew["dies"].window = 1;
+  JoinHung(&crew, "dies", /*durable=*/false);
+  crew.Publish(1);
+  crew.Publish(2'000, Qos::kAtLeastOnce, "other");
+  crew["a"].job_ms = 50;
+  crew.Join("a", "$share/h/other/#");
+  crew.Run(500);
+  crew.Join("a");
+  crew.Leave("dies");
+  crew.Publish(1);
+  crew.Run(5'000);
+  EXPECT_EQ(crew.deliveries[1], (std::vector{1, 2}));
+}
+
+TEST_P(FailureTest, AWorkerThatNeverRunsDryIsNotHeldBackForEver) {
+  Crew crew(Declaring(Options()));
+  MakeSuspectsBesideBusyWorkers(&crew);
+  crew.Unsubscribe("b");
+  crew.Unsubscribe("c");
+  crew.Publish(100);
+  crew.Run(GroupBacklogs::kHoldBackMs + 1'000);
+  EXPECT_EQ(crew.Sorted(), Numbers(8, 107));
+}
+
+TEST_P(FailureTest, ASecondReplayAddsToOneThatWaitsForRoom) {
+  Crew crew(Declaring(Options(), {.name = "g", .from = "jobs/#", .max_messages = 5}));
+  crew["a"].rejects = true;
+  crew.Join("a");
+  crew.Publish(4);
+  crew.Unsubscribe("a");
+  crew.Publish(5);
+  ReplayDeadJobs(&crew, 2);
+  ReplayDeadJobs(&crew, 1);
+  crew.Join("b");
+  crew.Run(1'000);
+  EXPECT_EQ(WaitingIn(&crew, kDeadJobs), 1U);
 }
 
 TEST_P(FailureTest, TheDeadlineBindsAWorkerThatHasUnsubscribed) {

@@ -131,7 +131,8 @@ class Crew {
   bool one_topic_a_key = true;
   size_t padding = 0;
   std::string properties;
-  std::set<int> poison;  // a worker that reads such a job loses its connection
+  std::set<int> poison;   // a worker that reads such a job loses its connection
+  std::set<int> endless;  // no worker answers such a job, but each goes on with its other jobs
   std::map<int, std::vector<int>> deliveries;  // by job: the numbers with which workers read it
 
   void Serve() {
@@ -228,7 +229,7 @@ class Crew {
     }
     if (packet.type != PacketType::kPublish) return {};
     worker->packet_ids.push_back(packet.packet_id);
-    if (worker->appetite == 0) return {};
+    if (worker->appetite == 0 || endless.contains(std::stoi(packet.payload))) return {};
     const bool once = packet.qos == Qos::kExactlyOnce;
     if (worker->rejects) {
       return testing_support::EncodeClientAck(once ? PacketType::kPubrec : PacketType::kPuback,
