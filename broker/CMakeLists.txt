@@ -35,7 +35,7 @@ skein_library(shard_core UNIT core
     shard/client_log.cc shard/diagnostics.cc shard/heavy_users.cc shard/tracing.cc
     queues/drop_report.cc queues/user_scale.cc
     groups/borrower.cc groups/lender.cc groups/queue_advice.cc groups/queue_followers.cc
-    groups/ack_deadlines.cc groups/dead_letter_replays.cc groups/job_failures.cc
+    groups/ack_deadlines.cc groups/dead_letter_replays.cc groups/job_failures.cc groups/job_purges.cc
     groups/job_puller.cc groups/job_reader.cc groups/job_taker.cc groups/ordered_moves.cc groups/transit_queue.cc
     receipts/pending_receipts.cc receipts/receipt.cc receipts/receipts.cc receipts/withdrawals.cc
     retained/anti_entropy.cc retained/comparison.cc retained/range_sender.cc retained/retained_range.cc retained/sys_topics.cc

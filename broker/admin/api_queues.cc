@@ -31,11 +31,11 @@ std::string SessionOfQueue(const std::string& name, JobList list) {
   return list == JobList::kDead ? session::DeadLettersIdOf(id) : id;
 }
 
-Json JobJson(const inspect::WorkerJob& job, const std::string& id = {}) {
+Json JobJson(const inspect::WorkerJob& job) {
   const mqtt::Message& message = *job.message;
   const session::JobLabels labels = session::LabelsOf(message);
   Json json;
-  json["id"] = OrNull(id);
+  json["id"] = OrNull(job.id);
   json["worker"] = OrNull(job.worker);
   json["topic"] = message.topic();
   json["qos"] = static_cast<int>(job.qos);
@@ -92,7 +92,7 @@ Reply JobsOfNode(const ApiOptions& api, const std::string& name, JobList list, s
     for (const session::StoredDelivery& each : queue.messages) {
       if (!each.message) continue;
       const std::string id = shard::receipts::MessageId(queue.key, each.sequence, *each.message);
-      jobs.push_back(JobJson({"", each.message, each.qos}, id));
+      jobs.push_back(JobJson({"", each.message, each.qos, id}));
     }
   }
   if (list != JobList::kDead) {
@@ -101,6 +101,10 @@ Reply JobsOfNode(const ApiOptions& api, const std::string& name, JobList list, s
     ASSIGN_OR_RETURN(const auto report, ReportOnQueues(api, query));
     for (const inspect::WorkerJob& job : waiting ? report.assigned : report.running)
       jobs.push_back(JobJson(job));
+    for (const inspect::WorkerJob& job : report.preferred) {
+      const auto is_it = [&job](const Json& each) { return StringOf(each, "id") == job.id; };
+      if (waiting && std::ranges::none_of(jobs, is_it)) jobs.push_back(JobJson(job));
+    }
     RETURN_IF_ERROR(AddStoredAssignments(api, report, query, &jobs));
   }
   return Ok(OldestJobs(std::move(jobs), limit));
@@ -181,12 +185,31 @@ Response EmptyJobList(const ApiOptions& api, const Request& asked, const Json& q
   return answer;
 }
 
+Response PurgeWorkersOfNode(const ApiOptions& api, const std::string& name) {
+  const absl::Status begun = api.queues == nullptr ? absl::OkStatus() : api.queues->Purge(name);
+  return begun.ok() ? Ok(Json::object()) : Fail(begun);
+}
+
+// Returns the nodes that have not begun to.
+std::vector<std::string> PurgeWorkers(const ApiOptions& api, const Request& request,
+                                      const std::string& name) {
+  Parts parts = Gather(request, api.peers, api.node->name(), PurgeWorkersOfNode(api, name));
+  for (const Part& part : parts.parts) {
+    if (part.status != 200) parts.silent.push_back(part.node);
+  }
+  return parts.silent;
+}
+
+// Jobs move between the queue and its workers, so the workers are purged before and after it.
 Reply PurgeQueue(const ApiOptions& api, const Request& request, const std::string& name) {
+  if (request.from_node) return PurgeWorkersOfNode(api, name);
   ASSIGN_OR_RETURN(const Json queue, SurveyQueue(api, request, name));
   if (queue["waiting"].is_null()) return QueueNotServed(api, queue);
-  const Json done = {{"purged", CountOf(queue, "waiting")},
-                     {"assigned", CountOf(queue, "assigned")}};
-  return EmptyJobList(api, request, queue, JobList::kWaiting, done);
+  PurgeWorkers(api, request, name);
+  Response emptied = EmptyJobList(api, request, queue, JobList::kWaiting, Json::object());
+  if (emptied.status != 200) return emptied;
+  return Ok({{"purged", CountOf(queue, "waiting") + CountOf(queue, "assigned")},
+             {"silent_nodes", PurgeWorkers(api, request, name)}});
 }
 
 Reply DropDeadJobs(const ApiOptions& api, const Request& request, const std::string& name) {
@@ -205,6 +228,8 @@ Response ReplayOnNode(const ApiOptions& api, const std::string& name, uint64_t m
 
 Reply ReplayDeadJobs(const ApiOptions& api, const Request& request, const std::string& name) {
   ASSIGN_OR_RETURN(const size_t most, LimitOf(request, SIZE_MAX, UINT32_MAX));
+  if (!request.body.empty() && Json::parse(request.body, nullptr, false) != Json::object())
+    return Fail(400, "this request has no body; give a limit as ?limit=N");
   if (request.from_node) return ReplayOnNode(api, name, most);
   ASSIGN_OR_RETURN(const Json queue, SurveyQueue(api, request, name));
   if (queue["owner"].is_null()) return QueueNotServed(api, queue);

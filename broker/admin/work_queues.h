@@ -21,6 +21,8 @@ class WorkQueues {
   // Begins to replay the oldest dead letters, and returns their number. NotFound: this node does
   // not have the queue.
   virtual absl::StatusOr<uint64_t> Replay(const std::string& name, uint64_t most) = 0;
+  // Begins to delete the queue's jobs that wait with this node's workers.
+  virtual absl::Status Purge(const std::string& name) = 0;
 };
 
 }  // namespace skein::admin

@@ -224,6 +224,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   if (image.queued_messages > 0) {
     session.stored.expiries = session::StoredQueue::Expiries::kUnknown;
     session.stored.sent = image.sent_messages;
+    session.stored.released = image.released_messages;
     session.stored.holes =
         image.last_sequence + 1 > session.stored.oldest + session.unsent_messages() ? 1 : 0;
     quota_.NoteSweep(0, 0);

@@ -7,6 +7,7 @@
 #include "broker/groups/dead_letter_replays.h"
 #include "broker/groups/ended_sessions.h"
 #include "broker/groups/group_backlogs.h"
+#include "broker/groups/job_purges.h"
 #include "broker/publish/dispatcher.h"
 
 namespace skein::shard::groups {
@@ -14,12 +15,14 @@ namespace skein::shard::groups {
 class GroupTurns final : public Module {
  public:
   GroupTurns(const TimeMs* now, Alarm* alarm, GroupBacklogs* backlogs, JobPuller* puller,
-             DeadLetterReplays* replays, EndedSessions* ended, publish::Dispatcher* dispatcher)
+             DeadLetterReplays* replays, JobPurges* purges, EndedSessions* ended,
+             publish::Dispatcher* dispatcher)
       : now_(*now),
         alarm_(*alarm),
         backlogs_(*backlogs),
         puller_(*puller),
         replays_(*replays),
+        purges_(*purges),
         ended_(*ended),
         dispatcher_(*dispatcher) {}
 
@@ -33,6 +36,7 @@ class GroupTurns final : public Module {
   [[gnu::noinline]] void Run() {
     alarm_.Clear();
     replays_.Run();
+    purges_.Run();
     backlogs_.Run();
     ended_.Run();
     puller_.Run();
@@ -44,6 +48,7 @@ class GroupTurns final : public Module {
   GroupBacklogs& backlogs_;
   JobPuller& puller_;
   DeadLetterReplays& replays_;
+  JobPurges& purges_;
   EndedSessions& ended_;
   publish::Dispatcher& dispatcher_;
 };

@@ -4,6 +4,7 @@
 
 #include "broker/groups/backlog_owners.h"
 #include "broker/groups/queue_names.h"
+#include "broker/receipts/receipt.h"
 #include "broker/shard/state.h"
 
 namespace skein::shard::inspect {
@@ -14,16 +15,25 @@ using session::Session;
 // The store does not count a session's messages by group.
 uint64_t StoredJobsOf(const Session& worker, std::string_view group,
                       const groups::BacklogOwners& owners) {
-  if (worker.stored.messages == 0) return 0;
-  if (worker.connected() && owners.IsOrdered(group)) return worker.stored.messages;
-  if (worker.subscriptions.size() == 1) return worker.stored.messages;
-  const auto found = owners.groups().find(group);
-  if (found == owners.groups().end()) return 0;
-  for (const auto& backlogs : found->second.by_state) {
-    if (const auto own = backlogs.find(worker.token()); own != backlogs.end())
-      return own->second->jobs.Left(worker);
+  if (worker.stored.messages <= worker.stored.released) return 0;
+  if (worker.subscriptions.size() == 1 || (worker.connected() && owners.IsOrdered(group)))
+    return worker.stored.messages - worker.stored.released;
+  const groups::Backlog* const backlog = owners.Find(worker, group);
+  return backlog == nullptr || backlog->state == groups::Backlog::State::kIdle
+             ? 0
+             : backlog->jobs.Left(worker);
+}
+
+std::vector<WorkerJob> PreferredJobsOf(const Session& queue, std::string_view group, size_t most,
+                                       const groups::BacklogOwners& owners) {
+  std::vector<WorkerJob> jobs;
+  const groups::Backlog* const backlog = owners.Find(queue, group);
+  if (backlog == nullptr) return jobs;
+  for (const session::StoredDelivery& job : backlog->jobs.Preferred(queue, most)) {
+    jobs.push_back(
+        {"", job.message, job.qos, receipts::MessageId(queue.key, job.sequence, *job.message)});
   }
-  return 0;
+  return jobs;
 }
 
 void KeepOldestJobs(const Session& worker, const session::Delivery& job, size_t most,
@@ -53,6 +63,7 @@ void WorkQueueReport::Merge(const WorkQueueReport& other) {
   workers.insert(workers.end(), other.workers.begin(), other.workers.end());
   running.insert(running.end(), other.running.begin(), other.running.end());
   assigned.insert(assigned.end(), other.assigned.begin(), other.assigned.end());
+  preferred.insert(preferred.end(), other.preferred.begin(), other.preferred.end());
 }
 
 bool WorkQueueScan::Step(const ShardState& state, const groups::BacklogOwners& owners) {
@@ -81,6 +92,9 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
       figures.dead_letters = session.waiting_messages();
     } else {
       figures.session = RowOf(session, state);
+      if (figures.settings && figures.settings->name == query_.name)
+        report_.preferred =
+            PreferredJobsOf(session, figures.settings->Group(), query_.jobs, owners);
     }
     return 0;
   }

@@ -45,6 +45,7 @@ struct WorkerJob {
   std::string worker;
   mqtt::MessagePtr message;
   Qos qos = Qos::kAtLeastOnce;
+  std::string id = {};  // of a job in the queue; see receipts::MessageId()
 };
 
 struct WorkQueueQuery {
@@ -57,8 +58,9 @@ struct WorkQueueReport {
   std::map<std::string, WorkQueueFigures> queues;  // by name
   // Each shard adds as many rows as the query asks for, at most.
   std::vector<WorkerRow> workers;
-  std::vector<WorkerJob> running;   // the oldest ones
-  std::vector<WorkerJob> assigned;  // the oldest ones in memory
+  std::vector<WorkerJob> running;    // the oldest ones
+  std::vector<WorkerJob> assigned;   // the oldest ones in memory
+  std::vector<WorkerJob> preferred;  // they have returned to the queue's end, but leave it first
 
   void Merge(const WorkQueueReport& other);
 };

@@ -48,6 +48,7 @@ class Core : private Parts {
   clients::Clients& clients() { return clients_; }
   groups::EndedSessions& ended_sessions() { return ended_; }
   groups::DeadLetterReplays& dead_letter_replays() { return replays_; }
+  groups::JobPurges& job_purges() { return purges_; }
   const groups::BacklogOwners& backlog_owners() const { return owners_; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }

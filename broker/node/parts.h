@@ -193,6 +193,7 @@ class Parts {
                                         &ended_, &deadlines_, &routes_, &groups_alarm_};
   groups::JobFailures failures_{uses_, &ended_, &receipts_};
   groups::DeadLetterReplays replays_{uses_, &stored_, &deliverer_, &owners_, &groups_alarm_};
+  groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
   clients::SessionManager manager_{uses_,    &stored_, &ended_,   &owners_,
                                    &routes_, &wills_,  &presence_};
@@ -261,7 +262,7 @@ class Parts {
   clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
   clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
   groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_, &puller_,
-                             &replays_,       &ended_,        &dispatcher_};
+                             &replays_,       &purges_,       &ended_,          &dispatcher_};
   OwnMail own_mail_{&state_.mail.own,
                     [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
   Startup startup_{uses_, &enlistment_};

@@ -43,7 +43,9 @@ void FullQueues::Review(Session& session) {
   }
   const Fullness fullness = quota_.FullnessOf(session);
   if (std::exchange(session.fullness, fullness) == fullness) return;
-  if (fullness == Fullness::kQueue) report_.Refusing(session);
+  // If the dead letters are the cause, their own session has reported it.
+  const bool for_letters = session.of_queue() && session.notes().dead_letters_full;
+  if (fullness == Fullness::kQueue && !for_letters) report_.Refusing(session);
   routes_.OnFullness(session);
   if (!session.of_dead_letters()) return;
   if (Session* const queue = sessions_.Find(session::QueueIdOf(session.client_id())))

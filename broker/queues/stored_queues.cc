@@ -112,6 +112,7 @@ void StoredQueues::EndSent(Session* session, const session::StoredDelivery& entr
   if (entry.qos != Qos::kExactlyOnce) return End(session, entry, ending);
   session->stored.removed_lsn = session->stored.last_lsn =
       journal_.Record(*session, session::Released{entry.sequence}, nullptr);
+  ++session->stored.released;
   WriteReceipt(*session, entry, ending);
   OutdatePages(session);
 }
@@ -167,6 +168,7 @@ void StoredQueues::Unload(Session* session) {
     stored.cursor.Seek(contents.first_sequence);
     stored.messages += contents.messages;
     stored.sent += static_cast<uint32_t>(outbound->in_flight());
+    stored.released += contents.released;
     session->CountStored(contents.bytes);
   }
   stored.removed_lsn = stored.last_lsn = journal_.last();
@@ -177,7 +179,7 @@ uint64_t StoredQueues::Forget(Session* session) {
   StoredQueue& stored = session->stored;
   uint64_t lost = stored.messages;
   session->UncountStored(stored.bytes);
-  stored.messages = stored.sent = 0;
+  stored.messages = stored.sent = stored.released = 0;
   OutdatePages(session);
   if (const Outbound* outbound = session->outbound_if_any()) lost += outbound->queued();
   session->DropOutbound();
@@ -209,7 +211,7 @@ void StoredQueues::OnPage(Session* session, session::Lsn after, CursorPage* page
   if (page->end && stored.last_lsn <= after) {
     // What is still counted was an estimate.
     session->UncountStored(stored.bytes);
-    stored.messages = stored.sent = 0;
+    stored.messages = stored.sent = stored.released = 0;
   } else if (stored.messages == 0) {
     stored.messages = 1;  // there is more, whatever the count says
   }
@@ -232,6 +234,7 @@ void StoredQueues::TakeEntry(Session* session, session::StoredDelivery* entry) {
     session->had_suspect |= session::IsSuspect(*delivery.message);
   if (entry->packet_id != 0) {
     if (session->stored.sent > 0) --session->stored.sent;
+    if (entry->released && session->stored.released > 0) --session->stored.released;
     session->outbound().Restore(
         std::move(delivery), entry->packet_id,
         entry->released ? Outbound::State::kReleased : Outbound::State::kPublished);

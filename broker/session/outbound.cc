@@ -273,6 +273,7 @@ Outbound::Contents Outbound::contents() const {
   };
   for (size_t i = 0; i < window_.size(); ++i) {
     if (window_[i].state != State::kDone) count(window_[i].delivery);
+    sum.released += window_[i].state == State::kReleased ? 1 : 0;
   }
   for (size_t i = 0; i < queue_.size(); ++i) {
     if (i == 0) sum.first_waiting = queue_[i].sequence;

@@ -159,6 +159,7 @@ class Outbound {
   struct Contents {
     uint64_t messages = 0;
     uint64_t bytes = 0;
+    uint32_t released = 0;
     uint64_t first_sequence = 0;  // 0 = there is nothing
     uint64_t first_waiting = 0;   // the queue's first, 0 = it is empty
   };

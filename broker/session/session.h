@@ -65,6 +65,7 @@ struct StoredQueue {
   uint16_t moving =
       0;              // groups whose messages leave it in order: its client is given none meanwhile
   uint32_t sent = 0;  // of `messages`, those that are in flight
+  uint32_t released = 0;  // of `sent`, those that only await PUBCOMP
 };
 
 // Whether a session may hold one more message; else the bound that says no.

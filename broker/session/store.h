@@ -198,6 +198,7 @@ struct SessionImage {
   uint64_t queued_bytes = 0;
   PacketId next_packet_id = 0;          // of the last NextPacketId; 0: there was none
   uint32_t sent_messages = 0;           // of queued_messages
+  uint32_t released_messages = 0;       // of sent_messages
   std::vector<QueuedPayload> payloads;  // those that the store keeps once, in order
 };
 

@@ -129,9 +129,7 @@ int ShowDeadJobs(AskedNode& node, const QueueLine& line) {
 int PurgeWorkQueue(AskedNode& node, const QueueLine& line) {
   return node.Show(line.Request("DELETE", "/waiting"), [&](const Json& answer) {
     node.out << "purged " << CountedAs(answer, "purged", "job") << "\n";
-    if (TextOf(answer, "assigned") != "0")
-      node.err << "skeinmqctl: workers keep " << CountedAs(answer, "assigned", "assigned job")
-               << "\n";
+    TellSilent(answer, node.err);
     return true;
   });
 }
@@ -178,7 +176,7 @@ void AddQueueCommands(CLI::App* app, NodeCommands* commands) {
     line->list.AddQuery(list, "--limit", "limit", "N", "Show at most N rows (default: 20)")
         ->check(CLI::Range(1, 100));
   }
-  add("purge", "Delete the jobs that wait in the queue", &PurgeWorkQueue);
+  add("purge", "Delete the jobs that no worker runs", &PurgeWorkQueue);
   CLI::App* const replay =
       add("replay", "Move the dead letters to the end of the queue", &ReplayDeadJobs);
   line->list.AddQuery(replay, "--limit", "limit", "N", "Only the oldest N (default: all)")

@@ -120,6 +120,7 @@ SessionImage Describe(const MemorySession& session) {
     if (stored.packet_id != 0) {
       image.last_sent = sequence;
       ++image.sent_messages;
+      image.released_messages += stored.released ? 1 : 0;
     }
     if (stored.message && stored.message->has_large_payload())
       image.payloads.push_back(session::PayloadOf(sequence, *stored.message));

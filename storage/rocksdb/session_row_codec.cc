@@ -146,6 +146,8 @@ bool RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->queued_messages = row.queued_messages;
   image->queued_bytes = row.queued_bytes;
   image->sent_messages = static_cast<uint32_t>(row.queue.sent.size());
+  image->released_messages =
+      static_cast<uint32_t>(std::ranges::count(row.queue.sent, true, &SentMessage::released));
   return true;
 }
 

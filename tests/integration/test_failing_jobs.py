@@ -6,7 +6,7 @@ import random
 import mqtt_wire as wire
 import pytest
 from admin_client import ask
-from declared_queues import Site
+from declared_queues import Site, path_of
 from job_workers import DECLARATION, GROUP, TOPIC
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
@@ -16,9 +16,13 @@ from support.broker import wait_until
 pytestmark = pytest.mark.release
 
 
-def dead_jobs(site):
+def take_dead_jobs(site, dead):
+    """Moves the oldest dead letters into the set `dead`. Returns how many the queue had. After a kill, a job can be there twice."""
     status, answer = ask(site.node(), "/api/v1/queues/jobs/dead?limit=100")
-    return {int(base64.b64decode(each["payload_base64"])) for each in answer["messages"]} if status == 200 else set()
+    for letter in answer["messages"] if status == 200 else []:
+        dead.add(int(base64.b64decode(letter["payload_base64"])))
+        ask(site.node(), f"{path_of('jobs/dead')}/queue?id={letter['id']}", "DELETE")
+    return answer.get("total")
 
 
 @pytest.mark.parametrize("kind", ["single", "etcd"])
@@ -33,7 +37,8 @@ def test_each_job_is_done_or_dead_and_no_sound_job_is_dead(tmp_path, kind, jobs,
             site.kill(victim := chance.choice(site.names))
             site.start(victim).wait_whole()
         workers.finish(set(range(jobs)) - poison)
-        dead = wait_until(lambda: (found := dead_jobs(site)) >= poison and found, 2 * DEADLINE, "the poison jobs are dead letters")
+        dead = set()
+        wait_until(lambda: take_dead_jobs(site, dead) == 0 and dead >= poison, 2 * DEADLINE, "the poison jobs are dead letters")
         assert dead == poison
 
 

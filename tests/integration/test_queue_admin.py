@@ -18,7 +18,7 @@ import mqtt_wire as wire
 pytestmark = pytest.mark.release
 
 PATH = "/api/v1/queues"
-NAMES = ["busy1", "busy2", "empty", "failing", "leaving", "mixed", "ordered", "purged", "retried", "typed"]
+NAMES = ["busy1", "busy2", "empty", "failing", "leaving", "mixed", "ordered", "purged", "retried", "returned", "typed"]
 CONFIG = json.dumps({"queues": [{"name": name, "from": name, "window": 2, "max_deliveries": 2} for name in NAMES],
                      "shared_subscriptions": {"groups": "ordered=hash_topic"}})
 UNSPECIFIED_ERROR = 0x80
@@ -102,10 +102,35 @@ def test_jobs_of_an_ordered_queue_are_shown_with_their_worker(site):
     counted(site, "ordered", waiting=0, assigned=3, running=2)
     assert {job["worker"] for job in listed(site, "ordered/waiting", [2, 3, 4])} == {"in-order"}
     measured(site, "assigned_messages", 3, queue="ordered")
-    assert api(site.node(), f"{PATH}/ordered/waiting", "DELETE") == {"purged": 0, "assigned": 3}
+    assert api(site.node(), f"{PATH}/ordered/waiting", "DELETE") == {"purged": 3, "silent_nodes": []}
+    counted(site, "ordered", waiting=0, assigned=0, running=2)
+    site.publish("ordered", [5])
     worker.drop()
     counted(site, "ordered", workers=0, running=0)
-    listed(site, "ordered/waiting", [0, 1, 2, 3, 4])
+    listed(site, "ordered/waiting", [0, 1, 5])
+    api(site.node(), f"{PATH}/ordered/waiting", "DELETE")
+    counted(site, "ordered", waiting=0, assigned=0)
+
+
+def test_a_retried_job_is_listed_before_the_backlog(site):
+    site.publish("returned", range(5))
+    worker = worker_of(site, "returned", props=[(wire.RECEIVE_MAXIMUM, 1)])
+    worker.receive()
+    worker.drop()
+    counted(site, "returned", workers=0, waiting=5)
+    assert listed(site, "returned/waiting?limit=1", [0], total=5)[0]["delivery"] == 2
+    listed(site, "returned/waiting", [0, 1, 2, 3, 4])
+
+
+def test_a_job_that_only_awaits_pubcomp_is_not_assigned(tmp_path):
+    with Site(tmp_path, "single") as site:
+        worker = worker_of(site.restart(CONFIG), "leaving", qos=2, client_id="once", props=LASTING)
+        site.publish("leaving", [1], qos=2)
+        worker.send(wire.ack(5, wire.PUBREC, worker.receive().packet_id))
+        worker.expect(wire.PUBREL)
+        worker.drop()
+        counted(site, "leaving", workers=0, assigned=0, done_total=1)
+        counted(site.restart(CONFIG), "leaving", assigned=0)
 
 
 def test_the_other_messages_of_an_offline_worker_are_no_jobs(site):
@@ -157,7 +182,7 @@ def test_a_purge_is_logged_and_keeps_the_dead_letters(site):
     bury(site, "purged", [0])
     site.publish("purged", range(4))
     counted(site, "purged", waiting=4)
-    assert api(not_the_owner(site, "purged"), f"{PATH}/purged/waiting", "DELETE") == {"purged": 4, "assigned": 0}
+    assert api(not_the_owner(site, "purged"), f"{PATH}/purged/waiting", "DELETE") == {"purged": 4, "silent_nodes": []}
     site.wait_log(f"method=DELETE path={PATH}/purged/waiting status=200")
     counted(site, "purged", waiting=0, dead_letters=1)
     site.publish("purged", [9])

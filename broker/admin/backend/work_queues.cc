@@ -43,4 +43,13 @@ absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, uint64
   return begun.letters;
 }
 
+absl::Status AdminWorkQueues::Purge(const std::string& name) {
+  const auto begin = [](const std::string* queue_name, shard::Core* core) {
+    if (const auto* const queue = FindQueue(core->state().env.options.queues, *queue_name))
+      core->job_purges().Begin(queue->Group());
+    return inspect::Question::Left::kNothing;
+  };
+  return AskShards<std::string>(node_.serving(), name, begin).status();
+}
+
 }  // namespace skein::admin

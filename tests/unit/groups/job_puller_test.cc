@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <climits>
 #include <string>
 #include <vector>
 
@@ -122,6 +123,54 @@ TEST_P(PullTest, AJobGoesToTheOnlyWorkerThatMayHaveItAndDoesNotCircle) {
   crew.Join("small");
   crew.Finish(40);
   EXPECT_LE(crew.Moved(), 80U);
+}
+
+TEST_P(PullTest, NoJobGetsBehindOneThatOnlyItsWorkerMayHave) {
+  for (int first = 0; first < 2; ++first) {
+    Crew crew(Declaring(Options()));
+    // Both workers are on one shard. In at least one run, the queue is on another.
+    for (int i = 0; i <= first + crew.node().shards(); ++i)
+      crew[i == first ? "small" : i == first + crew.node().shards() ? "large" : std::to_string(i)];
+    crew["small"].largest = 200;
+    crew["small"].window = crew["large"].window = 1;
+    crew["small"].job_ms = 10;
+    JoinHung(&crew, "large");
+    crew.Join("small");
+    crew.padding = 500;
+    crew.Publish(2);
+    crew.Run(1'000);
+    crew.padding = 0;
+    crew.Publish(60);
+    crew.Run(3'000);
+    EXPECT_EQ(crew.Sorted(), Numbers(3, 62));
+  }
+}
+
+TEST_P(PullTest, APurgeAlsoEndsTheJobsThatWaitWithTheWorkersOfAnOrderedQueue) {
+  for (const bool durable : {true, false}) {
+    Crew crew(Declaring(Options(ShareStrategy::kHashTopic)));
+    JoinHung(&crew, "a", durable);
+    crew.Join("a", "own/#");
+    crew.Publish(1'500);
+    crew.Publish(3, Qos::kAtLeastOnce, "own");
+    crew.Publish(20);
+    std::vector<int> kept;  // the running jobs
+    for (const auto& [job, numbers] : crew.deliveries)
+      kept.push_back(job);
+    for (ShardId shard = 0; shard < crew.node().shards(); ++shard)
+      crew.node().core(shard).job_purges().Begin("$share/g/jobs/#");
+    crew.Run(200);
+    EXPECT_EQ(
+        crew.Total([&](ShardId at) { return crew.node().Dropped(DropReason::kSessionEnded, at); }),
+        1'510U);
+    if (durable) crew.node().Crash();
+    if (!durable) crew.Leave("a");
+    crew["a"].appetite = INT_MAX;
+    crew.Join("a");
+    crew.Run(2'000);
+    if (durable) kept.insert(kept.end(), {1'501, 1'502, 1'503});
+    EXPECT_EQ(crew.Sorted(), kept);
+  }
 }
 
 TEST_P(PullTest, ABacklogMovesBesideAWorkerThatNeverRunsDry) {

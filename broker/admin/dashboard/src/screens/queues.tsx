@@ -95,7 +95,7 @@ function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) 
     <div class="row">
       {!!queue.dead_letters && button("Replay", "dead letter", "They go to the end of the queue.", "POST", "dead/replay", "Replaying")}
       {!!queue.dead_letters && button("Drop", "dead letter", lost, "DELETE", "dead", "Dropped")}
-      {!!queue.waiting && button("Purge", "waiting job", `${lost} Assigned and running jobs stay.`, "DELETE", "waiting", "Purged")}
+      {!!(queue.waiting || queue.assigned) && button("Purge", "waiting job", `${lost} Running jobs stay.`, "DELETE", "waiting", "Purged")}
     </div>
   );
 }
