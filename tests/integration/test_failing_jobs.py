@@ -66,3 +66,13 @@ def test_the_window_binds_a_worker_of_mqtt_3(tmp_path, setting, window):
             worker.expect(wire.PUBLISH)
         wait_until(lambda: site.queue("jobs")["queued_messages"] == 50 - window, DEADLINE, "the other jobs wait in the queue")
         worker.barrier()
+
+
+def test_the_deadline_closes_a_hung_worker_and_the_dead_letter_says_so(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart("queues: [{name: jobs, from: plant/+/job, ack_deadline: 1s, max_deliveries: 1}]").publish(TOPIC, [7])
+        worker = site.worker(GROUP)
+        worker.expect(wire.PUBLISH)
+        worker.expect(wire.DISCONNECT, reason=0x97)
+        letters = wait_until(lambda: ask(site.node(), "/api/v1/queues/jobs/dead")[1].get("messages"), DEADLINE, "it is a dead letter")
+        assert "ack_deadline" in letters[0]["reason"]

@@ -86,7 +86,10 @@ def test_held_jobs_reach_the_new_group_and_those_of_another_group_do_not(single)
         single.publish("old/a", [number])
         worker.expect(wire.PUBLISH)
     worker.unsubscribe("$queue/jobs")
-    assert jobs(single.restart(NEW).worker("$queue/jobs"), 3) == [0, 1, 2]
+    successor, taken = single.restart(NEW).worker("$queue/jobs"), set()
+    while len(taken) < 3:  # the kill can repeat a job that was just moving
+        taken.add(int(successor.take().payload))
+    assert taken == {0, 1, 2}
     single.join("other", **DURABLE).take(payload=b"99")
 
 
