@@ -160,8 +160,8 @@ Reply ListJobs(const ApiOptions& api, const Request& request, const std::string&
   Parts parts =
       Gather(request, api.peers, api.node->name(), ResponseOf(JobsOfNode(api, name, kList, limit)));
   std::vector<Json> jobs = RowsOf(&parts, "messages");
+  AddFailures(&parts);
   for (const Part& part : parts.parts) {
-    if (part.status != 200) parts.silent.push_back(part.node);
     if (part.status == 404 && kList == JobList::kWaiting && part.node == StringOf(queue, "owner"))
       AddJobsOfOlderOwner(api, request, queue, &jobs);
   }
@@ -194,9 +194,7 @@ Response PurgeWorkersOfNode(const ApiOptions& api, const std::string& name) {
 std::vector<std::string> PurgeWorkers(const ApiOptions& api, const Request& request,
                                       const std::string& name) {
   Parts parts = Gather(request, api.peers, api.node->name(), PurgeWorkersOfNode(api, name));
-  for (const Part& part : parts.parts) {
-    if (part.status != 200) parts.silent.push_back(part.node);
-  }
+  AddFailures(&parts);
   return parts.silent;
 }
 

@@ -62,6 +62,12 @@ void AddRefusals(Parts* parts) {
   }
 }
 
+void AddFailures(Parts* parts) {
+  for (const Part& part : parts->parts) {
+    if (part.status != 200) parts->silent.push_back(part.node);
+  }
+}
+
 std::vector<Json> RowsOf(Parts* parts, const char* list) {
   std::vector<Json> rows;
   for (Part& part : parts->parts) {

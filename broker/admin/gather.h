@@ -39,6 +39,8 @@ Parts Gather(const Request& request, Peers* peers, const std::string& self, cons
 // A node that has refused its part, such as one of an older release that does not know a
 // parameter, counts as silent. 404 is no refusal.
 void AddRefusals(Parts* parts);
+// The same with 404, which an older release answers for a route that it lacks.
+void AddFailures(Parts* parts);
 
 // Returns {"nodes": [...], "silent_nodes": [...]} and the fields of `more`. The status is 409 if a
 // node has refused, or if `more` has an "error".

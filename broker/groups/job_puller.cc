@@ -88,23 +88,23 @@ void JobPuller::Pull(const std::string& name, Group* group) {
   group->sources.erase(source);
 }
 
-std::vector<session::Session*> JobPuller::WorkersOf(const routing::SharedGroup& group) {
-  std::vector<session::Session*> workers;
+void JobPuller::ListWorkers(const routing::SharedGroup& group) {
+  workers_here_.clear();
   const bool stored = workers_.IsStored(group);
   for (const routing::Subscriber& member : group.members) {
     session::Session& worker = sessions_[member.session];
     if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
     if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
-    workers.push_back(&worker);
+    workers_here_.push_back(&worker);
   }
-  return workers;
 }
 
 JobPuller::Room JobPuller::RoomOf(const std::string& name, uint8_t hold_back) {
   Room room;
   const routing::SharedGroup* const group = subscriptions_.FindShared(name);
   if (group == nullptr) return room;
-  const std::vector<session::Session*> workers = WorkersOf(*group);
+  ListWorkers(*group);
+  const std::vector<session::Session*>& workers = workers_here_;
   const session::Session* const held =
       hold_back == 0 || workers.empty() ? nullptr : workers[hold_back % workers.size()];
   workers_.HoldBack(name, held == nullptr ? 0 : held->token());

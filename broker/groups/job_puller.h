@@ -59,8 +59,8 @@ class JobPuller final
 
   void Schedule(const std::string& name);
   void Pull(const std::string& name, Group* group);
-  // Returns the members here that can be given jobs.
-  std::vector<session::Session*> WorkersOf(const routing::SharedGroup& group);
+  // Fills `workers_here_` with the members that can be given jobs.
+  void ListWorkers(const routing::SharedGroup& group);
   // Also sets Session::awaits_room, and chooses the worker to hold back.
   Room RoomOf(const std::string& name, uint8_t hold_back);
 
@@ -70,6 +70,7 @@ class JobPuller final
   Alarm& alarm_;
   std::map<std::string, Group, std::less<>> groups_;
   std::set<std::string> due_;
+  std::vector<session::Session*> workers_here_;  // reused, so that a pull allocates nothing
   TimeMs poll_at_ = 0;
 };
 

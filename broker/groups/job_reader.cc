@@ -87,7 +87,8 @@ const StoredDelivery* JobReader::Front(const Session& session) {
     } else if (sets_aside_ && session::IsSuspect(*job.message)) {
       suspect_bytes_ += job.cost;
       const uint64_t sequence = job.sequence;
-      SKEIN_CHECK(suspects_.emplace(sequence, TakeFront()).second);
+      const bool is_new = suspects_.emplace(sequence, TakeFront()).second;
+      SKEIN_CHECK(is_new);
     } else {
       return &job;
     }

@@ -2,6 +2,7 @@
 
 import base64
 import random
+import re
 
 import mqtt_wire as wire
 import pytest
@@ -76,3 +77,15 @@ def test_the_deadline_closes_a_hung_worker_and_the_dead_letter_says_so(tmp_path)
         worker.expect(wire.DISCONNECT, reason=0x97)
         letters = wait_until(lambda: ask(site.node(), "/api/v1/queues/jobs/dead")[1].get("messages"), DEADLINE, "it is a dead letter")
         assert "ack_deadline" in letters[0]["reason"]
+
+
+def test_full_dead_letters_refuse_publishers_and_the_log_names_them(tmp_path):
+    with Site(tmp_path, "single") as site:
+        site.restart("queues: [{name: jobs, from: job, max_messages: 2, when_full: refuse}]")
+        worker, source = site.worker("$share/jobs/job"), site.join()
+        for _ in range(2):
+            source.publish("job", qos=1, ok=[0])
+            worker.finish(wire.PUBACK, worker.receive().packet_id, 0x80)
+        wait_until(lambda: re.search(r"queue.refusing .*\$queue/jobs/dead", site.log()), DEADLINE, "the log names the dead letters")
+        source.publish("job", qos=1, ok=[0x97])
+        assert site.log().count("queue.refusing") == 1

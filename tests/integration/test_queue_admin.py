@@ -197,6 +197,8 @@ def test_an_empty_queue_and_wrong_requests(site):
         for name in ("other", "empty%2Fdead"):
             assert "there is no queue" in api(node, f"{PATH}/{name}{rest}", method, status=404)["error"]
     assert "1 to 100" in api(node, f"{PATH}/empty/waiting", limit=101, status=400)["error"]
+    status, answer = ask(node, f"{PATH}/empty/dead/replay", "POST", body='{"limit": 1}')
+    assert status == 400 and "?limit=N" in answer["error"]
     assert "without $queue/" in api(node, f"{PATH}/$queue%2Fempty", status=404)["error"]
 
 

@@ -146,6 +146,22 @@ TEST_P(PullTest, NoJobGetsBehindOneThatOnlyItsWorkerMayHave) {
   }
 }
 
+TEST_P(PullTest, APurgeDuringAPurgeAlsoEndsTheNewerJobs) {
+  Crew crew(Declaring(Options(ShareStrategy::kHashTopic)));
+  JoinHung(&crew, "a", /*durable=*/true);
+  for (const int jobs : {3'000, 100}) {
+    crew.Publish(jobs);
+    for (ShardId shard = 0; shard < crew.node().shards(); ++shard) {
+      crew.node().core(shard).job_purges().Begin("$share/g/jobs/#");
+      crew.node().core(shard).job_purges().Run();  // a page is on its way
+    }
+  }
+  crew.Run(200);
+  EXPECT_EQ(
+      crew.Total([&](ShardId at) { return crew.node().Dropped(DropReason::kSessionEnded, at); }),
+      3'100U - crew.deliveries.size());
+}
+
 TEST_P(PullTest, APurgeAlsoEndsTheJobsThatWaitWithTheWorkersOfAnOrderedQueue) {
   for (const bool durable : {true, false}) {
     Crew crew(Declaring(Options(ShareStrategy::kHashTopic)));
