@@ -266,8 +266,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
 }
 
 void SessionManager::FindRule(Session* session) const {
-  session->rule = FindQueueRule(quota_.rules, session->user_name(), session->client_id(),
-                                session->of_connector());
+  session->rule = groups::FindRuleOf(env_, quota_.rules, subscriptions_, *session);
 }
 
 bool SessionManager::SetQueueRules(const QueueRules& rules) {

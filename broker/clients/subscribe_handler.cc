@@ -152,6 +152,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     session.subscription_bytes += static_cast<uint32_t>(entry.filter.size());
     if (entry.filter.starts_with("$share/") && !session.shares) BeginSharing(session, gate);
     env_.stats.subscriptions.Add(1);
+    if (session.shares) UpdateRule(session);
     routes_.OnSubscribed(session, filter);
   }
   if (changed && !subscriptions_.IsPlain(filter)) OnJoined(session, entry, existed);
@@ -320,6 +321,11 @@ void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& 
   promises_.Reply(connection, gate, bytes);
 }
 
+void SubscribeHandler::UpdateRule(Session& worker) {
+  worker.rule = groups::FindRuleOf(env_, quota_.rules, subscriptions_, worker);
+  quota_.Review(worker);
+}
+
 ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filter, Gate* gate) {
   const routing::FilterId id = subscriptions_.Find(filter);
   const auto known =
@@ -336,6 +342,7 @@ ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filt
   session.subscriptions.erase(known);
   session.subscription_bytes -= static_cast<uint32_t>(filter.size());
   env_.stats.subscriptions.Add(-1);
+  if (session.shares) UpdateRule(session);
   if (shared && !has_jobs) ended_.OnUnsubscribed(&session, filter);
   // From UNSUBACK on this shard is sent nothing for the group that is another member's, so the
   // group's order holds; and nobody keeps what is published later for a session that may subscribe

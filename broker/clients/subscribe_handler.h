@@ -45,6 +45,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
 
  private:
+  void UpdateRule(session::Session& worker);
   void BeginSharing(session::Session& session, Gate* gate);
   // Notes for operators that the filter is invalid or meets a limit. Returns `reason`.
   mqtt::ReasonCode Deny(const session::Session& session, std::string_view filter,

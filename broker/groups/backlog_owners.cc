@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/base/check.h"
+#include "broker/groups/queue_names.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard::groups {
@@ -388,12 +389,14 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
   routing::Fullness fullness = routing::Fullness::kDisk;
   uint32_t connected = 0;
   uint32_t lagging = 0;
+  bool any_at_bound = false;
   for (const routing::Subscriber& member : subscriptions_.members(group)) {
     const Session& session = sessions_[member.session];
     if (&session == without || cluster_.RouteTo(session.key) != to || !IsWorker(member)) continue;
     if (session.of_queue()) queue = &member;
     weight->stored |= session.recorded();
     fullness = std::min(fullness, session.fullness);
+    any_at_bound |= session.fullness == routing::Fullness::kQueue;
     connected += session.connected() ? 1 : 0;
     lagging += session.connected() && session.lagging ? 1 : 0;
   }
@@ -403,10 +406,13 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
   weight->deserted =
       weight->stored && connected == 0 && queue == nullptr && DesertedAt(group) <= env_.now;
   if (weight->stored) weight->fullness = fullness;
-  if (queue == nullptr) return;
-  weight->declared = true;
-  weight->fullness = sessions_[queue->session].fullness;
-  if (!ordered) weight->holders = TakesNew(queue->handle) ? 1 : 0;
+  if (queue != nullptr) {
+    weight->declared = true;
+    weight->fullness = sessions_[queue->session].fullness;
+    if (!ordered) weight->holders = TakesNew(queue->handle) ? 1 : 0;
+  }
+  if (any_at_bound && IsOrderedQueue(env_.options, subscriptions_.text(group)))
+    weight->fullness = routing::Fullness::kQueue;
 }
 
 GroupSurvey BacklogOwners::Survey(std::string_view group) const {

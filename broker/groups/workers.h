@@ -41,6 +41,12 @@ bool WorksOnlyFor(const SubscriptionTable& subscriptions, const session::Session
                         [&](const auto& each) { return fits(subscriptions.text(each.first)); });
 }
 
+// Returns the session's queue rule, or null. A worker of one ordered queue that has no rule of its
+// own gets that queue's rule, because the queue's backlog waits with its workers.
+const QueueRule* FindRuleOf(const Env& env, const QueueRules& rules,
+                            const SubscriptionTable& subscriptions,
+                            const session::Session& session);
+
 class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
   explicit Workers(Uses uses) : Uses(uses) {}
