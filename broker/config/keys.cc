@@ -68,8 +68,7 @@ constexpr Field kKeys[] = {
     Number<&Limits::ack_wait_ms>(
         "storage.ack_wait", Unit::kMilliseconds, {0, 100},
         "How long a message's write, and its publisher, wait for the PUBACK of a subscriber that "
-        "answers so fast; under load up to 16 times as long. Other writes may wait up to 18 ms to "
-        "share a sync, if their publishers send rarely. 0: no message's write waits."),
+        "answers so fast; under load up to 16 times as long. 0: no message's write waits."),
     Number<&Config::storage_reserve_bytes>(
         "storage.reserve_bytes", Unit::kBytes, {0, kTiB},
         "Free space on the disk below which new durable work is refused with 0x97: at least 16 "

@@ -317,13 +317,12 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
     // repeated. So does a message that gets a receipt, which must know whether it was sent.
     const bool waits = d.qos == Qos::kExactlyOnce || connection.waiting_sends > 0 ||
                        connection.internal || receipts_.Covers(session, d);
-    const Journal::Deferral deferral =
-        queued || waits ? Journal::Deferral::kNone : journal_.OnSent(connection, session, &sent);
+    const bool prompt = !queued && !waits && journal_.OnSent(connection, session, &sent);
     session::Lsn lsn = session::kNoLsn;
     if (queued) {
       lsn = journal_.Record(session, session::Sent{d.sequence, sent.id}, nullptr);
-    } else if (deferral != Journal::Deferral::kNone && gate != nullptr && gate->may_defer) {
-      journal_.DeferSent(deferral, session, sent, tracker_.AwaitDeferred(gate));
+    } else if (prompt && gate != nullptr && gate->may_defer) {
+      journal_.DeferSent(session, sent, tracker_.AwaitDeferred(gate));
     } else {
       lsn = d.lsn = journal_.Record(session, EnqueuedOf(d, sent.id), gate);
     }

@@ -29,10 +29,8 @@ AckWait::Ticket AckWait::Time(size_t payload_bytes, int64_t now_micros) {
   return end() - 1;
 }
 
-void AckWait::Hold(Held&& held, bool for_batch) {
+void AckWait::Hold(Held&& held) {
   Sent& sent = sent_.back();
-  sent.for_batch = for_batch;
-  if (!for_batch) ++expiring_;
   sent.previous = std::exchange(chain_ends_[held.key.number % kChains], end() - 1);
   held_bytes_ += held.delivery.cost;
   sent.held.emplace(std::move(held));
@@ -59,7 +57,6 @@ int64_t AckWait::EndOf(const Sent& sent) const {
 void AckWait::Release(Sent* sent) {
   if (!sent->held) return;
   held_bytes_ -= sent->held->delivery.cost;
-  if (!sent->for_batch) --expiring_;
   sent->held.reset();
 }
 
@@ -75,18 +72,10 @@ void AckWait::TakeUpTo(Ticket last, std::vector<Held>* due) {
 }
 
 void AckWait::TakeExpired(int64_t now_micros, std::vector<Held>* due) {
-  for (; timed_ < end() && EndOf(sent_[timed_ - first_]) <= now_micros; ++timed_) {
-    Sent& sent = sent_[timed_ - first_];
-    in_flight_ -= std::exchange(sent.weight, 0);
-    if (sent.held && !sent.for_batch) TakeUpTo(timed_, due);
-  }
-  for (; first_ < timed_ && !sent_.front().held; ++first_)
+  for (; !sent_.empty() && EndOf(sent_.front()) <= now_micros; ++first_) {
+    in_flight_ -= sent_.front().weight;
+    if (sent_.front().held) TakeUpTo(first_, due);
     sent_.pop_front();
-}
-
-void AckWait::TakeBatch(std::vector<Held>* due) {
-  for (size_t i = 0; i < sent_.size(); ++i) {
-    if (sent_[i].held && sent_[i].for_batch) TakeUpTo(first_ + i, due);
   }
 }
 

@@ -40,21 +40,18 @@ class AckWait {
 
   // A message with this payload goes to a subscriber now.
   Ticket Time(size_t payload_bytes, int64_t now_micros);
-  // Holds the record of the message that was timed last. for_batch: it does not expire.
-  void Hold(Held&& held, bool for_batch);
+  // Holds the record of the message that was timed last.
+  void Hold(Held&& held);
   Acknowledged OnPuback(Ticket ticket, int64_t now_micros);
 
   // These append the records that have to be written now, in their order.
   void TakeExpired(int64_t now_micros, std::vector<Held>* due);
-  void TakeBatch(std::vector<Held>* due);
   // It may take those of a few other sessions, too.
   void TakeAllOf(const session::SessionKey& key, std::vector<Held>* due);
   void TakeAll(std::vector<Held>* due);
 
   // When TakeExpired() may have a record next.
-  TimeMs next_at() const {
-    return expiring_ == 0 ? kNever : (EndOf(sent_[timed_ - first_]) + 999) / 1'000;
-  }
+  TimeMs next_at() const { return held_bytes_ == 0 ? kNever : (EndOf(sent_[0]) + 999) / 1'000; }
   size_t size() const { return sent_.size(); }
   uint64_t held_bytes() const { return held_bytes_; }
 
@@ -62,9 +59,8 @@ class AckWait {
   struct Sent {
     int64_t sent_at = 0;      // in microseconds
     int64_t busy_before = 0;  // busy_micros_ at that time
-    uint32_t weight = 0;      // how many messages it counts as; 0: it was acknowledged, or is late
-    bool for_batch = false;
-    Ticket previous = 0;  // the record before this one in its chain
+    uint32_t weight = 0;      // how many messages it counts as; 0: it was acknowledged
+    Ticket previous = 0;      // the record before this one in its chain
     std::optional<Held> held{};
   };
   static constexpr size_t kKeptSlots = 4'096;
@@ -82,8 +78,6 @@ class AckWait {
   int64_t shrunk_at_ = 0;
   Ring<Sent, kKeptSlots> sent_;
   Ticket first_ = 1;       // of sent_[0]
-  Ticket timed_ = 1;       // the wait for the messages before this one is over
-  size_t expiring_ = 0;    // held records that are not for the batch
   int64_t in_flight_ = 0;  // the sum of the weights
   uint64_t held_bytes_ = 0;
   std::vector<Ticket> chain_ends_ = std::vector<Ticket>(kChains);

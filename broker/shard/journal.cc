@@ -94,33 +94,23 @@ void Journal::AppendFinished(session::Session& session, const session::Finished&
 
 // --- deferred records ---
 
-Journal::Deferral Journal::OnSent(const Connection& connection, const session::Session& session,
-                                  session::Outbound::InFlight* sent) {
-  if (!defers_sent_ || ack_wait_.size() >= env_.limits.max_waiting_records / 2)
-    return Deferral::kNone;
-  const mqtt::Message& message = *sent->delivery.message;
-  sent->ticket = ack_wait_.Time(message.payload().size(), env_.now_micros);
-  if (ack_wait_.held_bytes() >= env_.limits.max_waiting_bytes / 2 || !cluster_.Serves(session.key))
-    return Deferral::kNone;
-  if (connection.promptness > 0) return Deferral::kForPuback;
-  const size_t shards = cluster_.others().size() + 1;
-  return pace_.JoinsBatch(message.client_hash(), env_.now, shards) ? Deferral::kForBatch
-                                                                   : Deferral::kNone;
+bool Journal::OnSent(const Connection& connection, const session::Session& session,
+                     session::Outbound::InFlight* sent) {
+  if (!defers_sent_ || ack_wait_.size() >= env_.limits.max_waiting_records / 2) return false;
+  sent->ticket = ack_wait_.Time(sent->delivery.message->payload().size(), env_.now_micros);
+  return connection.promptness > 0 && ack_wait_.held_bytes() < env_.limits.max_waiting_bytes / 2 &&
+         cluster_.Serves(session.key);
 }
 
-void Journal::DeferSent(Deferral why, session::Session& session,
-                        const session::Outbound::InFlight& sent, PublicationId publication) {
+void Journal::DeferSent(session::Session& session, const session::Outbound::InFlight& sent,
+                        PublicationId publication) {
   const session::Delivery& d = sent.delivery;
   if (d.message->has_large_payload()) CountPayloads(EnqueuedOf(d, sent.id), &session);
-  const bool for_batch = why == Deferral::kForBatch;
-  // All shards and nodes end their batches at the same times, so that they share syncs, too.
-  if (for_batch) batch_at_ = std::min(batch_at_, (env_.now / batch_ms_ + 1) * batch_ms_);
   ack_wait_.Hold({session.key,
                   {d.message, session::SubscriptionIds(d.ids.view()), d.qos, d.retain, d.cost,
                    d.lsn, d.sequence, d.share},
                   sent.id,
-                  publication},
-                 for_batch);
+                  publication});
 }
 
 void Journal::RecordPuback(Connection& connection, session::Session& session,
@@ -147,8 +137,8 @@ void Journal::DeferPuback(const session::Session& session, const session::Comple
     return;
   }
   std::vector<Puback>& pubacks = pubacks_[partition];
-  pubacks.push_back({session.key, completed, env_.now + defer_ms_});
-  pubacks_at_ = std::min(pubacks_at_, pubacks.back().due);
+  pubacks.push_back({session.key, completed});
+  pubacks_at_ = std::min(pubacks_at_, env_.now + defer_ms_);
   if (pubacks.size() >= kMostPubacks) AppendPubacks(partition);
 }
 
@@ -181,33 +171,21 @@ session::Lsn Journal::AppendDeferred(const session::SessionKey& key) {
 }
 
 void Journal::AppendDue() {
-  const bool batch_ends = env_.now >= batch_at_;
-  if (batch_ends) {
-    ack_wait_.TakeBatch(&due_);
-    batch_at_ = kNever;
-  }
   ack_wait_.TakeExpired(env_.now_micros, &due_);
   AppendHeld();
-  // PUBACKs that cannot wait for the next batch share the sync of this one. The others may still
-  // share a frame with their partition's next record. Without a batch, all share one sync.
-  const TimeMs horizon = env_.now + (batch_ends ? batch_ms_ : 0);
-  if (horizon >= pubacks_at_) AppendPubacksDueBy(batch_ends ? horizon : kNever);
+  if (env_.now >= pubacks_at_) AppendAllPubacks();  // so that they share one sync
 }
 
-void Journal::AppendPubacksDueBy(TimeMs time) {
+void Journal::AppendAllPubacks() {
   pubacks_at_ = kNever;
-  pubacks_.ForEach([&](session::PartitionId partition, const std::vector<Puback>& pubacks) {
-    if (!pubacks.empty() && pubacks.front().due > time) {
-      pubacks_at_ = std::min(pubacks_at_, pubacks.front().due);
-      return;
-    }
+  pubacks_.ForEach([this](session::PartitionId partition, const std::vector<Puback>&) {
     AppendPubacks(partition);
     pubacks_.Erase(partition);
   });
 }
 
 void Journal::AppendAllDeferred() {
-  AppendPubacksDueBy(kNever);
+  AppendAllPubacks();
   ack_wait_.TakeAll(&due_);
   AppendHeld();
 }

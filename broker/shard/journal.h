@@ -19,7 +19,6 @@
 #include "broker/shard/loan_writes.h"
 #include "broker/shard/module.h"
 #include "broker/shard/partition.h"
-#include "broker/shard/publisher_pace.h"
 #include "broker/shard/queue_reader.h"
 #include "broker/shard/uses.h"
 #include "broker/shard/waiting_bytes.h"
@@ -39,7 +38,6 @@ inline session::Enqueued EnqueuedOf(const session::Delivery& d, PacketId packet_
 class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
  public:
   static constexpr size_t kMostPubacks = 256;
-  static constexpr TimeMs kLongestBatchMs = 18;
 
   // See Enqueued::of_queue. A record that lacks its mark is copied and marked here.
   bool NeedsQueueMark(const routing::ShareRef& group) const {
@@ -73,16 +71,12 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   }
 
   // --- a QoS 1 message that goes to a durable session's client without having been queued
-  enum class Deferral : uint8_t {
-    kNone,
-    kForPuback,  // the subscriber is prompt, so its PUBACK will probably spare the write
-    kForBatch,   // the publisher is in no hurry, so the record can share a sync with others
-  };
-  // Begins to time the PUBACK. Returns why the message's record may be deferred.
-  Deferral OnSent(const Connection& connection, const session::Session& session,
-                  session::Outbound::InFlight* sent);
-  // Call right after OnSent(), in the place of Record().
-  void DeferSent(Deferral why, session::Session& session, const session::Outbound::InFlight& sent,
+  // Begins to time the PUBACK. Returns true if the subscriber is prompt, so that its PUBACK will
+  // probably spare the write of the message.
+  bool OnSent(const Connection& connection, const session::Session& session,
+              session::Outbound::InFlight* sent);
+  // If so, call this right after OnSent(), in the place of Record().
+  void DeferSent(session::Session& session, const session::Outbound::InFlight& sent,
                  PublicationId publication);
   // A record of DeferSent() has been appended, or with kNoLsn is not needed any more.
   struct Settled {
@@ -116,12 +110,10 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void BeginStop();
 
   bool OnTurn() override {
-    if (ack_wait_.size() > 0 || env_.now >= std::min(pubacks_at_, batch_at_)) AppendDue();
+    if (ack_wait_.size() > 0 || env_.now >= pubacks_at_) AppendDue();
     return false;
   }
-  TimeMs NextWake() const override {
-    return std::min({pubacks_at_, batch_at_, ack_wait_.next_at()});
-  }
+  TimeMs NextWake() const override { return std::min(pubacks_at_, ack_wait_.next_at()); }
   void OnPartitionLeaving(session::PartitionId /*partition*/) override { AppendAllDeferred(); }
 
   // The part of the message's cost that the store keeps once, however many queues have it.
@@ -141,7 +133,6 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   struct Puback {
     session::SessionKey key;
     session::Completed completed;
-    TimeMs due = 0;
   };
 
   // Returns false if the store does not have the message, or has not written it yet and never will.
@@ -153,8 +144,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void AppendFinished(session::Session& session, const session::Finished& finished);
   void DeferPuback(const session::Session& session, const session::Completed& completed);
   void AppendPubacks(session::PartitionId partition);
-  // Appends the PUBACKs of each partition whose oldest one is due by then.
-  void AppendPubacksDueBy(TimeMs time);
+  void AppendAllPubacks();
   void AppendAllDeferred();
   void AppendDue();
   session::Lsn AppendIfBorrowed(const session::SessionKey& key, const session::RecordBody& body);
@@ -177,9 +167,6 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   bool defers_sent_ = env_.limits.ack_wait_ms > 0 && store_.waits_for_disk();
   AckWait ack_wait_{env_.limits.ack_wait_ms, &env_.busy_micros};
   std::vector<AckWait::Held> due_;
-  const TimeMs batch_ms_ = std::min(6 * TimeMs{env_.limits.ack_wait_ms}, kLongestBatchMs);
-  PublisherPace pace_{batch_ms_};
-  TimeMs batch_at_ = kNever;
   LoanWrites loan_writes_;
 };
 

@@ -31,7 +31,6 @@ class AckWaitTest : public testing::Test {
   }
 
   void Play(std::string_view script) { transcript_.Play(script); }
-  TimeMs now() { return transcript_.node().now(); }
   Lsn last_record() { return transcript_.node().core().state().journal.last(); }
 
  private:
@@ -160,119 +159,24 @@ TEST_F(AckWaitTest, TheMessageIsWrittenWhenItsSubscriberLeaves) {
   )");
 }
 
-// A batch has just begun. It holds the message of the device `second` for a late subscriber.
-class SyncBatchTest : public AckWaitTest {
- protected:
-  SyncBatchTest() {
-    Play(R"(
-      late> connect keep expiry=100
-      late< connack
-      late> subscribe 1 u q1
-      late< suback 1 0x01
-      first> connect
-      first< connack
-      early> connect
-      early< connack
-      second> connect
-      second< connack
-    )");
-    Play("wait " + std::to_string((21 * kBatchMs) - (now() % kBatchMs) - 10));
-    Play(R"(
-      early> publish 1 u a q1
-      late< publish u a q1 #1
-      early< puback 1
-      first> publish 1 u a q1
-      late< publish u a q1 #2
-      first< puback 1
-      wait 10
-      second> publish 1 u b q1
-      late< publish u b q1 #3
-    )");
-  }
-
-  static constexpr TimeMs kBatchMs = 18;
-};
-
-TEST_F(SyncBatchTest, DevicesThatSendRarelyShareASync) {
+TEST_F(AckWaitTest, DevicesThatSendRarelyToALateSubscriberWaitOnlyForTheDisk) {
   Play(R"(
-    wait 17
-    p> publish 2 u c q1
-    late< publish u c q1 #4
-    hold disk
-    wait 1
-    disk
-    second< puback 1
-    p< puback 2
+    late> connect keep expiry=100
+    late< connack
+    late> subscribe 1 u q1
+    late< suback 1 0x01
+    wait 1000
   )");
-}
-
-TEST_F(SyncBatchTest, ABusyPublisherDoesNotWait) {
-  Play(R"(
-    first> publish 2 u c q1
-    late< publish u c q1 #4
-    first< puback 2
-    second< puback 1
-  )");
-}
-
-TEST_F(SyncBatchTest, AnotherSubscribersWaitEndsOnTime) {
-  Play(R"(
-    p> publish 2 t x q1
-    s< publish t x q1 #2
-    wait 4
-    p< puback 2
-    wait 14
-    second< puback 1
-  )");
-}
-
-TEST_F(SyncBatchTest, ALatePubackSparesTheWrite) {
-  Play("hold disk\n wait 10\n late> puback 3\n second< puback 1");
-}
-
-// A partition's next message may still take the PUBACK along, which saves a frame.
-TEST_F(SyncBatchTest, APubackKeepsItsOwnBoundWhenAnotherPartitionsIsDue) {
-  Play("wait 18\n second< puback 1");
-  for (const std::string name : {"young", "busy"}) {
+  for (int device = 1; device <= 5; ++device) {
     Play(absl::Substitute(R"(
-      $0> connect id=$0 keep expiry=100
-      $0< connack
-      $0> subscribe 1 $0 q1
-      $0< suback 1 0x01
+      d$0> connect
+      d$0< connack
+      d$0> publish 1 u a q1
+      late< publish u a q1 #$0
+      d$0< puback 1
+      wait 1
     )",
-                          name));
-  }
-  Play("first> publish 2 young a q1\n young< publish young a q1 #1\n first< puback 2");
-  Play("wait 180\n late> puback 1\n wait 72\n young> puback 1");
-  Play(R"(
-    p> publish 2 busy a q1
-    busy< publish busy a q1 #1
-    p< puback 2
-    early> publish 2 busy b q1
-    busy< publish busy b q1 #2
-    early< puback 2
-    second> publish 2 busy c q1
-    busy< publish busy c q1 #3
-  )");
-  const Lsn before = last_record();
-  Play("wait 18\n second< puback 2");
-  EXPECT_EQ(last_record(), before + 2) << "the batch's message, and the older PUBACK";
-  Play("wait 81");
-  EXPECT_EQ(last_record(), before + 2);
-  Play("wait 1");
-  EXPECT_EQ(last_record(), before + 3);
-}
-
-// Each shard sees only every 24th of its messages.
-TEST(PublisherPaceTest, APublisherThatWaitsForEachBatchDoesNotLookRareOnManyShards) {
-  constexpr TimeMs kBatchMs = 18;
-  constexpr TimeMs kShards = 24;
-  PublisherPace pace(kBatchMs);
-  uint32_t device = 0;
-  for (TimeMs now = 10'000; now < 14'000; now += kShards * kBatchMs) {
-    for (int i = 0; i < 3; ++i)
-      EXPECT_EQ(pace.JoinsBatch(++device << 16, now, kShards), i == 2);
-    EXPECT_EQ(pace.JoinsBatch(0, now, kShards), now == 10'000);
+                          device));
   }
 }
 
@@ -284,8 +188,7 @@ AckWait::Ticket HoldRecords(AckWait* wait, int count, int64_t now_micros,
   AckWait::Ticket ticket = 0;
   for (; count > 0; --count) {
     ticket = wait->Time(payload_bytes, now_micros);
-    wait->Hold({.delivery = {.cost = 1}, .publication = PublicationId{ticket}},
-               /*for_batch=*/false);
+    wait->Hold({.delivery = {.cost = 1}, .publication = PublicationId{ticket}});
   }
   return ticket;
 }
@@ -310,19 +213,6 @@ TEST(AckWaitTimeTest, TheShardsWorkCountsHalfWithinTheSameBound) {
   EXPECT_EQ(wait.next_at(), 14 + 5);
   busy_micros += 100'000;
   EXPECT_EQ(wait.next_at(), 32);
-}
-
-TEST(AckWaitTimeTest, AnExpiredRecordFollowsItsSessionsRecordsOfTheBatch) {
-  AckWait wait(2, &kNeverBusy);
-  const PublicationId batched{wait.Time(0, 0)};
-  wait.Hold({.delivery = {.cost = 1}, .publication = batched}, /*for_batch=*/true);
-  EXPECT_EQ(wait.next_at(), kNever);
-  HoldRecords(&wait, 1, 0);
-  std::vector<AckWait::Held> due;
-  wait.TakeExpired(3'000, &due);
-  ASSERT_EQ(due.size(), 2U);
-  EXPECT_EQ(due[0].publication, batched);
-  EXPECT_EQ(wait.size(), 0U);
 }
 
 TEST(AckWaitTimeTest, ALargeMessageLengthensTheWaitAndItShrinksSlowly) {
