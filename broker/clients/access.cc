@@ -120,7 +120,7 @@ void Access::Judge(Session& session) {
   session.access_epoch = permissions_.epoch();
   if (session.connected() && connections_[session.connection].edge) {
     Connection& relayed = connections_[session.connection];
-    relayed.permits_void = relayed.traffic.messages_in > 0;
+    on_relayed_judged_(relayed);
     connections_.MarkDirty(relayed);
   }
   if (session.rules_unknown || permissions_.IsFree(session.principal.get())) {

@@ -12,6 +12,7 @@
 // (Session::check_each): until its turn in Recheck() has come, that holds for every session.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -40,7 +41,11 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
  public:
   static constexpr size_t kRecheckSlice = 500;
 
-  explicit Access(Uses uses) : Uses(uses) {}
+  // Hears of a relayed client whose rights may have changed.
+  using OnRelayedJudged = std::function<void(const Connection&)>;
+
+  Access(Uses uses, OnRelayedJudged on_relayed_judged)
+      : Uses(uses), on_relayed_judged_(std::move(on_relayed_judged)) {}
 
   // Other rules from now on; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
@@ -130,6 +135,7 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
   // The session's principal, or one made of what is known.
   const auth::Principal& Of(const session::Session& session) const;
 
+  const OnRelayedJudged on_relayed_judged_;
   // A pass over all sessions is finished before the next begins, or constant changes would keep the
   // last slots from ever being looked at.
   SessionSlot recheck_next_ = 0;  // 0: no pass is under way

@@ -87,11 +87,7 @@ void ClientRegistry::Handle(ShardAddress from, const ClientClaim& claim) {
     EvictHolder(partition, claim.client_id, claim.connected_at);
     entry.connected_at = claim.connected_at;
     KeepWill(claim, &entry);
-    if (lifecycle_.AwaitsDisconnect(claim.client_id) && permits_.Recall(claim.client_id)) {
-      parts_[partition].replaced.insert(claim.client_id);
-    } else {
-      entry.lsn = lifecycle_.EndOwned(claim.client_id);
-    }
+    entry.lsn = lifecycle_.EndOwned(claim.client_id);
   }
   entry.ended_at = kNever;
   entry.state = claim.served ? State::kGranted : State::kWaiting;
@@ -165,16 +161,6 @@ bool ClientRegistry::IsFree(PartitionId partition, const std::string& client_id)
   const auto [first, last] = parts_[partition].entries.equal_range(client_id);
   return std::all_of(first, last,
                      [](const auto& each) { return each.second.state == State::kExpired; });
-}
-
-void ClientRegistry::OnPermitBack(PartitionId partition, const std::string& client_id) {
-  if (parts_[partition].replaced.erase(client_id) > 0) {
-    const session::Lsn lsn = lifecycle_.EndOwned(client_id);
-    const Place holder = FindHolder(partition, client_id);
-    if (holder != parts_[partition].entries.end())
-      holder->second.lsn = std::max(holder->second.lsn, lsn);
-  }
-  GrantIfAlone(partition, client_id);
 }
 
 void ClientRegistry::GrantIfAlone(PartitionId partition, const std::string& client_id) {

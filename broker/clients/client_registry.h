@@ -43,7 +43,7 @@ class ClientRegistry final
         persisted_(wills->persisted()),
         presence_(*presence),
         permits_(*permits) {
-    permits_.on_back = std::bind_front(&ClientRegistry::OnPermitBack, this);
+    permits_.on_back = std::bind_front(&ClientRegistry::GrantIfAlone, this);
   }
 
   // Sessions may be touched from now on; what came before is handled.
@@ -100,8 +100,6 @@ class ClientRegistry final
   struct Part {
     Entries entries;
     std::set<NodeNumber> called;  // they have answered the roll call, on their present link
-    // The sessions of these client ids end when their permits are back.
-    std::set<std::string> replaced;
   };
   struct Published {
     session::PartitionId partition = 0;
@@ -134,7 +132,6 @@ class ClientRegistry final
   // kGranted: it is to have the id.
   ClaimAnswer Judge(const ClientClaim& claim);
   void EvictHolder(session::PartitionId partition, const std::string& client_id, TimeMs at);
-  void OnPermitBack(session::PartitionId partition, const std::string& client_id);
   void GrantIfAlone(session::PartitionId partition, const std::string& client_id);
   void ReportOnline(session::PartitionId partition, const std::string& client_id,
                     const Entry& entry);

@@ -8,30 +8,12 @@
 
 namespace skein::shard::clients {
 
-EdgePermits::Publisher& EdgePermits::PublisherOf(const Connection& connection) {
-  if (publishers_.size() <= connection.slot) publishers_.resize(connection.slot + 1);
-  Publisher& publisher = publishers_[connection.slot];
-  if (publisher.generation != connection.generation) publisher = {connection.generation};
-  return publisher;
-}
-
-// Fences and a permit cost more than a few QoS 0 messages save. So a client gets none for its only
-// message, and few if it keeps changing its path.
-bool EdgePermits::IsWorthAPermit(const Connection& connection) {
-  // Each new topic costs a fence and a permit, and some permits arrive void.
-  constexpr uint64_t kAllowance = 3 * Bypass::kMostTopics;
-  constexpr uint64_t kMessagesForOneMore = 32;
-  const uint64_t messages = connection.traffic.messages_in;
-  return messages > 1 &&
-         PublisherOf(connection).spent < kAllowance + (messages / kMessagesForOneMore);
-}
-
-void EdgePermits::OnPublish(Connection& connection, const mqtt::Publish& publish, bool delayed) {
-  const bool qos0 = publish.qos == Qos::kAtMostOnce;
-  connection.permit_due = !delayed && !sticky_ && IsRoutableAtEdge(publish) &&
-                          !rates_.Applies(connection.listener, publish.topic) &&
-                          (!qos0 || IsWorthAPermit(connection));
-  if (delayed && qos0) FenceOf(connection)->shards = cluster_.others();
+void EdgePermits::OnPublish(const Connection& connection, const mqtt::Publish& publish,
+                            bool delayed) {
+  Publisher& publisher = publishers_[connection];
+  publisher.sent_qos0 |= publish.qos == Qos::kAtMostOnce;
+  publisher.due = !publisher.sent_qos0 && !delayed && !sticky_ && IsRoutableAtEdge(publish) &&
+                  !rates_.Applies(connection.listener, publish.topic);
 }
 
 // Both streams are at the end of a packet, and each message of the client is with its subscribers.
@@ -54,36 +36,19 @@ bool EdgePermits::MayHaveNoLocal(const session::Session& session) const {
 bool EdgePermits::MayHavePermit(const Connection& connection) const {
   const session::Session& session = sessions_[connection.session];
   const AllowedPublish* const allowed = connection.allowed_publish.get();
-  return env_.ClusterVersion() >= kEdgeRoutingVersion && !MayHaveNoLocal(session) &&
+  return env_.ClusterVersion() >= kEdgeRoutingVersion &&
+         cluster_.other(connection.edge).qos1_permits && !MayHaveNoLocal(session) &&
          (session.tenant == 0 || !env_.tenants[session.tenant].tenant->has_rate()) &&
          (permissions_.IsFree(session.principal.get()) ||
           (allowed != nullptr && allowed->epoch == permissions_.epoch()));
 }
 
-// Sends the fence if it is due. Its answer leads to another Update().
-bool EdgePermits::AwaitsFence(const Connection& connection) {
-  Publisher& publisher = PublisherOf(connection);
-  if (!publisher.fence.due()) return publisher.fence.awaited;
-  ++publisher.spent;
-  const auto done = [this, slot = connection.slot, generation = connection.generation](bool) {
-    Connection* const fenced = connections_.Find(slot, generation);
-    if (fenced == nullptr) return;
-    FenceOf(*fenced)->awaited = false;
-    connections_.MarkDirty(*fenced);
-  };
-  dispatcher_.SendFence(&publisher.fence, done);
-  return true;
-}
-
-void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
-  if (connection.permits_void && connection.session != kNoSession)
+void EdgePermits::Update(const Connection& connection, RelayTransport& transport) {
+  Publisher& publisher = publishers_[connection];
+  if (std::exchange(publisher.is_void, false) && connection.session != kNoSession)
     Recall(sessions_[connection.session].client_id());
-  connection.permits_void = false;
-  if (!connection.permit_due || !IsIdle(connection, transport) || !MayHavePermit(connection) ||
-      AwaitsFence(connection))
-    return;
-  connection.permit_due = false;
-  ++PublisherOf(connection).spent;
+  if (!publisher.due || !IsIdle(connection, transport) || !MayHavePermit(connection)) return;
+  publisher.due = false;
   const session::Session& session = sessions_[connection.session];
   const bool free = permissions_.IsFree(session.principal.get());
   const Permit permit{connection.edge, transport.relay(), session.key.partition};

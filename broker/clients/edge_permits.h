@@ -12,20 +12,20 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/clients/rate_limiter.h"
 #include "broker/clients/relay.h"
 #include "broker/mqtt/codec.h"
-#include "broker/publish/dispatcher.h"
+#include "broker/publish/hint_queue.h"
+#include "broker/publish/hold_queue.h"
 
 namespace skein::shard::clients {
 
-// QoS 2 and topic aliases need the session. A retained message may have to wait behind an older
-// one.
+// Nobody answers QoS 0, so its path could not change safely. QoS 2 and topic aliases need the
+// session. A retained message may have to wait behind an older one.
 inline bool IsRoutableAtEdge(const mqtt::Publish& publish) {
-  return publish.qos != Qos::kExactlyOnce && !publish.retain && !publish.topic.starts_with('$') &&
+  return publish.qos == Qos::kAtLeastOnce && !publish.retain && !publish.topic.starts_with('$') &&
          !publish.properties.Has(mqtt::PropertyId::kTopicAlias);
 }
 
@@ -33,15 +33,18 @@ class EdgePermits final : public Module,
                           private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
                                        SubscriptionTable, Permissions> {
  public:
-  EdgePermits(Uses uses, const RateLimiter* rates, publish::Dispatcher* dispatcher,
-              const publish::HoldQueue* hold, const publish::HintQueue* outbox)
-      : Uses(uses), rates_(*rates), dispatcher_(*dispatcher), hold_(*hold), outbox_(*outbox) {}
+  EdgePermits(Uses uses, const RateLimiter* rates, const publish::HoldQueue* hold,
+              const publish::HintQueue* outbox)
+      : Uses(uses), rates_(*rates), hold_(*hold), outbox_(*outbox) {}
 
   // Call for each accepted PUBLISH of a relayed client. delayed: it is dispatched later.
-  void OnPublish(Connection& connection, const mqtt::Publish& publish, bool delayed);
-  publish::Fence* FenceOf(const Connection& connection) { return &PublisherOf(connection).fence; }
+  void OnPublish(const Connection& connection, const mqtt::Publish& publish, bool delayed);
+  // The relayed client's rights may have changed. The next Update() recalls its permit.
+  void Void(const Connection& connection) {
+    publishers_[connection].is_void = connection.traffic.messages_in > 0;
+  }
   // Call after the connection's output was posted to its edge.
-  void Update(Connection& connection, RelayTransport& transport);
+  void Update(const Connection& connection, RelayTransport& transport);
 
   // Returns true if the edge has a permit for the client, and has yet to return it.
   bool Recall(const std::string& client_id);
@@ -77,16 +80,13 @@ class EdgePermits final : public Module,
     std::function<void()> send_will = {};
   };
   struct Publisher {
-    uint32_t generation = 0;  // of its connection
-    uint32_t spent = 0;       // fences and permits
-    publish::Fence fence = {};
+    bool due = false;        // its edge could have routed its last PUBLISH
+    bool sent_qos0 = false;  // a routed message could overtake that one, so it gets no permit
+    bool is_void = false;
   };
   using Test = std::function<bool(const Permit&)>;
 
-  Publisher& PublisherOf(const Connection& connection);
-  bool IsWorthAPermit(const Connection& connection);
   bool MayHavePermit(const Connection& connection) const;
-  bool AwaitsFence(const Connection& connection);
   bool EndOfLostEdges();
   void End(const std::string& client_id);
   std::set<std::string> ListIf(const Test& test) const;
@@ -95,12 +95,11 @@ class EdgePermits final : public Module,
   bool MayHaveNoLocal(const session::Session& session) const;
 
   const RateLimiter& rates_;
-  publish::Dispatcher& dispatcher_;
   const publish::HoldQueue& hold_;
   const publish::HintQueue& outbox_;
   // One shard remembers a client's group members.
   const bool sticky_ = env_.options.shares.Uses(ShareStrategy::kSticky);
-  std::vector<Publisher> publishers_;             // by connection slot
+  PerConnection<Publisher> publishers_;
   absl::flat_hash_map<std::string, Permit> out_;  // by client id
   std::map<NodeNumber, TimeMs> unlinked_;  // edges with permits, and when the wait for each ends
 };

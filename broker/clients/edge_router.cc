@@ -7,15 +7,17 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/clients/edge_permits.h"
-#include "broker/publish/message_init.h"
-#include "broker/publish/origins.h"
-#include "broker/publish/publish_checks.h"
 
 namespace skein::shard::clients {
 
 using mqtt::PacketType;
 
 namespace {
+
+void StopRouting(Relay* relay) {
+  Bypass::State& state = relay->bypass->state;
+  if (state == Bypass::State::kRouting) state = Bypass::State::kDraining;
+}
 
 void BlockPacket(Bypass* bypass, std::string_view packet, bool holds_qos0) {
   bypass->kept.Append(packet);
@@ -84,33 +86,15 @@ bool EdgeRouter::IsPermitted(const Bypass& bypass, std::string_view topic) const
          (bypass.permit.topic.empty() || absl::c_linear_search(bypass.topics, topic));
 }
 
-void EdgeRouter::StopRouting(Relay* relay) {
-  Bypass* const bypass = relay->bypass.get();
-  if (bypass == nullptr || bypass->state != Bypass::State::kRouting) return;
-  bypass->state = Bypass::State::kDraining;
-  if (bypass->fence.due()) dispatcher_.SendFence(&bypass->fence, AwaitAnswer(*relay, kFence));
-}
-
-// The blocked packets are judged again, since QoS 0 must not wait for the routed publishes' disks.
-void EdgeRouter::OnFence(Relay* relay) {
-  Bypass& bypass = *relay->bypass;
-  bypass.fence.awaited = false;
-  if (bypass.routed.empty()) return FinishDraining(relay);
-  const std::string blocked = bypass.kept.TakeLast(std::exchange(bypass.blocked, {}).bytes);
-  OnInput(relay, blocked + bypass.partial.TakeLast(bypass.partial.size()));
-}
-
 void EdgeRouter::EndPermit(Relay* relay) {
   if (relay->bypass == nullptr || relay->bypass->state == Bypass::State::kRelaying) return;
   StopRouting(relay);
   Acknowledge(relay);
   FinishDraining(relay);
-  NoteWaitingInput(relay);
 }
 
 void EdgeRouter::Abandon(Relay* relay) {
   if (relay->bypass == nullptr) return;
-  recalled_ |= std::exchange(relay->bypass->waited_at, kNever) != kNever;
   ForgetRouted(relay->bypass.get());
   EndPermit(relay);
 }
@@ -143,7 +127,6 @@ void EdgeRouter::SendToOwner(Relay* relay, std::string_view bytes) {
 }
 
 void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
-  if (relay->behind()) relay->bypass->read_at = env_.now;
   if (relay->bypass == nullptr || relay->bypass->state == Bypass::State::kRelaying)
     return SendToOwner(relay, bytes);
   Bypass& bypass = *relay->bypass;
@@ -166,7 +149,6 @@ void EdgeRouter::OnInput(Relay* relay, std::string_view bytes) {
   joined ? bypass.partial.Consume(bypass.partial.size() - bytes.size())
          : bypass.partial.Append(bytes);
   FinishDraining(relay);
-  NoteWaitingInput(relay);
   if (bypass.input_bytes() > 0 || bypass.unreported.messages_in > 0) ListForReport(relay);
 }
 
@@ -187,7 +169,6 @@ void EdgeRouter::OnPacket(Relay* relay, const mqtt::Frame& frame, std::string_vi
 void EdgeRouter::OnDisconnect(Relay* relay, std::string_view packet) {
   Bypass& bypass = *relay->bypass;
   ForgetRouted(&bypass);
-  bypass.blocked.disconnects = bypass.fence.awaited && !bypass.kept.empty();
   Report(relay);
   if (bypass.kept.empty()) return SendToOwner(relay, packet);
   BlockPacket(&bypass, packet, /*holds_qos0=*/true);
@@ -202,8 +183,7 @@ void EdgeRouter::OnPublish(Relay* relay, std::string_view packet) {
   const bool qos0 = publish_.qos == Qos::kAtMostOnce;
   const bool aliased = publish_.properties.Has(mqtt::PropertyId::kTopicAlias);
   const bool may_overtake = !publish_.retain && !aliased && !bypass.blocked.holds_qos0;
-  if (qos0 && !bypass.fence.awaited && (may_overtake || bypass.blocked.bytes == 0))
-    return SendToOwner(relay, packet);
+  if (qos0 && (may_overtake || bypass.blocked.bytes == 0)) return SendToOwner(relay, packet);
   BlockPacket(&bypass, packet, qos0);
   const size_t hash = std::hash<std::string_view>()(publish_.topic);
   const auto has_topic = [hash](const Bypass::Routed& each) { return each.topic_hash == hash; };
@@ -225,66 +205,41 @@ bool EdgeRouter::IsShardCalm() const {
          mail_.unanswered_bytes <= env_.limits.max_waiting_bytes && !cluster_.InDoubt(env_.now);
 }
 
-// It passes the checks of PublishHandler that do not depend on the client.
-bool EdgeRouter::IsOrdinary(const mqtt::Publish& publish) const {
-  return IsRoutableAtEdge(publish) && publish::HasItsFormat(publish) &&
-         publish.topic_levels <= dispatcher_.shallow_levels() &&
-         (!quota_.tight || dispatcher_.HasAmpleRoom(publish.topic, publish::CostOf(publish)));
+bool EdgeRouter::MayRoute(const Relay& relay) const {
+  const Bypass& bypass = *relay.bypass;
+  return bypass.state == Bypass::State::kRouting && bypass.routed.size() < kMostRouted &&
+         relay.out.size() < kRelayStep && IsRoutableAtEdge(publish_) &&
+         IsPermitted(bypass, publish_.topic) && IsShardCalm() &&
+         !rates_.Applies(relay.listener, publish_.topic) &&
+         cluster_.OwnerShard(bypass.partition) == relay.owner;
 }
 
 bool EdgeRouter::Route(Relay* relay, std::string_view packet) {
   Bypass& bypass = *relay->bypass;
-  if (bypass.state != Bypass::State::kRouting || bypass.routed.size() >= kMostRouted ||
-      relay->out.size() >= kRelayStep || !IsOrdinary(publish_) ||
-      !IsPermitted(bypass, publish_.topic) || !IsShardCalm() ||
-      rates_.Applies(relay->listener, publish_.topic) ||
-      cluster_.OwnerShard(bypass.partition) != relay->owner)
+  const mqtt::Origin publisher{bypass.permit.client_id, bypass.permit.user_name};
+  if (!MayRoute(*relay) ||
+      (intake_.NeedsCheck(publish_) && intake_.Check(publish_, publisher).any()))
     return false;
-  const RelayPermit& permit = bypass.permit;
-  mqtt::Message::Init init = publish::InitOf(publish_, env_.now, &scratch_);
-  // The owner counts and answers a message that fails.
-  if (env_.checks.any() &&
-      !env_.checks.Judge({init, {permit.client_id, permit.user_name}}, &env_.steps).failed.empty())
-    return false;
-  init.publisher = permit.publisher;
-  init.client_hash = permit.client_hash;
-  const bool timed = std::exchange(env_.timing.next, false);
-  if (timed) init.fraction = mqtt::Message::FractionOf(env_.now_micros);
-  if (env_.options.stamps.any())
-    env_.options.stamps.Apply({permit.client_id, permit.user_name}, &init, &stamped_, &env_.stats);
-  const mqtt::Origin origin =
-      publish::OriginFor(env_, init.topic, init.retain, permit.client_id, permit.user_name);
-  const mqtt::MessagePtr message = mqtt::Message::Make(init, origin);
-  const Outcome outcome =
-      publish_.qos == Qos::kAtMostOnce
-          ? dispatcher_.Publish(message, nullptr,
-                                {.client_owner = relay->owner.node(), .fence = &bypass.fence})
-          : RouteQos1(relay, message, packet, timed);
-  if (!outcome.refused) CountRouted(&bypass, packet, outcome.matched);
-  return !outcome.refused;
-}
-
-std::function<void(bool refused)> EdgeRouter::AwaitAnswer(const Relay& relay, uint32_t serial) {
-  ++unanswered_[relay.slot()];
-  return [this, slot = relay.slot(), serial](bool refused) {
+  mqtt::Message::Init init = intake_.InitOf(publish_);
+  init.publisher = bypass.permit.publisher;
+  init.client_hash = bypass.permit.client_hash;
+  const bool timed = env_.timing.next;
+  ++unanswered_[relay->slot()];
+  const auto done = [this, slot = relay->slot(), serial = ++serial_](bool refused) {
     answers_.push_back({slot, serial, refused});
   };
-}
-
-EdgeRouter::Outcome EdgeRouter::RouteQos1(Relay* relay, const mqtt::MessagePtr& message,
-                                          std::string_view packet, bool timed) {
-  serial_ += 2;
-  const Outcome outcome = dispatcher_.Publish(message, {.client_owner = relay->owner.node()},
-                                              AwaitAnswer(*relay, serial_));
-  if (outcome.refused) return outcome;
-  relay->bypass->routed.push_back({.serial = serial_,
-                                   .bytes = static_cast<uint32_t>(packet.size()),
-                                   .topic_hash = std::hash<std::string_view>()(publish_.topic),
-                                   .packet_id = publish_.packet_id,
-                                   .matched = outcome.matched,
-                                   .since = timed ? env_.now_micros : 0});
-  relay->bypass->kept.Append(packet);
-  return outcome;
+  const publish::Dispatcher::Outcome outcome = dispatcher_.Publish(
+      intake_.Make(&init, publisher), {.client_owner = relay->owner.node()}, done);
+  if (outcome.refused) return false;
+  bypass.routed.push_back({.serial = serial_,
+                           .bytes = static_cast<uint32_t>(packet.size()),
+                           .topic_hash = std::hash<std::string_view>()(publish_.topic),
+                           .packet_id = publish_.packet_id,
+                           .matched = outcome.matched,
+                           .since = timed ? env_.now_micros : 0});
+  bypass.kept.Append(packet);
+  CountRouted(&bypass, packet, outcome.matched);
+  return true;
 }
 
 void EdgeRouter::CountRouted(Bypass* bypass, std::string_view packet, bool matched) {
@@ -368,20 +323,10 @@ void EdgeRouter::ReturnPermits(const RelayTable& relays) {
     const auto slot = static_cast<uint32_t>(permit.relay);
     const Relay* const relay = slot < relays.size() ? relays[slot].get() : nullptr;
     const bool reused = relay != nullptr && relay->id != permit.relay;
-    permit.returned = reused || (!AwaitsAnswers(slot) && (relay == nullptr || !relay->behind()));
+    permit.returned = reused || !AwaitsAnswers(slot);
     if (permit.returned) mail_.Post(owner, permit);
   }
   std::erase_if(recalls_, [](const auto& each) { return each.second.returned; });
-}
-
-void EdgeRouter::NoteWaitingInput(Relay* relay) {
-  Bypass& bypass = *relay->bypass;
-  const bool waits = relay->readable() == 0 || bypass.blocked.disconnects;
-  if (!waits || bypass.state != Bypass::State::kDraining || !AwaitsAnswers(relay->slot()) ||
-      relay->ending())
-    return;
-  ListForReport(relay);
-  if (std::exchange(bypass.waited_at, env_.now) == kNever) SendReport(relay);
 }
 
 void EdgeRouter::ListForReport(Relay* relay) {
@@ -391,25 +336,10 @@ void EdgeRouter::ListForReport(Relay* relay) {
 }
 
 void EdgeRouter::Report(Relay* relay) {
-  const Bypass& bypass = *relay->bypass;
-  if (bypass.unreported.messages_in > 0 || bypass.state == Bypass::State::kDraining)
-    SendReport(relay);
-}
-
-void EdgeRouter::SendReport(Relay* relay) {
   Bypass& bypass = *relay->bypass;
+  if (bypass.unreported.messages_in == 0 && bypass.state != Bypass::State::kDraining) return;
   bypass.unreported.relay = relay->id;
-  bypass.unreported.disconnects = bypass.blocked.disconnects;
-  bypass.unreported.behind = relay->behind();
   mail_.Post(relay->owner, std::exchange(bypass.unreported, {}));
-}
-
-// Credit that is left proves nothing: TLS and WebSocket are read in pieces, and the client's TCP
-// sends the rest only after a round trip. So the client also has to be silent for a while.
-bool EdgeRouter::HasCaughtUp(const Relay& relay) const {
-  const Bypass& bypass = *relay.bypass;
-  const TimeMs silence = env_.now - std::max(bypass.waited_at, bypass.read_at);
-  return (relay.reads() && silence >= kReportMs) || env_.now - bypass.waited_at >= kCatchUpMs;
 }
 
 void EdgeRouter::OnReportDue(Relay* relay) {
@@ -418,25 +348,19 @@ void EdgeRouter::OnReportDue(Relay* relay) {
   // The owner applies limits.packet_timeout_ms.
   if (!bypass.partial.empty() && !relay->has_routed()) EndPermit(relay);
   // A client that is not read while its messages wait has not been silent.
-  if (relay->readable() == 0 && relay->has_routed()) StopRouting(relay);
-  NoteWaitingInput(relay);
-  const bool caught_up = relay->behind() && HasCaughtUp(*relay);
-  if (caught_up) bypass.waited_at = kNever;
-  caught_up ? SendReport(relay) : Report(relay);
-  if (relay->behind() || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
+  const bool waits = relay->readable() == 0 && relay->has_routed();
+  if (waits) StopRouting(relay);
+  Report(relay);
+  if (waits || (!bypass.partial.empty() && bypass.state == Bypass::State::kRouting))
     ListForReport(relay);
 }
 
 void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
-  // NOLINTNEXTLINE(modernize-loop-convert): an answer may lead to a fence, and to its answer
-  for (size_t i = 0; i < answers_.size(); ++i) {
-    const Answer answer = answers_[i];
+  for (const Answer& answer : answers_) {
     --unanswered_[answer.slot];
     Relay* const relay = relays[answer.slot].get();
     if (relay == nullptr || relay->bypass == nullptr) continue;
-    // The client's silence counts only from here, since it may not have been read before.
-    if (relay->behind()) relay->bypass->read_at = env_.now;
-    answer.serial == kFence ? OnFence(relay) : OnAnswer(relay, answer);
+    OnAnswer(relay, answer);
     if (changed->empty() || changed->back() != relay->id) changed->push_back(relay->id);
   }
   answers_.clear();
@@ -444,9 +368,7 @@ void EdgeRouter::Run(const RelayTable& relays, std::vector<uint64_t>* changed) {
     report_at_ = kNever;
     for (const uint32_t slot : std::exchange(listed_, {})) {
       Relay* const relay = relays[slot].get();
-      if (relay == nullptr || relay->bypass == nullptr) continue;
-      OnReportDue(relay);
-      if (relay->client_side == Relay::ClientSide::kReset) changed->push_back(relay->id);
+      if (relay != nullptr && relay->bypass != nullptr) OnReportDue(relay);
     }
   }
   ReturnPermits(relays);

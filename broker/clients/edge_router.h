@@ -1,14 +1,13 @@
 // Routes a relayed client's publishes at its edge, so that they need not cross to its owner.
 //
 // Purpose: sees all bytes of a relay. While the owner's permit is in force (EdgePermits), it gives
-// ordinary publishes to this shard's Dispatcher and inserts their PUBACKs into the owner's output.
-// It refuses nothing: whatever is unusual ends the permit, waits for the routed publishes, and goes
-// to the owner (docs/adr/0044). Thread: confined to the shard. Limits: see the constants; kept
-// bytes count against the relay's credit.
+// ordinary QoS 1 publishes to this shard's Dispatcher and inserts their PUBACKs into the owner's
+// output. It refuses nothing: whatever is unusual ends the permit, waits for the routed publishes,
+// and goes to the owner (docs/adr/0044). Thread: confined to the shard. Limits: see the constants;
+// kept bytes count against the relay's credit.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,11 +16,12 @@
 #include "broker/clients/packet_reader.h"
 #include "broker/clients/relay.h"
 #include "broker/publish/dispatcher.h"
+#include "broker/publish/publish_intake.h"
 #include "broker/tenants/mount.h"
 
 namespace skein::shard::clients {
 
-class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
+class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Tracing> {
  public:
   using RelayTable = std::vector<std::unique_ptr<Relay>>;  // by slot
 
@@ -29,16 +29,13 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   static constexpr size_t kMostRouted = 256;
   // Well within the half second that the shortest keep alive leaves.
   static constexpr TimeMs kReportMs = 200;
-  // How long Relay::behind() outlasts the wait at most.
-  static constexpr TimeMs kCatchUpMs = 2'000;
 
-  EdgeRouter(Uses uses, publish::Dispatcher* dispatcher, const PacketReader* reader,
-             const RateLimiter* rates)
-      : Uses(uses), dispatcher_(*dispatcher), reader_(*reader), rates_(*rates) {}
+  EdgeRouter(Uses uses, publish::PublishIntake* intake, publish::Dispatcher* dispatcher,
+             const PacketReader* reader, const RateLimiter* rates)
+      : Uses(uses), intake_(*intake), dispatcher_(*dispatcher), reader_(*reader), rates_(*rates) {}
 
   void OnPermit(Relay* relay, const RelayPermit& permit);
-  // Returns the permit to its owner when the relay's routed publishes are answered, and the relay
-  // is not behind.
+  // Returns the permit to its owner when the relay's routed publishes are answered.
   void OnRecall(ShardAddress owner, const RelayPermit& recall) {
     recalls_.emplace_back(owner, recall);
     recalled_ = true;
@@ -55,10 +52,8 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void OnOutput(Relay* relay, std::string_view bytes);
   // The client's input goes to the owner again, as soon as the routed publishes are answered.
   void EndPermit(Relay* relay);
-  // The same for a client that will get no more PUBACKs. It waits only for the fence.
+  // The same for a client that will get no more PUBACKs. It waits for nothing.
   void Abandon(Relay* relay);
-  // Ends a permit that is in force, and passes nothing on. Call before the relay is freed.
-  void StopRouting(Relay* relay);
 
   bool has_work() const { return !answers_.empty() || recalled_ || env_.now >= report_at_; }
   TimeMs next_at() const { return report_at_; }
@@ -66,12 +61,9 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void Run(const RelayTable& relays, std::vector<uint64_t>* changed);
 
  private:
-  using Outcome = publish::Dispatcher::Outcome;
-  static constexpr uint32_t kFence = 0;
-
   struct Answer {
     uint32_t slot = 0;
-    uint32_t serial = 0;  // or kFence
+    uint32_t serial = 0;
     bool refused = false;
   };
 
@@ -81,34 +73,26 @@ class EdgeRouter : private Uses<Env, ClusterMap, Postbox, Quota, Tracing> {
   void OnDisconnect(Relay* relay, std::string_view packet);
   bool IsShardCalm() const;
   bool EnterTenant(const Bypass& bypass);
-  bool IsOrdinary(const mqtt::Publish& publish) const;
   bool IsPermitted(const Bypass& bypass, std::string_view topic) const;
+  bool MayRoute(const Relay& relay) const;
   bool Route(Relay* relay, std::string_view packet);
-  std::function<void(bool refused)> AwaitAnswer(const Relay& relay, uint32_t serial);
-  Outcome RouteQos1(Relay* relay, const mqtt::MessagePtr& message, std::string_view packet,
-                    bool timed);
   void CountRouted(Bypass* bypass, std::string_view packet, bool matched);
-  void OnFence(Relay* relay);
   void FinishDraining(Relay* relay);
   void OnAnswer(Relay* relay, const Answer& answer);
   void Acknowledge(Relay* relay);
   void InsertPuback(Relay* relay, const Bypass::Routed& routed);
   void ReturnPermits(const RelayTable& relays);
-  void NoteWaitingInput(Relay* relay);
   void ListForReport(Relay* relay);
   void Report(Relay* relay);
-  void SendReport(Relay* relay);
-  bool HasCaughtUp(const Relay& relay) const;
   void OnReportDue(Relay* relay);
 
+  publish::PublishIntake& intake_;
   publish::Dispatcher& dispatcher_;
   const PacketReader& reader_;
   const RateLimiter& rates_;
   mqtt::Publish publish_;  // the packet at hand
-  std::string scratch_;
-  std::string stamped_;
   tenants::Mounter mounter_;
-  uint32_t serial_ = 1;  // odd, so never kFence
+  uint32_t serial_ = 0;
   uint32_t epoch_ = 0;
   std::vector<Answer> answers_;
   std::vector<uint32_t> unanswered_;  // by slot

@@ -413,8 +413,7 @@ void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rul
   if (!connection.heard()) return;
   if (connection.open()) TellEnd(connection, reason, rule);
   const SessionSlot slot = connection.session;
-  const bool want_will =
-      rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant && !connection.disconnect_waits;
+  const bool want_will = rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant;
   Detach(connection, EndReasonOf(reason, rule), want_will, rule);
   Linger(connection);
   if (slot != kNoSession) manager_.GoOffline(sessions_[slot], want_will);
@@ -455,7 +454,7 @@ void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
   if (slot == kNoSession) return;
   history_.NoteLeft(connection, sessions_[slot], /*orderly=*/false, "the network connection ended");
   env_.Log(LogLevel::kDebug, "client.lost", {{"client_id", sessions_[slot].client_id()}});
-  manager_.GoOffline(sessions_[slot], /*want_will=*/!connection.disconnect_waits);
+  manager_.GoOffline(sessions_[slot], /*want_will=*/true);
 }
 
 void Lifecycle::CloseAll(ReasonCode reason) {

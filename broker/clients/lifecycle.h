@@ -109,12 +109,6 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   }
   // The session that this shard has as the owner of the client id; null: there is none.
   session::Session* FindOwned(std::string_view client_id);
-  // The client may have sent DISCONNECT, but its last packets have had to wait at its edge.
-  bool AwaitsDisconnect(std::string_view client_id) {
-    const session::Session* const session = FindOwned(client_id);
-    return session != nullptr && session->connected() &&
-           connections_[session->connection].edge_behind;
-  }
   // It does not hold its client id against other users, who end it by connecting.
   bool IsOfRemovedUser(const session::Session& session) const;
   // Null: the CONNECT has none, or one that is dropped.

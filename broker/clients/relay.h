@@ -22,7 +22,6 @@
 #include "broker/base/ring.h"
 #include "broker/mqtt/packet_ends.h"
 #include "broker/net/transport.h"
-#include "broker/publish/fence.h"
 #include "broker/tenants/tenant.h"
 #include "broker/topology/mail.h"
 
@@ -75,11 +74,6 @@ class RelayBuffer {
     }
     bytes_.append(more);
   }
-  std::string TakeLast(size_t count) {
-    std::string last = bytes_.substr(bytes_.size() - count);
-    bytes_.resize(bytes_.size() - count);
-    return last;
-  }
   void Consume(size_t count) {
     gone_ += count;
     if (gone_ < bytes_.size()) return;
@@ -102,7 +96,7 @@ struct Bypass {
   enum class State : uint8_t {
     kRelaying,  // all bytes go to the owner
     kRouting,   // the permit is in force
-    kDraining,  // it has ended, but routed publishes or the fence still wait for answers
+    kDraining,  // it has ended, but routed publishes still wait for answers
   };
   // A QoS 1 PUBLISH that the edge has routed and not acknowledged.
   struct Routed {
@@ -121,7 +115,6 @@ struct Bypass {
   struct Blocked {
     size_t bytes = 0;
     bool holds_qos0 = false;      // QoS 0 must not overtake one of them
-    bool disconnects = false;     // one of them withdraws the will
     bool follows_routed = false;  // one of them has the topic and QoS of a routed publish
   };
 
@@ -140,14 +133,11 @@ struct Bypass {
   bool listed = false;  // for the next report
   uint32_t epoch = 0;   // of the EdgeRouter, when `topics` were permitted
   session::PartitionId partition = 0;
-  TimeMs waited_at = kNever;  // when input last waited, see Relay::behind()
-  TimeMs read_at = 0;         // when input or an answer last came while the relay was behind
   mqtt::PacketEnds output;
   Ring<Routed> routed;
   RelayBuffer kept;     // the packets of `routed`, and then the blocked ones
   RelayBuffer partial;  // the beginning of a packet
   Blocked blocked;
-  publish::Fence fence;
   RelayTraffic unreported;
   RelayPermit permit;
   std::shared_ptr<const tenants::Tenant> tenant;  // null: the client has none
@@ -159,12 +149,13 @@ struct Bypass {
 struct Relay {
   enum class ClientSide : uint8_t {
     kConnected,
-    kReset,    // it takes no more output, but its input is read while behind() is true
+    kReset,    // it takes no more output, but input that is kHeldBack is still read
     kLeaving,  // it has closed; the owner hears of that when has_routed() is false
     kLeft,     // the owner has yet to answer
   };
   enum class Input : uint8_t {
     kOpen,
+    kHeldBack,  // routed publishes have filled the window, and the socket was not empty since
     kEnded,     // read to its end; the owner hears of that when has_routed() is false
     kComplete,  // the owner knows
   };
@@ -180,13 +171,8 @@ struct Relay {
   uint32_t slot() const { return static_cast<uint32_t>(id); }
   // Bytes that may be read from the client. What the edge keeps may still have to go to the owner.
   uint64_t readable() const { return credit - (bypass == nullptr ? 0 : bypass->input_bytes()); }
-  bool reads() const { return input == Input::kOpen && readable() > 0; }
-  bool has_routed() const {
-    return bypass != nullptr && (!bypass->routed.empty() || bypass->fence.awaited);
-  }
-  // The edge has made input wait that may end with DISCONNECT. Neither a reset nor a takeover ends
-  // the connection before that input has had time to reach the owner.
-  bool behind() const { return bypass != nullptr && bypass->waited_at != kNever; }
+  bool reads() const { return input <= Input::kHeldBack && readable() > 0; }
+  bool has_routed() const { return bypass != nullptr && !bypass->routed.empty(); }
 
   uint64_t id = 0;  // generation and slot
   int fd = -1;

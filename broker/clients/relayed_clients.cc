@@ -84,7 +84,6 @@ void RelayedClients::OnData(ShardAddress from, const RelayData& data) {
     spent_ = true;
     return;
   }
-  connection->disconnect_waits = false;
   if (!TransportOf(*connection).Feed(data.bytes))
     return env_.ports.refuse_peer(from, "bytes of a client without credit");
   if (!connection->read_paused) clients_.Read(*connection);
@@ -131,8 +130,6 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
 void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
   Connection* const connection = Find(from, traffic.relay);
   if (connection == nullptr) return;
-  connection->disconnect_waits |= traffic.disconnects;
-  connection->edge_behind = traffic.behind;
   connection->last_activity = env_.now;
   connection->traffic.messages_in += traffic.messages_in;
   connection->traffic.bytes_in += traffic.bytes_in;

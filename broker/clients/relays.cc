@@ -110,11 +110,13 @@ void Relays::OnEvent(uint64_t id, SocketEvents events) {
 
 void Relays::Read(Relay* relay) {
   if (buffer_.empty()) buffer_.resize(kReadBytes);
-  uint64_t taken = 0;
   while (relay->reads()) {
     const size_t wanted = std::min<uint64_t>(kReadBytes, relay->readable());
     const net::IoResult got = SocketOf(*relay).Read(buffer_.data(), wanted);
-    if (got.status == net::IoStatus::kWouldBlock) break;
+    if (got.status == net::IoStatus::kWouldBlock) {
+      relay->input = Relay::Input::kOpen;
+      break;
+    }
     if (got.status != net::IoStatus::kOk) {
       relay->input = Relay::Input::kEnded;
       if (got.status == net::IoStatus::kError) Leave(relay, Relay::ClientSide::kReset);
@@ -124,12 +126,6 @@ void Relays::Read(Relay* relay) {
     router_.OnInput(relay, {buffer_.data(), got.bytes});
     if (relay->left()) continue;  // no event would announce the rest
     if (!net::ShouldReadAgain(relay->transport.get(), got.bytes, wanted)) break;
-    // Routed QoS 0 uses no credit, so a flood needs another bound. No event would announce buffered
-    // input.
-    taken += got.bytes;
-    if (taken <= kRelayWindow) continue;
-    if (relay->transport == nullptr || !relay->transport->has_input()) break;
-    router_.EndPermit(relay);
   }
   AfterRead(relay);
 }
@@ -137,7 +133,9 @@ void Relays::Read(Relay* relay) {
 // As for a client of the owner's own node, output is written while the owner handles the last
 // input. If the client has gone, that output causes a reset.
 void Relays::AfterRead(Relay* relay) {
-  if (relay->left() && !relay->behind()) return OnClientEnd(relay);
+  if (relay->input == Relay::Input::kOpen && relay->readable() == 0 && relay->has_routed())
+    relay->input = Relay::Input::kHeldBack;
+  if (relay->left() && relay->input != Relay::Input::kHeldBack) return OnClientEnd(relay);
   if (relay->input == Relay::Input::kEnded && !relay->has_routed()) {
     if (relay->sent == relay->connect_bytes || relay->ending() ||
         env_.ClusterVersion() < kCompleteRelayVersion)
@@ -227,7 +225,6 @@ void Relays::Close(Relay* relay, bool tell) {
 }
 
 void Relays::Free(Relay* relay) {
-  router_.StopRouting(relay);
   env_.stats.relays.Add(-1);
   const auto slot = relay->slot();
   relays_[slot].reset();

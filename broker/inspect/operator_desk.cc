@@ -49,10 +49,7 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr messa
     message = mqtt::Message::Make(init);
   }
   auto sent = std::make_shared<Sent>();
-  sent->refused =
-      !Admits(message->topic()) ||
-      (quota_.tight &&
-       dispatcher_.CheckRoom(message->topic(), message->qos(), message->cost()).refused);
+  sent->refused = !Admits(message->topic()) || dispatcher_.LacksRoomFor(*message);
   if (sent->refused) return sent;
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();

@@ -100,10 +100,15 @@ class Parts {
   ShardState state_;
   const ShardState::Services& uses_ = state_.services;
   Modules modules_;
-  clients::Access access_{uses_};
+  clients::Access access_{uses_,
+                          [this](const Connection& relayed) { edge_permits_.Void(relayed); }};
   publish::Sender sender_{uses_};
   clients::ClientEntries entries_{uses_};
-  receipts::PendingReceipts pending_receipts_{uses_, &entries_, &dispatcher_};
+  receipts::PendingReceipts pending_receipts_{
+      uses_, &entries_, [this](const mqtt::MessagePtr& receipt, std::function<void(bool)> done) {
+        if (dispatcher_.LacksRoomFor(*receipt)) return done(/*refused=*/true);
+        dispatcher_.Publish(receipt, publish::Dispatcher::Options(), std::move(done));
+      }};
   receipts::Receipts receipts_{uses_, &pending_receipts_};
   queues::StoredQueues stored_{
       uses_, &receipts_, [this](session::Session& session) { deliverer_.Pump(session); },
@@ -176,13 +181,14 @@ class Parts {
   publish::RetainedQuorum quorum_{uses_, &tracker_, &forwarder_, &feed_};
   publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
                                   &receipts_, &feed_,   &paused_,    &quorum_};
+  publish::PublishIntake intake_{uses_, &dispatcher_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
   groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,
                                &offers_, &report_,     &job_copies_, &groups_alarm_};
   groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
   clients::RateLimiter rates_{uses_};
-  clients::EdgePermits edge_permits_{uses_, &rates_, &dispatcher_, &hold_, &hints_};
+  clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
   clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
                         &feed_, &entries_, &edge_permits_};
   clients::Presence presence_{uses_, &wills_, &entries_};
@@ -221,8 +227,9 @@ class Parts {
                                 &claims_, &registry_,  &edge_permits_};
   retained::RetainedReplay replay_{uses_, &deliverer_};
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
-  publish::PublishHandler publish_handler_{uses_,      &access_,    &dispatcher_, &tracker_,
-                                           &promises_, &lifecycle_, &rates_,      &edge_permits_};
+  publish::PublishHandler publish_handler_{uses_,        &access_,  &intake_,
+                                           &dispatcher_, &tracker_, &promises_,
+                                           &lifecycle_,  &rates_,   &edge_permits_};
   clients::SubscribeHandler subscribe_handler_{
       uses_,     &access_,     &routes_,   &ended_,     &group_backlogs_,
       &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
@@ -255,7 +262,7 @@ class Parts {
   catalog::CatalogKeeper catalog_{uses_};
   partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
                                            &handover_, &lifecycle_, &catalog_,   &modules_};
-  clients::EdgeRouter edge_router_{uses_, &dispatcher_, &reader_, &rates_};
+  clients::EdgeRouter edge_router_{uses_, &intake_, &dispatcher_, &reader_, &rates_};
   clients::Clients clients_{uses_,      &reader_,      &lifecycle_,    &deliverer_,
                             &backlogs_, &edge_router_, &edge_permits_, &dismissals_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};

@@ -8,7 +8,7 @@ namespace skein::shard::partition {
 void ClusterEvents::On(const LinkUp& up) {
   const NodeNumber peer = up.node;
   if (up.same_process && !cluster_.IsEvicted(peer)) CloseTransientSubscribers();
-  cluster_.PeerUp(peer, up.shards, up.paced_join);
+  cluster_.PeerUp(peer, up.shards, up.paced_join, up.qos1_permits);
   if (up.retained_syncs) cluster_.SetRetainedSyncs(peer, up.site);
   for (Module* const module : modules_)
     module->OnPeerUp(peer);

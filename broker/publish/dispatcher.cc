@@ -133,15 +133,14 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
                                                   const Options& options) {
   Outcome outcome;
   Forwarder::Plan& plan = forwarder_.MakePlan(*message, options.node_only);
-  if (options.at_edge() && !MayRouteAtEdge(plan, *message)) return {.refused = true};
+  if (options.at_edge() &&
+      (forwarder_.WhyNoPromise(plan, *message) || !forwarder_.LeavesAtOnce(plan)))
+    return {.refused = true};
   if (gate != nullptr && !options.anyhow) {
     if (receipts_.Covers(*message) && options.dedup.id == 0 && cluster_.clustered()) [[unlikely]]
       return PublishOnce(message, gate, options);
     const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
     if (reason) return Refuse(*message, *reason, gate);
-  } else if (options.fence != nullptr) {
-    for (const Forwarder::Part& part : plan.parts)
-      options.fence->Add(part.to);
   }
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
@@ -186,29 +185,6 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   return outcome;
 }
 
-// QoS 0 for a queue may come back and wait, which no fence would notice.
-[[gnu::noinline]] bool Dispatcher::MayRouteAtEdge(const Forwarder::Plan& plan,
-                                                  const mqtt::Message& message) {
-  return !(plan.queues_qos0 && message.qos() == Qos::kAtMostOnce) &&
-         !forwarder_.WhyNoPromise(plan, message) && forwarder_.LeavesAtOnce(plan);
-}
-
-void Dispatcher::SendFence(Fence* fence, std::function<void(bool refused)> done) {
-  fence->awaited = true;
-  const mqtt::MessagePtr message =
-      mqtt::Message::Make({.topic = "$fence", .received_at = env_.now});
-  const PublicationId number = tracker_.Open(message, 0);
-  tracker_.Find(number)->done = std::move(done);
-  for (const ShardAddress to : std::exchange(fence->shards, {})) {
-    if (!cluster_.IsUp(to)) continue;
-    ForwardedPublish mail;
-    mail.message = message;
-    mail.token = tracker_.AddPart(number, to, {}, {});
-    mail_.Post(to, std::move(mail));
-  }
-  tracker_.Answered(number, false);
-}
-
 [[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,
                                                const mqtt::Message& message) {
   if (!plan.waits() && !plan.unrouted) return forwarder_.MayAwaitQos0();
@@ -233,17 +209,20 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
   return outcome;
 }
 
-Dispatcher::RoomVerdict Dispatcher::CheckRoom(std::string_view topic, Qos qos, uint64_t cost) {
-  FullQueue full{DropReason::kClientMemory, LimitHit::kMaxClientMemory};
-  if (quota_.pressure != Pressure::kNoPublishes) {
-    if (qos == Qos::kAtMostOnce) return {};
-    const routing::Fullness fullness = FullnessFor(topic, cost);
-    if (!routing::Refuses(fullness)) return {std::nullopt, fullness == routing::Fullness::kNearly};
-    full = WhyRefused(fullness);
-  }
-  env_.stats.Drop(full.reason);
-  env_.stats.Hit(full.limit);
-  return {full.reason};
+Dispatcher::RoomVerdict Dispatcher::JudgeRoom(std::string_view topic, Qos qos, uint64_t cost) {
+  if (quota_.pressure == Pressure::kNoPublishes)
+    return {FullQueue{DropReason::kClientMemory, LimitHit::kMaxClientMemory}};
+  if (qos == Qos::kAtMostOnce) return {};
+  const routing::Fullness fullness = FullnessFor(topic, cost);
+  if (routing::Refuses(fullness)) return {WhyRefused(fullness)};
+  return {std::nullopt, fullness == routing::Fullness::kNearly};
+}
+
+bool Dispatcher::CountRefusal(const RoomVerdict& room) {
+  if (!room.refused) return false;
+  env_.stats.Drop(room.refused->reason);
+  env_.stats.Hit(room.refused->limit);
+  return true;
 }
 
 routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
@@ -313,12 +292,16 @@ void Dispatcher::ResumeGroups() {
   }
 }
 
-bool Dispatcher::CostsTooMuch(std::string_view topic) {
+bool Dispatcher::ExceedsMatchSteps(std::string_view topic) {
   const size_t most = env_.limits.max_match_steps + size_t{1};
   const size_t steps =
       cluster_.has_others() ? env_.Routes()->Steps(topic, most) : subscriptions_.Steps(topic, most);
   env_.steps += steps;
-  if (steps < most) return false;
+  return steps >= most;
+}
+
+bool Dispatcher::CostsTooMuch(std::string_view topic) {
+  if (!ExceedsMatchSteps(topic)) return false;
   env_.stats.Hit(LimitHit::kMaxMatchSteps);
   return true;
 }

@@ -6,7 +6,6 @@
 // confined to the shard. Limits: those of the parts.
 #pragma once
 
-#include <bit>
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -14,7 +13,6 @@
 #include "broker/groups/paused_groups.h"
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/fanout.h"
-#include "broker/publish/fence.h"
 #include "broker/publish/forwarder.h"
 #include "broker/publish/retained_quorum.h"
 #include "broker/receipts/receipts.h"
@@ -46,7 +44,6 @@ class Dispatcher
     bool anyhow = false;    // nobody can be told of a refusal: whoever can have it gets it
     bool retained = false;  // it has been retained already
     NodeNumber client_owner = kNoNode;  // from EdgeRouter: the node of the publisher's session
-    Fence* fence = nullptr;  // of a relayed client's QoS 0: the destinations are added to it
     // The partition that stores the publisher's retained will, if that has the message's topic.
     session::PartitionId will_partition = kNoPartition;
 
@@ -67,20 +64,17 @@ class Dispatcher
   // have it, or refused; maybe before the call returns.
   Outcome Publish(const mqtt::MessagePtr& message, const Options& options,
                   std::function<void(bool refused)> done);
-  // Needs Fence::due(). Calls `done` when each shard has answered or its link has ended; maybe
-  // before the call returns.
-  void SendFence(Fence* fence, std::function<void(bool refused)> done);
 
   struct RoomVerdict {
-    std::optional<DropReason> refused;
+    std::optional<FullQueue> refused;
     bool nearly_full = false;  // the client should be throttled
   };
-  // To be asked before Publish() while Quota::tight. It counts a refusal.
-  RoomVerdict CheckRoom(std::string_view topic, Qos qos, uint64_t cost);
-  // CheckRoom() would neither refuse nor throttle. It counts nothing.
-  bool HasAmpleRoom(std::string_view topic, uint64_t cost) {
-    return quota_.pressure != Pressure::kNoPublishes &&
-           FullnessFor(topic, cost) == routing::Fullness::kNone;
+  // To be asked before Publish() while Quota::tight. It counts nothing.
+  RoomVerdict JudgeRoom(std::string_view topic, Qos qos, uint64_t cost);
+  // Returns true if there is a refusal, and counts it.
+  bool CountRefusal(const RoomVerdict& room);
+  bool LacksRoomFor(const mqtt::Message& message) {
+    return quota_.tight && CountRefusal(JudgeRoom(message.topic(), message.qos(), message.cost()));
   }
 
   // Gives one message to a member of a shared group, wherever it is; done as above. False: the
@@ -102,10 +96,10 @@ class Dispatcher
   uint64_t NewDedupId() { return (dedup_salt_ += 0x9E3779B97F4A7C15) | 1; }
 
   // Finding out who gets a message to the topic takes more than limits.max_match_steps: somebody
-  // has made wildcard filters for that. To be asked before Publish() if the topic has more than
-  // shallow_levels(); counted.
+  // has made wildcard filters for that. To be asked before Publish().
+  bool ExceedsMatchSteps(std::string_view topic);
+  // The same, and counted.
   bool CostsTooMuch(std::string_view topic);
-  uint32_t shallow_levels() const { return shallow_levels_; }
 
  private:
   // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
@@ -119,7 +113,6 @@ class Dispatcher
   // False: no member can have it.
   bool SendToGroup(const groups::PausedGroups::Held& held, std::string_view group, Gate* gate);
   Outcome PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
-  bool MayRouteAtEdge(const Forwarder::Plan& plan, const mqtt::Message& message);
   // Returns true if QoS 0 can be followed to its queues like QoS 1, so that a partition that moves
   // loses none. Reports the loss if the message would have to wait and cannot.
   bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);
@@ -138,8 +131,6 @@ class Dispatcher
   groups::PausedGroups& paused_;
   RetainedQuorum& quorum_;
   uint64_t dedup_salt_;
-  const uint32_t shallow_levels_ =
-      static_cast<uint32_t>(std::bit_width(env_.limits.max_match_steps + 1u)) - 2;
 };
 
 }  // namespace skein::shard::publish

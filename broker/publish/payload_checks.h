@@ -6,19 +6,24 @@
 namespace skein::shard::publish {
 
 // Counts and logs a failure.
-inline rules::Checker::Verdict RunChecks(Env& env, const rules::Input& input) {
-  rules::Checker::Verdict verdict = env.checks.Judge(input, &env.steps);
+inline void ReportChecks(Env& env, const rules::Checker::Verdict& verdict, std::string_view topic,
+                         const mqtt::Origin& publisher) {
   verdict.Count();
-  const mqtt::Origin& publisher = input.origin;
   if (!verdict.failed.empty() && env.ports.log->Enabled(LogLevel::kInfo) &&
       env.client_log.Admits(ClientLog::Kind::kPublish,
                             {{}, publisher.user_name, publisher.client_id}, env.now)) {
     env.Log(LogLevel::kInfo, "check.failed",
             {{"client_id", publisher.client_id},
-             {"topic", input.message.topic},
+             {"topic", topic},
              {"action", verdict.failed.back()->action()},
              {"error", verdict.why}});
   }
+}
+
+// Judges and reports a message that no PUBLISH has brought.
+inline rules::Checker::Verdict RunChecks(Env& env, const rules::Input& input) {
+  rules::Checker::Verdict verdict = env.checks.Judge(input, &env.steps);
+  ReportChecks(env, verdict, input.message.topic, input.origin);
   return verdict;
 }
 

@@ -4,11 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/auth/topic_rules.h"
-#include "broker/publish/message_init.h"
-#include "broker/publish/origins.h"
 #include "broker/publish/payload_checks.h"
-#include "broker/publish/publish_checks.h"
 
 namespace skein::shard::publish {
 
@@ -33,10 +29,7 @@ void PublishHandler::OnPublish(Connection& connection, const mqtt::Frame& frame)
   if (tracing_.on()) [[unlikely]]
     Trace(connection, session, trace::Step::kReceived, {});
   if (!Accept(connection, session)) return;
-  if (publish_.topic_levels > dispatcher_.shallow_levels() &&
-      dispatcher_.CostsTooMuch(publish_.topic))
-    return RefuseCostly(connection, session);
-  if (quota_.tight && !HasRoomFor(connection, session)) [[unlikely]]
+  if (intake_.NeedsCheck(publish_) && !PassesChecks(connection, session)) [[unlikely]]
     return;
   if (connection.refusing && IsBehindRefusal(connection, session)) [[unlikely]]
     return;
@@ -146,29 +139,32 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
   const bool may = access_.MayPublish(connection, session, publish_.topic, publish_.retain);
   if (tracing_.on()) [[unlikely]]
     Trace(connection, session, may ? trace::Step::kAllowed : trace::Step::kDenied, {});
-  if (!may) {
-    AnswerRefused(connection, ReasonCode::kNotAuthorized);
-    return false;
-  }
-  if (!HasItsFormat(publish_) && !auth::IsDeadLetterTopic(publish_.topic)) {
-    RefusePublish(connection, ReasonCode::kPayloadFormatInvalid,
-                  "the payload is not the UTF-8 it says it is");
-    return false;
-  }
-  return !env_.checks.any() || PassesChecks(connection, session);
+  if (!may) AnswerRefused(connection, ReasonCode::kNotAuthorized);
+  return may;
 }
 
-[[gnu::noinline]] bool PublishHandler::PassesChecks(Connection& connection,
-                                                    const Session& session) {
-  const mqtt::Origin publisher{session::PartitionKey(session.client_id()), session.user_name()};
-  const rules::Checker::Verdict verdict =
-      RunChecks(env_, {InitOf(publish_, env_.now, &scratch_), publisher});
-  if (verdict.refused) {
-    RefusePublish(connection, ReasonCode::kPayloadFormatInvalid, verdict.why.c_str());
-  } else if (!verdict.failed.empty() && tracing_.on()) {
-    Trace(connection, session, trace::Step::kAllowed, "only counted: " + verdict.why);
+[[gnu::noinline]] bool PublishHandler::PassesChecks(Connection& connection, Session& session) {
+  const PublishIntake::Findings found =
+      intake_.Check(publish_, {session.client_id(), session.user_name()});
+  if (!found.any()) return true;
+  const rules::Checker::Verdict& checks = found.checks;
+  ReportChecks(env_, checks, publish_.topic,
+               {session::PartitionKey(session.client_id()), session.user_name()});
+  if (!checks.refused && !checks.failed.empty() && tracing_.on())
+    Trace(connection, session, trace::Step::kAllowed, "only counted: " + checks.why);
+  if (found.room.nearly_full) rates_.Throttle(connection);
+  if (found.malformed || checks.refused) {
+    RefusePublish(
+        connection, ReasonCode::kPayloadFormatInvalid,
+        found.malformed ? "the payload is not the UTF-8 it says it is" : checks.why.c_str());
+  } else if (found.costly) {
+    RefuseCostly(connection, session);
+  } else if (dispatcher_.CountRefusal(found.room)) {
+    RefuseFull(connection, session, found.room.refused->reason);
+  } else {
+    return true;
   }
-  return !verdict.refused;
+  return false;
 }
 
 void PublishHandler::RefuseFlood(Connection& connection) {
@@ -247,6 +243,7 @@ void PublishHandler::RefusePublish(Connection& connection, ReasonCode reason, co
 // are no reason codes.
 void PublishHandler::RefuseCostly(Connection& connection, Session& session) {
   constexpr const char* kRule = "more than limits.max_match_steps to find its subscribers";
+  env_.stats.Hit(LimitHit::kMaxMatchSteps);
   if (connection.v5() || publish_.qos == Qos::kAtMostOnce)
     return RefusePublish(connection, ReasonCode::kQuotaExceeded, kRule);
   if (publish_.qos == Qos::kExactlyOnce) session.inbound().Forget(publish_.packet_id);
@@ -264,18 +261,11 @@ void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
                 publish_.packet_id, connection.v5() ? reason : ReasonCode::kSuccess);
 }
 
-bool PublishHandler::HasRoomFor(Connection& connection, Session& session) {
-  const Dispatcher::RoomVerdict room =
-      dispatcher_.CheckRoom(publish_.topic, publish_.qos, CostOf(publish_));
-  if (room.nearly_full) rates_.Throttle(connection);
-  if (!room.refused) return true;
-  if (tracing_.on()) [[unlikely]]
-    Trace(connection, session, trace::Step::kDropped, DropText(*room.refused));
-  diagnostics_.NoteDenial(&connection,
-                          {ProblemKind::kPublishDenied, session.client_id(), session.user_name(),
-                           publish_.topic, DropText(*room.refused)});
+void PublishHandler::RefuseFull(Connection& connection, Session& session, DropReason reason) {
+  if (tracing_.on()) Trace(connection, session, trace::Step::kDropped, DropText(reason));
+  diagnostics_.NoteDenial(&connection, {ProblemKind::kPublishDenied, session.client_id(),
+                                        session.user_name(), publish_.topic, DropText(reason)});
   if (publish_.qos != Qos::kAtMostOnce) RefuseForNow(connection, session);
-  return false;
 }
 
 bool PublishHandler::IsBehindRefusal(Connection& connection, Session& session) {
@@ -302,31 +292,19 @@ void PublishHandler::RefuseForNow(Connection& connection, Session& session) {
 
 inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection,
                                                     const Session& session) {
-  mqtt::Message::Init init = InitOf(publish_, env_.now, &scratch_);
+  mqtt::Message::Init init = intake_.InitOf(publish_);
   init.from_broker = connection.internal;
   init.publisher = session.token();
   init.client_hash = session.client_hash();
-  if (env_.timing.next || publish_.retain || !env_.origin_filters.empty() ||
-      env_.options.stamps.any()) [[unlikely]]
+  if (intake_.HasExtras(publish_)) [[unlikely]]
     return MakeWithExtras(session, &init);
   return mqtt::Message::Make(init);
 }
 
 [[gnu::noinline]] mqtt::MessagePtr PublishHandler::MakeWithExtras(const Session& session,
                                                                   mqtt::Message::Init* init) {
-  if (std::exchange(env_.timing.next, false)) {
-    env_.timing.at_hand = publish_.qos != Qos::kAtMostOnce;  // its acknowledgement
-    init->fraction = mqtt::Message::FractionOf(env_.now_micros);
-  }
-  if (env_.options.stamps.any())
-    env_.options.stamps.Apply({session.client_id(), session.user_name()}, init, &stamped_,
-                              &env_.stats);
-  // A connector's retained message counts for the topic's tenant, so no rule evades the quota.
-  const std::string tenant =
-      init->retain && session.of_connector() ? env_.tenants.HolderOfTopic(init->topic) : "";
-  const std::string_view user = tenant.empty() ? std::string_view(session.user_name()) : tenant;
-  return mqtt::Message::Make(*init,
-                             OriginFor(env_, init->topic, init->retain, session.client_id(), user));
+  if (env_.timing.next) env_.timing.at_hand = publish_.qos != Qos::kAtMostOnce;
+  return intake_.Make(init, {session.client_id(), session.user_name()});
 }
 
 session::PartitionId PublishHandler::WillPartitionOf(const Session& session,
@@ -342,8 +320,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
   if (publish_.qos == Qos::kAtMostOnce) {
-    Fence* const fence = connection.edge ? permits_.FenceOf(connection) : nullptr;
-    const bool matched = dispatcher_.Publish(message, nullptr, {.fence = fence}).matched;
+    const bool matched = dispatcher_.Publish(message, nullptr).matched;
     // What is retained is not lost.
     if (!matched && !publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
     return;

@@ -20,21 +20,23 @@
 #include "broker/publish/ack_tracker.h"
 #include "broker/publish/dispatcher.h"
 #include "broker/publish/promises.h"
+#include "broker/publish/publish_intake.h"
 #include "broker/tenants/mount.h"
 
 namespace skein::shard::publish {
 
 class PublishHandler final : public Module,
                              private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
-                                          Quota, Permissions, Tracing, Diagnostics> {
+                                          Permissions, Tracing, Diagnostics> {
  public:
   static constexpr size_t kMaxDelayed = 16'384;
 
-  PublishHandler(Uses uses, clients::Access* access, Dispatcher* dispatcher, AckTracker* tracker,
-                 Promises* promises, clients::Lifecycle* lifecycle, clients::RateLimiter* rates,
-                 clients::EdgePermits* permits)
+  PublishHandler(Uses uses, clients::Access* access, PublishIntake* intake, Dispatcher* dispatcher,
+                 AckTracker* tracker, Promises* promises, clients::Lifecycle* lifecycle,
+                 clients::RateLimiter* rates, clients::EdgePermits* permits)
       : Uses(uses),
         access_(*access),
+        intake_(*intake),
         dispatcher_(*dispatcher),
         tracker_(*tracker),
         promises_(*promises),
@@ -70,10 +72,10 @@ class PublishHandler final : public Module,
   bool ResolveAlias(Connection& connection);
   bool EnterTenant(Connection& connection, size_t packet_bytes);
   bool Accept(Connection& connection, session::Session& session);
-  bool PassesChecks(Connection& connection, const session::Session& session);
+  // False: the message has been refused, and nobody has been given it.
+  bool PassesChecks(Connection& connection, session::Session& session);
   bool AcceptRepeated(Connection& connection, session::Session& session);
-  // Where there is little room. False: the message has been refused, and nobody has been given it.
-  bool HasRoomFor(Connection& connection, session::Session& session);
+  void RefuseFull(Connection& connection, session::Session& session, DropReason reason);
   // True: so it has been refused, too.
   bool IsBehindRefusal(Connection& connection, session::Session& session);
   void RefuseForNow(Connection& connection, session::Session& session);
@@ -106,6 +108,7 @@ class PublishHandler final : public Module,
                    mqtt::ReasonCode reason);
 
   clients::Access& access_;
+  PublishIntake& intake_;
   Dispatcher& dispatcher_;
   AckTracker& tracker_;
   Promises& promises_;
@@ -113,8 +116,6 @@ class PublishHandler final : public Module,
   clients::RateLimiter& rates_;
   clients::EdgePermits& permits_;
   mqtt::Publish publish_;  // the packet at hand; reused, so that it costs no initialisation
-  std::string scratch_;
-  std::string stamped_;
   tenants::Mounter mounter_;
   std::deque<Delayed> delayed_;                         // by lsn
   absl::flat_hash_map<uint64_t, uint32_t> delayed_of_;  // by publisher, how many

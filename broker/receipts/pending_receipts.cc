@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "broker/publish/dispatcher.h"
 #include "broker/receipts/receipt.h"
 
 namespace skein::shard::receipts {
@@ -70,15 +69,12 @@ bool PendingReceipts::PublishSlice(const std::shared_ptr<Backlog>& backlog) {
 }
 
 void PendingReceipts::Publish(const Stored& stored, const std::shared_ptr<Backlog>& backlog) {
-  const mqtt::Message& receipt = *stored.receipt;
-  const bool cut_off = cluster_.clustered() && !cluster_.MayPromise(env_.now);
-  if (cut_off || (quota_.tight &&
-                  dispatcher_->CheckRoom(receipt.topic(), receipt.qos(), receipt.cost()).refused))
+  if (cluster_.clustered() && !cluster_.MayPromise(env_.now))
     return OnAnswer(stored, /*refused=*/true, backlog.get());
   const auto done = [this, stored, weak = std::weak_ptr(backlog)](bool refused) {
     if (const std::shared_ptr<Backlog> alive = weak.lock()) OnAnswer(stored, refused, alive.get());
   };
-  dispatcher_->Publish(stored.receipt, publish::Dispatcher::Options(), done);
+  publish_(stored.receipt, done);
 }
 
 void PendingReceipts::OnAnswer(const Stored& stored, bool refused, Backlog* backlog) {

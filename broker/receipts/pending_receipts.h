@@ -8,28 +8,29 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "broker/clients/client_entries.h"
 #include "broker/shard/services.h"
 
-namespace skein::shard::publish {
-class Dispatcher;
-}
-
 namespace skein::shard::receipts {
 
-class PendingReceipts final : public Module,
-                              private Uses<Env, ClusterMap, Partitions, Journal, Quota> {
+class PendingReceipts final : public Module, private Uses<Env, ClusterMap, Partitions, Journal> {
  public:
   static constexpr uint64_t kMaxBytes = uint64_t{32} << 20;
   static constexpr size_t kSlice = 1'024;  // of one partition, published at a time
   static constexpr TimeMs kRetryMs = 1'000;
   static constexpr TimeMs kWarnEveryMs = 10'000;
 
-  PendingReceipts(Uses uses, clients::ClientEntries* entries, publish::Dispatcher* dispatcher)
-      : Uses(uses), entries_(*entries), dispatcher_(dispatcher) {}
+  // Publishes a receipt. It calls `done` once, maybe before it returns.
+  using Publisher =
+      std::function<void(const mqtt::MessagePtr& receipt, std::function<void(bool refused)> done)>;
+
+  PendingReceipts(Uses uses, clients::ClientEntries* entries, Publisher publish)
+      : Uses(uses), entries_(*entries), publish_(std::move(publish)) {}
 
   void Add(session::PartitionId partition, std::string_view client_id, mqtt::MessagePtr receipt);
   bool congested() const { return bytes_ > kMaxBytes / 4; }
@@ -61,7 +62,7 @@ class PendingReceipts final : public Module,
   void OnAnswer(const Stored& stored, bool refused, Backlog* backlog);
 
   clients::ClientEntries& entries_;
-  publish::Dispatcher* const dispatcher_;
+  const Publisher publish_;
   // Answers hold weak pointers, because they can come after the partition has left.
   PerPartition<std::shared_ptr<Backlog>> backlogs_{partitions_};
   uint64_t bytes_ = 0;  // at least the sum of the backlogs; PublishDue() makes it exact

@@ -138,17 +138,13 @@ struct Connection {
   bool bridge = false;    // see mqtt::Connect
   bool internal = false;  // of a connector
   bool problem_information : 1 = true;
-  bool anonymous : 1 = false;     // let in by allow_anonymous; its session may have no Principal
-  bool edge_lost : 1 = false;     // it ends because the link to `edge` has
-  bool permit_due : 1 = false;    // its edge could have routed its last PUBLISH, see EdgePermits
-  bool permits_void : 1 = false;  // its rights have changed, and its edge has not been told
-  bool disconnect_waits : 1 = false;  // at its edge, see RelayTraffic::disconnects
-  bool edge_behind : 1 = false;       // see RelayTraffic::behind
-  bool may_linger : 1 = true;         // false: it is closed as soon as its refusal is written
-  bool mounts_response : 1 = false;   // see ListenerInfo::mounts_response_topic
-  bool paused : 1 = false;            // before a planned move, see Dismissals
-  bool dismissed : 1 = false;         // it is sent away after the pause
-  bool resumes = false;               // the client has had its CONNACK, see Resumption
+  bool anonymous : 1 = false;        // let in by allow_anonymous; its session may have no Principal
+  bool edge_lost : 1 = false;        // it ends because the link to `edge` has
+  bool may_linger : 1 = true;        // false: it is closed as soon as its refusal is written
+  bool mounts_response : 1 = false;  // see ListenerInfo::mounts_response_topic
+  bool paused : 1 = false;           // before a planned move, see Dismissals
+  bool dismissed : 1 = false;        // it is sent away after the pause
+  bool resumes = false;              // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.
   bool refusing = false;

@@ -9,6 +9,7 @@
 #include "broker/shard/journal.h"
 #include "broker/shard/module.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/per_connection.h"
 #include "broker/shard/permissions.h"
 #include "broker/shard/postbox.h"
 #include "broker/shard/quota.h"

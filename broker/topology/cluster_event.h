@@ -38,6 +38,7 @@ struct LinkUp {
   bool same_process = false;            // the previous link went to the same process
   std::shared_ptr<RouteStream> routes;  // null: the peer's routes travel as mail
   bool paced_join = false;              // the peer speaks the protocol of docs/adr/0054
+  bool qos1_permits = false;            // as an edge, the peer routes only QoS 1 (docs/adr/0044)
   bool retained_syncs = false;          // both ends speak that of docs/adr/0058
   Site site = {};
 };

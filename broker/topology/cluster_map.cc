@@ -75,14 +75,14 @@ void ClusterMap::SetExcused(std::vector<NodeNumber> excused) {
   FindUnlinked();
 }
 
-void ClusterMap::PeerUp(NodeNumber node, ShardId shards, bool paced_join) {
+void ClusterMap::PeerUp(NodeNumber node, ShardId shards, bool paced_join, bool qos1_permits) {
   if (shards_of_.size() <= node) shards_of_.resize(node + size_t{1});
   shards_of_[node] = shards;
   const size_t end = ShardAddress(node, shards).index();
   if (table_.size() < end) table_.resize(end);
   PeerDown(node);
   for (ShardId shard = 0; shard < shards; ++shard)
-    other({node, shard}) = {.up = true, .paced_join = paced_join};
+    other({node, shard}) = {.up = true, .paced_join = paced_join, .qos1_permits = qos1_permits};
   ListOthers();
   Refresh();
 }

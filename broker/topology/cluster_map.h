@@ -57,6 +57,7 @@ class ClusterMap {
   struct Other {
     bool up = false;
     bool paced_join = false;      // see LinkUp
+    bool qos1_permits = false;    // see LinkUp
     bool retained_syncs = false;  // see LinkUp
     bool skipped = false;         // its node starts, and no acknowledgement waits for it
     bool routes_known = false;    // all that it had when its link came up
@@ -88,7 +89,7 @@ class ClusterMap {
     if (node == node_) return shards_;
     return node < shards_of_.size() ? shards_of_[node] : ShardId{0};
   }
-  void PeerUp(NodeNumber node, ShardId shards, bool paced_join = false);
+  void PeerUp(NodeNumber node, ShardId shards, bool paced_join = false, bool qos1_permits = false);
   void PeerDown(NodeNumber node);
   // For a peer that is up, and whose link has LinkUp::retained_syncs.
   void SetRetainedSyncs(NodeNumber node, Site site);

@@ -205,7 +205,7 @@ struct ForwardedPublish {
   // The receiver retains it, too, as written at this time; 0: it does not.
   TimeMs retained_at = 0;
 
-  // See publish::Fence.
+  // e8d8298 sends such a publish to learn that its earlier mail has arrived. It is only answered.
   bool is_fence() const { return scope.empty() && groups.empty() && retained_at == 0; }
 };
 
@@ -443,8 +443,6 @@ struct RelayTraffic {
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
   std::string last_topic = {};  // empty: that of the last permit
-  bool disconnects = false;     // a DISCONNECT that withdraws the will waits behind a fence
-  bool behind = false;          // input that may end with DISCONNECT has had to wait at the edge
 };
 
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.

@@ -200,6 +200,7 @@ void LinkLoop::OnHello(Stream* stream, StreamState* state, const v1::Hello& hell
   state->shards = static_cast<ShardId>(hello.shards());
   state->process = hello.process();
   state->paced_join = hello.paced_join();
+  state->qos1_permits = hello.qos1_permits();
   state->retained_syncs = hello.retained_syncs() && options_.syncs;
   state->site = {hello.zone(), hello.machine()};
   state->heartbeat.emplace(&options_, &table_, peer.member.number, hello);
@@ -322,6 +323,7 @@ void LinkLoop::SetUp(StreamState* state) {
   event.shards = state->shards;
   event.routes = state->routes;
   event.paced_join = state->paced_join;
+  event.qos1_permits = state->qos1_permits;
   event.retained_syncs = state->retained_syncs;
   event.site = state->site;
   event.same_process =

@@ -99,6 +99,7 @@ class LinkLoop {
     ShardId shards = 0;
     uint64_t process = 0;
     bool paced_join = false;
+    bool qos1_permits = false;
     bool retained_syncs = false;
     shard::Site site;
     std::optional<LinkSockets> sockets;

@@ -211,8 +211,8 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       return DecodePermit(letter->relay_permit(), mail);
     case v1::Letter::kRelayTraffic: {
       const v1::RelayTraffic& in = letter->relay_traffic();
-      *mail = shard::RelayTraffic{in.relay(),      in.messages_in(), in.bytes_in(), in.bytes_out(),
-                                  in.last_topic(), in.disconnects(), in.behind()};
+      *mail = shard::RelayTraffic{in.relay(), in.messages_in(), in.bytes_in(), in.bytes_out(),
+                                  in.last_topic()};
       return IsName(in.last_topic());
     }
     case v1::Letter::kClientClaim:

@@ -100,8 +100,6 @@ struct Encoder {
     out.set_bytes_in(traffic.bytes_in);
     out.set_bytes_out(traffic.bytes_out);
     out.set_last_topic(std::move(traffic.last_topic));
-    out.set_disconnects(traffic.disconnects);
-    out.set_behind(traffic.behind);
   }
   void operator()(shard::ClientClaim& claim) const {
     v1::ClientClaim& out = *letter.mutable_client_claim();

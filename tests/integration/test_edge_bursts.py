@@ -9,8 +9,8 @@ import mqtt_wire as wire
 import paho.mqtt.client as paho
 import pytest
 from admin_client import ask
-from etcd import LASTING, EtcdCluster
-from mqtt_client import DEADLINE, Client
+from etcd import EtcdCluster
+from mqtt_client import DEADLINE
 from secure import Certificates, trusting
 from support.broker import free_port, wait_until
 from support.metrics import value
@@ -54,7 +54,8 @@ class Site:
         before = value(self.edge, ROUTED)
 
         def is_routed():
-            device.publish("fleet/a", b"first")
+            device.publish("fleet/a", b"first", qos=1)
+            device.loop(0.05)
             return backend.take().payload == b"first" and value(self.edge, ROUTED) > before
         wait_until(is_routed, DEADLINE, "the edge routes")
         return device
@@ -121,25 +122,10 @@ def test_more_packets_than_the_owner_handles_in_a_turn(site, backend):
 
 
 @pytest.mark.parametrize("scheme", SCHEMES)
-def test_more_bytes_than_the_edge_routes_in_a_turn(site, backend, scheme):
+def test_more_bytes_than_a_relays_window(site, backend, scheme):
     name, payloads = site.relayed_id(), [b"%1000d" % number for number in range(600)]
-    device, before = site.routed_device(name, scheme, backend), value(site.edge, ROUTED)
+    device = site.routed_device(name, scheme, backend)
     with site.frozen("edge"):
         send_and_leave(device, payloads)
     expect_all(backend, payloads)
-    assert value(site.edge, ROUTED) > before
     expect_no_will(backend, site.cluster.join("edge", name, lasting=True))
-
-
-@pytest.mark.parametrize("scheme", SCHEMES)
-def test_a_reconnect_while_the_burst_waits_for_a_frozen_node(site, backend, scheme):
-    name, payloads = site.relayed_id(), [b"%1000d" % number for number in range(600)]
-    device, successor = site.routed_device(name, scheme, backend), Client(site.edge.address, 5)
-    with contextlib.closing(site.cluster.join("edge")) as neighbour, site.frozen("far"):
-        device.publish("state", b"off", retain=True)
-        send_and_leave(device, payloads)
-        wait_for_turns(neighbour)
-        successor.send(wire.connect(5, name, clean=False, props=LASTING))
-    expect_all(backend, payloads)
-    successor.expect(wire.CONNACK, reason=0)
-    expect_no_will(backend, successor)

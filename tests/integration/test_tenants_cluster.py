@@ -52,8 +52,7 @@ def test_relayed_and_kept_connections_stay_in_their_tenant_and_no_queue_is_cut(t
             assert [client.take().topic for _ in range(10)] == ["t"] * 10
 
 
-@pytest.mark.parametrize("qos", [0, 1])
-def test_the_edge_routes_a_tenants_messages_until_the_tenant_has_a_rate(tmp_path, qos):
+def test_the_edge_routes_a_tenants_messages_until_the_tenant_has_a_rate(tmp_path):
     with cluster_of("etcd", tmp_path) as cluster:
         edge = cluster.nodes["a"]
         acme, backend, sent = Tenant(edge, "acme", cluster.devices["a"]), back_end(edge), []
@@ -63,7 +62,7 @@ def test_the_edge_routes_a_tenants_messages_until_the_tenant_has_a_rate(tmp_path
         def routed_of_a_round():
             before = value(edge, "skeinmq_edge_routed_messages_total")
             for pump in pumps:
-                pump.publish("t", qos=qos, props=[(wire.RESPONSE_TOPIC, "reply")])
+                pump.publish("t", qos=1, props=[(wire.RESPONSE_TOPIC, "reply")])
                 sent.append(backend.take(topic="tenants/acme/t"))
                 assert wire.value_of(sent[-1], wire.RESPONSE_TOPIC) == "tenants/acme/reply"
             return value(edge, "skeinmq_edge_routed_messages_total") - before

@@ -9,7 +9,7 @@ if(SKEIN_PURE_TESTS)
       shard/queue_scene.cc shard/shards_and_restart_test.cc shard/trace_test.cc shard/transcript.cc
       clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/edge_test.cc clients/listeners_test.cc
       clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc clients/rate_test.cc clients/recheck_test.cc
-      clients/edge_fence_test.cc clients/edge_permits_test.cc clients/edge_router_test.cc
+      clients/edge_qos0_test.cc clients/edge_permits_test.cc clients/edge_router_test.cc
       clients/crossing_test.cc clients/last_input_test.cc
       clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
       groups/share_picker_test.cc groups/shared_backlog_test.cc groups/shared_groups_test.cc groups/work_queue_test.cc

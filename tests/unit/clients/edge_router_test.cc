@@ -80,8 +80,8 @@ TEST(EdgeRouterTest, AMessageForTheOwnerWaitsForThoseThatTheEdgeHasRouted) {
 TEST(EdgeRouterTest, APermitThatHasCrossedAMessageIsVoid) {
   RelayedDevice test;
   test.Play(R"(
-    d> publish - t/a ends-the-permit retain
-    s< publish t/a ends-the-permit
+    d> publish 9 state ends-the-permit q1 retain
+    d< puback 9 0x10
     hold mail
     d> publish 2 nobody x q1
     mail 0 1
@@ -315,48 +315,27 @@ TEST(EdgeRouterTest, TheBrokersTopicsNeedNoRuleToBeDenied) {
 }
 
 // How many messages the edge routes in the fourth cycle through so many topics.
-uint64_t RoutedOfACycle(int topics, Qos qos) {
+uint64_t RoutedOfACycle(int topics) {
   RelayedDevice test({.nodes = 3}, RulesThatAllow({"#"}));
   uint64_t before = 0;
   for (int cycle = 0; cycle < 4; ++cycle) {
     before = test.routed();
     for (int i = 0; i < topics; ++i) {
       const std::string topic = "sensor/" + std::to_string(i);
-      test.Play(qos == Qos::kAtMostOnce ? "d> publish - " + topic + " x"
-                                        : "d> publish 2 " + topic + " x q1\n d< puback 2 0x10");
+      test.Play("d> publish 2 " + topic + " x q1\n d< puback 2 0x10");
     }
   }
   return test.routed() - before;
 }
 
 TEST(EdgeRouterTest, WithRulesADeviceMayHaveATopicForEachSensor) {
-  EXPECT_EQ(RoutedOfACycle(30, Qos::kAtLeastOnce), 30U);
-  EXPECT_EQ(RoutedOfACycle(30, Qos::kAtMostOnce), 30U);
+  EXPECT_EQ(RoutedOfACycle(30), 30U);
 }
 
 TEST(EdgeRouterTest, AFewTopicsTooManyDoNotDisplaceAllOthers) {
-  const uint64_t routed = RoutedOfACycle(36, Qos::kAtLeastOnce);
+  const uint64_t routed = RoutedOfACycle(36);
   EXPECT_GE(routed, 18U);
   EXPECT_LE(routed, 32U);
-}
-
-TEST(EdgeRouterTest, Qos0KeepsItsOrderWithMoreTopicsThanTheEdgeRemembers) {
-  RelayedDevice test({.nodes = 3}, RulesThatAllow({"#"}));
-  constexpr uint64_t kMessages = 2'000;
-  constexpr uint64_t kBurst = 5;
-  constexpr uint64_t kTopics = Bypass::kMostTopics + 9;
-  for (uint64_t first = 0; first < kMessages; first += kBurst) {
-    std::string sent;
-    std::string received;
-    for (uint64_t i = first; i < first + kBurst; ++i) {
-      const std::string message = "t/" + std::to_string(i % kTopics) + " " + std::to_string(i);
-      sent += "d> publish - " + message + "\n";
-      received += "s< publish " + message + "\n";
-    }
-    test.Play("hold mail\n" + sent + "release mail\n" + received);
-  }
-  EXPECT_GT(test.routed(), 0U);
-  EXPECT_LT(test.routed(), kMessages);
 }
 
 TEST(EdgeRouterTest, NewRulesAtTheOwnerRevokeItsPermits) {

@@ -38,13 +38,6 @@ Counts ReceivedWithin(Node& node, TimeMs time) {
   return counts;
 }
 
-// The subscriber's node does not answer a fence, so the edge reads only one window of `input`.
-void SendBehindAFence(RelayedDevice* test, std::string_view input) {
-  test->Play("hold mail\n d> publish - t/a early\n d> publish - state off retain");
-  test->node().Feed(kDevice, input);
-  test->Play("mail 0 1");
-}
-
 TEST(LastInputTest, AnOwnerThatPausesReadsToTheEnd) {
   for (const bool orderly : {true, false}) {
     RelayedDevice test({.nodes = 3, .publish_rate = 10});
@@ -113,15 +106,24 @@ TEST(LastInputTest, AFullWindowOfAcknowledgedMessagesDelaysNoTakeover) {
   )");
 }
 
-TEST(LastInputTest, AResetLosesNothingThatWaitsAtTheEdge) {
+TEST(LastInputTest, AResetLosesNothingThatWaitsForRoutedQos1) {
   RelayedDevice test;
-  test.Play("hold mail\n d> ping");  // its answer can no longer be written
-  SendBehindAFence(&test, Burst(900, 1'000) + Disconnect());
-  test.Play("d drops\n mail 1 0");
-  for (int i = 0; i < 20; ++i)
-    test.Play("wait 200\n mail 0 1");
-  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/a", 1}, {"t/b", 900}}));
+  test.PublishWhileTheDiskIsHeld();
+  test.Play("d> publish 3 state off q1 retain\n d> publish - state off retain");
+  test.node().Feed(kDevice, Burst(900, 1'000) + Disconnect());
+  test.Play("d drops\n wait 1000");
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 900}}));
   EXPECT_FALSE(test.node().link(kDevice).open);
+}
+
+TEST(LastInputTest, AClientThatTheEdgeDoesNotReadIsNotSilent) {
+  RelayedDevice test;
+  test.PublishWhileTheDiskIsHeld();
+  test.Play("d> publish 3 state off q1 retain\n d> publish - state off retain");
+  test.node().Feed(kDevice, Burst(900, 1'000));
+  for (int i = 0; i < 25; ++i)
+    test.Play("wait 200");  // the keep alive ends after 3 s
+  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 900}}));
 }
 
 TEST(LastInputTest, AFailedWriteLosesNothingThatWaitsForRoutedQos1) {
@@ -148,72 +150,6 @@ TEST(LastInputTest, AFailedWriteLosesNothingThatALocalClientHasSent) {
     EXPECT_EQ(got["t/will"], orderly ? 0 : 1);
     EXPECT_FALSE(link.open);
   }
-}
-
-TEST(LastInputTest, ATakeoverWaitsForWhatWaitsAtTheEdge) {
-  for (const char* const kind : {"keep expiry=100", "expiry=0"}) {
-    // More than a window, and more than the owner handles in a turn.
-    for (const auto& [messages, bytes] : {std::pair(900, 1'000), std::pair(20'000, 1)}) {
-      RelayedDevice test;
-      SendBehindAFence(&test, Burst(messages, bytes) + Disconnect());
-      test.Play(absl::StrCat("n> connect at=1 id=@d1 ", kind));
-      test.node().Close(kDevice);
-      EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/a", 1}, {"t/b", messages}})) << kind;
-      EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
-    }
-  }
-}
-
-// TCP has held the rest back at the client, so the edge often finds its socket empty.
-TEST(LastInputTest, ATakeoverWaitsForInputThatIsStillArriving) {
-  for (const char* const kind : {"keep expiry=100", "expiry=0"}) {
-    RelayedDevice test;
-    SendBehindAFence(&test, Burst(300, 1'000));
-    test.Play(absl::StrCat("n> connect at=1 id=@d1 ", kind));
-    test.node().mail_runs = true;
-    for (int round_trip = 0; round_trip < 6; ++round_trip) {
-      test.node().Advance(100);
-      test.node().Feed(kDevice, Burst(100, 1'000));
-    }
-    test.node().Feed(kDevice, Disconnect());
-    EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/a", 1}, {"t/b", 900}})) << kind;
-    EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
-  }
-}
-
-// The answers that free the window arrive in the turn of a report, as after a stall of the edge.
-TEST(LastInputTest, AClientThatWasNotReadHasNotBeenSilent) {
-  RelayedDevice test;
-  test.Play("hold mail");
-  for (int id = 2; id < 32; ++id)
-    test.Play(absl::StrCat("d> publish ", id, " t/b bytes:30000 q1"));
-  test.node().Feed(kDevice, Disconnect());
-  test.Play("wait 200\n n> connect at=1 id=@d1 keep expiry=100\n mail 0 1\n mail 1 0");
-  test.node().DeliverMail(0, 2);
-  test.node().Settle();
-  test.node().DeliverMail(2, 0);
-  test.node().Advance(200);
-  EXPECT_EQ(ReceivedWithin(test.node(), 0), (Counts{{"t/b", 30}}));
-  EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
-}
-
-TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatKeepsSending) {
-  RelayedDevice test;
-  SendBehindAFence(&test, Burst(300, 1'000));
-  test.Play("n> connect at=1 id=@d1 keep expiry=100");
-  test.node().mail_runs = true;
-  for (TimeMs waited = 0; waited < 2'500; waited += 100) {
-    test.node().Feed(kDevice, Burst(1, 1));
-    test.node().Advance(100);
-  }
-  EXPECT_FALSE(test.node().link(kDevice + 1).output.empty()) << "no CONNACK";
-}
-
-TEST(LastInputTest, ATakeoverDoesNotWaitLongForAConnectionThatStays) {
-  RelayedDevice test;
-  SendBehindAFence(&test, Burst(900, 1'000));
-  test.Play("n> connect at=1 id=@d1 keep expiry=100");
-  EXPECT_EQ(ReceivedWithin(test.node(), 500), (Counts{{"t/a", 1}, {"t/b", 900}, {"t/will", 1}}));
 }
 
 }  // namespace

@@ -41,11 +41,6 @@ TEST(RelayLettersTest, Traffic) {
                     "\xD2\x02\x0B\x08\x09\x10\x01\x18\x14\x20\x04\x2A\x01t");
 }
 
-TEST(RelayLettersTest, TrafficBeforeADisconnect) {
-  ExpectLetterBytes(shard::RelayTraffic{.relay = 9, .disconnects = true, .behind = true},
-                    "\xD2\x02\x06\x08\x09\x30\x01\x38\x01");
-}
-
 TEST(RelayLettersTest, EndOfCompleteInput) {
   shard::Mail mail = shard::RelayEnd{.relay = 9, .to_owner = true, .gone = true, .complete = true};
   std::string bytes;
