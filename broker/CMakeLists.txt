@@ -10,7 +10,7 @@ skein_library(shard_core UNIT core
     publish/ack_tracker.cc publish/dedup_window.cc publish/deliverer.cc publish/dispatcher.cc publish/fanout.cc publish/forwarder.cc
     publish/hint_queue.cc publish/hint_target.cc publish/job_search.cc publish/promises.cc publish/publish_handler.cc
     publish/publish_intake.cc publish/qos0_upgrade.cc publish/sender.cc
-    queues/full_queues.cc queues/queue_trimmer.cc queues/quota_enforcer.cc queues/stored_queues.cc
+    queues/delivery_ends.cc queues/full_queues.cc queues/queue_trimmer.cc queues/quota_enforcer.cc queues/stored_queues.cc
     groups/backlog_owners.cc groups/backlog_receiver.cc groups/ended_sessions.cc groups/group_backlogs.cc groups/group_offers.cc
     groups/job_copies.cc groups/job_window.cc groups/member_chooser.cc
     groups/paused_groups.cc groups/share_picker.cc groups/workers.cc

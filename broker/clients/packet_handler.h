@@ -11,16 +11,16 @@
 #include "broker/publish/deliverer.h"
 #include "broker/publish/promises.h"
 #include "broker/publish/publish_handler.h"
-#include "broker/receipts/receipts.h"
+#include "broker/queues/delivery_ends.h"
 
 namespace skein::shard::clients {
 
-class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
+class PacketHandler : private Uses<Env, SessionTable> {
  public:
   PacketHandler(Uses uses, publish::Sender* sender, publish::Deliverer* deliverer,
                 publish::Promises* promises, Lifecycle* lifecycle,
                 publish::PublishHandler* publishes, SubscribeHandler* subscriptions,
-                receipts::Receipts* receipts, groups::JobFailures* failures)
+                queues::DeliveryEnds* ends, groups::JobFailures* failures)
       : Uses(uses),
         sender_(*sender),
         deliverer_(*deliverer),
@@ -28,7 +28,7 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
         lifecycle_(*lifecycle),
         publishes_(*publishes),
         subscribes_(*subscriptions),
-        receipts_(*receipts),
+        ends_(*ends),
         failures_(*failures) {}
 
   // A packet on a connection that has a session. CONNECT and AUTH are the ConnectHandler's.
@@ -40,14 +40,8 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
 
  private:
   void OnAck(Connection& connection, const mqtt::Frame& frame);
-  void OnPubrec(Connection& connection, session::Session& session, const mqtt::Ack& ack);
-  // Returns false, and does nothing, unless `ack` is the awaited answer to a message that gets a
-  // receipt.
-  bool AckWithReceipt(Connection& connection, session::Session& session, const mqtt::Ack& ack);
-  // Counts the job of a declared queue that `ack` completes, if there is one.
-  void CountDoneJob(session::Session& session, const mqtt::Ack& ack);
+  void OnPubrec(Connection& connection, session::Outbound::InFlight* sent, const mqtt::Ack& ack);
   void AckMismatch(Connection& connection);
-  void TraceAck(session::Session& session, const mqtt::Ack& ack);
   void OnDisconnect(Connection& connection, const mqtt::Frame& frame);
   void Refuse(Connection& connection, const mqtt::Error& error) {
     lifecycle_.Close(connection, error.code, error.rule);
@@ -59,10 +53,8 @@ class PacketHandler : private Uses<Env, Journal, SessionTable, Tracing> {
   Lifecycle& lifecycle_;
   publish::PublishHandler& publishes_;
   SubscribeHandler& subscribes_;
-  receipts::Receipts& receipts_;
+  queues::DeliveryEnds& ends_;
   groups::JobFailures& failures_;
-  // One test on the path of an acknowledgement covers both features.
-  const bool watches_acks_ = receipts_.on() || !env_.options.queues.empty();
 };
 
 }  // namespace skein::shard::clients

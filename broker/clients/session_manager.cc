@@ -106,20 +106,14 @@ void SessionManager::End(Session& session, std::string_view why) {
   }
   wills_.Publish(&session);
   DropSubscriptions(session);
-  const bool outlived = ended_.TakeOver(&session);
+  queues::Fate fate = queues::Fate::Dropped(DropReason::kSessionEnded);
+  fate.is_problem = (why == "expired" || why == "clean_start") && session.durable();
+  const bool outlived = ended_.TakeOver(&session, fate.is_problem);
   const uint64_t lost = stored_.Forget(&session);
-  if (!outlived || !session.shares) {
-    if (lost > 0 && tracing_.on()) [[unlikely]] {
-      tracing_.NoteClient(trace::Step::kDropped, session.client_id(), nullptr,
-                          absl::StrCat("the session ended with ", lost, " messages in its queue"));
-    }
-    if (lost > 0 && (why == "expired" || why == "clean_start") && session.durable())
-      diagnostics_.NoteLoss(session, DropReason::kSessionEnded, lost);
-  }
-  if (!outlived) {
-    env_.stats.Drop(DropReason::kSessionEnded, lost);
-    journal_.Record(session, session::Ended{}, nullptr);
-  }
+  const std::string text =
+      tracing_.on() ? absl::StrCat("the session ended with ", lost, " messages in its queue") : "";
+  fate.why = text;
+  if (!outlived) ends_.EndUnread(session, lost, session::Ended{}, fate);
   Free(session);
 }
 

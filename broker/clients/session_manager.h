@@ -24,11 +24,12 @@ class SessionManager final : public Module,
   // Between looks at a session whose partition is not served here now.
   static constexpr TimeMs kPauseMs = 50;
 
-  SessionManager(Uses uses, queues::StoredQueues* stored, groups::EndedSessions* ended,
-                 groups::BacklogOwners* owners, routes::RouteReplica* routes, Wills* wills,
-                 Presence* presence)
+  SessionManager(Uses uses, queues::StoredQueues* stored, queues::DeliveryEnds* ends,
+                 groups::EndedSessions* ended, groups::BacklogOwners* owners,
+                 routes::RouteReplica* routes, Wills* wills, Presence* presence)
       : Uses(uses),
         stored_(*stored),
+        ends_(*ends),
         ended_(*ended),
         owners_(*owners),
         routes_(*routes),
@@ -79,6 +80,7 @@ class SessionManager final : public Module,
   void Free(session::Session& session);
 
   queues::StoredQueues& stored_;
+  queues::DeliveryEnds& ends_;
   groups::EndedSessions& ended_;
   groups::BacklogOwners& owners_;
   routes::RouteReplica& routes_;

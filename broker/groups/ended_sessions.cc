@@ -12,7 +12,7 @@ using session::Session;
 
 // --- what comes ---
 
-bool EndedSessions::TakeOver(Session* session) {
+bool EndedSessions::TakeOver(Session* session, bool is_problem) {
   if (session->of_queue()) {
     Purge(*session);
     if (!receipts_.Watches(*session)) return false;
@@ -21,7 +21,7 @@ bool EndedSessions::TakeOver(Session* session) {
   if (!session->recorded()) {
     if (Outbound* const outbound = session->outbound_if_any())
       Adopt(session, outbound->TakeShared());
-    receipts_.EndWithWorker(*session);
+    ends_.EndJobsOfTransient(*session);
     copies_.Discard(session);
     return false;
   }
@@ -32,6 +32,7 @@ bool EndedSessions::TakeOver(Session* session) {
   Queue& queue =
       Add(session->key, session->stored.cursor.next(), session->client_id(), session->user_name());
   queue.purged = session->of_queue();
+  queue.loss_is_problem = is_problem;
   queue.Charge(*session);
   return true;
 }
@@ -338,7 +339,7 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
       return Schedule(id, env_.now + kMostRestMs);
     }
     if (entry.released) {
-      Release(queue, item);
+      EndItem(queue, item, queues::Fate());
     } else if (ends && !queue.purged && FindWithDeadLetters(env_, item.group.text()) != nullptr) {
       item.message = BuryWithSession(&env_, item.group.text(), *item.message);
       queue.items.push_back(std::move(item));
@@ -425,8 +426,10 @@ bool EndedSessions::Settle(Queue* queue) {
     const Fate fate = std::exchange(item.offered, false) ? fates[index++] : Fate::kOpen;
     if (fate == Fate::kTaken) {
       env_.stats.messages_redispatched.Add();
-      Release(*queue, item);
-      if (item.sent && IsDead(item)) WriteReceipt(*queue, item, DropReason::kSessionEnded);
+      queues::Fate moved = queues::Fate::PassedOn();
+      if (item.sent && IsDead(item))
+        moved.receipt = receipts::EndingOf(DropReason::kSessionEnded, /*sent=*/true);
+      EndItem(*queue, item, moved);
     } else if ((fate == Fate::kNobody && !AwaitsMember(*queue, item)) ||
                (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);
@@ -449,9 +452,11 @@ void EndedSessions::Rest(uint64_t id, Queue* queue) {
 
 // --- what goes ---
 
-void EndedSessions::Release(Queue& queue, const Item& item) {
+void EndedSessions::EndItem(Queue& queue, const Item& item, const queues::Fate& fate) {
+  const receipts::Position at{queue.key, queue.client_id, item.sequence, item.group.text()};
+  const bool covered = fate.receipt && GetsReceipt(queue, item);
+  ends_.EndInTransit({at, queue.user_name, item.message.get(), item.cost, covered}, fate);
   if (queue.stored()) {
-    journal_.Append(queue.key, session::Completed{item.sequence, item.cost});
     if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
     return;
   }
@@ -460,15 +465,9 @@ void EndedSessions::Release(Queue& queue, const Item& item) {
 }
 
 void EndedSessions::Drop(Queue& queue, const Item& item, DropReason reason) {
-  env_.stats.Drop(reason);
-  Release(queue, item);
-  WriteReceipt(queue, item, reason);
-}
-
-void EndedSessions::WriteReceipt(const Queue& queue, const Item& item, DropReason reason) {
-  if (!GetsReceipt(queue, item)) return;
-  receipts_.Write({queue.key, queue.client_id, item.sequence, item.group.text()}, *item.message,
-                  receipts::EndingOf(reason, item.sent));
+  queues::Fate fate = queues::Fate::Dropped(reason, item.sent);
+  fate.is_problem = queue.loss_is_problem && reason == DropReason::kSessionEnded;
+  EndItem(queue, item, fate);
 }
 
 void EndedSessions::FreePage(Queue* queue) {

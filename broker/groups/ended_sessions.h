@@ -50,11 +50,12 @@ class EndedSessions final : public Module,
   static constexpr TimeMs kPatienceMs = TransitQueue::kPatienceMs;
 
   EndedSessions(Uses uses, publish::Dispatcher* dispatcher, queues::StoredQueues* stored,
-                receipts::Receipts* receipts, BacklogOwners* owners, GroupOffers* offers,
-                queues::DropReport* report, JobCopies* copies, Alarm* alarm)
+                queues::DeliveryEnds* ends, receipts::Receipts* receipts, BacklogOwners* owners,
+                GroupOffers* offers, queues::DropReport* report, JobCopies* copies, Alarm* alarm)
       : Uses(uses),
         dispatcher_(*dispatcher),
         stored_(*stored),
+        ends_(*ends),
         receipts_(*receipts),
         owners_(*owners),
         offers_(*offers),
@@ -64,8 +65,8 @@ class EndedSessions final : public Module,
 
   // A session ends; its subscriptions are gone. Takes what others are to have out of its memory.
   // True: its store may have such messages, or messages that get a receipt; Ended is appended here,
-  // not by the caller.
-  bool TakeOver(session::Session* session);
+  // not by the caller. is_problem: see queues::Fate.
+  bool TakeOver(session::Session* session, bool is_problem);
   // A connected session has left a group.
   void OnUnsubscribed(session::Session* session, std::string_view filter);
   // Takes the jobs from the session's stored queue. They move to a queue of their own in one
@@ -151,8 +152,7 @@ class EndedSessions final : public Module,
   bool IsPulled(const Queue& queue, std::string_view group) const;
   // Returns the first job of the next offer, or null if all jobs wait for a request.
   const Item* NextToOffer(uint64_t id, Queue* queue);
-  // The message is with another member, or lost: it need not be kept.
-  void Release(Queue& queue, const Item& item);
+  void EndItem(Queue& queue, const Item& item, const queues::Fate& fate);
   bool GetsReceipt(const Queue& queue, const Item& item) const {
     return queue.stored() && !session::IsConnectorId(queue.client_id) &&
            receipts_.Covers(*item.message) && (item.sent || !IsDead(item));
@@ -167,7 +167,6 @@ class EndedSessions final : public Module,
   void AwaitRoom(uint64_t id, Queue* queue, bool first);
   // Records the end of a queue that has no job left, and erases it.
   void End(uint64_t id, const Queue& queue);
-  void WriteReceipt(const Queue& queue, const Item& item, DropReason reason);
   void Drop(Queue& queue, const Item& item, DropReason reason);
   void FreePage(Queue* queue);
   void Erase(uint64_t id);
@@ -175,6 +174,7 @@ class EndedSessions final : public Module,
 
   publish::Dispatcher& dispatcher_;
   queues::StoredQueues& stored_;
+  queues::DeliveryEnds& ends_;
   receipts::Receipts& receipts_;
   BacklogOwners& owners_;
   GroupOffers& offers_;

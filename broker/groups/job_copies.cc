@@ -74,10 +74,6 @@ void JobCopies::OnSent(Session* member, session::Outbound::InFlight* job, bool a
 }
 
 void JobCopies::Discard(Session* member) {
-  member->outbound().ForEach([this](const session::Delivery& delivery, PacketId) {
-    if (delivery.share && delivery.message) env_.stats.Drop(DropReason::kSessionEnded);
-    return true;
-  });
   if (KeyOf(*member).number == 0) return;
   const session::SessionKey key = std::exchange(member->notes().job_copies, {});
   journal_.Append(key, session::Ended{});

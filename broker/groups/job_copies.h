@@ -48,8 +48,7 @@ class JobCopies final : public Module,
   // No other member may get a QoS 2 job that was sent [MQTT-4.8.2-5]. Its copy is removed, or
   // marked as sent if the job awaits a receipt.
   void OnSent(session::Session* member, session::Outbound::InFlight* job, bool awaits_receipt);
-  // The member ends, and its jobs have been written elsewhere in this commit. Counts the QoS 2 jobs
-  // that end with it [MQTT-4.8.2-5].
+  // The member ends, and its jobs have been written elsewhere in this commit.
   void Discard(session::Session* member);
 
   bool DelaysHandover(session::PartitionId partition) override;

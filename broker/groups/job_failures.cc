@@ -9,6 +9,7 @@
 
 namespace skein::shard::groups {
 
+using queues::Fate;
 using session::Delivery;
 using session::Session;
 
@@ -35,31 +36,24 @@ bool JobFailures::MayLog(const Session& worker) const {
                                 {{}, worker.user_name(), worker.client_id()}, env_.now);
 }
 
-bool JobFailures::OnError(Session* worker, const mqtt::Ack& ack) {
-  session::Outbound* const outbound = worker->outbound_if_any();
-  InFlight* const sent = outbound == nullptr ? nullptr : outbound->Find(ack.packet_id);
-  if (sent == nullptr || !sent->delivery.share || !sent->delivery.message) return false;
-  Delivery& job = sent->delivery;
-  const auto awaited =
-      job.qos == Qos::kExactlyOnce ? mqtt::PacketType::kPubrec : mqtt::PacketType::kPuback;
-  if (ack.type != awaited || job.qos == Qos::kAtMostOnce) return false;
+bool JobFailures::OnError(Session* worker, InFlight* sent, const mqtt::Ack& ack) {
+  const Delivery& job = sent->delivery;
+  if (!job.share || !job.message) return false;
   env_.stats.jobs_rejected.Add();
   const std::string reason = ReasonOfError(ack);
+  Fate fate = Fate::Dropped(DropReason::kRejected, /*sent=*/true);
+  fate.why = reason;
   if (QueueOf(job) != nullptr) {
-    Bury(*worker, &job, reason);
-  } else {
-    env_.stats.Drop(DropReason::kRejected);
-    if (tracing_.on()) tracing_.Note(trace::Step::kDropped, *worker, *job.message, reason);
-    if (MayLog(*worker)) {
-      env_.Log(LogLevel::kWarn, "group.job_rejected",
-               {{"client_id", worker->client_id()},
-                {"group", job.share.text()},
-                {"topic", job.message->topic()},
-                {"reason", reason}});
-    }
+    Bury(*worker, job, reason);
+    fate.kind = Fate::Kind::kDeadLetter;
+  } else if (MayLog(*worker)) {
+    env_.Log(LogLevel::kWarn, "group.job_rejected",
+             {{"client_id", worker->client_id()},
+              {"group", job.share.text()},
+              {"topic", job.message->topic()},
+              {"reason", reason}});
   }
-  outbound->NoteAck(env_.now);
-  receipts_.EndInFlight(*worker, sent, receipts::EndingOfAnswer(/*error=*/true));
+  ends_.EndInFlight(*worker, sent, fate);
   return true;
 }
 
@@ -81,8 +75,9 @@ void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker,
     const DeclaredQueue* const queue = QueueOf(sent->delivery);
     if (queue == nullptr) continue;
     if (sent->delivery.qos == Qos::kExactlyOnce && !worker->durable()) {  // [MQTT-4.8.2-5]
-      Bury(*worker, &sent->delivery, kLostWithSessionText);
-      receipts_.EndInFlight(*worker, sent, receipts::Ending{ReceiptOutcome::kSessionEnded});
+      Bury(*worker, sent->delivery, kLostWithSessionText);
+      ends_.EndInFlight(*worker, sent,
+                        Fate::DeadLetter({ReceiptOutcome::kSessionEnded}, kLostWithSessionText));
     } else if (sent->outstanding && !planned) {
       OnFailed(connection, worker, sent, *queue,
                detail.empty() ? kEndReasonNames[static_cast<size_t>(why)] : detail);
@@ -103,38 +98,31 @@ void JobFailures::OnFailed(const Connection& connection, Session* worker, InFlig
     journal_.Record(*worker, session::Sent{job.sequence, sent->id, number + 1}, nullptr);
     return;
   }
-  Bury(*worker, &job,
-       fits ? "max_deliveries is reached; the last connection ended with: " + std::string(cause)
-            : "with the number of its delivery, it is over the worker's Maximum Packet Size");
-  constexpr receipts::Ending kEnding{ReceiptOutcome::kDropped, "max_deliveries", true};
+  const std::string reason =
+      fits ? "max_deliveries is reached; the last connection ended with: " + std::string(cause)
+           : "with the number of its delivery, it is over the worker's Maximum Packet Size";
+  Bury(*worker, job, reason);
+  const Fate fate = Fate::DeadLetter({ReceiptOutcome::kDropped, "max_deliveries", true}, reason);
   if (job.qos == Qos::kExactlyOnce) {
-    receipts_.Release(*worker, sent, kEnding);  // PUBREL frees the packet id at the client
+    ends_.Release(*worker, sent, fate);  // PUBREL frees the packet id at the client
   } else {
-    receipts_.EndInFlight(*worker, sent, kEnding);
+    ends_.EndInFlight(*worker, sent, fate);
   }
 }
 
-void JobFailures::Bury(const Session& worker, Delivery* job, std::string_view reason) {
+void JobFailures::Bury(const Session& worker, const Delivery& job, std::string_view reason) {
   Delivery letter;
   letter.message =
-      session::RenewedWithLabels(*job->message, {NumberOfDelivery(*job), reason}, env_.now);
-  letter.qos = job->qos;
+      session::RenewedWithLabels(*job.message, {NumberOfDelivery(job), reason}, env_.now);
+  letter.qos = job.qos;
   letter.cost = static_cast<uint32_t>(letter.message->cost());
-  letter.share = job->share;
+  letter.share = job.share;
   ended_.Return(worker, letter);
-  // A cancelled record would release the publisher's PUBACK before the dead letter is durable.
-  job->lsn = session::kNoLsn;
-  env_.stats.jobs_buried.Add();
-  env_.job_counts.Add(*QueueOf(*job), JobOutcome::kDead);
-  if (tracing_.on()) {
-    tracing_.Note(trace::Step::kDropped, worker, *job->message,
-                  "it becomes a dead letter: " + std::string(reason));
-  }
   if (!MayLog(worker)) return;
   env_.Log(LogLevel::kWarn, "queue.dead_letter",
            {{"client_id", worker.client_id()},
-            {"queue", QueueOf(*job)->name},
-            {"topic", job->message->topic()},
+            {"queue", QueueOf(job)->name},
+            {"topic", job.message->topic()},
             {"reason", reason}});
 }
 

@@ -10,18 +10,18 @@
 
 #include "broker/groups/ended_sessions.h"
 #include "broker/mqtt/packets.h"
-#include "broker/receipts/receipts.h"
+#include "broker/queues/delivery_ends.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::groups {
 
-class JobFailures : private Uses<Env, ClusterMap, Journal, Tracing> {
+class JobFailures : private Uses<Env, ClusterMap, Journal> {
  public:
-  JobFailures(Uses uses, EndedSessions* ended, receipts::Receipts* receipts)
-      : Uses(uses), ended_(*ended), receipts_(*receipts) {}
+  JobFailures(Uses uses, EndedSessions* ended, queues::DeliveryEnds* ends)
+      : Uses(uses), ended_(*ended), ends_(*ends) {}
 
   // `ack` has an error code. Returns true if it answers a job, which has then left the window.
-  bool OnError(session::Session* worker, const mqtt::Ack& ack);
+  bool OnError(session::Session* worker, session::Outbound::InFlight* sent, const mqtt::Ack& ack);
   // Call it before the session goes offline. detail: of `why`, for operators.
   void OnConnectionEnd(const Connection& connection, session::Session* worker, EndReason why,
                        std::string_view detail);
@@ -35,11 +35,11 @@ class JobFailures : private Uses<Env, ClusterMap, Journal, Tracing> {
   void OnFailed(const Connection& connection, session::Session* worker, InFlight* sent,
                 const DeclaredQueue& queue, std::string_view cause);
   // Starts the dead letter's transit. The caller ends the job in the same commit.
-  void Bury(const session::Session& worker, session::Delivery* job, std::string_view reason);
+  void Bury(const session::Session& worker, const session::Delivery& job, std::string_view reason);
   bool MayLog(const session::Session& worker) const;
 
   EndedSessions& ended_;
-  receipts::Receipts& receipts_;
+  queues::DeliveryEnds& ends_;
 };
 
 }  // namespace skein::shard::groups

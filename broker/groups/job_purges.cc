@@ -4,6 +4,7 @@
 
 namespace skein::shard::groups {
 
+using queues::Fate;
 using session::Session;
 
 namespace {
@@ -20,10 +21,8 @@ void JobPurges::Begin(const std::string& group) {
     Session& worker = sessions_[member.session];
     if (worker.of_queue() || !cluster_.Serves(worker.key)) continue;
     if (session::Outbound* const outbound = worker.outbound_if_any()) {
-      for (const session::Delivery& job : outbound->TakeWaiting(group)) {
-        stored_.EndLoaded(&worker, job, receipts::EndingOf(kPurged));
-        env_.stats.Drop(kPurged);
-      }
+      for (const session::Delivery& job : outbound->TakeWaiting(group))
+        stored_.EndLoaded(&worker, job, Fate::Dropped(kPurged));
     }
     Purge& purge = purges_[{group, worker.token()}];
     purge.worker = {worker.slot(), worker.token()};
@@ -60,8 +59,7 @@ void JobPurges::OnPage(std::string_view group, Purge* purge, const CursorPage& p
   Session* const worker = sessions_.Find(purge->worker);
   if (worker == nullptr || !cluster_.Serves(worker->key) || page.stale) return;
   for (const session::StoredDelivery& job : page.entries) {
-    if (job.sequence <= purge->last && job.share.text() == group && End(worker, job))
-      env_.stats.Drop(kPurged);
+    if (job.sequence <= purge->last && job.share.text() == group) End(worker, job);
   }
   if (page.end) purge->cursor.Seek(purge->last + 1);
   quota_.Review(*worker);
@@ -69,11 +67,12 @@ void JobPurges::OnPage(std::string_view group, Purge* purge, const CursorPage& p
 }
 
 // A QoS 1 job that was sent to a worker that is offline now would go to another worker.
-bool JobPurges::End(Session* worker, const session::StoredDelivery& job) {
-  if (job.packet_id == 0) return stored_.EndIfWaiting(worker, job, receipts::EndingOf(kPurged));
-  if (worker->connected() || job.qos == Qos::kExactlyOnce) return false;
-  stored_.EndSent(worker, job, receipts::EndingOf(kPurged, /*sent=*/true));
-  return true;
+void JobPurges::End(Session* worker, const session::StoredDelivery& job) {
+  if (job.packet_id == 0) {
+    stored_.EndIfWaiting(worker, job, Fate::Dropped(kPurged));
+  } else if (!worker->connected() && job.qos != Qos::kExactlyOnce) {
+    stored_.EndSent(worker, job, Fate::Dropped(kPurged, /*sent=*/true));
+  }
 }
 
 }  // namespace skein::shard::groups

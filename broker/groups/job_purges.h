@@ -35,8 +35,7 @@ class JobPurges : private Uses<Env, ClusterMap, Journal, SessionTable, Subscript
   // Returns null if the purge is over.
   session::Session* WorkerOf(const Purge& purge);
   void OnPage(std::string_view group, Purge* purge, const CursorPage& page);
-  // Returns false if the job stays.
-  bool End(session::Session* worker, const session::StoredDelivery& job);
+  void End(session::Session* worker, const session::StoredDelivery& job);
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;

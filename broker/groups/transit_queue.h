@@ -60,7 +60,8 @@ struct TransitQueue {
   std::string client_id;
   std::string user_name;
   bool of_transient = false;
-  bool purged = false;                              // its jobs are read only for their receipts
+  bool purged = false;           // its jobs are read only for their receipts
+  bool loss_is_problem = false;  // of its ended session, see queues::Fate::is_problem
   DropReason unwanted = DropReason::kSessionEnded;  // of a message that no member takes
   std::optional<session::QueueCharge> charge;       // of a stored one, but for a connector's
   Cut cut;

@@ -110,12 +110,13 @@ class Parts {
         dispatcher_.Publish(receipt, publish::Dispatcher::Options(), std::move(done));
       }};
   receipts::Receipts receipts_{uses_, &pending_receipts_};
+  queues::DropReport report_{uses_};
+  queues::DeliveryEnds ends_{uses_, &receipts_, &report_};
   queues::StoredQueues stored_{
-      uses_, &receipts_, [this](session::Session& session) { deliverer_.Pump(session); },
+      uses_, &ends_, [this](session::Session& session) { deliverer_.Pump(session); },
       [this](const auto& session, uint64_t sequence) { owners_.OnOutdated(session, sequence); }};
   publish::DedupWindow window_{uses_};
-  queues::DropReport report_{uses_};
-  queues::QueueTrimmer trimmer_{uses_, &stored_, &report_};
+  queues::QueueTrimmer trimmer_{uses_, &stored_};
   publish::HoldQueue hold_{uses_};
   publish::AckTracker tracker_{uses_, &hold_};
   groups::Borrower borrower_{uses_, [this](session::PartitionId id) {
@@ -139,7 +140,7 @@ class Parts {
                                 &stored_,
                                 &window_,
                                 &trimmer_,
-                                &report_,
+                                &ends_,
                                 &job_copies_,
                                 &receipts_,
                                 [this](const auto& session, const auto& delivery) {
@@ -184,8 +185,8 @@ class Parts {
   publish::PublishIntake intake_{uses_, &dispatcher_};
   publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
   groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
-  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_,     &receipts_,    &owners_,
-                               &offers_, &report_,     &job_copies_, &groups_alarm_};
+  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_, &ends_,       &receipts_,
+                               &owners_, &offers_,     &report_, &job_copies_, &groups_alarm_};
   groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
@@ -197,12 +198,12 @@ class Parts {
   groups::OrderedMoves ordered_{uses_, &owners_, &taker_, &ended_, &deliverer_, &paused_, &routes_};
   groups::GroupBacklogs group_backlogs_{uses_,   &workers_,   &owners_, &taker_,       &ordered_,
                                         &ended_, &deadlines_, &routes_, &groups_alarm_};
-  groups::JobFailures failures_{uses_, &ended_, &receipts_};
+  groups::JobFailures failures_{uses_, &ended_, &ends_};
   groups::DeadLetterReplays replays_{uses_, &stored_, &deliverer_, &owners_, &groups_alarm_};
   groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
-  clients::SessionManager manager_{uses_,    &stored_, &ended_,   &owners_,
-                                   &routes_, &wills_,  &presence_};
+  clients::SessionManager manager_{uses_,    &stored_, &ends_,  &ended_,
+                                   &owners_, &routes_, &wills_, &presence_};
   groups::DeclaredQueues declared_{uses_, &manager_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Lifecycle lifecycle_{uses_,      &access_,   &sender_,       &dispatcher_,
@@ -235,7 +236,7 @@ class Parts {
       &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
   clients::PacketHandler packet_handler_{
       uses_,       &sender_,          &deliverer_,         &promises_,
-      &lifecycle_, &publish_handler_, &subscribe_handler_, &receipts_,
+      &lifecycle_, &publish_handler_, &subscribe_handler_, &ends_,
       &failures_};
   clients::PacketReader reader_{uses_,
                                 &fanout_,

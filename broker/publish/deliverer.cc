@@ -7,18 +7,11 @@
 
 namespace skein::shard::publish {
 
+using queues::Fate;
 using session::Delivery;
 using session::Outbound;
 using session::Room;
 using session::Session;
-
-void Deliverer::Drop(DropReason reason, const Session& session, const mqtt::Message& message) {
-  env_.stats.Drop(reason);
-  if (reason == DropReason::kOutputFull || reason == DropReason::kPacketTooLarge)
-    diagnostics_.NoteLoss(session, reason, 1);
-  if (tracing_.on()) [[unlikely]]
-    tracing_.NoteDrop(reason, session, message);
-}
 
 bool Deliverer::Admits(Publication* publication, const Session& session) {
   const DeliveryScope* const scope = publication->scope;
@@ -62,10 +55,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     if (!Admits(publication, session)) return;
     // See HintQueue::DropExpired(). With an interval of 0, only a message that has waited is late.
     if (receipts_.Covers(*message) && message->expired(env_.ExpiryNow()) &&
-        (message->expiry_seconds() > 0 || publication->dedup.repeated)) [[unlikely]] {
-      Drop(DropReason::kExpired, session, *message);
-      return EndUnqueued(*publication, session, granted, DropReason::kExpired);
-    }
+        (message->expiry_seconds() > 0 || publication->dedup.repeated)) [[unlikely]]
+      return EndUnqueued(*publication, session, granted, Fate::Dropped(DropReason::kExpired));
   }
   const Qos qos = std::min(message->qos(), granted);
   Connection* const connection = ServingConnection(connections_, session);
@@ -87,7 +78,7 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     const Sender::Publish publish{message, qos, retain, false, 0, ids};
     if (sender_.SendPublish(*connection, publish, publication->images) ==
         Sender::SendResult::kTooLarge)
-      Drop(DropReason::kPacketTooLarge, session, *message);
+      Refuse(publication, session, qos, {Verdict::kDrop, DropReason::kPacketTooLarge});
     return;
   }
   Delivery delivery = MakeDelivery(*publication, qos, retain, ids);
@@ -102,8 +93,9 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
   if (!outlasts_pause && PassesPause(session, connection, *message, qos, ids, env_.limits))
     return SendInFlight(session, *connection, std::move(delivery), publication->images, nullptr);
   NoteWhyQueued(session, connection);
-  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room))
-    return EndUnqueued(*publication, session, qos, WhyFull(judgement.room).reason);
+  if (judgement.room != Room::kFree &&
+      !MakeRoom(*publication, session, qos, delivery, judgement.room))
+    return;
   if (publication->stored_job) [[unlikely]]
     copies_.Keep(&session, &delivery, publication->gate);
   Queue(session, std::move(delivery), publication->gate);
@@ -132,7 +124,9 @@ std::optional<session::StoredDelivery> Deliverer::Requeue(Publication* job, Sess
     NoteWhyQueued(session, &connections_[session.connection]);
     return session.outbound().Buffer(std::move(delivery));
   }
-  if (judgement.room != Room::kFree && !MakeRoom(session, delivery, judgement.room)) return;
+  if (judgement.room != Room::kFree &&
+      !MakeRoom(publication, session, Qos::kAtMostOnce, delivery, judgement.room))
+    return;
   if (publication.stored_job) copies_.Keep(&session, &delivery, publication.gate);
   if (judgement.verdict == Verdict::kSend) {
     return SendInFlight(session, connections_[session.connection], std::move(delivery),
@@ -164,25 +158,25 @@ std::optional<session::StoredDelivery> Deliverer::Requeue(Publication* job, Sess
 
 // A wildcard filter that the rules narrow is denied the messages of all other clients. Those were
 // not meant for this session, so they get no receipt from it.
-[[gnu::noinline]] void Deliverer::Deny(Publication* publication, const Session& session,
-                                       Qos granted) {
+[[gnu::noinline]] void Deliverer::Deny(Publication* publication, Session& session, Qos granted) {
   const mqtt::Message& message = *publication->message;
-  Drop(DropReason::kNotAuthorized, session, message);
-  if (receipts_.Covers(message) &&
-      session.subscriptions.contains(subscriptions_.Find(message.topic())) &&
-      Admits(publication, session))
-    EndUnqueued(*publication, session, granted, DropReason::kNotAuthorized);
+  Fate fate = Fate::Dropped(DropReason::kNotAuthorized);
+  if (!receipts_.Covers(message) ||
+      !session.subscriptions.contains(subscriptions_.Find(message.topic())) ||
+      !Admits(publication, session))
+    fate.receipt.reset();
+  EndUnqueued(*publication, session, granted, fate);
 }
 
-[[gnu::noinline]] void Deliverer::EndUnqueued(const Publication& publication,
-                                              const Session& session, Qos qos, DropReason reason) {
-  const bool stored = receipts_.Watches(session) || publication.stored_job;
-  if (!stored || qos == Qos::kAtMostOnce || !receipts_.Covers(*publication.message)) return;
-  receipts::Position at{session.key, session.client_id()};
-  if (publication.stored_job) at.queue.partition = copies_.HomeOf(session).value();
-  if (publication.share != nullptr) at.group = publication.share->text();
-  const session::Lsn lsn = receipts_.Write(at, *publication.message, receipts::EndingOf(reason));
-  if (publication.gate != nullptr) publication.gate->lsn = lsn;
+[[gnu::noinline]] void Deliverer::EndUnqueued(const Publication& publication, Session& session,
+                                              Qos qos, const Fate& fate) {
+  queues::DeliveryEnds::Unqueued unqueued{*publication.message, publication.share};
+  if (fate.receipt && qos != Qos::kAtMostOnce && receipts_.Covers(*publication.message)) {
+    if (receipts_.Watches(session)) unqueued.receipt_in = session.key.partition;
+    if (publication.stored_job) unqueued.receipt_in = copies_.HomeOf(session).value();
+  }
+  const session::Lsn lsn = ends_.EndUnqueued(session, unqueued, fate);
+  if (lsn != session::kNoLsn && publication.gate != nullptr) publication.gate->lsn = lsn;
 }
 
 void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
@@ -190,10 +184,8 @@ void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
   const mqtt::Message& message = *publication->message;
   const bool bound = judgement.room != Room::kFree;
   const bool may_refuse = qos != Qos::kAtMostOnce;
-  if (bound && !(may_refuse && session.Refuses(judgement.room, env_.limits))) {
-    report_.Dropped(session, judgement.room, message);
-    return EndUnqueued(*publication, session, qos, judgement.reason);
-  }
+  if (bound && !(may_refuse && session.Refuses(judgement.room, env_.limits)))
+    return EndUnqueued(*publication, session, qos, Fate::AtBound(judgement.room));
   if (judgement.reason == DropReason::kOutputFull) env_.stats.Hit(LimitHit::kMaxOutputBytes);
   if (judgement.reason == DropReason::kDiskFull) env_.stats.Hit(LimitHit::kReserveBytes);
   if (bound) env_.stats.Hit(WhyFull(judgement.room).limit);
@@ -202,8 +194,8 @@ void Deliverer::Refuse(Publication* publication, Session& session, Qos qos,
   if (told && publication->gate != nullptr) publication->gate->refused = true;
   if (told && session.recorded()) publication->refused.Add(session.key.partition);
   const bool by_rule = bound && judgement.room != Room::kFullTotal;
-  Drop(by_rule ? DropReason::kQueueRefuses : judgement.reason, session, message);
-  if (!told) EndUnqueued(*publication, session, qos, judgement.reason);
+  const DropReason reason = by_rule ? DropReason::kQueueRefuses : judgement.reason;
+  EndUnqueued(*publication, session, qos, told ? Fate::Refused(reason) : Fate::Dropped(reason));
 }
 
 // What comes behind other messages waits for the same reason as they do.
@@ -225,7 +217,8 @@ bool Deliverer::OutrunsTrimmer(const Session& session, const mqtt::Message& mess
 
 // The oldest go until the message fits. More than a few only go when a large one takes the place of
 // small ones, or when the queue is above its bound.
-bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) {
+bool Deliverer::MakeRoom(const Publication& publication, Session& session, Qos qos,
+                         const Delivery& delivery, Room room) {
   constexpr int kMostAtOnce = 64;
   const uint64_t held_before = session.held_bytes();
   for (int dropped = 0; room != Room::kFree; ++dropped) {
@@ -240,15 +233,16 @@ bool Deliverer::MakeRoom(Session& session, const Delivery& delivery, Room room) 
       trimmer_.CutBack(session, room);  // it reads what it drops
       break;
     }
-    const bool made =
-        !must_read && dropped < kMostAtOnce && stored_.DropOldest(&session, WhyFull(room).reason);
+    const bool made = !must_read && dropped < kMostAtOnce && stored_.DropOldest(&session, room);
     if (!made && session.held_bytes() + delivery.cost <= held_before) break;  // nothing grows
     if (dropped == kMostAtOnce && session::IsOwnBound(room)) {
       trimmer_.Cut(session, std::max(held_before, session.Bounds(env_.limits).bytes), room);
       break;
     }
-    report_.Dropped(session, room);  // that one, or else the new one
-    if (!made) return false;
+    if (!made) {
+      EndUnqueued(publication, session, qos, Fate::AtBound(room));
+      return false;
+    }
     room = session.RoomFor(delivery.cost, env_.limits, delivery.message.get());
     // It takes the room that its own queue has made: the node has no more than before.
     if (room == Room::kFullTotal && session.Refuses(room, env_.limits)) break;
@@ -383,21 +377,18 @@ void Deliverer::Resume(Session& session) {
   return std::nullopt;
 }
 
-[[gnu::noinline]] std::optional<receipts::Ending> Deliverer::Abandon(DropReason reason,
-                                                                     const Session& session,
-                                                                     const Delivery& delivery) {
-  if (reason != DropReason::kNotAuthorized) {
-    Drop(reason, session, *delivery.message);
-    return receipts::EndingOf(reason);
-  }
+[[gnu::noinline]] Fate Deliverer::Abandon(DropReason reason, const Session& session,
+                                          const Delivery& delivery, bool sent) {
+  if (reason != DropReason::kNotAuthorized) return Fate::Dropped(reason, sent);
   access_.NoteWithheld(session, delivery);
-  if (tracing_.on()) tracing_.NoteDrop(reason, session, *delivery.message, delivery.share.text());
-  const bool acknowledged =
-      delivery.qos != Qos::kAtMostOnce &&
+  // The client may have a QoS 2 message that was sent: no other member gets it [MQTT-4.8.2-5].
+  const bool may_return =
+      delivery.share && delivery.qos != Qos::kAtMostOnce &&
+      !(sent && delivery.qos == Qos::kExactlyOnce) &&
       (delivery.message->qos() != Qos::kAtMostOnce || IsUpgraded(session, delivery));
-  if (delivery.share && acknowledged && return_to_group_(session, delivery)) return std::nullopt;
-  env_.stats.Drop(reason);
-  return receipts::EndingOf(reason);
+  if (!may_return || !return_to_group_(session, delivery)) return Fate::Dropped(reason, sent);
+  if (tracing_.on()) tracing_.NoteDrop(reason, session, *delivery.message, delivery.share.text());
+  return Fate::PassedOn();
 }
 
 void Deliverer::Pump(Session& session) {
@@ -428,7 +419,7 @@ void Deliverer::Pump(Session& session) {
     if (!groups::FitsJobWindow(env_, session, outbound->front().share, message)) break;
     Delivery delivery = outbound->TakeFront();
     if (const std::optional<DropReason> reason = WhyNotSent(session, *connection, delivery)) {
-      receipts_.End(session, delivery, Abandon(*reason, session, delivery));
+      ends_.EndLoaded(session, delivery, Abandon(*reason, session, delivery));
       continue;
     }
     if (LeavesWithQos0(session, *connection, delivery)) outbound->LowerToQos0(&delivery);
@@ -440,14 +431,14 @@ void Deliverer::Pump(Session& session) {
 [[gnu::noinline]] size_t Deliverer::PumpQos0(Session& session, Connection& connection) {
   Outbound& outbound = session.outbound();
   for (const session::Finished& finished : outbound.FinishQos0(connection.waiting_sends))
-    journal_.RecordFinished(session, finished);
+    ends_.EndWritten(session, finished);
   if (!HasRoom(connection, env_.limits)) return 0;
   const size_t before = connection.out.bytes();
   const std::unique_ptr<session::Qos0Buffer> buffer = outbound.TakeBuffer();
   for (size_t i = 0; buffer != nullptr && i < buffer->size(); ++i) {
     const Delivery& d = (*buffer)[i];
     if (const std::optional<DropReason> reason = WhyNotSent(session, connection, d)) {
-      Abandon(*reason, session, d);
+      ends_.EndLoaded(session, d, Abandon(*reason, session, d));
     } else {
       sender_.SendPublish(connection, {d.message, d.qos, d.retain, false, 0, d.ids.view()},
                           nullptr);
@@ -474,25 +465,16 @@ void Deliverer::Resend(Session& session, Connection& connection, Outbound::InFli
     if (!dup) session.outbound().LowerToQos0(&d);
     return;
   }
-  Drop(DropReason::kPacketTooLarge, session, *d.message);
-  receipts_.EndInFlight(session, sent,
-                        receipts::EndingOf(DropReason::kPacketTooLarge, /*sent=*/true));
+  ends_.EndInFlight(session, sent, Fate::Dropped(DropReason::kPacketTooLarge, /*sent=*/true));
 }
 
 void Deliverer::Withhold(Session& session, Connection& connection, Outbound::InFlight* sent) {
-  const receipts::Ending ending = receipts::EndingOf(DropReason::kNotAuthorized, /*sent=*/true);
-  if (sent->delivery.qos != Qos::kExactlyOnce) {
-    const bool ends = Abandon(DropReason::kNotAuthorized, session, sent->delivery).has_value();
-    return receipts_.EndInFlight(session, sent, ends ? std::optional(ending) : std::nullopt);
-  }
-  // The client may have the message: no other member gets it [MQTT-4.8.2-5], and PUBREL frees its
-  // packet id there.
-  access_.NoteWithheld(session, sent->delivery);
-  Drop(DropReason::kNotAuthorized, session, *sent->delivery.message);
-  const session::Lsn lsn = receipts_.Release(session, sent, ending);
+  const Fate fate = Abandon(DropReason::kNotAuthorized, session, sent->delivery, /*sent=*/true);
+  if (sent->delivery.qos != Qos::kExactlyOnce) return ends_.EndInFlight(session, sent, fate);
+  ends_.Release(session, sent, fate);  // PUBREL frees its packet id at the client
   ++connection.waiting_sends;
-  waiting_sends_.push_back({lsn, SessionRef{session.slot(), session.token()}, connection.slot,
-                            connection.generation, sent->id, /*release=*/true});
+  waiting_sends_.push_back({journal_.last(), SessionRef{session.slot(), session.token()},
+                            connection.slot, connection.generation, sent->id, /*release=*/true});
 }
 
 }  // namespace skein::shard::publish

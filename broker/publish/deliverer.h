@@ -21,7 +21,7 @@
 #include "broker/publish/delivery_policy.h"
 #include "broker/publish/publication.h"
 #include "broker/publish/sender.h"
-#include "broker/queues/drop_report.h"
+#include "broker/queues/delivery_ends.h"
 #include "broker/queues/queue_trimmer.h"
 #include "broker/queues/stored_queues.h"
 #include "broker/receipts/receipts.h"
@@ -29,9 +29,9 @@
 
 namespace skein::shard::publish {
 
-class Deliverer final : public Module,
-                        private Uses<Env, Journal, ConnectionTable, SessionTable, SubscriptionTable,
-                                     Quota, Tracing, Diagnostics> {
+class Deliverer final
+    : public Module,
+      private Uses<Env, Journal, ConnectionTable, SessionTable, SubscriptionTable, Quota, Tracing> {
  public:
   // Takes a message that the session may not have any more, for the other members of its shared
   // group. It gives nothing to anybody during the call. False: there are none.
@@ -41,7 +41,7 @@ class Deliverer final : public Module,
 
   Deliverer(Uses uses, clients::Access* access, Sender* sender, AckTracker* tracker,
             queues::StoredQueues* stored, DedupWindow* window, queues::QueueTrimmer* trimmer,
-            queues::DropReport* report, groups::JobCopies* copies, receipts::Receipts* receipts,
+            queues::DeliveryEnds* ends, groups::JobCopies* copies, receipts::Receipts* receipts,
             ReturnToGroup return_to_group, OnRoom on_room)
       : Uses(uses),
         access_(*access),
@@ -50,7 +50,7 @@ class Deliverer final : public Module,
         stored_(*stored),
         window_(*window),
         trimmer_(*trimmer),
-        report_(*report),
+        ends_(*ends),
         copies_(*copies),
         receipts_(*receipts),
         return_to_group_(std::move(return_to_group)),
@@ -89,9 +89,6 @@ class Deliverer final : public Module,
     return dedup.repeated && window_.AnybodyHas(dedup.id);
   }
 
-  // Counts it, and tells it to traces.
-  void Drop(DropReason reason, const session::Session& session, const mqtt::Message& message);
-
  private:
   struct WaitingSend {
     session::Lsn lsn;
@@ -125,10 +122,10 @@ class Deliverer final : public Module,
   // Why a message that has waited is not sent any more.
   std::optional<DropReason> WhyNotSent(session::Session& session, const Connection& connection,
                                        const session::Delivery& delivery);
-  // Drops it; but what the access rules deny to a member goes back to its group, and has no
-  // ending.
-  std::optional<receipts::Ending> Abandon(DropReason reason, const session::Session& session,
-                                          const session::Delivery& delivery);
+  // Returns the fate of such a message. What the access rules deny to a member returns to its
+  // group.
+  queues::Fate Abandon(DropReason reason, const session::Session& session,
+                       const session::Delivery& delivery, bool sent = false);
   // Ends the handshake of a message that was in flight, and that the access rules deny now.
   void Withhold(session::Session& session, Connection& connection,
                 session::Outbound::InFlight* sent);
@@ -137,11 +134,13 @@ class Deliverer final : public Module,
   void Refuse(Publication* publication, session::Session& session, Qos qos,
               const Judgement& judgement);
   // The access rules deny the session a message that has just arrived.
-  void Deny(Publication* publication, const session::Session& session, Qos granted);
-  // Writes the receipt of a message that is dropped before it enters the session's queue.
-  void EndUnqueued(const Publication& publication, const session::Session& session, Qos qos,
-                   DropReason reason);
-  bool MakeRoom(session::Session& session, const session::Delivery& delivery, session::Room room);
+  void Deny(Publication* publication, session::Session& session, Qos granted);
+  // Ends a message that does not enter the session's queue. qos: of the delivery.
+  void EndUnqueued(const Publication& publication, session::Session& session, Qos qos,
+                   const queues::Fate& fate);
+  // Returns false if it has dropped the new message instead.
+  bool MakeRoom(const Publication& publication, session::Session& session, Qos qos,
+                const session::Delivery& delivery, session::Room room);
   // A queue that must be read before it is cut is far over a quota, so it drops new messages.
   bool OutrunsTrimmer(const session::Session& session, const mqtt::Message& message) const;
   void Overflow(const session::Session& session);
@@ -160,7 +159,7 @@ class Deliverer final : public Module,
   queues::StoredQueues& stored_;
   DedupWindow& window_;
   queues::QueueTrimmer& trimmer_;
-  queues::DropReport& report_;
+  queues::DeliveryEnds& ends_;
   groups::JobCopies& copies_;
   receipts::Receipts& receipts_;
   const ReturnToGroup return_to_group_;

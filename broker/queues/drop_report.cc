@@ -19,18 +19,6 @@ std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
   return LimitKey(bound);
 }
 
-void DropReport::Dropped(Session& session, session::Room bound, const mqtt::Message& message) {
-  if (tracing_.on()) [[unlikely]]
-    tracing_.NoteDrop(publish::WhyFull(bound).reason, session, message);
-  Dropped(session, bound);
-}
-
-void DropReport::Dropped(Session& session, session::Room bound) {
-  const publish::FullQueue full = publish::WhyFull(bound);
-  env_.stats.Drop(full.reason);
-  Lost(session, full.limit, 1);
-}
-
 // The messages are counted for the node when the session ends.
 void DropReport::Overflowed(Session& session) {
   Lost(session, LimitHit::kMaxSessionMemory, session.waiting_messages());

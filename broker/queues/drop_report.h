@@ -1,6 +1,6 @@
 // Reports every message that a session loses to a queue limit.
 //
-// Purpose: counts the loss for the node and on the session, and names the client and the bound in a
+// Purpose: counts the loss on the session, and names the client and the bound in a
 // warning and an event. Thread: confined to the shard. Limits: one warning a session in
 // kWarnEveryMs, and ClientLog's limits, in a separate budget.
 #pragma once
@@ -14,15 +14,14 @@ namespace skein::shard::queues {
 // The configuration key that sets this bound for a session. rule: the session's, or null.
 std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule);
 
-class DropReport : private Uses<Env, Tracing, Diagnostics> {
+class DropReport : private Uses<Env, Diagnostics> {
  public:
   static constexpr TimeMs kWarnEveryMs = 10'000;
 
   explicit DropReport(Uses uses) : Uses(uses) {}
 
-  // The session has lost a message to `bound`. The first overload also notes it in traces.
-  void Dropped(session::Session& session, session::Room bound, const mqtt::Message& message);
-  void Dropped(session::Session& session, session::Room bound);
+  // The session has lost messages to that limit.
+  void Lost(session::Session& session, LimitHit limit, uint64_t messages);
   // A transient session ends with all its messages, at Limits::max_session_memory.
   void Overflowed(session::Session& session);
   // The session ends with all its messages, since they were sent and cannot be cut.
@@ -43,7 +42,6 @@ class DropReport : private Uses<Env, Tracing, Diagnostics> {
   void Refusing(session::Session& session);
 
  private:
-  void Lost(session::Session& session, LimitHit limit, uint64_t messages);
   void Warn(const Loss& loss);
   bool MayWarn(std::string_view client_id, std::string_view user_name, TimeMs* next_warning);
 };

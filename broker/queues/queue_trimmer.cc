@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/publish/delivery_policy.h"
-
 namespace skein::shard::queues {
 namespace {
 
@@ -22,14 +20,8 @@ constexpr uint64_t kMessagesAMs = 1'000;
 constexpr TimeMs kRestAtMostHolesMs = 60'000;
 constexpr size_t kJobsATurn = 256;
 
-constexpr receipts::Ending kExpired{ReceiptOutcome::kExpired};
-
 bool IsNodeQuota(Room bound) {
   return bound == Room::kGivesWay || bound == Room::kConnectorGivesWay;
-}
-
-receipts::Ending EndingAt(Room bound) {
-  return receipts::EndingOf(publish::WhyFull(bound).reason);
 }
 
 }  // namespace
@@ -179,8 +171,7 @@ QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
   for (size_t count = outbound->queued(); count > 0; --count) {
     Delivery delivery = outbound->TakeFront();
     if (delivery.message->expired(env_.ExpiryNow())) {
-      ReportExpired(session, *delivery.message);
-      stored_.EndLoaded(&session, delivery, kExpired);
+      stored_.EndLoaded(&session, delivery, Fate::Dropped(DropReason::kExpired));
     } else {
       left.Append(delivery.message->expires_at(), delivery.sequence);
       outbound->Enqueue(std::move(delivery));
@@ -229,8 +220,7 @@ void QueueTrimmer::SweepPage(Job* job, Session& session, const CursorPage& page)
     job->in_run = expired;
     if (expired) {
       stored.holes += makes_hole ? 1 : 0;
-      ReportExpired(session, *entry.message);
-      stored_.End(&session, entry, kExpired);
+      stored_.End(&session, entry, Fate::Dropped(DropReason::kExpired));
     } else {
       job->left.Append(at, entry.sequence);
       at_head &= !waits;
@@ -252,12 +242,6 @@ void QueueTrimmer::EndSweep(Job* job, Session& session, TimeMs rest_ms) {
   const uint64_t in_memory = session.waiting_messages() - session.stored.messages;
   notes.next_sweep = env_.now + rest_ms + static_cast<TimeMs>(in_memory / kMessagesAMs) +
                      (kRestAPageMs * (std::max(job->pages, 1U) - 1));
-}
-
-void QueueTrimmer::ReportExpired(const Session& session, const mqtt::Message& message) {
-  env_.stats.Drop(DropReason::kExpired);
-  if (tracing_.on()) [[unlikely]]
-    tracing_.NoteDrop(DropReason::kExpired, session, message);
 }
 
 // --- what is over a bound ---
@@ -298,8 +282,7 @@ void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
   session::Outbound* const outbound = session.outbound_if_any();
   while (outbound != nullptr && !outbound->queue_empty() && IsOver(job, session)) {
     const Delivery delivery = oldest ? outbound->TakeFront() : outbound->TakeBack();
-    report_.Dropped(session, job.bound, *delivery.message);
-    stored_.EndLoaded(&session, delivery, EndingAt(job.bound));
+    stored_.EndLoaded(&session, delivery, Fate::AtBound(job.bound));
   }
 }
 
@@ -312,8 +295,7 @@ void QueueTrimmer::CutOldest(Job* job, Session& session, const CursorPage& page)
     job->below = UINT64_MAX;
     stored_.SkipTo(&session, entry.sequence);
     if (!IsOver(*job, session)) return;
-    report_.Dropped(session, job->bound, *entry.message);
-    stored_.End(&session, entry, EndingAt(job->bound));
+    stored_.End(&session, entry, Fate::AtBound(job->bound));
   }
 }
 
@@ -329,8 +311,7 @@ void QueueTrimmer::CutNewest(Job* job, Session& session, const CursorPage& page)
     if (entry->sequence >= job->below || !StillWaits(session, *entry)) continue;
     if (!IsOver(*job, session)) return;
     if (!std::exchange(any, true) && session.stored.holes == 0) session.stored.holes = 1;
-    report_.Dropped(session, job->bound, *entry->message);
-    stored_.End(&session, *entry, EndingAt(job->bound));
+    stored_.End(&session, *entry, Fate::AtBound(job->bound));
   }
   job->span = any ? 0 : 2 * (job->below - page.from);
   job->below = page.from;

@@ -11,22 +11,20 @@
 #include <deque>
 
 #include "absl/container/node_hash_map.h"
-#include "broker/queues/drop_report.h"
 #include "broker/queues/stored_queues.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::queues {
 
 class QueueTrimmer final : public Module,
-                           private Uses<Env, ClusterMap, Journal, SessionTable, Quota, Tracing> {
+                           private Uses<Env, ClusterMap, Journal, SessionTable, Quota> {
  public:
   static constexpr size_t kReads = 16;
   static constexpr uint32_t kPageMessages = 2'048;
   static constexpr uint64_t kPageBytes = uint64_t{1} << 20;
   static constexpr uint32_t kMostHoles = 65'536;
 
-  QueueTrimmer(Uses uses, StoredQueues* stored, DropReport* report)
-      : Uses(uses), stored_(*stored), report_(*report) {}
+  QueueTrimmer(Uses uses, StoredQueues* stored) : Uses(uses), stored_(*stored) {}
 
   // Returns when a sweep may first find an expired message, or kNever. thorough: a queue is due at
   // once if only its head is known not to expire.
@@ -97,11 +95,9 @@ class QueueTrimmer final : public Module,
   void CutMemory(const Job& job, session::Session& session, bool oldest);
   void CutOldest(Job* job, session::Session& session, const CursorPage& page);
   void CutNewest(Job* job, session::Session& session, const CursorPage& page);
-  void ReportExpired(const session::Session& session, const mqtt::Message& message);
   void OnPage(Job* job, const CursorPage& page);
 
   StoredQueues& stored_;
-  DropReport& report_;
   absl::node_hash_map<uint64_t, Job> jobs_;  // by the session's token
   std::deque<uint64_t> waiting_;             // jobs that have not begun
   PageBudget pages_{kPageMessages, kPageBytes, kReads};

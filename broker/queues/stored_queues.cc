@@ -36,38 +36,37 @@ void StoredQueues::Uncount(Session* session, uint64_t cost) {
   if (session->stored.messages > 0) --session->stored.messages;
 }
 
-bool StoredQueues::DropOldest(Session* session, DropReason reason) {
+bool StoredQueues::DropOldest(Session* session, session::Room bound) {
+  Fate fate = Fate::AtBound(bound);
   Outbound* outbound = session->outbound_if_any();
   if (outbound != nullptr && !outbound->queue_empty()) {
-    const session::Delivery oldest = outbound->TakeFront();
-    if (tracing_.on()) [[unlikely]]
-      tracing_.NoteDrop(DropReason::kQueueFull, *session, *oldest.message);
-    receipts_.End(*session, oldest, receipts::EndingOf(reason));
+    ends_.EndLoaded(*session, outbound->TakeFront(), fate);
     return true;
   }
   StoredQueue& stored = session->stored;
   if (stored.messages <= stored.sent || stored.oldest > session->last_sequence()) return false;
   // What the message costs only the store knows; the sum is exact again once the queue was read.
   const uint64_t cost = session->OldestStoredCost();
-  if (tracing_.on()) [[unlikely]] {
-    tracing_.NoteClient(
-        trace::Step::kDropped, session->client_id(), nullptr,
-        "the oldest message of the queue, which is full: limits.queue_drop is oldest");
-  }
   if (stored.cursor.next() == stored.oldest) stored.cursor.Seek(stored.oldest + 1);
   ++stored.oldest;
   session::RecordBody record = session::DroppedOldest{stored.oldest, 1, cost};
   // That record would also remove the jobs that a declared queue has lent.
   if (session->of_queue()) record = session::Completed{stored.oldest - 1, cost};
-  stored.removed_lsn = stored.last_lsn = journal_.Record(*session, record, nullptr);
   Uncount(session, cost);
+  fate.why = "the oldest message of the queue, which is full: limits.queue_drop is oldest";
+  stored.removed_lsn = stored.last_lsn = ends_.EndUnread(*session, 1, record, fate);
   return true;
 }
 
 void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry) {
+  OnRemoved(session, entry,
+            journal_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr));
+}
+
+void StoredQueues::OnRemoved(Session* session, const session::StoredDelivery& entry,
+                             session::Lsn lsn) {
   StoredQueue& stored = session->stored;
-  stored.removed_lsn = stored.last_lsn =
-      journal_.Record(*session, session::Completed{entry.sequence, entry.cost}, nullptr);
+  stored.removed_lsn = stored.last_lsn = lsn;
   stored.cursor.Cancel();  // so that Fetch() can read again at once
   journal_.queues().Omit(session->key, entry.sequence);
   Uncount(session, stored.messages == 1 ? stored.bytes : entry.cost);
@@ -99,47 +98,38 @@ void StoredQueues::RemoveLoaded(Session* session, const session::Delivery& deliv
   session->stored.holes = std::max(session->stored.holes, 1U);
 }
 
-void StoredQueues::End(Session* session, const session::StoredDelivery& entry,
-                       const receipts::Ending& ending) {
-  Remove(session, entry);
+void StoredQueues::End(Session* session, const session::StoredDelivery& entry, const Fate& fate) {
+  OnRemoved(session, entry,
+            ends_.EndStored(*session, entry, session::Completed{entry.sequence, entry.cost}, fate));
   if (entry.share) on_outdated_(*session, entry.sequence);
-  WriteReceipt(*session, entry, ending);
 }
 
 // The client may hold the packet id of a QoS 2 message, and only PUBREL frees it there.
 void StoredQueues::EndSent(Session* session, const session::StoredDelivery& entry,
-                           const receipts::Ending& ending) {
-  if (entry.qos != Qos::kExactlyOnce) return End(session, entry, ending);
+                           const Fate& fate) {
+  if (entry.qos != Qos::kExactlyOnce) return End(session, entry, fate);
   session->stored.removed_lsn = session->stored.last_lsn =
-      journal_.Record(*session, session::Released{entry.sequence}, nullptr);
+      ends_.EndStored(*session, entry, session::Released{entry.sequence}, fate);
   ++session->stored.released;
-  WriteReceipt(*session, entry, ending);
   OutdatePages(session);
 }
 
-void StoredQueues::WriteReceipt(const Session& session, const session::StoredDelivery& entry,
-                                const receipts::Ending& ending) {
-  if (!receipts_.Covers(session, entry)) return;
-  receipts_.Write({session.key, session.client_id(), entry.sequence, entry.share.text()},
-                  *entry.message, ending);
-}
-
 void StoredQueues::EndLoaded(Session* session, const session::Delivery& delivery,
-                             const receipts::Ending& ending) {
-  receipts_.End(*session, delivery, ending);
+                             const Fate& fate) {
+  ends_.EndLoaded(*session, delivery, fate);
   session->stored.holes = std::max(session->stored.holes, 1U);
 }
 
 bool StoredQueues::EndIfWaiting(Session* session, const session::StoredDelivery& entry,
-                                const receipts::Ending& ending) {
+                                const Fate& fate) {
   if (StillWaits(*session, entry)) {
     if (entry.sequence > FirstStored(*session)) ++session->stored.holes;
-    End(session, entry, ending);
+    End(session, entry, fate);
     return true;
   }
   Outbound* const outbound = session->outbound_if_any();
   const auto loaded = outbound == nullptr ? std::nullopt : outbound->Take(entry.sequence);
-  if (loaded) EndLoaded(session, *loaded, ending);
+  if (loaded) EndLoaded(session, *loaded, fate);
   return loaded.has_value();
 }
 

@@ -11,7 +11,7 @@
 #include <functional>
 #include <utility>
 
-#include "broker/receipts/receipts.h"
+#include "broker/queues/delivery_ends.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::queues {
@@ -27,7 +27,7 @@ inline bool StillWaits(const session::Session& session, const session::StoredDel
          entry.sequence >= FirstStored(session);
 }
 
-class StoredQueues : private Uses<Env, Journal, Tracing> {
+class StoredQueues : private Uses<Env, Journal> {
  public:
   // Called when a page of the session's queue has been put into memory.
   using OnLoaded = std::function<void(session::Session& session)>;
@@ -36,9 +36,9 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
   // store.
   using OnOutdated = std::function<void(const session::Session& session, uint64_t sequence)>;
 
-  StoredQueues(Uses uses, receipts::Receipts* receipts, OnLoaded on_loaded, OnOutdated on_outdated)
+  StoredQueues(Uses uses, DeliveryEnds* ends, OnLoaded on_loaded, OnOutdated on_outdated)
       : Uses(uses),
-        receipts_(*receipts),
+        ends_(*ends),
         on_loaded_(std::move(on_loaded)),
         on_outdated_(std::move(on_outdated)) {}
 
@@ -49,7 +49,7 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
 
   // The queue is full: its oldest waiting message goes. False if there is none. A message that is
   // in the store only goes unread, and so without a receipt.
-  bool DropOldest(session::Session* session, DropReason reason);
+  bool DropOldest(session::Session* session, session::Room bound);
 
   // A message that is in the store only, as a page has shown it, moves to another queue.
   void Remove(session::Session* session, const session::StoredDelivery& entry);
@@ -58,16 +58,13 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
   // The same for a message that was taken out of memory.
   void RemoveLoaded(session::Session* session, const session::Delivery& delivery);
   // Such messages end.
-  void End(session::Session* session, const session::StoredDelivery& entry,
-           const receipts::Ending& ending);
-  void EndLoaded(session::Session* session, const session::Delivery& delivery,
-                 const receipts::Ending& ending);
+  void End(session::Session* session, const session::StoredDelivery& entry, const Fate& fate);
+  void EndLoaded(session::Session* session, const session::Delivery& delivery, const Fate& fate);
   // Ends a message of a page that is not stale, wherever it waits. False: it waits no more.
   bool EndIfWaiting(session::Session* session, const session::StoredDelivery& entry,
-                    const receipts::Ending& ending);
+                    const Fate& fate);
   // Ends a message of such a page that is in flight. The session must be offline.
-  void EndSent(session::Session* session, const session::StoredDelivery& entry,
-               const receipts::Ending& ending);
+  void EndSent(session::Session* session, const session::StoredDelivery& entry, const Fate& fate);
   // No message before this one waits in the store only.
   static void SkipTo(session::Session* session, uint64_t sequence);
 
@@ -83,13 +80,13 @@ class StoredQueues : private Uses<Env, Journal, Tracing> {
  private:
   // after: the page shows all records up to this one.
   void OnPage(session::Session* session, session::Lsn after, CursorPage* page);
-  void WriteReceipt(const session::Session& session, const session::StoredDelivery& entry,
-                    const receipts::Ending& ending);
+  // The record `lsn` has taken the message out of the store.
+  void OnRemoved(session::Session* session, const session::StoredDelivery& entry, session::Lsn lsn);
   void OutdatePages(session::Session* session);
   void TakeEntry(session::Session* session, session::StoredDelivery* entry);
   void Uncount(session::Session* session, uint64_t cost);
 
-  receipts::Receipts& receipts_;
+  DeliveryEnds& ends_;
   const OnLoaded on_loaded_;
   const OnOutdated on_outdated_;
   PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};

@@ -4,53 +4,6 @@
 
 namespace skein::shard::receipts {
 
-using session::Delivery;
-using session::Outbound;
-using session::Session;
-
-void Receipts::End(Session& session, const Delivery& delivery,
-                   const std::optional<Ending>& ending) {
-  const bool covered = Covers(session, delivery);
-  // A cancelled record would release the publisher's PUBACK before the receipt is durable.
-  const session::Lsn to_cancel = covered ? session::kNoLsn : delivery.lsn;
-  journal_.RecordFinished(session, {delivery.sequence, to_cancel, delivery.cost});
-  if (covered && ending) WriteFor(session, delivery, *ending);
-}
-
-void Receipts::WriteFor(Session& session, const Delivery& delivery, const Ending& ending) {
-  const session::SessionKey queue = session.recorded() ? session.key : session.notes().job_copies;
-  if (queue.number == 0) return;  // the copies have left with their partition
-  Write({queue, session.client_id(), delivery.sequence, delivery.share.text()}, *delivery.message,
-        ending);
-}
-
-void Receipts::EndInFlight(Session& session, Outbound::InFlight* sent,
-                           const std::optional<Ending>& ending) {
-  End(session, sent->delivery, ending);
-  session.outbound().Discard(sent);
-}
-
-void Receipts::EndWithWorker(Session& worker) {
-  worker.outbound().ForEach([&](const Delivery& job, PacketId) {
-    if (Covers(worker, job)) End(worker, job, Ending{ReceiptOutcome::kSessionEnded});
-    return true;
-  });
-}
-
-session::Lsn Receipts::Release(Session& session, Outbound::InFlight* sent, const Ending& ending) {
-  Delivery& delivery = sent->delivery;
-  if (session.recorded()) {
-    journal_.Record(session, session::Released{delivery.sequence}, nullptr);
-    if (Covers(session, delivery)) WriteFor(session, delivery, ending);
-  } else {
-    End(session, delivery, ending);
-    delivery.sequence = 0;
-  }
-  session::Finished unfinished;
-  session.outbound().OnPubrec(sent->id, /*error=*/false, &unfinished);
-  return journal_.last();
-}
-
 void Receipts::EndUnmatched(const ForwardedPublish& mail, publish::DedupWindow* window,
                             Gate* gate) {
   PartitionSet partitions = mail.scope.partitions;

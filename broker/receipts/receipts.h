@@ -1,12 +1,9 @@
-// Ends the messages of durable sessions with an outcome.
+// Writes receipts.
 //
-// Purpose: whoever removes a message from a session says here how it ended. On the configured
-// topics, the receipt is written in the same frame as the record that removes the message, so a
-// crash keeps both or neither (docs/adr/0046). Thread: confined to the shard. Limits: those of
+// Purpose: says which messages get a receipt, and makes and stores it (docs/adr/0046). The receipt
+// of a delivery is written by queues::DeliveryEnds. Thread: confined to the shard. Limits: those of
 // PendingReceipts.
 #pragma once
-
-#include <optional>
 
 #include "broker/publish/dedup_window.h"
 #include "broker/receipts/pending_receipts.h"
@@ -33,21 +30,6 @@ class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
            !session.of_dead_letters() && delivery.message && Covers(*delivery.message);
   }
 
-  // Records the end of a delivery that was taken from the session's Outbound, and its receipt if
-  // it is covered. A job that returns to its group has no `ending`. For a message that is in the
-  // store only, see StoredQueues::End().
-  void End(session::Session& session, const session::Delivery& delivery,
-           const std::optional<Ending>& ending);
-  // The same for a delivery that is still in the window.
-  void EndInFlight(session::Session& session, session::Outbound::InFlight* sent,
-                   const std::optional<Ending>& ending);
-  // Ends the covered jobs that a transient worker takes with it [MQTT-4.8.2-5].
-  void EndWithWorker(session::Session& worker);
-  // The client has a QoS 2 message, or is to forget its packet id. Records that the message is
-  // released, and its receipt if it is covered. Returns what the PUBREL has to wait for.
-  session::Lsn Release(session::Session& session, session::Outbound::InFlight* sent,
-                       const Ending& ending);
-
   // The subscription that a covered message was routed to has ended since. Writes the receipt
   // `no_subscriber`, unless the message has or had another receiver.
   void EndUnmatched(const ForwardedPublish& mail, publish::DedupWindow* window, Gate* gate);
@@ -62,8 +44,6 @@ class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
   bool congested() const { return pending_.congested(); }
 
  private:
-  void WriteFor(session::Session& session, const session::Delivery& delivery, const Ending& ending);
-
   PendingReceipts& pending_;
 };
 

@@ -46,14 +46,14 @@ Withdrawal::State Withdrawals::OnPage(const CursorPage& page,
   if (entry.released ||
       MessageId(session->key, entry.sequence, *entry.message) != withdrawal->message_id)
     return State::kNotQueued;
-  if (!stored_.EndIfWaiting(session, entry, {ReceiptOutcome::kWithdrawn})) {
+  if (!stored_.EndIfWaiting(session, entry, queues::Fate::Withdrawn())) {
     if (session->connected()) return State::kSent;
     if (entry.packet_id == 0)
       return State::kNotQueued;  // it is on its way to a worker, or was dropped
     if (!withdrawal->force) return State::kNeedsForce;
-    stored_.EndSent(session, entry, {.outcome = ReceiptOutcome::kWithdrawn, .sent = true});
+    stored_.EndSent(session, entry, queues::Fate::Withdrawn(/*sent=*/true));
   }
-  return OnEnded(session, *entry.message, withdrawal.get());
+  return OnEnded(session, withdrawal.get());
 }
 
 // Only a job with a copy on disk has an id.
@@ -71,16 +71,12 @@ Withdrawal::State Withdrawals::EndJobOfTransient(session::Session* worker, Withd
   if (!found) return State::kNotQueued;
   const std::optional<session::Delivery> job = worker->outbound().Take(sequence);
   if (!job) return State::kSent;
-  stored_.EndLoaded(worker, *job, {ReceiptOutcome::kWithdrawn});
-  return OnEnded(worker, *job->message, withdrawal);
+  stored_.EndLoaded(worker, *job, queues::Fate::Withdrawn());
+  return OnEnded(worker, withdrawal);
 }
 
-Withdrawal::State Withdrawals::OnEnded(session::Session* session, const mqtt::Message& message,
-                                       Withdrawal* withdrawal) {
+Withdrawal::State Withdrawals::OnEnded(session::Session* session, Withdrawal* withdrawal) {
   withdrawal->lsn = journal_.last();
-  env_.stats.messages_withdrawn.Add();
-  if (tracing_.on())
-    tracing_.Note(trace::Step::kDropped, *session, message, "an operator has withdrawn it");
   quota_.Review(*session);
   deliverer_.Pump(*session);  // the message may have held up others
   return State::kWithdrawn;

@@ -37,7 +37,7 @@ struct Withdrawal {
   int tries = 0;
 };
 
-class Withdrawals : private Uses<Env, ClusterMap, Journal, SessionTable, Quota, Tracing> {
+class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
  public:
   static constexpr size_t kReads = 16;
   static constexpr int kTries = 8;
@@ -60,7 +60,7 @@ class Withdrawals : private Uses<Env, ClusterMap, Journal, SessionTable, Quota, 
   State Read(const session::Session& session, const std::shared_ptr<Withdrawal>& withdrawal);
   State OnPage(const CursorPage& page, const std::shared_ptr<Withdrawal>& withdrawal);
   State EndJobOfTransient(session::Session* worker, Withdrawal* withdrawal);
-  State OnEnded(session::Session* session, const mqtt::Message& message, Withdrawal* withdrawal);
+  State OnEnded(session::Session* session, Withdrawal* withdrawal);
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;

@@ -79,10 +79,6 @@ Outbound::InFlight* Outbound::NextToResend(size_t window) {
   return nullptr;
 }
 
-Finished Outbound::Discard(InFlight* entry) {
-  return Finish(entry);
-}
-
 void Outbound::Restore(Delivery delivery, PacketId id, State state) {
   if (ordinals_ == nullptr) BuildOrdinals();
   ordinals_->emplace(id, End());
@@ -132,34 +128,10 @@ Finished Outbound::Finish(InFlight* entry) {
   return finished;
 }
 
-Outbound::AckResult Outbound::OnPuback(PacketId id, Finished* finished) {
-  InFlight* entry = Find(id);
-  if (entry == nullptr) return AckResult::kUnknown;
-  if (entry->delivery.qos != Qos::kAtLeastOnce) return AckResult::kMismatch;
-  *finished = Finish(entry);
-  return AckResult::kOk;
-}
-
-Outbound::AckResult Outbound::OnPubrec(PacketId id, bool error, Finished* finished) {
-  InFlight* entry = Find(id);
-  if (entry == nullptr) return AckResult::kUnknown;
-  if (entry->delivery.qos != Qos::kExactlyOnce) return AckResult::kMismatch;
-  if (error) {
-    *finished = Finish(entry);
-    return AckResult::kOk;
-  }
-  entry->state = State::kReleased;  // also on a repeated PUBREC: PUBREL is sent again
-  const mqtt::MessagePtr message = std::move(entry->delivery.message);
-  if (message && message->retain()) entry->retained_topic = TopicHash(message->topic());
-  return AckResult::kOk;
-}
-
-Outbound::AckResult Outbound::OnPubcomp(PacketId id, Finished* finished) {
-  InFlight* entry = Find(id);
-  if (entry == nullptr) return AckResult::kUnknown;
-  if (entry->state != State::kReleased) return AckResult::kMismatch;
-  *finished = Finish(entry);
-  return AckResult::kOk;
+void Outbound::InFlight::Release() {
+  state = State::kReleased;
+  const mqtt::MessagePtr message = std::move(delivery.message);
+  if (message && message->retain()) retained_topic = TopicHash(message->topic());
 }
 
 bool Outbound::RetainedInFlight(std::string_view topic, Qos least) const {

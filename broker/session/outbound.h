@@ -18,6 +18,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
+#include "broker/mqtt/constants.h"
 #include "broker/session/delivery.h"
 #include "broker/session/qos0_buffer.h"
 #include "broker/session/queue_budget.h"
@@ -46,11 +47,15 @@ class Outbound {
     bool outstanding = false;     // it counts against the Receive Maximum of this connection
     uint32_t retained_topic = 0;  // kReleased: the TopicHash() of a message that was retained
     uint64_t ticket = 0;          // by which the shard times its PUBACK; 0: it does not
-  };
-  enum class AckResult : uint8_t {
-    kOk,
-    kUnknown,  // no such packet id in flight
-    kMismatch  // in flight, but awaiting another packet: the client's protocol error
+
+    // Returns false if this answer is the client's protocol error. A PUBREC may be repeated.
+    bool Accepts(mqtt::PacketType answer) const {
+      if (answer == mqtt::PacketType::kPubcomp) return state == State::kReleased;
+      return delivery.qos ==
+             (answer == mqtt::PacketType::kPuback ? Qos::kAtLeastOnce : Qos::kExactlyOnce);
+    }
+    // From now on only PUBCOMP is awaited.
+    void Release();
   };
 
   // budget: counts what is held here; outlives it. Null: nobody counts.
@@ -79,12 +84,6 @@ class Outbound {
   PacketId next_id() const { return next_id_; }
   void SetNextId(PacketId id);
 
-  // Each sets *finished on kOk if the handshake is over by it; else it stays as it is.
-  AckResult OnPuback(PacketId id, Finished* finished);
-  // error: PUBREC with a reason code >= 0x80 ends the handshake [MQTT-4.3.3-4].
-  AckResult OnPubrec(PacketId id, bool error, Finished* finished);
-  AckResult OnPubcomp(PacketId id, Finished* finished);
-
   // When the client last completed a handshake, or a message entered the empty window.
   TimeMs moved_at() const { return std::max(moved_at_, acked_at_); }
   void NoteMove(TimeMs now) { moved_at_ = now; }
@@ -96,8 +95,8 @@ class Outbound {
   // The next one to send again, in the order of first sending; null when there is none or the
   // window is full.
   InFlight* NextToResend(size_t window);
-  // Ends a handshake that cannot go on (the message is too large for the client now).
-  Finished Discard(InFlight* entry);
+  // Ends a handshake that is complete or cannot go on.
+  Finished Discard(InFlight* entry) { return Finish(entry); }
   // Puts back what was in flight on an earlier connection, to be sent again; ids in the order they
   // were sent, before anything new is sent.
   void Restore(Delivery delivery, PacketId id, State state);

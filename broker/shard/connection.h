@@ -154,7 +154,6 @@ struct Connection {
   uint8_t queued_behind =
       0;  // messages that had to wait since it was last in ConnectionTable::behind
   uint8_t prefix_bytes = 0;  // of its tenant's topics; 0: it has no tenant
-  uint8_t promptness = 0;    // its recent PUBACKs within the wait, less the late ones; see AckWait
   bool overflowed = false;   // is in ConnectionTable::overflowed
   bool dirty = false;        // is in ConnectionTable::dirty
   bool read_paused = false;  // the runner must not read

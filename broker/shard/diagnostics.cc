@@ -41,13 +41,15 @@ void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial)
   incident.action = denial.action;
 }
 
-void Diagnostics::NoteLoss(const session::Session& session, DropReason reason, uint64_t messages) {
-  env_.tenants.CountDropped(session, messages);
-  Incident& incident = incidents.Count(env_.now, ProblemKind::kDropped, session.client_id(),
+void Diagnostics::NoteLoss(std::string_view client_id, std::string_view user_name,
+                           DropReason reason, uint64_t messages) {
+  if (const tenants::Seat* const seat = env_.tenants.OfClient(client_id))
+    seat->Count(tenants::kDropped, messages);
+  Incident& incident = incidents.Count(env_.now, ProblemKind::kDropped, client_id,
                                        kDropReasonNames[static_cast<size_t>(reason)], messages);
   if (!incident.NeedsEvent()) return;
-  incident.event = events.Add(env_.now, EventKind::kDropped, session.client_id(), {}, {},
-                              DropText(reason), session.user_name());
+  incident.event =
+      events.Add(env_.now, EventKind::kDropped, client_id, {}, {}, DropText(reason), user_name);
 }
 
 [[gnu::noinline]] void Diagnostics::NoteIfForeign(const session::Session& session,

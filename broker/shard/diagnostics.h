@@ -42,7 +42,8 @@ class Diagnostics : private Uses<Env, ConnectionTable> {
   void NoteDenial(const Connection* connection, const Denial& denial);
 
   // Notes losses that no queue bound has caused. DropReport notes the losses at a bound.
-  void NoteLoss(const session::Session& session, DropReason reason, uint64_t messages);
+  void NoteLoss(std::string_view client_id, std::string_view user_name, DropReason reason,
+                uint64_t messages);
 
   // Warns if the topic or filter begins with one of kForeignPrefixes.
   void NotePrefix(const session::Session& session, std::string_view topic) {

@@ -98,8 +98,8 @@ bool Journal::OnSent(const Connection& connection, const session::Session& sessi
                      session::Outbound::InFlight* sent) {
   if (!defers_sent_ || ack_wait_.size() >= env_.limits.max_waiting_records / 2) return false;
   sent->ticket = ack_wait_.Time(sent->delivery.message->payload().size(), env_.now_micros);
-  return connection.promptness > 0 && ack_wait_.held_bytes() < env_.limits.max_waiting_bytes / 2 &&
-         cluster_.Serves(session.key);
+  return promptness_.Of(connection) > 0 &&
+         ack_wait_.held_bytes() < env_.limits.max_waiting_bytes / 2 && cluster_.Serves(session.key);
 }
 
 void Journal::DeferSent(session::Session& session, const session::Outbound::InFlight& sent,
@@ -113,14 +113,15 @@ void Journal::DeferSent(session::Session& session, const session::Outbound::InFl
                   publication});
 }
 
-void Journal::RecordPuback(Connection& connection, session::Session& session,
+void Journal::RecordPuback(const Connection& connection, session::Session& session,
                            const session::Finished& finished) {
   const AckWait::Acknowledged timed = ack_wait_.OnPuback(finished.ticket, env_.now_micros);
   // One stall of the machine makes all answers late, and must not turn the next wave into writes.
   constexpr int kMostPromptness = 4;
   if (finished.ticket != 0) {
-    connection.promptness = static_cast<uint8_t>(
-        std::clamp(connection.promptness + (timed.prompt ? 1 : -1), 0, kMostPromptness));
+    uint8_t& promptness = promptness_[connection];
+    promptness =
+        static_cast<uint8_t>(std::clamp(promptness + (timed.prompt ? 1 : -1), 0, kMostPromptness));
   }
   if (!NeedsRecord(session, finished)) return;
   if (timed.spared == kNoPublication)

@@ -19,6 +19,7 @@
 #include "broker/shard/loan_writes.h"
 #include "broker/shard/module.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/per_connection.h"
 #include "broker/shard/queue_reader.h"
 #include "broker/shard/uses.h"
 #include "broker/shard/waiting_bytes.h"
@@ -59,7 +60,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
     if (finished.sequence != 0) AppendFinished(session, finished);
   }
   // The same for a PUBACK. If the node crashes while the record is deferred, the message repeats.
-  void RecordPuback(Connection& connection, session::Session& session,
+  void RecordPuback(const Connection& connection, session::Session& session,
                     const session::Finished& finished);
   // Records the session's next packet id if the store has another; `gate`, if any, waits for it.
   void RecordPacketId(session::Session& session, Gate* gate);
@@ -167,6 +168,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   bool defers_sent_ = env_.limits.ack_wait_ms > 0 && store_.waits_for_disk();
   AckWait ack_wait_{env_.limits.ack_wait_ms, &env_.busy_micros};
   std::vector<AckWait::Held> due_;
+  PerConnection<uint8_t> promptness_;  // its recent PUBACKs within the wait, less the late ones
   LoanWrites loan_writes_;
 };
 

@@ -9,7 +9,7 @@
 namespace skein::session {
 namespace {
 
-using AckResult = Outbound::AckResult;
+enum class AckResult : uint8_t { kOk, kUnknown, kMismatch };
 using State = Outbound::State;
 
 Delivery Make(const std::string& text, Qos qos = Qos::kAtLeastOnce, uint64_t sequence = 0) {
@@ -30,11 +30,22 @@ class OutboundTest : public testing::Test {
   PacketId Send(const std::string& text, Qos qos = Qos::kAtLeastOnce) {
     return outbound_.Send(Make(text, qos)).id;
   }
-  AckResult Puback(PacketId id) { return outbound_.OnPuback(id, &finished_); }
-  AckResult Pubrec(PacketId id, bool error = false) {
-    return outbound_.OnPubrec(id, error, &finished_);
+  AckResult Answer(mqtt::PacketType type, PacketId id, bool error = false) {
+    Outbound::InFlight* const sent = outbound_.Find(id);
+    if (sent == nullptr) return AckResult::kUnknown;
+    if (!sent->Accepts(type)) return AckResult::kMismatch;
+    if (type == mqtt::PacketType::kPubrec && !error) {
+      sent->Release();
+    } else {
+      finished_ = outbound_.Discard(sent);
+    }
+    return AckResult::kOk;
   }
-  AckResult Pubcomp(PacketId id) { return outbound_.OnPubcomp(id, &finished_); }
+  AckResult Puback(PacketId id) { return Answer(mqtt::PacketType::kPuback, id); }
+  AckResult Pubrec(PacketId id, bool error = false) {
+    return Answer(mqtt::PacketType::kPubrec, id, error);
+  }
+  AckResult Pubcomp(PacketId id) { return Answer(mqtt::PacketType::kPubcomp, id); }
   void Queue(const std::string& text) { outbound_.Enqueue(Make(text)); }
 
   // The messages in flight leave memory, and come back from the store for the next connection.

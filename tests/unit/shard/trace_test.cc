@@ -78,6 +78,32 @@ TEST(TraceTest, AMessageStepByStep) {
   EXPECT_THAT(steps.Why(trace::Step::kMatched), HasSubstr("1 subscriptions"));
 }
 
+// With receipts, the messages end one by one, after their session.
+TEST(TraceTest, EachMessageOfAnEndedSessionIsDroppedInTheTraceAndTheDiagnosis) {
+  NodeOptions options;
+  options.receipt_filters = {"t"};
+  Transcript t(options);
+  Begin(&t);
+  t.Play(R"(
+    d> connect id=d keep expiry=100
+    d< connack
+    d> subscribe 1 t q1
+    d< suback 1 0x01
+    d> subscribe 2 $share/g/other q1
+    d< suback 2 0x01
+    d drops
+    p> publish 1 t m q1
+    p< puback 1
+  )");
+  t.node().Trace("", "t");
+  t.Play("d> connect id=d\n d< connack");
+  EXPECT_THAT(Steps(&t.node(), "t").Next(), ElementsAre("dropped d", "receipt d"));
+  EXPECT_EQ(t.node().Dropped(DropReason::kSessionEnded), 1U);
+  const TimeMs now = t.node().now();
+  IncidentLog& incidents = t.node().core().state().diagnostics.incidents;
+  EXPECT_EQ(incidents.Count(now, ProblemKind::kDropped, "d", "session_ended", 0).count, 1U);
+}
+
 TEST(TraceTest, NobodyWantsIt) {
   Transcript t;
   Begin(&t);
