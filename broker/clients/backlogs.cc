@@ -24,7 +24,7 @@ void Backlogs::Recount(Connection& connection) {
   if (!connection.open() || connection.session != kNoSession) return;
   const size_t bytes =
       connection.partial.size() + (connection.auth == nullptr ? 0 : connection.auth->packet.size());
-  connection.stranger_bytes = static_cast<uint32_t>(bytes);
+  if (bytes > 0) counted_[connection] = static_cast<uint32_t>(bytes);
   stranger_bytes_ += bytes;
   if (bytes <= kSmallConnect || stranger_bytes_ <= env_.PartOf(env_.limits.max_handshake_bytes))
     return;

@@ -7,6 +7,8 @@
 // short.
 #pragma once
 
+#include <utility>
+
 #include "broker/clients/lifecycle.h"
 #include "broker/shard/services.h"
 
@@ -30,15 +32,14 @@ class Backlogs : private Uses<Env, ConnectionTable, SessionTable, TimerWheel, Qu
   // Something came from the client, or was done with it: what is kept before it has logged in is
   // counted, and it is ended if that is too much.
   void CountStranger(Connection& connection) {
-    if (connection.session == kNoSession || connection.stranger_bytes != 0) [[unlikely]]
+    if (connection.session == kNoSession || stranger_bytes_ != 0) [[unlikely]]
       Recount(connection);
   }
   // Bytes that are kept of clients that have not logged in.
   uint64_t stranger_bytes() const { return stranger_bytes_; }
   // The connection is to be freed.
-  void Forget(Connection& connection) {
-    stranger_bytes_ -= connection.stranger_bytes;
-    connection.stranger_bytes = 0;
+  void Forget(const Connection& connection) {
+    if (counted_.Of(connection) != 0) stranger_bytes_ -= std::exchange(counted_[connection], 0);
   }
 
   // Ends the clients with a backlog of at least so many bytes, if their users give way.
@@ -49,6 +50,7 @@ class Backlogs : private Uses<Env, ConnectionTable, SessionTable, TimerWheel, Qu
 
   Lifecycle& lifecycle_;
   uint64_t stranger_bytes_ = 0;
+  PerConnection<uint32_t> counted_;  // its part of stranger_bytes_
 };
 
 }  // namespace skein::shard::clients

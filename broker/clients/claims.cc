@@ -18,7 +18,7 @@ Claims::Claims(Uses uses, publish::Sender* sender, publish::AckTracker* tracker,
 // The owner's CONNACKs wait for the roll call, so a node that starts answers before it has routes.
 bool Claims::ReachesOwner(PartitionId partition) const {
   return cluster_.IsServed(partition) ||
-         (!cluster_.enlisted() && cluster_.partition(partition).serving());
+         (!cluster_.enlisted() && cluster_.IsSaidToBeServed(partition));
 }
 
 bool Claims::Tell(PartitionId partition, Mail mail) {

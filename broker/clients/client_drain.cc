@@ -49,7 +49,7 @@ bool ClientDrain::Settle() {
     const bool follows =
         connection.open() && connection.resumes && connection.session == kNoSession;
     if (follows || Disconnect(connection)) last_told_at_ = env_.now;
-    any_left |= follows || (connection.dismissed && connection.open()) ||
+    any_left |= follows || (dismissals_.IsDismissed(connection) && connection.open()) ||
                 connection.state == Connection::State::kSentAway;
   }
   for (size_t slot = 0; slot < relays_.slots(); ++slot) {

@@ -15,8 +15,7 @@ bool HasLastingMessages(const session::Session& session) {
 void Dismissals::Dismiss(Connection& connection, mqtt::ReasonCode reason, const char* rule) {
   if (connection.state != Connection::State::kServing)
     return lifecycle_.SendAway(connection, reason, rule);
-  if (connection.dismissed) return;
-  connection.dismissed = true;
+  if (std::exchange(dismissed_[connection], true)) return;
   Pause(connection);
   Waiting waiting{{connection.slot, connection.generation}, reason, rule, env_.now, env_.now};
   if (SendAwayIfDue(&waiting)) return;
@@ -36,7 +35,7 @@ void Dismissals::Pause(Connection& connection) {
 }
 
 void Dismissals::Resume(Connection& connection) {
-  if (connection.dismissed || !connection.paused) return;
+  if (IsDismissed(connection) || !connection.paused) return;
   connection.paused = false;
   if (connection.session != kNoSession) deliverer_.Pump(sessions_[connection.session]);
 }

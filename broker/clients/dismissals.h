@@ -27,6 +27,7 @@ class Dismissals final : public Module, private Uses<Env, ConnectionTable, Sessi
 
   // Lifecycle::SendAway() after the wait. Repeating the call does not extend the wait.
   void Dismiss(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+  bool IsDismissed(const Connection& connection) const { return dismissed_.Of(connection); }
   // Needs a connection with a session. Does nothing if the pause would lose messages.
   void Pause(Connection& connection);
   // Ends a pause, unless the client is dismissed.
@@ -68,6 +69,7 @@ class Dismissals final : public Module, private Uses<Env, ConnectionTable, Sessi
   Lifecycle& lifecycle_;
   publish::Deliverer& deliverer_;
   std::vector<Waiting> waiting_;
+  PerConnection<bool> dismissed_;
   TimeMs poll_at_ = kNever;
   TimeMs last_deadline_ = kNever;
 };

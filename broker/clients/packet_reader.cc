@@ -169,7 +169,7 @@ bool PacketReader::OthersBehind(const Connection& connection) const {
 
 void PacketReader::Pause(Connection& connection) {
   connection.read_paused = true;
-  connection.output_left = SIZE_MAX;
+  output_left_[connection] = SIZE_MAX;
   env_.stats.reads_paused.Add();
   if (TooManyRecords()) {
     env_.stats.Hit(LimitHit::kMaxWaitingRecords);
@@ -221,7 +221,7 @@ TimeMs PacketReader::ExcusedUntil(Connection& connection) {
   constexpr TimeMs kRetryReadMs = 100;
   if (!Stalls(connection)) return env_.now + kRetryReadMs;
   const size_t left = connection.out.bytes();
-  const bool takes_some = left < std::exchange(connection.output_left, left);
+  const bool takes_some = left < std::exchange(output_left_[connection], left);
   return takes_some ? env_.now + connection.keep_alive * TimeMs{1500} : env_.now;
 }
 

@@ -90,6 +90,7 @@ class PacketReader final : public Module,
   std::vector<SlotAndGeneration> paused_;
   TimeMs next_ready_ = kNever;
   bool mail_congested_ = false;
+  PerConnection<size_t> output_left_;  // of a paused one, when its keep alive was last checked
 };
 
 }  // namespace skein::shard::clients

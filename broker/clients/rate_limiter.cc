@@ -18,6 +18,12 @@ bool RateLimiter::Applies(uint16_t listener, std::string_view topic) const {
          });
 }
 
+RateLimiter::PublishRates& RateLimiter::RatesOf(const Connection& connection) {
+  std::unique_ptr<PublishRates>& rates = rates_[connection];
+  if (rates == nullptr) rates = std::make_unique<PublishRates>();
+  return *rates;
+}
+
 void RateLimiter::NoteRate() {
   env_.stats.publish_rate_limited.Add();
   env_.stats.Hit(LimitHit::kPublishRate);
@@ -33,8 +39,7 @@ bool RateLimiter::CountRates(Connection& connection, size_t bytes) {
     if (listener.total->ready_at() > env_.now) NoteRate();
   }
   if (listener.publish_rate == 0 && listener.publish_bytes == 0) return true;
-  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
-  PublishRates& rates = *connection.rates;
+  PublishRates& rates = RatesOf(connection);
   if (rates.even_at() <= env_.now) rates.over_since = 0;
   if (listener.publish_rate > 0) rates.messages.Take(1, listener.publish_rate, env_.now);
   if (listener.publish_bytes > 0) rates.bytes.Take(bytes, listener.publish_bytes, env_.now);
@@ -55,8 +60,8 @@ void RateLimiter::CountTopicLimits(Connection& connection, std::string_view topi
   }
   if (ready <= env_.now) return;
   NoteRate();
-  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
-  connection.rates->topics_ready_at = std::max(connection.rates->topics_ready_at, ready);
+  TimeMs& ready_at = RatesOf(connection).topics_ready_at;
+  ready_at = std::max(ready_at, ready);
 }
 
 void RateLimiter::Throttle(Connection& connection) {
@@ -65,17 +70,15 @@ void RateLimiter::Throttle(Connection& connection) {
 
 void RateLimiter::ThrottleUntil(Connection& connection, TimeMs until) {
   env_.stats.publish_rate_limited.Add();
-  if (connection.rates == nullptr) connection.rates = std::make_unique<PublishRates>();
-  TimeMs& ready = connection.rates->topics_ready_at;
+  TimeMs& ready = RatesOf(connection).topics_ready_at;
   ready = std::max(ready, until);
 }
 
 TimeMs RateLimiter::ReadyAtByRates(const Connection& connection) const {
   const ListenerInfo& listener = env_.options.listeners[connection.listener];
   const TimeMs all = listener.total == nullptr ? 0 : listener.total->ready_at();
-  return connection.rates == nullptr
-             ? all
-             : std::max({all, connection.rates->ready_at(), connection.rates->topics_ready_at});
+  const PublishRates* const own = rates_.Of(connection).get();
+  return own == nullptr ? all : std::max({all, own->ready_at(), own->topics_ready_at});
 }
 
 }  // namespace skein::shard::clients

@@ -7,10 +7,13 @@
 // and bytes a second.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <string_view>
 
 #include "absl/algorithm/container.h"
+#include "broker/base/rate.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::clients {
@@ -36,10 +39,21 @@ class RateLimiter : private Uses<Env> {
   void ThrottleUntil(Connection& connection, TimeMs until);
   // When its next packet may be taken.
   TimeMs ReadyAt(const Connection& connection) const {
-    return any_rate_ || connection.rates != nullptr ? ReadyAtByRates(connection) : 0;
+    return any_rate_ || !rates_.unused() ? ReadyAtByRates(connection) : 0;
   }
 
  private:
+  // What a client has published lately.
+  struct PublishRates {
+    Rate messages;
+    Rate bytes;
+    TimeMs over_since = 0;       // since when it has been over without a rest; 0: it is not
+    TimeMs topics_ready_at = 0;  // it has published to topics that are over their limit
+    TimeMs ready_at() const { return std::max(messages.ready_at(), bytes.ready_at()); }
+    TimeMs even_at() const { return std::max(messages.even_at(), bytes.even_at()); }
+  };
+
+  PublishRates& RatesOf(const Connection& connection);
   static bool HasRate(const ListenerInfo& listener);
   bool CountRates(Connection& connection, size_t bytes);
   TimeMs ReadyAtByRates(const Connection& connection) const;
@@ -47,6 +61,7 @@ class RateLimiter : private Uses<Env> {
   void NoteRate();
 
   const bool any_rate_ = absl::c_any_of(env_.options.listeners, HasRate);
+  PerConnection<std::unique_ptr<PublishRates>> rates_;
 };
 
 }  // namespace skein::shard::clients

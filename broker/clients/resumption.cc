@@ -73,7 +73,7 @@ bool Resumption::MayFollow(const session::Session& session) const {
   if (connection.traffic.messages_in > 0 && !outbox_.empty()) return false;
   return env_.options.keep_connections && env_.ClusterVersion() >= kResumptionVersion &&
          session.expiry_seconds >= kLeastExpirySeconds && !connection.internal &&
-         !connection.dismissed && connection.auth == nullptr &&
+         !dismissals_.IsDismissed(connection) && connection.auth == nullptr &&
          (connection.aliases == nullptr || connection.aliases->inbound.empty());
 }
 

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 
+#include "broker/clients/dismissals.h"
 #include "broker/clients/lifecycle.h"
 #include "broker/clients/session_manager.h"
 #include "broker/publish/hint_queue.h"
@@ -25,9 +26,13 @@ class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
   // A session that could expire on the way loses its connection instead.
   static constexpr uint32_t kLeastExpirySeconds = 30;
 
-  Resumption(Uses uses, Lifecycle* lifecycle, SessionManager* manager,
+  Resumption(Uses uses, Lifecycle* lifecycle, SessionManager* manager, const Dismissals* dismissals,
              const publish::HintQueue* outbox)
-      : Uses(uses), lifecycle_(*lifecycle), manager_(*manager), outbox_(*outbox) {}
+      : Uses(uses),
+        lifecycle_(*lifecycle),
+        manager_(*manager),
+        dismissals_(*dismissals),
+        outbox_(*outbox) {}
 
   // Takes a connected session offline before its partition moves, and puts its connection in
   // ConnectionTable::departures. Returns false and changes nothing if it cannot resume.
@@ -44,6 +49,7 @@ class Resumption : private Uses<Env, ClusterMap, ConnectionTable> {
 
   Lifecycle& lifecycle_;
   SessionManager& manager_;
+  const Dismissals& dismissals_;
   const publish::HintQueue& outbox_;
 };
 

@@ -37,7 +37,7 @@ bool SurplusClients::IsCandidate(size_t slot) const {
   if (pass_ == Pass::kRelayed) return relays_.ServedSince(slot) < lap_began_;
   const Connection& connection = connections_[static_cast<ConnectionSlot>(slot)];
   if (connection.state != Connection::State::kServing || connection.internal || connection.edge ||
-      connection.dismissed || connection.connected_at >= lap_began_)
+      dismissals_.IsDismissed(connection) || connection.connected_at >= lap_began_)
     return false;
   return pass_ == Pass::kOthers ||
          (sessions_[connection.session].recorded() && !dismissals_.OwesAcks(connection));

@@ -43,7 +43,7 @@ void Borrower::OnMail(ShardAddress from, const LoanAnswer& answer) {
       return AskNext();
     case LoanAnswer::Kind::kGranted:
       asking_ = false;
-      partitions_[answer.partition].Enter(Partition::kBorrowed);
+      cluster_.Enter(answer.partition, Partition::kBorrowed);
       [[fallthrough]];
     case LoanAnswer::Kind::kKeyNumbers:
       if (!journal_.IsBorrowed(answer.partition)) return;
@@ -69,7 +69,7 @@ void Borrower::ReturnRecalled() {
     if (!vacate_(partition)) return;
     SendWrites();
     mail_.Post(loans_[partition].lender, LoanRequest{LoanRequest::Kind::kReturn, partition});
-    partitions_[partition].Enter(Partition::kUnmanaged);
+    cluster_.Enter(partition, Partition::kUnmanaged);
     recalled_.Remove(partition);
   });
   poll_at_ = recalled_.empty() ? kNever : env_.now + kPollMs;

@@ -250,7 +250,7 @@ class Parts {
   clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
   partition::Copies copies_{uses_};
   partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
-  clients::Resumption resumption_{uses_, &lifecycle_, &manager_, &hints_};
+  clients::Resumption resumption_{uses_, &lifecycle_, &manager_, &dismissals_, &hints_};
   partition::Handover handover_{uses_,        &fanout_,     &lifecycle_, &manager_,
                                 &routes_,     &registry_,   &copies_,    &loader_,
                                 &resumption_, &dismissals_, &modules_};

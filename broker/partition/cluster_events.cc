@@ -100,7 +100,7 @@ bool ClusterEvents::Believes(ShardAddress from, const RowChange& change) const {
   if (!cluster_.IsMine(change.partition)) return true;
   if (cluster_.IsOurPart(change.partition))
     return handover_.Gives(change.partition, change.row.node);
-  return !cluster_.partition(change.partition).serving();
+  return !cluster_.IsSaidToBeServed(change.partition);
 }
 
 void ClusterEvents::OnMail(ShardAddress from, const RowChange& change) {

@@ -24,7 +24,7 @@ void CopyTable::Open() {
     copy.frames.assign(found.tail.begin(), found.tail.end());
     copy.applied = found.end.complete;
     env_.ports.logs->SetComplete(id, copy.applied);
-    partitions_[id].Enter(Partition::kRemote);
+    cluster_.Enter(id, Partition::kRemote);
   }
 }
 

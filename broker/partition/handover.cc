@@ -9,10 +9,9 @@ using session::Session;
 
 constexpr const char* kSessionMoves = "the session moves to another node";
 
-void Handover::SetServing(PartitionId partition, bool serving) {
-  const PartitionRow row = cluster_.partition(partition).row;
-  cluster_.SetServing(partition, row, serving);
-  mail_.PostToAll(RowChange{partition, row, serving});
+void Handover::Announce(PartitionId partition) {
+  mail_.PostToAll(
+      RowChange{partition, cluster_.partition(partition).row, cluster_.IsServedHere(partition)});
 }
 
 std::vector<SessionRef> Handover::SessionsOf(PartitionId partition) {
@@ -77,8 +76,8 @@ void Handover::Continue(PartitionId partition, Preparing* preparing) {
 void Handover::Begin(PartitionId partition, NodeNumber to) {
   const size_t paced = preparing_[partition].paced;
   preparing_.Erase(partition);
-  partitions_[partition].Enter(Partition::kEnding);
-  SetServing(partition, false);
+  cluster_.Enter(partition, Partition::kEnding);
+  Announce(partition);
   for (Module* const module : modules_)
     module->OnPartitionLeaving(partition);
   leaving_[partition] = {to, env_.now, fanout_.jobs_begun(), session::kNoLsn};
@@ -104,27 +103,28 @@ Connection* Handover::ConnectionOf(const SessionRef& ref) {
 void Handover::Advance(PartitionId partition, Leaving* leaving) {
   while (!leaving->connected.empty() && ConnectionOf(leaving->connected.back()) == nullptr)
     leaving->connected.pop_back();
-  Partition& own = partitions_[partition];
+  const Partition& own = partitions_[partition];
   if (own.Is(Partition::kEnding) && leaving->connected.empty() &&
       fanout_.jobs_done() >= leaving->jobs) {
-    own.Enter(Partition::kSealed);
+    cluster_.Enter(partition, Partition::kSealed);
     leaving->last = journal_.last();
   }
   if (!own.Is(Partition::kSealed)) return;
   if (copies_.HeirOf(partition) != leaving->to) return ServeAgain(partition);
-  if (copies_.Give(partition, leaving->to, leaving->last)) own.Enter(Partition::kOffered);
+  if (copies_.Give(partition, leaving->to, leaving->last))
+    cluster_.Enter(partition, Partition::kOffered);
 }
 
 void Handover::ServeAgain(PartitionId partition) {
   env_.Log(LogLevel::kWarn, "partition.stays", {{"partition", partition}});
   env_.stats.handovers_failed.Add();
   leaving_.Erase(partition);
-  partitions_[partition].Enter(Partition::kServing);
-  SetServing(partition, true);
+  cluster_.Enter(partition, Partition::kServing);
+  Announce(partition);
 }
 
 void Handover::LetGo(PartitionId partition) {
-  partitions_[partition].Enter(Partition::kDropping);
+  cluster_.Enter(partition, Partition::kDropping);
   loaded_.Remove(partition);
   // One may have come since it stopped to be served.
   for (const SessionRef& ref : SessionsOf(partition)) {
@@ -148,7 +148,7 @@ void Handover::LetGo(PartitionId partition) {
   for (const SessionRef& ref : sessions) {
     if (Session* const session = sessions_.Find(ref)) lifecycle_.Discard(*session);
   }
-  partitions_[partition].Enter(Partition::kRemote);
+  cluster_.Enter(partition, Partition::kRemote);
 }
 
 void Handover::OnRow(PartitionId partition, bool left) {
@@ -167,6 +167,7 @@ void Handover::OnStart() {
 }
 
 void Handover::Load(PartitionId partition) {
+  if (cluster_.IsMine(partition)) cluster_.Enter(partition, Partition::kLoading);
   if (cluster_.clustered()) routes_.BeginLoading(partition);
   loader_.Load(partition);
   busy_ = true;
@@ -175,10 +176,9 @@ void Handover::Load(PartitionId partition) {
 void Handover::LoadWhole() {
   copies_.TakeWhole().ForEach([this](PartitionId partition) {
     if (!cluster_.IsMine(partition)) return;  // another node says that it has it by now
-    partitions_[partition].Enter(Partition::kLoading);
     if (begun_) {
       env_.stats.handovers_in.Add();
-      SetServing(partition, false);
+      Announce(partition);
     }
     Load(partition);
   });
@@ -196,11 +196,11 @@ void Handover::ServeLoaded() {
       return;
     }
     loaded_.Remove(partition);
-    if (copies_.used()) partitions_[partition].Enter(Partition::kServing);
     for (Module* const module : modules_)
       module->OnPartitionLoaded(partition);
+    cluster_.Enter(partition, Partition::kServing);
     if (!cluster_.clustered()) return;
-    SetServing(partition, true);
+    Announce(partition);
     if (!begun_ || !env_.ports.log->Enabled(LogLevel::kDebug)) return;
     env_.Log(LogLevel::kDebug, "partition.taken",
              {{"partition", partition},

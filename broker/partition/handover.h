@@ -104,8 +104,8 @@ class Handover final
   void Load(session::PartitionId partition);
   void LoadWhole();
   void ServeLoaded();
-  // Serves it from now on, or does not, and says so.
-  void SetServing(session::PartitionId partition, bool serving);
+  // Tells all other shards whether this one serves it.
+  void Announce(session::PartitionId partition);
 
   publish::Fanout& fanout_;
   clients::Lifecycle& lifecycle_;

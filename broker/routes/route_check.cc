@@ -76,7 +76,7 @@ void RouteCheck::OnMail(ShardAddress from, const RouteDigest& digest) {
 // A shard knows the routes of a partition only when it has loaded its sessions.
 bool RouteCheck::ServesAll(ShardAddress shard) const {
   for (PartitionId id = 0; id < cluster_.partitions(); ++id) {
-    if (cluster_.OwnerShard(id) == shard && !cluster_.partition(id).serving()) return false;
+    if (cluster_.OwnerShard(id) == shard && !cluster_.IsSaidToBeServed(id)) return false;
   }
   return true;
 }

@@ -240,10 +240,10 @@ bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added
   if (partition >= cluster_.partitions()) return false;
   const PartitionView& known = cluster_.partition(partition);
   // While nobody serves it, a route too many costs less than one that is missed.
-  if (added && !known.serving()) return true;
+  if (added && !cluster_.IsSaidToBeServed(partition)) return true;
   // It may be the next owner of one that we do not serve, and would not say it again.
   if (known.claimed.epoch > known.row.epoch && known.claimed.node == from.node() &&
-      !known.serving())
+      !cluster_.IsSaidToBeServed(partition))
     return true;
   return cluster_.OwnerShard(partition) == from ||
          !(cluster_.IsMine(partition) || known.routes_known);

@@ -56,9 +56,8 @@ void StaleRoutes::SweepSlice(ShardAddress shard) {
   // The next owner of a partition may announce routes before its row is known here.
   absl::erase_if(sweep.suspects, [this](const auto& suspect) {
     const auto [to, version] = suspect;
-    return ClusterMap::IsPartition(to) &&
-           (cluster_.VersionOf(to) != version ||
-            !cluster_.partition(ClusterMap::PartitionOf(to)).serving());
+    return ClusterMap::IsPartition(to) && (cluster_.VersionOf(to) != version ||
+                                           !cluster_.IsSaidToBeServed(ClusterMap::PartitionOf(to)));
   });
   std::vector<NodeRoutes::Route> stale;
   const auto is_suspect = [&sweep](Destination to) { return sweep.suspects.contains(to); };

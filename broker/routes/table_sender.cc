@@ -52,7 +52,7 @@ void TableSender::Begin(NodeNumber peer) {
   for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
     transfer.complete.Set(id, KnowsAllOf(id));
     if (cluster_.IsMine(id))
-      box.emplace_back(RowChange{id, cluster_.partition(id).row, cluster_.partition(id).serving()});
+      box.emplace_back(RowChange{id, cluster_.partition(id).row, cluster_.IsSaidToBeServed(id)});
   }
   box.emplace_back(RouteReset{cluster_.route_sequence()});
   if (!SendSlice(peer, &transfer)) transfers_[peer] = transfer;

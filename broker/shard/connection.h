@@ -3,11 +3,11 @@
 // Purpose: what belongs to the connection and not to the session: version, keep alive, topic
 // aliases, packet limits, a partial packet, output waiting to be written, replies waiting for their
 // promise. It holds the descriptor as a number only; reading and writing is the shard runner's.
-// Owner and thread: ConnectionTable of one shard. An idle connection owns no buffers.
+// Owner and thread: ConnectionTable of one shard. An idle connection owns no buffers. A feature
+// keeps its own data in a PerConnection, unless each packet needs it.
 // Limits: Limits (packet size, output bytes, aliases).
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -16,7 +16,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/auth/authenticator.h"
-#include "broker/base/rate.h"
 #include "broker/base/timer_wheel.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/constants.h"
@@ -51,16 +50,6 @@ struct AllowedPublish {
   std::string topic;
   uint32_t epoch = 0;  // of the rules
   bool retain = false;
-};
-
-// What this client has published lately.
-struct PublishRates {
-  Rate messages;
-  Rate bytes;
-  TimeMs over_since = 0;       // since when it has been over without a rest; 0: it is not
-  TimeMs topics_ready_at = 0;  // it has published to topics that are over their limit
-  TimeMs ready_at() const { return std::max(messages.ready_at(), bytes.ready_at()); }
-  TimeMs even_at() const { return std::max(messages.even_at(), bytes.even_at()); }
 };
 
 // What has passed through one connection; "in" is from the client. Bytes are those of MQTT packets.
@@ -101,7 +90,6 @@ struct Connection {
   Traffic traffic;
   TimerEntry timer;
   TimeMs last_activity = 0;
-  size_t output_left = 0;      // when its keep alive was looked at last; of one that is not read
   TimeMs expires_at = kNever;  // its credentials do
   TimeMs connected_at = 0;     // when its CONNECT was accepted
   ClaimId claim = 0;           // of a transient client in a cluster
@@ -114,7 +102,6 @@ struct Connection {
   std::unique_ptr<AuthState> auth;
   std::shared_ptr<const auth::WatchedLogin> watched;
   std::unique_ptr<AllowedPublish> allowed_publish;
-  std::unique_ptr<PublishRates> rates;  // of a listener that limits them
 
   // Lingering: the client may see the end of its connection when this record is durable.
   session::Lsn linger_until = {};
@@ -125,7 +112,6 @@ struct Connection {
   SessionSlot session = kNoSession;
   uint32_t maximum_packet_size = mqtt::kMaxPacketBytes;  // towards the client
   uint32_t partial_size = 0;       // bytes the partial packet will have, 0 = not known yet
-  uint32_t stranger_bytes = 0;     // what it counts in Backlogs
   uint16_t keep_alive = 0;         // seconds
   NodeNumber slow_node = kNoNode;  // that its last packet made mail for
   uint32_t waiting_sends = 0;      // messages in flight that wait for the store before they go out
@@ -143,7 +129,6 @@ struct Connection {
   bool may_linger : 1 = true;        // false: it is closed as soon as its refusal is written
   bool mounts_response : 1 = false;  // see ListenerInfo::mounts_response_topic
   bool paused : 1 = false;           // before a planned move, see Dismissals
-  bool dismissed : 1 = false;        // it is sent away after the pause
   bool resumes = false;              // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.

@@ -18,12 +18,12 @@
 #include "broker/shard/env.h"
 #include "broker/shard/loan_writes.h"
 #include "broker/shard/module.h"
-#include "broker/shard/partition.h"
 #include "broker/shard/per_connection.h"
 #include "broker/shard/queue_reader.h"
 #include "broker/shard/uses.h"
 #include "broker/shard/waiting_bytes.h"
 #include "broker/topology/cluster_map.h"
+#include "broker/topology/partition.h"
 
 namespace skein::shard {
 

@@ -8,7 +8,6 @@
 #include "broker/shard/env.h"
 #include "broker/shard/journal.h"
 #include "broker/shard/module.h"
-#include "broker/shard/partition.h"
 #include "broker/shard/per_connection.h"
 #include "broker/shard/permissions.h"
 #include "broker/shard/postbox.h"
@@ -16,3 +15,4 @@
 #include "broker/shard/session_table.h"
 #include "broker/shard/tracing.h"
 #include "broker/topology/cluster_map.h"
+#include "broker/topology/partition.h"

@@ -21,8 +21,8 @@ struct ShardState {
                           &permissions, &tracing,  &diagnostics};
 
   Env env;
-  ClusterMap cluster{env.options};
   Partitions partitions{env.options.partitions};
+  ClusterMap cluster{env.options, &partitions};
   Journal journal{services};
   Postbox mail{services};
   Quota quota{services};  // outlives the sessions, which point into it

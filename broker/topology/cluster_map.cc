@@ -6,8 +6,9 @@ namespace skein::shard {
 
 using session::PartitionId;
 
-ClusterMap::ClusterMap(const ShardOptions& options)
-    : node_(options.node),
+ClusterMap::ClusterMap(const ShardOptions& options, Partitions* own)
+    : own_(*own),
+      node_(options.node),
       shard_(options.id),
       shards_(options.count),
       members_(options.members),
@@ -194,7 +195,7 @@ ShardAddress ClusterMap::OwnerShard(PartitionId id) const {
 
 bool ClusterMap::IsServed(PartitionId id) const {
   if (!clustered()) return true;
-  if (!partitions_[id].serving()) return false;
+  if (!IsSaidToBeServed(id)) return false;
   const ShardAddress owner = OwnerShard(id);
   return owner && IsUp(owner) && other(owner).routes_known;
 }
@@ -207,7 +208,7 @@ bool ClusterMap::ServesAnyHere() const {
 }
 
 bool ClusterMap::IsMoving(PartitionId id) const {
-  return clustered() && !partitions_[id].serving() && IsOwnerUp(id);
+  return clustered() && !IsSaidToBeServed(id) && IsOwnerUp(id);
 }
 
 bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
@@ -218,6 +219,14 @@ bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
   partition.settling = partition.unanswered;
   Refresh(id);
   return true;
+}
+
+void ClusterMap::Enter(PartitionId id, Partition::State state) {
+  const bool was_served = IsServedHere(id);
+  own_[id].Enter(state);
+  if (!clustered() || IsServedHere(id) == was_served) return;
+  if (!was_served) ++partitions_[id].servings;
+  Refresh(id);
 }
 
 void ClusterMap::SetServing(PartitionId id, const PartitionRow& row, bool serving) {

@@ -19,6 +19,7 @@
 #include "broker/session/store.h"
 #include "broker/topology/mail.h"
 #include "broker/topology/options.h"
+#include "broker/topology/partition.h"
 #include "broker/topology/partition_set.h"
 #include "broker/topology/shard_address.h"
 
@@ -28,10 +29,9 @@ namespace skein::shard {
 struct PartitionView {
   PartitionRow row;
   // The last row whose owner says on the present link that it serves the partition, which may be
-  // heard before or after the row itself. Of ours: it is loaded and does not leave.
+  // heard before or after the row itself. This shard's own partitions have a Partition::State.
   PartitionRow served;
-  PartitionRow claimed;  // the same, whether it serves it or not
-  bool serving() const { return row.node != kNoNode && served == row; }
+  PartitionRow claimed;   // the same, whether it serves it or not
   uint32_t servings = 0;  // how often an owner has said so: each time it has to hear all claims
   // What its durable sessions subscribe to is in the route table, though its owner may be offline.
   bool routes_known = false;
@@ -46,7 +46,7 @@ struct PartitionView {
 
 class ClusterMap {
  public:
-  explicit ClusterMap(const ShardOptions& options);
+  ClusterMap(const ShardOptions& options, Partitions* own);
 
   ShardAddress self() const { return {node_, shard_}; }
   bool clustered() const { return !partitions_.empty(); }
@@ -200,8 +200,11 @@ class ClusterMap {
   // Its owner can be reached, and serves it.
   bool IsServed(session::PartitionId id) const;
   // This shard serves it.
-  bool IsServedHere(session::PartitionId id) const {
-    return IsHere(id) && (!clustered() || partitions_[id].serving());
+  bool IsServedHere(session::PartitionId id) const { return own_[id].Is(Partition::kServing); }
+  // This shard serves it, or its owner has said that it does. Needs clustered().
+  bool IsSaidToBeServed(session::PartitionId id) const {
+    const PartitionView& view = partitions_[id];
+    return (view.row.node != kNoNode && view.served == view.row) || IsServedHere(id);
   }
   bool ServesAnyHere() const;
   // What is done to the session now is not lost: it is transient, or its partition is served here.
@@ -229,6 +232,9 @@ class ClusterMap {
 
   // A row with a higher epoch. False: nothing new.
   bool SetRow(session::PartitionId id, const PartitionRow& row);
+  // The next state of a partition that this shard owns, has owned or borrows.
+  void Enter(session::PartitionId id, Partition::State state);
+  // What another shard has said.
   void SetServing(session::PartitionId id, const PartitionRow& row, bool serving);
   // Counts a publication that was sent to `id`, and that it was answered.
   void CountSent(session::PartitionId id) { ++partitions_[id].unanswered; }
@@ -282,6 +288,7 @@ class ClusterMap {
   void ListOthers();
   void FindUnlinked();
 
+  Partitions& own_;
   const NodeNumber node_;
   const ShardId shard_;
   const ShardId shards_;

@@ -35,7 +35,8 @@ const ClusterMap* MapOf(NodeNumber node, ShardId self) {
   options.node = node;
   options.id = self;
   options.count = kShards;
-  const auto [found, added] = maps.try_emplace({node, self}, options);
+  static Partitions none_served(kMaxPartitions);
+  const auto [found, added] = maps.try_emplace({node, self}, options, &none_served);
   for (NodeNumber other = 0; added && other < 3; ++other) {
     if (other != node) found->second.PeerUp(other, kShards);
   }

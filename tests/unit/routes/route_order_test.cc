@@ -162,7 +162,8 @@ TEST(PutPartnersFirstTest, RoutesLeaveBeforeMailForOtherShards) {
   options.count = 2;
   options.members = {0, 1, 2};
   options.table.assign(kMaxPartitions, {1, 0});
-  ClusterMap cluster(options);
+  Partitions own(options.partitions);
+  ClusterMap cluster(options, &own);
   cluster.PeerUp(1, 3);
   // Node 2 has never been linked.
   std::vector<ShardAddress> receivers = {{1, 0}, {2, 0}, {1, 2}, {1, 1}};

@@ -1,4 +1,4 @@
-#include "broker/shard/partition.h"
+#include "broker/topology/partition.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,8 @@
 //   kRemote -> kLoading -> kServing -> kEnding -> kSealed -> kOffered -> kDropping -> kRemote
 //
 // A hand-over that fails returns from kSealed or kOffered to kServing. Any state leads to kDropping
-// when the partition's row names another owner.
+// when the partition's row names another owner. Without a coordinator a partition stays kServing.
+// ClusterMap::Enter() changes the state, and nothing else says whether this shard serves it.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ namespace skein::shard {
 class Partition {
  public:
   enum State : uint8_t {
-    kUnmanaged,  // the cluster has no coordinator, or another shard of this node has the partition
+    kUnmanaged,  // another shard has it; or no coordinator moves it, and it is not loaded here
     kLoading,    // its sessions are being read from the store
     kServing,
     kEnding,    // a hand-over waits for connections and deliveries to end
@@ -55,7 +56,7 @@ class Partition {
     if (next == kRemote) return state_ == kDropping || state_ == kUnmanaged;
     if (next == kBorrowed) return state_ == kUnmanaged;
     if (next == kUnmanaged) return state_ == kBorrowed;
-    if (next == kLoading) return state_ == kRemote;
+    if (next == kLoading) return state_ == kRemote || state_ == kUnmanaged;
     return next == kDropping || next == state_ + 1;
   }
 
