@@ -183,4 +183,25 @@ void Claims::GiveUp(const ClientRelease& release) {
     wills_.PublishWithoutOwner({{}, release.will, release.id, release.ended_at, /*late=*/true});
 }
 
+void Claims::CheckEverything() const {
+  uint64_t bytes = 0;
+  size_t unheard = 0;
+  for (const Part& part : parts_) {
+    unheard += part.unheard.size();
+    for (const auto& [id, ended] : part.unanswered) {
+      bytes += CostOf(ended.release);
+      SKEIN_CHECK(!part.open.contains(id)) << "a claim is open and released";
+    }
+    for (const auto& [id, held] : part.open) {
+      const Connection* const connection =
+          connections_.Find(held.connection.slot, held.connection.generation);
+      const auto is_it = [claim = id](const Ended& each) { return each.release.id == claim; };
+      SKEIN_CHECK((connection != nullptr && connection->claim == id) ||
+                  absl::c_any_of(ending_, is_it))
+          << "the claim of " << held.claim.client_id << " has outlived its connection";
+    }
+  }
+  SKEIN_CHECK(bytes == unanswered_bytes_ && unheard == unheard_);
+}
+
 }  // namespace skein::shard::clients

@@ -48,6 +48,7 @@ class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, Conne
   // No end of a connection waits for an owner that is up.
   bool idle() const;
 
+  void CheckEverything() const override;
   bool OnDurable(session::Lsn /*durable*/) override {
     if (!cluster_.clustered()) return false;
     if (seen_version_ != cluster_.version()) AnswerRollCalls();

@@ -442,4 +442,15 @@ bool ClientRegistry::RunWaiting() {
   return changed;
 }
 
+void ClientRegistry::CheckEverything() const {
+  parts_.ForEach([](PartitionId, const Part& part) {
+    const std::string* held = nullptr;
+    for (const auto& [client_id, entry] : part.entries) {
+      if (!entry.holds()) continue;
+      SKEIN_CHECK(held == nullptr || *held != client_id) << "two connections hold " << client_id;
+      held = &client_id;
+    }
+  });
+}
+
 }  // namespace skein::shard::clients

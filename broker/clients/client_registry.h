@@ -62,6 +62,7 @@ class ClientRegistry final
   // No transient connection has the id, on any node that can be reached.
   bool IsFree(session::PartitionId partition, const std::string& client_id);
 
+  void CheckEverything() const override;
   // True: an id may have become free, or there is more to do.
   bool OnDurable(session::Lsn /*durable*/) override {
     return cluster_.clustered() && waits_ && RunWaiting();

@@ -300,4 +300,23 @@ void SessionManager::BeginRestored() {
   }
 }
 
+void SessionManager::CheckEverything() const {
+  for (SessionSlot slot = 0; slot < sessions_.slots(); ++slot) {
+    const Session* const session = sessions_.At(slot);
+    if (session == nullptr) continue;
+    const std::string& id = session->client_id();
+    const session::Outbound* const outbound = session->outbound_if_any();
+    if (outbound != nullptr) outbound->CheckInvariants(session->recorded());
+    SKEIN_CHECK(session->recorded() || (session->connected() && session->stored.messages == 0))
+        << id << " is transient, and has outlived its connection or has a stored queue";
+    SKEIN_CHECK(session->connected() || outbound == nullptr || outbound->bytes() == 0)
+        << id << " is offline, and has messages in memory";
+    SKEIN_CHECK(!session->connected() ||
+                (session->will_due == kNever && session->expires_at == kNever))
+        << id << " is connected, and its will or its expiry is due";
+    SKEIN_CHECK(session->connected() || session->will == nullptr || session->will_due != kNever)
+        << id << " is offline, and its will is never due";
+  }
+}
+
 }  // namespace skein::shard::clients

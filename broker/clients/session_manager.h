@@ -54,6 +54,7 @@ class SessionManager final : public Module,
   session::Session& Restore(session::SessionImage& image);
   // What was restored may act: those whose connection died with their process are seen off.
   void BeginRestored();
+  void CheckEverything() const override;
   void OnRecovered() override { BeginRestored(); }
 
   // Makes `filter` the only subscription of an offline session, also in the store.

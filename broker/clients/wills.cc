@@ -248,4 +248,13 @@ void Wills::RunWaiting() {
   waits_ = !parked_.empty() || persisted_.any_deferred();
 }
 
+void Wills::CheckEverything() const {
+  SKEIN_CHECK(waits_ || (parked_.empty() && !persisted_.any_deferred())) << "a will is forgotten";
+  waiting_.ForEach([](session::PartitionId partition, const std::deque<Due>& wills) {
+    SKEIN_CHECK(std::ranges::is_sorted(wills, {}, &Due::kept_at));
+    for (const Due& due : wills)
+      SKEIN_CHECK(due.key.partition == partition && due.key.number != 0 && due.message);
+  });
+}
+
 }  // namespace skein::shard::clients

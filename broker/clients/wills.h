@@ -97,6 +97,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
 
+  void CheckEverything() const override;
   void RestoreEntry(const session::ClientEntry& entry) override;
   // The other shards and nodes are there: what was on its way goes again.
   void OnRecovered() override {

@@ -481,7 +481,7 @@ void EndedSessions::End(uint64_t id, const Queue& queue) {
   Erase(id);
 }
 
-void EndedSessions::CheckQueues() const {
+void EndedSessions::CheckEverything() const {
   for (const auto& [id, queue] : queues_)
     queue.CheckState(agenda_.contains({queue.due, id}), std::ranges::count(unread_, id) == 1);
 }

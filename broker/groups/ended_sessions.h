@@ -92,7 +92,7 @@ class EndedSessions final : public Module,
     begun_ = true;
     alarm_.SetNow();
   }
-  void CheckQueues() const;
+  void CheckEverything() const override;
   bool begun() const { return begun_; }
 
   // Gives what there is to give, and hears what became of it.

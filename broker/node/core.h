@@ -63,10 +63,11 @@ class Core : private Parts {
     for (const Module* const module : modules_)
       module->CheckInvariants();
   }
-  // The same for the backlogs of groups, which are too many to visit every second.
-  void CheckBacklogs() const {
+  // The same for all that is too much to visit every second.
+  void CheckEverything() const {
     owners_.CheckInvariants();
-    ended_.CheckQueues();
+    for (const Module* const module : modules_)
+      module->CheckEverything();
   }
 
   void BeginTick(TimeMs now) { BeginTurn(now * 1'000); }

@@ -167,4 +167,15 @@ void Promises::ReleaseSome() {
   looking_at_.clear();
 }
 
+void Promises::CheckEverything() const {
+  for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
+    const Connection& connection = connections_[slot];
+    if (!connection.open() || connection.held == nullptr || connection.held->empty()) continue;
+    for (const PublicationId number : connection.held->Publications())
+      SKEIN_CHECK(tracker_.Find(number) != nullptr) << "a reply waits for nothing that is open";
+    SKEIN_CHECK(connection.waiting || connection.held->front().gate.publication != kNoPublication)
+        << "nothing would release a reply";
+  }
+}
+
 }  // namespace skein::shard::publish

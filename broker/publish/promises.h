@@ -57,6 +57,8 @@ class Promises final : public Module,
   // The client has its CONNACK.
   void BeginServing(Connection& connection);
 
+  void CheckEverything() const override;
+
  private:
   // Also when closed connections have left more entries than there can be waiters.
   bool DiskWaitersAreDue() const {

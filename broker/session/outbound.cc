@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/base/check.h"
 #include "broker/session/retained_topics.h"
 
 namespace skein::session {
@@ -252,6 +253,18 @@ Outbound::Contents Outbound::contents() const {
     count(queue_[i]);
   }
   return sum;
+}
+
+void Outbound::CheckInvariants(bool recorded) const {
+  const Contents all = contents();
+  SKEIN_CHECK(all.bytes == bytes_ && all.messages == unfinished_ + queue_.size());
+  SKEIN_CHECK(outstanding_ <= unfinished_ && queued_bytes_ <= bytes_);
+  SKEIN_CHECK(window_.empty() || window_[0].state != State::kDone);
+  uint64_t last = 0;
+  for (size_t i = 0; recorded && i < queue_.size(); ++i) {
+    SKEIN_CHECK(queue_[i].sequence > last);
+    last = queue_[i].sequence;
+  }
 }
 
 template <typename Pick>

@@ -163,6 +163,8 @@ class Outbound {
     uint64_t first_waiting = 0;   // the queue's first, 0 = it is empty
   };
   Contents contents() const;
+  // Aborts if the counts differ from the messages, or stored messages are out of order.
+  void CheckInvariants(bool recorded) const;
 
  private:
   using Ordinals = absl::flat_hash_map<PacketId, uint64_t>;

@@ -64,6 +64,8 @@ class Module {
 
   // Between turns. Aborts if the module's state contradicts itself.
   virtual void CheckInvariants() const {}
+  // The same for checks that visit all sessions or connections. Only tests call it.
+  virtual void CheckEverything() const {}
 
  protected:
   ~Module() = default;

@@ -16,7 +16,7 @@ if(SKEIN_PURE_TESTS)
       inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc
       inspect/session_walk_test.cc
       groups/declared_queues_test.cc groups/deserted_group_test.cc
-      node/inbox_test.cc node/peer_links_test.cc
+      node/inbox_test.cc node/invariants_test.cc node/peer_links_test.cc
       partition/catch_up_test.cc partition/failover_test.cc partition/move_test.cc partition/snapshot_sender_test.cc
       partition/gentle_move_test.cc
       publish/broker_topics_test.cc publish/delivery_test.cc publish/fanout_test.cc publish/inherited_queues_test.cc

@@ -316,7 +316,7 @@ void Node::CheckInvariants() const {
   for (const auto& core : cores_) {
     if (core == nullptr) continue;
     core->CheckInvariants();
-    core->CheckBacklogs();
+    core->CheckEverything();
   }
 }
 
