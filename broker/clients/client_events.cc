@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/base/json_text.h"
+#include "broker/routing/topic.h"
 
 namespace skein::shard::clients {
 namespace {
@@ -14,20 +15,6 @@ Json UserOf(const session::Session& session) {
 }
 
 }  // namespace
-
-std::string ClientEvents::LevelOf(std::string_view client_id) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string level;
-  for (const char c : client_id) {
-    const auto byte = static_cast<uint8_t>(c);
-    if (byte >= 0x20 && byte != 0x7F && c != '%' && c != '/' && c != '+' && c != '#') {
-      level += c;
-    } else {
-      level += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return level;
-}
 
 void ClientEvents::TellConnected(const Connection& connection) {
   const session::Session& session = sessions_[connection.session];
@@ -58,7 +45,7 @@ void ClientEvents::TellDisconnected(const Connection& connection, EndReason why)
 void ClientEvents::Tell(std::string_view client_id, std::string_view what,
                         std::string_view payload) {
   const std::string topic = "$SYS/brokers/" + env_.options.node_name + "/clients/" +
-                            LevelOf(client_id) + "/" + std::string(what);
+                            routing::AsTopicLevel(client_id) + "/" + std::string(what);
   if (topic.size() > UINT16_MAX) return;  // nobody could have it
   mqtt::Message::Init init;
   init.topic = topic;

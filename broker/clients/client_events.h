@@ -30,9 +30,6 @@ class ClientEvents : private Uses<Env, ConnectionTable, SessionTable> {
       TellDisconnected(connection, why);
   }
 
-  // A client id as one level of a topic.
-  static std::string LevelOf(std::string_view client_id);
-
  private:
   void TellConnected(const Connection& connection);
   void TellDisconnected(const Connection& connection, EndReason why);

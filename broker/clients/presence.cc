@@ -6,6 +6,7 @@
 #include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
 #include "broker/clients/client_events.h"
+#include "broker/routing/topic.h"
 #include "broker/session/connector_ids.h"
 
 namespace skein::shard::clients {
@@ -163,7 +164,7 @@ void Presence::Report(const Who& who, std::string_view event, std::string_view u
   json.update(details);
   const std::string payload = JsonText(json);
   const std::string topic =
-      "$events/clients/" + ClientEvents::LevelOf(who.client_id) + "/" + std::string(event);
+      "$events/clients/" + routing::AsTopicLevel(who.client_id) + "/" + std::string(event);
   if (topic.size() > UINT16_MAX) return env_.stats.presence_unreported.Add();
   wills_.PublishKept(key, who.client_id,
                      mqtt::Message::Make({.topic = topic,

@@ -5,11 +5,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <tuple>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/clients/lifecycle.h"
 #include "broker/shard/services.h"
 
 namespace skein::shard::groups {
@@ -18,7 +19,9 @@ class AckDeadlines : private Uses<Env, ConnectionTable, SessionTable, Subscripti
  public:
   static constexpr TimeMs kScanMs = 200;
 
-  AckDeadlines(Uses uses, clients::Lifecycle* lifecycle) : Uses(uses), lifecycle_(*lifecycle) {}
+  using Close = std::function<void(Connection&, mqtt::ReasonCode, const char* rule)>;
+
+  AckDeadlines(Uses uses, Close close) : Uses(uses), close_(std::move(close)) {}
 
   // The next scan would not find this worker among the members.
   void OnUnsubscribing(const session::Session& worker) {
@@ -40,7 +43,7 @@ class AckDeadlines : private Uses<Env, ConnectionTable, SessionTable, Subscripti
   // Adds the worker's jobs to `running`. Returns the queue of a job that is overdue, or null.
   const DeclaredQueue* FindOverdue(session::Session* worker, Running* running) const;
 
-  clients::Lifecycle& lifecycle_;
+  const Close close_;
   Running running_;
   std::set<SessionSlot> watched_;  // the next scan visits them, too
   TimeMs scan_at_ = 0;             // kNever: no queue has a deadline

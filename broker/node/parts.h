@@ -4,6 +4,7 @@
 // WithModules(). Thread: confined to the shard.
 #pragma once
 
+#include <functional>
 #include <utility>
 
 #include "broker/catalog/keeper/catalog_keeper.h"
@@ -209,7 +210,7 @@ class Parts {
   clients::Lifecycle lifecycle_{uses_,      &access_,   &sender_,       &dispatcher_,
                                 &promises_, &manager_,  &wills_,        &routes_,
                                 &claims_,   &presence_, &edge_permits_, &failures_};
-  groups::AckDeadlines deadlines_{uses_, &lifecycle_};
+  groups::AckDeadlines deadlines_{uses_, std::bind_front(&clients::Lifecycle::Close, &lifecycle_)};
   clients::Dismissals dismissals_{uses_, &lifecycle_, &deliverer_};
   clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_, &edge_permits_};
   clients::Backlogs backlogs_{uses_, &lifecycle_};

@@ -10,7 +10,6 @@
 #include "broker/base/hash.h"
 #include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
-#include "broker/clients/client_events.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
 #include "broker/session/connector_ids.h"
@@ -29,7 +28,7 @@ std::string IdText(uint64_t hash, uint64_t sequence) {
 }
 
 std::string TopicOf(std::string_view client_id, std::string_view outcome) {
-  std::string level = clients::ClientEvents::LevelOf(client_id);
+  std::string level = routing::AsTopicLevel(client_id);
   if (kTopicRoot.size() + level.size() + outcome.size() >= routing::kMaxTopicBytes) level.clear();
   return absl::StrCat(AsAbsl(kTopicRoot), level, "/", AsAbsl(outcome));
 }

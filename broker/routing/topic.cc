@@ -69,4 +69,18 @@ bool TopicMatchesFilter(std::string_view topic, std::string_view topic_filter) {
   return name.done();
 }
 
+std::string AsTopicLevel(std::string_view client_id) {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  std::string level;
+  for (const char c : client_id) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (byte >= 0x20 && byte != 0x7F && c != '%' && c != '/' && c != '+' && c != '#') {
+      level += c;
+    } else {
+      level += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
+    }
+  }
+  return level;
+}
+
 }  // namespace skein::routing

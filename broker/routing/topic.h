@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace skein::routing {
@@ -80,5 +81,9 @@ class LevelIterator {
   size_t end_ = 0;
   bool done_ = false;
 };
+
+// Returns a client id as one level of a topic. Separators, wildcards, control characters and % are
+// percent-encoded.
+std::string AsTopicLevel(std::string_view client_id);
 
 }  // namespace skein::routing

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/clients/client_events.h"
+#include "broker/routing/topic.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
 
@@ -115,9 +116,9 @@ TEST(SysTopicsTest, IsBounded) {
 }
 
 TEST(ClientEventsTest, AClientIdBecomesOneLevel) {
-  EXPECT_EQ(clients::ClientEvents::LevelOf("plain-Id.1"), "plain-Id.1");
-  EXPECT_EQ(clients::ClientEvents::LevelOf("a/b+c#d%\x01"), "a%2Fb%2Bc%23d%25%01");
-  EXPECT_EQ(clients::ClientEvents::LevelOf("\xC3\xA9"), "\xC3\xA9");
+  EXPECT_EQ(routing::AsTopicLevel("plain-Id.1"), "plain-Id.1");
+  EXPECT_EQ(routing::AsTopicLevel("a/b+c#d%\x01"), "a%2Fb%2Bc%23d%25%01");
+  EXPECT_EQ(routing::AsTopicLevel("\xC3\xA9"), "\xC3\xA9");
 }
 
 TEST(ClientEventsTest, TellsWhoComesAndGoes) {
