@@ -27,3 +27,4 @@ skein_library(admin UNIT core
 
 add_subdirectory(backend)
 add_subdirectory(dashboard)
+add_subdirectory(metrics)

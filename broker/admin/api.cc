@@ -7,13 +7,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "broker/access/users/directory.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/openapi.h"
 #include "broker/admin/render.h"
 #include "broker/admin/route_listing.h"
 #include "broker/base/status.h"
-#include "broker/users/directory.h"
 
 namespace skein::admin {
 namespace {

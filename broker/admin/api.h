@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/access/tenants/purged.h"
 #include "broker/admin/clients.h"
 #include "broker/admin/gate.h"
 #include "broker/admin/http.h"
@@ -25,7 +26,6 @@
 #include "broker/admin/user_writer.h"
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
-#include "broker/tenants/purged.h"
 
 namespace skein::logins {
 class ExternalLogins;

@@ -17,8 +17,8 @@
 #include "broker/base/base64.h"
 #include "broker/base/status.h"
 #include "broker/mqtt/client_codec.h"
-#include "broker/receipts/receipt.h"
 #include "broker/routing/topic.h"
+#include "broker/shard/receipts/receipt.h"
 
 namespace skein::admin {
 namespace {

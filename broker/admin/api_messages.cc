@@ -5,10 +5,10 @@
 // kMostRemoved messages, and says if there are more.
 #include <nlohmann/json.hpp>
 
+#include "broker/access/auth/topic_rules.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/publish_body.h"
-#include "broker/auth/topic_rules.h"
 #include "broker/base/base64.h"
 #include "broker/base/status.h"
 #include "broker/routing/topic.h"

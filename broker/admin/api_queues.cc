@@ -13,9 +13,9 @@
 #include "broker/base/base64.h"
 #include "broker/base/cluster_version.h"
 #include "broker/base/status.h"
-#include "broker/receipts/receipt.h"
 #include "broker/session/job_labels.h"
 #include "broker/session/queue_ids.h"
+#include "broker/shard/receipts/receipt.h"
 
 namespace skein::admin {
 namespace {

@@ -13,11 +13,11 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
+#include "broker/access/users/directory.h"
+#include "broker/access/users/field_reader.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/base/status.h"
-#include "broker/users/directory.h"
-#include "broker/users/field_reader.h"
 
 namespace skein::admin {
 namespace {

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "broker/access/users/directory.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
@@ -18,8 +19,7 @@
 #include "broker/base/status.h"
 #include "broker/base/time_text.h"
 #include "broker/base/typed_text.h"
-#include "broker/logins/external_logins.h"
-#include "broker/users/directory.h"
+#include "broker/server/logins/external_logins.h"
 
 namespace skein::admin {
 namespace {

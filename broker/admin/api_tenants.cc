@@ -7,12 +7,12 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "broker/access/tenants/deletions.h"
+#include "broker/access/users/directory.h"
+#include "broker/access/users/field_reader.h"
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/base/status.h"
-#include "broker/tenants/deletions.h"
-#include "broker/users/directory.h"
-#include "broker/users/field_reader.h"
 
 namespace skein::admin {
 namespace {

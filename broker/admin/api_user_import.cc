@@ -12,16 +12,16 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/directory.h"
+#include "broker/access/users/field_reader.h"
+#include "broker/access/users/import/preview.h"
+#include "broker/access/users/import/read.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/user_batch.h"
-#include "broker/auth/rule_text.h"
 #include "broker/base/status.h"
 #include "broker/base/typed_text.h"
-#include "broker/users/directory.h"
-#include "broker/users/field_reader.h"
-#include "broker/users/import/preview.h"
-#include "broker/users/import/read.h"
 
 namespace skein::admin {
 namespace {

@@ -10,14 +10,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/directory.h"
+#include "broker/access/users/field_reader.h"
+#include "broker/access/users/user_json.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/user_batch.h"
-#include "broker/auth/rule_text.h"
 #include "broker/base/status.h"
-#include "broker/users/directory.h"
-#include "broker/users/field_reader.h"
-#include "broker/users/user_json.h"
 
 namespace skein::admin {
 namespace {

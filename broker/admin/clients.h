@@ -11,12 +11,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/access/auth/password_use.h"
 #include "broker/admin/node.h"
-#include "broker/auth/password_use.h"
-#include "broker/inspect/client_scan.h"
-#include "broker/inspect/evidence_scan.h"
 #include "broker/session/store.h"
-#include "broker/shard/event_log.h"
+#include "broker/shard/inspect/client_scan.h"
+#include "broker/shard/inspect/evidence_scan.h"
+#include "broker/shard/kernel/event_log.h"
 
 namespace skein::admin {
 

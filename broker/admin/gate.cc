@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/auth/token.h"
 #include "broker/admin/token.h"
-#include "broker/auth/token.h"
 
 namespace skein::admin {
 namespace {

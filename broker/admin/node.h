@@ -17,9 +17,9 @@
 #include "broker/base/cluster_version.h"
 #include "broker/base/stats.h"
 #include "broker/base/types.h"
-#include "broker/inspect/dropping_client.h"
-#include "broker/inspect/route_scan.h"
-#include "broker/topology/partition_row.h"
+#include "broker/shard/inspect/dropping_client.h"
+#include "broker/shard/inspect/route_scan.h"
+#include "broker/shard/replication/partition_row.h"
 
 namespace skein::admin {
 

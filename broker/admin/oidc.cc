@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/time/clock.h"
+#include "broker/access/auth/token.h"
 #include "broker/admin/gate.h"
-#include "broker/auth/token.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/status.h"
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/access/auth/answer_cache.h"
+#include "broker/access/auth/key_source.h"
 #include "broker/admin/router.h"
-#include "broker/auth/answer_cache.h"
-#include "broker/auth/key_source.h"
 
 namespace skein::admin {
 

@@ -11,7 +11,7 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/clients.h"
 #include "broker/admin/gather.h"
-#include "broker/inspect/evidence_scan.h"
+#include "broker/shard/inspect/evidence_scan.h"
 
 namespace skein::admin {
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "broker/auth/topic_rules.h"
+#include "broker/access/auth/topic_rules.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/constants.h"
 #include "broker/mqtt/utf8.h"

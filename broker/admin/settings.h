@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/auth/bans.h"
+#include "broker/access/auth/bans.h"
 #include "broker/base/backup_store.h"
 #include "broker/base/log.h"
 

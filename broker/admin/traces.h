@@ -12,9 +12,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/admin/node.h"
-#include "broker/inspect/explain.h"
-#include "broker/trace/book.h"
-#include "broker/trace/topic_watch.h"
+#include "broker/shard/inspect/explain.h"
+#include "broker/shard/trace/book.h"
+#include "broker/shard/trace/topic_watch.h"
 
 namespace skein::admin {
 

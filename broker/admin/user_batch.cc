@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/auth/rule_text.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/user_json.h"
 #include "broker/base/status.h"
-#include "broker/users/user_json.h"
 
 namespace skein::admin {
 

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/auth/account.h"
-#include "broker/auth/rule_text.h"
-#include "broker/users/validators.h"
+#include "broker/access/auth/account.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/validators.h"
 
 namespace skein::admin {
 namespace {

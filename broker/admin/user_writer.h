@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/access/catalog/catalog.h"
+#include "broker/access/users/user.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/http.h"
 #include "broker/base/log.h"
-#include "broker/catalog/catalog.h"
-#include "broker/users/user.h"
 
 namespace skein::admin {
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "broker/inspect/work_queue_scan.h"
+#include "broker/shard/inspect/work_queue_scan.h"
 
 namespace skein::admin {
 

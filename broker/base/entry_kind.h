@@ -18,7 +18,7 @@ enum class EntryKind : uint8_t {
   kPresenceNumbers = 2,  // the highest number reserved for presence events
   kWill = 3,             // a will or a presence event, until its subscribers have it
 
-  // The catalog (broker/catalog).
+  // The catalog (broker/access/catalog).
   kProposal = 15,     // on one node: a change that waits for the catalog to have an owner
   kCatalogHead = 16,  // names the table; absent while the table is being replaced
   kBan = 17,

@@ -1,7 +1,7 @@
 // What a shard counts.
 //
 // Purpose: the figures of one shard, each with one writer and no locked instruction (counter.h);
-// their sum over the shards is the node's (Merge()). broker/metrics names them for operators.
+// their sum over the shards is the node's (Merge()). broker/admin/metrics names them for operators.
 // Owner: each shard its own ShardStats. Thread: counted on the shard's, read on any; what is read
 // together is no consistent cut. Life cycle: as long as the shard. Limits: labels have few values,
 // all known when the node starts; none is a client's choice.

@@ -1,6 +1,3 @@
-# Rules and checks read payloads as connectors do.
-skein_library(payload UNIT adapters SOURCES payload.cc PUBLIC_DEPS absl::status DEPS skein::base skein::json skein::mqtt absl::strings)
-
 # What a connector decides: no sockets, threads or clocks.
 skein_library(connectors_core UNIT adapters
   SOURCES

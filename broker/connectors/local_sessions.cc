@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "broker/auth/topic_rules.h"
+#include "broker/access/auth/topic_rules.h"
 #include "broker/base/hash.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/session/connector_ids.h"

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "broker/connectors/delivery.h"
-#include "broker/connectors/payload.h"
+#include "broker/rules/payload.h"
 
 namespace skein::connectors {
 

@@ -2,7 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "broker/auth/topic_rules.h"
+#include "broker/access/auth/topic_rules.h"
 #include "broker/base/status.h"
 #include "broker/connectors/bridge_routes.h"
 #include "broker/connectors/local_sessions.h"

@@ -7,9 +7,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/time_text.h"
-#include "broker/connectors/payload.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
+#include "broker/rules/payload.h"
 
 namespace skein::connectors {
 namespace {

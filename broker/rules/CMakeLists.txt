@@ -1,3 +1,6 @@
+# Rules and checks read payloads as connectors do.
+skein_library(payload UNIT adapters SOURCES payload.cc PUBLIC_DEPS absl::status DEPS skein::base skein::json skein::mqtt absl::strings)
+
 # SQL on one message, for the rules of connectors and the checks of shards.
 skein_library(rules UNIT adapters
   SOURCES budget.cc checks.cc message_table.cc query.cc

@@ -2,7 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "broker/auth/topic_rules.h"
+#include "broker/access/auth/topic_rules.h"
 #include "broker/routing/topic.h"
 
 namespace skein::rules {

@@ -14,11 +14,11 @@
 #include "broker/base/json_text.h"
 #include "broker/base/status.h"
 #include "broker/base/time_text.h"
-#include "broker/connectors/payload.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
 #include "broker/rules/budget.h"
+#include "broker/rules/payload.h"
 
 namespace skein::rules {
 namespace {

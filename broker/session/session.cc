@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/auth/principal.h"
+#include "broker/access/auth/principal.h"
 #include "broker/base/hash.h"
 #include "broker/base/large_payload.h"
 #include "broker/session/queue_payloads.h"

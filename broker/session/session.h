@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/access/tenants/names.h"
 #include "broker/base/limits.h"
 #include "broker/base/queue_rule.h"
 #include "broker/base/timer_wheel.h"
@@ -27,7 +28,6 @@
 #include "broker/session/queue_ids.h"
 #include "broker/session/queue_notes.h"
 #include "broker/session/store.h"
-#include "broker/tenants/names.h"
 
 namespace skein::auth {
 struct Principal;
@@ -247,7 +247,7 @@ class Session {
   std::unique_ptr<Will> will;
   PackedLastSeen last_seen;  // empty while it is connected
   uint8_t version = 4;
-  // Its messages are asked about one by one (broker/clients/access.h).
+  // Its messages are asked about one by one (broker/shard/kernel/access.h).
   bool check_each = false;
   // Restored, and its client has not been back: what it may do is not known.
   bool rules_unknown = false;

@@ -8,9 +8,9 @@
 
 #include "absl/status/status.h"
 #include "broker/base/log.h"
-#include "broker/config/config.h"
 #include "broker/net/clock.h"
-#include "broker/security/expiries.h"
+#include "broker/server/config/config.h"
+#include "broker/server/security/expiries.h"
 #include "cluster/link/credentials.h"
 
 namespace skein::cluster {

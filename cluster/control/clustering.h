@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "broker/config/config.h"
-#include "broker/node/broker.h"
+#include "broker/server/config/config.h"
+#include "broker/shard/node/broker.h"
 #include "cluster/control/cluster_admin.h"
 #include "cluster/control/cluster_certificates.h"
 #include "cluster/coordinator/coordinator.h"

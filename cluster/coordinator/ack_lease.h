@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "broker/topology/cluster_event.h"
+#include "broker/shard/topology/cluster_event.h"
 
 namespace skein::cluster {
 

@@ -16,8 +16,8 @@
 #include "absl/status/statusor.h"
 #include "broker/base/cluster_version.h"
 #include "broker/base/types.h"
-#include "broker/replication/row.h"
-#include "broker/topology/peers.h"
+#include "broker/shard/replication/row.h"
+#include "broker/shard/topology/peers.h"
 #include "cluster/table/deal.h"
 
 namespace skein::cluster {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "broker/replication/row.h"
+#include "broker/shard/replication/row.h"
 
 namespace skein::cluster {
 

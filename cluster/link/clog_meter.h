@@ -14,7 +14,7 @@
 
 #include "broker/base/types.h"
 #include "broker/net/socket.h"
-#include "broker/topology/peers.h"
+#include "broker/shard/topology/peers.h"
 
 namespace skein::cluster {
 

@@ -23,13 +23,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "broker/access/tenants/names.h"
 #include "broker/admin/http.h"
 #include "broker/base/cluster_version.h"
 #include "broker/base/counter.h"
 #include "broker/base/log.h"
-#include "broker/tenants/names.h"
-#include "broker/topology/peers.h"
-#include "broker/topology/site.h"
+#include "broker/shard/topology/peers.h"
+#include "broker/shard/topology/site.h"
 #include "cluster/link/clog_meter.h"
 #include "cluster/link/credentials.h"
 #include "cluster/link/loss_meter.h"

@@ -16,7 +16,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
-#include "broker/topology/route_stream.h"
+#include "broker/shard/topology/route_stream.h"
 
 namespace skein::cluster {
 

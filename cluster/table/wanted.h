@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/topology/partition_row.h"
+#include "broker/shard/replication/partition_row.h"
 
 namespace skein::cluster {
 

@@ -6,9 +6,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/publish/hint_target.h"
 #include "broker/session/connector_ids.h"
 #include "broker/session/queue_ids.h"
+#include "broker/shard/publish/hint_target.h"
 #include "cluster/table/rendezvous.h"
 
 namespace skein::cluster {

@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "broker/base/log.h"
-#include "broker/node/broker.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein::cluster {
 

@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
-#include "broker/auth/claim_rules.h"
-#include "broker/tenants/names.h"
+#include "broker/access/auth/claim_rules.h"
+#include "broker/access/tenants/names.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
 #include "cluster/wire/routes.h"

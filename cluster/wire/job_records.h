@@ -1,7 +1,7 @@
 // Decodes the records of a pull that carry no message. Thread: pure.
 #pragma once
 
-#include "broker/topology/mail.h"
+#include "broker/shard/topology/mail.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/record_bytes.h"
 

@@ -7,8 +7,8 @@
 
 #include <string>
 
-#include "broker/topology/mail.h"
-#include "broker/topology/peers.h"
+#include "broker/shard/topology/mail.h"
+#include "broker/shard/topology/peers.h"
 
 namespace skein::cluster::v1 {
 class Letter;

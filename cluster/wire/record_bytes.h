@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/topology/mail.h"
+#include "broker/shard/topology/mail.h"
 
 namespace skein::cluster::wire {
 

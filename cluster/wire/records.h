@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
-#include "broker/topology/mail.h"
-#include "broker/topology/peers.h"
+#include "broker/shard/topology/mail.h"
+#include "broker/shard/topology/peers.h"
 
 namespace skein::cluster {
 

@@ -7,9 +7,9 @@
 
 #include <cstdint>
 
-#include "broker/topology/mail.h"
-#include "broker/topology/peers.h"
-#include "broker/topology/route_stream.h"
+#include "broker/shard/topology/mail.h"
+#include "broker/shard/topology/peers.h"
+#include "broker/shard/topology/route_stream.h"
 
 namespace skein::cluster::v1 {
 class Letter;

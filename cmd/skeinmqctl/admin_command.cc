@@ -7,7 +7,7 @@
 #include <ostream>
 #include <thread>
 
-#include "broker/shard/incident_log.h"
+#include "broker/shard/kernel/incident_log.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 

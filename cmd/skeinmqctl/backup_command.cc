@@ -19,7 +19,7 @@
 #include "broker/base/hash.h"
 #include "broker/base/random.h"
 #include "broker/base/status.h"
-#include "broker/config/cluster_peers.h"
+#include "broker/server/config/cluster_peers.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/archive.h"
 #include "cmd/skeinmqctl/node_commands.h"

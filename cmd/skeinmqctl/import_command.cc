@@ -1,4 +1,4 @@
-// `skeinmqctl import`: the files around broker/mosquitto/import.h.
+// `skeinmqctl import`: the files around broker/server/mosquitto/import.h.
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,12 +10,12 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "broker/auth/password_file.h"
+#include "broker/access/auth/password_file.h"
+#include "broker/access/users/import/initial_users.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
-#include "broker/config/node_rules.h"
-#include "broker/mosquitto/import.h"
-#include "broker/users/import/initial_users.h"
+#include "broker/server/config/node_rules.h"
+#include "broker/server/mosquitto/import.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/user_lists.h"
 

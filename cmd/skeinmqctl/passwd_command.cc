@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/auth/password_file.h"
-#include "broker/auth/password_hash.h"
-#include "broker/auth/rule_text.h"
-#include "broker/auth/scram_conversation.h"
-#include "broker/auth/scram_file.h"
-#include "broker/auth/user_lines.h"
+#include "broker/access/auth/password_file.h"
+#include "broker/access/auth/password_hash.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/auth/scram_conversation.h"
+#include "broker/access/auth/scram_file.h"
+#include "broker/access/auth/user_lines.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
 #include "broker/base/write_file.h"

@@ -7,10 +7,10 @@
 #include <ostream>
 #include <thread>
 
-#include "broker/auth/rule_text.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/tenants/spec.h"
 #include "broker/base/json_text.h"
-#include "broker/config/values.h"
-#include "broker/tenants/spec.h"
+#include "broker/server/config/values.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/users_command.h"

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/config/values.h"
+#include "broker/server/config/values.h"
 
 namespace skein::ctl {
 namespace {

@@ -5,11 +5,11 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "broker/auth/user_lines.h"
+#include "broker/access/auth/user_lines.h"
+#include "broker/access/users/import/csv.h"
+#include "broker/access/users/import/read.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
-#include "broker/users/import/csv.h"
-#include "broker/users/import/read.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/node_commands.h"
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/users/import/import.h"
+#include "broker/access/users/import/import.h"
 
 namespace CLI {
 class App;

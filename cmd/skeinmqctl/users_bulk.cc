@@ -20,12 +20,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/import/preview.h"
+#include "broker/access/users/user_json.h"
 #include "broker/admin/user_batch.h"
-#include "broker/auth/rule_text.h"
 #include "broker/base/json_text.h"
 #include "broker/base/write_file.h"
-#include "broker/users/import/preview.h"
-#include "broker/users/user_json.h"
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/node_commands.h"

@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/auth/rule_text.h"
-#include "broker/auth/rules_file.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/auth/rules_file.h"
+#include "broker/access/users/user_json.h"
 #include "broker/base/json_text.h"
 #include "broker/base/read_file.h"
-#include "broker/users/user_json.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/password_prompt.h"

@@ -12,9 +12,9 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/users/import/csv.h"
 #include "broker/base/json_text.h"
 #include "broker/base/write_file.h"
-#include "broker/users/import/csv.h"
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"

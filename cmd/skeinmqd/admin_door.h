@@ -15,7 +15,7 @@
 #include "broker/admin/http_server.h"
 #include "broker/admin/rebalancer.h"
 #include "broker/admin/static_files.h"
-#include "broker/config/config.h"
+#include "broker/server/config/config.h"
 #include "cmd/skeinmqd/admin_node.h"
 #include "cmd/skeinmqd/node_metrics.h"
 

@@ -10,9 +10,9 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "broker/admin/backend/shards.h"
-#include "broker/config/listener_url.h"
-#include "broker/inspect/route_scan.h"
-#include "broker/metrics/process.h"
+#include "broker/admin/metrics/process.h"
+#include "broker/server/config/listener_url.h"
+#include "broker/shard/inspect/route_scan.h"
 #include "cmd/skeinmqd/flags.h"
 
 namespace skein {

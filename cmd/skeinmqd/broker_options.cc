@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
-#include "broker/config/checks.h"
-#include "broker/process/process_limits.h"
+#include "broker/server/config/checks.h"
+#include "broker/server/process/process_limits.h"
 #include "cmd/skeinmqd/connector_set.h"
 
 namespace skein {

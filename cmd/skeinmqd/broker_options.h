@@ -1,9 +1,9 @@
 // The broker's options, as the configuration and the machine's limits give them.
 #pragma once
 
-#include "broker/config/config.h"
-#include "broker/node/broker.h"
-#include "broker/security/security.h"
+#include "broker/server/config/config.h"
+#include "broker/server/security/security.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein {
 

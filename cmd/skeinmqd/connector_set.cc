@@ -14,11 +14,11 @@
 #include "broker/base/mask_url.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
-#include "broker/config/checks.h"
 #include "broker/connectors/io/kafka_client.h"
 #include "broker/connectors/io/workers.h"
-#include "broker/node/core.h"
-#include "broker/shard/state.h"
+#include "broker/server/config/checks.h"
+#include "broker/shard/kernel/state.h"
+#include "broker/shard/node/core.h"
 
 namespace skein {
 namespace {

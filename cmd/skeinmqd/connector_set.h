@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
-#include "broker/config/loader.h"
+#include "broker/access/tenants/registry.h"
+#include "broker/admin/metrics/sheet.h"
 #include "broker/connectors/io/connector.h"
-#include "broker/metrics/sheet.h"
-#include "broker/node/broker.h"
-#include "broker/security/expiries.h"
-#include "broker/tenants/registry.h"
+#include "broker/server/config/loader.h"
+#include "broker/server/security/expiries.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein {
 

@@ -4,8 +4,8 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
-#include "broker/config/keys.h"
-#include "broker/config/values.h"
+#include "broker/server/config/keys.h"
+#include "broker/server/config/values.h"
 #include "cmd/commit.h"
 
 namespace skein::config {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/config/config.h"
-#include "broker/config/loader.h"
+#include "broker/server/config/config.h"
+#include "broker/server/config/loader.h"
 
 namespace skein::config {
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "broker/auth/catalog_bans.h"
-#include "broker/metrics/broker_metrics.h"
-#include "broker/metrics/process.h"
-#include "broker/metrics/tenant_metrics.h"
+#include "broker/access/auth/catalog_bans.h"
+#include "broker/admin/metrics/broker_metrics.h"
+#include "broker/admin/metrics/process.h"
+#include "broker/admin/metrics/tenant_metrics.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqd/flags.h"
 

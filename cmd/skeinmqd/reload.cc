@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/config/loader.h"
+#include "broker/server/config/loader.h"
 
 namespace skein {
 

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "broker/base/log.h"
-#include "broker/config/reload_plan.h"
-#include "broker/security/security.h"
+#include "broker/server/config/reload_plan.h"
+#include "broker/server/security/security.h"
 #include "cmd/skeinmqd/connector_set.h"
 #include "cmd/skeinmqd/flags.h"
 

@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "broker/base/backup_store.h"
-#include "broker/node/broker.h"
+#include "broker/shard/node/broker.h"
 #include "cluster/transition/start_guard.h"
 #include "cmd/skeinmqd/flags.h"
 #include "storage/memory/retained_store.h"

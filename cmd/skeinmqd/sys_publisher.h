@@ -5,9 +5,9 @@
 // kCensusMs leaves the figures of sessions and queues as they were.
 #pragma once
 
-#include "broker/config/config.h"
-#include "broker/metrics/sys_report.h"
-#include "broker/node/broker.h"
+#include "broker/admin/metrics/sys_report.h"
+#include "broker/server/config/config.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein {
 

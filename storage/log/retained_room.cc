@@ -1,6 +1,6 @@
 #include "storage/log/retained_room.h"
 
-#include "broker/tenants/names.h"
+#include "broker/access/tenants/names.h"
 
 namespace skein::storage {
 namespace {

@@ -1,8 +1,8 @@
 // The digest of what a retained store holds, kept as it changes.
 //
-// Purpose: broker/retained/retained_digest.h without a walk over the messages. Owner: a retained
-// store, under its lock. Limits: about 64 bytes for each bucket and minute in which something ends;
-// AsOf() takes time by what has left since the last one.
+// Purpose: broker/shard/topology/retained_digest.h without a walk over the messages. Owner: a
+// retained store, under its lock. Limits: about 64 bytes for each bucket and minute in which
+// something ends; AsOf() takes time by what has left since the last one.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/retained/retained_digest.h"
+#include "broker/shard/topology/retained_digest.h"
 #include "storage/log/retained_stamp.h"
 
 namespace skein::storage {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/base/mutex.h"
-#include "broker/retained/retained_store.h"
+#include "broker/shard/topology/retained_store.h"
 #include "storage/log/retained_room.h"
 #include "storage/log/retained_stamp.h"
 #include "storage/log/retained_sums.h"

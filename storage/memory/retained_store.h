@@ -1,6 +1,6 @@
 // Retained messages in memory: the twin of the port that needs no disk.
 //
-// Purpose: broker/retained/retained_store.h over a std::map in the key order of
+// Purpose: broker/shard/topology/retained_store.h over a std::map in the key order of
 // broker/routing/retained_scan.h. Nothing survives the process.
 // Thread: all methods on any thread; one mutex, held for at most kMaxSteps steps of a read.
 // Limits: as the port says; Limits give them. A message counts with Message::cost().

@@ -12,8 +12,8 @@
 #include <memory>
 #include <vector>
 
-#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
+#include "broker/shard/replication/payloads.h"
 #include "storage/rocksdb/staged_record.h"
 
 namespace google::protobuf {

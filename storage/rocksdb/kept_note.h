@@ -5,8 +5,8 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "broker/replication/replica.h"
 #include "broker/session/store.h"
+#include "broker/shard/replication/replica.h"
 
 namespace rocksdb {
 class WriteBatch;

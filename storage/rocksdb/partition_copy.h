@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/base/large_payload.h"
-#include "broker/replication/logs.h"
+#include "broker/shard/replication/logs.h"
 
 namespace rocksdb {
 class Snapshot;

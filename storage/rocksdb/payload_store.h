@@ -19,7 +19,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "broker/base/mutex.h"
-#include "broker/replication/payloads.h"
+#include "broker/shard/replication/payloads.h"
 
 namespace rocksdb {
 class Snapshot;

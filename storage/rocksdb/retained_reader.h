@@ -22,8 +22,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
-#include "broker/retained/retained_store.h"
 #include "broker/routing/retained_scan.h"
+#include "broker/shard/topology/retained_store.h"
 
 namespace skein::storage {
 

@@ -1,7 +1,7 @@
 // Retained messages on disk.
 //
-// Purpose: broker/retained/retained_store.h over the family "retained", whose keys are in the order
-// of broker/routing/retained_scan.h, so that a wildcard filter is answered by ordered seeks.
+// Purpose: broker/shard/topology/retained_store.h over the family "retained", whose keys are in the
+// order of broker/routing/retained_scan.h, so that a wildcard filter is answered by ordered seeks.
 //
 // Who writes. Put() changes memory only: the index, which says what exists, and the overlay, which
 // holds what the database does not have yet. The shard then appends the change to its batch, and

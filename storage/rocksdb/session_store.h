@@ -1,8 +1,8 @@
 // A shard's end of the store on disk.
 //
-// Purpose: the ports broker/session/store.h, broker/replication/logs.h and payloads.h over the
-// committer and the reader. Thread: confined to its shard. Life: made by Store, which outlives it.
-// What was not committed when it goes is forgotten, as after a crash.
+// Purpose: the ports broker/session/store.h, broker/shard/replication/logs.h and payloads.h over
+// the committer and the reader. Thread: confined to its shard. Life: made by Store, which outlives
+// it. What was not committed when it goes is forgotten, as after a crash.
 #pragma once
 
 #include <memory>

@@ -13,9 +13,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "broker/base/mutex.h"
-#include "broker/replication/logs.h"
-#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
+#include "broker/shard/replication/logs.h"
+#include "broker/shard/replication/payloads.h"
 
 namespace skein::storage {
 

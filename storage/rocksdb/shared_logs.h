@@ -12,7 +12,7 @@
 #include <deque>
 #include <vector>
 
-#include "broker/replication/logs.h"
+#include "broker/shard/replication/logs.h"
 #include "storage/log/frame.h"
 #include "storage/rocksdb/partition_states.h"
 

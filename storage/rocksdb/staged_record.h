@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "broker/base/large_payload.h"
-#include "broker/replication/logs.h"
 #include "broker/session/store.h"
+#include "broker/shard/replication/logs.h"
 
 namespace skein::storage::v1 {
 class Record;

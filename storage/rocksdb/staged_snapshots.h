@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "broker/replication/logs.h"
+#include "broker/shard/replication/logs.h"
 
 namespace rocksdb {
 class WriteBatch;

@@ -20,9 +20,9 @@
 #include "broker/base/log.h"
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
-#include "broker/replication/logs.h"
-#include "broker/replication/payloads.h"
 #include "broker/session/store.h"
+#include "broker/shard/replication/logs.h"
+#include "broker/shard/replication/payloads.h"
 #include "storage/rocksdb/signal.h"
 
 namespace rocksdb {

@@ -6,12 +6,12 @@
 #include <string>
 #include <string_view>
 
-#include "broker/auth/http_backend.h"
-#include "broker/auth/password_hash.h"
-#include "broker/auth/scram_conversation.h"
-#include "broker/auth/scram_credential.h"
-#include "broker/auth/token.h"
-#include "broker/auth/token_authenticator.h"
+#include "broker/access/auth/http_backend.h"
+#include "broker/access/auth/password_hash.h"
+#include "broker/access/auth/scram_conversation.h"
+#include "broker/access/auth/scram_credential.h"
+#include "broker/access/auth/token.h"
+#include "broker/access/auth/token_authenticator.h"
 #include "broker/base/base64.h"
 #include "broker/base/check.h"
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/auth/access_rules.h"
-#include "broker/auth/principal.h"
-#include "broker/auth/rules_file.h"
+#include "broker/access/auth/access_rules.h"
+#include "broker/access/auth/principal.h"
+#include "broker/access/auth/rules_file.h"
 #include "broker/base/check.h"
 
 namespace skein::auth {

@@ -10,13 +10,13 @@
 #include <string>
 #include <string_view>
 
+#include "broker/access/users/import/read.h"
+#include "broker/access/users/user_json.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/user_batch.h"
 #include "broker/base/check.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"
-#include "broker/users/import/read.h"
-#include "broker/users/user_json.h"
 
 namespace skein::users {
 namespace {

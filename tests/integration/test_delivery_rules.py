@@ -1,6 +1,6 @@
 """What SUBSCRIBE has granted arrives, what the rules deny does not, and every client's denial reaches the log.
 
-tests/unit/clients/access_model_test.cc holds the same against random rules.
+tests/unit/shard/clients/access_model_test.cc holds the same against random rules.
 """
 
 import socket

@@ -1,4 +1,4 @@
-"""Jobs that fail, with real processes. tests/unit/groups has the single rules."""
+"""Jobs that fail, with real processes. tests/unit/shard/groups has the single rules."""
 
 import base64
 import random

@@ -62,8 +62,8 @@ def is_set(key, names, context):
 
 
 def limits_of_unit_tests():
-    """Unit tests set a limit as the member of `Limits` that has the key's name. Those in unit/config only parse."""
-    files = [file for file in TESTS.glob("unit/*/*_test.cc") if file.parent.name != "config"]
+    """Unit tests set a limit as the member of `Limits` that has the key's name. Those in server/config only parse."""
+    files = [file for file in TESTS.glob("unit/**/*_test.cc") if file.parent.name != "config"]
     code = re.sub(r"//.*", "", "".join(file.read_text() for file in files))
     return set(re.findall(r"\b(limits\.\w+) = ", code))
 

@@ -1,4 +1,4 @@
-"""The broker finds the memory and the cores that it may use. The forms of cgroup files are in tests/unit/process/memory_limit_test.cc."""
+"""The broker finds the memory and the cores that it may use. The forms of cgroup files are tested in tests/unit/server/process."""
 
 import os
 import re

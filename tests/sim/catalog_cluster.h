@@ -8,8 +8,8 @@
 #include <random>
 #include <vector>
 
-#include "broker/catalog/catalog.h"
-#include "broker/catalog/keeper/catalog_peers.h"
+#include "broker/access/catalog/catalog.h"
+#include "broker/shard/catalog/catalog_peers.h"
 #include "tests/sim/machines.h"
 
 namespace skein::sim {

@@ -3,7 +3,7 @@
 #include <iostream>
 
 #include "absl/algorithm/container.h"
-#include "broker/catalog/messages.h"
+#include "broker/access/catalog/messages.h"
 
 namespace skein::sim {
 

@@ -1,8 +1,8 @@
 // The catalog under faults; the test of that test; and the scenes that chance seldom finds.
 #include <gmock/gmock.h>
 
+#include "broker/access/catalog/messages.h"
 #include "broker/base/check.h"
-#include "broker/catalog/messages.h"
 #include "tests/sim/catalog_run.h"
 #include "tests/support/rounds.h"
 

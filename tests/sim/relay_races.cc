@@ -3,7 +3,7 @@
 #include <set>
 #include <tuple>
 
-#include "broker/clients/relay.h"
+#include "broker/shard/clients/relay.h"
 
 namespace skein::sim {
 namespace {

@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "broker/access/tenants/registry.h"
 #include "broker/mqtt/codec.h"
-#include "broker/tenants/registry.h"
 #include "tests/support/client_packets.h"
 
 namespace skein::sim {

@@ -4,7 +4,7 @@
 #include <array>
 #include <iostream>
 
-#include "broker/retained/retained_store.h"
+#include "broker/shard/topology/retained_store.h"
 #include "tests/sim/presence_judge.h"
 
 namespace skein::sim {

@@ -16,7 +16,7 @@ import re
 import sys
 
 PAGE = "docs/reference/log-events.md"
-PASSES_ON = "broker/shard/env.h"  # its Log() is a short name, whose callers are checked
+PASSES_ON = "broker/shard/kernel/env.h"  # its Log() is a short name, whose callers are checked
 FOLDERS = ("broker", "cluster", "cmd", "storage")
 LOUD = {"kWarn": "warn", "kError": "error"}
 

@@ -24,75 +24,50 @@ MAX_FUNCTION_LINES = 70
 MAX_CPP_COLUMNS = 100
 MAX_TEXT_COLUMNS = 140
 
+# The folders of broker/, and those of broker/shard. Each may include itself and those before it, so none is in a cycle.
+BROKER = ("base", "mqtt", "net", "routing", "access", "session", "rules", "connectors", "shard", "server", "admin")
+KERNEL = ("stamps", "trace", "replication", "topology", "kernel")
+SUBJECTS = ("acks", "catalog", "retained", "receipts", "queues", "groups", "route_sync", "publish", "jobs", "clients", "quotas",
+            "partition", "inspect")
+SHARD = (*KERNEL, *SUBJECTS, "node")
+
+
+def below(parent, names):
+    return tuple(f"{parent}/{name}" for name in names)
+
+
+def in_one_direction(parent, names, others=()):
+    folders = below(parent, names)
+    return {folder: (*others, *folders[:index + 1]) for index, folder in enumerate(folders)}
+
+
 # The value types and ports that adapters implement.
-PORTS = (
-    "broker/base",
-    "broker/catalog",
-    "broker/mqtt",
-    "broker/routing",
-    "broker/session",
-    "broker/auth/authenticator.h",
-    "broker/retained/retained_digest.h",
-    "broker/retained/retained_store.h",
-    "broker/replication",
-    "broker/tenants/names.h",
-)
+PORTS = below("broker", ("base", "mqtt", "routing", "session", "access/catalog", "access/auth/authenticator.h", "access/tenants/names.h",
+                         "shard/replication", "shard/topology/retained_digest.h", "shard/topology/retained_store.h"))
 # What cluster/ speaks: mail between shards, and the port it comes through; operators' questions.
-MAIL = ("broker/topology/mail.h", "broker/topology/peers.h", "broker/topology/partition_row.h", "broker/admin/http.h",
-        "broker/auth/claim_rules.h", "broker/topology/route_stream.h", "broker/topology/cluster_event.h", "broker/topology/site.h")
+MAIL = (*below("broker/shard/topology", ("mail.h", "peers.h", "route_stream.h", "cluster_event.h", "site.h")),
+        "broker/admin/http.h", "broker/access/auth/claim_rules.h")
+# A shard knows neither connectors, which are its clients, nor the table of users.
+BELOW_SHARDS = below("broker", ("base", "mqtt", "net", "routing", "session", "rules", "access/auth", "access/catalog", "access/tenants"))
+FOR_CONNECTORS = below("broker", ("base", "mqtt", "rules", "routing/topic.h", "access/auth/topic_rules.h", "session/connector_ids.h"))
 
-# What below a shard everybody may know.
-BELOW_SHARDS = ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/replication", "broker/trace",
-                "broker/net", "broker/catalog", "broker/stamps", "broker/rules", "broker/tenants")
-# The kernel of a shard knows no subject but by its ports. Subjects know each other, and only broker/node knows all parts.
-RETAINED_PORTS = ("broker/retained/retained_digest.h", "broker/retained/retained_store.h", "broker/retained/sys_topics.h")
-KERNEL = (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology", "broker/shard")
-SUBJECTS = tuple(f"broker/{name}" for name in ("clients", "publish", "queues", "groups", "receipts", "retained", "routes", "partition"))
-
-# The catalog is below the shard, but its keeper is a module.
-KEEPER_USERS = ("broker/catalog/keeper", "broker/partition", "broker/node", "broker")
-
-# A connector is a client of the broker.
-FOR_CONNECTORS = ("broker/base", "broker/mqtt", "broker/routing/topic.h", "broker/auth/topic_rules.h", "broker/session/connector_ids.h",
-                  "broker/rules")
-
-# Folder -> the folders (or single headers) that it may include. A folder that is not here may include everything.
+# Folder -> the folders (or single headers) that it may include. The most specific folder counts. A folder that is not here may include
+# everything.
 MAY_INCLUDE = {
-    "broker/base": ("broker/base",),
-    "broker/mqtt": ("broker/base", "broker/mqtt"),
-    "broker/routing": ("broker/base", "broker/mqtt", "broker/routing"),
-    "broker/catalog/keeper": KERNEL,
-    "broker/catalog": ("broker/base", "broker/catalog"),
-    "broker/auth": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/tenants/names.h"),
-    "broker/users": ("broker/base", "broker/catalog", "broker/mqtt", "broker/auth", "broker/users", "broker/tenants"),
-    "broker/tenants/module": (*KERNEL, *SUBJECTS, "broker/inspect", "broker/node/core.h"),
-    "broker/tenants": BELOW_SHARDS,
-    "broker/session": (
-        "broker/base",
-        "broker/mqtt",
-        "broker/routing",
-        "broker/auth",
-        "broker/session",
-        "broker/tenants/names.h",
-    ),
-    "broker/replication": (
-        "broker/base",
-        "broker/replication",
-        "broker/session/store.h",
-        "broker/topology/partition_row.h",
-    ),
-    "broker/trace": ("broker/base", "broker/mqtt", "broker/routing", "broker/trace"),
-    "broker/stamps": ("broker/base", "broker/mqtt", "broker/routing", "broker/auth", "broker/session", "broker/stamps"),
-    "broker/rules": (*FOR_CONNECTORS, "broker/connectors/payload.h"),
-    "broker/net": ("broker/base", "broker/mqtt", "broker/net"),
-    "broker/topology": (*BELOW_SHARDS, *RETAINED_PORTS, "broker/topology"),
-    "broker/shard": KERNEL,
-    **{subject: (*KERNEL, *SUBJECTS) for subject in SUBJECTS},
-    "broker/inspect": (*KERNEL, *SUBJECTS, "broker/inspect"),
-    "broker/node": (*KERNEL, *SUBJECTS, "broker/inspect", "broker/node"),
-    "broker/connectors/io": (*FOR_CONNECTORS, "broker/connectors", "broker/net"),
+    **in_one_direction("broker", BROKER),
+    **in_one_direction("broker/shard", SHARD, BELOW_SHARDS),
+    **in_one_direction("broker/access", ("catalog", "auth", "tenants", "users"),
+                       ("broker/base", "broker/mqtt", "broker/access/tenants/names.h")),
+    # These may include less than their place would allow.
+    "broker/routing": below("broker", ("base", "mqtt", "routing")),
+    "broker/access/catalog": below("broker", ("base", "access/catalog")),
+    "broker/session": below("broker", ("base", "mqtt", "routing", "session", "access/auth", "access/tenants/names.h")),
+    "broker/rules": FOR_CONNECTORS,
     "broker/connectors": (*FOR_CONNECTORS, "broker/connectors"),
-    "broker": ("broker",),
+    "broker/connectors/io": (*FOR_CONNECTORS, "broker/connectors", "broker/net"),
+    "broker/shard/stamps": below("broker", ("base", "mqtt", "routing", "session", "access/auth", "shard/stamps")),
+    "broker/shard/trace": below("broker", ("base", "mqtt", "routing", "shard/trace")),
+    "broker/shard/replication": below("broker", ("base", "session/store.h", "shard/replication")),
     "storage": ("storage", "proto", *PORTS),
     # A conversion of an old release's data carries it from the store to the shards.
     "cluster/upgrade": ("cluster", "storage", "broker"),
@@ -104,7 +79,7 @@ MAY_INCLUDE = {
 }
 
 # Folders that take events and return effects: no I/O, no clock, no thread, no chance.
-PURE = ("broker/mqtt", "broker/routing", "broker/session", "broker/replication", "broker/stamps")
+PURE = below("broker", ("mqtt", "routing", "session", "shard/replication", "shard/stamps"))
 IMPURE_HEADERS = re.compile(
     r"^(sys/(socket|epoll|eventfd|timerfd|time|stat|un)\.h|netinet/.*|arpa/.*|netdb\.h|unistd\.h|fcntl\.h"
     r"|poll\.h|pthread\.h|time\.h|ctime|chrono|thread|mutex|shared_mutex|condition_variable|future|random"
@@ -124,6 +99,10 @@ EDGES = (
 ROCKSDB_HOMES = ("storage/rocksdb", "tests/support", "tests/unit/storage/rocksdb")
 # Slow to compile: .cc files only, but for the homes above.
 HEAVY = re.compile(r"^(nlohmann/(?!json_fwd)|spdlog/|CLI/|yaml-cpp/|grpc|rocksdb/|boost/)")
+
+HOLD_DELIVERIES = below("broker/shard", ("queues", "groups", "jobs", "quotas", "inspect", "clients", "publish/deliverer.cc"))
+# The last two count a publish that has no subscriber.
+COUNTS_DROPS = below("broker/shard", ("queues/delivery_ends.cc", "clients/publish_handler.cc", "clients/edge_router.cc"))
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]')
 TEST_IMPORT = re.compile(r"^\s*(?:from (?=\S+ import )[\w.]*|import [\w., ]*)\b(test_\w+)")
@@ -190,7 +169,9 @@ def check_functions(path, lines):
 def check_includes(path, lines):
     """Direction of includes, and what pure folders may know."""
     name = path.as_posix()
-    own = next((folder for folder in MAY_INCLUDE if inside(name, folder)), None)
+    own = max((folder for folder in MAY_INCLUDE if inside(name, folder)), key=len, default=None)
+    if inside(name, "broker") and own in (None, "broker/shard", "broker/access"):
+        yield 1, "is in a folder that has no place in the direction of includes: add the folder to tidy.py"
     pure = any(inside(name, folder) for folder in PURE)
     for number, line in enumerate(lines, 1):
         if pure and IMPURE_CODE.search(line.split("//")[0]):
@@ -200,9 +181,7 @@ def check_includes(path, lines):
             continue
         header = match.group(1)
         local = any(inside(header, top) for top in ("broker", "cluster", "cmd", "storage", "tests", "proto"))
-        above = inside(header, "broker/catalog/keeper") and own not in KEEPER_USERS
-        above |= inside(header, "broker/tenants/module") and own not in ("broker/tenants/module", "broker/node", "broker")
-        if own and local and (above or not any(inside(header, folder) for folder in MAY_INCLUDE[own])):
+        if own and local and not any(inside(header, folder) for folder in MAY_INCLUDE[own]):
             yield number, f"{own} must not include {header}"
         if pure and IMPURE_HEADERS.match(header):
             yield number, f"pure folder includes {header}"
@@ -225,6 +204,16 @@ def check_methods(path, lines, homes):
         if home != path:
             reported.add(match[1])
             yield number, f"{match[1][:-2]} has methods in {home.name}, too: divide the class, not the file"
+
+
+def check_drops(path, lines):
+    """In the subjects that hold sessions' messages, only DeliveryEnds counts a drop."""
+    name = path.as_posix()
+    if name in COUNTS_DROPS or not any(inside(name, folder) for folder in HOLD_DELIVERIES):
+        return
+    for number, line in enumerate(lines, 1):
+        if "stats.Drop(" in line:
+            yield number, "counts a drop: end the delivery with DeliveryEnds, which also records, traces and reports it"
 
 
 def check_imports(lines):
@@ -279,7 +268,7 @@ def violations(root):
         lines = (root / path).read_text(encoding="utf-8").splitlines()
         rules = [check_text(path, lines), check_built(root, path)]
         if path.suffix in CPP:
-            rules += [check_cpp_form(path, lines), check_includes(path, lines), check_functions(path, lines)]
+            rules += [check_cpp_form(path, lines), check_includes(path, lines), check_functions(path, lines), check_drops(path, lines)]
         if path.suffix == ".cc" and not inside(path.as_posix(), "tests"):
             rules.append(check_methods(path, lines, homes))
         if path.suffix == ".py":

@@ -12,11 +12,11 @@ import tidy  # noqa: E402  pylint: disable=wrong-import-position
 REPOSITORY = pathlib.Path(__file__).parents[2]
 
 CLEAN = {
-    "broker/CMakeLists.txt": "add_library(all mqtt/codec.cc session/session.cc shard/shard.cc)\n",
+    "broker/CMakeLists.txt": "add_library(all mqtt/codec.cc session/session.cc shard/node/shard.cc)\n",
     "broker/mqtt/codec.h": "// Codec.\n#pragma once\n",
     "broker/mqtt/codec.cc": '// See codec.h.\n#include "broker/mqtt/codec.h"\n',
     "broker/session/session.cc": '// Session.\n#include "broker/mqtt/codec.h"\n',
-    "broker/shard/shard.cc": '// Shard.\n#include <sys/socket.h>\n\n#include "broker/mqtt/codec.h"\n',
+    "broker/shard/node/shard.cc": '// Shard.\n#include <sys/socket.h>\n\n#include "broker/mqtt/codec.h"\n',
     "storage/CMakeLists.txt": "add_library(store store.cc)\n",
     "storage/store.cc": '// Store.\n#include <rocksdb/db.h>\n\n#include "broker/mqtt/codec.h"\n',
     "cmd/CMakeLists.txt": "add_executable(main main.cc)\n",
@@ -60,9 +60,9 @@ class TidyTest(unittest.TestCase):
     def test_direction(self):
         planted = {
             "broker/mqtt/codec.cc": ["broker/session/session.h", "broker/routing/trie.h", "broker/net/x.h"],
-            "broker/session/session.cc": ["broker/shard/shard.h", "storage/store.h", "cmd/config.h"],
-            "broker/shard/shard.cc": ["storage/store.h", "cluster/link.h", "cmd/config.h"],
-            "storage/store.cc": ["cluster/link.h", "broker/shard/shard.h", "broker/net/x.h", "cmd/config.h"],
+            "broker/session/session.cc": ["broker/shard/node/shard.h", "storage/store.h", "cmd/config.h"],
+            "broker/shard/node/shard.cc": ["storage/store.h", "cluster/link.h", "cmd/config.h"],
+            "storage/store.cc": ["cluster/link.h", "broker/shard/node/shard.h", "broker/net/x.h", "cmd/config.h"],
         }
         for path, headers in planted.items():
             for header in headers:
@@ -70,6 +70,23 @@ class TidyTest(unittest.TestCase):
                     self.add(path, f'\n#include "{header}"\n')
                     self.expect(f"must not include {header}")
             self.write(path, CLEAN[path])
+
+    def test_the_kernel_includes_no_subject_and_no_two_subjects_include_each_other(self):
+        for low, high in (("kernel", "retained"), ("topology", "acks"), ("groups", "publish"), ("publish", "clients")):
+            with self.subTest(low=low, high=high):
+                self.write(f"broker/shard/{high}/a.h", f'// A.\n#pragma once\n#include "broker/shard/{low}/b.h"\n')
+                self.write(f"broker/shard/{low}/b.h", f'// B.\n#pragma once\n#include "broker/shard/{high}/a.h"\n')
+                self.expect(f"broker/shard/{low} must not include broker/shard/{high}/a.h")
+                self.write(f"broker/shard/{low}/b.h", "// B.\n#pragma once\n")
+
+    def test_a_new_folder_needs_a_place(self):
+        for folder in ("broker/extras", "broker/shard/extras"):
+            self.write(f"{folder}/a.h", "// A.\n#pragma once\n")
+        self.expect("broker/extras/a.h:1: is in a folder that has no place", "broker/shard/extras/a.h:1: is in a folder that has no place")
+
+    def test_only_the_end_of_a_delivery_counts_its_drop(self):
+        self.write("broker/shard/jobs/a.h", "// A.\n#pragma once\ninline void Lose() {\n  env.stats.Drop(kExpired);\n}\n")
+        self.expect("broker/shard/jobs/a.h:4: counts a drop")
 
     def test_a_class_is_implemented_in_one_file(self):
         self.write("storage/CMakeLists.txt", "add_library(store store.cc store_reads.cc)\n")
@@ -94,9 +111,9 @@ class TidyTest(unittest.TestCase):
         self.expect()
 
     def test_libraries_stay_at_their_edge(self):
-        self.add("broker/shard/shard.cc", "\n#include <rocksdb/db.h>\n")
+        self.add("broker/shard/node/shard.cc", "\n#include <rocksdb/db.h>\n")
         self.expect("belongs to storage only")
-        self.add("broker/shard/shard.cc", "\n#include <grpcpp/grpcpp.h>\n")
+        self.add("broker/shard/node/shard.cc", "\n#include <grpcpp/grpcpp.h>\n")
         self.expect("belongs to cluster, tests/unit/cluster only")
 
     def test_heavy_headers(self):

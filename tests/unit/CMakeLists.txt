@@ -1,36 +1,6 @@
-skein_subdirectories(base catalog auth users trace net topology storage admin metrics mosquitto process skeinmqd)
+skein_subdirectories(base net access shard server storage admin skeinmqd)
 if(SKEIN_PURE_TESTS)
-  skein_subdirectories(mqtt session routing replication shard cluster config connectors)
-  # The tests of the shard's subjects share the harness, so they are compiled as one program.
-  skein_test(shard_test
-    SOURCES
-      shard/client_log_test.cc shard/cluster_test.cc shard/ack_wait_test.cc shard/counts_test.cc shard/partition_test.cc
-      shard/journal_test.cc
-      shard/queue_scene.cc shard/shards_and_restart_test.cc shard/trace_test.cc shard/transcript.cc
-      clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/edge_test.cc clients/listeners_test.cc
-      clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc clients/rate_test.cc clients/recheck_test.cc
-      clients/edge_qos0_test.cc clients/edge_permits_test.cc clients/edge_router_test.cc
-      clients/crossing_test.cc clients/last_input_test.cc
-      clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
-      groups/share_picker_test.cc groups/shared_backlog_test.cc groups/shared_groups_test.cc groups/work_queue_test.cc
-      inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc
-      inspect/session_walk_test.cc
-      groups/declared_queues_test.cc groups/deserted_group_test.cc
-      node/inbox_test.cc node/invariants_test.cc node/peer_links_test.cc
-      partition/catch_up_test.cc partition/failover_test.cc partition/move_test.cc partition/snapshot_sender_test.cc
-      partition/gentle_move_test.cc
-      publish/broker_topics_test.cc publish/delivery_test.cc publish/fanout_test.cc publish/inherited_queues_test.cc
-      publish/large_payloads_test.cc publish/packet_ids_test.cc publish/refusal_order_test.cc publish/upgrade_qos0_test.cc
-      publish/job_search_test.cc publish/once_test.cc publish/outbox_test.cc publish/own_messages_test.cc publish/promises_test.cc
-      publish/qos0_room_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/work_test.cc
-      publish/retained_quorum_test.cc retained/retained_expiry_test.cc
-      queues/heavy_users_test.cc queues/queue_expiry_test.cc queues/queue_quota_test.cc queues/queue_refusal_test.cc
-      queues/connector_quota_test.cc queues/stored_queue_test.cc
-      receipts/receipts_test.cc
-      retained/deleted_tenant_test.cc retained/retained_order_test.cc retained/retained_pace_test.cc retained/retained_resume_test.cc
-      retained/comparison_test.cc groups/borrower_test.cc groups/job_failures_test.cc groups/job_puller_test.cc
-      routes/digest_test.cc routes/join_test.cc routes/route_order_test.cc
-    DEPS skein_shard_harness skein_test_support skein::cluster_link skein::cluster_wire skein::shard skein::storage_memory)
+  skein_subdirectories(mqtt routing session connectors cluster)
 endif()
 if(SKEIN_BENCH)
   skein_subdirectories(bench)

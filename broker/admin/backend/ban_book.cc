@@ -12,7 +12,7 @@
 #include "broker/base/json_text.h"
 #include "broker/base/typed_text.h"
 #include "broker/net/clock.h"
-#include "broker/node/broker.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein::admin {
 namespace {

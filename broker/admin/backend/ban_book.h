@@ -14,13 +14,13 @@
 #include <string>
 #include <vector>
 
-#include "broker/auth/bans.h"
-#include "broker/auth/catalog_bans.h"
+#include "broker/access/auth/bans.h"
+#include "broker/access/auth/catalog_bans.h"
 #include "broker/base/cluster_version.h"
 #include "broker/base/log.h"
 #include "broker/base/mutex.h"
 #include "broker/mqtt/message.h"
-#include "broker/retained/retained_store.h"
+#include "broker/shard/topology/retained_store.h"
 
 namespace skein::shard {
 class Broker;

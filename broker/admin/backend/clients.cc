@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "broker/admin/backend/shards.h"
 #include "broker/base/status.h"
-#include "broker/inspect/password_scan.h"
-#include "broker/tenants/module/tenant_purge.h"
+#include "broker/shard/inspect/password_scan.h"
+#include "broker/shard/node/tenant_purge.h"
 
 namespace skein::admin {
 namespace {

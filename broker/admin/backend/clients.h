@@ -6,9 +6,9 @@
 
 #include <string>
 
+#include "broker/access/tenants/purged.h"
 #include "broker/admin/backend/broker_source.h"
 #include "broker/admin/clients.h"
-#include "broker/tenants/purged.h"
 
 namespace skein::admin {
 

@@ -6,8 +6,8 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
-#include "broker/config/keys.h"
-#include "broker/config/problems.h"
+#include "broker/server/config/keys.h"
+#include "broker/server/config/problems.h"
 
 namespace skein::admin {
 std::vector<ConfigValue> ValuesOf(const config::Config& config, const config::Origins& origins) {

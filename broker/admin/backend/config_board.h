@@ -13,8 +13,8 @@
 #include "absl/status/status.h"
 #include "broker/admin/settings.h"
 #include "broker/base/mutex.h"
-#include "broker/config/config.h"
-#include "broker/config/loader.h"
+#include "broker/server/config/config.h"
+#include "broker/server/config/loader.h"
 
 namespace skein::admin {
 

@@ -6,7 +6,7 @@
 
 #include "broker/admin/backend/shards.h"
 #include "broker/base/status.h"
-#include "broker/node/broker.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein::admin {
 namespace {

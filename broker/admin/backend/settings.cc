@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/admin/backend/broker_source.h"
 #include "broker/base/status.h"
-#include "broker/config/cluster_peers.h"
+#include "broker/server/config/cluster_peers.h"
 
 namespace skein::admin {
 namespace {

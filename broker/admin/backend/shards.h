@@ -15,7 +15,7 @@
 
 #include "broker/admin/node.h"
 #include "broker/base/status.h"
-#include "broker/node/broker.h"
+#include "broker/shard/node/broker.h"
 
 namespace skein::admin {
 

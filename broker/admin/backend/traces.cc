@@ -7,7 +7,7 @@
 #include "broker/admin/backend/shards.h"
 #include "broker/base/random.h"
 #include "broker/base/status.h"
-#include "broker/node/core.h"
+#include "broker/shard/node/core.h"
 
 namespace skein::admin {
 namespace {

@@ -1,8 +1,8 @@
 // Explain and trace on this node.
 //
-// Purpose: asks the node's shards and keeps what they see (broker/trace/book.h). Thread: any of the
-// admin API's; the shards write to sink(). Limits: those of shards.h and of the book. Errors: as
-// Traces has them.
+// Purpose: asks the node's shards and keeps what they see (broker/shard/trace/book.h). Thread: any
+// of the admin API's; the shards write to sink(). Limits: those of shards.h and of the book.
+// Errors: as Traces has them.
 #pragma once
 
 #include <atomic>
@@ -13,8 +13,8 @@
 #include "broker/admin/backend/broker_source.h"
 #include "broker/admin/traces.h"
 #include "broker/base/mutex.h"
-#include "broker/node/broker.h"
-#include "broker/trace/topic_watches.h"
+#include "broker/shard/node/broker.h"
+#include "broker/shard/trace/topic_watches.h"
 
 namespace skein::admin {
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "broker/auth/topic_rules.h"
+#include "broker/access/auth/topic_rules.h"
 #include "broker/connectors/bridge.h"
 #include "broker/connectors/io/http_target.h"
 #include "broker/connectors/io/kafka_source.h"

@@ -1,6 +1,6 @@
 // Mail as bytes and back.
-#include "broker/auth/claim_rules.h"
-#include "broker/auth/principal.h"
+#include "broker/access/auth/claim_rules.h"
+#include "broker/access/auth/principal.h"
 #include "cluster/wire/records.h"
 
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/publish/hint_target.h"
+#include "broker/shard/publish/hint_target.h"
 
 namespace skein::cluster {
 namespace {

@@ -1,5 +1,5 @@
 // Payloads as firmware sends them, in templates, webhooks and databases.
-#include "broker/connectors/payload.h"
+#include "broker/rules/payload.h"
 
 #include <nlohmann/json.hpp>
 #include <string>

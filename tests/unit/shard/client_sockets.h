@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/clients/sockets.h"
-#include "broker/topology/shard_address.h"
+#include "broker/shard/clients/sockets.h"
+#include "broker/shard/topology/shard_address.h"
 
 namespace skein::shard {
 

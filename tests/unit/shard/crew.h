@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/clients/lifecycle.h"
+#include "broker/shard/clients/lifecycle.h"
 #include "tests/support/client_packets.h"
 #include "tests/support/server_packets.h"
 #include "tests/unit/shard/harness.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
-#include "broker/routes/route_order.h"
+#include "broker/shard/route_sync/route_order.h"
 #include "cluster/wire/records.h"
 
 namespace skein::shard {

@@ -1,9 +1,10 @@
 // One node, or a cluster of them, without sockets, threads or a clock.
 //
-// Purpose: runs one or several Cores as broker/node/shard.h does, but every step is the test's:
-// bytes in, bytes out, mail between shards, the disk, time, a crash. The same run gives the same
-// bytes every time. In a cluster the shards are numbered through: those of node 0, those of node 1,
-// and so on. Thread: confined to the test. Limits: Settle() gives up, and fails, after kMaxRounds.
+// Purpose: runs one or several Cores as broker/shard/node/shard.h does, but every step is the
+// test's: bytes in, bytes out, mail between shards, the disk, time, a crash. The same run gives the
+// same bytes every time. In a cluster the shards are numbered through: those of node 0, those of
+// node 1, and so on. Thread: confined to the test. Limits: Settle() gives up, and fails, after
+// kMaxRounds.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +18,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node/core.h"
-#include "broker/trace/book.h"
+#include "broker/shard/node/core.h"
+#include "broker/shard/trace/book.h"
 #include "storage/memory/retained_store.h"
 #include "tests/unit/shard/client_sockets.h"
 #include "tests/unit/shard/journal_store.h"

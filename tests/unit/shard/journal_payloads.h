@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/replication/logs.h"
-#include "broker/replication/payloads.h"
+#include "broker/shard/replication/logs.h"
+#include "broker/shard/replication/payloads.h"
 
 namespace skein::shard {
 

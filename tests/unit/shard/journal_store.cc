@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "broker/base/check.h"
-#include "broker/publish/hint_target.h"
+#include "broker/shard/publish/hint_target.h"
 #include "storage/log/retained_stamp.h"
 
 namespace skein::shard {

@@ -16,9 +16,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replication/logs.h"
 #include "broker/session/store.h"
-#include "broker/topology/partition_set.h"
+#include "broker/shard/replication/logs.h"
+#include "broker/shard/topology/partition_set.h"
 #include "storage/memory/session_store.h"
 #include "tests/unit/shard/journal_payloads.h"
 

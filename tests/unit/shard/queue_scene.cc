@@ -5,7 +5,7 @@
 #include <numeric>
 #include <variant>
 
-#include "broker/clients/lifecycle.h"
+#include "broker/shard/clients/lifecycle.h"
 #include "tests/support/client_packets.h"
 
 namespace skein::shard {

@@ -3,7 +3,7 @@
 #include <deque>
 
 #include "broker/base/check.h"
-#include "broker/routes/route_order.h"
+#include "broker/shard/route_sync/route_order.h"
 #include "cluster/link/route_queues.h"
 #include "cluster/wire/routes.h"
 #include "skein/cluster/v1/routes.pb.h"

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/topology/mail.h"
+#include "broker/shard/topology/mail.h"
 
 namespace skein::shard {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "broker/clients/lifecycle.h"
+#include "broker/shard/clients/lifecycle.h"
 #include "tests/unit/shard/harness.h"
 
 namespace skein::shard {

@@ -9,8 +9,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "broker/config/keys.h"
-#include "broker/config/loader.h"
+#include "broker/server/config/keys.h"
+#include "broker/server/config/loader.h"
 
 namespace skein {
 namespace {

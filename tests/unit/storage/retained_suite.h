@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "broker/base/limits.h"
-#include "broker/retained/retained_store.h"
 #include "broker/routing/retained_scan.h"
 #include "broker/routing/topic.h"
+#include "broker/shard/topology/retained_store.h"
 #include "storage/log/tombstones.h"
 #include "tests/support/rounds.h"
 #include "tests/unit/routing/random_topics.h"

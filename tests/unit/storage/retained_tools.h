@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/retained/retained_store.h"
+#include "broker/shard/topology/retained_store.h"
 
 namespace skein::storage {
 

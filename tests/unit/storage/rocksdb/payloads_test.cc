@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "broker/replication/payloads.h"
+#include "broker/shard/replication/payloads.h"
 #include "gmock/gmock.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/verify.h"

@@ -1,0 +1,1 @@
+skein_subdirectories(catalog auth tenants users)

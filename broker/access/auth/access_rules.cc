@@ -1,0 +1,487 @@
+#include "broker/access/auth/access_rules.h"
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/strings/str_cat.h"
+#include "broker/access/auth/principal.h"
+#include "broker/access/auth/topic_rules.h"
+#include "broker/base/absl_view.h"
+#include "broker/base/address_range.h"
+#include "broker/base/status.h"
+
+namespace skein::auth {
+namespace {
+
+struct Level {
+  enum class Kind : uint8_t { kText, kPlus, kHash, kUser, kClient, kMixed };  // kMixed: "dev-%c"
+  Kind kind = Kind::kText;
+  std::string text;
+};
+using Levels = std::vector<Level>;
+
+// Takes the first level off `rest`; `*more` tells whether there is another one.
+std::string_view NextLevel(std::string_view* rest, bool* more) {
+  const size_t slash = rest->find('/');
+  *more = slash != std::string_view::npos;
+  const std::string_view level = rest->substr(0, slash);
+  rest->remove_prefix(*more ? slash + 1 : rest->size());
+  return level;
+}
+
+bool IsOneLevel(std::string_view name) {
+  return !name.empty() && name.find_first_of("+#/") == std::string_view::npos;
+}
+
+absl::StatusOr<Levels> ParseFilter(std::string_view filter, Rule::Syntax syntax) {
+  const auto refuse = [filter](const char* why) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("topic filter '", std::string(filter), "': ", why));
+  };
+  if (filter.empty()) return refuse("is empty");
+  if (filter.size() > UINT16_MAX) return refuse("is longer than 65535 bytes");
+  if (filter.starts_with("$share/"))
+    return refuse("name the filter itself, and the right share; 'groups' names a group");
+  if (filter.find('\0') != std::string_view::npos) return refuse("has a null character");
+  Levels levels;
+  bool more = true;
+  while (more) {
+    const std::string_view text = NextLevel(&filter, &more);
+    Level level;
+    if (text == "+") {
+      level.kind = Level::Kind::kPlus;
+    } else if (text == "#") {
+      level.kind = Level::Kind::kHash;
+    } else if (text.find_first_of("+#") != std::string_view::npos) {
+      return refuse("'+' and '#' stand for whole levels");
+    } else if (syntax == Rule::Syntax::kAclTopic) {
+      level.text = text;
+    } else if (text == "%u") {
+      level.kind = Level::Kind::kUser;
+    } else if (text == "%c") {
+      level.kind = Level::Kind::kClient;
+    } else if (text.find("%u") != std::string_view::npos ||
+               text.find("%c") != std::string_view::npos) {
+      if (syntax == Rule::Syntax::kOurs) return refuse("%u and %c stand for whole levels");
+      level = {Level::Kind::kMixed, std::string(text)};
+    } else {
+      level.text = text;
+    }
+    if (level.kind == Level::Kind::kHash && more) return refuse("'#' is the last level");
+    levels.push_back(std::move(level));
+  }
+  return levels;
+}
+
+// One compiled rule's filter, seen by one client.
+class Pattern {
+ public:
+  Pattern(const Levels& levels, const Principal& client, const Rule& rule)
+      : levels_(levels),
+        client_(client),
+        allow_(rule.allow),
+        acl_(rule.syntax != Rule::Syntax::kOurs) {}
+
+  // The levels of a topic name that match.
+  bool Matches(std::string_view topic) const {
+    if (HiddenTopic(topic)) return false;
+    bool more = true;
+    size_t at = 0;
+    for (; more; ++at) {
+      const std::string_view text = NextLevel(&topic, &more);
+      if (at == levels_.size()) return false;
+      const One one = At(at);
+      if (one.kind == One::kRest) return true;
+      if (one.kind == One::kNothing || (one.kind == One::kText && !Is(one, text))) return false;
+    }
+    return at == levels_.size() || RestAt(at);
+  }
+
+  // Every topic that matches `filter` matches this.
+  bool Covers(std::string_view filter) const {
+    if (HiddenTopic(filter)) return false;
+    bool more = true;
+    size_t at = 0;
+    for (; more; ++at) {
+      const std::string_view text = NextLevel(&filter, &more);
+      if (at == levels_.size()) return false;
+      const One one = At(at);
+      if (one.kind == One::kRest) return true;
+      if (one.kind == One::kNothing || text == "#") return false;
+      if (one.kind == One::kText && !Is(one, text)) return false;
+    }
+    return at == levels_.size() || RestAt(at);
+  }
+
+  // Some topic matches both.
+  bool Overlaps(std::string_view filter) const {
+    // A wildcard of the client's is not given topics that begin with '$' [MQTT-4.7.2-1].
+    const bool wild = filter.starts_with('+') || filter.starts_with('#');
+    if (wild && At(0).kind == One::kText && At(0).text.starts_with('$')) return false;
+    bool more = true;
+    size_t at = 0;
+    for (; more; ++at) {
+      const std::string_view text = NextLevel(&filter, &more);
+      if (text == "#") return true;
+      if (at == levels_.size()) return false;
+      const One one = At(at);
+      if (one.kind == One::kRest) return true;
+      if (one.kind == One::kNothing) return false;
+      if (one.kind == One::kText && text != "+" && !Is(one, text)) return false;
+    }
+    return at == levels_.size() || RestAt(at);
+  }
+
+ private:
+  struct One {
+    enum Kind : uint8_t { kText, kAny, kRest, kNothing };
+    Kind kind;
+    std::string_view text;
+    bool mixed = false;  // `text` has placeholders
+  };
+
+  bool Is(const One& one, std::string_view level) const {
+    if (!one.mixed) return one.text == level;
+    for (std::string_view rest = one.text; !rest.empty();) {
+      const bool user = rest.starts_with("%u");
+      const bool name = user || rest.starts_with("%c");
+      const std::string_view part =
+          name ? (user ? client_.own_user_name() : client_.own_client_id()) : rest.substr(0, 1);
+      if (!level.starts_with(part)) return false;
+      level.remove_prefix(part.size());
+      rest.remove_prefix(name ? 2 : 1);
+    }
+    return level.empty();
+  }
+
+  One At(size_t at) const {
+    const Level& level = levels_[at];
+    switch (level.kind) {
+      case Level::Kind::kPlus:
+        return {One::kAny, {}};
+      case Level::Kind::kHash:
+        return {One::kRest, {}};
+      case Level::Kind::kUser:
+        return Name(client_.own_user_name());
+      case Level::Kind::kClient:
+        return Name(client_.own_client_id());
+      case Level::Kind::kMixed:
+        return Mixed(level.text);
+      case Level::Kind::kText:
+        break;
+    }
+    return {One::kText, level.text};
+  }
+  // A name that is not one level is covered by nothing that allows, and by all that denies.
+  One Name(std::string_view name) const {
+    if (IsOneLevel(name)) return {One::kText, name};
+    // mosquitto skips the line for a client without a name, and lets a name span levels.
+    if (acl_) return {allow_ || name.empty() ? One::kNothing : One::kRest, {}};
+    return {allow_ ? One::kNothing : One::kAny, {}};
+  }
+  One Mixed(std::string_view text) const {
+    for (const auto& [placeholder, name] :
+         {std::pair("%u", client_.own_user_name()), std::pair("%c", client_.own_client_id())}) {
+      if (text.find(placeholder) != text.npos && !IsOneLevel(name)) return Name(name);
+    }
+    return {One::kText, text, true};
+  }
+  bool RestAt(size_t at) const {
+    return at + 1 == levels_.size() && levels_[at].kind == Level::Kind::kHash;
+  }
+  // A wildcard or a client's name that allows does not reach what the '$' sets apart; one that
+  // denies does.
+  bool HiddenTopic(std::string_view topic) const {
+    return allow_ && topic.starts_with('$') && !levels_[0].text.starts_with('$');
+  }
+
+  const Levels& levels_;
+  const Principal& client_;
+  const bool allow_;
+  const bool acl_;
+};
+
+struct Compiled {
+  Rule rule;  // its filters only if they are literal
+  std::vector<Levels> filters;
+  std::vector<AddressRange> blocks;
+};
+
+bool MatchesId(const std::string& pattern, std::string_view id) {
+  if (!pattern.ends_with('*')) return pattern == id;
+  return id.starts_with(std::string_view(pattern).substr(0, pattern.size() - 1));
+}
+
+// Whether the rule speaks of this client.
+bool Names(const Compiled& compiled, const Principal& client) {
+  const Rule& rule = compiled.rule;
+  if (rule.anonymous_only && !client.own_user_name().empty()) return false;
+  if (!rule.users.empty() &&
+      std::none_of(rule.users.begin(), rule.users.end(), [&](const std::string& user) {
+        if (rule.syntax != Rule::Syntax::kOurs) return user == client.own_user_name();
+        return !client.own_user_name().empty() && MatchesId(user, client.own_user_name());
+      }))
+    return false;
+  // mosquitto grants no pattern to a client with a wildcard in either of its names.
+  if (rule.syntax == Rule::Syntax::kAclPattern && rule.allow &&
+      (client.own_user_name().find_first_of("+#") != std::string::npos ||
+       client.own_client_id().find_first_of("+#") != std::string::npos))
+    return false;
+  if (!rule.client_ids.empty() &&
+      std::none_of(rule.client_ids.begin(), rule.client_ids.end(),
+                   [&](const std::string& id) { return MatchesId(id, client.own_client_id()); }))
+    return false;
+  if (compiled.blocks.empty()) return true;
+  const std::optional<IpBytes> address = ParseIp(client.address);
+  // Where the address is not known an allowing rule does not help, and a denying one holds.
+  if (!address) return rule.allow == (client.address == kAnyAddress);
+  return AnyContains(compiled.blocks, *address);
+}
+
+// group: empty for anything but a shared subscription.
+bool AppliesToGroup(const Rule& rule, std::string_view group) {
+  const auto matches = [group](const std::string& name) { return MatchesId(name, group); };
+  return rule.groups.empty() || (!group.empty() && std::ranges::any_of(rule.groups, matches));
+}
+
+absl::Status CheckGroups(const Rule& rule) {
+  if (!rule.groups.empty() && rule.actions != kAllActions && (rule.actions & ~kAnySubscribe) != 0)
+    return absl::InvalidArgumentError("'groups' is for the actions subscribe and share");
+  for (const std::string& group : rule.groups) {
+    if (IsOneLevel(group)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "group '", group, "': allowed: the NAME of $share/NAME/FILTER or $queue/NAME, or *"));
+  }
+  return absl::OkStatus();
+}
+
+bool HasWildcard(std::string_view filter) {
+  return filter.find_first_of("+#") != std::string_view::npos;
+}
+
+// Whether any of the rule's filters passes `test`; or, of a literal rule, is the text `filter`. A
+// literal filter without wildcards is a topic name, and so passes both ways.
+template <typename Test>
+bool AnyFilter(const Compiled& compiled, const Principal& client, std::string_view filter,
+               Test test) {
+  const Rule& rule = compiled.rule;
+  if (rule.wildcards_only && !HasWildcard(filter)) return false;
+  if (!rule.literal && compiled.filters.empty()) return true;
+  return std::find(rule.filters.begin(), rule.filters.end(), filter) != rule.filters.end() ||
+         std::any_of(compiled.filters.begin(), compiled.filters.end(),
+                     [&](const Levels& levels) { return test(Pattern(levels, client, rule)); });
+}
+
+bool IsPlainText(const Levels& levels) {
+  return std::all_of(levels.begin(), levels.end(),
+                     [](const Level& level) { return level.kind == Level::Kind::kText; });
+}
+
+}  // namespace
+
+// Rules for one user or one client id only are found by that name; all are asked in file order.
+struct AccessRules::Impl {
+  using Order = std::vector<uint32_t>;
+  std::vector<Compiled> rules;
+  absl::flat_hash_map<std::string, Order> by_user;
+  absl::flat_hash_map<std::string, Order> by_client;
+  Order others;
+  absl::flat_hash_map<std::string, std::shared_ptr<const AccessRules>> by_listener;
+  std::vector<std::shared_ptr<const AccessRules>> rest;
+
+  // Null: its listener has no rules of its own.
+  const AccessRules* RulesOf(const Principal& client) const {
+    if (by_listener.empty()) return nullptr;
+    const auto found = by_listener.find(client.listener);
+    return found == by_listener.end() ? nullptr : found->second.get();
+  }
+
+  static std::span<const uint32_t> Look(const absl::flat_hash_map<std::string, Order>& map,
+                                        std::string_view name) {
+    if (map.empty()) return {};
+    const auto found = map.find(AsAbsl(name));
+    return found == map.end() ? std::span<const uint32_t>{} : std::span(found->second);
+  }
+
+  // Calls visit(rule) for each rule that speaks of the client and the action, until it returns
+  // true. Returns whether it has.
+  template <typename Visit>
+  bool Each(const Principal& client, Action action, std::string_view group, Visit visit) const {
+    std::array<std::span<const uint32_t>, 3> lists = {
+        Look(by_user, client.own_user_name()), Look(by_client, client.own_client_id()), others};
+    for (;;) {
+      auto* next = &lists[0];
+      for (auto& list : lists) {
+        if (next->empty() || (!list.empty() && list.front() < next->front())) next = &list;
+      }
+      if (next->empty()) break;
+      const Compiled& compiled = rules[next->front()];
+      *next = next->subspan(1);
+      if ((compiled.rule.actions & action) == 0 || !Names(compiled, client)) continue;
+      if (AppliesToGroup(compiled.rule, group) && visit(compiled)) return true;
+    }
+    for (const auto& part : rest) {
+      if (part->impl_->Each(client, action, group, visit)) return true;
+    }
+    return false;
+  }
+};
+
+AccessRules::AccessRules(bool default_allow, Grants grants)
+    : impl_(std::make_unique<Impl>()), default_allow_(default_allow), grants_(grants) {}
+
+AccessRules::~AccessRules() = default;
+
+absl::Status AccessRules::Add(const Rule& rule) {
+  if (rule.wildcards_only && (rule.allow || (rule.actions & ~(kSubscribe | kShare)) != 0))
+    return absl::InvalidArgumentError("'wildcards_only' is for a denial of subscribe or share");
+  if (absl::Status groups = CheckGroups(rule); !groups.ok()) return groups;
+  Compiled compiled;
+  compiled.rule = rule;
+  for (const std::string& filter : rule.filters) {
+    ASSIGN_OR_RETURN(Levels levels, ParseFilter(filter, rule.syntax));
+    if (!rule.literal || IsPlainText(levels)) compiled.filters.push_back(std::move(levels));
+  }
+  for (const std::string& address : rule.addresses) {
+    const std::optional<AddressRange> block = AddressRange::Parse(address);
+    if (!block) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "'", address, "' is no address; allowed: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32"));
+    }
+    compiled.blocks.push_back(*block);
+  }
+  if (!rule.literal) compiled.rule.filters.clear();
+  const auto index = static_cast<uint32_t>(impl_->rules.size());
+  const auto exact = [](const std::vector<std::string>& names) {
+    return !names.empty() && std::none_of(names.begin(), names.end(), [](const std::string& name) {
+      return name.ends_with('*');
+    });
+  };
+  const bool by_user = exact(rule.users);
+  if (by_user || exact(rule.client_ids)) {
+    for (const std::string& name : by_user ? rule.users : rule.client_ids) {
+      Impl::Order& order = by_user ? impl_->by_user[name] : impl_->by_client[name];
+      if (order.empty() || order.back() != index) order.push_back(index);
+    }
+  } else {
+    impl_->others.push_back(index);
+  }
+  impl_->rules.push_back(std::move(compiled));
+  Summarize(rule);
+  return absl::OkStatus();
+}
+
+void AccessRules::Append(std::shared_ptr<const AccessRules> rest) {
+  summary_.literal_wildcards |= rest->summary().literal_wildcards;
+  summary_.denies_receive |= rest->summary().denies_receive;
+  if (summary_.trusts_client_id.empty())
+    summary_.trusts_client_id = rest->summary().trusts_client_id;
+  impl_->rest.push_back(std::move(rest));
+}
+
+void AccessRules::SetRulesOf(const std::string& listener,
+                             std::shared_ptr<const AccessRules> rules) {
+  summary_.literal_wildcards |= rules->summary().literal_wildcards;
+  impl_->by_listener[listener] = std::move(rules);
+}
+
+bool AccessRules::AreForeignFor(const Principal& client) const {
+  const AccessRules* const own = impl_->RulesOf(client);
+  return own == nullptr ? foreign_ : own->foreign_;
+}
+
+void AccessRules::Summarize(const Rule& rule) {
+  summary_.denies_receive |= !rule.allow && (rule.actions & kReceive) != 0;
+  summary_.literal_wildcards |= rule.wildcards_only;
+  const bool anonymous_topic = rule.anonymous_only && rule.syntax == Rule::Syntax::kAclTopic;
+  if (rule.allow && anonymous_topic && summary_.anonymous_topic.empty())
+    summary_.anonymous_topic = rule.source;
+  for (const std::string& filter : rule.filters) {
+    summary_.literal_wildcards |= rule.literal && HasWildcard(filter);
+    summary_.names_events |= IsEventTopic(filter);
+    const bool by_id = filter.find("%c") != filter.npos && filter.find("%u") == filter.npos;
+    if (rule.allow && by_id && summary_.trusts_client_id.empty())
+      summary_.trusts_client_id = rule.source;
+  }
+}
+
+std::string_view AccessRules::AsSeen(const Principal& client, std::string_view topic) const {
+  return whole_topics_ ? topic : topic.substr(std::min<size_t>(client.prefix_bytes, topic.size()));
+}
+
+std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, Action action,
+                                                      std::string_view topic,
+                                                      std::string_view filter,
+                                                      std::string_view group) const {
+  topic = AsSeen(client, topic);
+  filter = AsSeen(client, filter);
+  std::optional<Verdict> verdict;
+  impl_->Each(client, action, group, [&](const Compiled& compiled) {
+    if (!AnyFilter(compiled, client, filter.empty() ? topic : filter,
+                   [&](const Pattern& pattern) { return pattern.Matches(topic); }))
+      return false;
+    verdict = Verdict{compiled.rule.allow, compiled.rule.source};
+    return true;
+  });
+  return verdict;
+}
+
+bool AccessRules::DefaultFor(std::string_view topic) const {
+  return default_allow_ && !IsSysTopic(topic) && !IsEventTopic(topic);
+}
+
+AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
+                                        std::string_view topic, std::string_view filter,
+                                        std::string_view group) const {
+  if (const AccessRules* own = impl_->RulesOf(client))
+    return own->Check(client, action, topic, filter, group);
+  // A restored session has no listener until its client is back; one of them allowed its will.
+  if (client.listener.empty()) {
+    for (const auto& [listener, rules] : impl_->by_listener) {
+      if (const Verdict verdict = rules->Check(client, action, topic, filter, group);
+          verdict.allowed)
+        return verdict;
+    }
+  }
+  if (action == kSubscribe && summary_.denies_receive) {
+    const std::optional<Verdict> receive = Find(client, kReceive, topic);
+    if (receive.has_value() && !receive->allowed) return *receive;
+  }
+  return Find(client, action, topic, filter, group).value_or(Verdict{DefaultFor(topic), {}});
+}
+
+AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Action action,
+                                                    std::string_view filter,
+                                                    std::string_view group) const {
+  if (const AccessRules* own = impl_->RulesOf(client))
+    return own->CheckFilter(client, action, filter, group);
+  filter = AsSeen(client, filter);
+  FilterVerdict verdict{DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
+  bool partly_denied = summary_.denies_receive;
+  bool partly_allowed = false;
+  impl_->Each(client, action, group, [&](const Compiled& compiled) {
+    const Rule& rule = compiled.rule;
+    if (AnyFilter(compiled, client, filter,
+                  [&](const Pattern& pattern) { return pattern.Covers(filter); })) {
+      verdict = {rule.allow ? Access::kAllow : Access::kDeny, rule.source};
+      return true;
+    }
+    if (rule.allow && grants_ == Grants::kCovered) return false;
+    bool& partly = rule.allow ? partly_allowed : partly_denied;
+    partly = partly || AnyFilter(compiled, client, filter,
+                                 [&](const Pattern& pattern) { return pattern.Overlaps(filter); });
+    return false;
+  });
+  if (partly_denied && verdict.access == Access::kAllow) verdict.access = Access::kCheckEach;
+  if (partly_allowed && verdict.access == Access::kDeny) verdict.access = Access::kCheckEach;
+  return verdict;
+}
+
+size_t AccessRules::size() const {
+  return impl_->rules.size();
+}
+
+}  // namespace skein::auth

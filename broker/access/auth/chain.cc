@@ -1,0 +1,290 @@
+#include "broker/access/auth/chain.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/access/tenants/names.h"
+#include "broker/mqtt/utf8.h"
+
+namespace skein::auth {
+namespace {
+
+using Kind = Decision::Kind;
+using mqtt::ReasonCode;
+
+uint64_t ProofIn(const ChainOptions& options, const Authenticator& authenticator) {
+  const auto found = options.proofs.find(&authenticator);
+  return found == options.proofs.end() ? 0 : found->second;
+}
+
+std::string_view TenantOfListener(const ChainOptions& options, std::string_view listener) {
+  const auto found = options.tenants.find(listener);
+  return found == options.tenants.end() ? std::string_view() : found->second;
+}
+
+// A request that outlives the call.
+class KeptRequest {
+ public:
+  explicit KeptRequest(const ConnectRequest& request)
+      : client_id_(request.client_id),
+        user_name_(request.user_name.value_or("")),
+        password_(request.password.value_or("")),
+        method_(request.method),
+        data_(request.data),
+        listener_(request.listener),
+        address_(request.address),
+        request_(request) {
+    request_.client_id = client_id_;
+    if (request_.user_name.has_value()) request_.user_name = user_name_;
+    if (request_.password.has_value()) request_.password = password_;
+    // Devices send empty fields where nothing was configured.
+    if (user_name_.empty() && password_.empty())
+      request_.user_name = request_.password = std::nullopt;
+    request_.method = method_;
+    request_.data = data_;
+    request_.listener = listener_;
+    request_.address = address_;
+    if (request.certificate == nullptr) return;
+    certificate_ = *request.certificate;
+    request_.certificate = &*certificate_;
+  }
+  KeptRequest(const KeptRequest&) = delete;
+
+  const ConnectRequest& get() const { return request_; }
+
+ private:
+  std::string client_id_, user_name_, password_, method_, data_, listener_, address_;
+  std::optional<ClientCertificate> certificate_;
+  ConnectRequest request_;
+};
+
+// One walk along a listener's authenticators. While one of them takes its time nothing here is
+// touched; its answer goes on, on whatever thread it comes.
+class Walk : public std::enable_shared_from_this<Walk> {
+ public:
+  using List = std::vector<std::shared_ptr<Authenticator>>;
+
+  Walk(std::shared_ptr<const ChainOptions> options, const List& list, const ConnectRequest& request,
+       Done done)
+      : options_(std::move(options)), list_(list), request_(request), done_(std::move(done)) {}
+
+  // Asks the next one and those after it.
+  Decision Go(std::unique_ptr<Exchange>* exchange) {
+    while (next_ < list_.size()) {
+      Authenticator& authenticator = *list_[next_++];
+      Decision decision = authenticator.Begin(request_.get(), Later(), exchange);
+      if (decision.kind != Kind::kIgnore) return Checked(std::move(decision));
+    }
+    return Otherwise();
+  }
+
+  Done Later() {
+    return [self = shared_from_this()](Decision decision) {
+      if (decision.kind != Kind::kIgnore) {
+        decision = self->Checked(std::move(decision));
+      } else {
+        std::unique_ptr<Exchange> none;
+        decision = self->Go(&none);
+        if (decision.kind == Kind::kPending) return;
+        if (decision.kind == Kind::kContinue)
+          decision =
+              Decision::Deny(ReasonCode::kImplementationSpecificError,
+                             "enhanced authentication has to be first in the listener's list");
+      }
+      self->done_(std::move(decision));
+    };
+  }
+
+  // What is granted still has to fit the client. Call it once for each decision.
+  Decision Checked(Decision decision) const {
+    if (decision.kind != Kind::kAllow) return decision;
+    if (const char* why = SettleTenant(request_.get(), &decision.grant))
+      return Decision::Deny(ReasonCode::kNotAuthorized, why);
+    const std::string& user = decision.grant.user_name;
+    const std::string& tenant = decision.grant.tenant;
+    const std::string id = decision.grant.client_id.empty()
+                               ? tenants::WholeClientId(tenant, request_.get().client_id)
+                               : decision.grant.client_id;
+    if (!mqtt::IsUtf8(user) || !mqtt::IsUtf8(id)) {
+      return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
+                            "[MQTT-1.5.4-2] the credentials have a name that MQTT does not allow");
+    }
+    if (options_->bans != nullptr) {
+      if (const char* why = options_->bans->Find(id, user, request_.get().address))
+        return Decision::Deny(ReasonCode::kBanned, why);
+    }
+    if (options_->require_client_id && request_.get().client_id.empty() && !request_.get().again) {
+      return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
+                            "the client id is empty (security.require_client_id)");
+    }
+    if (options_->user_name_is_client_id && !user.empty() &&
+        tenants::OwnUserName(tenant, user) != tenants::OwnClientId(tenant, id)) {
+      return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
+                            "the client id is not the user name");
+    }
+    if (options_->accounts != nullptr && options_->accounts->IsReserved(id, user))
+      return Decision::Deny(ReasonCode::kClientIdentifierNotValid, kClientIdReserved);
+    if (options_->bans != nullptr && !request_.get().again) {
+      if (const char* why = options_->bans->NoteConnect(id, user))
+        return Decision::Deny(ReasonCode::kBanned, why);
+    }
+    decision.grant.owns_client_id =
+        options_->session_keeps_user && !decision.grant.client_id.empty();
+    decision.grant.any_session = !options_->session_keeps_user || decision.grant.owns_client_id;
+    if (decision.grant.proof == 0) decision.grant.proof = ProofIn(*options_, *list_[next_ - 1]);
+    if (decision.grant.tenant_ignored)
+      decision.grant.proof = WithTenantIgnored(decision.grant.proof);
+    return decision;
+  }
+
+ private:
+  Decision Otherwise() const {
+    const ConnectRequest& request = request_.get();
+    if (!request.method.empty()) {
+      return Decision::Deny(ReasonCode::kBadAuthenticationMethod,
+                            "[MQTT-4.12.0-1] no authenticator supports the method");
+    }
+    const bool nameless =
+        request.user_name.has_value() ? request.user_name->empty() : !request.password.has_value();
+    const bool open = request.listener_allows_anonymous &&
+                      !options_->closed_to_anonymous.contains(request.listener);
+    if (!nameless && (!list_.empty() || !open)) {
+      return Decision::Deny(ReasonCode::kBadUserNameOrPassword,
+                            list_.empty()                   ? "the listener has no authentication"
+                            : request.user_name.has_value() ? kUnknownUser
+                                                            : "a password without a user name");
+    }
+    if (!open) {
+      return Decision::Deny(ReasonCode::kNotAuthorized,
+                            "the listener does not allow anonymous clients");
+    }
+    Grant grant;
+    grant.proof = kAnonymousProof;
+    return Checked(Decision::Allow(std::move(grant)));
+  }
+
+  const std::shared_ptr<const ChainOptions> options_;  // owns list_
+  const List& list_;
+  const KeptRequest request_;
+  const Done done_;
+  size_t next_ = 0;
+};
+
+// A conversation whose outcome is checked like any other.
+class CheckedExchange final : public Exchange {
+ public:
+  CheckedExchange(std::shared_ptr<Walk> walk, std::unique_ptr<Exchange> inner)
+      : walk_(std::move(walk)), inner_(std::move(inner)) {}
+
+  Decision Step(std::string_view data, const Done& done) override {
+    return walk_->Checked(inner_->Step(data, [walk = walk_, done](Decision decision) {
+      done(walk->Checked(std::move(decision)));
+    }));
+  }
+
+ private:
+  const std::shared_ptr<Walk> walk_;
+  const std::unique_ptr<Exchange> inner_;
+};
+
+}  // namespace
+
+const char* SettleTenant(const ConnectRequest& request, Grant* grant) {
+  if (grant->tenant_ignored && request.among_tenants) return kNeedsReadTenant;
+  const std::string_view of_listener = request.tenant;
+  if (grant->tenant.empty() && !grant->account) grant->tenant = of_listener;
+  if (!of_listener.empty() && grant->tenant != of_listener)
+    return "the credentials are not for the listener's tenant";
+  if (grant->tenant.empty() || grant->account) return nullptr;
+  if (!tenants::IsPath(grant->tenant)) return "the credentials' tenant is no valid name";
+  grant->user_name = tenants::WholeUserName(grant->tenant, grant->user_name);
+  grant->client_id = tenants::WholeClientId(grant->tenant, grant->client_id);
+  return nullptr;
+}
+
+Chain::Chain(ChainOptions options)
+    : options_(std::make_shared<const ChainOptions>(std::move(options))) {}
+
+void Chain::Replace(ChainOptions options) {
+  options_.Set(std::make_shared<const ChainOptions>(std::move(options)));
+}
+
+bool Chain::StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) {
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
+  if (proof == kAnonymousProof) return !options->closed_to_anonymous.contains(listener);
+  const auto found = options->listeners.find(listener);
+  user_name = tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
+  return found != options->listeners.end() &&
+         std::any_of(found->second.begin(), found->second.end(), [&](const auto& each) {
+           const uint64_t own = ProofIn(*options, *each);
+           if (proof == WithTenantIgnored(own)) return !options->has_tenants();
+           return proof == own || each->StillHolds(listener, user_name, proof);
+         });
+}
+
+bool Chain::IsRemoved(std::string_view user_name, bool listed) {
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
+  bool asked = false;
+  for (const auto& [listener, list] : options->listeners) {
+    const std::string_view own =
+        tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
+    for (const auto& each : list) {
+      if (!each->IsRemoved(user_name, listed)) return false;
+      if (own != user_name && !each->IsRemoved(own, listed)) return false;  // a file has this name
+      asked = true;
+    }
+  }
+  return asked;
+}
+
+std::optional<Rights> Chain::RightsOf(std::string_view user_name) {
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
+  return accounts == nullptr ? std::nullopt : accounts->RightsOf(user_name);
+}
+
+bool Chain::IsReserved(std::string_view client_id, std::string_view user_name) {
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
+  return accounts != nullptr && accounts->IsReserved(client_id, user_name);
+}
+
+Standing Chain::StandingOf(std::string_view user_name, std::string_view client_id,
+                           const Account& account) {
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
+  return accounts == nullptr ? Standing() : accounts->StandingOf(user_name, client_id, account);
+}
+
+Decision Chain::Confirm(Decision login, const Done& done) {
+  const std::shared_ptr<Authenticator> accounts = options_.Get()->accounts;
+  if (accounts != nullptr) return accounts->Confirm(std::move(login), done);
+  return Decision::Deny(ReasonCode::kServerUnavailable, "this node has no built-in users");
+}
+
+Decision Chain::Begin(const ConnectRequest& request, const Done& done,
+                      std::unique_ptr<Exchange>* exchange) {
+  static const Walk::List kNobody;
+  std::shared_ptr<const ChainOptions> options = options_.Get();
+  if (options->admit && !request.again) {
+    if (const char* why = options->admit(request.listener, request.address))
+      return Decision::Deny(mqtt::ReasonCode::kConnectionRateExceeded, why);
+  }
+  if (options->bans != nullptr) {
+    const char* why = request.among_tenants
+                          ? options->bans->Find({}, {}, request.address)
+                          : options->bans->Find(request.client_id, request.user_name.value_or(""),
+                                                request.address);
+    if (why != nullptr) return Decision::Deny(mqtt::ReasonCode::kBanned, why);
+  }
+  const auto found = options->listeners.find(request.listener);
+  const Walk::List& list = found == options->listeners.end() ? kNobody : found->second;
+  ConnectRequest placed = request;
+  placed.tenant = TenantOfListener(*options, request.listener);  // the walk keeps the options
+  auto walk = std::make_shared<Walk>(std::move(options), list, placed, done);
+  Decision decision = walk->Go(exchange);
+  if (*exchange != nullptr) {
+    *exchange = std::make_unique<CheckedExchange>(std::move(walk), std::move(*exchange));
+  }
+  return decision;
+}
+
+}  // namespace skein::auth

@@ -1,0 +1,261 @@
+#include "broker/access/auth/http_backend.h"
+
+#include <algorithm>
+#include <future>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "broker/access/auth/claim_rules.h"
+#include "broker/base/json_reader.h"
+#include "broker/base/json_text.h"
+#include "broker/base/mask_url.h"
+
+namespace skein::auth {
+namespace {
+
+using Kind = Decision::Kind;
+using mqtt::ReasonCode;
+using nlohmann::json;
+
+Decision Unavailable(const char* why) {
+  return Decision::Deny(ReasonCode::kServerUnavailable, why);
+}
+
+std::string BodyOf(const ConnectRequest& request) {
+  json body;
+  const auto put = [&](const char* name, std::string_view text) { body[name] = text; };
+  put("clientid", request.client_id);
+  put("peerhost", request.address);
+  put("listener", request.listener);
+  if (request.user_name.has_value()) put("username", *request.user_name);
+  if (request.password.has_value()) put("password", *request.password);
+  body["proto_ver"] = static_cast<int>(request.version);
+  if (request.certificate != nullptr) {
+    put("cert_common_name", request.certificate->common_name);
+    put("cert_subject", request.certificate->subject);
+  }
+  // A password may be any bytes; what is not UTF-8 is replaced, and will not fit.
+  return JsonText(body);
+}
+
+Fingerprint FingerprintOfBody(const FetchAnswer& answer) {
+  return FingerprintOf(ReadJson(answer.body).value_or(json::object()));
+}
+
+}  // namespace
+
+std::optional<Decision> ReadAnswer(const json& answer, const std::string& user) {
+  const auto result = answer.find("result");
+  if (result == answer.end()) return std::nullopt;
+  if (*result == "ignore") return Decision::Ignore();
+  if (*result == "deny")
+    return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: the back end denies");
+  if (*result != "allow") return std::nullopt;
+  Grant grant;
+  grant.user_name = user;
+  const auto superuser = answer.find("is_superuser");
+  if (superuser != answer.end()) {
+    if (!superuser->is_boolean()) return std::nullopt;
+    grant.superuser = superuser->get<bool>();
+  }
+  const auto client_id = answer.find("client_id");
+  if (client_id != answer.end()) {
+    if (!client_id->is_string()) return std::nullopt;
+    grant.client_id = client_id->get<std::string>();
+  }
+  if (answer.contains("tenant")) {
+    grant.tenant = TextMember(answer, "tenant");
+    if (grant.tenant.empty()) return std::nullopt;  // else the client would see all tenants
+  }
+  const auto expire_at = answer.find("expire_at");
+  if (expire_at != answer.end()) {
+    if (!expire_at->is_number_integer() || *expire_at < 0 || *expire_at > int64_t{100'000'000'000})
+      return std::nullopt;
+    grant.expires_at = expire_at->get<int64_t>() * 1'000;
+  }
+  const auto acl = answer.find("acl");
+  if (acl != answer.end()) {
+    absl::StatusOr<RulesPtr> rules = RulesOfClaim(*acl);
+    if (!rules.ok()) return std::nullopt;
+    grant.rules = std::move(*rules);
+  }
+  return Decision::Allow(std::move(grant));
+}
+
+Fingerprint FingerprintOf(const json& answer, std::string more) {
+  for (const std::string_view name : kGrantFields) {
+    json value = answer.value(std::string(name), json(false));
+    if (value.is_array()) std::sort(value.begin(), value.end());
+    for (json& part : value) {
+      if (part.is_array()) std::sort(part.begin(), part.end());
+    }
+    more += JsonText(value);
+  }
+  return ProofOf(more);
+}
+
+Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool* failed,
+                        bool read_tenant) {
+  *failed = false;
+  if (answer.status == 204) {
+    Grant grant;
+    grant.user_name = user;
+    return Decision::Allow(std::move(grant));
+  }
+  if (answer.crowded_out)
+    return Decision::Deny(ReasonCode::kServerBusy, "http: too many logins at once");
+  // What is wrong with the question is the client's doing, but for two that are about the server.
+  if (answer.status >= 400 && answer.status < 500 && answer.status != 408 && answer.status != 429)
+    return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: the back end denies");
+  *failed = true;
+  if (answer.status == 0) return Unavailable("http: the back end does not answer");
+  if (answer.status != 200) return Unavailable("http: the back end fails");
+  if (!answer.content_type.starts_with("application/json"))
+    return Unavailable("http: the answer is not application/json");
+  absl::StatusOr<json> parsed = ReadJson(answer.body);
+  std::optional<Decision> decision;
+  if (parsed.ok() && parsed->is_object()) {
+    const bool tenant_ignored = !read_tenant && parsed->erase("tenant") > 0;
+    decision = ReadAnswer(*parsed, user);
+    if (decision.has_value()) decision->grant.tenant_ignored = tenant_ignored;
+  }
+  if (!decision.has_value()) return Unavailable("http: the answer is not understood");
+  *failed = false;
+  return *std::move(decision);
+}
+
+HttpBackend::HttpBackend(HttpBackendOptions options, std::shared_ptr<Fetcher> fetcher, Logger* log,
+                         Clocks clocks)
+    : options_(std::move(options)),
+      fetcher_(std::move(fetcher)),
+      log_(log),
+      clocks_(std::move(clocks)),
+      breaker_(options_.breaker_failures, options_.breaker_pause_ms) {}
+
+FetchRequest HttpBackend::Question(std::string body) const {
+  FetchRequest ask;
+  ask.url = options_.url;
+  ask.body = std::move(body);
+  ask.headers = options_.headers;
+  ask.headers.emplace_back("Content-Type: application/json");
+  ask.headers.emplace_back("Accept: application/json");
+  ask.tls = options_.tls;
+  ask.timeout_ms = options_.timeout_ms;
+  return ask;
+}
+
+void HttpBackend::Probe() {
+  ConnectRequest nobody;
+  nobody.client_id = kProbeUser;
+  nobody.user_name = kProbeUser;
+  nobody.password = "";
+  FetchRequest ask = Question(BodyOf(nobody));
+  ask.turn.first = true;
+  fetcher_->Send(std::move(ask), [self = shared_from_this()](const FetchAnswer& answer) {
+    bool failed = false;
+    const Decision decision = DecideByAnswer(answer, {}, &failed);
+    if (!self->breaker_.Probed(failed, self->clocks_.steady()) || self->log_ == nullptr) return;
+    self->log_->Log(LogLevel::kError, "http_backend.open",
+                    {{"url", MaskUrlAndPath(self->options_.url)},
+                     {"why", decision.why},
+                     {"error", answer.error}});
+  });
+}
+
+Decision HttpBackend::OnAnswer(const FetchAnswer& answer, const std::string& user,
+                               const std::string& key) {
+  bool failed = false;
+  Decision decision = DecideByAnswer(answer, user, &failed, options_.read_tenant);
+  if (answer.crowded_out) return decision;
+  if (decision.grant.tenant_ignored && log_ != nullptr && !warned_of_tenant_.exchange(true)) {
+    log_->Log(LogLevel::kWarn, "http_backend.tenant_ignored",
+              {{"url", MaskUrlAndPath(options_.url)},
+               {"remedy", "set read_tenant: true to put clients into the tenant of the answer"}});
+  }
+  if (options_.watching.watch != nullptr && decision.kind == Kind::kAllow)
+    decision.grant.proof = FingerprintOfBody(answer);
+  const TimeMs now = clocks_.steady();
+  if (breaker_.Answered(failed, now)) Probe();
+  const TimeMs keep =
+      decision.kind == Kind::kAllow ? options_.cache_allowed_ms : options_.cache_denied_ms;
+  if (!failed && keep > 0 && decision.kind != Kind::kIgnore) cache_.Keep(key, decision, now + keep);
+  return decision;
+}
+
+Decision HttpBackend::Watch(Decision decision, std::string body, TimeMs asked_at) const {
+  Grant& grant = decision.grant;
+  if (const Fingerprint fingerprint = std::exchange(grant.proof, 0)) {
+    grant.watched =
+        options_.watching.watch->Add({grant.user_name, std::move(body), fingerprint}, asked_at);
+  }
+  return decision;
+}
+
+absl::StatusOr<Fingerprint> HttpBackend::OnRecheck(const FetchAnswer& answer,
+                                                   const std::string& body) {
+  bool failed = false;
+  const Decision decision = DecideByAnswer(answer, {}, &failed, options_.read_tenant);
+  if (failed || answer.crowded_out)
+    return absl::UnavailableError(decision.why + (answer.error.empty() ? "" : ": " + answer.error));
+  const bool holds = decision.kind == Kind::kAllow && decision.grant.expires_at > clocks_.wall();
+  const Fingerprint fingerprint = holds ? FingerprintOfBody(answer) : kNotGranted;
+  // An outdated answer in the cache would let the client back in.
+  const std::string key = cache_.KeyOf({body});
+  const std::optional<Decision> cached = Remembered(key);
+  if (cached && cached->grant.proof != fingerprint) cache_.Keep(key, {}, /*until=*/0);
+  return fingerprint;
+}
+
+LoginSource::Answers HttpBackend::AskAgain(std::span<const std::string> questions) {
+  std::vector<std::shared_ptr<std::promise<FetchAnswer>>> promises;
+  for (const std::string& body : questions) {
+    const auto promise = promises.emplace_back(std::make_shared<std::promise<FetchAnswer>>());
+    fetcher_->Send(Question(R"({"recheck":true,)" + body.substr(1)),
+                   [promise](FetchAnswer answer) { promise->set_value(std::move(answer)); });
+  }
+  Answers answers(questions.size(), absl::CancelledError("the node stops"));
+  for (size_t i = 0; i < questions.size(); ++i) {
+    std::future<FetchAnswer> future = promises[i]->get_future();
+    while (future.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
+      if (*options_.watching.stopping) return answers;
+    }
+    answers[i] = OnRecheck(future.get(), questions[i]);
+  }
+  return answers;
+}
+
+std::optional<Decision> HttpBackend::Remembered(const std::string& key) {
+  std::optional<Decision> known = cache_.Find(key, clocks_.steady());
+  if (known.has_value() && known->grant.expires_at <= clocks_.wall()) return std::nullopt;
+  return known;
+}
+
+Decision HttpBackend::Begin(const ConnectRequest& request, const Done& done,
+                            std::unique_ptr<Exchange>*) {
+  if (!request.method.empty() || (!request.user_name.has_value() && !request.password.has_value()))
+    return Decision::Ignore();
+  const std::string user(request.user_name.value_or(""));
+  if (user.size() > kMaxNameBytes || request.client_id.size() > kMaxNameBytes ||
+      request.password.value_or("").size() > kMaxPasswordBytes)
+    return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: a name or password too long");
+  std::string body = BodyOf(request);
+  const bool caching = options_.cache_allowed_ms > 0 || options_.cache_denied_ms > 0;
+  const std::string key = caching ? cache_.KeyOf({body}) : std::string();
+  const TimeMs now = clocks_.steady();
+  if (caching) {
+    if (auto known = Remembered(key)) return Watch(*std::move(known), std::move(body), now);
+  }
+  const Breaker::Verdict verdict = breaker_.Judge(now);
+  if (verdict == Breaker::Verdict::kRefuse)
+    return Unavailable("http: the back end has failed; no requests for breaker_pause");
+  if (verdict == Breaker::Verdict::kProbe) Probe();
+  FetchRequest ask = Question(body);
+  ask.turn = {SourceOf(request.address), caching && cache_.Knows(key)};
+  fetcher_->Send(std::move(ask), [self = shared_from_this(), key, done, user, now,
+                                  sent = std::move(body)](const FetchAnswer& answer) {
+    done(self->Watch(self->OnAnswer(answer, user, key), sent, now));
+  });
+  return Decision::Pending();
+}
+
+}  // namespace skein::auth

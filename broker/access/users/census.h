@@ -1,0 +1,60 @@
+// How many users have each role and each kind of hash.
+//
+// Purpose: answers without a scan. A table that was loaded or replaced is scanned once. Each later
+// change only adjusts the counts. Owner: Directory. Thread: OnUpdate() on the catalog's shard; the
+// rest as noted.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "broker/access/auth/password_hash.h"
+#include "broker/access/catalog/catalog.h"
+#include "broker/base/mutex.h"
+
+namespace skein::users {
+
+class Census {
+ public:
+  // User counts, indexed by the auth::PasswordHash::Kind of the newest password. The last element
+  // counts users without a password.
+  using ByHash = std::array<int64_t, auth::PasswordHash::kKinds + 1>;
+
+  void OnUpdate(const catalog::Update& update);
+
+  // These may scan the table, so no shard calls them.
+  void Settle();
+  ByHash UsersByHash();
+  struct RoleUse {
+    int64_t users = 0;
+    catalog::Revision revision = 0;  // of the table that was counted
+  };
+  RoleUse UseOf(const std::string& role);
+
+  // Returns some user's hash as a decoy. Each kind of hash is drawn in proportion to the users that
+  // have it, and the same `lot` gets the same kind. Returns nullopt if no user with a password has
+  // been counted. Any thread.
+  std::optional<auth::PasswordHash> Draw(uint32_t lot) const;
+
+ private:
+  struct Counts {
+    void Count(const catalog::Entry& entry, int64_t step);
+    void Add(const Counts& other);
+
+    ByHash by_hash{};
+    absl::flat_hash_map<std::string, int64_t> by_role;
+    std::array<std::optional<auth::PasswordHash>, auth::PasswordHash::kKinds> samples;
+  };
+
+  Mutex scanning_;  // one scan at a time
+  mutable Mutex mutex_;
+  std::optional<catalog::Table> uncounted_ ABSL_GUARDED_BY(mutex_);  // not yet in counts_
+  Counts counts_ ABSL_GUARDED_BY(mutex_);
+  catalog::Revision revision_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace skein::users

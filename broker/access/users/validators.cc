@@ -1,0 +1,102 @@
+#include "broker/access/users/validators.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/user.h"
+
+namespace skein::users {
+namespace {
+
+absl::Status CheckUserRoom(const catalog::Change& change, const std::optional<catalog::Entry>& old,
+                           const catalog::Table& after, const UserLimits& limits) {
+  if (old.has_value() && change.value->size() <= old->value.size()) return absl::OkStatus();
+  if (!old.has_value() && after.count(change.kind) > limits.max_users) {
+    return absl::ResourceExhaustedError(absl::StrCat("limits.max_users (", limits.max_users,
+                                                     ") is reached; raise it on all nodes"));
+  }
+  if (BytesOf(after) <= limits.max_bytes) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat("limits.max_user_bytes (", limits.max_bytes,
+                                                   ") is reached; raise it on all nodes"));
+}
+
+bool NamesGroups(const catalog::Change& change) {
+  const auto any_in = [](const auto& entry) {
+    return entry && std::ranges::any_of(
+                        entry->rules, [](const auth::Rule& rule) { return !rule.groups.empty(); });
+  };
+  if (!change.value.has_value()) return false;
+  if (change.kind == EntryKind::kRole) return any_in(DecodeRole(change.key, *change.value));
+  return change.kind == EntryKind::kUser && any_in(DecodeUser(change.key, *change.value));
+}
+
+bool NamesTenant(const catalog::Change& change) {
+  if (change.kind == EntryKind::kTenant) return true;
+  return change.kind == EntryKind::kUser && change.value && !TenantOf(*change.value).empty();
+}
+
+}  // namespace
+
+// A user takes about 110 bytes, and a node holds the table twice while it is replaced.
+UserLimits FitToMemory(UserLimits limits, uint64_t memory_bytes) {
+  if (limits.max_users == 0) limits.max_users = std::max<uint64_t>(2'000'000, memory_bytes / 1'024);
+  if (limits.max_bytes == 0) limits.max_bytes = std::max(uint64_t{512} << 20, memory_bytes / 8);
+  return limits;
+}
+
+uint64_t BytesOf(const catalog::Table& table) {
+  return table.bytes(EntryKind::kUser) + table.bytes(EntryKind::kRole);
+}
+
+UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits) {
+  const auto left = [](uint64_t most, uint64_t used) { return most - std::min(most, used); };
+  return {left(limits.max_users, table.count(EntryKind::kUser)),
+          left(limits.max_users, table.count(EntryKind::kRole)),
+          left(limits.max_bytes, BytesOf(table))};
+}
+
+catalog::Batch WithNeededVersion(catalog::Batch batch) {
+  if (std::ranges::any_of(batch.changes, NamesGroups)) batch.cluster_version = kGroupRulesVersion;
+  if (std::ranges::any_of(batch.changes, NamesTenant)) batch.cluster_version = kTenantsVersion;
+  return batch;
+}
+
+catalog::Validator UserValidator(UserLimits limits, const Ties* ties,
+                                 const tenants::Registry* registry) {
+  return [limits, ties, registry](const catalog::Change& change, const catalog::Table& before,
+                                  const catalog::Table& after) {
+    if (!change.value.has_value()) return absl::OkStatus();
+    const std::optional<User> user = DecodeUser(change.key, *change.value);
+    if (!user.has_value()) return absl::InvalidArgumentError("the user cannot be decoded");
+    if (absl::Status status = registry->CheckUser(user->name, user->tenant, after); !status.ok())
+      return status;
+    for (const std::string& role : user->roles) {
+      if (after.Find(EntryKind::kRole, role).has_value()) continue;
+      return absl::InvalidArgumentError(absl::StrCat("roles: there is no role ", auth::Quoted(role),
+                                                     "; create it with `skeinmqctl roles set`"));
+    }
+    if (!user->client_id.empty() && !IsTied(before, user->name, user->client_id)) {
+      const std::string other = ties->OtherUser(after, user->name, user->client_id);
+      if (!other.empty()) return absl::AlreadyExistsError(SecondTieText(user->client_id, other));
+    }
+    const std::optional<catalog::Entry> old = before.Find(change.kind, change.key);
+    constexpr size_t kFlagBytes = 3;  // disabling works at any limit
+    if (old.has_value() && user->disabled && change.value->size() <= old->value.size() + kFlagBytes)
+      return absl::OkStatus();
+    return CheckUserRoom(change, old, after, limits);
+  };
+}
+
+catalog::Validator RoleValidator(UserLimits limits) {
+  return [limits](const catalog::Change& change, const catalog::Table& before,
+                  const catalog::Table& after) {
+    if (!change.value.has_value()) return absl::OkStatus();
+    if (!DecodeRole(change.key, *change.value).has_value())
+      return absl::InvalidArgumentError("the role cannot be decoded");
+    return CheckUserRoom(change, before.Find(change.kind, change.key), after, limits);
+  };
+}
+
+}  // namespace skein::users

@@ -1,0 +1,45 @@
+// What the catalog's owner checks before it commits a user or a role.
+//
+// Purpose: the checks that need the table: a user's roles exist, its new client id is no other
+// user's, and the limits hold. The writer
+// has checked the value itself (user.h). A change that takes no more room, or disables a user,
+// passes at any limit. Thread: pure. Errors: INVALID_ARGUMENT; ALREADY_EXISTS for a client id;
+// RESOURCE_EXHAUSTED at a limit.
+#pragma once
+
+#include <cstdint>
+
+#include "broker/access/catalog/batch.h"
+#include "broker/access/tenants/registry.h"
+#include "broker/access/users/ties.h"
+
+namespace skein::users {
+
+struct UserLimits {
+  uint64_t max_users = UINT64_MAX;  // also the limit for roles
+  uint64_t max_bytes = UINT64_MAX;  // of users and roles, as they are held in memory
+};
+
+// Replaces each limit of 0 by the default for a node with so much memory.
+UserLimits FitToMemory(UserLimits limits, uint64_t memory_bytes);
+
+// The memory that users and roles take, as UserLimits::max_bytes counts it.
+uint64_t BytesOf(const catalog::Table& table);
+
+// What can still be added within the limits.
+struct UserRoom {
+  uint64_t users = UINT64_MAX;
+  uint64_t roles = UINT64_MAX;
+  uint64_t bytes = UINT64_MAX;
+};
+UserRoom RoomOf(const catalog::Table& table, const UserLimits& limits);
+
+// Returns the batch with the cluster version that its users and roles need. A node that does not
+// know a rule's `groups` or a user's tenant would grant more.
+catalog::Batch WithNeededVersion(catalog::Batch batch);
+
+catalog::Validator UserValidator(UserLimits limits, const Ties* ties,
+                                 const tenants::Registry* registry);
+catalog::Validator RoleValidator(UserLimits limits);
+
+}  // namespace skein::users

@@ -1,0 +1,1 @@
+skein_subdirectories(config mosquitto logins security process)

@@ -1,0 +1,271 @@
+// See yaml_reader.h. yaml-cpp throws; nothing of that leaves this file.
+#include "broker/server/config/yaml_reader.h"
+
+#include <algorithm>
+#include <set>
+#include <span>
+
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/auth/yaml_document.h"
+#include "broker/server/config/keys.h"
+#include "yaml-cpp/yaml.h"
+
+namespace skein::config {
+namespace {
+
+// What stands behind the '?', by name.
+std::vector<std::pair<std::string, std::string>> FieldsOfUrl(const std::string& url) {
+  std::vector<std::pair<std::string, std::string>> fields;
+  if (url.find('?') == url.npos) return fields;
+  const std::string query = url.substr(url.find('?') + 1);
+  for (const absl::string_view pair : absl::StrSplit(query, '&')) {
+    const std::pair<std::string, std::string> given = absl::StrSplit(pair, absl::MaxSplits('=', 1));
+    fields.push_back(given);
+  }
+  return fields;
+}
+
+bool IsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+class Reader {
+ public:
+  Reader(const std::string& file, Config* config, Problems* problems,
+         std::map<std::string, int>* lines)
+      : file_(file), config_(config), problems_(problems), lines_(lines) {}
+
+  // Reads a map of keys below `prefix` ("" or "limits.").
+  void ReadSection(const std::string& prefix, const YAML::Node& map) {
+    for (const auto& entry : map) {
+      const YAML::Node value = entry.second;
+      const std::string name = prefix + Text(entry.first);
+      const Key* const key = FindKey(name);
+      if (lines_ != nullptr && key != nullptr) (*lines_)[name] = entry.first.Mark().line + 1;
+      if (!IsFirst(entry.first, name)) continue;
+      if (key != nullptr && key->records != nullptr) {
+        ReadList(name, *key->records, value);
+      } else if (key != nullptr) {
+        ReadField(name, *key, value, config_);
+      } else if (!IsSection(name)) {
+        problems_->RefuseUnknown(At(entry.first), name, NearestKey(name));
+      } else if (value.IsMap()) {
+        ReadSection(name + ".", value);
+      } else if (!value.IsNull()) {
+        problems_->Refuse(At(value), name, Text(value), "a map of keys");
+      }
+    }
+  }
+
+ private:
+  void ReadList(const std::string& list_name, const RecordList& list, const YAML::Node& value) {
+    list.clear(config_);
+    if (value.IsNull() && !list.urls) return;
+    if (!value.IsSequence() || (value.size() == 0 && list.urls)) {
+      problems_->Refuse(At(value), list_name, Text(value),
+                        list.urls ? "a list of at least one listener" : "a list of maps");
+      return;
+    }
+    for (size_t i = 0; i < value.size(); ++i) {
+      const std::string name = list_name + "[" + std::to_string(i) + "]";
+      list.add(config_, [&](void* record) {
+        if (value[i].IsMap()) {
+          ReadRecord(name, list, value[i], record);
+        } else if (value[i].IsScalar() && list.urls) {
+          ReadField(name, list.fields[0], value[i], record);
+        } else {
+          problems_->Refuse(At(value[i]), name,
+                            value[i].IsScalar() ? ShownKey(Text(value[i])) : Text(value[i]),
+                            list.urls ? "a URL or a map with 'url'" : "a map");
+        }
+      });
+    }
+  }
+
+  void ReadRecord(const std::string& name, const RecordList& list, const YAML::Node& map,
+                  void* record) {
+    const std::span<const Field> fields = list.fields;
+    const size_t errors = problems_->errors.size();
+    for (const auto& entry : map) {
+      const std::string key = Text(entry.first);
+      const Field* const field = FindField(fields, key);
+      const std::string full = name + "." + key;
+      if (field == nullptr) {
+        const std::string_view nearest = NearestField(fields, key).name;
+        // In {password: a,b} the rest of the password is a key without a value.
+        const bool stray = entry.second.IsNull() && key == ShownKey(key);
+        problems_->RefuseUnknown(At(entry.first), stray ? name + ".***" : full,
+                                 name + "." + std::string(nearest));
+      } else if (IsFirst(entry.first, full)) {
+        ReadField(full, *field, entry.second, record);
+      }
+    }
+    if (list.urls) CompareWithUrl(name, map);
+    using Use = RecordList::Use;
+    const bool typed = list.use != nullptr && problems_->errors.size() == errors && map["type"];
+    for (const Field& field : fields) {
+      const std::string full = name + "." + std::string(field.name);
+      const Use use = typed ? list.use(field, record) : Use::kOptional;
+      if ((field.required() || use == Use::kRequired) && !seen_.contains(full))
+        problems_->errors.push_back(At(map) + ": key '" + full + "' is missing");
+      const std::string_view own = list.own_default ? list.own_default(field, record) : "";
+      if (!own.empty() && !seen_.contains(full)) field.set(field, own, record);
+      if (use == Use::kNone && seen_.contains(full)) {
+        problems_->errors.push_back(At(map[std::string(field.name)]) + ": key '" + full +
+                                    "' is not for the type " + Text(map["type"]));
+      }
+    }
+    if (lines_ != nullptr && (list.use != nullptr || name.starts_with("checks[")))
+      (*lines_)[name] = map.Mark().line + 1;
+  }
+
+  // A field may stand behind the '?' of the URL or in the map; in both only with one value.
+  void CompareWithUrl(const std::string& name, const YAML::Node& map) {
+    for (const auto& given : FieldsOfUrl(texts_[name + ".url"])) {
+      const auto in_map = texts_.find(name + "." + given.first);
+      if (in_map == texts_.end() || in_map->second == given.second) continue;
+      problems_->errors.push_back(At(map[given.first]) + ": key '" + in_map->first +
+                                  "' is given twice, here and in the URL; remove one");
+    }
+  }
+
+  // A list of scalars counts as its elements joined by commas, where there can be many.
+  void ReadField(const std::string& name, const Field& field, const YAML::Node& value,
+                 void* record) {
+    std::string text;
+    const bool one_in_record = record != config_ && value.size() == 1;  // `audience: [a]`
+    bool scalars = value.IsScalar() || (value.IsSequence() && (field.many || one_in_record));
+    if (value.IsScalar()) text = value.Scalar();
+    for (size_t i = 0; scalars && i < value.size(); ++i) {
+      scalars = value[i].IsScalar();
+      if (scalars) text += (i == 0 ? "" : field.lines ? "\n" : ",") + value[i].Scalar();
+    }
+    if (value.IsMap() && field.lines) {
+      scalars = true;
+      for (const auto& entry : value) {
+        scalars &= entry.second.IsScalar();
+        IsFirst(entry.first, name + "." + Text(entry.first));
+        text += Text(entry.first) + ": " + Text(entry.second) + "\n";
+      }
+    }
+    // Of a block scalar (`key: |`).
+    if (!field.lines && !name.ends_with(".payload") && text.ends_with('\n')) text.pop_back();
+    if (!scalars) {
+      problems_->Refuse(At(value), name, Text(value), Allowed(field));
+    } else if (!Review(name, field, value, text)) {
+      return;
+    } else if (const Refusal allowed = field.set(field, text, record)) {
+      problems_->Refuse(At(value), name, text, *allowed);
+    } else if (name.starts_with("listeners[")) {
+      texts_[name] = text;
+    }
+  }
+
+  // Looks for what a templating tool or a word processor has left. False: the value is refused.
+  bool Review(const std::string& name, const Field& field, const YAML::Node& value,
+              const std::string& text) {
+    const std::string key = At(value) + ": key '" + name + "'";
+    const bool connector = name.starts_with("connectors[");
+    if (IsOneOf(field.name, {"select", "require"})) return true;
+    if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers", "sql"}))
+      return true;
+    const bool authenticator = name.starts_with("authentication[");
+    if (authenticator && IsOneOf(field.name, {"query", "acl_query"})) return true;
+    const bool secrets =
+        connector || (authenticator && IsOneOf(field.name, {"url", "password", "headers"}));
+    const std::string rest = secrets ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
+    const std::string placeholder(FindPlaceholder(rest));
+    const bool free = IsOneOf(field.name, {"password", "signing_secret", "properties", "headers"});
+    if (!placeholder.empty() && free) {
+      problems_->warnings.push_back(key + " seems to have a placeholder, which is not replaced");
+    } else if (!placeholder.empty() && field.name != "note") {
+      problems_->errors.push_back(key + ": unknown placeholder '" + placeholder +
+                                  "'; variables are not replaced in this file");
+      return false;
+    }
+    if (!free && field.name != "note" && placeholder.empty() && !field.lines) {
+      if (const std::string flaw = auth::FlawOfText(text); !flaw.empty())
+        problems_->warnings.push_back(key + " " + flaw);
+    }
+    if (!text.empty() || value.IsScalar() || value.size() > 0)
+      ReviewRestriction(name, field.name, value, text);
+    if (field.name == "url" && name.starts_with("listeners[")) {
+      for (const auto& [part, given] : FieldsOfUrl(text))
+        ReviewRestriction(name.substr(0, name.find(']')) + "]." + part, part, value, given);
+    }
+    const bool has_star = text.find("/*") != text.npos || text.starts_with("*/");
+    if (has_star && IsOneOf(field.name, {"filter", "from", "topics", "publish_to"}))
+      problems_->warnings.push_back(key + " has '*', which is no wildcard; use + or #");
+    if (text.find(", ") != text.npos &&
+        IsOneOf(field.name, {"origins", "admin.tls.client_roles", "shared_subscriptions.groups"}))
+      problems_->notes.push_back(key + ": the blank behind a comma is not part of the next entry");
+    return true;
+  }
+
+  void ReviewRestriction(const std::string& name, std::string_view field, const YAML::Node& value,
+                         const std::string& text) {
+    if (!IsOneOf(field, {"authentication", "client_ca_file", "crl_file", "issuer", "audience",
+                         "client_id_claim", "acl_claim", "authorization_file", "origins"}))
+      return;
+    (text.empty() ? problems_->emptied : problems_->restricting).insert(name);
+    if (text.empty())
+      problems_->warnings.push_back(At(value) + ": key '" + name +
+                                    "' is empty, so it restricts nothing");
+  }
+
+  bool IsFirst(const YAML::Node& key, const std::string& name) {
+    const bool first = seen_.insert(name).second;
+    if (!first)
+      problems_->errors.push_back(At(key) + ": key '" + ShownKey(name) + "' is given twice");
+    return first;
+  }
+
+  // "file:line:column" of a node.
+  std::string At(const YAML::Node& node) const { return PlaceOf(file_, node.Mark()); }
+
+  static std::string Text(const YAML::Node& node) {
+    switch (node.Type()) {
+      case YAML::NodeType::Scalar:
+        return node.Scalar();
+      case YAML::NodeType::Map:
+        return "a map";
+      case YAML::NodeType::Sequence:
+        return "a list";
+      default:
+        return "nothing";
+    }
+  }
+
+  const std::string& file_;
+  Config* const config_;
+  Problems* const problems_;
+  std::map<std::string, int>* const lines_;
+  std::set<std::string> seen_;
+  std::map<std::string, std::string> texts_;  // of the fields of listeners, by their full names
+};
+
+}  // namespace
+
+void ReadYaml(const std::string& file, const std::string& text, Config* config, Problems* problems,
+              std::map<std::string, int>* lines) {
+  const absl::StatusOr<YamlDocument> document = ParseYaml(file, text);
+  if (!document.ok()) {
+    problems->errors.emplace_back(document.status().message());
+    return;
+  }
+  (document->root->IsNull() ? problems->emptied : problems->restricting).insert(file);
+  if (document->root->IsNull()) return;
+  if (!document->root->IsMap()) {
+    problems->errors.push_back(file + ":1:1: a map of keys is expected");
+    return;
+  }
+  try {
+    Reader(file, config, problems, lines).ReadSection("", *document->root);
+  } catch (const YAML::Exception& error) {
+    problems->errors.push_back(PlaceOf(file, error.mark) + ": " + error.msg);
+  }
+}
+
+}  // namespace skein::config

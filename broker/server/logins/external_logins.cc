@@ -1,0 +1,121 @@
+#include "broker/server/logins/external_logins.h"
+
+#include <chrono>
+
+#include "broker/base/status.h"
+
+namespace skein::logins {
+namespace {
+
+constexpr std::chrono::milliseconds kRecheckPause{200};
+
+connectors::Spec AsConnector(const config::Authenticator& given) {
+  connectors::Spec spec;
+  spec.url = {given.url};
+  spec.password = given.password;
+  spec.headers.assign(given.headers.begin(), given.headers.end());
+  spec.ca_file = given.ca_file;
+  spec.cert_file = given.cert_file;
+  spec.key_file = given.key_file;
+  return spec;
+}
+
+}  // namespace
+
+absl::Status ResolveSecrets(const connectors::ReadSecret& read, config::Authenticator* given) {
+  connectors::Spec spec = AsConnector(*given);
+  RETURN_IF_ERROR(connectors::ResolveSecrets(read, &spec));
+  given->url = spec.url[0];
+  given->password = spec.password;
+  given->headers.assign(spec.headers.begin(), spec.headers.end());
+  return absl::OkStatus();
+}
+
+auth::Watching ExternalLogins::WatchingOf(const config::Authenticator& given) {
+  if (given.type != config::AuthenticatorType::kPostgres && given.recheck_seconds == 0) return {};
+  std::shared_ptr<auth::LoginWatch>& watch = watches_[{given.name, given.type}];
+  if (watch == nullptr) watch = std::make_shared<auth::LoginWatch>(clocks_.steady);
+  return {watch, &stopping_};
+}
+
+absl::StatusOr<std::shared_ptr<auth::Authenticator>> ExternalLogins::MakePostgres(
+    const config::Authenticator& given, auth::PasswordCheck check,
+    std::vector<std::string>* warnings) {
+  const connectors::Spec spec = AsConnector(given);
+  ASSIGN_OR_RETURN(auto servers, connectors::PostgresServersOf(spec));
+  ASSIGN_OR_RETURN(LoginQuery query, LoginQuery::Parse(given.query, given.acl_query));
+  // A standby that lags would bring deleted rows back.
+  for (connectors::PostgresSettings& server : servers)
+    server.emplace("target_session_attrs", "primary");
+  for (const auto& texts : {connectors::PostgresUrlWarnings(spec), query.warnings()}) {
+    for (const std::string& text : texts)
+      warnings->push_back("authentication '" + given.name + "': " + text);
+  }
+  return databases_.emplace_back(std::make_shared<PostgresLogins>(
+      PostgresLogins::Options{given, std::move(servers), std::move(query), check, WatchingOf(given),
+                              max_waiting_, log_, clocks_}));
+}
+
+void ExternalLogins::Install(const config::Config& config, const Authenticators& authenticators) {
+  std::map<std::string, Watched> next;
+  for (const config::Authenticator& each : config.authentication) {
+    const std::shared_ptr<auth::LoginWatch> watch = WatchingOf(each).watch;
+    if (watch == nullptr) continue;
+    watch->SetInterval(TimeMs{each.recheck_seconds} * 1'000);
+    next[each.name] = {watch,
+                       std::dynamic_pointer_cast<auth::LoginSource>(authenticators.at(each.name))};
+    threads_.try_emplace(each.name, &ExternalLogins::RunRechecks, this, each.name);
+  }
+  in_force_.Set(std::move(next));
+}
+
+void ExternalLogins::RunRechecks(const std::string& name) {
+  for (TimeMs quiet_until = 0; !stopping_;) {
+    const auto [watch, source] = in_force_.Get()[name];
+    absl::Status error;
+    const bool more = source != nullptr && watch->Recheck(*source, revocations_, &error);
+    if (!error.ok() && !stopping_ && clocks_.steady() >= quiet_until) {
+      quiet_until = clocks_.steady() + kLogPauseMs;
+      log_->Log(LogLevel::kWarn, "recheck.failed", {{"authenticator", name}, {"error", error}});
+    }
+    if (!more) std::this_thread::sleep_for(kRecheckPause);
+  }
+}
+
+bool ExternalLogins::Tick() {
+  // A pool cannot be destroyed by one of its own threads, so that happens here.
+  std::erase_if(databases_, [](const auto& each) { return each.use_count() == 1; });
+  return revocations_.Tick();
+}
+
+void ExternalLogins::Stop() {
+  stopping_ = true;
+  for (auto& [name, thread] : threads_)
+    thread.join();
+  threads_.clear();
+  for (const std::shared_ptr<PostgresLogins>& each : databases_)
+    each->Stop();
+}
+
+std::map<std::string, auth::LoginWatch::Figures> ExternalLogins::figures() const {
+  std::map<std::string, auth::LoginWatch::Figures> all;
+  for (const auto& [name, each] : in_force_.Get())
+    all[name] = each.watch->figures();
+  return all;
+}
+
+std::shared_ptr<PostgresLogins> ExternalLogins::FindDatabase(const std::string& name) const {
+  return std::dynamic_pointer_cast<PostgresLogins>(in_force_.Get()[name].source);
+}
+
+absl::StatusOr<size_t> ExternalLogins::Recheck(const std::string& name,
+                                               const std::string& user_name) const {
+  absl::StatusOr<size_t> logins = absl::NotFoundError(
+      "there is no authenticator '" + name + "' of the type postgres, or http with recheck");
+  for (const auto& [known, each] : in_force_.Get()) {
+    if (name == known || name == "*") logins = logins.value_or(0u) + each.watch->Hurry(user_name);
+  }
+  return logins;
+}
+
+}  // namespace skein::logins

@@ -1,0 +1,219 @@
+#include "broker/server/logins/login_query.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/access/auth/claim_rules.h"
+#include "broker/access/auth/http_backend.h"
+#include "broker/base/json_reader.h"
+#include "broker/base/json_text.h"
+#include "broker/base/status.h"
+#include "broker/mqtt/utf8.h"
+
+namespace skein::logins {
+namespace {
+
+using auth::PasswordHash;
+using config::RowHash;
+using config::SaltPosition;
+using nlohmann::json;
+
+constexpr std::string_view kLoginColumns[] = {"password_hash", "salt", "username", "expire_at"};
+constexpr std::string_view kRuleColumns[] = {"permission", "action", "topic",
+                                             "qos",        "retain", "shared"};
+constexpr std::array<std::string_view, 4> kPlaceholders = {"${username}", "${clientid}",
+                                                           "${cert_common_name}", "${tenant}"};
+
+// A quoted text, a quoted name, a placeholder, or else one character.
+std::string_view FirstToken(std::string_view sql) {
+  const char closing = sql.starts_with("${") ? '}' : sql[0];
+  if (!sql.starts_with("${") && closing != '\'' && closing != '"') return sql.substr(0, 1);
+  return sql.substr(0, std::min(sql.find(closing, 1), sql.size()) + 1);
+}
+
+absl::Status CheckColumns(const json& row, const json& rules, bool needs_user_name) {
+  const auto wrong = [](const auto&... words) {
+    return absl::FailedPreconditionError(absl::StrCat(words...));
+  };
+  if (!row.contains("password_hash")) return wrong("query: the column password_hash is missing");
+  for (const auto& [name, value] : row.items()) {
+    if (std::ranges::count(kLoginColumns, name) + std::ranges::count(auth::kGrantFields, name) == 0)
+      return wrong("query: the column '", name, "' is unknown; test it in WHERE, or leave it out");
+  }
+  if (needs_user_name && !row.contains("username"))
+    return wrong("query: without ${username} it needs the column username");
+  if (row.contains("acl") && !rules.is_null())
+    return wrong("query: the column acl and acl_query exclude each other");
+  if (rules.empty()) return absl::OkStatus();
+  for (const auto& [name, value] : rules[0].items()) {
+    if (std::ranges::count(kRuleColumns, name) == 0)
+      return wrong("acl_query: the column '", name, "' is unknown; test it in WHERE");
+  }
+  for (const char* name : {"permission", "action", "topic"}) {
+    if (!rules[0].contains(name)) return wrong("acl_query: the column ", name, " is missing");
+  }
+  return absl::OkStatus();
+}
+
+std::optional<PasswordHash> HashOf(const std::string& text, std::string salt,
+                                   const config::Authenticator& given) {
+  if (text.empty()) return std::nullopt;
+  if (given.salt_position == SaltPosition::kDisable) salt.clear();
+  if (given.hash == RowHash::kPlain) return salt.empty() ? auth::QuickHash(text) : std::nullopt;
+  const auto digest = auth::ParseDigest(config::kRowHashes[static_cast<size_t>(given.hash)]);
+  if (!digest || text.starts_with('$')) return PasswordHash::Parse(text);
+  if (text.size() % 2 != 0 || !std::ranges::all_of(text, absl::ascii_isxdigit)) return std::nullopt;
+  return PasswordHash::FromParts({PasswordHash::Kind::kSalted, *digest, 0,
+                                  given.salt_position == SaltPosition::kPrefix, std::move(salt),
+                                  absl::HexStringToBytes(text)});
+}
+
+void EraseNulls(json* object, std::initializer_list<const char*> names) {
+  for (const char* name : names) {
+    if (object->value(name, json()).is_null()) object->erase(name);
+  }
+}
+
+// Gives the row the form of a web server's answer.
+json AsAnswer(json row, json rules) {
+  for (json& rule : rules) {
+    if (TextMember(rule, "qos") == "0,1,2") rule.erase("qos");
+    EraseNulls(&rule, {"qos", "retain", "shared"});
+  }
+  if (!rules.is_null()) row["acl"] = std::move(rules);
+  if (const auto acl = row.find("acl"); acl != row.end()) {
+    if (acl->is_string()) *acl = ReadJson(acl->get<std::string>()).value_or(*acl);
+    if (acl->is_null()) *acl = json::array();
+  }
+  EraseNulls(&row, {"is_superuser", "client_id", "expire_at", "salt"});
+  row["result"] = "allow";
+  return row;
+}
+
+LoginRow ReadGrant(const json& answer, const config::Authenticator& given, TimeMs now) {
+  const std::string text = TextMember(answer, "password_hash");
+  const std::string salt = TextMember(answer, "salt");
+  const std::string user_name = TextMember(answer, "username");
+  std::optional<PasswordHash> hash = HashOf(text, salt, given);
+  if (!hash || (answer.contains("salt") && !answer["salt"].is_string()))
+    return {"postgres: password_hash is NULL or unreadable; check `hash`"};
+  if (answer.contains("username") && user_name.empty())
+    return {"postgres: the column username is empty or no text"};
+  std::optional<auth::Decision> decision = auth::ReadAnswer(answer, user_name);
+  if (!decision) {
+    const absl::Status rules = auth::RulesOfClaim(answer.value("acl", json::array())).status();
+    if (!rules.ok()) return {"postgres: a rule is not understood", std::string(rules.message())};
+    return {"postgres: a column has a wrong type or value",
+            "is_superuser is a boolean, client_id a text, tenant a text and never NULL or empty, "
+            "expire_at whole seconds since 1970"};
+  }
+  if (decision->grant.expires_at <= now) return {"postgres: expire_at has passed"};
+  const uint64_t digest = auth::ProofOf(given.hash == RowHash::kPlain ? text : hash->ToText());
+  return {.password = auth::StoredPassword{*std::move(hash), digest},
+          .grant = std::move(decision->grant),
+          .fingerprint = auth::FingerprintOf(answer, absl::StrCat(digest, " ", user_name))};
+}
+
+}  // namespace
+
+absl::Status LoginQuery::AppendSubquery(const std::string& field, std::string_view sql,
+                                        size_t most_rows) {
+  const auto wrong = [&](const std::string& why) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        field, ": ", why,
+        "; allowed: one SELECT with ${username}, ${clientid}, ${cert_common_name} or ${tenant}"));
+  };
+  if (!mqtt::IsUtf8(sql)) return wrong("it is not UTF-8");
+  texts_.back() += absl::StrCat("(SELECT left(coalesce(json_agg(skeinmq_row)::text, '[]'), ",
+                                kMaxLoginBytes + 1, ") FROM (SELECT * FROM (");
+  while (!sql.empty()) {
+    const size_t blanks = connectors::SkipToToken(sql, 0);
+    const std::string token(blanks > 0 ? " " : FirstToken(sql));
+    sql.remove_prefix(blanks > 0 ? blanks : token.size());
+    const auto* const known = std::ranges::find(kPlaceholders, token);
+    const auto is_quoted = [&](std::string_view each) {
+      return token.substr(1, token.size() - 2) == each;
+    };
+    if (known != kPlaceholders.end()) {
+      placeholders_.push_back(static_cast<size_t>(known - kPlaceholders.begin()));
+      texts_.emplace_back();
+    } else if (std::ranges::any_of(kPlaceholders, is_quoted)) {
+      return wrong("remove the quotes of " + token);
+    } else if (token.starts_with("${") || token == "'%u'" || token == "'%c'") {
+      return wrong("unknown placeholder " + token);
+    } else if (token == "$" && sql.find_first_of("123456789") == 0) {
+      return wrong("it has a numbered parameter");
+    } else if (token != ";") {
+      texts_.back() += token;
+    } else if (connectors::SkipToToken(sql, 0) < sql.size()) {
+      return wrong("it has several statements");
+    }
+  }
+  texts_.back() += absl::StrCat(") skeinmq_all LIMIT ", most_rows + 1, ") skeinmq_row)");
+  return placeholders_.empty() ? wrong("it has no placeholder") : absl::OkStatus();
+}
+
+absl::StatusOr<LoginQuery> LoginQuery::Parse(const std::string& query,
+                                             const std::string& acl_query) {
+  LoginQuery made;
+  RETURN_IF_ERROR(made.AppendSubquery("query", query, 1));
+  made.proves_user_name_ = std::ranges::count(made.placeholders_, 0) > 0;
+  made.texts_.back() += acl_query.empty() ? ", ''" : ", ";
+  if (acl_query.empty()) return made;
+  RETURN_IF_ERROR(made.AppendSubquery("acl_query", acl_query, auth::kMaxClaimRules));
+  if (!connectors::Mentions(made.texts_.back(), "order by"))
+    made.warnings_.emplace_back("acl_query has no ORDER BY, but the first rule that fits decides");
+  return made;
+}
+
+std::string LoginQuery::QuestionOf(const LoginNames& names) {
+  const json common_name = names.cert_common_name ? json(*names.cert_common_name) : json();
+  return JsonText(json::array({names.user_name, names.client_id, common_name, names.tenant}));
+}
+
+LoginQuery::Query LoginQuery::ForOne(const LoginNames* names) const {
+  std::array<std::optional<std::string>, kPlaceholders.size()> values;
+  if (names != nullptr)
+    values = {names->user_name, names->client_id, names->cert_common_name, names->tenant};
+  Query query{texts_[0]};
+  for (size_t i = 0; i < placeholders_.size(); ++i) {
+    absl::StrAppend(&query.sql, "($", i + 1, ")", texts_[i + 1]);
+    query.parameters.push_back(values[placeholders_[i]]);
+  }
+  return query;
+}
+
+LoginQuery::Query LoginQuery::ForMany(std::span<const std::string> questions,
+                                      const std::vector<std::string>& types) const {
+  Query query{texts_[0], {absl::StrCat("[", absl::StrJoin(questions, ","), "]")}};
+  for (size_t i = 0; i < placeholders_.size() && i < types.size(); ++i) {
+    absl::StrAppend(&query.sql, "((skeinmq_names->>", placeholders_[i], ")::", types[i], ")",
+                    texts_[i + 1]);
+  }
+  query.sql +=
+      " FROM jsonb_array_elements($1::jsonb) WITH ORDINALITY skeinmq_batch (skeinmq_names, "
+      "skeinmq_place) ORDER BY skeinmq_place";
+  return query;
+}
+
+absl::StatusOr<LoginRow> LoginQuery::ReadRow(const std::string& rows, const std::string& rules,
+                                             const config::Authenticator& given, TimeMs now) const {
+  if (rows == "[]") return LoginRow{auth::kUnknownUser};
+  if (rows.size() + rules.size() > kMaxLoginBytes)
+    return LoginRow{"postgres: the row and its rules have more than 64 KiB"};
+  ASSIGN_OR_RETURN(json found, ReadJson(rows, {"the result of query"}));
+  ASSIGN_OR_RETURN(json acl, ReadJson(rules.empty() ? "null" : rules, {"the result of acl_query"}));
+  if (!found.is_array() || found.empty() || !(acl.is_array() || acl.is_null()))
+    return absl::FailedPreconditionError("the result is no list of rows");
+  RETURN_IF_ERROR(CheckColumns(found[0], acl, !proves_user_name_));
+  if (found.size() > 1) return LoginRow{"postgres: the query returns more than one row"};
+  if (acl.size() > auth::kMaxClaimRules) return LoginRow{"postgres: more than 1,000 rules"};
+  return ReadGrant(AsAnswer(std::move(found[0]), std::move(acl)), given, now);
+}
+
+}  // namespace skein::logins

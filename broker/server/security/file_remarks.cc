@@ -1,0 +1,96 @@
+#include "broker/server/security/file_remarks.h"
+
+#include <set>
+#include <string>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "broker/base/read_file.h"
+#include "broker/connectors/io/workers.h"
+
+namespace skein::security {
+namespace {
+
+void ReviewSecrets(const config::Config& config, Remarks* remarks) {
+  const auto read = [&](const std::string& file) { return ReadLine(file, remarks); };
+  read(config.cluster_etcd_password_file).IgnoreError();
+  for (const config::Authenticator& each : config.authentication)
+    read(each.secret_file).IgnoreError();
+  const auto read_named = [&](const std::string& name) {
+    return read(config.secrets_dir + "/" + name);
+  };
+  for (connectors::Spec spec : config.connectors) {
+    if (!connectors::ResolveSecrets(read_named, &spec).ok()) continue;
+    for (const std::string& warning : connectors::SpecWarnings(spec))
+      remarks->Warn("connector '" + spec.name + "'", warning);
+  }
+}
+
+// Release 8d1647b skipped these blocks, so they change who is trusted.
+void ReviewAuthorities(const std::string& file, bool of_clients, Remarks* remarks) {
+  const std::string text = ReadText(file).value_or("");
+  std::string_view rest = text;
+  for (size_t number = 1; !rest.empty(); ++number) {
+    const std::string_view line = TakeLine(&rest);
+    if (!WithoutBlanks(line).starts_with("-----BEGIN ")) continue;
+    if (!line.starts_with('-')) {
+      remarks->Note(absl::StrCat(file, ":", number), "this block counts, although it is indented");
+    } else if (of_clients && line.starts_with("-----BEGIN TRUSTED")) {
+      remarks->Note(absl::StrCat(file, ":", number), "this TRUSTED CERTIFICATE is an authority");
+    }
+  }
+}
+
+}  // namespace
+
+Remarks RemarksOnFiles(const config::Config& config) {
+  Remarks remarks;
+  ReviewSecrets(config, &remarks);
+  std::set<std::string> of_clients = {config.admin_tls_client_ca_file, config.cluster_ca_file};
+  for (const config::Listener& listener : config.listeners)
+    of_clients.insert({listener.client_ca_file, listener.crl_file});
+  std::set<std::string> all = of_clients;
+  all.insert(config.cluster_etcd_ca_file);
+  for (const config::Authenticator& each : config.authentication)
+    all.insert(each.ca_file);
+  for (const connectors::Spec& each : config.connectors)
+    all.insert(each.ca_file);
+  for (const std::string& file : all)
+    ReviewAuthorities(file, of_clients.contains(file), &remarks);
+  return remarks;
+}
+
+bool LeavesClientIdOpen(const config::Authenticator& authenticator) {
+  return !authenticator.client_id_must_match && !authenticator.key_is_client_id &&
+         authenticator.client_id_claim.empty();
+}
+
+void WarnOfRules(const config::Config& config, const std::string& file,
+                 const auth::AccessRules& rules, std::vector<std::string>* warnings) {
+  const auth::AccessRules::Summary& summary = rules.summary();
+  if (!summary.trusts_client_id.empty() && !config.user_name_is_client_id &&
+      absl::c_any_of(config.authentication, LeavesClientIdOpen)) {
+    warnings->push_back(summary.trusts_client_id +
+                        ": %c allows by the client id, and a user can connect with another "
+                        "device's; use %u, or set security.user_name_is_client_id: true");
+  }
+  const bool admits_anonymous = absl::c_any_of(config.listeners, [&](const config::Listener& each) {
+    const std::string& own = each.authorization_file;
+    return each.allow_anonymous && (own.empty() ? config.authorization_file : own) == file;
+  });
+  if (!summary.anonymous_topic.empty() && (!admits_anonymous || file.ends_with("vmq.acl"))) {
+    warnings->push_back(
+        absl::StrCat(summary.anonymous_topic,
+                     ": 'topic' lines before the first 'user' are for anonymous clients only",
+                     admits_anonymous ? "" : ", and no listener with these rules admits any",
+                     "; for a file of VerneMQ, set authorization.acl_format: vernemq"));
+  }
+  const bool has_events = config.presence_events || !config.receipts.empty();
+  if (has_events && rules.default_allow() && !summary.names_events) {
+    warnings->push_back(file +
+                        ": 'default: allow' does not reach $events; add a rule for the clients "
+                        "that read presence events or receipts");
+  }
+}
+
+}  // namespace skein::security

@@ -1,0 +1,24 @@
+// Warnings and notes about files that their readers cannot give: secrets, certificates and rules.
+//
+// Thread: any. A file that cannot be read gets no remarks; the component that uses the file reports
+// the error.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "broker/access/auth/access_rules.h"
+#include "broker/base/typed_text.h"
+#include "broker/server/config/config.h"
+
+namespace skein::security {
+
+Remarks RemarksOnFiles(const config::Config& config);
+
+// Its users can connect with any client id.
+bool LeavesClientIdOpen(const config::Authenticator& authenticator);
+// Rules that do not do what they seem to, given the rest of the configuration.
+void WarnOfRules(const config::Config& config, const std::string& file,
+                 const auth::AccessRules& rules, std::vector<std::string>* warnings);
+
+}  // namespace skein::security

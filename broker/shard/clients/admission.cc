@@ -1,0 +1,237 @@
+#include "broker/shard/clients/admission.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "broker/mqtt/codec.h"
+#include "broker/shard/clients/resumption.h"
+#include "broker/shard/topology/connected_users.h"
+
+namespace skein::shard::clients {
+
+using mqtt::ReasonCode;
+using session::PartitionId;
+
+KeptConnect::KeptConnect(Connection& connection)
+    : bytes(std::move(connection.auth->packet) + connection.partial) {
+  const auto error = mqtt::DecodeConnect(mqtt::NextFrame(bytes, UINT32_MAX).frame, &packet);
+  SKEIN_CHECK(!error.has_value());  // it was decoded before
+}
+
+void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth::Decision login,
+                      std::string_view bytes) {
+  const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
+  std::string& client_id = login.grant.client_id;
+  const std::string& tenant = login.grant.tenant;
+  if (client_id.empty())
+    client_id = connect.client_id.empty() ? NewClientId(tenant)
+                                          : tenants::WholeClientId(tenant, connect.client_id);
+  const PartitionId partition = PartitionOf(client_id, env_.options.partitions);
+  if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
+  Arrival arrival{connection, connect, bytes, std::move(login), partition};
+  if (!CountToUser(arrival)) return;
+  const bool clustered = cluster_.clustered();
+  if (clustered && (!connect.clean_start || terms.expiry_seconds > 0))
+    return BringToOwner(&arrival, kNever);
+  if (!cluster_.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
+  if (clustered) return Claim(&arrival);
+  lifecycle_.Establish(connection, connect, arrival.login);
+}
+
+// A relayed connection counts at the node that has its descriptor.
+bool Admission::CountToUser(const Arrival& arrival) {
+  const Connection& connection = arrival.connection;
+  const auth::Grant& grant = arrival.login.grant;
+  ConnectedUsers* const users = env_.ports.users;
+  if (users == nullptr || connection.fd < 0 || connection.internal ||
+      users->LogIn(connection.fd, connection.listener,
+                   tenants::HolderOf(grant.client_id, grant.user_name)))
+    return true;
+  env_.stats.Hit(LimitHit::kMaxConnections);
+  Refuse(arrival, ReasonCode::kQuotaExceeded,
+         "max_connections or ulimit -n is reached, and this user has most connections");
+  // Refused connections that linger would fill the reserve of the other users.
+  arrival.connection.may_linger = false;
+  return false;
+}
+
+// 128 unpredictable bits, so that nobody can take over a client that was given its id. One that
+// this shard owns, if it owns any: then no other node has to be asked.
+std::string Admission::NewClientId(std::string_view tenant) {
+  const bool owns_any = cluster_.ServesAnyHere();
+  for (;;) {
+    char text[40];
+    std::snprintf(text, sizeof text, "auto-%016llx%016llx",
+                  static_cast<unsigned long long>(env_.ports.random()),
+                  static_cast<unsigned long long>(env_.ports.random()));
+    std::string id = tenants::WholeClientId(tenant, text);
+    if (!owns_any || cluster_.IsServedHere(PartitionOf(id, env_.options.partitions))) return id;
+  }
+}
+
+void Admission::Refuse(const Arrival& arrival, ReasonCode reason, const char* why) {
+  lifecycle_.RefuseConnect(arrival.connection, reason, why, arrival.login.grant.client_id,
+                           arrival.login.grant.user_name);
+}
+
+// --- transient clients ---
+
+void Admission::Claim(Arrival* arrival) {
+  if (arrival->connect.will.has_value() && claims_.full())
+    return Refuse(*arrival, ReasonCode::kServerBusy, "too many wills wait to be published");
+  const auth::Grant& grant = arrival->login.grant;
+  claims_.Open(arrival->connection,
+               {arrival->partition, 0, grant.client_id, grant.user_name, env_.now,
+                lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),
+                grant.any_session, false, OriginOf(*this, arrival->connection)});
+  Wait(arrival, env_.now + kClaimPatienceMs);
+}
+
+void Admission::OnMail(ShardAddress from, const ClaimAnswer& answer) {
+  Connection* const connection = claims_.OnAnswer(from, answer);
+  if (connection == nullptr) return;
+  const bool granted = answer.kind == ClaimAnswer::Kind::kGranted;
+  if (connection->session == kNoSession) {
+    if (!granted || !connection->auth->claim) connection->auth->claim = answer.kind;
+  } else if (!granted) {
+    lifecycle_.TakeOver(*connection);
+  }
+}
+
+void Admission::FinishClaim(Arrival* arrival, ClaimId claim) {
+  const std::optional<ClaimAnswer::Kind> answer = arrival->connection.auth->claim;
+  if (answer == ClaimAnswer::Kind::kForbidden) {
+    Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
+  } else if (answer && answer != ClaimAnswer::Kind::kGranted) {
+    Refuse(*arrival, ReasonCode::kServerBusy, "a later connection has the client id");
+  } else if (lifecycle_.FindOwned(arrival->login.grant.client_id) != nullptr) {
+    Refuse(*arrival, ReasonCode::kServerBusy, "the client id has a session that is moving");
+  } else {
+    (answer ? env_.stats.claims_granted : env_.stats.claims_unconfirmed).Add();
+    claims_.Serve(arrival->partition, claim);
+    if (lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login)) return;
+  }
+  claims_.End(arrival->partition, claim, {});
+}
+
+// --- all others ---
+
+void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
+  const PartitionId partition = arrival->partition;
+  const auth::Grant& grant = arrival->login.grant;
+  // A node that has given its last partition away may be gone before its heir is known here.
+  if (!cluster_.IsOwnerUp(partition) && arrival->connection.resumes) return Wait(arrival, kNever);
+  if (!cluster_.IsOwnerUp(partition))
+    return Refuse(*arrival, ReasonCode::kServerUnavailable,
+                  "the node that has the client's session cannot be reached");
+  if (cluster_.starved().Has(partition))
+    return Refuse(*arrival, ReasonCode::kServerUnavailable,
+                  "the session would be on fewer nodes than cluster.min_copies");
+  if (cluster_.IsMoving(partition)) return Wait(arrival, kNever);
+  if (!cluster_.IsHere(partition)) return Leave(arrival, cluster_.OwnerShard(partition));
+  if (arrival->connection.resumes &&
+      !Resumption::Awaits(sessions_.Find(grant.client_id), arrival->login, env_.now))
+    return Refuse(*arrival, ReasonCode::kUseAnotherServer,
+                  "the session has changed while it moved");
+  if (!registry_.Evict(partition, grant.client_id, grant))
+    return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
+  if (env_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
+    return Wait(arrival, std::min(until, env_.now + kClaimPatienceMs));
+  if (permits_.DelaysConnect(grant.client_id, arrival->connect.clean_start))
+    return Wait(arrival, kNever);
+  lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
+}
+
+// The DISCONNECT of a connection that follows its session may still be on its way.
+bool Admission::IsFree(PartitionId partition, const std::string& client_id,
+                       const Connection& newcomer) {
+  if (!registry_.IsFree(partition, client_id)) return false;
+  const session::Session* const session = sessions_.Find(client_id);
+  if (newcomer.resumes || session == nullptr || session->will == nullptr ||
+      session->will->delay_seconds > 0)
+    return true;
+  if (!session->connected()) return session->will_due <= env_.now;
+  const Connection& holder = connections_[session->connection];
+  return !holder.resumes || env_.now - holder.connected_at >= kClaimPatienceMs;
+}
+
+bool Admission::MoveToShard(Connection& connection, std::string_view client_id,
+                            std::string_view bytes) {
+  const ShardAddress target = LocalShardOf(PartitionOf(client_id, env_.options.partitions));
+  if (client_id.empty() || target == cluster_.self()) return false;
+  connections_.Move(connection, target, std::string(bytes), nullptr);
+  return true;
+}
+
+void Admission::Leave(Arrival* arrival, ShardAddress target) {
+  // A relayed client goes no further: its descriptor is at another node. One that resumes goes back
+  // there. A connector runs at the owner only.
+  const bool returns = arrival->connection.fd < 0 && arrival->login.resume_hops > 1;
+  if (returns) --arrival->login.resume_hops;
+  if (!returns && (arrival->connection.fd < 0 || arrival->connection.internal))
+    return Refuse(*arrival, ReasonCode::kUseAnotherServer,
+                  "the session belongs to another node or shard than it was relayed to");
+  connections_.Move(arrival->connection, returns ? arrival->connection.edge : target,
+                    std::string(arrival->bytes),
+                    std::make_unique<auth::Decision>(std::move(arrival->login)));
+}
+
+// --- waiting ---
+
+void Admission::Wait(Arrival* arrival, TimeMs until) {
+  Connection& connection = arrival->connection;
+  if (connection.auth == nullptr) connection.auth = std::make_unique<AuthState>();
+  connection.state = Connection::State::kAuthenticating;
+  connection.auth->packet =
+      arrival->bytes.substr(0, mqtt::NextFrame(arrival->bytes, UINT32_MAX).frame.size);
+  connection.auth->login = std::make_unique<auth::Decision>(std::move(arrival->login));
+  connection.auth->pending = true;
+  if (connection.timer.deadline() > env_.now + kPartitionPatienceMs)
+    wheel_.Schedule(&connection.timer, env_.now + kPartitionPatienceMs);
+  waiting_.push_back({{connection.slot, connection.generation},
+                      arrival->partition,
+                      until,
+                      connection.claim,
+                      arrival->connect.clean_start});
+  next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);
+}
+
+bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
+  if (env_.now >= waiting.until) return true;
+  if (!cluster_.IsOwnerUp(waiting.partition)) return !connection.resumes;
+  if (waiting.claim != 0) return connection.auth->claim.has_value();
+  const auth::Grant& grant = connection.auth->login->grant;
+  if (waiting.until == kNever)
+    return !cluster_.IsMoving(waiting.partition) &&
+           !permits_.DelaysConnect(grant.client_id, waiting.clean_start);
+  // The roll call may have brought a holder since.
+  return !cluster_.IsServedHere(waiting.partition) ||
+         !registry_.Evict(waiting.partition, grant.client_id, grant) ||
+         IsFree(waiting.partition, grant.client_id, connection);
+}
+
+void Admission::RunWaiting() {
+  next_at_ = kNever;
+  for (const Waiting& waiting : std::exchange(waiting_, {})) {
+    Connection* const connection =
+        connections_.Find(waiting.connection.slot, waiting.connection.generation);
+    if (connection == nullptr || !connection->open()) {
+      if (waiting.claim != 0) claims_.End(waiting.partition, waiting.claim, {});
+    } else if (!IsOver(waiting, *connection)) {
+      waiting_.push_back(waiting);
+      next_at_ = std::min(next_at_, waiting.until);
+    } else {
+      const KeptConnect kept(*connection);
+      Arrival arrival{*connection, kept.packet, kept.bytes,
+                      std::move(*std::exchange(connection->auth->login, nullptr)),
+                      waiting.partition};
+      connection->auth->pending = false;
+      waiting.claim != 0 ? FinishClaim(&arrival, waiting.claim)
+                         : BringToOwner(&arrival, waiting.until);
+      backlogs_.CountStranger(*connection);
+    }
+  }
+}
+
+}  // namespace skein::shard::clients

@@ -1,0 +1,106 @@
+// Network I/O for the connections of a shard's clients.
+//
+// Purpose: passes clients' input to PacketReader, writes their output, and closes or hands over
+// their connections. Plain TCP is read and written at the descriptor, all else through its
+// net::Transport. A client that is connected to another node has a RelayTransport and no descriptor
+// (fd is -1); RelayedClients moves its bytes. Owner: Clients. Thread: confined to the shard.
+// Limits: one read takes kReadBytes, one turn of a connection Limits::read_slice_bytes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <unordered_map>
+#include <vector>
+
+#include "broker/shard/clients/backlogs.h"
+#include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/clients/listeners.h"
+#include "broker/shard/clients/packet_reader.h"
+#include "broker/shard/clients/sockets.h"
+#include "broker/shard/publish/deliverer.h"
+
+namespace skein::shard::clients {
+
+class ClientIo
+    : private Uses<Env, Journal, ConnectionTable, SessionTable, TimerWheel, Diagnostics> {
+ public:
+  ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle, publish::Deliverer* deliverer,
+           Backlogs* backlogs);
+
+  // The listener must have counted the client already. transport: null for plain TCP. The returned
+  // connection is in state kFree if it had to be closed at once.
+  Connection& Open(int fd, std::unique_ptr<net::Transport> transport, uint16_t listener,
+                   TimeMs accepted_at, std::unique_ptr<auth::Decision> login = nullptr);
+  // Takes over a connection that another shard has detached.
+  void Adopt(std::unique_ptr<MovedConnection> moved);
+  // Like Adopt(), for a client that was served before and resumes. Ignores a null client.
+  void Readmit(std::unique_ptr<MovedConnection> client);
+  void Readmit(ConnectionTable::Departure* move);
+  // Frees the connection's slot, as the client leaves this shard. Its listener still counts it.
+  MovedConnection Detach(ConnectionTable::Departure* move);
+
+  // id: from the event's EventTag.
+  void OnEvent(uint64_t id, SocketEvents events);
+  void Read(Connection& connection);
+  // Reads input that a transport still buffers after a full read slice or a pause. No socket event
+  // announces such input.
+  void ReadAgain();
+  bool has_unread() const { return !read_again_.empty(); }
+
+  // Writes the output, then shuts down or watches the socket as the connection's state requires.
+  // Returns false if the caller must close the connection.
+  bool Settle(Connection& connection);
+  // Reads a serving client's input and writes the resulting output, in the middle of a turn.
+  void Exchange(Connection& connection);
+  void Close(Connection& connection);
+  // The client is gone; the connection is closed at the end of the turn.
+  void OnGone(Connection& connection, EndReason why = EndReason::kClosed);
+  // Closes this shard's handshakes that new connections on any shard have displaced.
+  void CloseDisplaced();
+
+  // The number of slots, for iterating over the connections in slices.
+  size_t slots() const { return transports_.size(); }
+  void CloseIfRevoked(Connection& connection);
+
+  Peer PeerOf(const Connection& connection) const;
+  net::Transport* TransportOf(const Connection& connection) const {
+    return connection.slot < transports_.size() ? transports_[connection.slot].get() : nullptr;
+  }
+
+ private:
+  static constexpr size_t kReadBytes = 64 * 1024;
+
+  void Release(Connection& connection);
+  // Call after output was written. Sends the session's next messages.
+  void OnDrained(Connection& connection);
+  ClientSocket SocketOf(const Connection& connection, net::Transport* transport) const {
+    return {sockets_, connection.fd, transport};
+  }
+  // Returns false if nothing more can be read now.
+  bool ReadOnce(Connection& connection, net::Transport* transport, size_t wanted, size_t* left);
+  void ReadLater(Connection& connection);
+  bool Write(Connection& connection, net::Transport* transport);
+  void EndHandshake(Connection& connection);
+  void ForgetHandshake(const Connection& connection);
+  void SettleLingering(Connection& connection, net::Transport* transport);
+  void UpdateInterest(Connection& connection, const net::Transport* transport);
+  void OnReadFailed(Connection& connection, const net::IoResult& result);
+  void LogTransportFailure(const Connection& connection);
+
+  PacketReader& reader_;
+  Lifecycle& lifecycle_;
+  publish::Deliverer& deliverer_;
+  Backlogs& backlogs_;
+  Sockets& sockets_;
+  Listeners& listeners_;
+  const std::unique_ptr<char[]> read_buffer_;
+  std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot; plain TCP has none
+  std::vector<SlotAndGeneration> read_again_;
+  std::unordered_map<ConnectionSlot, OpenHandshakes::Entry> open_handshakes_;  // this shard's
+  // A CONNECT asks for its client's address several times, and each would be a system call.
+  mutable SlotAndGeneration addressed_{UINT32_MAX, 0};
+  mutable net::PeerAddress address_;
+};
+
+}  // namespace skein::shard::clients

@@ -1,0 +1,110 @@
+#include "broker/shard/clients/declared_queues.h"
+
+#include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/groups/queue_followers.h"
+#include "broker/shard/groups/queue_names.h"
+
+namespace skein::shard::groups {
+
+using session::PartitionId;
+using session::Session;
+
+QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
+  QueueRules all;
+  for (const DeclaredQueue& queue : env_.options.queues) {
+    QueueRule& rule = all.emplace_back();
+    rule.client_id = ClientIdOf(queue);
+    rule.max_queued_messages = queue.max_messages;
+    rule.max_queued_bytes = queue.max_bytes;
+    rule.queue_drop = queue.queue_drop;
+    rule.when_full = queue.when_full;
+    rule.queue_qos0 = queue.queue_qos0;
+    rule.upgrade_qos0 = queue.upgrade_qos0;
+    all.emplace_back(QueueRule(rule)).client_id += session::kDeadLettersSuffix;
+  }
+  all.insert(all.end(), rules.begin(), rules.end());
+  return all;
+}
+
+void DeclaredQueues::OnRecovered() {
+  if (enabled() || env_.options.queues.empty() || env_.options.id != 0) return;
+  env_.Log(LogLevel::kWarn, "queue.awaits_finalize",
+           {{"text", "declared queues keep no jobs until `skeinmqctl cluster finalize`"}});
+}
+
+void DeclaredQueues::Provide(PartitionId partition) {
+  for (const DeclaredQueue& queue : env_.options.queues) {
+    if (clients::PartitionOf(ClientIdOf(queue), env_.options.partitions) != partition) continue;
+    if (enabled()) {
+      Provide(queue, partition);
+    } else {
+      postponed_.Add(partition);
+      poll_at_ = env_.now;
+    }
+  }
+}
+
+void DeclaredQueues::ProvidePostponed() {
+  poll_at_ = postponed_.empty() ? kNever : env_.now + kVersionPollMs;
+  if (!enabled()) return;
+  PartitionSet(postponed_).ForEach([this](PartitionId partition) {
+    if (!cluster_.IsServedHere(partition)) return;
+    postponed_.Remove(partition);
+    Provide(partition);
+  });
+}
+
+void DeclaredQueues::MarkWorkers() {
+  if (env_.ClusterVersion() < kQueueMarksVersion) return;
+  owes_marks_ = false;
+  for (const DeclaredQueue& queue : env_.options.queues) {
+    const routing::SharedGroup* const group = subscriptions_.FindShared(queue.Group());
+    if (group == nullptr) continue;
+    for (const routing::Subscriber& member : group->members) {
+      Session& worker = sessions_[member.session];
+      if (!worker.of_client()) continue;
+      const auto options =
+          WithQueueMark(env_, worker, group->text(), subscriptions_.options(member.handle));
+      UpdateFormerFilters(&journal_, &worker, group->text(), options);
+      journal_.Record(worker, session::Subscribed{group->text(), options}, nullptr);
+    }
+  }
+}
+
+void DeclaredQueues::Provide(const DeclaredQueue& queue, PartitionId partition) {
+  const std::string client_id = ClientIdOf(queue);
+  Session* session = sessions_.Find(client_id);
+  if (session != nullptr && session->user_name() != client_id) {
+    manager_.End(*session, "clean_start");  // an earlier release let a client have this id
+    session = nullptr;
+  }
+  if (session == nullptr) session = &Create(client_id, partition);
+  quota_.Review(*session);  // its dead letters may have been purged
+  const std::string group = queue.Group();
+  if (session->subscriptions.contains(subscriptions_.Find(group))) return;
+  manager_.ReplaceSubscriptions(*session, group, {Qos::kExactlyOnce});
+  env_.Log(LogLevel::kInfo, "queue.declared", {{"queue", queue.name}, {"from", queue.from}});
+}
+
+Session& DeclaredQueues::DeadLettersOf(const Session& queue) {
+  const std::string client_id = session::DeadLettersIdOf(queue.client_id());
+  Session* const letters = sessions_.Find(client_id);
+  return letters != nullptr ? *letters : Create(client_id, queue.key.partition);
+}
+
+Session& DeclaredQueues::Create(const std::string& client_id, PartitionId partition) {
+  // The number names its QoS 2 messages, and a single node would use it again after a restart.
+  journal_.SkipEarlierKeyNumbers();
+  session::SessionImage image;
+  image.key = {partition, journal_.NewKeyNumber()};
+  image.client_id = image.user_name = client_id;
+  image.expiry_seconds = session::kExpiryNever;
+  image.version = 5;
+  image.disconnected_at = env_.now;
+  journal_.Append(
+      image.key, session::Connected{client_id, image.expiry_seconds, image.version, {}, client_id});
+  journal_.Append(image.key, session::Disconnected{env_.now, image.expiry_seconds, kNever});
+  return manager_.Restore(image);
+}
+
+}  // namespace skein::shard::groups

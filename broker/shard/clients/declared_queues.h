@@ -1,0 +1,58 @@
+// The sessions of the work queues that the configuration declares.
+//
+// Purpose: a declared queue is a shared group with one durable member that never connects. This
+// module makes that member before its partition is served, and keeps its subscription as declared.
+// Its jobs reach the workers as the backlog of any offline member does. SessionManager expires a
+// queue that is no longer declared. Thread: confined to the shard. Limits: kMaxDeclaredQueues.
+#pragma once
+
+#include <string>
+
+#include "broker/shard/clients/session_manager.h"
+#include "broker/shard/kernel/services.h"
+
+namespace skein::shard::groups {
+
+class DeclaredQueues final
+    : public Module,
+      private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
+ public:
+  // No event says that the cluster version has risen.
+  static constexpr TimeMs kVersionPollMs = 100;
+
+  DeclaredQueues(Uses uses, clients::SessionManager* manager) : Uses(uses), manager_(*manager) {}
+
+  // Returns the bounds of the declared queues, followed by `rules`.
+  QueueRules WithOwnRules(const QueueRules& rules) const;
+  // Makes the partition's queues that are missing. The shard must be able to write its log.
+  void Provide(session::PartitionId partition);
+  // Makes that session if the queue has no dead letters yet.
+  session::Session& DeadLettersOf(const session::Session& queue);
+
+  void OnPartitionLoaded(session::PartitionId partition) override { Provide(partition); }
+  void OnPartitionLeft(session::PartitionId partition) override { postponed_.Remove(partition); }
+  void OnRecovered() override;
+  bool OnTurn() override {
+    if (poll_at_ != kNever) [[unlikely]]
+      ProvidePostponed();
+    if (owes_marks_) [[unlikely]]
+      MarkWorkers();
+    return false;
+  }
+  TimeMs NextWake() const override { return poll_at_; }
+
+ private:
+  bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
+  void ProvidePostponed();
+  // Once the cluster version allows it, records which of the loaded sessions are workers.
+  void MarkWorkers();
+  void Provide(const DeclaredQueue& queue, session::PartitionId partition);
+  session::Session& Create(const std::string& client_id, session::PartitionId partition);
+
+  clients::SessionManager& manager_;
+  PartitionSet postponed_;  // their queues wait for the cluster version
+  TimeMs poll_at_ = kNever;
+  bool owes_marks_ = !env_.options.queues.empty();
+};
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,493 @@
+#include "broker/shard/clients/lifecycle.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/base/hash.h"
+#include "broker/mqtt/codec.h"
+#include "broker/shard/clients/end_reason.h"
+#include "broker/shard/publish/origins.h"
+
+namespace skein::shard::clients {
+
+using mqtt::PropertyId;
+using mqtt::ReasonCode;
+using session::Session;
+
+namespace {
+
+size_t VersionIndex(mqtt::ProtocolVersion version) {
+  return static_cast<size_t>(version) - static_cast<size_t>(mqtt::ProtocolVersion::k31);
+}
+
+}  // namespace
+
+session::PartitionId PartitionOf(std::string_view client_id, uint32_t partitions) {
+  const std::string_view key = session::PartitionKey(client_id);
+  return static_cast<session::PartitionId>(StableHash(key) % partitions);
+}
+
+void Lifecycle::TakeOver(Connection& connection) {
+  env_.stats.takeovers.Add();
+  Close(connection, ReasonCode::kSessionTakenOver,
+        "[MQTT-3.1.4-3] another connection has this client id");
+}
+
+Session* Lifecycle::FindOwned(std::string_view client_id) {
+  Session* const session = sessions_.Find(client_id);
+  return session == nullptr || IsAtEdge(*session) ? nullptr : session;
+}
+
+session::Lsn Lifecycle::EndOwned(const std::string& client_id) {
+  Gate gate;
+  if (FindOwned(client_id) != nullptr) Resume(client_id, /*clean_start=*/true, &gate);
+  return gate.lsn;
+}
+
+Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate* gate) {
+  Session* session = sessions_.Find(client_id);
+  if (session != nullptr && session->connected()) {
+    TakeOver(connections_[session->connection]);
+    session = sessions_.Find(client_id);
+  }
+  if (session != nullptr && (clean_start || session->expires_at <= env_.ExpiryNow())) {
+    const bool recorded = session->recorded();
+    manager_.End(*session, session->expires_at <= env_.ExpiryNow() ? "expired" : "clean_start");
+    if (recorded) gate->lsn = journal_.last();
+    session = nullptr;
+  } else if (session != nullptr && session->will_due <= env_.now) {
+    wills_.Publish(session);  // its timer is about to fire: the client came too late
+  }
+  return session;
+}
+
+auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
+                                            std::string_view client_id,
+                                            const auth::Grant& grant) const {
+  const bool watched = grant.proof != 0 && grant.proof != auth::kAnonymousProof;
+  const bool plain =
+      grant.user_name.empty() && !grant.superuser && grant.rules == nullptr && !watched;
+  if (plain && grant.tenant.empty() && permissions_.rules() == nullptr) return nullptr;
+  auth::Principal client;
+  client.client_id = client_id;
+  client.user_name = grant.user_name;
+  client.address = connections_.peer(connection).address;
+  client.listener = env_.options.listeners[connection.listener].name;
+  client.superuser = grant.superuser;
+  client.expires_at = grant.expires_at;
+  client.own_rules = grant.rules;
+  client.proof = grant.proof;
+  client.account = grant.account;
+  if (!grant.tenant.empty()) env_.tenants.Confine(&client);
+  return std::make_shared<const auth::Principal>(std::move(client));
+}
+
+TimeMs Lifecycle::CredentialsDue(const Connection& connection) const {
+  if (connection.expires_at == kNever) return kNever;
+  const TimeMs left = connection.expires_at - env_.WallNow();
+  return env_.now + std::clamp<TimeMs>(left, 0, kCredentialsLookMs);
+}
+
+void Lifecycle::ScheduleTimer(Connection& connection) {
+  TimeMs next = CredentialsDue(connection);
+  if (connection.keep_alive > 0)
+    next = std::min(next, env_.now + connection.keep_alive * TimeMs{1500});
+  next = std::min(next, connection.part_due());
+  if (next == kNever) {
+    wheel_.Cancel(&connection.timer);
+  } else {
+    wheel_.Schedule(&connection.timer, next);
+  }
+}
+
+bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
+                       const session::ConnectGrant& terms, const auth::Grant& grant) {
+  if (mqtt::IsError(terms.reason)) {
+    if (connect.will.has_value()) wills_.IsBeyondBound(connect.will->topic);
+    RefuseConnect(connection, terms.reason, terms.rule, connect.client_id, grant.user_name);
+    return false;
+  }
+  if (const auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) {
+    RefuseConnect(connection, error->code, error->rule, grant.client_id, grant.user_name);
+    return false;
+  }
+  if (session::IsConnectorId(tenants::OwnClientId(grant.tenant, grant.client_id)) !=
+      connection.internal) {
+    RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
+                  "client ids below $connector/ are the broker's own", grant.client_id,
+                  grant.user_name);
+    return false;
+  }
+  if (session::IsQueueId(grant.client_id)) {
+    RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
+                  "client ids below $queue/ are the broker's own", grant.client_id,
+                  grant.user_name);
+    return false;
+  }
+  if (!connection.internal &&
+      !quota_.MemoryAdmits(tenants::HolderOf(grant.client_id, grant.user_name))) {
+    env_.stats.Hit(LimitHit::kMaxClientMemory);
+    RefuseConnect(connection, ReasonCode::kQuotaExceeded,
+                  "limits.max_client_memory: this user's clients give way", grant.client_id,
+                  grant.user_name);
+    return false;
+  }
+  if (!connect.will.has_value()) return true;
+  if (connection.v5() && wills_.FailsCheck(connection, connect, grant)) {
+    RefuseConnect(connection, ReasonCode::kPayloadFormatInvalid, "the will fails a check",
+                  grant.client_id, grant.user_name);
+    return false;
+  }
+  const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
+  const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
+  if (access_.JudgeWill(client.get(), will->topic(), will->retain()) != Access::WillFate::kRefused)
+    return true;
+  access_.NoteRefusedWill(*client, will->topic(), will->retain(), connection);
+  RefuseConnect(connection, ReasonCode::kNotAuthorized, "the access rules forbid the will",
+                grant.client_id, grant.user_name);
+  return false;
+}
+
+mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt::Connect& connect,
+                                        const auth::Grant& grant) const {
+  if (!connect.will.has_value()) return {};
+  const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
+  const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
+  const auto fate = access_.JudgeWill(client.get(), will->topic(), will->retain());
+  if (fate != Access::WillFate::kKept) return {};
+  return publish::WithOrigin(env_, will, grant.client_id, grant.user_name);
+}
+
+bool Lifecycle::IsOfRemovedUser(const Session& session) const {
+  const auth::Principal* const client = session.principal.get();
+  if (client != nullptr && client->account) return access_.IsOfDeletedUser(session);
+  return client != nullptr && !client->user_name.empty() &&
+         env_.ports.authenticator->IsRemoved(client->user_name,
+                                             auth::IsOfStoredCredential(client->proof));
+}
+
+Session* Lifecycle::Create(Connection& connection, const auth::Grant& grant,
+                           const session::ConnectGrant& terms) {
+  const std::string& client_id = grant.client_id;
+  const bool no_disk = terms.expiry_seconds > 0 && journal_.disk_full();
+  if (no_disk || !quota_.MayAddOne(Resource::kSessions, sessions_.size(), env_.limits.max_sessions,
+                                   tenants::HolderOf(client_id, grant.user_name))) {
+    env_.stats.Hit(no_disk ? LimitHit::kReserveBytes : LimitHit::kMaxSessions);
+    RefuseConnect(connection, ReasonCode::kQuotaExceeded,
+                  no_disk ? "the disk is nearly full" : "limits.max_sessions reached", client_id,
+                  grant.user_name);
+    return nullptr;
+  }
+  const session::PartitionId partition = PartitionOf(client_id, env_.options.partitions);
+  Session& session = sessions_.Create(client_id, partition);
+  session.key.partition = partition;
+  if (!session.of_connector()) env_.stats.sessions.Add(1);
+  return &session;
+}
+
+void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Connect& connect,
+                       const session::ConnectGrant& terms, const auth::Grant& grant, Gate* gate) {
+  wheel_.Cancel(&session->timer());
+  session->expires_at = kNever;
+  session->will_due = kNever;
+  session->connected_at = env_.now;
+  session->expiry_seconds = terms.expiry_seconds;
+  session->version = static_cast<uint8_t>(connect.version);
+  if (session->durable() && !session->recorded()) session->key.number = journal_.NewKeyNumber();
+  session->connection = connection.slot;
+  session->principal = MakePrincipal(connection, grant.client_id, grant);
+  env_.tenants.Bind(session, grant.tenant);
+  session->rules_unknown = false;
+  manager_.CountForUser(session);
+  session->access_epoch = permissions_.epoch();
+  if (!connection.resumes) session->will.reset();
+  std::optional<session::WillRecord> will;
+  if (const session::Will* const kept = session->will.get())
+    will = {kept->message, kept->delay_seconds, kept->trusted};
+  const mqtt::MessagePtr given = WillOf(env_, connection, connect, grant.tenant);
+  if (given && access_.MayPublishWill(*session, given->topic(), given->retain())) {
+    will = {publish::WithOrigin(env_, given, grant.client_id, grant.user_name),
+            connect.will->properties.will_delay_interval,
+            grant.rules != nullptr || (grant.account && grant.superuser)};
+    session->will = std::make_unique<session::Will>(
+        session::Will{will->message, will->delay_seconds, will->trusted});
+  }
+  journal_.Record(*session,
+                  session::Connected{grant.client_id, terms.expiry_seconds, session->version,
+                                     std::move(will), std::string(session->user_name()),
+                                     grant.account.id, history_.Arrive(connection, session)},
+                  gate);
+  journal_.RecordPacketId(*session, gate);
+  if (connection.claim == 0) wills_.Persist(*session);
+
+  connection.session = session->slot();
+  connection.state = Connection::State::kConnecting;
+  connection.prefix_bytes = static_cast<uint8_t>(env_.tenants.PrefixOf(*session).size());
+  connection.mounts_response = env_.options.listeners[connection.listener].mounts_response_topic;
+  if (session->tenant != 0) ++env_.tenants[session->tenant].tenant->connections;
+  connection.bridge = connect.bridge;
+  connection.keep_alive = terms.keep_alive;
+  NoteBegin(connection);
+  connection.receive_maximum = terms.receive_maximum;
+  connection.maximum_packet_size = terms.maximum_packet_size;
+  connection.topic_alias_maximum_out = terms.topic_alias_maximum;
+  connection.problem_information = terms.problem_information;
+  connection.expires_at = grant.expires_at;
+  connection.anonymous = grant.proof == auth::kAnonymousProof;
+  if (connection.auth != nullptr && connection.auth->method.empty()) connection.auth.reset();
+  ScheduleTimer(connection);
+}
+
+// The login may have waited for its claim or its partition.
+std::optional<mqtt::Error> Lifecycle::WhyNotNow(const Connection& connection,
+                                                const mqtt::Connect& connect,
+                                                const auth::Grant& grant) {
+  if (const auto found =
+          access_.CheckLogin(connection, grant.client_id, grant.user_name, grant.proof))
+    return mqtt::Error{ReasonCode::kNotAuthorized, found->why};
+  if (const auto found = access_.CheckAccount(connection, grant))
+    return mqtt::Error{found->reason, found->why};
+  if (auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) return error;
+  if (grant.tenant.empty() || connection.resumes) return std::nullopt;
+  return env_.tenants.JudgeRoom(grant, sessions_.Find(grant.client_id));
+}
+
+bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
+                          const auth::Decision& decision) {
+  const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
+  const auth::Grant& grant = decision.grant;
+  const std::string& client_id = grant.client_id;
+  connection.watched = grant.watched;
+  if (const auto error = WhyNotNow(connection, connect, grant)) {
+    RefuseConnect(connection, error->code, error->rule, client_id, grant.user_name);
+    return false;
+  }
+  const Session* const known = sessions_.Find(client_id);
+  const bool foreign =
+      known != nullptr && known->expires_at > env_.ExpiryNow() &&
+      !MayTakeOver(grant.user_name, grant.any_session && !grant.owns_client_id, known->user_name());
+  if (foreign && !grant.owns_client_id && !IsOfRemovedUser(*known)) {
+    RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession,
+                  client_id, grant.user_name);
+    return false;
+  }
+  Gate gate;
+  const bool orphan = foreign || (known != nullptr && access_.IsOfDeletedUser(*known));
+  Session* session = Resume(client_id, connect.clean_start || orphan, &gate);
+  const bool present = session != nullptr;
+  if (!present) session = Create(connection, grant, terms);
+  if (session == nullptr) return false;
+  // A will without a delay waits only for a suspended connection, which this one takes over.
+  if (!connection.resumes && session->will != nullptr && session->will->delay_seconds == 0)
+    wills_.Publish(session);
+  Attach(connection, session, connect, terms, grant, &gate);
+  access_.RenewRights(*session);
+  if (present || session->principal != nullptr) access_.Judge(*session);
+  mqtt::Connack packet = session::MakeConnack(
+      connect, terms, env_.limits, present,
+      terms.assign_client_id ? tenants::OwnClientId(grant.tenant, client_id) : std::string_view());
+  if (connect.properties.Has(PropertyId::kAuthenticationMethod)) {
+    packet.properties.authentication_method = connect.properties.authentication_method;
+    packet.properties.Mark(PropertyId::kAuthenticationMethod);
+    if (!decision.data.empty()) {
+      packet.properties.authentication_data = decision.data;
+      packet.properties.Mark(PropertyId::kAuthenticationData);
+    }
+  }
+  std::string bytes;
+  mqtt::EncodeConnack(packet, connect.version, &bytes);
+  if (bytes.size() > connection.maximum_packet_size) {
+    Close(connection, ReasonCode::kPacketTooLarge,
+          "[MQTT-3.1.2-24] CONNACK does not fit the client's Maximum Packet Size");
+    return true;
+  }
+  connection.connected_at = env_.now;
+  history_.NoteConnected(connection, *session, present ? "session present" : "");
+  env_.Log(LogLevel::kDebug, "client.connected",
+           {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
+  if (connection.claim == 0)
+    presence_.Connected({session->key.partition, client_id}, session->user_name(),
+                        OriginOf(*this, connection), present);
+  routes_.OnPresence(*session);
+  connection.resumes ? promises_.BeginServing(connection)
+                     : promises_.ReplyConnack(connection, gate, bytes);
+  return true;
+}
+
+void Lifecycle::NoteBegin(const Connection& connection) {
+  ListenerStats& listener = env_.stats.listeners[connection.listener];
+  listener.authentications.Add(AuthResult::kSuccess);
+  listener.connected[VersionIndex(connection.version)].Add(1);
+  events_.Connected(connection);
+}
+
+void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
+                       std::string_view detail) {
+  if (connection.session == kNoSession) return;
+  history_.Depart(connection, why, detail);
+  env_.stats.disconnects.Add(why);
+  env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
+  events_.Disconnected(connection, why);
+  Session& session = sessions_[connection.session];
+  if (session.tenant != 0) --env_.tenants[session.tenant].tenant->connections;
+  failures_.OnConnectionEnd(connection, &session, why, detail);
+  if (connection.edge) permits_.Recall(session.client_id());
+  if (connection.claim == 0)
+    return presence_.Disconnected({session.key.partition, session.client_id()}, why);
+  if (!want_will && session.will != nullptr) {
+    session.will.reset();
+    connection.linger_until = session::kMaxLsn;  // until the id's owner has forgotten it
+  }
+  claims_.End(
+      session.key.partition, connection.claim, wills_.TakeAllowed(&session),
+      connection.held == nullptr ? std::vector<PublicationId>() : connection.held->Publications(),
+      why);
+}
+
+void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const char* rule,
+                              std::string_view client_id, std::string_view user_name,
+                              ReasonCode told) {
+  // Its client expects no CONNACK.
+  if (connection.resumes) return Close(connection, ReasonCode::kUseAnotherServer, rule);
+  history_.NoteRefusal(connection, reason, rule, client_id, user_name);
+  mqtt::Connack packet;
+  packet.reason = told;
+  // Whoever speaks another version may not know properties.
+  if (connection.v5() && told != ReasonCode::kUnsupportedProtocolVersion) {
+    packet.properties.reason_string = mqtt::ReasonCodeName(told);
+    packet.properties.Mark(PropertyId::kReasonString);
+  }
+  std::string bytes;
+  mqtt::EncodeConnack(packet, connection.version, &bytes);
+  if (bytes.size() > connection.maximum_packet_size) {  // [MQTT-3.2.2-19]
+    packet.properties = mqtt::Properties();
+    bytes.clear();
+    mqtt::EncodeConnack(packet, connection.version, &bytes);
+  }
+  sender_.SendBytes(connection, bytes);
+  Linger(connection);
+}
+
+void Lifecycle::Linger(Connection& connection) {
+  connection.state = Connection::State::kLingering;
+  connection.partial = {};
+  connection.held.reset();
+  connection.aliases.reset();
+  connection.auth.reset();
+  connection.session = kNoSession;
+  connection.read_paused = false;
+  wheel_.Schedule(&connection.timer, env_.now + kLingerMs);
+  connections_.MarkDirty(connection);
+}
+
+void Lifecycle::TellEnd(Connection& connection, ReasonCode reason, const char* rule) {
+  history_.NoteRefusal(connection, reason, rule);
+  if (connection.v5() && (connection.state == Connection::State::kServing || connection.resumes)) {
+    mqtt::Disconnect packet;
+    packet.reason = reason;
+    if (connection.problem_information) {
+      const std::string_view text = rule;
+      packet.properties.reason_string =
+          text.starts_with("[MQTT-") ? text : mqtt::ReasonCodeName(reason);
+      packet.properties.Mark(PropertyId::kReasonString);
+    }
+    std::string bytes;
+    mqtt::EncodeDisconnect(packet, &bytes);
+    if (bytes.size() <= connection.maximum_packet_size) sender_.SendBytes(connection, bytes);
+  }
+}
+
+void Lifecycle::SendAway(Connection& connection, ReasonCode reason, const char* rule) {
+  if (!connection.open()) return;
+  if (connection.state != Connection::State::kServing ||
+      sessions_[connection.session].will == nullptr)
+    return Close(connection, reason, rule);
+  TellEnd(connection, reason, rule);
+  connection.state = Connection::State::kSentAway;
+  wheel_.Schedule(&connection.timer, env_.now + kCrossingMs);
+  connections_.MarkDirty(connection);
+}
+
+void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
+  if (!connection.heard()) return;
+  if (connection.open()) TellEnd(connection, reason, rule);
+  const SessionSlot slot = connection.session;
+  const bool want_will = rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant;
+  Detach(connection, EndReasonOf(reason, rule), want_will, rule);
+  Linger(connection);
+  if (slot != kNoSession) manager_.GoOffline(sessions_[slot], want_will);
+}
+
+void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& packet) {
+  Session& session = sessions_[connection.session];
+  if (packet.properties.Has(PropertyId::kSessionExpiryInterval)) {
+    const uint32_t wanted = packet.properties.session_expiry_interval;
+    if (mqtt::IsError(session::JudgeDisconnectExpiry(session.expiry_seconds, wanted))) {
+      return Close(connection, ReasonCode::kProtocolError,
+                   "[MQTT-3.1.2-23] the session expiry interval was 0 and cannot be raised");
+    }
+    session.expiry_seconds = std::min(wanted, env_.limits.max_session_expiry);
+  }
+  const bool want_will = packet.reason != ReasonCode::kSuccess;
+  history_.NoteLeft(connection, session, /*orderly=*/true,
+                    want_will ? "DISCONNECT with a will" : "DISCONNECT");
+  env_.Log(LogLevel::kDebug, "client.disconnected", {{"client_id", session.client_id()}});
+  Detach(connection, EndReason::kClient, want_will,
+         want_will ? mqtt::ReasonCodeName(packet.reason) : "");
+  Linger(connection);
+  const bool recorded = session.recorded() || wills_.persisted().IsPersisted(session);
+  manager_.GoOffline(session, want_will);
+  // The end of the connection is all that tells the client that its DISCONNECT was heard: after it,
+  // no crash may bring the will back.
+  if (!recorded) return;
+  connection.linger_until = journal_.last();
+  connections_.closing.push_back({connection.slot, connection.generation});
+}
+
+void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
+  const SessionSlot slot = connection.heard() ? connection.session : kNoSession;
+  if (connection.state == Connection::State::kSentAway) why = EndReason::kDraining;
+  if (slot != kNoSession) Detach(connection, why, true);
+  connection.state = Connection::State::kDead;
+  connection.session = kNoSession;
+  if (slot == kNoSession) return;
+  history_.NoteLeft(connection, sessions_[slot], /*orderly=*/false, "the network connection ended");
+  env_.Log(LogLevel::kDebug, "client.lost", {{"client_id", sessions_[slot].client_id()}});
+  manager_.GoOffline(sessions_[slot], /*want_will=*/true);
+}
+
+void Lifecycle::CloseAll(ReasonCode reason) {
+  connections_.draining = true;
+  for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
+    Connection& connection = connections_[slot];
+    if (!connection.heard()) continue;
+    if (connection.session == kNoSession && !connection.resumes) {
+      Linger(connection);
+    } else {
+      Close(connection, reason, "the server stops");
+    }
+  }
+}
+
+void Lifecycle::Evict(Session& session) {
+  const SessionRef ref{session.slot(), session.token()};
+  if (session.connected()) {
+    Close(connections_[session.connection], ReasonCode::kQuotaExceeded,
+          "limits.max_total_queued_bytes: too many messages are not acknowledged");
+  }
+  if (Session* const offline = sessions_.Find(ref)) manager_.End(*offline, "quota");
+}
+
+void Lifecycle::Discard(Session& session) {
+  if (session.connected()) {
+    session.will.reset();
+    const bool durable = session.durable();
+    Close(connections_[session.connection], ReasonCode::kUseAnotherServer,
+          "the session has moved to another node");
+    if (!durable) return;  // it has ended with its connection, and is freed
+  }
+  manager_.Forget(session);
+}
+
+}  // namespace skein::shard::clients

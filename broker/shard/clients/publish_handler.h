@@ -1,0 +1,124 @@
+// PUBLISH from a client, up to its acknowledgement.
+//
+// Purpose: topic alias, Receive Maximum, access rules, limits; then the message goes to the
+// Dispatcher. A QoS 2 message leaves a durable session when it is durable that it was taken: one
+// that is not known after a restart has never left, and one that is keeps its deduplication id.
+// Thread: confined to the shard. Limits: kMaxDelayed messages wait for that, then publishers are
+// not read.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/mqtt/codec.h"
+#include "broker/shard/acks/ack_tracker.h"
+#include "broker/shard/clients/edge_permits.h"
+#include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/clients/rate_limiter.h"
+#include "broker/shard/kernel/mount.h"
+#include "broker/shard/publish/dispatcher.h"
+#include "broker/shard/publish/promises.h"
+#include "broker/shard/publish/publish_intake.h"
+
+namespace skein::shard::publish {
+
+class PublishHandler final : public Module,
+                             private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                          Permissions, Tracing, Diagnostics> {
+ public:
+  static constexpr size_t kMaxDelayed = 16'384;
+
+  PublishHandler(Uses uses, clients::Access* access, PublishIntake* intake, Dispatcher* dispatcher,
+                 AckTracker* tracker, Promises* promises, clients::Lifecycle* lifecycle,
+                 clients::RateLimiter* rates, clients::EdgePermits* permits)
+      : Uses(uses),
+        access_(*access),
+        intake_(*intake),
+        dispatcher_(*dispatcher),
+        tracker_(*tracker),
+        promises_(*promises),
+        lifecycle_(*lifecycle),
+        rates_(*rates),
+        permits_(*permits) {}
+
+  void OnPublish(Connection& connection, const mqtt::Frame& frame);
+  // For a PUBLISH that is ignored. Later ones may use the topic alias that it sets.
+  void Skip(Connection& connection, const mqtt::Frame& frame);
+  void OnPubrel(Connection& connection, const mqtt::Ack& ack);
+
+  // What waited for that goes on.
+  bool OnDurable(session::Lsn durable) override {
+    if (!delayed_.empty()) ReleaseDelayed(durable);
+    return false;
+  }
+  bool congested() const { return delayed_.size() >= kMaxDelayed; }
+
+ private:
+  // A message that does not leave its session yet.
+  struct Delayed {
+    session::Lsn lsn = {};
+    mqtt::MessagePtr message;
+    PublicationId number = kNoPublication;  // none at QoS 0
+    DedupId dedup;
+    session::PartitionId will_partition = kNoPartition;
+    bool v5 = false;
+    bool refused = false;  // one before it was, see Connection::refusing
+  };
+
+  // False: the connection has been closed.
+  bool ResolveAlias(Connection& connection);
+  bool EnterTenant(Connection& connection, size_t packet_bytes);
+  bool Accept(Connection& connection, session::Session& session);
+  // False: the message has been refused, and nobody has been given it.
+  bool PassesChecks(Connection& connection, session::Session& session);
+  bool AcceptRepeated(Connection& connection, session::Session& session);
+  void RefuseFull(Connection& connection, session::Session& session, DropReason reason);
+  // True: so it has been refused, too.
+  bool IsBehindRefusal(Connection& connection, session::Session& session);
+  void RefuseForNow(Connection& connection, session::Session& session);
+  mqtt::MessagePtr MakeMessage(const Connection& connection, const session::Session& session);
+  mqtt::MessagePtr MakeWithExtras(const session::Session& session, mqtt::Message::Init* init);
+  DedupId DedupIdOf(session::Session& session);
+  // See Dispatcher::Options::will_partition.
+  session::PartitionId WillPartitionOf(const session::Session& session,
+                                       const mqtt::Message& message) const;
+  void Deliver(Connection& connection, session::Session& session);
+  bool MustDelay(const session::Session& session) const;
+  void Delay(Connection& connection, session::Session& session, mqtt::MessagePtr message);
+  void ReleaseDelayed(session::Lsn durable);
+  void Release(Delayed delayed);
+  void RefuseDelayedOf(uint64_t publisher);
+  void Refuse(Connection& connection, const mqtt::Error& error) {
+    lifecycle_.Close(connection, error.code, error.rule);
+  }
+  void RefusePublish(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+  void RefuseCostly(Connection& connection, session::Session& session);
+  void RefuseFlood(Connection& connection);
+  void AnswerRefused(Connection& connection, mqtt::ReasonCode reason);
+  void Trace(const Connection& connection, const session::Session& session, trace::Step step,
+             std::string_view why);
+  // The client repeats a message for which DoubtfulAcks may have closed its last connection.
+  bool IsHalfDelivered(DedupId dedup) const {
+    return dedup.repeated && !cluster_.MayPromise(env_.now);
+  }
+  void TraceAnswer(const session::Session& session, const mqtt::Message& message, const Gate& gate,
+                   mqtt::ReasonCode reason);
+
+  clients::Access& access_;
+  PublishIntake& intake_;
+  Dispatcher& dispatcher_;
+  AckTracker& tracker_;
+  Promises& promises_;
+  clients::Lifecycle& lifecycle_;
+  clients::RateLimiter& rates_;
+  clients::EdgePermits& permits_;
+  mqtt::Publish publish_;  // the packet at hand; reused, so that it costs no initialisation
+  tenants::Mounter mounter_;
+  std::deque<Delayed> delayed_;                         // by lsn
+  absl::flat_hash_map<uint64_t, uint32_t> delayed_of_;  // by publisher, how many
+};
+
+}  // namespace skein::shard::publish

@@ -1,0 +1,97 @@
+// Sessions without a connection: how they go offline, end, and come back from the store.
+//
+// Purpose: one place for what happens to a session when its client has gone: the will, the expiry,
+// the queue that stays in the store, the subscriptions and their routes. Thread: confined to the
+// shard. Nothing here runs while a message is being fanned out. Limits: Limits::max_sessions is
+// asked by who creates one.
+#pragma once
+
+#include <vector>
+
+#include "broker/shard/clients/presence.h"
+#include "broker/shard/clients/wills.h"
+#include "broker/shard/jobs/ended_sessions.h"
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/queues/stored_queues.h"
+#include "broker/shard/route_sync/route_replica.h"
+
+namespace skein::shard::clients {
+
+class SessionManager final : public Module,
+                             private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable,
+                                          TimerWheel, Quota, Tracing, Diagnostics> {
+ public:
+  // Between looks at a session whose partition is not served here now.
+  static constexpr TimeMs kPauseMs = 50;
+
+  SessionManager(Uses uses, queues::StoredQueues* stored, queues::DeliveryEnds* ends,
+                 groups::EndedSessions* ended, groups::BacklogOwners* owners,
+                 routes::RouteReplica* routes, Wills* wills, Presence* presence)
+      : Uses(uses),
+        stored_(*stored),
+        ends_(*ends),
+        ended_(*ended),
+        owners_(*owners),
+        routes_(*routes),
+        wills_(*wills),
+        presence_(*presence) {}
+
+  // The connection is over. A transient session ends with it.
+  // Its will is due no sooner than `will_waits_until`.
+  void GoOffline(session::Session& session, bool want_will, TimeMs will_waits_until = 0);
+  // Without a connection: what it had is gone, its will is published. why: for Presence.
+  void End(session::Session& session, std::string_view why);
+  // The session has gone to another node with its partition, or its partition is lost: nothing of
+  // it is left here, and nobody hears of it.
+  void Forget(session::Session& session);
+
+  // A session's timer fired: its will is due, or the session is over.
+  void OnTimer(session::Session& session);
+  // An offline session's will and expiry are looked at in time.
+  void StartTimer(session::Session& session);
+
+  // Brings back what the store holds; the image loses its `last_seen`.
+  session::Session& Restore(session::SessionImage& image);
+  // What was restored may act: those whose connection died with their process are seen off.
+  void BeginRestored();
+  void CheckEverything() const override;
+  void OnRecovered() override { BeginRestored(); }
+
+  // Makes `filter` the only subscription of an offline session, also in the store.
+  void ReplaceSubscriptions(session::Session& session, std::string_view filter,
+                            const routing::SubscriptionOptions& options);
+
+  // What a durable session has on the disk counts for its user, whose rule it gets.
+  void CountForUser(session::Session* session);
+  // Other rules, for all sessions. False: they are the same.
+  bool SetQueueRules(const QueueRules& rules);
+
+ private:
+  void FindRule(session::Session* session) const;
+  void AddSubscription(session::Session& session, std::string_view filter,
+                       const routing::SubscriptionOptions& options);
+  void RestoreSubscription(session::Session& session, const std::string& filter,
+                           routing::SubscriptionOptions options);
+  // The session has left the group, and may have jobs of it up to the sequence `last`.
+  void RestoreLeft(session::Session& session, const std::string& filter,
+                   const routing::SubscriptionOptions& options, uint64_t last);
+  bool IsUndeclaredQueue(const session::Session& session) const;
+  void DropSubscriptions(session::Session& session);
+  TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;
+  void Free(session::Session& session);
+
+  queues::StoredQueues& stored_;
+  queues::DeliveryEnds& ends_;
+  groups::EndedSessions& ended_;
+  groups::BacklogOwners& owners_;
+  routes::RouteReplica& routes_;
+  Wills& wills_;
+  Presence& presence_;
+  struct Restored {
+    SessionRef session;
+    bool was_connected = false;
+  };
+  std::vector<Restored> restored_;  // since BeginRestored()
+};
+
+}  // namespace skein::shard::clients

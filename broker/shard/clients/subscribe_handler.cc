@@ -1,0 +1,361 @@
+#include "broker/shard/clients/subscribe_handler.h"
+
+#include <algorithm>
+
+#include <forward_list>
+#include "broker/routing/topic.h"
+#include "broker/shard/groups/queue_advice.h"
+#include "broker/shard/groups/queue_followers.h"
+#include "broker/shard/groups/queue_names.h"
+#include "broker/shard/kernel/group_names.h"
+#include "broker/shard/kernel/mount.h"
+
+namespace skein::shard::clients {
+
+using mqtt::ReasonCode;
+using session::Session;
+
+namespace {
+
+// What a filter costs against Env::steps.
+constexpr uint64_t kStepsAFilter = 16;
+
+// Filters of one packet. Those that a session cannot have are refused one by one, but a client that
+// sends twice as many does not mean it.
+size_t MostFilters(const Limits& limits) {
+  return size_t{2} * std::max(limits.max_subscriptions_per_session, 1'000u);
+}
+
+// For a tenant's client, only the declared queues of its tenant exist.
+std::string FilterOfTenant(const CommonOptions& options, std::string_view prefix,
+                           std::string_view filter) {
+  if (!session::IsQueueId(filter)) return tenants::MountFilter(prefix, filter);
+  const size_t slash = filter.find('/', session::kQueueIdPrefix.size());
+  std::string queue_id(filter.substr(0, slash));
+  queue_id.insert(session::kQueueIdPrefix.size(), tenants::kGroupPrefix);
+  const DeclaredQueue* const queue = groups::FindDeclared(options, queue_id);
+  if (queue != nullptr && tenants::OwnsQueue(prefix, *queue) &&
+      (slash == filter.npos || filter.substr(slash + 1) == queue->from.substr(prefix.size())))
+    return queue->Group();
+  return tenants::MountFilter(prefix,
+                              std::string(options.queue_prefix ? "$share/" : "").append(filter));
+}
+
+}  // namespace
+
+void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& frame) {
+  mqtt::Subscribe packet;
+  if (const auto error =
+          mqtt::DecodeSubscribe(frame, connection.version, &packet, MostFilters(env_.limits)))
+    return Refuse(connection, *error);
+  env_.steps += packet.entries.size() * kStepsAFilter;
+  Session& session = sessions_[connection.session];
+  std::forward_list<std::string> meant;  // owns the filters that replace those of the packet
+  absl::InlinedVector<std::string_view, 8> typed;
+  for (mqtt::SubscribeEntry& entry : packet.entries) {
+    typed.push_back(entry.filter);
+    if (auto whole = FilterMeantBy(session, entry.filter))
+      entry.filter = meant.emplace_front(*std::move(whole));
+  }
+  if (!connection.v5()) {
+    for (mqtt::SubscribeEntry& entry : packet.entries) {
+      entry.no_local = connection.bridge && !entry.filter.starts_with("$share/");
+      entry.retain_as_published = connection.bridge;
+      // 3.x has no reason codes for a filter that breaks the syntax: the connection ends
+      // [MQTT-4.7.1-1].
+      const auto verdict = routing::ValidateTopicFilter(entry.filter, UINT32_MAX);
+      if (verdict != routing::FilterError::kOk && verdict != routing::FilterError::kShareSyntax) {
+        return Refuse(connection, {ReasonCode::kTopicFilterInvalid,
+                                   "[MQTT-4.7.1-1] wildcard out of place in a topic filter"});
+      }
+    }
+  }
+  absl::InlinedVector<ReasonCode, 8> reasons;
+  Gate gate;
+  std::vector<Granted> granted;
+  for (const mqtt::SubscribeEntry& entry : packet.entries) {
+    reasons.push_back(
+        Subscribe(session, entry, packet.properties.subscription_identifier, &gate, &granted));
+    if (tracing_.on()) [[unlikely]]
+      TraceSubscribe(session, entry, reasons.back());
+  }
+  for (size_t i = 0; i < typed.size(); ++i) {
+    if (!mqtt::IsError(reasons[i]) && packet.entries[i].filter.starts_with("$share/"))
+      AdviseWorker(session, typed[i], packet.entries[i].filter);
+  }
+  std::string bytes;
+  mqtt::EncodeSuback({packet.packet_id, std::span(reasons.data(), reasons.size()), {}},
+                     connection.version, &bytes);
+  const uint64_t suback = promises_.Reply(connection, gate, bytes);
+  for (const Granted& each : granted)
+    replay_.Start(session, each.filter, each.replay, suback);
+}
+
+// A connector matches topics against its own filters, so these stand for themselves.
+std::optional<std::string> SubscribeHandler::FilterMeantBy(const Session& session,
+                                                           std::string_view filter) const {
+  if (session.of_connector()) return std::nullopt;
+  const std::optional<std::string> whole =
+      session.tenant == 0 ? groups::GroupMeantBy(env_.options, filter)
+                          : FilterOfTenant(env_.options, env_.tenants.PrefixOf(session), filter);
+  const std::string_view meant = groups::FollowedGroup(env_, session, whole ? *whole : filter);
+  return whole || meant != filter ? std::optional<std::string>(meant) : std::nullopt;
+}
+
+ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEntry& entry,
+                                       uint32_t identifier, Gate* gate,
+                                       std::vector<Granted>* granted) {
+  if (routing::ValidateTopicFilter(entry.filter, UINT32_MAX) != routing::FilterError::kOk)
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
+  if (entry.no_local && entry.filter.starts_with("$share/")) {  // it came as "$queue/..."
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid,
+                "a shared subscription cannot have No Local");
+  }
+  if (const std::optional<LimitHit> limit =
+          TooLarge(env_.tenants.PrefixOf(session), entry.filter)) {
+    env_.stats.Hit(*limit);
+    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
+  }
+  if (!access_.MaySubscribe(session, entry.filter)) {
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
+    return ReasonCode::kNotAuthorized;
+  }
+  routing::SubscriptionOptions options{entry.qos, entry.no_local, entry.retain_as_published,
+                                       entry.retain_handling, identifier};
+  routing::FilterId filter = subscriptions_.Find(entry.filter);
+  const auto known = filter == routing::kNoFilter ? session.subscriptions.end()
+                                                  : session.subscriptions.find(filter);
+  const bool existed = known != session.subscriptions.end();
+  // A connector subscribes when it starts, and makes room by what it sends then.
+  if (session.recorded() && journal_.disk_full() && !session.of_connector()) {
+    env_.stats.Hit(LimitHit::kReserveBytes);
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
+    return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, "the disk is nearly full");
+  }
+  bool changed = true;
+  if (existed) {
+    changed = options != subscriptions_.options(known->second);
+    if (changed) {
+      routes_.OnUpdating(session, filter);
+      subscriptions_.Update(known->second, options);
+    }
+  } else {
+    if (const std::optional<LimitHit> limit = TooMany(session, entry.filter)) {
+      env_.stats.Hit(*limit);
+      env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
+      return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, LimitKey(*limit));
+    }
+    const routing::SubscriptionHandle handle =
+        subscriptions_.Add(entry.filter, session.slot(), options);
+    filter = subscriptions_.filter(handle);
+    session.subscriptions.emplace(filter, handle);
+    session.subscription_bytes += static_cast<uint32_t>(entry.filter.size());
+    if (entry.filter.starts_with("$share/") && !session.shares) BeginSharing(session, gate);
+    env_.stats.subscriptions.Add(1);
+    if (session.shares) UpdateRule(session);
+    routes_.OnSubscribed(session, filter);
+  }
+  if (changed && !subscriptions_.IsPlain(filter)) OnJoined(session, entry, existed);
+  if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);
+  // Also for a filter that was known: the one who brought it may still be waiting for the other
+  // shards, or for the disk.
+  gate->routes = cluster_.route_sequence() + 1;
+  const retained::RetainedReplay::Plan replay =
+      replay_.PlanFor(session, entry.filter, options, existed, changed);
+  if (replay == retained::RetainedReplay::Plan::kMarked) {
+    journal_.Record(session, session::Subscribed{entry.filter, options, std::string()}, gate);
+  } else if (changed || groups::HasFollowed(session, entry.filter)) {
+    Record(session, entry.filter, options, gate);
+  } else if (session.recorded()) {
+    gate->lsn = journal_.last();
+  }
+  diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
+  granted->push_back({entry.filter, replay});
+  return static_cast<ReasonCode>(entry.qos);
+}
+
+void SubscribeHandler::Record(Session& session, std::string_view filter,
+                              const routing::SubscriptionOptions& options, Gate* gate) {
+  const routing::SubscriptionOptions marked = groups::WithQueueMark(env_, session, filter, options);
+  groups::UpdateFormerFilters(&journal_, &session, filter, marked);
+  journal_.Record(session, session::Subscribed{filter, marked}, gate);
+}
+
+void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEntry& entry,
+                                bool existed) {
+  if (existed) routes_.OnGroup(entry.filter, cluster_.RouteTo(session.key));
+  const ClientLog::Source client{{}, session.user_name(), session.client_id()};
+  const std::string_view group = routing::ParseFilter(entry.filter).share_name;
+  if (!env_.options.queues.empty() && tenants::OwnGroupName(group) == "$queue" &&
+      env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now))
+    env_.Log(LogLevel::kWarn, "queue.unknown",
+             {{"client_id", session.client_id()}, {"group", entry.filter}});
+  const bool worker = entry.qos != Qos::kAtMostOnce;
+  const routing::SharedGroup& joined = *subscriptions_.FindShared(entry.filter);
+  if ((worker && (session.recorded() || copies_.CanKeep(session) || copies_.borrowing())) ||
+      !workers_.IsStored(joined))
+    return;
+  constexpr std::string_view kNoPartitionText =
+      "the member's node serves no partition to store its jobs in: wait until it does, or use a "
+      "durable session";
+  const std::string why = worker ? std::string(kNoPartitionText) : workers_.WhyQos0Starves(joined);
+  if (why.empty() || !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
+  env_.Log(LogLevel::kWarn, "group.member_skipped",
+           {{"client_id", session.client_id()}, {"group", entry.filter}, {"reason", why}});
+}
+
+// The client of a new session may still acknowledge a job of its last one (docs/adr/0052).
+void SubscribeHandler::BeginSharing(Session& session, Gate* gate) {
+  session.shares = true;
+  if (!env_.options.vary_packet_ids || session.next_packet_id() >= session::kPacketIdsPerRecord)
+    return;
+  const uint64_t seed = static_cast<uint64_t>(env_.now) ^ (session.token() << 32);
+  session.SetNextPacketId(session::ArbitraryPacketId(session.client_id(), seed));
+  journal_.RecordPacketId(session, gate);
+}
+
+void SubscribeHandler::AdviseWorker(const Session& session, std::string_view typed,
+                                    std::string_view group) {
+  constexpr TimeMs kAliasWarningEveryMs = 60'000;
+  const std::string_view shown = typed.substr(0, EventLog::kTextBytes);
+  if (typed.starts_with(session::kQueueIdPrefix)) {
+    TimeMs& next_warning = next_alias_warning_[groups::FindByGroup(env_.options, group)];
+    if (env_.now < next_warning) return;
+    next_warning = env_.now + kAliasWarningEveryMs;
+    env_.Log(LogLevel::kWarn, "queue.alias",
+             {{"client_id", session.client_id()},
+              {"filter", shown},
+              {"text", groups::AdviceOnAlias(env_.tenants.PrefixOf(session), group)}});
+    return;
+  }
+  const std::string advice = groups::AdviceOnFrom(env_, subscriptions_, session, group);
+  const ClientLog::Source client{{}, session.user_name(), session.client_id()};
+  if (advice.empty() || !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
+  env_.Log(LogLevel::kWarn, "queue.wrong_filter",
+           {{"client_id", session.client_id()}, {"filter", shown}, {"text", advice}});
+}
+
+ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,
+                                  ReasonCode reason, std::string_view why) {
+  diagnostics_.NoteDenial(
+      &connections_[session.connection],
+      {ProblemKind::kSubscribeDenied, session.client_id(), session.user_name(), filter, why});
+  return reason;
+}
+
+std::optional<LimitHit> SubscribeHandler::TooLarge(std::string_view prefix,
+                                                   std::string_view filter) const {
+  const Limits& limits = env_.limits;
+  const routing::ParsedFilter parsed = routing::ParseFilter(filter);
+  const std::string_view levels = parsed.topic_filter.substr(prefix.size());
+  size_t own_bytes = filter.size() - prefix.size();
+  if (!prefix.empty() && parsed.shared()) own_bytes -= tenants::kGroupPrefix.size();
+  const auto count = [levels](char c) { return std::count(levels.begin(), levels.end(), c); };
+  if (own_bytes > limits.max_topic_bytes) return LimitHit::kMaxTopicBytes;
+  if (count('/') >= limits.max_topic_levels) return LimitHit::kMaxTopicLevels;
+  if (count('+') > limits.max_filter_wildcards) return LimitHit::kMaxFilterWildcards;
+  return std::nullopt;
+}
+
+std::optional<LimitHit> SubscribeHandler::TooMany(const Session& session,
+                                                  std::string_view filter) const {
+  const Limits& limits = env_.limits;
+  if (session.subscriptions.size() >= limits.max_subscriptions_per_session)
+    return LimitHit::kMaxSubscriptionsPerSession;
+  const size_t prefixes =
+      (session.subscriptions.size() + 1) * env_.tenants.PrefixOf(session).size();
+  if (session.subscription_bytes + filter.size() > limits.max_subscription_bytes + prefixes)
+    return LimitHit::kMaxSubscriptionBytes;
+  if (!quota_.MayAddOne(Resource::kSubscriptions, subscriptions_.size(), limits.max_subscriptions,
+                        session.holder()))
+    return LimitHit::kMaxSubscriptions;
+  if (!session.of_connector() && !quota_.MemoryAdmits(session.holder()))
+    return LimitHit::kMaxClientMemory;
+  return std::nullopt;
+}
+
+void SubscribeHandler::TraceSubscribe(const Session& session, const mqtt::SubscribeEntry& entry,
+                                      ReasonCode reason) {
+  trace::Detail detail;
+  detail.client = session.client_id();
+  detail.qos = entry.qos;
+  std::string why(mqtt::ReasonCodeName(reason));
+  if (entry.no_local) why += ", no local";
+  detail.why = why;
+  if (reason == ReasonCode::kNotAuthorized) {
+    const std::string_view source =
+        permissions_.RuleForFilter(permissions_.PrincipalOf(session), entry.filter).source;
+    detail.rule = source.empty() ? std::string_view("default") : source;
+  }
+  const auto step = mqtt::IsError(reason) ? trace::Step::kDenied : trace::Step::kSubscribed;
+  tracing_.Client(env_.now, step, entry.filter, detail);
+}
+
+void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& frame) {
+  mqtt::Unsubscribe packet;
+  if (const auto error =
+          mqtt::DecodeUnsubscribe(frame, connection.version, &packet, MostFilters(env_.limits)))
+    return Refuse(connection, *error);
+  env_.steps += packet.filters.size() * kStepsAFilter;
+  Session& session = sessions_[connection.session];
+  absl::InlinedVector<ReasonCode, 8> reasons;
+  Gate gate;
+  for (const std::string_view filter : packet.filters) {
+    reasons.push_back(session.tenant == 0 ? Unsubscribe(session, filter, &gate)
+                                          : ReasonCode::kNoSubscriptionExisted);
+    // A stored session can also have "$queue/..." as a plain filter. Both subscriptions end.
+    if (const auto whole = FilterMeantBy(session, filter)) {
+      const ReasonCode reason = Unsubscribe(session, *whole, &gate);
+      if (reasons.back() != ReasonCode::kSuccess) reasons.back() = reason;
+    }
+    if (tracing_.on()) [[unlikely]] {
+      trace::Detail detail;
+      detail.client = session.client_id();
+      detail.why = mqtt::ReasonCodeName(reasons.back());
+      tracing_.Client(env_.now, trace::Step::kUnsubscribed, filter, detail);
+    }
+  }
+  std::string bytes;
+  mqtt::EncodeUnsuback({packet.packet_id, std::span(reasons.data(), reasons.size()), {}},
+                       connection.version, &bytes);
+  promises_.Reply(connection, gate, bytes);
+}
+
+void SubscribeHandler::UpdateRule(Session& worker) {
+  worker.rule = groups::FindRuleOf(env_, quota_.rules, subscriptions_, worker);
+  quota_.Review(worker);
+}
+
+ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filter, Gate* gate) {
+  const routing::FilterId id = subscriptions_.Find(filter);
+  const auto known =
+      id == routing::kNoFilter ? session.subscriptions.end() : session.subscriptions.find(id);
+  if (known == session.subscriptions.end()) {
+    const bool valid =
+        routing::ValidateTopicFilter(filter, UINT32_MAX) == routing::FilterError::kOk;
+    return valid ? ReasonCode::kNoSubscriptionExisted : ReasonCode::kTopicFilterInvalid;
+  }
+  const bool shared = filter.starts_with("$share/");
+  const bool has_jobs = shared && backlogs_.OnUnsubscribing(session, id);
+  routes_.OnUnsubscribing(session, id);
+  subscriptions_.Remove(known->second);
+  session.subscriptions.erase(known);
+  session.subscription_bytes -= static_cast<uint32_t>(filter.size());
+  env_.stats.subscriptions.Add(-1);
+  if (session.shares) UpdateRule(session);
+  if (shared && !has_jobs) ended_.OnUnsubscribed(&session, filter);
+  // From UNSUBACK on this shard is sent nothing for the group that is another member's, so the
+  // group's order holds; and nobody keeps what is published later for a session that may subscribe
+  // again.
+  if (shared || (cluster_.clustered() && session.recorded()))
+    gate->routes = cluster_.route_sequence() + 1;
+  groups::RemoveFormerFilters(&journal_, &session, filter);
+  if (has_jobs) {
+    Record(session, filter, {.left = true}, gate);
+  } else {
+    journal_.Record(session, session::Unsubscribed{filter}, gate);
+  }
+  return ReasonCode::kSuccess;
+}
+
+}  // namespace skein::shard::clients

@@ -1,0 +1,96 @@
+// SUBSCRIBE and UNSUBSCRIBE.
+//
+// Purpose: judges each filter, changes the session's subscriptions, tells the other shards, and
+// answers when all of them know. Thread: confined to the shard. Limits: those of subscriptions, see
+// Limits.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include <string>
+#include "broker/mqtt/codec.h"
+#include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/jobs/ended_sessions.h"
+#include "broker/shard/jobs/group_backlogs.h"
+#include "broker/shard/kernel/access.h"
+#include "broker/shard/publish/promises.h"
+#include "broker/shard/publish/retained_replay.h"
+#include "broker/shard/route_sync/route_replica.h"
+
+namespace skein::shard::clients {
+
+class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
+                                      SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
+ public:
+  SubscribeHandler(Uses uses, Access* access, routes::RouteReplica* routes,
+                   groups::EndedSessions* ended, groups::GroupBacklogs* backlogs,
+                   groups::Workers* workers, const groups::JobCopies* copies,
+                   publish::Promises* promises, Lifecycle* lifecycle,
+                   retained::RetainedReplay* replay)
+      : Uses(uses),
+        access_(*access),
+        routes_(*routes),
+        ended_(*ended),
+        backlogs_(*backlogs),
+        workers_(*workers),
+        copies_(*copies),
+        promises_(*promises),
+        lifecycle_(*lifecycle),
+        replay_(*replay) {}
+
+  void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
+  void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
+
+ private:
+  void UpdateRule(session::Session& worker);
+  void BeginSharing(session::Session& session, Gate* gate);
+  // Notes for operators that the filter is invalid or meets a limit. Returns `reason`.
+  mqtt::ReasonCode Deny(const session::Session& session, std::string_view filter,
+                        mqtt::ReasonCode reason, std::string_view why);
+  // Of a SUBSCRIBE: what was granted.
+  struct Granted {
+    std::string_view filter;
+    retained::RetainedReplay::Plan replay;
+  };
+
+  // Returns the filter with its group (groups::GroupMeantBy()) and its tenant's prefix, or nothing
+  // if it stands for itself.
+  std::optional<std::string> FilterMeantBy(const session::Session& session,
+                                           std::string_view filter) const;
+  // The bound that the filter is beyond by itself, if any. The tenant's prefix does not count.
+  std::optional<LimitHit> TooLarge(std::string_view prefix, std::string_view filter) const;
+  // The bound that it is beyond with all that the session or the node has.
+  std::optional<LimitHit> TooMany(const session::Session& session, std::string_view filter) const;
+  mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,
+                             uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
+  mqtt::ReasonCode Unsubscribe(session::Session& session, std::string_view filter, Gate* gate);
+  void Record(session::Session& session, std::string_view filter,
+              const routing::SubscriptionOptions& options, Gate* gate);
+  // The session has joined a shared group, or changed its QoS there.
+  void OnJoined(const session::Session& session, const mqtt::SubscribeEntry& entry, bool existed);
+  // Warns if a granted subscription may not bring the client a queue's jobs. typed: as the client
+  // sent it.
+  void AdviseWorker(const session::Session& session, std::string_view typed,
+                    std::string_view group);
+  void TraceSubscribe(const session::Session& session, const mqtt::SubscribeEntry& entry,
+                      mqtt::ReasonCode reason);
+  void Refuse(Connection& connection, const mqtt::Error& error) {
+    lifecycle_.Close(connection, error.code, error.rule);
+  }
+
+  Access& access_;
+  routes::RouteReplica& routes_;
+  groups::EndedSessions& ended_;
+  groups::GroupBacklogs& backlogs_;
+  groups::Workers& workers_;
+  const groups::JobCopies& copies_;
+  publish::Promises& promises_;
+  Lifecycle& lifecycle_;
+  retained::RetainedReplay& replay_;
+  std::map<const DeclaredQueue*, TimeMs> next_alias_warning_;  // null: all other groups
+};
+
+}  // namespace skein::shard::clients

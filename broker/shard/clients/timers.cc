@@ -1,0 +1,76 @@
+#include "broker/shard/clients/timers.h"
+
+#include <algorithm>
+
+namespace skein::shard::clients {
+
+using mqtt::ReasonCode;
+
+void Timers::OnTimer(const TimerEntry& entry) {
+  Due due{entry.kind(), {}, {}};
+  if (entry.kind() == Connection::kTimerKind) {
+    due.connection = {entry.owner(), connections_[entry.owner()].generation};
+  } else {
+    due.session = {entry.owner(), sessions_[entry.owner()].token()};
+  }
+  due_.push_back(due);
+}
+
+bool Timers::OnTurn() {
+  wheel_.Advance(env_.now, [this](TimerEntry* entry) { OnTimer(*entry); });
+  for (size_t left = kATurn; left > 0 && !due_.empty(); --left) {
+    const Due due = due_.front();
+    due_.pop_front();
+    if (due.kind == Connection::kTimerKind) {
+      Connection* connection = connections_.Find(due.connection.slot, due.connection.generation);
+      // Scheduled again meanwhile (it may just have connected): that one counts.
+      if (connection != nullptr && !connection->timer.scheduled()) OnConnectionTimer(*connection);
+    } else if (session::Session* session = sessions_.Find(due.session)) {
+      if (!session->timer().scheduled()) manager_.OnTimer(*session);
+    }
+  }
+  return !due_.empty();
+}
+
+void Timers::OnConnectionTimer(Connection& connection) {
+  switch (connection.state) {
+    case Connection::State::kAwaitConnect:
+    case Connection::State::kAuthenticating:
+      env_.stats.connect_timeouts.Add();
+      if (connection.auth != nullptr && connection.auth->login != nullptr) {
+        return lifecycle_.Close(connection, ReasonCode::kServerBusy,
+                                "no node served the client's session in time");
+      }
+      env_.stats.Hit(LimitHit::kConnectTimeout);
+      return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
+                              "no complete CONNECT within limits.connect_timeout_ms");
+    case Connection::State::kConnecting:
+    case Connection::State::kServing: {
+      if (backlogs_.EndLate(connection)) return;
+      if (connection.expires_at <= env_.WallNow()) {
+        return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
+                                "the credentials have expired");
+      }
+      if (connection.keep_alive == 0) return lifecycle_.ScheduleTimer(connection);
+      TimeMs next = connection.last_activity + connection.keep_alive * TimeMs{1500};
+      if (next <= env_.now && connection.read_paused) next = reader_.ExcusedUntil(connection);
+      if (next > env_.now) {
+        next = std::min({next, lifecycle_.CredentialsDue(connection), connection.part_due()});
+        return wheel_.Schedule(&connection.timer, next);
+      }
+      env_.stats.keep_alive_timeouts.Add();
+      return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
+                              "[MQTT-3.1.2-22] silent for 1.5 times the keep alive");
+    }
+    case Connection::State::kSentAway:
+      return lifecycle_.Close(connection, ReasonCode::kUseAnotherServer,
+                              "its session moves, or its node stops");
+    case Connection::State::kLingering:
+      connection.state = Connection::State::kDead;
+      return connections_.MarkDirty(connection);
+    default:
+      return;
+  }
+}
+
+}  // namespace skein::shard::clients

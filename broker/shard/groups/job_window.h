@@ -1,0 +1,41 @@
+// How many jobs of a declared queue a worker may have in flight.
+//
+// Purpose: the queue's `window`, and the rule that a suspect is its worker's only job. Both apply
+// on top of the connection's own window. Thread: pure. Limits: linear in the declared queues; at a
+// full window of a worker with several subscriptions, also in that window.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "broker/session/session.h"
+#include "broker/shard/kernel/env.h"
+
+namespace skein::shard::groups {
+
+// Returns true if a job of any declared queue is in flight.
+bool RunsJob(const Env& env, const session::Session& worker);
+bool RunsSuspect(const Env& env, const session::Session& worker);
+
+// Returns the queue's window for this worker; SIZE_MAX: it has none.
+size_t JobWindowOf(const Env& env, const session::Session& worker, const DeclaredQueue& queue);
+// Returns how many more jobs of the group may be sent, if none of them is a suspect.
+size_t RoomInJobWindow(const Env& env, const session::Session& worker, std::string_view group);
+bool FitsJobWindow(const Env& env, const session::Session& worker, std::string_view group,
+                   const mqtt::Message& job);
+
+// The same, but the usual job is judged without a look into the window.
+[[gnu::always_inline]] inline bool FitsJobWindow(const Env& env, const session::Session& worker,
+                                                 const routing::ShareRef& group,
+                                                 const mqtt::Message& job) {
+  const DeclaredQueue* const queue = env.declared.Of(group);
+  const session::Outbound* const outbound = worker.outbound_if_any();
+  if (queue == nullptr || outbound == nullptr) return true;
+  const bool below = queue->window != 0 ? outbound->in_flight() < queue->window
+                                        : worker.version == 5 ||
+                                              outbound->in_flight() < DeclaredQueue::kMqtt3Window;
+  // A suspect sets `had_suspect` before it is delivered.
+  return (below && !worker.had_suspect) || FitsJobWindow(env, worker, group.text(), job);
+}
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,114 @@
+#include "broker/shard/inspect/operator_desk.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/shard/publish/payload_checks.h"
+
+namespace skein::shard::inspect {
+namespace {
+
+constexpr const char* kWhy = "an operator has ended the connection";
+
+}  // namespace
+
+OperatorDesk::Result OperatorDesk::Kick(std::string_view client_id) {
+  const session::Session* const session = sessions_.Find(client_id);
+  if (session == nullptr || !session->connected()) return Result::kUnknown;
+  lifecycle_.Close(connections_[session->connection], mqtt::ReasonCode::kAdministrativeAction,
+                   kWhy);
+  return Result::kDone;
+}
+
+bool OperatorDesk::Admits(std::string_view topic) {
+  const auto levels = std::count(topic.begin(), topic.end(), '/') + 1;
+  return topic.size() <= env_.limits.max_topic_bytes && levels <= env_.limits.max_topic_levels &&
+         !dispatcher_.CostsTooMuch(topic);
+}
+
+OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, session::Lsn* lsn) {
+  session::Session* session = sessions_.Find(client_id);
+  if (session == nullptr) return Result::kUnknown;
+  if (Moves(*session)) return Result::kMoving;
+  const session::PartitionId partition = session->key.partition;
+  Kick(client_id);
+  session = sessions_.Find(client_id);  // a transient one has ended with its connection
+  if (session != nullptr) manager_.End(*session, "deleted");
+  if (session::IsQueueId(client_id)) declared_.Provide(partition);
+  *lsn = journal_.last();
+  return Result::kDone;
+}
+
+std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr message) {
+  if (const auto verdict = publish::RunChecks(env_, {message->ToInit()}); verdict.refused)
+    return std::make_shared<Sent>(Sent{.failed_check = verdict.why});
+  if (env_.options.stamps.Cover(message->topic())) {
+    mqtt::Message::Init init = message->ToInit();
+    std::string stamped;
+    env_.options.stamps.Apply({}, &init, &stamped, &env_.stats);
+    message = mqtt::Message::Make(init);
+  }
+  auto sent = std::make_shared<Sent>();
+  sent->refused = !Admits(message->topic()) || dispatcher_.LacksRoomFor(*message);
+  if (sent->refused) return sent;
+  Gate gate;
+  const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();
+  const publish::Dispatcher::Outcome outcome =
+      dispatcher_.Publish(message, waits ? &gate : nullptr);
+  sent->matched = outcome.matched;
+  sent->retained_full = outcome.retained_full;
+  sent->refused = gate.refused;
+  sent->lsn = gate.lsn;
+  if (gate.publication == kNoPublication) return sent;
+  sent->answered = false;
+  tracker_.Find(gate.publication)->done = [sent](bool refused) {
+    sent->refused |= refused;
+    sent->answered = true;
+  };
+  return sent;
+}
+
+std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Keep(const mqtt::MessagePtr& message) {
+  auto sent = std::make_shared<Sent>();
+  Gate gate;
+  sent->retained_full = !dispatcher_.Retain(message, &gate);
+  sent->refused = gate.refused;
+  sent->lsn = gate.lsn;
+  return sent;
+}
+
+// A durable session's messages are all in the store, also those in memory.
+std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view client_id,
+                                                            size_t limit, bool* busy) {
+  const session::Session* const session = sessions_.Find(client_id);
+  if (session == nullptr) return nullptr;
+  auto peek = std::make_shared<Peek>();
+  const session::Outbound* const outbound = session->outbound_if_any();
+  if (!session->recorded()) {
+    peek->done = true;
+    if (outbound == nullptr) return peek;
+    outbound->ForEach([&](const session::Delivery& delivery, PacketId id) {
+      session::StoredDelivery& each = peek->messages.emplace_back();
+      each.sequence = delivery.sequence;
+      each.message = delivery.message;
+      each.qos = delivery.qos;
+      each.retain = delivery.retain;
+      each.packet_id = id;
+      return peek->messages.size() < limit;
+    });
+    return peek;
+  }
+  *busy = pages_.free_reads == 0;
+  if (*busy) return nullptr;
+  const uint64_t first_loaded = outbound == nullptr ? 0 : outbound->contents().first_sequence;
+  peek->cursor.Seek(first_loaded != 0 ? first_loaded : session->stored.cursor.next());
+  pages_.messages = static_cast<uint32_t>(limit);
+  journal_.queues().Read(*session, journal_.last(), &peek->cursor, &pages_,
+                         [peek](CursorPage* page) {
+                           peek->messages = std::move(page->entries);
+                           peek->done = true;
+                         });
+  return peek;
+}
+
+}  // namespace skein::shard::inspect

@@ -1,0 +1,70 @@
+// Removes one stored message from a session's queue, for an operator.
+//
+// Purpose: reads the message that an id names, and ends it as withdrawn if it still waits. With
+// `force` it also ends one that was sent to a client that is offline now. It works on any topic.
+// Thread: confined to the shard. Limits: kReads withdrawals at a time; each reads up to kTries
+// times from a queue that keeps changing.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/publish/deliverer.h"
+#include "broker/shard/queues/stored_queues.h"
+
+namespace skein::shard::receipts {
+
+struct Withdrawal {
+  enum class State : uint8_t {
+    kReading,
+    kWithdrawn,
+    kSent,        // to a client that is connected
+    kNeedsForce,  // sent into a connection that has ended
+    kNotQueued,
+    kNoSession,  // on this shard
+    kBusy,       // the session is moving, or a limit was reached
+  };
+
+  State state = State::kReading;
+  session::Lsn lsn = {};  // of kWithdrawn
+  std::string message_id;
+  bool force = false;
+  SessionRef session;
+  session::QueueCursor cursor;
+  int tries = 0;
+};
+
+class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
+ public:
+  static constexpr size_t kReads = 16;
+  static constexpr int kTries = 8;
+
+  Withdrawals(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer)
+      : Uses(uses), stored_(*stored), deliverer_(*deliverer) {}
+
+  // message_id: see MessageId().
+  std::shared_ptr<const Withdrawal> Begin(std::string_view client_id, std::string_view message_id,
+                                          bool force = false);
+  // The state is final, and no crash undoes it.
+  bool IsDone(const Withdrawal& withdrawal) const {
+    return withdrawal.state != State::kReading && withdrawal.lsn <= journal_.durable();
+  }
+
+ private:
+  using State = Withdrawal::State;
+
+  // Each returns the withdrawal's next state.
+  State Read(const session::Session& session, const std::shared_ptr<Withdrawal>& withdrawal);
+  State OnPage(const CursorPage& page, const std::shared_ptr<Withdrawal>& withdrawal);
+  State EndJobOfTransient(session::Session* worker, Withdrawal* withdrawal);
+  State OnEnded(session::Session* session, Withdrawal* withdrawal);
+
+  queues::StoredQueues& stored_;
+  publish::Deliverer& deliverer_;
+  PageBudget pages_{.messages = 1, .bytes = UINT64_MAX, .free_reads = kReads};
+};
+
+}  // namespace skein::shard::receipts

@@ -1,0 +1,150 @@
+#include "broker/shard/inspect/work_queue_scan.h"
+
+#include <algorithm>
+
+#include "broker/shard/groups/backlog_owners.h"
+#include "broker/shard/groups/queue_names.h"
+#include "broker/shard/kernel/state.h"
+#include "broker/shard/receipts/receipt.h"
+
+namespace skein::shard::inspect {
+namespace {
+
+using session::Session;
+
+// The store does not count a session's messages by group.
+uint64_t StoredJobsOf(const Session& worker, std::string_view group,
+                      const groups::BacklogOwners& owners) {
+  if (worker.stored.messages <= worker.stored.released) return 0;
+  if (worker.subscriptions.size() == 1 || (worker.connected() && owners.IsOrdered(group)))
+    return worker.stored.messages - worker.stored.released;
+  const groups::Backlog* const backlog = owners.Find(worker, group);
+  return backlog == nullptr || backlog->state == groups::Backlog::State::kIdle
+             ? 0
+             : backlog->jobs.Left(worker);
+}
+
+std::vector<WorkerJob> PreferredJobsOf(const Session& queue, std::string_view group, size_t most,
+                                       const groups::BacklogOwners& owners) {
+  std::vector<WorkerJob> jobs;
+  const groups::Backlog* const backlog = owners.Find(queue, group);
+  if (backlog == nullptr) return jobs;
+  for (const session::StoredDelivery& job : backlog->jobs.Preferred(queue, most)) {
+    jobs.push_back(
+        {"", job.message, job.qos, receipts::MessageId(queue.key, job.sequence, *job.message)});
+  }
+  return jobs;
+}
+
+void KeepOldestJobs(const Session& worker, const session::Delivery& job, size_t most,
+                    std::vector<WorkerJob>* jobs) {
+  const auto later = std::partition_point(jobs->begin(), jobs->end(), [&](const WorkerJob& each) {
+    return each.message->received_at() <= job.message->received_at();
+  });
+  if (later == jobs->end() && jobs->size() >= most) return;
+  jobs->insert(later, {worker.client_id(), job.message, job.qos});
+  if (jobs->size() > most) jobs->pop_back();
+}
+
+}  // namespace
+
+void WorkQueueReport::Merge(const WorkQueueReport& other) {
+  for (const auto& [name, part] : other.queues) {
+    WorkQueueFigures& sum = queues[name];
+    if (part.settings) sum.settings = part.settings;
+    if (part.session) sum.session = part.session;
+    sum.dead_letters += part.dead_letters;
+    sum.workers += part.workers;
+    sum.assigned += part.assigned;
+    sum.running += part.running;
+    for (size_t i = 0; i < sum.outcomes.size(); ++i)
+      sum.outcomes[i] += part.outcomes[i];
+  }
+  workers.insert(workers.end(), other.workers.begin(), other.workers.end());
+  running.insert(running.end(), other.running.begin(), other.running.end());
+  assigned.insert(assigned.end(), other.assigned.begin(), other.assigned.end());
+  preferred.insert(preferred.end(), other.preferred.begin(), other.preferred.end());
+}
+
+bool WorkQueueScan::Step(const ShardState& state, const groups::BacklogOwners& owners) {
+  if (next_ == 0) Begin(state);
+  for (size_t cost = 0; cost < kSlice && next_ < state.sessions.slots(); ++next_, ++cost) {
+    if (const Session* const session = state.sessions.At(next_))
+      cost += Count(*session, state, owners);
+  }
+  return next_ >= state.sessions.slots();
+}
+
+void WorkQueueScan::Begin(const ShardState& state) {
+  for (const DeclaredQueue& queue : state.env.options.queues) {
+    WorkQueueFigures& figures = report_.queues[queue.name];
+    figures.settings = queue;
+    figures.outcomes = state.env.job_counts.Of(queue);
+  }
+}
+
+size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
+                            const groups::BacklogOwners& owners) {
+  if (session.of_queue()) {
+    WorkQueueFigures& figures =
+        report_.queues[std::string(session::QueueNameOf(session.client_id()))];
+    if (session.of_dead_letters()) {
+      figures.dead_letters = session.waiting_messages();
+    } else {
+      figures.session = RowOf(session, state);
+      if (figures.settings && figures.settings->name == query_.name)
+        report_.preferred =
+            PreferredJobsOf(session, figures.settings->Group(), query_.jobs, owners);
+    }
+    return 0;
+  }
+  if (!session.shares || state.env.options.queues.empty()) return 0;
+  Shares shares;
+  for (const auto& [filter, handle] : session.subscriptions) {
+    const std::string_view group = state.subscriptions.text(filter);
+    const DeclaredQueue* const queue = groups::FindByGroup(state.env.options, group);
+    if (queue == nullptr || !groups::IsWorker(state.subscriptions.At(handle))) continue;
+    WorkerRow& row = shares[queue];
+    row.subscribed = true;
+    row.assigned = row.stored = StoredJobsOf(session, group, owners);
+  }
+  const size_t visited = CountInMemory(session, state, &shares);
+  for (auto& [queue, row] : shares) {
+    WorkQueueFigures& figures = report_.queues[queue->name];
+    figures.workers += row.subscribed && session.connected() ? 1 : 0;
+    figures.assigned += row.assigned;
+    figures.running += row.running;
+    if (queue->name != query_.name || report_.workers.size() >= query_.workers) continue;
+    row.client = RowOf(session, state);
+    report_.workers.push_back(std::move(row));
+  }
+  return visited;
+}
+
+// A worker that has unsubscribed still finishes the jobs in its window.
+size_t WorkQueueScan::CountInMemory(const Session& worker, const ShardState& state,
+                                    Shares* shares) {
+  const session::Outbound* const outbound = worker.outbound_if_any();
+  if (outbound == nullptr) return 0;
+  const bool has_only_jobs = shares->size() == 1 && worker.subscriptions.size() == 1;
+  size_t visited = 0;
+  size_t unsent = 0;
+  outbound->ForEach([&](const session::Delivery& job, PacketId id) {
+    if (id == 0 && shares->empty()) return false;
+    ++visited;
+    unsent += id == 0 ? 1 : 0;
+    const DeclaredQueue* const queue = groups::FindByGroup(state.env.options, job.share.text());
+    if (queue == nullptr || !job.message) return true;
+    WorkerRow& row = (*shares)[queue];
+    const bool runs = id != 0 && worker.connected();
+    ++(runs ? row.running : row.assigned);
+    if (queue->name == query_.name)
+      KeepOldestJobs(worker, job, query_.jobs, runs ? &report_.running : &report_.assigned);
+    if (!has_only_jobs || unsent <= query_.jobs) return true;
+    row.assigned += outbound->queued() - unsent;  // a long queue needs no walk
+    return false;
+  });
+  return visited;
+}
+
+}  // namespace skein::shard::inspect

@@ -1,0 +1,93 @@
+// What a shard has of the declared queues: their jobs, workers and dead letters.
+//
+// Purpose: one count for the metrics and the admin API. A job is waiting in its queue, assigned (it
+// waits in a worker's own queue), running (sent and not acknowledged), or dead. Thread: counted on
+// the shard's, read on the asker's when the question is answered. Errors: a job that is moving
+// between two sessions may be missed. If a worker has other subscriptions, its assigned jobs on
+// disk are an upper bound.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/shard/inspect/client_scan.h"
+#include "broker/shard/kernel/job_counts.h"
+
+namespace skein::shard::groups {
+class BacklogOwners;
+}  // namespace skein::shard::groups
+
+namespace skein::shard::inspect {
+
+struct WorkQueueFigures {
+  std::optional<DeclaredQueue> settings;  // nothing: this node does not declare it
+  std::optional<ClientRow> session;       // nothing: the queue is stored elsewhere
+  uint64_t dead_letters = 0;
+  uint64_t workers = 0;  // the connected ones
+  uint64_t assigned = 0;
+  uint64_t running = 0;
+  JobOutcomes outcomes = {};
+};
+
+struct WorkerRow {
+  ClientRow client;
+  bool subscribed = false;
+  uint64_t running = 0;
+  uint64_t assigned = 0;
+  uint64_t stored = 0;  // of the assigned jobs, those that are not in memory
+};
+
+struct WorkerJob {
+  std::string worker;
+  mqtt::MessagePtr message;
+  Qos qos = Qos::kAtLeastOnce;
+  std::string id = {};  // of a job in the queue; see receipts::MessageId()
+};
+
+struct WorkQueueQuery {
+  std::string name;  // of the queue whose workers and jobs are listed
+  size_t workers = 0;
+  size_t jobs = 0;
+};
+
+struct WorkQueueReport {
+  std::map<std::string, WorkQueueFigures> queues;  // by name
+  // Each shard adds as many rows as the query asks for, at most.
+  std::vector<WorkerRow> workers;
+  std::vector<WorkerJob> running;    // the oldest ones
+  std::vector<WorkerJob> assigned;   // the oldest ones in memory
+  std::vector<WorkerJob> preferred;  // they have returned to the queue's end, but leave it first
+
+  void Merge(const WorkQueueReport& other);
+};
+
+class WorkQueueScan {
+ public:
+  static constexpr size_t kSlice = 4'000;  // sessions and messages
+
+  WorkQueueScan() = default;
+  explicit WorkQueueScan(WorkQueueQuery query) : query_(std::move(query)) {}
+
+  // Returns true when it has seen all sessions.
+  bool Step(const ShardState& state, const groups::BacklogOwners& owners);
+  // For a caller that walks the sessions itself. Count() returns how many messages it has visited.
+  void Begin(const ShardState& state);
+  size_t Count(const session::Session& session, const ShardState& state,
+               const groups::BacklogOwners& owners);
+  const WorkQueueReport& report() const { return report_; }
+
+ private:
+  using Shares = std::map<const DeclaredQueue*, WorkerRow>;
+
+  size_t CountInMemory(const session::Session& worker, const ShardState& state, Shares* shares);
+
+  WorkQueueQuery query_;
+  SessionSlot next_ = 0;
+  WorkQueueReport report_;
+};
+
+}  // namespace skein::shard::inspect

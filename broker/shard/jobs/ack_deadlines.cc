@@ -1,0 +1,56 @@
+#include "broker/shard/jobs/ack_deadlines.h"
+
+#include <set>
+#include <utility>
+
+#include "broker/shard/groups/queue_names.h"
+
+namespace skein::shard::groups {
+
+void AckDeadlines::Scan() {
+  scan_at_ = kNever;
+  std::set<SessionSlot> workers = std::exchange(watched_, {});
+  for (const DeclaredQueue& queue : env_.options.queues) {
+    if (queue.ack_deadline_seconds == 0) continue;
+    scan_at_ = env_.now + kScanMs;
+    const routing::SharedGroup* const group = subscriptions_.FindShared(queue.Group());
+    for (size_t i = 0; group != nullptr && i < group->members.size(); ++i)
+      workers.insert(group->members[i].session);
+  }
+  Running running;
+  for (const SessionSlot slot : workers) {
+    session::Session* const worker = sessions_.At(slot);
+    const size_t before = running.size();
+    const DeclaredQueue* const queue = worker == nullptr ? nullptr : FindOverdue(worker, &running);
+    if (running.size() > before) watched_.insert(slot);
+    if (queue == nullptr) continue;
+    if (env_.client_log.Admits(ClientLog::Kind::kQueue,
+                               {{}, worker->user_name(), worker->client_id()}, env_.now)) {
+      env_.Log(LogLevel::kWarn, "queue.ack_deadline",
+               {{"client_id", worker->client_id()}, {"queue", queue->name}});
+    }
+    close_(connections_[worker->connection], mqtt::ReasonCode::kQuotaExceeded,
+           "a job was not acknowledged within its queue's ack_deadline");
+  }
+  running_ = std::move(running);
+}
+
+const DeclaredQueue* AckDeadlines::FindOverdue(session::Session* worker, Running* running) const {
+  session::Outbound* const outbound = worker->outbound_if_any();
+  if (!worker->connected() || !worker->of_client() || outbound == nullptr) return nullptr;
+  const DeclaredQueue* overdue = nullptr;
+  outbound->ForEach([&](const session::Delivery& delivery, PacketId id) {
+    if (id == 0) return false;
+    const DeclaredQueue* const queue = FindByGroup(env_.options, delivery.share.text());
+    if (queue == nullptr || queue->ack_deadline_seconds == 0 || !outbound->Find(id)->outstanding)
+      return true;
+    const Job job{worker->connection, connections_[worker->connection].generation, id};
+    const auto known = running_.find(job);
+    const TimeMs since = (*running)[job] = known == running_.end() ? env_.now : known->second;
+    if (env_.now >= since + (TimeMs{1'000} * queue->ack_deadline_seconds)) overdue = queue;
+    return true;
+  });
+  return overdue;
+}
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,129 @@
+#include "broker/shard/jobs/job_failures.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "broker/session/job_labels.h"
+#include "broker/shard/groups/queue_names.h"
+
+namespace skein::shard::groups {
+
+using queues::Fate;
+using session::Delivery;
+using session::Session;
+
+namespace {
+
+uint32_t NumberOfDelivery(const Delivery& job) {
+  return std::max(session::LabelsOf(*job.message).delivery, 1U);
+}
+
+std::string ReasonOfError(const mqtt::Ack& ack) {
+  constexpr size_t kMostBytes = 1'024;
+  std::string reason = "the worker answered: " + std::string(mqtt::ReasonCodeName(ack.reason));
+  size_t size = std::min(ack.reason_string.size(), kMostBytes);
+  while (size < ack.reason_string.size() && (ack.reason_string[size] & 0xC0) == 0x80)
+    --size;  // the cut must not divide a character
+  if (size > 0) reason.append(": ").append(ack.reason_string.substr(0, size));
+  return reason;
+}
+
+}  // namespace
+
+bool JobFailures::MayLog(const Session& worker) const {
+  return env_.client_log.Admits(ClientLog::Kind::kQueue,
+                                {{}, worker.user_name(), worker.client_id()}, env_.now);
+}
+
+bool JobFailures::OnError(Session* worker, InFlight* sent, const mqtt::Ack& ack) {
+  const Delivery& job = sent->delivery;
+  if (!job.share || !job.message) return false;
+  env_.stats.jobs_rejected.Add();
+  const std::string reason = ReasonOfError(ack);
+  Fate fate = Fate::Dropped(DropReason::kRejected, /*sent=*/true);
+  fate.why = reason;
+  if (QueueOf(job) != nullptr) {
+    Bury(*worker, job, reason);
+    fate.kind = Fate::Kind::kDeadLetter;
+  } else if (MayLog(*worker)) {
+    env_.Log(LogLevel::kWarn, "group.job_rejected",
+             {{"client_id", worker->client_id()},
+              {"group", job.share.text()},
+              {"topic", job.message->topic()},
+              {"reason", reason}});
+  }
+  ends_.EndInFlight(*worker, sent, fate);
+  return true;
+}
+
+void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker, EndReason why,
+                                  std::string_view detail) {
+  session::Outbound* const outbound = worker->outbound_if_any();
+  if (!worker->shares || outbound == nullptr || connection.internal ||
+      !cluster_.Serves(worker->key))
+    return;
+  const bool planned = why == EndReason::kDraining || why == EndReason::kOther ||
+                       connection.state == Connection::State::kSentAway;
+  std::vector<PacketId> running;
+  outbound->ForEach([&](const Delivery& job, PacketId id) {
+    if (id != 0 && job.message && job.qos != Qos::kAtMostOnce) running.push_back(id);
+    return id != 0;
+  });
+  for (const PacketId id : running) {
+    InFlight* const sent = outbound->Find(id);
+    const DeclaredQueue* const queue = QueueOf(sent->delivery);
+    if (queue == nullptr) continue;
+    if (sent->delivery.qos == Qos::kExactlyOnce && !worker->durable()) {  // [MQTT-4.8.2-5]
+      Bury(*worker, sent->delivery, kLostWithSessionText);
+      ends_.EndInFlight(*worker, sent,
+                        Fate::DeadLetter({ReceiptOutcome::kSessionEnded}, kLostWithSessionText));
+    } else if (sent->outstanding && !planned) {
+      OnFailed(connection, worker, sent, *queue,
+               detail.empty() ? kEndReasonNames[static_cast<size_t>(why)] : detail);
+    }
+  }
+}
+
+void JobFailures::OnFailed(const Connection& connection, Session* worker, InFlight* sent,
+                           const DeclaredQueue& queue, std::string_view cause) {
+  Delivery& job = sent->delivery;
+  const uint32_t number = NumberOfDelivery(job);
+  const mqtt::MessagePtr suspect = session::WithLabels(*job.message, {number + 1});
+  const bool fits = !publish::TooLarge(connection, *suspect, job.qos, job.ids.view());
+  if (number < queue.max_deliveries && fits) {
+    env_.stats.jobs_retried.Add();
+    env_.job_counts.Add(queue, JobOutcome::kRetried);
+    job.message = suspect;
+    journal_.Record(*worker, session::Sent{job.sequence, sent->id, number + 1}, nullptr);
+    return;
+  }
+  const std::string reason =
+      fits ? "max_deliveries is reached; the last connection ended with: " + std::string(cause)
+           : "with the number of its delivery, it is over the worker's Maximum Packet Size";
+  Bury(*worker, job, reason);
+  const Fate fate = Fate::DeadLetter({ReceiptOutcome::kDropped, "max_deliveries", true}, reason);
+  if (job.qos == Qos::kExactlyOnce) {
+    ends_.Release(*worker, sent, fate);  // PUBREL frees the packet id at the client
+  } else {
+    ends_.EndInFlight(*worker, sent, fate);
+  }
+}
+
+void JobFailures::Bury(const Session& worker, const Delivery& job, std::string_view reason) {
+  Delivery letter;
+  letter.message =
+      session::RenewedWithLabels(*job.message, {NumberOfDelivery(job), reason}, env_.now);
+  letter.qos = job.qos;
+  letter.cost = static_cast<uint32_t>(letter.message->cost());
+  letter.share = job.share;
+  ended_.Return(worker, letter);
+  if (!MayLog(worker)) return;
+  env_.Log(LogLevel::kWarn, "queue.dead_letter",
+           {{"client_id", worker.client_id()},
+            {"queue", QueueOf(job)->name},
+            {"topic", job.message->topic()},
+            {"reason", reason}});
+}
+
+}  // namespace skein::shard::groups

@@ -1,0 +1,127 @@
+#include "broker/shard/jobs/job_puller.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace skein::shard::groups {
+
+void JobPuller::OnMail(ShardAddress from, const JobNotice& notice) {
+  Group& group = groups_[notice.group];
+  Schedule(notice.group);
+  if (notice.kind == JobNotice::Kind::kNone) {
+    if (group.asked == from) group.asked = {};
+    return;
+  }
+  const auto known = std::ranges::find(group.sources, from, &Source::shard);
+  Source& source = known != group.sources.end() ? *known : group.sources.emplace_back();
+  source = {from, notice.kind, notice.only_suspects, env_.now};
+  group.hold_back = notice.hold_back;
+}
+
+void JobPuller::OnOffer(ShardAddress from, const GroupOffer& offer, bool declined) {
+  const auto found = groups_.find(offer.group);
+  if (found == groups_.end() || found->second.asked != from ||
+      offer.kind != GroupOffer::Kind::kConnected)
+    return;
+  found->second.asked = {};
+  if (declined) found->second.rests_until = env_.now + kPatienceMs;
+  Schedule(offer.group);
+}
+
+void JobPuller::OnPeerDown(NodeNumber peer) {
+  for (auto& [name, group] : groups_) {
+    if (group.asked && group.asked.node() == peer) group.asked = {};
+    std::erase_if(group.sources, [peer](const Source& each) { return each.shard.node() == peer; });
+  }
+}
+
+void JobPuller::OnRoom(session::Session* worker) {
+  worker->awaits_room = false;
+  for (const auto& [filter, member] : worker->subscriptions) {
+    const auto found = groups_.find(subscriptions_.text(filter));
+    if (found != groups_.end()) Schedule(found->first);
+  }
+}
+
+void JobPuller::Schedule(const std::string& name) {
+  due_.insert(name);
+  alarm_.SetNow();
+}
+
+// The poll finds new workers, and requests without an answer.
+void JobPuller::Run() {
+  for (const std::string& name : std::exchange(due_, {}))
+    Pull(name, &groups_.at(name));
+  if (env_.now >= poll_at_) {
+    for (auto each = groups_.begin(); each != groups_.end();) {
+      auto& [name, group] = *each;
+      Pull(name, &group);
+      const bool over = group.sources.empty() && !group.asked && env_.now >= group.rests_until;
+      if (over) workers_.HoldBack(name, 0);
+      each = over ? groups_.erase(each) : std::next(each);
+    }
+    poll_at_ = NextPoll(env_.now, groups_.size());
+  }
+  if (!groups_.empty()) alarm_.SetAt(poll_at_);
+}
+
+void JobPuller::Pull(const std::string& name, Group* group) {
+  if (group->asked && env_.now < group->asked_at + kPatienceMs) return;
+  group->asked = {};
+  std::erase_if(group->sources, [this](const Source& source) {
+    return env_.now > source.heard_at + (2 * JobNotice::kRenewMs);
+  });
+  if (group->sources.empty() || env_.now < group->rests_until) return;
+  const Room room = RoomOf(name, group->hold_back);
+  const auto fits = [&room](const Source& each) {
+    return (each.only_suspects ? room.suspects : room.jobs) > 0;
+  };
+  const auto source = std::ranges::find_if(group->sources, [&](const Source& each) {
+    return fits(each) || (each.kind == JobNotice::Kind::kOverdue && room.behind_queues > 0);
+  });
+  if (source == group->sources.end()) return;
+  group->asked = source->shard;
+  group->asked_at = env_.now;
+  mail_.Post(group->asked, fits(*source) ? JobRequest{name, room.jobs, room.suspects}
+                                         : JobRequest{name, room.behind_queues, 1});
+  group->sources.erase(source);
+}
+
+void JobPuller::ListWorkers(const routing::SharedGroup& group) {
+  workers_here_.clear();
+  const bool stored = workers_.IsStored(group);
+  for (const routing::Subscriber& member : group.members) {
+    session::Session& worker = sessions_[member.session];
+    if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
+    if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
+    workers_here_.push_back(&worker);
+  }
+}
+
+JobPuller::Room JobPuller::RoomOf(const std::string& name, uint8_t hold_back) {
+  Room room;
+  const routing::SharedGroup* const group = subscriptions_.FindShared(name);
+  if (group == nullptr) return room;
+  ListWorkers(*group);
+  const std::vector<session::Session*>& workers = workers_here_;
+  const session::Session* const held =
+      hold_back == 0 || workers.empty() ? nullptr : workers[hold_back % workers.size()];
+  workers_.HoldBack(name, held == nullptr ? 0 : held->token());
+  const bool declared = env_.declared.Of(group->name) != nullptr;
+  for (session::Session* const worker : workers) {
+    // The jobs that it is returning are older than those that it would get.
+    if (worker->lagging && owners_.HasJobsInTransit(*worker, name)) continue;
+    worker->awaits_room = true;
+    const uint32_t jobs = workers_.RoomOf(*worker, name);
+    const bool idle = jobs > 0 && (!declared || !RunsJob(env_, *worker));
+    const bool rests = declared && workers_.IsHeldBack(*worker) && !(idle && worker == held);
+    room.jobs += rests ? 0 : jobs;
+    room.suspects += idle ? 1 : 0;
+    if (worker->has_queued() && workers_.IsAcknowledging(*worker))
+      room.behind_queues += connections_[worker->connection].send_window();
+  }
+  return room;
+}
+
+}  // namespace skein::shard::groups

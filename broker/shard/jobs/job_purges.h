@@ -1,0 +1,47 @@
+// Deletes the jobs of a group that wait with this shard's workers, for an operator.
+//
+// Purpose: with an ordered strategy, a queue's backlog is in its workers' own queues. Running jobs
+// and the workers' other messages stay. Thread: confined to the shard. Limits: jobs in memory end
+// at once, and stored ones a page at a time. A worker whose partition moves keeps the rest.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "broker/shard/groups/alarm.h"
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/publish/deliverer.h"
+
+namespace skein::shard::groups {
+
+class JobPurges : private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
+ public:
+  JobPurges(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer, Alarm* alarm)
+      : Uses(uses), stored_(*stored), deliverer_(*deliverer), alarm_(*alarm) {}
+
+  void Begin(const std::string& group);
+  void Run();
+
+ private:
+  struct Purge {
+    SessionRef worker;
+    uint64_t last = 0;  // later jobs stay
+    session::QueueCursor cursor;
+  };
+
+  // Returns null if the purge is over.
+  session::Session* WorkerOf(const Purge& purge);
+  void OnPage(std::string_view group, Purge* purge, const CursorPage& page);
+  void End(session::Session* worker, const session::StoredDelivery& job);
+
+  queues::StoredQueues& stored_;
+  publish::Deliverer& deliverer_;
+  Alarm& alarm_;
+  std::map<std::pair<std::string, uint64_t>, Purge> purges_;  // by group and the worker's token
+  PageBudget pages_{.messages = 1'024, .bytes = uint64_t{1} << 20, .free_reads = 8};
+};
+
+}  // namespace skein::shard::groups

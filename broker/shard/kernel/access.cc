@@ -1,0 +1,355 @@
+#include "broker/shard/kernel/access.h"
+
+#include "broker/routing/topic.h"
+
+namespace skein::shard::clients {
+
+using auth::AccessRules;
+using auth::Principal;
+using session::Session;
+
+namespace {
+
+constexpr char kUserRemoved[] = "the user has been removed";
+
+uint8_t WillActions(bool retain) {
+  return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
+}
+
+const char* WhyOutdated(uint64_t proof, bool among_tenants) {
+  if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
+  if (proof == auth::kAnonymousProof) return "the listener no longer allows anonymous clients";
+  if (among_tenants && auth::HasTenantIgnored(proof)) return auth::kNeedsReadTenant;
+  return "the listener no longer has the client's authenticator";
+}
+
+}  // namespace
+
+void Access::SetRules(std::shared_ptr<const AccessRules> rules) {
+  permissions_.SetRules(std::move(rules));
+  pass_wanted_ = true;
+}
+
+bool Access::Recheck() {
+  if (recheck_next_ == 0) {
+    if (!pass_wanted_) return false;
+    pass_wanted_ = false;
+  }
+  const size_t end = std::min<size_t>(sessions_.slots(), recheck_next_ + kRecheckSlice);
+  for (; recheck_next_ < end; ++recheck_next_) {
+    if (Session* session = sessions_.At(recheck_next_)) {
+      if (RenewRights(*session) || session->access_epoch != permissions_.epoch()) Judge(*session);
+      CheckClient(*session);
+      if (session->will != nullptr && session->recorded()) DropRevokedWill(*session);
+    }
+  }
+  if (end == sessions_.slots()) recheck_next_ = 0;
+  return recheck_next_ != 0 || pass_wanted_;
+}
+
+auth::Standing Access::StandingOf(const Session& session) const {
+  const Principal* const client = session.principal.get();
+  if (client == nullptr || !client->account) return {};
+  return env_.ports.authenticator->StandingOf(client->user_name, client->client_id,
+                                              client->account);
+}
+
+bool Access::RenewRights(Session& session) {
+  if (session.rules_unknown) return false;  // its client brings them
+  const auth::Standing standing = StandingOf(session);
+  Connection* const connection = session.connected() ? &connections_[session.connection] : nullptr;
+  if (standing.revoked() && connection != nullptr) {
+    unwelcome_.push_back({{connection->slot, connection->generation},
+                          mqtt::ReasonCode::kNotAuthorized,
+                          standing.why});
+  }
+  if (standing.state != auth::Standing::State::kChanged) return false;
+  auto client = std::make_shared<Principal>(*session.principal);
+  const bool differ =
+      client->superuser != standing.rights.superuser || client->own_rules != standing.rights.rules;
+  client->superuser = standing.rights.superuser;
+  client->own_rules = standing.rights.rules;
+  client->account = standing.account;
+  session.principal = std::move(client);
+  if (differ && connection != nullptr) connection->allowed_publish.reset();
+  return differ;
+}
+
+std::optional<Access::Unwelcome> Access::CheckAccount(const Connection& connection,
+                                                      const auth::Grant& grant) const {
+  if (!grant.account) return std::nullopt;
+  const auth::Standing standing =
+      env_.ports.authenticator->StandingOf(grant.user_name, grant.client_id, grant.account);
+  const SlotAndGeneration who{connection.slot, connection.generation};
+  if (standing.revoked()) return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, standing.why};
+  if (standing.sure) return std::nullopt;
+  return Unwelcome{who, mqtt::ReasonCode::kServerUnavailable, auth::kUsersUnsure};
+}
+
+void Access::CheckClient(const Session& session) {
+  if (!session.connected()) return;
+  const Connection& connection = connections_[session.connection];
+  const Principal& client = Of(session);
+  const uint64_t proof = connection.anonymous ? auth::kAnonymousProof : client.proof;
+  if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof))
+    unwelcome_.push_back(*found);
+  if (const char* const why = env_.tenants.WhyVoid(client, connection.connected_at))
+    unwelcome_.push_back(
+        {{connection.slot, connection.generation}, mqtt::ReasonCode::kNotAuthorized, why});
+}
+
+std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection,
+                                                    std::string_view client_id,
+                                                    std::string_view user_name,
+                                                    uint64_t proof) const {
+  const SlotAndGeneration who{connection.slot, connection.generation};
+  if (connection.watched != nullptr && connection.watched->revoked)
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked};
+  if (env_.IsOutdated(connection.listener, user_name, proof))
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized,
+                     WhyOutdated(proof, env_.tenants.used())};
+  if (!connection.internal && env_.ports.authenticator->IsReserved(client_id, user_name))
+    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kClientIdReserved};
+  if (env_.ports.bans != nullptr && env_.ports.bans->Anybody() &&
+      env_.ports.bans->Find(client_id, user_name, connections_.peer(connection).address) != nullptr)
+    return Unwelcome{who, mqtt::ReasonCode::kAdministrativeAction, "banned"};
+  return std::nullopt;
+}
+
+void Access::Judge(Session& session) {
+  session.access_epoch = permissions_.epoch();
+  if (session.connected() && connections_[session.connection].edge) {
+    Connection& relayed = connections_[session.connection];
+    on_relayed_judged_(relayed);
+    connections_.MarkDirty(relayed);
+  }
+  if (session.rules_unknown || permissions_.IsFree(session.principal.get())) {
+    session.check_each = session.rules_unknown;
+    return;
+  }
+  const Principal& client = Of(session);
+  // What waits for the session was matched when other rules held.
+  bool check = session.has_queued() || session.held_bytes() > 0 ||
+               (session.outbound_if_any() != nullptr && session.outbound_if_any()->has_qos0());
+  for (const auto& [filter, handle] : session.subscriptions) {
+    const std::string_view text = subscriptions_.text(filter);
+    const auto [access, source] = permissions_.RuleForFilter(client, text);
+    if (access == auth::Access::kAllow) continue;
+    check = true;
+    if (access != auth::Access::kDeny) continue;
+    env_.stats.access_refused.Add();
+    Audit(ClientLog::Kind::kWithheld, "access.subscription_lost", client, nullptr, "subscribe",
+          text, source);
+    diagnostics_.NoteDenial(nullptr, {ProblemKind::kSubscribeDenied, client.client_id,
+                                      client.user_name, text, source, DeniedAction::kSubscribe});
+  }
+  session.check_each = check;
+}
+
+const Principal& Access::Of(const Session& session) const {
+  if (session.principal != nullptr) return *session.principal;
+  unknown_ = permissions_.PrincipalOf(session);
+  return unknown_;
+}
+
+bool Access::CheckPublish(const Principal& client, uint8_t actions, std::string_view topic,
+                          const Connection* connection) {
+  for (const auth::Action action : {auth::kPublish, auth::kRetain, auth::kWill}) {
+    if ((actions & action) == 0) continue;
+    const AccessRules::Verdict verdict = permissions_.RuleFor(client, action, topic);
+    if (verdict.allowed) continue;
+    const DeniedAction denied = (actions & auth::kWill) != 0 ? DeniedAction::kWill
+                                : action == auth::kRetain    ? DeniedAction::kRetain
+                                                             : DeniedAction::kPublish;
+    env_.stats.publish_allowed[0].Add();
+    Deny(client, connection, denied, topic, verdict.source);
+    return false;
+  }
+  env_.stats.publish_allowed[1].Add();
+  return true;
+}
+
+bool Access::MayPublish(Connection& connection, Session& session, std::string_view topic,
+                        bool retain) {
+  diagnostics_.NotePrefix(session, topic);
+  if (permissions_.IsFree(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  if (connection.internal && auth::IsDeadLetterTopic(topic)) return true;
+  // Most clients publish to one topic: its last answer is kept until the rules change.
+  AllowedPublish* const last = connection.allowed_publish.get();
+  if (last != nullptr && last->epoch == permissions_.epoch() && last->retain == retain &&
+      last->topic == topic) {
+    env_.stats.publish_allowed[1].Add();
+    return true;
+  }
+  const uint8_t actions = auth::kPublish | (retain ? auth::kRetain : 0);
+  if (!CheckPublish(Of(session), actions, topic, &connection)) return false;
+  if (last == nullptr) connection.allowed_publish = std::make_unique<AllowedPublish>();
+  connection.allowed_publish->epoch = permissions_.epoch();
+  connection.allowed_publish->retain = retain;
+  connection.allowed_publish->topic.assign(topic);
+  return true;
+}
+
+Access::WillFate Access::JudgeWill(const Principal* client, std::string_view topic,
+                                   bool retain) const {
+  if (!auth::ClientMayPublishTo(topic)) return WillFate::kDropped;
+  if (permissions_.IsFree(client)) return WillFate::kKept;
+  if (!env_.tenants.Contains(*client, topic)) return WillFate::kDropped;
+  if (permissions_.RuleForPublish(*client, topic, retain).allowed &&
+      permissions_.RuleFor(*client, auth::kWill, topic).allowed)
+    return WillFate::kKept;
+  const bool foreign = client->own_rules == nullptr && permissions_.rules()->AreForeignFor(*client);
+  return foreign || client->account ? WillFate::kDropped : WillFate::kRefused;
+}
+
+void Access::NoteRefusedWill(const Principal& client, std::string_view topic, bool retain,
+                             const Connection& connection) {
+  CheckPublish(client, WillActions(retain), topic, &connection);
+}
+
+bool Access::MayPublishWill(const Session& session, std::string_view topic, bool retain) {
+  diagnostics_.NotePrefix(session, topic);
+  if (permissions_.IsFree(session.principal.get()) && auth::ClientMayPublishTo(topic)) return true;
+  const Connection* const connection =
+      session.connected() ? &connections_[session.connection] : nullptr;
+  return CheckPublish(Of(session), WillActions(retain), topic, connection);
+}
+
+const char* Access::WhyRevoked(const Session& session) const {
+  auth::Authenticator& logins = *env_.ports.authenticator;
+  if (logins.IsReserved(session.client_id(), session.user_name())) return auth::kClientIdReserved;
+  if (session.user_name().empty()) return nullptr;
+  const Principal& client = *session.principal;
+  if (auth::IsOfStoredCredential(client.proof)) {
+    const bool holds = logins.StillHolds(client.listener, client.user_name, client.proof);
+    return holds ? nullptr : WhyOutdated(client.proof, env_.tenants.used());
+  }
+  if (!client.account) return logins.IsRemoved(client.user_name, false) ? kUserRemoved : nullptr;
+  const auth::Standing standing = StandingOf(session);
+  return standing.revoked() ? standing.why : nullptr;
+}
+
+const char* Access::WhyVoid(const Session& session, const mqtt::Message& will) const {
+  if (const char* const why = WhyRevoked(session)) return why;
+  const Principal* const client = session.principal.get();
+  if (session.tenant != 0) {
+    if (const char* const why = env_.tenants.WhyVoid(*client, will.received_at())) return why;
+  }
+  const bool loaded = client != nullptr && client->account && client->account.revision == 0;
+  return loaded && will.received_at() < StandingOf(session).rights.passwords_since
+             ? auth::kOtherPassword
+             : nullptr;
+}
+
+bool Access::RefuseWill(const Principal& client, const mqtt::Message& will, const char* why) {
+  Deny(client, nullptr, DeniedAction::kWill, will.topic(), why);
+  return false;
+}
+
+void Access::DropRevokedWill(Session& session) {
+  const char* const why = WhyVoid(session, *session.will->message);
+  if (why == nullptr) return;
+  RefuseWill(Of(session), *session.will->message, why);
+  session.will.reset();
+  session.will_due = kNever;
+  journal_.Record(session, session::WillDone{}, nullptr);
+}
+
+bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
+  const mqtt::Message& message = *will.message;
+  if (const char* const why = WhyVoid(session, message))
+    return RefuseWill(Of(session), message, why);
+  // The rights of a built-in user can change while its will waits; those of a token cannot.
+  const bool built_in = session.principal != nullptr && session.principal->account;
+  if (built_in && session.rules_unknown) {
+    const auth::Standing standing = StandingOf(session);
+    if (standing.state == auth::Standing::State::kChanged)
+      return MayPublishWillWith(*session.principal, standing.rights, message);
+  }
+  if (will.trusted && (!built_in || session.rules_unknown)) return true;
+  if (RenewRights(session)) Judge(session);
+  return MayPublishWill(session, message.topic(), message.retain());
+}
+
+bool Access::MayPublishWillOf(const std::string& client_id, const std::string& user_name,
+                              const mqtt::Message& will) {
+  Principal client{client_id, user_name};
+  env_.tenants.Confine(&client);
+  if (const char* const why = env_.tenants.WhyVoid(client, will.received_at()))
+    return RefuseWill(client, will, why);
+  if (user_name.empty()) return true;
+  auth::Authenticator& logins = *env_.ports.authenticator;
+  const std::optional<auth::Rights> rights = logins.RightsOf(user_name);
+  if (!rights) return !logins.IsRemoved(user_name, false) || RefuseWill(client, will, kUserRemoved);
+  if (rights->disabled) return RefuseWill(client, will, auth::kUserDisabled);
+  if (will.received_at() < rights->passwords_since)
+    return RefuseWill(client, will, auth::kOtherPassword);
+  return MayPublishWillWith(client, *rights, will);
+}
+
+// Where the client's address is not known, it was one that the rules allowed at CONNECT.
+bool Access::MayPublishWillWith(Principal client, const auth::Rights& rights,
+                                const mqtt::Message& will) {
+  client.superuser = rights.superuser;
+  client.own_rules = rights.rules;
+  if (client.address.empty()) client.address = auth::kAnyAddress;
+  return CheckPublish(client, WillActions(will.retain()), will.topic(), nullptr);
+}
+
+bool Access::MaySubscribe(Session& session, std::string_view filter) {
+  diagnostics_.NotePrefix(session, filter);
+  if (session.of_connector() && auth::IsDeadLetterTopic(filter)) return true;
+  if (permissions_.IsFree(session.principal.get()) &&
+      auth::ClientMayRead(routing::ParseFilter(filter).topic_filter))
+    return true;
+  const Principal& client = Of(session);
+  const auto [access, source] = permissions_.RuleForFilter(client, filter);
+  if (access == auth::Access::kDeny) {
+    const Connection* connection =
+        session.connected() ? &connections_[session.connection] : nullptr;
+    env_.stats.subscribe_allowed[0].Add();
+    Deny(client, connection, DeniedAction::kSubscribe, filter, source);
+    return false;
+  }
+  session.check_each |= access == auth::Access::kCheckEach;
+  env_.stats.subscribe_allowed[1].Add();
+  return true;
+}
+
+void Access::NoteWithheld(const Session& session, const session::Delivery& delivery) {
+  const std::string_view topic = delivery.message->topic();
+  Audit(ClientLog::Kind::kWithheld, "access.withheld", Of(session), nullptr,
+        delivery.share ? "share" : "subscribe", topic,
+        permissions_.RuleForDelivery(session, topic, delivery.share.text()).source);
+}
+
+void Access::Deny(const Principal& client, const Connection* connection, DeniedAction action,
+                  std::string_view topic, std::string_view source) {
+  env_.stats.access_refused.Add();
+  Audit(ClientLog::Kind::kDenied, "access.refused", client, connection,
+        kDeniedActionNames[static_cast<size_t>(action)], topic, source);
+  const ProblemKind kind = action == DeniedAction::kSubscribe ? ProblemKind::kSubscribeDenied
+                                                              : ProblemKind::kPublishDenied;
+  diagnostics_.NoteDenial(connection,
+                          {kind, client.client_id, client.user_name, topic, source, action});
+}
+
+void Access::Audit(ClientLog::Kind kind, std::string_view event, const Principal& client,
+                   const Connection* connection, std::string_view action, std::string_view topic,
+                   std::string_view source) {
+  if (!env_.ports.log->Enabled(LogLevel::kInfo) ||
+      !env_.client_log.Admits(kind, {client.address, client.user_name, client.client_id}, env_.now))
+    return;
+  std::string peer = client.address;
+  if (connection != nullptr) peer = connections_.peer(*connection).name;
+  env_.Log(LogLevel::kInfo, event,
+           {{"client_id", client.client_id},
+            {"user_name", client.user_name},
+            {"peer", peer},
+            {"listener", client.listener},
+            {"action", action},
+            {"topic", topic},
+            {"rule", source.empty() ? std::string_view("default") : source}});
+}
+
+}  // namespace skein::shard::clients

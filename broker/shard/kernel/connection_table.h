@@ -1,0 +1,99 @@
+// The connections of one shard, by slot.
+//
+// Purpose: stable objects behind small reusable numbers, so that timers and epoll tags hold four
+// bytes instead of pointers that could dangle. Thread: confined to the shard. Limits:
+// Limits::max_connections; the callers ask before they open one.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/shard/kernel/drain_pace.h"
+#include "broker/shard/kernel/env.h"
+#include "broker/shard/kernel/uses.h"
+
+namespace skein::shard {
+
+// The other end of a connection, as its transport knows it.
+struct Peer {
+  std::string name;     // "192.0.2.7:51234", for log lines
+  std::string address;  // "192.0.2.7"
+  // From a verified client certificate; null: there is none. Lives as long as the connection.
+  const auth::ClientCertificate* certificate = nullptr;
+  // A relayed client's listener at its edge. Lives as long as the connection.
+  std::string_view edge_listener = {};
+  std::string_view routed_topic = {};  // of its last PUBLISH, if the edge has reported that
+};
+
+// A weak reference to a connection; see ConnectionTable::Find().
+struct SlotAndGeneration {
+  ConnectionSlot slot = 0;
+  uint32_t generation = 0;
+};
+
+class ConnectionTable : private Uses<Env, TimerWheel> {
+ public:
+  // A connection that leaves for another shard, with all bytes from its CONNECT on. If that shard
+  // is a peer's, the network connection stays here and its bytes are relayed.
+  struct Departure {
+    ConnectionSlot slot;
+    ShardAddress target;
+    std::string unread;
+    std::unique_ptr<auth::Decision> login;
+  };
+
+  explicit ConnectionTable(Uses uses) : Uses(uses) {}
+
+  Connection& Open();
+  void Free(Connection& connection);  // needs an empty output and a cancelled timer
+
+  Connection& operator[](ConnectionSlot slot) { return table_[slot]; }
+  const Connection& operator[](ConnectionSlot slot) const { return table_[slot]; }
+  // Null if the slot was reused or freed since.
+  Connection* Find(ConnectionSlot slot, uint32_t generation);
+  size_t size() const { return table_.size() - free_.size(); }
+  size_t slots() const { return table_.size(); }
+
+  // The connection has bytes to write, or its state or its wish to read has changed.
+  void MarkDirty(Connection& connection) {
+    if (connection.dirty) return;
+    connection.dirty = true;
+    dirty.push_back(connection.slot);
+  }
+  // Nothing more is read from the connection on this shard.
+  void Move(Connection& connection, ShardAddress target, std::string unread,
+            std::unique_ptr<auth::Decision> login);
+
+  NodeNumber EdgeOf(const Connection& connection) const {
+    return connection.edge ? connection.edge.node() : env_.options.node;
+  }
+  // Returns the name of the listener that the client connected to, for operators. For a relayed
+  // client, Connection::listener is the local counterpart, which may have another name.
+  std::string_view ListenerName(const Connection& connection) const;
+
+  std::function<Peer(const Connection&)> peer;  // of an open connection; ClientIo sets it
+  mqtt::ChunkPool chunks;                       // for Connection::out
+  // Clients empties these two at the end of the turn.
+  std::vector<ConnectionSlot> dirty;
+  std::vector<Departure> departures;
+  // Subscribers for which kBehind messages have been queued. Clients writes to them and reads their
+  // acknowledgements before the shard goes on with publishers. Else a subscriber would get one
+  // window a turn, while each of many publishers can send a window.
+  static constexpr uint8_t kBehind = 64;
+  std::vector<SlotAndGeneration> behind;
+  // ForcedCloses empties these two: transient sessions that exceed Limits::max_session_memory, and
+  // connections whose end waits until Connection::linger_until is durable.
+  std::vector<SlotAndGeneration> overflowed;
+  std::vector<SlotAndGeneration> closing;
+  bool draining = false;  // the node is sending its clients away
+  DrainPace drain_pace{env_.PartOf(env_.options.drain_rate)};
+
+ private:
+  std::deque<Connection> table_;  // stable addresses
+  std::vector<ConnectionSlot> free_;
+};
+
+}  // namespace skein::shard

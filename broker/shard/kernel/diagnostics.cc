@@ -1,0 +1,79 @@
+#include "broker/shard/kernel/diagnostics.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/absl_view.h"
+#include "broker/shard/kernel/tracing.h"
+
+namespace skein::shard {
+namespace {
+
+// "publish to 'plant/1' was denied (role sensor, rule 2)". A long topic leaves room for the rule.
+std::string DenialText(const Denial& denial) {
+  constexpr size_t kShownBytes = 100;
+  const char* what = denial.kind == ProblemKind::kSubscribeDenied ? "subscription" : "publish";
+  if (denial.action == DeniedAction::kRetain) what = "retained publish";
+  if (denial.action == DeniedAction::kWill) what = "will";
+  return absl::StrCat(what, " to '", AsAbsl(denial.topic.substr(0, kShownBytes)),
+                      denial.topic.size() > kShownBytes ? "..." : "", "' was denied (",
+                      denial.rule.empty() ? "by default: no rule allows it" : AsAbsl(denial.rule),
+                      ")");
+}
+
+}  // namespace
+
+void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial) {
+  if (denial.client_id.empty()) return;
+  Incident& incident = incidents.Count(env_.now, denial.kind, denial.client_id, denial.topic);
+  if (!incident.NeedsEvent()) return;
+  const EventKind kind = denial.kind == ProblemKind::kSubscribeDenied ? EventKind::kSubscribeDenied
+                                                                      : EventKind::kPublishDenied;
+  ClientEvent& event =
+      events.Add(env_.now, kind, denial.client_id, {}, {}, DenialText(denial), denial.user_name);
+  if (connection != nullptr) {
+    event.listener = connections_.ListenerName(*connection);
+    event.address = connections_.peer(*connection).name;
+  }
+  event.topic = incident.subject;
+  event.rule = RuleText({false, denial.rule}).substr(0, EventLog::kTextBytes);
+  incident.event = event;
+  incident.action = denial.action;
+}
+
+void Diagnostics::NoteLoss(std::string_view client_id, std::string_view user_name,
+                           DropReason reason, uint64_t messages) {
+  if (const tenants::Seat* const seat = env_.tenants.OfClient(client_id))
+    seat->Count(tenants::kDropped, messages);
+  Incident& incident = incidents.Count(env_.now, ProblemKind::kDropped, client_id,
+                                       kDropReasonNames[static_cast<size_t>(reason)], messages);
+  if (!incident.NeedsEvent()) return;
+  incident.event =
+      events.Add(env_.now, EventKind::kDropped, client_id, {}, {}, DropText(reason), user_name);
+}
+
+[[gnu::noinline]] void Diagnostics::NoteIfForeign(const session::Session& session,
+                                                  std::string_view topic) {
+  const auto* const found = std::ranges::find_if(
+      kForeignPrefixes, [topic](const auto& each) { return topic.starts_with(each.prefix); });
+  if (found == kForeignPrefixes.end()) return;
+  if (found->prefix == session::kQueueIdPrefix && !env_.options.queue_prefix) return;
+  Incident& incident =
+      incidents.Count(env_.now, ProblemKind::kForeignPrefix, session.client_id(), found->prefix);
+  if (!incident.NeedsEvent()) return;
+  ClientEvent& event = incident.event;
+  event.time = env_.now;
+  event.user_name = session.user_name().substr(0, EventLog::kTextBytes);
+  event.topic = topic.substr(0, EventLog::kTextBytes);
+  event.reason =
+      absl::StrCat("prefix ", AsAbsl(found->prefix), " is an ordinary part of the topic here (",
+                   AsAbsl(found->advice), ")");
+  TimeMs& next_warning =
+      next_prefix_warning_[static_cast<size_t>(found - kForeignPrefixes.begin())];
+  if (env_.now < next_warning) return;
+  next_warning = env_.now + kPrefixWarningEveryMs;
+  env_.Log(LogLevel::kWarn, "topic.foreign_prefix",
+           {{"client_id", session.client_id()}, {"topic", event.topic}, {"text", event.reason}});
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,69 @@
+// Which access rule decides what a client may do.
+//
+// Purpose: combines the topics that belong to the broker (auth/topic_rules.h), the node's access
+// rules and the rules that came with a client's credentials. It counts and logs nothing, so
+// delivery, traces and `explain` all ask here. Thread: confined to the shard.
+#pragma once
+
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "broker/access/auth/access_rules.h"
+#include "broker/access/auth/principal.h"
+#include "broker/session/session.h"
+#include "broker/shard/kernel/connection_table.h"
+
+namespace skein::shard {
+
+class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
+ public:
+  using Verdict = auth::AccessRules::Verdict;
+
+  explicit Permissions(Uses uses) : Uses(uses) {}
+
+  // Returns the node's rules, or null if everything is allowed.
+  const auth::AccessRules* rules() const { return rules_.get(); }
+  void SetRules(std::shared_ptr<const auth::AccessRules> rules) {
+    rules_ = std::move(rules);
+    ++epoch_;
+  }
+  // Changes with the rules.
+  uint32_t epoch() const { return epoch_; }
+
+  // Returns true if no rule applies: there are no rules, or the client is a superuser. A tenant's
+  // client is never free.
+  bool IsFree(const auth::Principal* client) const {
+    if (client == nullptr) return rules_ == nullptr;
+    return client->prefix_bytes == 0 &&
+           (client->superuser || (rules_ == nullptr && client->own_rules == nullptr));
+  }
+  // Returns the session's principal, or builds one from the client id and the connection.
+  auth::Principal PrincipalOf(const session::Session& session) const;
+
+  // filter, share_name: of the subscription, with kSubscribe and kShare.
+  Verdict RuleFor(const auth::Principal& client, auth::Action action, std::string_view topic,
+                  std::string_view filter = {}, std::string_view share_name = {}) const;
+  Verdict RuleForPublish(const auth::Principal& client, std::string_view topic, bool retain) const;
+  // filter: as in the SUBSCRIBE.
+  auth::AccessRules::FilterVerdict RuleForFilter(const auth::Principal& client,
+                                                 std::string_view filter) const;
+  // Decides whether the session may be given a message, on whatever way: live, from its queue,
+  // retained, or through a shared group ("$share/name/filter"; empty: none).
+  Verdict RuleForDelivery(const session::Session& session, std::string_view topic,
+                          std::string_view group) const;
+  // Applies RuleForDelivery(). Skips it if it is known to allow, or cannot be evaluated yet.
+  bool MayDeliver(const session::Session& session, std::string_view topic,
+                  std::string_view group) const;
+
+ private:
+  Verdict RuleForSubscriber(const session::Session& session, const auth::Principal& client,
+                            std::string_view topic) const;
+  Verdict RuleForReceiver(const session::Session& session, const auth::Principal& client,
+                          std::string_view topic, std::string_view group) const;
+
+  std::shared_ptr<const auth::AccessRules> rules_;
+  uint32_t epoch_ = 0;
+};
+
+}  // namespace skein::shard

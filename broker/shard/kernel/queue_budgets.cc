@@ -1,0 +1,137 @@
+#include "broker/shard/kernel/queue_budgets.h"
+
+#include <utility>
+
+namespace skein::shard {
+namespace {
+
+uint64_t UserMaximum(const ShardOptions& options) {
+  const Limits& limits = options.limits;
+  if (limits.max_user_queued_percent == 100) return UINT64_MAX;
+  return limits.max_total_queued_bytes / options.count / 100 * limits.max_user_queued_percent;
+}
+
+// The room for new messages above inherited queues. An ever-growing queue gains this room again
+// with each move, so the room is small on a node that holds much.
+uint64_t RoomAbove(uint64_t used, uint64_t quota) {
+  return used < 2 * quota ? quota / 16 : used / 128;
+}
+
+}  // namespace
+
+QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
+                           std::function<void()> wake, For whom)
+    : alone_(node == nullptr ? std::make_unique<NodeQueues>(1) : nullptr),
+      node_(node == nullptr ? *alone_ : *node),
+      seat_(node == nullptr ? ShardId{0} : options.id),
+      refuses_(whom == For::kClients && options.limits.when_node_full == WhenNodeFull::kRefuse),
+      own_quota_(whom == For::kClients ? options.limits.max_total_queued_bytes
+                                       : options.limits.max_total_connector_bytes),
+      own_user_maximum_(UserMaximum(options)),
+      user_maximum_(own_user_maximum_) {
+  all_->of_connectors = whom == For::kConnectors;
+  all_->node = node_.payloads();
+  node_.SetWake(seat_, std::move(wake));
+  Judge();
+}
+
+std::shared_ptr<session::QueueBudget> QueueBudgets::Of(std::string_view user) {
+  if (user.empty()) return all_;
+  if (users_.size() >= look_at_) Forget();
+  std::weak_ptr<session::QueueBudget>& known = users_[std::string(user)];
+  std::shared_ptr<session::QueueBudget> budget = known.lock();
+  if (budget == nullptr) {
+    budget = std::make_shared<session::QueueBudget>();
+    budget->maximum = user_maximum_;
+    budget->whole = all_.get();
+    known = budget;
+  }
+  return budget;
+}
+
+void QueueBudgets::Forget() {
+  absl::erase_if(users_, [](const auto& each) { return each.second.expired(); });
+  look_at_ = (2 * users_.size()) + kFew;
+}
+
+NodeQueues::Usage QueueBudgets::Tell() {
+  told_used_ = all_->used;
+  told_message_bytes_ = message_bytes_;
+  return {all_->without_payloads(), message_bytes_};
+}
+
+void QueueBudgets::Exchange() {
+  if (untold()) node_.Publish(seat_, Tell());
+  others_ = node_.OthersThan(seat_);
+  Judge();
+}
+
+void QueueBudgets::Inherit(uint64_t bytes) {
+  node_.Inherit(seat_, Tell(), bytes);
+  Exchange();
+}
+
+void QueueBudgets::InheritFor(std::string_view user) {
+  if (own_user_maximum_ == UINT64_MAX) return;
+  const auto known = users_.find(std::string(user));
+  const auto budget = known == users_.end() ? nullptr : known->second.lock();
+  if (budget == nullptr || JustAbove(*budget) <= budget->maximum) return;
+  if (budget->maximum == user_maximum_) raised_.push_back(budget);
+  budget->maximum = JustAbove(*budget);
+}
+
+// The last round knows the largest queue, if the node has been near its quota before.
+bool QueueBudgets::Endangers(uint64_t bytes, uint64_t more) const {
+  if (node_.used() + more <= level_) return false;
+  const std::shared_ptr<const Holdings> last = node_.ResultOf(node_.round());
+  return last == nullptr || std::ranges::all_of(last->users, [&](const auto& user) {
+           return IsAbout(bytes, user.second.bytes());
+         });
+}
+
+void QueueBudgets::SetUserMaximum(uint64_t bytes) {
+  user_maximum_ = bytes;
+  raised_.clear();
+  for (const auto& [user, known] : users_)
+    raised_.push_back(known);
+}
+
+void QueueBudgets::LowerRaised() {
+  std::erase_if(raised_, [this](const std::weak_ptr<session::QueueBudget>& known) {
+    const std::shared_ptr<session::QueueBudget> budget = known.lock();
+    if (budget == nullptr) return true;
+    budget->maximum = std::max(user_maximum_, std::min(budget->maximum, JustAbove(*budget)));
+    return budget->maximum == user_maximum_;
+  });
+}
+
+// The margin covers messages in flight when refusals begin. Only messages that other shards queue
+// in the same turn can exceed the ceiling.
+void QueueBudgets::Judge() {
+  const uint64_t step = own_quota_ / 64;
+  const uint64_t margin =
+      std::clamp(std::max(message_bytes_, others_.message_bytes), step, own_quota_ / 4);
+  const uint64_t own_level =
+      own_quota_ - std::max(own_quota_ / 16, refuses_ ? margin + (2 * step) : 0);
+  const uint64_t borrowed = node_.borrowed();
+  if (node_.extra() > borrowed) [[unlikely]] {
+    node_.GiveBack([&](uint64_t used) {
+      const uint64_t level = used + RoomAbove(used, own_quota_);
+      return level - std::min(level, own_level);
+    });
+  }
+  if (std::exchange(borrowed_, borrowed) != borrowed && own_user_maximum_ != UINT64_MAX)
+    SetUserMaximum(own_user_maximum_ * (1 + (borrowed / own_quota_)));
+  if (!raised_.empty()) [[unlikely]]
+    LowerRaised();
+  const uint64_t extra = node_.extra();
+  quota_ = own_quota_ + extra;
+  level_ = own_level + extra;
+  if (of_connectors()) return;
+  const uint64_t ceiling = refuses_ ? quota_ : quota_ + overdraft();
+  all_->maximum = ceiling - std::min(others_.bytes, ceiling);
+  const bool full = used() + margin + (full_ ? step : 0) > ceiling;
+  if (std::exchange(full_, full) != full) node_.WakeAll();
+}
+
+}  // namespace skein::shard

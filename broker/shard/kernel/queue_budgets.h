@@ -1,0 +1,112 @@
+// What durable sessions may have on the disk.
+//
+// Purpose: counts the bytes of their messages, of all on this shard and of each user, and knows how
+// near the whole node is to its quota. Clients without a user name count among all only. Owner and
+// thread: Quota, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
+// raised by NodeQueues::extra(); of max_user_queued_percent this shard's part. Connectors have an
+// instance of their own, with Limits::max_total_connector_bytes, which never refuses a publisher.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/session/outbound.h"
+#include "broker/shard/topology/node_queues.h"
+#include "broker/shard/topology/options.h"
+
+namespace skein::shard {
+
+class QueueBudgets {
+ public:
+  // Where queues give way, the node holds so much beyond its quota at least before it refuses:
+  // cutting a queue takes a moment.
+  static constexpr uint64_t kLeastOverdraft = uint64_t{64} << 20;
+
+  enum class For : uint8_t { kClients, kConnectors };
+
+  // node: null if this shard knows of no others. wake: see NodeQueues::SetWake().
+  QueueBudgets(const ShardOptions& options, NodeQueues* node, std::function<void()> wake,
+               For whom = For::kClients);
+
+  const session::QueueBudget& all() const { return *all_; }
+  session::QueueBudget& all() { return *all_; }
+  NodeQueues& node() const { return node_; }
+  bool of_connectors() const { return all_->of_connectors; }
+
+  // Where a durable session of this user is counted.
+  std::shared_ptr<session::QueueBudget> Of(std::string_view user);
+
+  // A message of this size has come for a queue: the next one is expected to be like it.
+  void NoteMessage(uint64_t cost) { message_bytes_ = cost; }
+  // The other shards do not know yet what this one holds.
+  bool untold() const { return all_->used != told_used_ || message_bytes_ != told_message_bytes_; }
+  // Tells them, and hears what they hold.
+  void Exchange();
+
+  // The node serves partitions of so many other nodes: it may use their quotas, too.
+  void Borrow(size_t nodes) { node_.Borrow(nodes * own_quota_); }
+  // Queues of so many bytes were just loaded with a partition: nothing gives way for them.
+  void Inherit(uint64_t bytes);
+  // The same for the bound of a user, one of whose sessions was just loaded.
+  void InheritFor(std::string_view user);
+
+  uint64_t quota() const { return quota_; }
+  // Bytes of the whole node.
+  uint64_t used() const { return all_->counted() + others_.bytes; }
+  // Above this queues give way.
+  uint64_t level() const { return level_; }
+  bool over_level() const { return used() > level_; }
+  // Returns true if a queue of `bytes` may have to give way, should the node hold `more`.
+  bool Endangers(uint64_t bytes, uint64_t more) const;
+  // Half of the overdraft is used up.
+  bool far_over_quota() const { return used() > quota_ + (overdraft() / 2); }
+  // Publishers may soon be refused.
+  bool nearly_full() const { return full_ || used() > (refuses_ ? level_ : quota_); }
+  // Messages that would have to wait are refused, until there is room for some.
+  bool full() const { return full_; }
+
+ private:
+  uint64_t overdraft() const { return std::max(own_quota_ / 16, kLeastOverdraft); }
+  // Those whose last session has gone.
+  void Forget();
+  // Returns what the other shards do not know yet, and notes that they do.
+  NodeQueues::Usage Tell();
+  void Judge();
+  void SetUserMaximum(uint64_t bytes);
+  // The maximum that leaves the user a little room above its queues.
+  uint64_t JustAbove(const session::QueueBudget& user) const {
+    return user.counted() + (own_user_maximum_ / 16);
+  }
+  // A raised maximum falls as the user's queues shrink.
+  void LowerRaised();
+
+  static constexpr size_t kFew = 1'024;
+
+  const std::unique_ptr<NodeQueues> alone_;
+  NodeQueues& node_;
+  const ShardId seat_;
+  const bool refuses_;
+  const uint64_t own_quota_;
+  const uint64_t own_user_maximum_;
+  uint64_t quota_ = 0;
+  uint64_t user_maximum_;
+  uint64_t borrowed_ = 0;  // as user_maximum_ has it
+  const std::shared_ptr<session::QueueBudget> all_ = std::make_shared<session::QueueBudget>();
+  absl::flat_hash_map<std::string, std::weak_ptr<session::QueueBudget>> users_;
+  std::vector<std::weak_ptr<session::QueueBudget>> raised_;  // above user_maximum_
+  size_t look_at_ = kFew;
+  uint64_t message_bytes_ = 0;
+  uint64_t told_used_ = 0;
+  uint64_t told_message_bytes_ = 0;
+  NodeQueues::Usage others_;
+  uint64_t level_ = 0;
+  bool full_ = false;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,80 @@
+#include "broker/shard/kernel/quota.h"
+
+namespace skein::shard {
+namespace {
+
+// Returns true if the queue is within 1/parts of a bound. parts = 0: the bound must be reached.
+bool Reaches(const session::Session& session, const session::QueueBounds& bounds, uint64_t parts) {
+  const auto most = [parts](uint64_t bound) {
+    return parts == 0 ? bound : bound - (bound / parts);
+  };
+  return session.unsent_messages() >= most(bounds.messages) ||
+         session.held_bytes() >= most(bounds.bytes);
+}
+
+}  // namespace
+
+bool Quota::MemoryAdmitsNobody() const {
+  if (pressure != Pressure::kNoClients) return pressure != Pressure::kNone;
+  return !heavy(Resource::kMemory).SparesAnybody(env_.now);
+}
+
+bool Quota::MemoryAdmits(std::string_view user) const {
+  if (pressure != Pressure::kNoClients) return pressure == Pressure::kNone;
+  return heavy(Resource::kMemory).Spares(user, env_.now);
+}
+
+bool Quota::LosesBacklogs(std::string_view user) const {
+  if (pressure == Pressure::kNoPublishes) return true;
+  return pressure != Pressure::kNone && !heavy(Resource::kMemory).Spares(user, env_.now);
+}
+
+uint64_t Quota::CrowdedAt(uint64_t bound) const {
+  return env_.PartOf(bound) - (env_.PartOf(bound) / 8) - 1;
+}
+
+bool Quota::MayAddOne(Resource resource, uint64_t count, uint64_t bound,
+                      std::string_view user) const {
+  if (count == CrowdedAt(bound)) budgets.node().Signal();
+  const uint64_t part = env_.PartOf(bound);
+  return count < part || (count < part + std::max<uint64_t>(ReserveOf(part), 1) &&
+                          heavy(resource).Spares(user, env_.now));
+}
+
+bool Quota::IsNearlyFull(const session::Session& session) const {
+  if (!session.connected() || !session.has_queued()) return false;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  if (bounds.refuses && Reaches(session, bounds, 8)) return true;
+  return session.budgeted() && env_.limits.when_node_full == WhenNodeFull::kRefuse &&
+         session.RefusesAtQuota(env_.limits) && budgets.over_level();
+}
+
+// A letter in flight is in both queues for a moment.
+bool Quota::HasRoomToReplay(const session::Session& queue, const session::Session& dead) const {
+  if (dead.held_bytes() == 0) return true;
+  const uint64_t bytes = queue.held_bytes() + dead.held_bytes();
+  const session::Outbound* const letters = dead.outbound_if_any();
+  const uint64_t twice = letters == nullptr ? 0 : letters->bytes() - letters->queued_bytes();
+  return bytes <= queue.Bounds(env_.limits).bytes && !connector_budgets.Endangers(bytes, twice);
+}
+
+routing::Fullness Quota::FullnessOf(const session::Session& session) const {
+  using routing::Fullness;
+  if (session.recorded() && journal_.disk_full()) return Fullness::kDisk;
+  if (session.connected() && !session.has_queued()) return Fullness::kNone;
+  if (session.budgeted() && budgets.full() &&
+      session.Refuses(session::Room::kFullTotal, env_.limits))
+    return Fullness::kNode;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  // Hysteresis: a full queue stays full until a sixteenth of its bound is free.
+  const uint64_t parts = session.fullness == Fullness::kQueue ? 16 : 0;
+  if (bounds.refuses && session.has_queued() && Reaches(session, bounds, parts))
+    return Fullness::kQueue;
+  const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes != nullptr && notes->dead_letters_full) return Fullness::kQueue;
+  if (!IsNearlyFull(session)) return Fullness::kNone;
+  const bool in_vain = notes != nullptr && notes->nearly_full_since <= env_.now - kThrottleAtMostMs;
+  return in_vain ? Fullness::kNone : Fullness::kNearly;
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,81 @@
+// How near the node is to its bounds, and which users are limited there.
+//
+// Purpose: answers whether a queue holds up its publishers, and whether a user may have more
+// memory, sessions or subscriptions. Beyond each of those three bounds, a reserve of an eighth is
+// kept for the users that HeavyUsers spares. Thread: confined to the shard.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <vector>
+
+#include "broker/shard/kernel/heavy_users.h"
+#include "broker/shard/kernel/journal.h"
+#include "broker/shard/kernel/memory_watch.h"
+#include "broker/shard/kernel/queue_budgets.h"
+#include "broker/shard/kernel/session_table.h"
+
+namespace skein::shard {
+
+class Quota : private Uses<Env, Journal> {
+ public:
+  // The longest time for which a queue throttles its publishers. Throttling does not help a client
+  // that has not caught up by then.
+  static constexpr TimeMs kThrottleAtMostMs = 5'000;
+
+  explicit Quota(Uses uses) : Uses(uses) {}
+
+  // --- queues
+  // The decision behind the marks on routes and the check before a delivery. It does not depend on
+  // the message, so other shards and nodes can know it beforehand.
+  routing::Fullness FullnessOf(const session::Session& session) const;
+  // Returns true if the client is connected, but lags so far that publishers face refusal.
+  bool IsNearlyFull(const session::Session& session) const;
+  // Call when the session's queue has changed. FullQueues checks it this turn, if it may be full.
+  void Review(session::Session& session) {
+    if ((!tight && session.fullness == routing::Fullness::kNone) || session.in_review) return;
+    session.in_review = true;
+    reviews.push_back({session.slot(), session.token()});
+  }
+  // Returns true if a connector's dead letters can move to its queue, and lose none to the
+  // connectors' quota.
+  bool HasRoomToReplay(const session::Session& queue, const session::Session& dead) const;
+  // See QueueTrimmer::SweepDue().
+  void NoteSweep(TimeMs due, TimeMs thorough_due) {
+    sweep_due = std::min(sweep_due, due);
+    thorough_sweep_due = std::min(thorough_sweep_due, thorough_due);
+  }
+
+  // --- memory, sessions and subscriptions
+  bool MemoryAdmitsNobody() const;
+  // The user may log in and subscribe.
+  bool MemoryAdmits(std::string_view user) const;
+  // Returns true if memory pressure ends the large in-memory backlogs of this user's clients.
+  bool LosesBacklogs(std::string_view user) const;
+  // The count of sessions or subscriptions at which a shard has users weighed. bound: the node's.
+  uint64_t CrowdedAt(uint64_t bound) const;
+  // The user may have one more session or subscription, of which the shard has `count`.
+  bool MayAddOne(Resource resource, uint64_t count, uint64_t bound, std::string_view user) const;
+  HeavyUsers& heavy(Resource resource) { return heavy_.at(static_cast<size_t>(resource)); }
+  const HeavyUsers& heavy(Resource resource) const {
+    return heavy_.at(static_cast<size_t>(resource));
+  }
+
+  QueueBudgets budgets{env_.options, env_.ports.queues, env_.ports.wake};
+  QueueBudgets connector_budgets{env_.options, env_.ports.connector_queues, env_.ports.wake,
+                                 QueueBudgets::For::kConnectors};
+  QueueRules rules;                     // changed by SessionManager::SetQueueRules()
+  Pressure pressure = Pressure::kNone;  // of the node's memory
+  // Room is short, so each PUBLISH is checked before its first delivery.
+  bool tight = false;
+  std::vector<SessionRef> reviews;
+  // No queue has to be searched for expired messages before these times.
+  TimeMs sweep_due = kNever;
+  TimeMs thorough_sweep_due = kNever;
+
+ private:
+  std::array<HeavyUsers, kResources> heavy_;
+};
+
+}  // namespace skein::shard

@@ -1,0 +1,169 @@
+#include "broker/shard/node/broker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/base/status.h"
+
+namespace skein::shard {
+
+ShardOptions Broker::OptionsOf(ShardId id) const {
+  ShardOptions shard{options_, id, options_.shards, {}};
+  for (const BrokerListener& listener : options_.listeners)
+    shard.listeners.push_back(listener.info);
+  shard.listeners.push_back({.name = "$connectors", .internal = true});
+  return shard;
+}
+
+absl::Status Broker::Start() {
+  for (const BrokerListener& listener : options_.listeners) {
+    ASSIGN_OR_RETURN(net::Listener bound, net::Listener::Bind(listener.endpoint));
+    shared_.bound.push_back(std::move(bound));
+    shared_.listeners.Add(listener.make_transport);
+  }
+  shared_.listeners.set_filter(ports_.connection_filter);
+  if (ports_.measure_memory) {
+    const Limits& limits = options_.limits;
+    const uint64_t session_bytes = limits.max_queued_bytes == Limits::kAnyBytes
+                                       ? limits.max_session_memory
+                                       : limits.max_queued_bytes;
+    shared_.memory.Begin(limits.max_client_memory, session_bytes + limits.max_packet_size,
+                         ports_.measure_memory, ports_.log);
+  }
+  std::vector<std::unique_ptr<net::EventLoop>> loops;
+  for (ShardId id = 0; id < options_.shards; ++id) {
+    ASSIGN_OR_RETURN(std::unique_ptr<net::EventLoop> loop, net::EventLoop::Create());
+    loops.push_back(std::move(loop));
+  }
+  shared_.mailboxes.resize(options_.shards);
+  for (ShardId from = 0; from < options_.shards; ++from) {
+    for (ShardId to = 0; to < options_.shards; ++to) {
+      shared_.mailboxes[from].push_back(from == to ? nullptr : std::make_unique<ShardMailbox>());
+    }
+  }
+  shared_.routes = std::make_unique<NodeRoutes>(options_.shards);
+  shared_.queues = std::make_unique<NodeQueues>(options_.shards);
+  shared_.connector_queues = std::make_unique<NodeQueues>(options_.shards);
+  for (ShardId id = 0; id < options_.shards; ++id) {
+    stores_.push_back(ports_.make_store(id, [loop = loops[id].get()] { loop->Wake(); }));
+    Ports ports{ports_};
+    ports.store = stores_.back().get();
+    if (options_.has_users) ports.users = &shared_.listeners.users();
+    if (!options_.rows.empty()) ports.logs = stores_.back()->logs();
+    ports.routes = shared_.routes.get();
+    ports.queues = shared_.queues.get();
+    ports.connector_queues = shared_.connector_queues.get();
+    ports.event_numbers = &shared_.event_numbers;
+    shared_.shards.push_back(
+        std::make_unique<Shard>(OptionsOf(id), std::move(ports), &shared_, std::move(loops[id])));
+  }
+  if (ports_.catalog != nullptr) {
+    ports_.catalog->Attach([this] { return Now(); }, [this] { shared_.shards.front()->Wake(); });
+  }
+  SetQueueRules(options_.queue_rules);
+  SetOriginFilters(options_.origin_filters);
+  SetChecks(options_.checks);
+  if (ports_.rules != nullptr) SetRules(ports_.rules);
+  for (auto& shard : shared_.shards)
+    threads_.emplace_back([runner = shard.get()] { runner->Run(); });
+  return absl::OkStatus();
+}
+
+std::shared_ptr<void> Broker::HoldListeners() {
+  shared_.listeners_held = true;
+  return {&shared_, [](BrokerShared* shared) {
+            shared->listeners_held = false;
+            for (auto& shard : shared->shards)
+              shard->Wake();
+          }};
+}
+
+void Broker::SetRules(const std::shared_ptr<const auth::AccessRules>& rules) {
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetRules(rules);
+  if (threads_.empty()) return;  // they begin with them
+  for (auto& shard : shared_.shards)
+    shard->inbox().AwaitRules();
+}
+
+void Broker::RecheckUsers() {
+  for (auto& shard : shared_.shards)
+    shard->inbox().NoteUsersChanged();
+}
+
+void Broker::SetQueueRules(const QueueRules& rules) {
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetQueueRules(rules);
+}
+
+void Broker::SetOriginFilters(const std::vector<std::string>& filters) {
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetOriginFilters(filters);
+}
+
+void Broker::SetChecks(rules::Checks checks) {
+  for (const rules::Check& old : checks_.Get()) {
+    for (rules::Check& check : checks) {
+      if (check.name == old.name && check.refuses == old.refuses) check.failures = old.failures;
+    }
+  }
+  for (auto& shard : shared_.shards)
+    shard->inbox().SetChecks(checks);
+  checks_.Set(std::move(checks));
+}
+
+void Broker::Stop() {
+  for (auto& shard : shared_.shards)
+    shard->RequestStop();
+  for (std::thread& thread : threads_)
+    thread.join();
+  threads_.clear();
+  if (ports_.catalog != nullptr) ports_.catalog->Detach();
+}
+
+std::optional<inspect::CensusFigures> Broker::TakeCensus(TimeMs patience) const {
+  struct Asked {
+    std::shared_ptr<inspect::Census> census = std::make_shared<inspect::Census>();
+    std::shared_ptr<inspect::Question> question;
+  };
+  std::vector<Asked> all;
+  for (const auto& shard : shared_.shards) {
+    Asked& asked = all.emplace_back();
+    asked.question = std::make_shared<inspect::Question>([census = asked.census](Core* core) {
+      return census->Step(core->state(), core->backlog_owners()) ? inspect::Question::Left::kNothing
+                                                                 : inspect::Question::Left::kMore;
+    });
+    if (!shard->Ask(asked.question)) return std::nullopt;
+  }
+  inspect::CensusFigures sum;
+  const TimeMs deadline = Now() + patience;
+  for (const Asked& asked : all) {
+    if (!asked.question->Await(std::max<TimeMs>(deadline - Now(), 0))) return std::nullopt;
+    sum.Merge(asked.census->figures());
+  }
+  shared_.queues->NotePartitions(sum.partition_bytes);
+  return sum;
+}
+
+std::vector<net::Endpoint> Broker::endpoints() const {
+  std::vector<net::Endpoint> result;
+  for (const net::Listener& socket : shared_.bound)
+    result.push_back(socket.endpoint());
+  return result;
+}
+
+std::vector<const ShardStats*> Broker::stats() const {
+  std::vector<const ShardStats*> result;
+  for (const auto& shard : shared_.shards)
+    result.push_back(&shard->stats());
+  return result;
+}
+
+ShardStats Broker::Totals() const {
+  ShardStats totals;
+  for (const auto& shard : shared_.shards)
+    totals.Merge(shard->stats());
+  return totals;
+}
+
+}  // namespace skein::shard

@@ -1,0 +1,281 @@
+// The parts of one shard, how they are wired, and the order of its modules.
+//
+// Purpose: the only file that names every feature. A new module gets a member here, and a place in
+// WithModules(). Thread: confined to the shard.
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "broker/shard/acks/ack_tracker.h"
+#include "broker/shard/acks/dedup_window.h"
+#include "broker/shard/acks/hold_queue.h"
+#include "broker/shard/catalog/catalog_keeper.h"
+#include "broker/shard/clients/backlogs.h"
+#include "broker/shard/clients/client_drain.h"
+#include "broker/shard/clients/clients.h"
+#include "broker/shard/clients/connect_handler.h"
+#include "broker/shard/clients/declared_queues.h"
+#include "broker/shard/clients/forced_closes.h"
+#include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/clients/packet_handler.h"
+#include "broker/shard/clients/packet_reader.h"
+#include "broker/shard/clients/publish_handler.h"
+#include "broker/shard/clients/session_manager.h"
+#include "broker/shard/clients/subscribe_handler.h"
+#include "broker/shard/clients/surplus_clients.h"
+#include "broker/shard/clients/timers.h"
+#include "broker/shard/clients/wills.h"
+#include "broker/shard/groups/share_picker.h"
+#include "broker/shard/inspect/operator_desk.h"
+#include "broker/shard/inspect/withdrawals.h"
+#include "broker/shard/jobs/ack_deadlines.h"
+#include "broker/shard/jobs/backlog_receiver.h"
+#include "broker/shard/jobs/ended_sessions.h"
+#include "broker/shard/jobs/group_backlogs.h"
+#include "broker/shard/jobs/group_turns.h"
+#include "broker/shard/jobs/lender.h"
+#include "broker/shard/kernel/state.h"
+#include "broker/shard/node/own_mail.h"
+#include "broker/shard/node/startup.h"
+#include "broker/shard/partition/cluster_events.h"
+#include "broker/shard/partition/copies.h"
+#include "broker/shard/partition/handover.h"
+#include "broker/shard/partition/partition_loader.h"
+#include "broker/shard/publish/deliverer.h"
+#include "broker/shard/publish/dispatcher.h"
+#include "broker/shard/publish/fanout.h"
+#include "broker/shard/publish/forwarder.h"
+#include "broker/shard/publish/hint_queue.h"
+#include "broker/shard/publish/promises.h"
+#include "broker/shard/publish/retained_replay.h"
+#include "broker/shard/publish/sender.h"
+#include "broker/shard/queues/drop_report.h"
+#include "broker/shard/queues/queue_trimmer.h"
+#include "broker/shard/queues/stored_queues.h"
+#include "broker/shard/quotas/full_queues.h"
+#include "broker/shard/quotas/quota_enforcer.h"
+#include "broker/shard/quotas/tenant_queues.h"
+#include "broker/shard/receipts/receipts.h"
+#include "broker/shard/retained/anti_entropy.h"
+#include "broker/shard/retained/retained_feed.h"
+#include "broker/shard/route_sync/enlistment.h"
+#include "broker/shard/route_sync/route_check.h"
+#include "broker/shard/route_sync/route_replica.h"
+#include "broker/shard/route_sync/table_sender.h"
+
+namespace skein::shard {
+
+class Parts {
+ protected:
+  Parts(const ShardOptions& options, const Ports& ports, TimeMs now);
+
+  // Calls visit() with all modules (broker/shard/kernel/module.h). Each event reaches them in this
+  // order.
+  template <class Visit>
+  [[gnu::always_inline]] void WithModules(Visit visit) {
+    visit(
+        // Gaps in a peer's routes are found before a change is applied. A peer that comes up hears
+        // at once that it may skip this node, and of the rows before any other mail.
+        check_, enlistment_, tables_, stale_, routes_, cluster_events_,
+        // Work that is already under way.
+        state_.journal, timers_, dismissals_, surplus_, fanout_, replay_, feed_, anti_entropy_,
+        // Partitions arrive and leave before the modules run that have waited for them.
+        copies_, handover_, window_, hints_, job_copies_, ended_, lender_, borrower_, declared_,
+        // These publish. After a restart, stored wills go out before presence and sessions act.
+        publish_handler_, wills_, pending_receipts_, presence_, manager_, group_backlogs_, puller_,
+        groups_,
+        // Messages go on to other shards and nodes.
+        search_, forwarder_, quorum_, offers_, receiver_,
+        // The way back: these find out what is complete, and Promises then releases the replies.
+        tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
+        // Connections end before waiting clients are admitted and paused clients are read again.
+        closes_, own_mail_, admission_, reader_,
+        // Queues are measured after this turn's deliveries.
+        tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_queues_, clients_, drain_);
+  }
+
+  // Gives the mail to each module that has an OnMail() for its kind.
+  void Deliver(ShardAddress from, Mail&& mail);
+
+  // In the order in which they use each other.
+  ShardState state_;
+  const ShardState::Services& uses_ = state_.services;
+  Modules modules_;
+  clients::Access access_{uses_,
+                          [this](const Connection& relayed) { edge_permits_.Void(relayed); }};
+  publish::Sender sender_{uses_};
+  clients::ClientEntries entries_{uses_};
+  receipts::PendingReceipts pending_receipts_{
+      uses_, &entries_, [this](const mqtt::MessagePtr& receipt, std::function<void(bool)> done) {
+        if (dispatcher_.LacksRoomFor(*receipt)) return done(/*refused=*/true);
+        dispatcher_.Publish(receipt, publish::Dispatcher::Options(), std::move(done));
+      }};
+  receipts::Receipts receipts_{uses_, &pending_receipts_};
+  queues::DropReport report_{uses_};
+  queues::DeliveryEnds ends_{uses_, &receipts_, &report_};
+  queues::StoredQueues stored_{
+      uses_, &ends_, [this](session::Session& session) { deliverer_.Pump(session); },
+      [this](const auto& session, uint64_t sequence) { owners_.OnOutdated(session, sequence); }};
+  publish::DedupWindow window_{uses_};
+  queues::QueueTrimmer trimmer_{uses_, &stored_};
+  publish::HoldQueue hold_{uses_};
+  publish::AckTracker tracker_{uses_, &hold_};
+  groups::Borrower borrower_{uses_, [this](session::PartitionId id) {
+                               if (job_copies_.DelaysHandover(id) || ended_.DelaysHandover(id))
+                                 return false;
+                               ended_.LeaveToLender(id);
+                               return true;
+                             }};
+  groups::JobCopies job_copies_{
+      uses_, &borrower_, [this](const session::Session& member, bool gently) {
+        Connection& connection = state_.connections[member.connection];
+        constexpr auto kReason = mqtt::ReasonCode::kUseAnotherServer;
+        constexpr auto kRule = "this node can no longer store the client's jobs";
+        if (gently) return dismissals_.Dismiss(connection, kReason, kRule);
+        lifecycle_.SendAway(connection, kReason, kRule);
+      }};
+  publish::Deliverer deliverer_{uses_,
+                                &access_,
+                                &sender_,
+                                &tracker_,
+                                &stored_,
+                                &window_,
+                                &trimmer_,
+                                &ends_,
+                                &job_copies_,
+                                &receipts_,
+                                [this](const auto& session, const auto& delivery) {
+                                  return ended_.Return(session, delivery);
+                                },
+                                [this](session::Session* worker) { puller_.OnRoom(worker); }};
+  receipts::Withdrawals withdrawals_{uses_, &stored_, &deliverer_};
+  groups::SharePicker picker_{
+      state_.env.options.shares,
+      &state_.cluster,
+      state_.env.ports.random,
+      [this] { return owners_.BacklogsMove(); },
+      [this](const auto& route, TimeMs at) { return workers_.IsDeserted(route, at); },
+      state_.env.options.queues};
+  groups::Alarm groups_alarm_;  // of GroupTurns
+  groups::Workers workers_{uses_};
+  groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
+  groups::JobPuller puller_{uses_, &workers_, &owners_, &job_copies_, &groups_alarm_};
+  groups::BacklogReceiver receiver_{uses_,
+                                    &access_,
+                                    &deliverer_,
+                                    &tracker_,
+                                    &picker_,
+                                    &owners_,
+                                    &workers_,
+                                    &job_copies_,
+                                    &puller_,
+                                    [this](const session::Session& queue) -> session::Session& {
+                                      return declared_.DeadLettersOf(queue);
+                                    }};
+  groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
+  groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
+  publish::Fanout fanout_{uses_, &deliverer_, &tracker_, &chooser_, &owners_, &workers_};
+  publish::HintQueue hints_{uses_};
+  retained::RetainedFeed feed_{uses_};
+  publish::JobSearch search_{uses_, &window_};
+  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_, &window_,
+                                &search_, &picker_, &receipts_, &feed_, &paused_};
+  publish::RetainedQuorum quorum_{uses_, &tracker_, &forwarder_, &feed_};
+  publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
+                                  &receipts_, &feed_,   &paused_,    &quorum_};
+  publish::PublishIntake intake_{uses_, &dispatcher_};
+  publish::Promises promises_{uses_, &sender_, &deliverer_, &tracker_};
+  groups::GroupOffers offers_{uses_, &owners_, &picker_, &receiver_, &dispatcher_, &search_};
+  groups::EndedSessions ended_{uses_,    &dispatcher_, &stored_, &ends_,       &receipts_,
+                               &owners_, &offers_,     &report_, &job_copies_, &groups_alarm_};
+  groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
+  clients::RateLimiter rates_{uses_};
+  clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
+  clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
+                        &feed_, &entries_, &edge_permits_};
+  clients::Presence presence_{uses_, &wills_, &entries_};
+  routes::RouteReplica routes_{uses_, &owners_};
+  groups::JobTaker taker_{uses_, &owners_, &ended_, &deliverer_};
+  groups::OrderedMoves ordered_{uses_, &owners_, &taker_, &ended_, &deliverer_, &paused_, &routes_};
+  groups::GroupBacklogs group_backlogs_{uses_,   &workers_,   &owners_, &taker_,       &ordered_,
+                                        &ended_, &deadlines_, &routes_, &groups_alarm_};
+  groups::JobFailures failures_{uses_, &ended_, &ends_};
+  groups::DeadLetterReplays replays_{uses_, &stored_, &deliverer_, &owners_, &groups_alarm_};
+  groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
+  queues::FullQueues full_queues_{uses_, &routes_, &report_};
+  clients::SessionManager manager_{uses_,    &stored_, &ends_,  &ended_,
+                                   &owners_, &routes_, &wills_, &presence_};
+  groups::DeclaredQueues declared_{uses_, &manager_};
+  clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
+  clients::Lifecycle lifecycle_{uses_,      &access_,   &sender_,       &dispatcher_,
+                                &promises_, &manager_,  &wills_,        &routes_,
+                                &claims_,   &presence_, &edge_permits_, &failures_};
+  groups::AckDeadlines deadlines_{uses_, std::bind_front(&clients::Lifecycle::Close, &lifecycle_)};
+  clients::Dismissals dismissals_{uses_, &lifecycle_, &deliverer_};
+  clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_, &edge_permits_};
+  clients::Backlogs backlogs_{uses_, &lifecycle_};
+  queues::UserScale scale_{uses_, [this](Tally* memory) {
+                             ended_.WeighUnstored(memory);
+                             clients_.relays().Weigh(memory);
+                           }};
+  queues::QuotaEnforcer enforcer_{
+      uses_,    &state_.quota.budgets, &trimmer_, &ended_,
+      &report_, &lifecycle_,           &scale_,   [this] { return !loader_.idle(); }};
+  queues::QuotaEnforcer connector_enforcer_{
+      uses_,   &state_.quota.connector_budgets,   &trimmer_, &ended_, &report_, &lifecycle_,
+      &scale_, [this] { return !loader_.idle(); }};
+  TenantQueues tenant_queues_{uses_, &trimmer_, &ended_};
+  clients::Admission admission_{uses_,    &lifecycle_, &backlogs_,
+                                &claims_, &registry_,  &edge_permits_};
+  retained::RetainedReplay replay_{uses_, &deliverer_};
+  clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
+  publish::PublishHandler publish_handler_{uses_,        &access_,  &intake_,
+                                           &dispatcher_, &tracker_, &promises_,
+                                           &lifecycle_,  &rates_,   &edge_permits_};
+  clients::SubscribeHandler subscribe_handler_{
+      uses_,     &access_,     &routes_,   &ended_,     &group_backlogs_,
+      &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
+  clients::PacketHandler packet_handler_{
+      uses_,       &sender_,          &deliverer_,         &promises_,
+      &lifecycle_, &publish_handler_, &subscribe_handler_, &ends_,
+      &failures_};
+  clients::PacketReader reader_{uses_,
+                                &fanout_,
+                                &lifecycle_,
+                                &backlogs_,
+                                &connect_handler_,
+                                &publish_handler_,
+                                &packet_handler_,
+                                &rates_,
+                                &wills_};
+  clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
+  partition::Copies copies_{uses_};
+  partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
+  clients::Resumption resumption_{uses_, &lifecycle_, &manager_, &dismissals_, &hints_};
+  partition::Handover handover_{uses_,        &fanout_,     &lifecycle_, &manager_,
+                                &routes_,     &registry_,   &copies_,    &loader_,
+                                &resumption_, &dismissals_, &modules_};
+  inspect::OperatorDesk desk_{uses_, &dispatcher_, &tracker_, &lifecycle_, &manager_, &declared_};
+  routes::Enlistment enlistment_{uses_};
+  routes::TableSender tables_{uses_};
+  routes::StaleRoutes stale_{uses_};
+  routes::RouteCheck check_{uses_, &routes_, &stale_};
+  retained::AntiEntropy anti_entropy_{uses_};
+  catalog::CatalogKeeper catalog_{uses_};
+  partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
+                                           &handover_, &lifecycle_, &catalog_,   &modules_};
+  clients::EdgeRouter edge_router_{uses_, &intake_, &dispatcher_, &reader_, &rates_};
+  clients::Clients clients_{uses_,      &reader_,      &lifecycle_,    &deliverer_,
+                            &backlogs_, &edge_router_, &edge_permits_, &dismissals_};
+  clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};
+  clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
+  clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
+  groups::GroupTurns groups_{&state_.env.now, &groups_alarm_, &group_backlogs_, &puller_,
+                             &replays_,       &purges_,       &ended_,          &dispatcher_};
+  OwnMail own_mail_{&state_.mail.own,
+                    [this](Mail&& mail) { Deliver(state_.cluster.self(), std::move(mail)); }};
+  Startup startup_{uses_, &enlistment_};
+};
+
+}  // namespace skein::shard

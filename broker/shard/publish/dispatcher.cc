@@ -1,0 +1,371 @@
+#include "broker/shard/publish/dispatcher.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/shard/groups/queue_names.h"
+
+namespace skein::shard::publish {
+namespace {
+
+// Out of line, because its log fields would give Publish() a stack protector.
+[[gnu::noinline]] bool IsForgedOutOfLine(Env& env, const mqtt::Message& message) {
+  return clients::IsForged(env, message);
+}
+
+// Only the publisher's node asks: a peer that refused the message would differ for ever.
+bool ExceedsTenantsRetained(Env& env, const mqtt::Message& message) {
+  const auto [client_id, user_name] = message.origin();
+  tenants::Seat* const seat = env.tenants.OfClient(tenants::HolderOf(client_id, user_name));
+  const uint64_t most = seat == nullptr ? 0 : seat->tenant->quota(tenants::Quota::kRetainedBytes);
+  if (most == 0 || !env.ports.retained->WouldExceed(message, most)) return false;
+  env.tenants.NoteHit(seat, tenants::Quota::kRetainedBytes, client_id);
+  return true;
+}
+
+}  // namespace
+
+Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
+                                        const Options& options) {
+  if (message->topic().starts_with('$') && IsForgedOutOfLine(env_, *message)) return {};
+  if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
+    return Refuse(*message, DropReason::kDiskFull, gate);
+  const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
+                                                : PublishHere(message, gate, options);
+  if (!outcome.matched && !outcome.refused) OnUnmatched(message, gate, options);
+  return outcome;
+}
+
+// This shard may own no partition that could store the receipt. So the receipt is published in the
+// message's place, and the publisher's acknowledgement waits for it.
+[[gnu::noinline]] void Dispatcher::OnUnmatched(const mqtt::MessagePtr& message, Gate* gate,
+                                               const Options& options) {
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteStep(trace::Step::kNoRoute, *message,
+                      {.why = "no subscription on any node matches"});
+  if (gate == nullptr || message->retain() || !receipts_.Covers(*message)) return;
+  const PublicationId open = options.number != kNoPublication ? options.number : gate->publication;
+  const PublicationId number =
+      open != kNoPublication ? open : tracker_.Open(message, options.dedup.id);
+  const auto done = [this, asker = tracker_.Await(number)](bool refused) {
+    tracker_.Answer(asker, session::kNoLsn, refused);
+  };
+  // The first attempt of a repeated message may have found a subscriber.
+  const receipts::Ending ending{ReceiptOutcome::kNoSubscriber, {}, options.dedup.repeated};
+  Publish(receipts_.Issue({}, *message, ending), Options{.anyhow = options.anyhow}, done);
+  if (open == kNoPublication) tracker_.Leave(number, gate);
+}
+
+// A second copy would have an outcome of its own. So the message gets a deduplication id, and an
+// edge leaves it to the owner, which would repeat it after a failure.
+[[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishOnce(const mqtt::MessagePtr& message,
+                                                              Gate* gate, Options options) {
+  if (options.at_edge()) return {.refused = true};
+  options.dedup.id = NewDedupId();
+  if (options.number != kNoPublication) tracker_.Find(options.number)->dedup_id = options.dedup.id;
+  gate->may_defer = false;
+  return PublishEverywhere(message, gate, options);
+}
+
+Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason reason,
+                                       Gate* gate) {
+  env_.stats.Drop(reason);
+  if (reason != DropReason::kPeerDown) {
+    env_.stats.Hit(reason == DropReason::kDiskFull ? LimitHit::kReserveBytes
+                                                   : LimitHit::kMaxOutboxBytes);
+  }
+  if (tracing_.on()) [[unlikely]]
+    TraceDropped(message, reason);
+  gate->refused = true;
+  Outcome outcome;
+  outcome.refused = true;
+  return outcome;
+}
+
+// On the only shard of a node without a cluster.
+Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gate* gate,
+                                            const Options& options) {
+  Outcome outcome;
+  if (message->retain() && !options.retained) outcome.retained_full = !RetainHere(message, gate);
+  Publication publication{message, gate};
+  const bool sliced = fanout_.Match(*message);
+  if (tracing_.on()) [[unlikely]]
+    TraceMatched(*message, nullptr);
+  // What takes several commits needs a name, so that a crash in between doubles nothing.
+  if (sliced && gate != nullptr) publication.dedup = options.dedup;
+  if (!fanout_.matches().shared.empty()) {
+    if (gate != nullptr && (paused_.any() || options.dedup.repeated)) [[unlikely]] {
+      outcome.matched = DeliverBesidePause(&publication, options, sliced);
+      return outcome;
+    }
+    outcome.matched = fanout_.DeliverToGroups(&publication, nullptr);
+  }
+  if (!sliced || gate == nullptr) {
+    outcome.matched |= fanout_.Deliver(&publication, {});
+    return outcome;
+  }
+  const PublicationId number =
+      options.number != kNoPublication ? options.number : tracker_.Open(message, options.dedup.id);
+  outcome.matched |= fanout_.Deliver(&publication, tracker_.Await(number));
+  if (options.number == kNoPublication) tracker_.Leave(number, gate);
+  return outcome;
+}
+
+[[gnu::noinline]] bool Dispatcher::DeliverBesidePause(Publication* publication,
+                                                      const Options& options, bool sliced) {
+  const mqtt::MessagePtr& message = publication->message;
+  publication->dedup = options.dedup;
+  const PublicationId number =
+      options.number != kNoPublication ? options.number : tracker_.Open(message, options.dedup.id);
+  std::vector<std::string> groups;
+  for (const routing::SharedGroup* group : fanout_.matches().shared)
+    groups.emplace_back(group->text());
+  paused_.Hold({message, options.dedup, number}, &groups);
+  fanout_.DeliverToGroups(publication, &groups);
+  fanout_.Deliver(publication, sliced ? tracker_.Await(number) : Asker());
+  if (options.number == kNoPublication) tracker_.Leave(number, publication->gate);
+  return true;
+}
+
+Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& message, Gate* gate,
+                                                  const Options& options) {
+  Outcome outcome;
+  Forwarder::Plan& plan = forwarder_.MakePlan(*message, options.node_only);
+  if (options.at_edge() &&
+      (forwarder_.WhyNoPromise(plan, *message) || !forwarder_.LeavesAtOnce(plan)))
+    return {.refused = true};
+  if (gate != nullptr && !options.anyhow) {
+    if (receipts_.Covers(*message) && options.dedup.id == 0 && cluster_.clustered()) [[unlikely]]
+      return PublishOnce(message, gate, options);
+    const std::optional<DropReason> reason = forwarder_.WhyNoPromise(plan, *message);
+    if (reason) return Refuse(*message, *reason, gate);
+  }
+  const bool sliced = fanout_.Match(*message);
+  if (tracing_.on()) [[unlikely]]
+    TraceMatched(*message, &plan);
+  outcome.matched = plan.leaves();
+  std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages, or is queued
+  bool needs_quorum = false;
+  if (message->retain() && !options.retained) {
+    const session::Lsn before = gate == nullptr ? session::kNoLsn : gate->lsn;
+    const mqtt::MessagePtr kept = RetainHere(message, gate);
+    needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
+    if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
+    if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
+    outcome.retained_full = !kept;
+    if (kept) forwarder_.PlanRetained(kept->received_at());
+  }
+  PublicationId number = options.number;
+  const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);
+  if (plan.queues_qos0 && gate == nullptr && FollowsQos0(plan, *message)) [[unlikely]]
+    gate = &unanswered.emplace();
+  const bool waits =
+      doubt || (gate != nullptr && (plan.leaves() || sliced || !plan.here.groups.empty()));
+  if (waits && number == kNoPublication) number = tracker_.Open(message, options.dedup.id);
+  if (doubt) [[unlikely]]
+    forwarder_.doubtful().Add(number);
+  forwarder_.Send(plan, message, options.dedup, number, gate);
+  if (needs_quorum) quorum_.Await(number, options.will_partition);
+  Publication publication{message, gate};
+  publication.dedup = options.dedup;
+  std::vector<std::string> groups = std::move(plan.here.groups);
+  if (!groups.empty() && !options.dedup.repeated) {
+    if (paused_.any()) outcome.matched |= paused_.Hold({message, options.dedup, number}, &groups);
+    outcome.matched |= fanout_.DeliverToGroups(&publication, &groups);
+  }
+  for (const std::string& group : groups)
+    outcome.matched |= forwarder_.PassToGroup(message, options.dedup, number, group, {});
+  const DeliveryScope scope = std::move(plan.here.scope);
+  publication.scope = plan.all_here ? nullptr : &scope;
+  const bool later = sliced && gate != nullptr;
+  outcome.matched |= fanout_.Deliver(&publication, later ? tracker_.Await(number) : Asker());
+  if (number != kNoPublication && options.number == kNoPublication) tracker_.Leave(number, gate);
+  return outcome;
+}
+
+[[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,
+                                               const mqtt::Message& message) {
+  if (!plan.waits() && !plan.unrouted) return forwarder_.MayAwaitQos0();
+  if (forwarder_.MayHoldQos0()) return true;
+  Gate nobody;
+  Refuse(message, journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull, &nobody);
+  if (env_.client_log.Admits(ClientLog::Kind::kPublish, {}, env_.now))
+    env_.Log(LogLevel::kWarn, "outbox.qos0_dropped", {{"topic", message.topic()}});
+  return false;
+}
+
+Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const Options& options,
+                                        std::function<void(bool refused)> done) {
+  Options known = options;
+  known.number = tracker_.Open(message, options.dedup.id);
+  AckTracker::Publication& publication = *tracker_.Find(known.number);
+  publication.done = std::move(done);
+  publication.client_owner = options.client_owner;
+  Gate gate{.may_defer = options.at_edge()};
+  const Outcome outcome = Publish(message, &gate, known);
+  tracker_.Answer(tracker_.Asked(known.number), gate);
+  return outcome;
+}
+
+Dispatcher::RoomVerdict Dispatcher::JudgeRoom(std::string_view topic, Qos qos, uint64_t cost) {
+  if (quota_.pressure == Pressure::kNoPublishes)
+    return {FullQueue{DropReason::kClientMemory, LimitHit::kMaxClientMemory}};
+  if (qos == Qos::kAtMostOnce) return {};
+  const routing::Fullness fullness = FullnessFor(topic, cost);
+  if (routing::Refuses(fullness)) return {WhyRefused(fullness)};
+  return {std::nullopt, fullness == routing::Fullness::kNearly};
+}
+
+bool Dispatcher::CountRefusal(const RoomVerdict& room) {
+  if (!room.refused) return false;
+  env_.stats.Drop(room.refused->reason);
+  env_.stats.Hit(room.refused->limit);
+  return true;
+}
+
+routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
+  using routing::Fullness;
+  Fullness fullest = fanout_.FullnessFor(topic, cost);
+  if (!cluster_.has_others() || routing::Refuses(fullest)) return fullest;
+  // The mark of an owner that has failed says nothing any more: the message waits for the next one.
+  const auto mark_of = [this](const routing::RouteTable::Share& share) {
+    const Fullness mark = routing::FullnessOf(share.weight);
+    const bool stale = mark != Fullness::kNone && ClusterMap::IsPartition(share.destination) &&
+                       !cluster_.IsServed(ClusterMap::PartitionOf(share.destination));
+    return stale ? Fullness::kNone : mark;
+  };
+  env_.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
+    const bool any_will_do = filter.starts_with("$share/");
+    const auto group = any_will_do ? routing::GroupTraits::Of(shares) : routing::GroupTraits();
+    Fullness of_filter = any_will_do ? Fullness::kDisk : Fullness::kNone;
+    const bool ordered = group.declared && groups::IsOrderedQueue(env_.options, filter);
+    for (const routing::RouteTable::Share& share : shares) {
+      // One worker that holds the queue's bound has filled the queue.
+      if (ordered && mark_of(share) == Fullness::kQueue)
+        fullest = std::max(fullest, Fullness::kQueue);
+      if (!group.WaitsAt(routing::GroupWeight::Decode(share.weight))) continue;
+      of_filter =
+          any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
+    }
+    if (group.deserted() && fanout_.PassesQueues(filter)) return;
+    fullest = std::max(fullest, of_filter);
+  });
+  return fullest;
+}
+
+bool Dispatcher::HasMembers(std::string_view group) const {
+  return cluster_.has_others() ? env_.Routes()->FindShared(group) != nullptr
+                               : subscriptions_.Find(group) != routing::kNoFilter;
+}
+
+bool Dispatcher::GiveToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
+                             std::string_view group, std::function<void(bool refused)> done) {
+  if (!HasMembers(group)) return false;
+  const PublicationId number = tracker_.Open(message, dedup.id);
+  Gate gate;
+  const bool given = SendToGroup({message, dedup, number}, group, &gate);
+  AckTracker::Publication* const publication = tracker_.Find(number);
+  if (given) publication->done = std::move(done);
+  tracker_.Answer(tracker_.Asked(number), gate.lsn, gate.refused);
+  return given;
+}
+
+bool Dispatcher::SendToGroup(const groups::PausedGroups::Held& held, std::string_view group,
+                             Gate* gate) {
+  if (cluster_.has_others())
+    return forwarder_.SendToGroup(held.message, held.dedup, held.number, group, {});
+  Publication publication{held.message, gate};
+  publication.dedup = held.dedup;
+  std::vector<std::string> groups(1, std::string(group));
+  return fanout_.DeliverToGroups(&publication, &groups) && groups.empty();
+}
+
+void Dispatcher::ResumeGroups() {
+  for (const auto& [group, messages] : paused_.TakeDue()) {
+    for (const groups::PausedGroups::Held& held : messages) {
+      Gate gate;
+      if (!SendToGroup(held, group, &gate)) env_.stats.Drop(DropReason::kNoSubscriber);
+      tracker_.Answer(tracker_.Asked(held.number), gate.lsn, gate.refused);
+    }
+  }
+}
+
+bool Dispatcher::ExceedsMatchSteps(std::string_view topic) {
+  const size_t most = env_.limits.max_match_steps + size_t{1};
+  const size_t steps =
+      cluster_.has_others() ? env_.Routes()->Steps(topic, most) : subscriptions_.Steps(topic, most);
+  env_.steps += steps;
+  return steps >= most;
+}
+
+bool Dispatcher::CostsTooMuch(std::string_view topic) {
+  if (!ExceedsMatchSteps(topic)) return false;
+  env_.stats.Hit(LimitHit::kMaxMatchSteps);
+  return true;
+}
+
+mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate) {
+  if (journal_.disk_full()) {
+    Gate nobody;
+    Refuse(*message, DropReason::kDiskFull, gate == nullptr ? &nobody : gate);
+    return {};
+  }
+  if (message->has_origin() && ExceedsTenantsRetained(env_, *message)) {
+    env_.stats.Drop(DropReason::kRetainedFull);
+    if (tracing_.on()) TraceDropped(*message, DropReason::kRetainedFull);
+    return {};
+  }
+  mqtt::MessagePtr kept = message;
+  const RetainedStore::PutResult result =
+      cluster_.clustered() ? env_.ports.retained->PutLatest(&kept) : env_.ports.retained->Put(kept);
+  if (result == RetainedStore::PutResult::kFull) {
+    env_.stats.Drop(DropReason::kRetainedFull);
+    env_.stats.Hit(LimitHit::kMaxRetained);
+    LogNotRetained(*message);
+    if (tracing_.on()) [[unlikely]]
+      TraceDropped(*message, DropReason::kRetainedFull);
+    return {};
+  }
+  if (tracing_.on()) [[unlikely]] {
+    const char* const why = message->payload().empty() ? "what was retained is removed" : "";
+    tracing_.NoteStep(trace::Step::kRetained, *message, {.why = why, .retain = true});
+  }
+  journal_.AppendRetained(kept);
+  if (gate != nullptr) gate->lsn = journal_.last();
+  return kept;
+}
+
+// A publisher of MQTT 3.x or of QoS 0 is not told.
+void Dispatcher::LogNotRetained(const mqtt::Message& message) {
+  const mqtt::Origin origin = message.origin();
+  if (!env_.ports.log->Enabled(LogLevel::kWarn) ||
+      !env_.client_log.Admits(ClientLog::Kind::kPublish, {{}, origin.user_name, origin.client_id},
+                              env_.now))
+    return;
+  env_.Log(
+      LogLevel::kWarn, "retained.refused",
+      {{"client_id", origin.client_id}, {"user", origin.user_name}, {"topic", message.topic()}});
+}
+
+void Dispatcher::TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan) {
+  tracing_.Published(env_.now, message);
+  if (!tracing_.follows()) return;
+  if (auth::IsDeadLetterTopic(message.topic())) tracing_.NoteDeadLetter(message);
+  if (env_.options.stamps.Cover(message.topic()))
+    tracing_.NoteStep(trace::Step::kStamped, message, {.why = stamps::Describe(message)});
+  std::vector<ShardAddress> others;
+  if (plan != nullptr) {
+    for (const Forwarder::Part& part : plan->parts)
+      others.push_back(part.to);
+  }
+  tracing_.NoteMatch(trace::Step::kMatched, message, fanout_.matches(), others);
+}
+
+void Dispatcher::TraceDropped(const mqtt::Message& message, DropReason reason) {
+  tracing_.NoteStep(trace::Step::kDropped, message,
+                    {.why = DropText(reason), .retain = message.retain()});
+}
+
+}  // namespace skein::shard::publish

@@ -1,0 +1,498 @@
+#include "broker/shard/publish/forwarder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "broker/shard/groups/queue_successor.h"
+
+namespace skein::shard::publish {
+namespace {
+
+using session::PartitionId;
+
+// How often it is looked whether something has been held for too long.
+constexpr TimeMs kLookMs = 250;
+constexpr size_t kMostAwaitedForQos0 = 65'536;
+
+}  // namespace
+
+// --- where it goes ---
+
+Forwarder::Part& Forwarder::PartFor(ShardAddress to) {
+  if (to == cluster_.self()) return plan_.here;
+  const auto found = std::find_if(plan_.parts.begin(), plan_.parts.end(),
+                                  [to](const Part& part) { return part.to == to; });
+  if (found != plan_.parts.end()) return *found;
+  Part& part = plan_.parts.emplace_back();
+  part.to = to;
+  part.scope.all = !cluster_.clustered();
+  return part;
+}
+
+Forwarder::Plan& Forwarder::MakePlan(const mqtt::Message& message, bool node_only) {
+  plan_.Clear();
+  const NodeNumber node = cluster_.self().node();
+  const NodeRoutes::View routes = env_.Routes();
+  env_.steps += routes->Match(message.topic(), &matches_);
+  for (const routing::Destination to : matches_.destinations) {
+    if (ClusterMap::IsPartition(to)) {
+      const PartitionId partition = ClusterMap::PartitionOf(to);
+      if (!node_only || cluster_.IsMine(partition)) PlanPartition(partition, message);
+    } else if (const ShardAddress shard = ClusterMap::AddressOf(to);
+               node_only ? shard.node() == node : cluster_.IsUp(shard)) {
+      PartFor(shard).scope.transient = true;
+    }
+  }
+  for (const routing::RouteTable::SharedRoute* route : matches_.shared)
+    PlanGroup(*route, message);
+  if (cluster_.keeps_unrouted() && !node_only) {
+    const bool queues_qos0 = cluster_.routes_missing().Intersects(cluster_.queuing_qos0());
+    plan_.queues_qos0 |= queues_qos0;
+    if (message.qos() != Qos::kAtMostOnce || queues_qos0) PlanUnrouted();
+  }
+  return plan_;
+}
+
+void Forwarder::PlanUnrouted() {
+  cluster_.routes_missing().ForEach([this](PartitionId partition) {
+    plan_.unrouted = true;
+    plan_.held.Remove(partition);  // by a route that is known, though not all are
+    plan_.all_here &= !cluster_.IsHere(partition);
+  });
+}
+
+// Once it has begun it goes on, also while an owner that returns is still loading.
+void Forwarder::CheckUnrouted() {
+  if (cluster_.routes_missing().empty()) return;
+  bool older = false;  // messages that would be overtaken
+  cluster_.routes_missing().ForEach([&](PartitionId id) {
+    older |= cluster_.partition(id).held > 0 || cluster_.partition(id).unanswered > 0;
+  });
+  const bool may_begin =
+      begun_ && !older && cluster_.Settled() && env_.ClusterVersion() >= kUnroutedHintsVersion;
+  cluster_.SetKeepsUnrouted((cluster_.keeps_unrouted() || may_begin) && hints_.CanKeep());
+}
+
+void Forwarder::PlanPartition(PartitionId partition, const mqtt::Message& message) {
+  plan_.starved |= cluster_.starved().Has(partition);
+  plan_.queues_qos0 |= cluster_.queuing_qos0().Has(partition);
+  if (cluster_.IsOpen(partition)) {
+    PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
+    return;
+  }
+  plan_.all_here &= !cluster_.IsHere(partition);
+  // An older retained message of the topic may be among those that wait.
+  const PartitionView& each = cluster_.partition(partition);
+  const bool follows = message.retain() && (each.held > 0 || each.hinted || each.unanswered > 0);
+  if (WaitsFor(partition, message) || follows) plan_.held.Add(partition);
+}
+
+bool Forwarder::MayHoldQos0() const {
+  return hints_.HasRoom(hold_.bytes() + env_.PartOf(env_.limits.max_outbox_bytes) / 2);
+}
+
+bool Forwarder::MayAwaitQos0() const {
+  return tracker_.size() - hold_.entries().size() < kMostAwaitedForQos0 &&
+         mail_.unanswered_bytes <= env_.limits.max_waiting_bytes;
+}
+
+void Forwarder::PlanGroup(const routing::RouteTable::SharedRoute& route,
+                          const mqtt::Message& message) {
+  const std::optional<routing::Destination> to = picker_.PickDestination(route, message);
+  if (!to) return;
+  const bool job = IsJob(env_.options.queues, route.text, message);
+  plan_.queues_qos0 |= job && message.qos() == Qos::kAtMostOnce;
+  if (job && paused_.IsPaused(route)) {
+    plan_.here.groups.emplace_back(route.text);  // and waits here
+    return;
+  }
+  if (ClusterMap::IsPartition(*to)) {
+    plan_.starved |= cluster_.starved().Has(ClusterMap::PartitionOf(*to));
+    plan_.queues_qos0 |= cluster_.queuing_qos0().Has(ClusterMap::PartitionOf(*to));
+  }
+  if (cluster_.IsReady(*to)) {
+    PartFor(cluster_.ShardOf(*to)).groups.emplace_back(route.text);
+  } else if (job || WaitsFor(ClusterMap::PartitionOf(*to), message)) {
+    plan_.held_groups.push_back({ClusterMap::PartitionOf(*to), std::string(route.text)});
+  }
+}
+
+std::optional<DropReason> Forwarder::WhyNoPromise(const Plan& plan,
+                                                  const mqtt::Message& message) const {
+  if (!cluster_.clustered()) return std::nullopt;
+  if (!cluster_.MayPromise(env_.now)) return DropReason::kPeerDown;
+  const size_t disks = cluster_.partners().size() + 1;
+  if (plan.starved || (message.retain() && disks < env_.options.min_copies))
+    return DropReason::kPeerDown;
+  if (!plan.waits() && !plan.unrouted) return std::nullopt;
+  const uint64_t copies = plan.held.size() + plan.held_groups.size() + (plan.unrouted ? 1 : 0);
+  const uint64_t shared = journal_.SharedBytes(message);
+  if (hints_.HasRoom(hold_.bytes() + shared + copies * (message.cost() - shared)))
+    return std::nullopt;
+  return journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull;
+}
+
+bool Forwarder::LeavesAtOnce(const Plan& plan) const {
+  const auto is_slow = [this](const Part& part) { return cluster_.IsSlow(part.to.node()); };
+  return !plan.waits() && !plan.unrouted && absl::c_none_of(plan.parts, is_slow);
+}
+
+// --- to others ---
+
+void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
+                         PublicationId number, GroupTrail* trail) {
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteForwarded(part.to, part.groups, *message);
+  if (part.to.node() != cluster_.self().node()) {
+    env_.stats.forwarded_out[static_cast<size_t>(message->qos())].Add();
+    if (cluster_.IsSlow(part.to.node())) mail_.slow_node = part.to.node();
+  }
+  const auto fill = [&](ForwardedPublish& mail) {
+    mail.message = message;
+    mail.dedup = dedup;
+    if (trail != nullptr) mail.trail = std::make_unique<GroupTrail>(std::move(*trail));
+    if (number != kNoPublication)
+      mail.token = tracker_.AddPart(number, part.to, part.scope.partitions, part.groups);
+    mail.scope = part.scope;
+    mail.scope.resumed = cluster_.Resume(part.scope.partitions);
+    if (!part.groups.empty()) mail.groups = part.groups;
+    mail.retained_at = part.retained_at;
+  };
+  if (part.to != cluster_.self()) {
+    Mail& mail = mail_.To(part.to).emplace_back(std::in_place_type<ForwardedPublish>);
+    return fill(std::get<ForwardedPublish>(mail));
+  }
+  ForwardedPublish mail;
+  fill(mail);
+  OnMail(part.to, std::move(mail));
+}
+
+void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
+                     PublicationId number, Gate* gate) {
+  for (const Part& part : plan.parts)
+    SendPart(part, message, dedup, part.awaited ? number : kNoPublication);
+  if (plan.unrouted && number != kNoPublication && hints_.CanKeep())
+    gate->lsn = KeepUnrouted(plan, message, dedup.id);
+  if (number == kNoPublication || !plan.waits()) return;
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteHeld(*message);
+  HoldQueue::Entry& entry = tracker_.Hold(number);
+  plan.held.ForEach([&](PartitionId partition) {
+    // Hints that a failed node has left may be there while older messages of ours are not.
+    const PartitionView& each = cluster_.partition(partition);
+    if (each.hinted && each.held == 0 && each.settling == 0 && hints_.CanKeep()) {
+      gate->lsn = hints_.Put(partition, {}, message, dedup.id);
+    } else {
+      hold_.Add(&entry, partition);
+    }
+  });
+  for (const HoldQueue::Group& group : plan.held_groups)
+    hold_.Add(&entry, {group.partition, group.text, dedup.repeated});
+  if (!entry.empty()) return;
+  hold_.entries().erase(number);
+  tracker_.Answered(number, false);
+}
+
+session::Lsn Forwarder::KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message,
+                                     uint64_t dedup_id) {
+  std::vector<GroupHash> served;
+  absl::c_transform(plan.here.groups, std::back_inserter(served), HashOfGroup);
+  for (const Part& part : plan.parts)
+    absl::c_transform(part.groups, std::back_inserter(served), HashOfGroup);
+  for (const HoldQueue::Group& group : plan.held_groups)
+    served.push_back(HashOfGroup(group.text));
+  return hints_.PutUnrouted(message, dedup_id, served);
+}
+
+void Forwarder::SendGroupPart(ShardAddress to, std::string_view group,
+                              const mqtt::MessagePtr& message, const DedupId& dedup,
+                              PublicationId number, GroupTrail trail) {
+  SendPart({to, {}, {std::string(group)}}, message, dedup, number,
+           trail.empty() ? nullptr : &trail);
+}
+
+bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
+                            PublicationId number, std::string_view group, GroupTrail trail) {
+  std::optional<routing::Destination> to;
+  {
+    const NodeRoutes::View routes = env_.Routes();
+    const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
+    if (route == nullptr) return false;
+    to = picker_.PickDestination(*route, *message, trail.tried);
+    if (!to && number != kNoPublication) to = picker_.PickAgain(*route, trail.tried);
+    if (!to) return false;
+    if (!dedup.repeated) to = search_.Choose(GroupDedupId(dedup.id, group), *route, trail, *to);
+  }
+  const PartitionId partition = ClusterMap::PartitionOf(*to);
+  if (search_.Answers(*to)) {
+    SendGroupPart(cluster_.ShardOf(*to), group, message, dedup, number, std::move(trail));
+  } else if (number != kNoPublication &&
+             (WaitsFor(partition, *message) || IsJob(env_.options.queues, group, *message))) {
+    hold_.Add(&tracker_.Hold(number),
+              {partition, std::string(group), dedup.repeated || trail.concluded});
+  }
+  return true;
+}
+
+bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup,
+                            PublicationId number, std::string_view group, GroupTrail trail) {
+  trail.tried.push_back(cluster_.self());
+  if (!dedup.repeated) return SendToGroup(message, dedup, number, group, std::move(trail));
+  if (search_.Visit(GroupDedupId(dedup.id, group), &trail)) return true;
+  const std::optional<PartitionId> awaited = search_.FindAwaited(group, trail.searched);
+  if (awaited && number != kNoPublication) {
+    hold_.Add(&tracker_.Hold(number), {*awaited, std::string(group), /*repeated=*/true});
+    return true;
+  }
+  const std::optional<ShardAddress> next = search_.NextOf(group, trail);
+  if (!next) return false;
+  if (!*next)
+    return SendToGroup(message, {dedup.id}, number, group, {.concluded = search_.has_trails()});
+  SendGroupPart(*next, group, message, dedup, number, std::move(trail));
+  return true;
+}
+
+// --- from others ---
+
+PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) {
+  PartitionSet unserved;
+  PartitionSet& partitions = mail->scope.partitions;
+  if (partitions.empty()) return unserved;
+  PartitionSet& stopped = cluster_.other(from).stopped;
+  mail->scope.resumed.ForEach([&](PartitionId partition) { stopped.Remove(partition); });
+  partitions.ForEach([&](PartitionId partition) {
+    if (!cluster_.IsServedHere(partition) || stopped.Has(partition)) unserved.Add(partition);
+  });
+  unserved.ForEach([&](PartitionId partition) {
+    partitions.Remove(partition);
+    if (mail->token != kNoToken) stopped.Add(partition);
+  });
+  return unserved;
+}
+
+void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
+  Asker asker{from, mail.token};
+  if (mail.is_fence()) return tracker_.Answer(asker, session::kNoLsn, false);
+  if (from.node() != cluster_.self().node())
+    env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
+  if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
+  Gate gate;
+  // What it was given before has to be durable, too.
+  const bool only_retained = mail.retained_at != 0 && mail.scope.empty() && mail.groups.empty();
+  if (mail.dedup.repeated ? !only_retained : mail.dedup.id != 0 && search_.MeetsOtherCopy(&mail))
+    gate.lsn = journal_.last();
+  if (mail.retained_at != 0) gate.lsn = std::max(gate.lsn, feed_.RetainFrom(from, mail));
+  PartitionSet unserved = TakeUnserved(from, &mail);
+  gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
+                   mail.token != kNoToken && unserved.empty();
+  const bool sliced = fanout_.Match(*mail.message);
+  if (tracing_.on()) [[unlikely]]
+    tracing_.NoteTaken(from, mail, fanout_.matches());
+  Publication publication{mail.message, &gate};
+  publication.dedup = mail.dedup;
+  if (!mail.dedup.repeated) fanout_.DeliverToGroups(&publication, &mail.groups);
+  if (!mail.groups.empty()) asker = PassOn(&mail, asker, std::exchange(unserved, {}));
+  if (!mail.scope.empty()) {
+    publication.scope = mail.scope.all ? nullptr : &mail.scope;
+    const bool matched = fanout_.Deliver(&publication, asker, unserved);
+    if (matched && sliced) return;
+    if (!matched && receipts_.Covers(*mail.message)) receipts_.EndUnmatched(mail, &window_, &gate);
+  }
+  tracker_.Answer(asker, gate, std::move(unserved));
+}
+
+Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved) {
+  PublicationId number = kNoPublication;
+  if (asker.token != kNoToken) {
+    number = tracker_.Open(mail->message, mail->dedup.id);
+    // Only the asker can put its messages for these partitions back in order.
+    tracker_.Find(number)->done = [this, asker, unserved](bool refused) {
+      tracker_.Answer(asker, session::kNoLsn, refused, unserved);
+    };
+  }
+  for (const std::string& group : mail->groups) {
+    const bool passed = PassToGroup(mail->message, mail->dedup, number, group,
+                                    mail->trail == nullptr ? GroupTrail() : *mail->trail);
+    if (passed || number == kNoPublication) continue;
+    const auto* queue = groups::FindSuccessor(env_.options.queues, group, mail->message->topic());
+    // There may be members whose nodes have not said so yet, as when this one has just started.
+    if (!cluster_.KnowsAllRoutes(env_.now)) {
+      tracker_.Find(number)->refused = true;
+    } else if (queue != nullptr && cluster_.clustered()) {
+      const DedupId dedup{mail->dedup.id, /*repeated=*/mail->dedup.id != 0};
+      SendGroupPart(cluster_.self(), queue->Group(), mail->message, dedup, number, {});
+    }
+  }
+  return number == kNoPublication ? asker : tracker_.Asked(number);
+}
+
+void Forwarder::OnPeerDown(NodeNumber peer) {
+  for (auto& [number, part] : tracker_.TakePartsOf(peer)) {
+    const AckTracker::Publication& publication = *tracker_.Find(number);
+    const bool stored = publication.stored;
+    if (!stored) {
+      const mqtt::MessagePtr message = publication.message;
+      const DedupId dedup{publication.dedup_id, publication.dedup_id != 0};
+      if (!part.partitions.empty()) {
+        HoldQueue::Entry& entry = tracker_.Hold(number);
+        part.partitions.ForEach([&](PartitionId partition) { hold_.Add(&entry, partition); });
+      }
+      // Somebody else of each group gets it.
+      for (const std::string& group : part.groups)
+        SendToGroup(message, dedup, number, group, {});
+    }
+    if (!stored) doubtful_.AddIfInDoubt(number);
+    tracker_.Answered(number, stored);
+  }
+}
+
+// --- what had to wait ---
+
+bool Forwarder::RunWaiting() {
+  CheckUnrouted();
+  if (!hold_.empty() && (seen_version_ != cluster_.version() || env_.now >= look_at_)) RunHeld();
+  if (hints_.empty()) return false;
+  HintQueue::Hint hint;
+  for (uint32_t left = env_.limits.fanout_slice; left > 0; --left) {
+    if (!hints_.Next(&hint)) return false;
+    SendHint(hint);
+  }
+  return true;
+}
+
+// Those that something has waited for too long for, or that there is too much for; not while an
+// older publication may still come back from an owner before.
+PartitionSet Forwarder::LatePartitions() const {
+  PartitionSet late;
+  if (journal_.disk_full() || !hints_.CanKeep()) return late;
+  const bool too_much = hold_.bytes() > env_.PartOf(env_.limits.max_held_bytes);
+  const auto check = [&](const HoldQueue::Entry& entry, PartitionId partition, bool at_once) {
+    const PartitionView& each = cluster_.partition(partition);
+    const bool due =
+        at_once || too_much || !each.routes_known || env_.now - entry.since >= env_.limits.hold_ms;
+    if (due && each.unanswered == 0 && !cluster_.TakesHeld(partition)) late.Add(partition);
+  };
+  for (const auto& held : hold_.entries()) {
+    const HoldQueue::Entry& entry = held.second;
+    entry.partitions.ForEach([&](PartitionId partition) { check(entry, partition, false); });
+    for (const HoldQueue::Group& group : entry.groups)
+      check(entry, group.partition, group.repeated && search_.AwaitsRestart(group.partition));
+  }
+  return late;
+}
+
+void Forwarder::RunHeld() {
+  seen_version_ = cluster_.version();
+  look_at_ = env_.now + kLookMs;
+  const PartitionSet late = LatePartitions();
+  std::vector<PublicationId> numbers;
+  for (const auto& [number, entry] : hold_.entries())
+    numbers.push_back(number);
+  for (const PublicationId number : numbers) {
+    const auto found = hold_.entries().find(number);
+    if (found != hold_.entries().end()) RunEntry(number, &found->second, late);
+  }
+}
+
+void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const PartitionSet& late) {
+  AckTracker::Publication& publication = *tracker_.Find(number);
+  const mqtt::MessagePtr message = publication.message;
+  const DedupId dedup{publication.dedup_id, publication.dedup_id != 0};
+  const auto put_into_outbox = [&](PartitionId partition, std::string_view group) {
+    publication.refused |= publication.at_edge();
+    if (!publication.at_edge()) entry->lsn = hints_.Put(partition, group, message, dedup.id);
+  };
+  plan_.Clear();
+  const PartitionSet partitions = entry->partitions;
+  partitions.ForEach([&](PartitionId partition) {
+    // Behind what is on the disk already.
+    const bool hinted = cluster_.partition(partition).hinted;
+    if (hinted && (!hints_.CanKeep() || cluster_.partition(partition).settling > 0)) return;
+    if (hinted || late.Has(partition) || publication.orphaned) {
+      put_into_outbox(partition, {});
+    } else if (cluster_.TakesHeld(partition)) {
+      PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
+    } else {
+      return;
+    }
+    entry->partitions.Remove(partition);
+    hold_.Release(*entry, partition);
+  });
+  std::vector<HoldQueue::Group> ready;
+  std::erase_if(entry->groups, [&](const HoldQueue::Group& group) {
+    if (cluster_.IsServed(group.partition) && !publication.orphaned) {
+      ready.push_back(group);
+    } else if (late.Has(group.partition) || publication.orphaned) {
+      put_into_outbox(group.partition, group.text);
+    } else {
+      return false;
+    }
+    hold_.Release(*entry, group.partition);
+    return true;
+  });
+  const session::Lsn lsn = entry->lsn;
+  const bool over = entry->empty();
+  if (over) hold_.entries().erase(number);
+  SendPlanned(message, dedup, number);
+  for (const HoldQueue::Group& group : ready) {
+    const DedupId job{dedup.id, dedup.repeated && (group.repeated || !search_.has_trails())};
+    SendGroupPart(cluster_.OwnerShard(group.partition), group.text, message, job, number, {});
+  }
+  // The entry itself counts as an answer; what went to the disk is safe when that has it.
+  if (over) tracker_.Answer(tracker_.Asked(number), lsn, false);
+}
+
+void Forwarder::SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup,
+                            PublicationId number) {
+  Plan plan = std::exchange(plan_, {});
+  if (!plan.here.scope.partitions.empty() || !plan.here.groups.empty()) {
+    plan.here.to = cluster_.self();
+    plan.parts.push_back(std::move(plan.here));
+  }
+  for (Part& part : plan.parts)
+    SendPart(part, message, dedup, number);
+}
+
+void Forwarder::SendHint(const HintQueue::Hint& hint) {
+  const PublicationId number = tracker_.Open(hint.message, hint.dedup.id);
+  AckTracker::Publication& publication = *tracker_.Find(number);
+  publication.stored = true;
+  publication.done = [this, ticket = hint.ticket](bool refused) {
+    hints_.OnAnswer(ticket, refused);
+  };
+  plan_.Clear();
+  const HintTarget& target = hint.target;
+  if (target.is_unrouted()) {
+    RouteHint(hint);
+  } else if (target.group.empty()) {
+    PartFor(cluster_.OwnerShard(target.partition)).scope.partitions.Add(target.partition);
+  } else {
+    PartFor(cluster_.OwnerShard(target.partition)).groups.push_back(target.group);
+  }
+  SendPlanned(hint.message, hint.dedup, number);
+  tracker_.Answered(number, false);
+}
+
+void Forwarder::RouteHint(const HintQueue::Hint& hint) {
+  const auto is_in_pass = [&hint](routing::Destination to) {
+    return ClusterMap::IsPartition(to) && hint.target.unrouted.Has(ClusterMap::PartitionOf(to));
+  };
+  const NodeRoutes::View routes = env_.Routes();
+  routes->Match(hint.message->topic(), &matches_);
+  for (const routing::Destination to : matches_.destinations) {
+    if (is_in_pass(to))
+      PartFor(cluster_.ShardOf(to)).scope.partitions.Add(ClusterMap::PartitionOf(to));
+  }
+  for (const routing::RouteTable::SharedRoute* route : matches_.shared) {
+    const auto share = absl::c_find_if(
+        route->shares, [&](const auto& each) { return is_in_pass(each.destination); });
+    const GroupHash group = HashOfGroup(route->text);
+    if (share == route->shares.end() || absl::c_linear_search(hint.target.served_groups, group))
+      continue;
+    PartFor(cluster_.ShardOf(share->destination)).groups.emplace_back(route->text);
+    hints_.NoteGroup(hint.ticket, group);
+  }
+}
+
+}  // namespace skein::shard::publish

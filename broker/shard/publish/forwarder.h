@@ -1,0 +1,197 @@
+// A publish on its way to other shards, neither lost nor doubled.
+//
+// Purpose: finds out which shards, partitions and shared groups a message is for, sends it there,
+// and sees to what cannot be delivered now: a partition that moves, an owner that is gone, a link
+// that broke before the answer came. Such a part waits in memory, then on the disk, and goes to
+// whoever owns the partition next, before anything newer. Thread: confined to the shard. Limits:
+// those of HoldQueue and HintQueue.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/shard/acks/ack_tracker.h"
+#include "broker/shard/acks/dedup_window.h"
+#include "broker/shard/acks/hold_queue.h"
+#include "broker/shard/groups/paused_groups.h"
+#include "broker/shard/groups/share_picker.h"
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/publish/doubtful_acks.h"
+#include "broker/shard/publish/fanout.h"
+#include "broker/shard/publish/hint_queue.h"
+#include "broker/shard/publish/job_search.h"
+#include "broker/shard/receipts/receipts.h"
+#include "broker/shard/retained/retained_feed.h"
+
+namespace skein::shard::publish {
+
+class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Postbox, Tracing> {
+ public:
+  Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
+            DedupWindow* window, JobSearch* search, groups::SharePicker* picker,
+            receipts::Receipts* receipts, retained::RetainedFeed* feed,
+            groups::PausedGroups* paused)
+      : Uses(uses),
+        fanout_(*fanout),
+        tracker_(*tracker),
+        hold_(*hold),
+        hints_(*hints),
+        window_(*window),
+        search_(*search),
+        picker_(*picker),
+        receipts_(*receipts),
+        feed_(*feed),
+        paused_(*paused) {}
+
+  // Where a message has to go.
+  struct Part {
+    ShardAddress to;
+    DeliveryScope scope;
+    std::vector<std::string> groups;
+    TimeMs retained_at = 0;  // see ForwardedPublish
+    bool awaited = true;     // false: a node that starts only retains it
+  };
+  struct Plan {
+    std::vector<Part> parts;  // of other shards
+    Part here;
+    bool all_here = true;  // this shard's subscribers may all have it now
+    // Durable sessions of these, and a member of these groups, have to wait.
+    PartitionSet held;
+    std::vector<HoldQueue::Group> held_groups;
+
+    bool starved = false;      // a partition with subscribers has too few copies
+    bool unrouted = false;     // it is kept for ClusterMap::routes_missing()
+    bool queues_qos0 = false;  // a destination may queue a QoS 0 message
+
+    // Resets what MakePlan() sets; `parts` keeps its memory.
+    void Clear() {
+      parts.clear();
+      here.scope.all = here.scope.transient = false;
+      here.scope.partitions.Clear();
+      here.groups.clear();
+      all_here = true;
+      held.Clear();
+      held_groups.clear();
+      starved = unrouted = queues_qos0 = false;
+    }
+    bool leaves() const { return !parts.empty() || waits() || unrouted; }
+    bool waits() const { return !held.empty() || !held_groups.empty(); }
+  };
+  // The other nodes have had their time to tell their routes.
+  void Begin() {
+    begun_ = true;
+    CheckUnrouted();
+  }
+  bool begun() const { return begun_; }
+  // node_only: not to other nodes. Holds until the next call.
+  Plan& MakePlan(const mqtt::Message& message, bool node_only);
+  // Why the publisher cannot be promised what the plan says; nothing: it can.
+  std::optional<DropReason> WhyNoPromise(const Plan& plan, const mqtt::Message& message) const;
+  // No part of the plan has to wait for an owner or for a slow link.
+  bool LeavesAtOnce(const Plan& plan) const;
+  // Without the peers that start, a retained message would be on too few disks.
+  bool NeedsStartingDisks() const {
+    size_t disks = feed_.leaving() ? 0 : 1;
+    for (const ShardAddress partner : cluster_.partners())
+      disks += cluster_.other(partner).skipped ? 0 : 1;
+    return disks < std::max(2U, env_.options.min_copies);
+  }
+  // Every peer is to retain it, as this node has at that time.
+  void PlanRetained(TimeMs retained_at) {
+    const bool needs_skipped = NeedsStartingDisks();
+    for (const ShardAddress partner : cluster_.partners()) {
+      Part& part = PartFor(partner);
+      part.awaited = !cluster_.other(partner).skipped || needs_skipped || !part.scope.empty() ||
+                     !part.groups.empty();
+    }
+    // Whichever shard there comes first: no replay may give the older value behind this one.
+    for (Part& part : plan_.parts) {
+      if (part.to.node() != cluster_.self().node()) part.retained_at = retained_at;
+    }
+  }
+  // Half of the outbox is left to messages that are acknowledged.
+  bool MayHoldQos0() const;
+  // No Receive Maximum bounds the QoS 0 messages whose answers are awaited, so this function does.
+  bool MayAwaitQos0() const;
+  // Sends the parts of others, and holds what has to wait; the gate, for what goes to the disk at
+  // once. number: the publication that they answer for; none: nobody waits, and what would have to
+  // is dropped.
+  void Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
+            PublicationId number, Gate* gate);
+  // Sends it to a member of a shared group that is not on a shard of the trail. False: there is
+  // none.
+  bool SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number,
+                   std::string_view group, GroupTrail trail);
+
+  // The same when no member here can have it, or when somebody may have it already: then all who
+  // can be reached are asked first, one after the other.
+  bool PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number,
+                   std::string_view group, GroupTrail trail);
+
+  // A publish that another shard matched to this one.
+  void OnMail(ShardAddress from, ForwardedPublish mail);
+  // Nobody knows whether what its shards have not answered is safe.
+  void OnPeerDown(NodeNumber peer) override;
+  // Sends what was held and can go, and puts on the disk what has waited for too long; then what is
+  // on the disk and can go. True: more can go at once.
+  bool OnTurn() override {
+    return (!hold_.empty() || !hints_.empty() || !cluster_.routes_missing().empty()) &&
+           RunWaiting();
+  }
+
+  DoubtfulAcks& doubtful() { return doubtful_; }
+
+ private:
+  Part& PartFor(ShardAddress to);
+  void PlanPartition(session::PartitionId partition, const mqtt::Message& message);
+  void PlanGroup(const routing::RouteTable::SharedRoute& route, const mqtt::Message& message);
+  void PlanUnrouted();
+  // True if the message is held while the partition is not served.
+  bool WaitsFor(session::PartitionId partition, const mqtt::Message& message) const {
+    return message.qos() != Qos::kAtMostOnce || cluster_.queuing_qos0().Has(partition);
+  }
+  session::Lsn KeepUnrouted(const Plan& plan, const mqtt::MessagePtr& message, uint64_t dedup_id);
+  // Decides ClusterMap::keeps_unrouted().
+  void CheckUnrouted();
+  void SendGroupPart(ShardAddress to, std::string_view group, const mqtt::MessagePtr& message,
+                     const DedupId& dedup, PublicationId number, GroupTrail trail);
+  void SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
+                PublicationId number, GroupTrail* trail = nullptr);
+  // Takes out of its scope what this shard does not serve, or not before something that comes
+  // again.
+  PartitionSet TakeUnserved(ShardAddress from, ForwardedPublish* mail);
+  // Sends on what is for groups that no member here can have; the opener's answer of what it
+  // returns stands for this shard's own part. `unserved` goes back to the asker with the answer.
+  Asker PassOn(ForwardedPublish* mail, const Asker& asker, const PartitionSet& unserved);
+  bool RunWaiting();
+  void RunHeld();
+  // What of an entry can go, goes. late: partitions whose messages go to the disk now.
+  void RunEntry(PublicationId number, HoldQueue::Entry* entry, const PartitionSet& late);
+  PartitionSet LatePartitions() const;
+  void SendHint(const HintQueue::Hint& hint);
+  // Plans it for those that match in the partitions of its pass.
+  void RouteHint(const HintQueue::Hint& hint);
+  // Sends all parts of plan_, that for this shard, too.
+  void SendPlanned(const mqtt::MessagePtr& message, const DedupId& dedup, PublicationId number);
+
+  Fanout& fanout_;
+  AckTracker& tracker_;
+  HoldQueue& hold_;
+  HintQueue& hints_;
+  DedupWindow& window_;
+  JobSearch& search_;
+  groups::SharePicker& picker_;
+  receipts::Receipts& receipts_;
+  retained::RetainedFeed& feed_;
+  groups::PausedGroups& paused_;
+  Plan plan_;
+  DoubtfulAcks doubtful_{*this, &tracker_};
+  routing::RouteTable::Matches matches_;
+  uint64_t seen_version_ = 0;  // ClusterMap::version() when what is held was looked at
+  TimeMs look_at_ = 0;         // when that is due whatever the map says
+  bool begun_ = false;
+};
+
+}  // namespace skein::shard::publish

@@ -1,0 +1,45 @@
+#include "broker/shard/publish/publish_intake.h"
+
+#include <utility>
+
+#include "broker/access/auth/topic_rules.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/shard/publish/origins.h"
+
+namespace skein::shard::publish {
+
+PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
+                                             const mqtt::Origin& publisher) {
+  Findings found;
+  found.malformed = publish.properties.payload_format_indicator == 1 &&
+                    !mqtt::IsUtf8Payload(publish.payload) &&
+                    !auth::IsDeadLetterTopic(publish.topic);
+  if (found.malformed) return found;
+  if (env_.checks.any()) {
+    const mqtt::Origin origin{session::PartitionKey(publisher.client_id), publisher.user_name};
+    found.checks = env_.checks.Judge({InitOf(publish), origin}, &env_.steps);
+    if (found.checks.refused) return found;
+  }
+  found.costly =
+      publish.topic_levels > shallow_levels_ && dispatcher_.ExceedsMatchSteps(publish.topic);
+  if (found.costly || !quota_.tight) return found;
+  constexpr size_t kHead = 128;  // what Message::cost() adds, about
+  found.room = dispatcher_.JudgeRoom(publish.topic, publish.qos,
+                                     publish.topic.size() + publish.payload.size() + kHead);
+  return found;
+}
+
+mqtt::MessagePtr PublishIntake::Make(mqtt::Message::Init* init, const mqtt::Origin& publisher) {
+  if (std::exchange(env_.timing.next, false))
+    init->fraction = mqtt::Message::FractionOf(env_.now_micros);
+  if (env_.options.stamps.any()) env_.options.stamps.Apply(publisher, init, &stamped_, &env_.stats);
+  // A connector's retained message counts for the topic's tenant, so no rule evades the quota.
+  const std::string tenant = init->retain && session::IsConnectorId(publisher.client_id)
+                                 ? env_.tenants.HolderOfTopic(init->topic)
+                                 : "";
+  const std::string_view user = tenant.empty() ? publisher.user_name : tenant;
+  return mqtt::Message::Make(*init,
+                             OriginFor(env_, init->topic, init->retain, publisher.client_id, user));
+}
+
+}  // namespace skein::shard::publish

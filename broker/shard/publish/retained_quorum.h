@@ -1,0 +1,76 @@
+// Holds a retained message's acknowledgement until enough disks have synced the message.
+//
+// Purpose: a peer answers a retained publish as soon as it has applied it. Behind a turn's
+// publishes this shard asks each peer for a sync, which RetainedFeed answers. The first answers
+// count, this node's own among them. Thread: confined to the shard. Limits: a round lasts only as
+// long as one of its publications. Source of the rules: docs/adr/0058.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/shard/acks/ack_tracker.h"
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/publish/forwarder.h"
+#include "broker/shard/retained/retained_feed.h"
+
+namespace skein::shard::publish {
+
+class RetainedQuorum final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
+ public:
+  RetainedQuorum(Uses uses, AckTracker* tracker, Forwarder* forwarder, retained::RetainedFeed* feed)
+      : Uses(uses), tracker_(*tracker), forwarder_(*forwarder), feed_(*feed) {}
+
+  // Makes the publication wait. Its message has been appended here and sent to the peers.
+  // will_partition: all in-sync copies of it have to be among the disks; or kNoPartition.
+  void Await(PublicationId number, session::PartitionId will_partition);
+  // This node may leave for good, so its disk counts no longer. NodeProgress::peers_synced tells
+  // when the peers have synced all that they have applied. May be called again.
+  void BeginLeave();
+
+  void OnMail(ShardAddress from, const RetainedSynced& answer);
+  void OnPeerUp(NodeNumber peer) override { OnPeerDown(peer); }
+  void OnPeerDown(NodeNumber peer) override;
+  bool OnDurable(session::Lsn /*durable*/) override { return busy_ && Run(); }
+
+ private:
+  struct Waiter {
+    PublicationId number = kNoPublication;
+    session::PartitionId will_partition = kNoPartition;
+  };
+  // The publications of one turn.
+  struct Round {
+    std::vector<Waiter> waiters;
+    std::vector<ShardAddress> awaited;
+    std::vector<ShardAddress> synced;
+    session::Lsn lsn = session::kNoLsn;  // of this node's last record for it
+    bool needs_all = false;
+  };
+
+  // Returns true if another round has begun meanwhile.
+  bool Run();
+  Round MakeRound() const;
+  void Ask(Round round);
+  void AskForOpenRound();
+  void Release(uint64_t number);
+  bool HasEnoughDisks(const Round& round) const;
+  // Counts different zones or machines, but no more than disks_.
+  size_t CountSites(const std::vector<ShardAddress>& shards, std::string Site::*name) const;
+
+  AckTracker& tracker_;
+  Forwarder& forwarder_;
+  retained::RetainedFeed& feed_;
+  const size_t disks_ = std::max({2U, env_.options.copies, env_.options.min_copies});
+  bool busy_ = false;                 // there may be a round
+  std::optional<Round> open_;         // the peers have not been asked yet
+  std::map<uint64_t, Round> rounds_;  // by number
+  uint64_t last_number_ = 0;
+  uint64_t synced_here_ = 0;  // the last round that this node's disk has answered
+};
+
+}  // namespace skein::shard::publish

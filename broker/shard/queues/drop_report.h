@@ -1,0 +1,49 @@
+// Reports every message that a session loses to a queue limit.
+//
+// Purpose: counts the loss on the session, and names the client and the bound in a
+// warning and an event. Thread: confined to the shard. Limits: one warning a session in
+// kWarnEveryMs, and ClientLog's limits, in a separate budget.
+#pragma once
+
+#include <string_view>
+
+#include "broker/shard/kernel/services.h"
+
+namespace skein::shard::queues {
+
+// The configuration key that sets this bound for a session. rule: the session's, or null.
+std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule);
+
+class DropReport : private Uses<Env, Diagnostics> {
+ public:
+  static constexpr TimeMs kWarnEveryMs = 10'000;
+
+  explicit DropReport(Uses uses) : Uses(uses) {}
+
+  // The session has lost messages to that limit.
+  void Lost(session::Session& session, LimitHit limit, uint64_t messages);
+  // A transient session ends with all its messages, at Limits::max_session_memory.
+  void Overflowed(session::Session& session);
+  // The session ends with all its messages, since they were sent and cannot be cut.
+  void Evicted(session::Session& session);
+  // The fields of the log event `queue.dropped`.
+  struct Loss {
+    std::string_view client_id;
+    std::string_view user_name;
+    LimitHit limit;
+    uint64_t dropped = 0;
+    uint64_t queued_messages = 0;
+    uint64_t queued_bytes = 0;
+    const QueueRule* rule = nullptr;  // the session's
+  };
+  // Reports a loss in the queue of an ended session. Does not warn before *next_warning.
+  void LostWithoutSession(const Loss& loss, TimeMs* next_warning);
+  // Publishers are refused from now on, since the session's queue is at a bound.
+  void Refusing(session::Session& session);
+
+ private:
+  void Warn(const Loss& loss);
+  bool MayWarn(std::string_view client_id, std::string_view user_name, TimeMs* next_warning);
+};
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,320 @@
+#include "broker/shard/queues/queue_trimmer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace skein::shard::queues {
+namespace {
+
+using session::Delivery;
+using session::QueueExpiry;
+using session::Room;
+using session::Session;
+using session::StoredDelivery;
+using session::StoredQueue;
+
+// Pauses between sweeps keep a long queue cheap: kRestAPageMs for each page after the first, and a
+// millisecond for each kMessagesAMs messages in memory.
+constexpr TimeMs kRestAPageMs = 50;
+constexpr uint64_t kMessagesAMs = 1'000;
+constexpr TimeMs kRestAtMostHolesMs = 60'000;
+constexpr size_t kJobsATurn = 256;
+
+bool IsNodeQuota(Room bound) {
+  return bound == Room::kGivesWay || bound == Room::kConnectorGivesWay;
+}
+
+}  // namespace
+
+TimeMs QueueTrimmer::SweepDue(const Session& session, bool thorough) {
+  const StoredQueue::Expiries expiries = session.stored.expiries;
+  const bool unknown = expiries == StoredQueue::Expiries::kUnknown ||
+                       (thorough && expiries == StoredQueue::Expiries::kNoneAtHead);
+  const session::QueueNotes* const notes = session.notes_if_any();
+  if (notes == nullptr) return unknown ? 0 : kNever;
+  return std::max(unknown ? 0 : notes->expiry.earliest, notes->next_sweep);
+}
+
+// --- jobs ---
+
+QueueTrimmer::Job& QueueTrimmer::JobOf(const Session& session) {
+  const auto [found, added] = jobs_.try_emplace(session.token());
+  if (added) {
+    found->second.session = {session.slot(), session.token()};
+    waiting_.push_back(session.token());
+  }
+  return found->second;
+}
+
+void QueueTrimmer::Await(Job* job) {
+  if (!std::exchange(job->awaited, true)) ++awaited_;
+}
+
+bool QueueTrimmer::Defer(Session& session, Room bound) {
+  if (session.stored.messages == 0) return false;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  const auto found = jobs_.find(session.token());
+  // A freshly loaded queue keeps its bound strictly: most queues have no expiring message.
+  const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
+  const bool makes_room = found != jobs_.end()
+                              ? bounds.drops_oldest || found->second.phase != Job::Phase::kCut
+                              : SweepDue(session, false) <= env_.now;
+  if (!(known && makes_room) && !(bounds.drops_oldest && session.stored.holes > 0)) return false;
+  CutBack(session, bound);
+  return true;
+}
+
+void QueueTrimmer::CutBack(Session& session, Room bound) {
+  if (bound == Room::kFullUser || bound == Room::kFullTotal)
+    return Cut(session, session.held_bytes(), bound);
+  Job& job = JobOf(session);
+  job.thorough = true;
+  if (job.bound != Room::kFree) return;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  job.bound = bound;
+  // Messages that were queued before the bound was lowered stay.
+  job.keep_messages = std::max(bounds.messages, session.unsent_messages());
+  job.keep_bytes = std::max(bounds.bytes, session.held_bytes());
+}
+
+void QueueTrimmer::Sweep(Session& session, bool thorough) {
+  const bool known = jobs_.contains(session.token());
+  Job& job = JobOf(session);
+  job.thorough = thorough || (known && job.thorough);
+  Await(&job);
+}
+
+void QueueTrimmer::Cut(Session& session, uint64_t keep_bytes, Room bound) {
+  Job& job = JobOf(session);
+  if (!IsNodeQuota(job.bound)) job.bound = bound;
+  job.keep_bytes = std::min(job.keep_bytes, keep_bytes);
+  Await(&job);
+}
+
+bool QueueTrimmer::RunSome() {
+  for (size_t left = kJobsATurn; !waiting_.empty() && pages_.free_reads > 0; --left) {
+    if (left == 0) return true;
+    Job& job = jobs_.at(waiting_.front());
+    waiting_.pop_front();
+    Advance(&job, sessions_.Find(job.session));
+  }
+  return false;
+}
+
+void QueueTrimmer::Advance(Job* job, Session* session) {
+  if (session == nullptr) return Finish(*job);
+  if (!cluster_.Serves(session->key)) {
+    if (job->phase == Job::Phase::kSweep) {
+      job->left.Append(job->known);
+      EndSweep(job, *session);
+    }
+    quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
+    return Finish(*job);
+  }
+  if (job->phase == Job::Phase::kWaiting) BeginSweep(job, *session);
+  if (job->phase == Job::Phase::kSweep) {
+    if (session->stored.messages > 0 && job->cursor.next() <= job->last) return Read(job, *session);
+    session->stored.expiries = StoredQueue::Expiries::kKnown;
+    EndSweep(job, *session);
+  }
+  if (ReadForCut(job, *session)) return;
+  if (IsNodeQuota(job->bound) && IsOver(*job, *session))
+    session->notes().uncut = session->held_bytes();
+  quota_.NoteSweep(SweepDue(*session, false), SweepDue(*session, true));
+  quota_.Review(*session);
+  Finish(*job);
+}
+
+void QueueTrimmer::Read(Job* job, const Session& session) {
+  journal_.queues().Read(session, session.stored.last_lsn, &job->cursor, &pages_,
+                         [this, job](const CursorPage* page) { OnPage(job, *page); });
+}
+
+void QueueTrimmer::OnPage(Job* job, const CursorPage& page) {
+  Session* const session = sessions_.Find(job->session);
+  if (session != nullptr && cluster_.Serves(session->key) && !page.stale) {
+    if (job->phase == Job::Phase::kSweep) {
+      SweepPage(job, *session, page);
+    } else if (session->Bounds(env_.limits).drops_oldest) {
+      CutOldest(job, *session, page);
+    } else {
+      CutNewest(job, *session, page);
+    }
+    if (session->connected()) stored_.Fetch(session);
+  }
+  Advance(job, session);
+}
+
+void QueueTrimmer::Finish(const Job& job) {
+  if (job.awaited) --awaited_;
+  const uint64_t token = job.session.token;
+  jobs_.erase(token);
+}
+
+// --- what has expired ---
+
+bool QueueTrimmer::SweepMemory(Session& session) {
+  if (session.stored.messages > 0 || SweepDue(session, true) > env_.now ||
+      jobs_.contains(session.token()))
+    return false;
+  const uint64_t before = session.waiting_messages();
+  session.stored.expiries = StoredQueue::Expiries::kKnown;
+  session.notes().expiry = RemoveExpired(session);
+  session.notes().next_sweep = env_.now + static_cast<TimeMs>(before / kMessagesAMs);
+  return session.waiting_messages() < before;
+}
+
+QueueExpiry QueueTrimmer::RemoveExpired(Session& session) {
+  QueueExpiry left;
+  session::Outbound* const outbound = session.outbound_if_any();
+  if (outbound == nullptr) return left;
+  for (size_t count = outbound->queued(); count > 0; --count) {
+    Delivery delivery = outbound->TakeFront();
+    if (delivery.message->expired(env_.ExpiryNow())) {
+      stored_.EndLoaded(&session, delivery, Fate::Dropped(DropReason::kExpired));
+    } else {
+      left.Append(delivery.message->expires_at(), delivery.sequence);
+      outbound->Enqueue(std::move(delivery));
+    }
+  }
+  return left;
+}
+
+// The expiries of messages that arrive during the sweep are noted apart; EndSweep() adds them.
+void QueueTrimmer::BeginSweep(Job* job, Session& session) {
+  job->last = session.last_sequence();
+  job->below = job->last + 1;
+  job->phase = Job::Phase::kCut;
+  if (SweepDue(session, job->thorough) > env_.now) return;
+  job->phase = Job::Phase::kSweep;
+  if (session.notes_if_any() != nullptr) job->known = std::exchange(session.notes().expiry, {});
+  job->left = RemoveExpired(session);
+  const bool known = session.stored.expiries == StoredQueue::Expiries::kKnown;
+  job->cursor.Seek(std::max(FirstStored(session), known ? job->known.from : 0));
+}
+
+void QueueTrimmer::SweepPage(Job* job, Session& session, const CursorPage& page) {
+  StoredQueue& stored = session.stored;
+  const bool known = stored.expiries == StoredQueue::Expiries::kKnown;
+  bool at_head = page.from <= FirstStored(session);
+  bool any_expires = job->known.earliest != kNever;
+  ++job->pages;
+  for (const StoredDelivery& entry : page.entries) {
+    if (entry.packet_id != 0 || entry.sequence > job->last) continue;
+    const TimeMs at = entry.message->expires_at();
+    const bool waits = StillWaits(session, entry);
+    const bool expired = waits && at <= env_.ExpiryNow();
+    const bool makes_hole = expired && !at_head && !job->in_run;
+    any_expires |= at != kNever;
+    if (waits && at_head) stored_.SkipTo(&session, entry.sequence);
+    if (makes_hole && stored.holes >= kMostHoles) {
+      job->left.Append({at, job->known.latest, job->known.disorder, entry.sequence});
+      return EndSweep(job, session, kRestAtMostHolesMs);
+    }
+    if (known && at != kNever &&
+        at - job->known.disorder > env_.ExpiryNow()) {  // no later message has expired
+      job->left.Append(
+          {at - job->known.disorder, job->known.latest, job->known.disorder, entry.sequence});
+      return EndSweep(job, session);
+    }
+    job->in_run = expired;
+    if (expired) {
+      stored.holes += makes_hole ? 1 : 0;
+      stored_.End(&session, entry, Fate::Dropped(DropReason::kExpired));
+    } else {
+      job->left.Append(at, entry.sequence);
+      at_head &= !waits;
+    }
+  }
+  if (page.end) job->cursor.Seek(job->last + 1);
+  if (known || job->thorough || any_expires || job->pages > 1 || page.end) return;
+  stored.expiries = StoredQueue::Expiries::kNoneAtHead;
+  EndSweep(job, session);
+}
+
+void QueueTrimmer::EndSweep(Job* job, Session& session, TimeMs rest_ms) {
+  job->phase = Job::Phase::kCut;
+  job->below = session.last_sequence() + 1;
+  if (session.notes_if_any() == nullptr && job->left.earliest == kNever && rest_ms == 0) return;
+  session::QueueNotes& notes = session.notes();
+  job->left.Append(notes.expiry);
+  notes.expiry = job->left;
+  const uint64_t in_memory = session.waiting_messages() - session.stored.messages;
+  notes.next_sweep = env_.now + rest_ms + static_cast<TimeMs>(in_memory / kMessagesAMs) +
+                     (kRestAPageMs * (std::max(job->pages, 1U) - 1));
+}
+
+// --- what is over a bound ---
+
+bool QueueTrimmer::IsOver(const Job& job, const Session& session) const {
+  if (session.unsent_messages() <= 1 && session::IsOwnBound(job.bound) &&
+      session.Bounds(env_.limits).keeps_newest())
+    return false;
+  return session.unsent_messages() > job.keep_messages || session.held_bytes() > job.keep_bytes;
+}
+
+bool QueueTrimmer::ReadForCut(Job* job, Session& session) {
+  if (!IsOver(*job, session)) return false;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  if (bounds.refuses) return false;  // the queue's rule has changed
+  const StoredQueue& stored = session.stored;
+  const uint64_t first = FirstStored(session);
+  job->below = std::min(job->below, session.last_sequence() + 1);
+  const bool any_stored = stored.messages > 0 && first < job->below;
+  if (bounds.drops_oldest || !any_stored) CutMemory(*job, session, bounds.drops_oldest);
+  if (!any_stored || !IsOver(*job, session)) return false;
+  if (!bounds.drops_oldest && job->span == 0) {
+    const uint64_t each = std::max<uint64_t>(stored.bytes / stored.messages, 1);
+    const uint64_t bytes = session.held_bytes() - std::min(job->keep_bytes, session.held_bytes());
+    const uint64_t messages =
+        session.unsent_messages() - std::min(job->keep_messages, session.unsent_messages());
+    job->span = std::min({std::max(messages, bytes / each), kPageBytes / each / 2,
+                          uint64_t{kPageMessages} - 1}) +
+                1;
+  }
+  job->cursor.Seek(bounds.drops_oldest ? first
+                                       : job->below - std::min(job->span, job->below - first));
+  Read(job, session);
+  return true;
+}
+
+void QueueTrimmer::CutMemory(const Job& job, Session& session, bool oldest) {
+  session::Outbound* const outbound = session.outbound_if_any();
+  while (outbound != nullptr && !outbound->queue_empty() && IsOver(job, session)) {
+    const Delivery delivery = oldest ? outbound->TakeFront() : outbound->TakeBack();
+    stored_.EndLoaded(&session, delivery, Fate::AtBound(job.bound));
+  }
+}
+
+void QueueTrimmer::CutOldest(Job* job, Session& session, const CursorPage& page) {
+  if (page.from > FirstStored(session)) return;  // the page was read for CutNewest()
+  CutMemory(*job, session, true);
+  job->below = page.end ? 0 : UINT64_MAX;
+  for (const StoredDelivery& entry : page.entries) {
+    if (!StillWaits(session, entry)) continue;
+    job->below = UINT64_MAX;
+    stored_.SkipTo(&session, entry.sequence);
+    if (!IsOver(*job, session)) return;
+    stored_.End(&session, entry, Fate::AtBound(job->bound));
+  }
+}
+
+// Pages are read forwards, and there may be long gaps: the span is doubled after an empty page and
+// halved after one that does not reach the end.
+void QueueTrimmer::CutNewest(Job* job, Session& session, const CursorPage& page) {
+  if (!page.end && page.next < job->below) {
+    job->span = std::clamp<uint64_t>((job->below - page.from) / 2, 1, job->below - page.next);
+    return;
+  }
+  bool any = false;
+  for (auto entry = page.entries.rbegin(); entry != page.entries.rend(); ++entry) {
+    if (entry->sequence >= job->below || !StillWaits(session, *entry)) continue;
+    if (!IsOver(*job, session)) return;
+    if (!std::exchange(any, true) && session.stored.holes == 0) session.stored.holes = 1;
+    stored_.End(&session, *entry, Fate::AtBound(job->bound));
+  }
+  job->span = any ? 0 : 2 * (job->below - page.from);
+  job->below = page.from;
+}
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,328 @@
+#include "broker/shard/quotas/quota_enforcer.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "broker/shard/groups/queue_names.h"
+#include "broker/shard/groups/workers.h"
+
+namespace skein::shard::queues {
+namespace {
+
+using session::Session;
+
+constexpr TimeMs kLookEveryMs = 1'000;
+constexpr TimeMs kUrgentSweepEveryMs = 100;
+// A round frees an extra 1/kStepsOfQuota of the quota, so that the next one is not due at once.
+constexpr uint64_t kStepsOfQuota = 256;
+
+// Other shards report only their heaviest users, so `node` may know less of a user than `own`.
+UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
+  const auto known = own.users.find(user);
+  const UserHolding here = known == own.users.end() ? UserHolding() : known->second;
+  const auto found = node.users.find(user);
+  return found != node.users.end() && found->second.bytes() >= here.bytes() ? found->second : here;
+}
+
+struct Most {
+  uint64_t bytes = 0;           // the maximum among users with a queue to cut or cap
+  uint64_t dropping_bytes = 0;  // the maximum among all users
+  bool refuses = false;         // the heaviest user's largest queue refuses
+};
+
+Most MostOf(const Holdings& node) {
+  Most most;
+  for (const auto& [user, holding] : node.users) {
+    most.dropping_bytes = std::max(most.dropping_bytes, holding.dropping.bytes);
+    const bool refuses = holding.refusing.largest > holding.dropping.largest;
+    if (!refuses && holding.dropping.largest == 0) continue;
+    if (std::pair(holding.bytes(), refuses) <= std::pair(most.bytes, most.refuses)) continue;
+    most.bytes = holding.bytes();
+    most.refuses = refuses;
+  }
+  return most;
+}
+
+}  // namespace
+
+bool QuotaEnforcer::RunSome(bool loading) {
+  signal_ = budgets_.node().signal();
+  budgets_.Exchange();
+  if (!budgets_.over_level()) {
+    used_after_round_ = 0;
+    if (!capped_.empty()) LiftCaps();
+  }
+  const bool more = !(loading && phase_ == Phase::kIdle) && Step();
+  next_at_ = phase_ == Phase::kIdle && !loading ? std::min(SweepAt(), RoundAt()) : kNever;
+  look_at_ = more || loading ? 0 : std::min(next_at_, env_.now + kLookEveryMs);
+  return more;
+}
+
+template <class Visit>
+bool QuotaEnforcer::VisitSlice(Visit visit) {
+  const size_t end = std::min(slot_ + kSlice, sessions_.slots());
+  for (; slot_ < end; ++slot_) {
+    Session* const session = sessions_.At(static_cast<SessionSlot>(slot_));
+    if (session != nullptr && (of_clients() || session->of_connector())) visit(*session);
+  }
+  if (slot_ < sessions_.slots()) return false;
+  slot_ = 0;
+  return true;
+}
+
+bool QuotaEnforcer::Step() {
+  switch (phase_) {
+    case Phase::kIdle:
+      return Begin();
+    case Phase::kFindExpired:
+      if (VisitSlice([this](Session& session) { SweepIfDue(session); })) phase_ = Phase::kSweep;
+      return true;
+    case Phase::kSweep:
+      if (trimmer_.awaited() > 0) return false;
+      next_sweep_ = env_.now + kSweepEveryMs;
+      next_urgent_sweep_ = env_.now + kUrgentSweepEveryMs + Rest();
+      phase_ = Phase::kIdle;
+      return true;
+    case Phase::kWeigh:
+      if (VisitSlice([this](const Session& session) { Weigh(session); })) Report();
+      return true;
+    case Phase::kAwaitResult: {
+      const std::shared_ptr<const Holdings> node = budgets_.node().ResultOf(reported_round_);
+      if (node != nullptr) Choose(*node);
+      return node != nullptr;
+    }
+    case Phase::kCut:
+      return CutSome();
+  }
+  return false;
+}
+
+bool QuotaEnforcer::Begin() {
+  NodeQueues& node = budgets_.node();
+  if (RoundAt() <= env_.now) node.OpenRound();
+  const uint64_t round = node.round();
+  if (round == reported_round_) {
+    if (SweepAt() > env_.now) return false;
+    BeginFindExpired(IsRoomShort());
+  } else if (std::exchange(swept_round_, round) != round && budgets_.over_level() &&
+             quota_.thorough_sweep_due <= env_.now) {
+    BeginFindExpired(true);
+  } else {
+    phase_ = Phase::kWeigh;
+  }
+  return true;
+}
+
+// If queues have bounds of their own, freshly loaded queues are swept at once.
+bool QuotaEnforcer::IsRoomShort() const {
+  const bool bounded = env_.limits.max_queued_messages != Limits::kAnyMessages ||
+                       env_.limits.max_queued_bytes != Limits::kAnyBytes || !quota_.rules.empty();
+  return (bounded && quota_.thorough_sweep_due == 0) || quota_.tight || budgets_.over_level() ||
+         env_.limits.max_user_queued_percent < 100;
+}
+
+TimeMs QuotaEnforcer::SweepAt() const {
+  if (!of_clients()) return kNever;
+  return IsRoomShort() ? std::max(quota_.thorough_sweep_due, next_urgent_sweep_)
+                       : std::max(quota_.sweep_due, next_sweep_);
+}
+
+TimeMs QuotaEnforcer::RoundAt() const {
+  const TimeMs for_others = of_clients() ? scale_.DueAt(Rest()) : kNever;
+  if (!budgets_.over_level()) return for_others;
+  const bool grown = budgets_.used() > used_after_round_ + (budgets_.quota() / kStepsOfQuota);
+  return std::min(for_others, round_ended_ + (grown ? Rest() : kReviseMs));
+}
+
+TimeMs QuotaEnforcer::Rest() const {
+  return static_cast<TimeMs>(sessions_.slots() / kSlice);
+}
+
+// --- expired messages ---
+
+void QuotaEnforcer::BeginFindExpired(bool thorough) {
+  thorough_ = thorough;
+  if (of_clients()) quota_.sweep_due = quota_.thorough_sweep_due = kNever;
+  phase_ = Phase::kFindExpired;
+}
+
+void QuotaEnforcer::SweepIfDue(Session& session) {
+  if (QueueTrimmer::SweepDue(session, thorough_) <= env_.now) {
+    trimmer_.Sweep(session, thorough_);
+  } else {
+    quota_.NoteSweep(QueueTrimmer::SweepDue(session, false), QueueTrimmer::SweepDue(session, true));
+  }
+}
+
+// --- choosing the queues to cut ---
+
+bool QuotaEnforcer::Refuses(const Session& session) const {
+  if (!of_clients()) return false;
+  const auto refuses = [this](std::string_view group) {
+    return groups::IsRefusingQueue(env_.options, group);
+  };
+  return session.RefusesAtQuota(env_.limits) ||
+         groups::WorksOnlyFor(subscriptions_, session, refuses);
+}
+
+void QuotaEnforcer::Weigh(const Session& session) {
+  const UserKey user = UserOf(session);
+  scale_.Weigh(session, user, &holdings_);
+  const uint64_t bytes = session.held_bytes();
+  if ((of_clients() && !session.budgeted()) || bytes == 0) return;
+  Queue queue{{session.slot(), session.token()}, 0, user, bytes, session.weight()};
+  if (const session::Outbound* const outbound = session.outbound_if_any())
+    queue.sent = outbound->bytes() - outbound->queued_bytes();
+  if (const session::QueueNotes* const notes = session.notes_if_any();
+      notes && !session.connected())
+    queue.sent = std::min(notes->uncut, bytes);
+  queue.can_be_cut = session.has_queued() && bytes > queue.sent && cluster_.Serves(session.key);
+  queue.refuses = Refuses(session);
+  Add(queue);
+}
+
+// A shared payload counts in part towards its user, but in full when queues are compared.
+void QuotaEnforcer::Add(const Queue& queue) {
+  if (queue.bytes == 0) return;
+  const uint64_t weight = std::max<uint64_t>(queue.weight, 1);
+  UserHolding& holding = holdings_.users[queue.user];
+  (queue.refuses ? holding.refusing : holding.dropping)
+      .Add({weight, queue.can_be_cut ? queue.bytes : 0, queue.sent / queue.holders(), queue.sent});
+  if (queue.refuses) holdings_.refusing += weight;
+  queues_.push_back(queue);
+}
+
+void QuotaEnforcer::Report() {
+  if (of_clients()) {
+    for (const groups::EndedSessions::Charged& each : ended_.charged())
+      Add({{}, each.id, each.user, each.bytes, each.weight, 0, true, each.refuses});
+    scale_.WeighWithoutSessions(&holdings_);
+  }
+  reported_round_ = budgets_.node().round();
+  budgets_.node().Report(holdings_.Shortened());
+  phase_ = Phase::kAwaitResult;
+}
+
+// Queues that refuse cannot be cut. If the largest queue refuses, it is capped, and the other
+// queues may use the rest of the quota, a sixteenth at least.
+void QuotaEnforcer::Choose(const Holdings& node) {
+  const Most most = MostOf(node);
+  cut_ = false;
+  if (of_clients()) scale_.Judge(node);
+  LiftCapsOfLesserUsers(node, most.dropping_bytes);
+  if (of_clients()) EvictSome(node, most.dropping_bytes);
+  const bool node_drops = env_.limits.when_node_full == WhenNodeFull::kDrop;
+  const uint64_t step = budgets_.quota() / kStepsOfQuota;
+  uint64_t target = budgets_.level() - step;
+  if (node_drops && most.refuses)
+    target = std::max(budgets_.quota() - step, node.refusing + (budgets_.quota() / 16));
+  beyond_quota_ = static_cast<int64_t>(target - budgets_.quota());
+  std::erase_if(queues_, [&](const Queue& queue) {
+    if (!queue.can_be_cut || !budgets_.over_level()) return true;
+    const UserHolding user = HoldingOf(queue.user, holdings_, node);
+    if (!queue.refuses) {
+      return !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
+             !IsAbout(queue.bytes, user.dropping.largest);
+    }
+    const bool largest =
+        IsAbout(user.bytes(), most.bytes) &&
+        IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
+    Session* const session = sessions_.Find(queue.session);
+    if (node_drops && session != nullptr && (largest || node.refusing > budgets_.level()))
+      Cap(*session, queue.bytes);
+    return true;
+  });
+  std::stable_sort(queues_.begin(), queues_.end(),
+                   [](const Queue& a, const Queue& b) { return a.bytes < b.bytes; });
+  holdings_ = {};
+  phase_ = Phase::kCut;
+}
+
+void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
+  std::erase_if(capped_, [&](const SessionRef& ref) {
+    Session* const session = sessions_.Find(ref);
+    if (session == nullptr) return true;
+    const UserHolding user = HoldingOf(UserOf(*session), holdings_, node);
+    if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return false;
+    LiftCap(*session);
+    return true;
+  });
+}
+
+// Evicts, because only Session Present 0 tells a client that its packet ids are free again.
+void QuotaEnforcer::EvictSome(const Holdings& node, uint64_t most) {
+  if (!budgets_.far_over_quota()) return;
+  size_t left = kSlice;
+  for (const Queue& queue : queues_) {
+    const Holding user = HoldingOf(queue.user, holdings_, node).dropping;
+    if (queue.refuses || !IsAbout(user.bytes, most) || user.sent <= user.bytes / 2 ||
+        !IsAbout(queue.sent, user.largest_sent))
+      continue;
+    Session* const session = sessions_.Find(queue.session);
+    if (session == nullptr || !cluster_.Serves(session->key)) continue;
+    report_.Evicted(*session);
+    lifecycle_.Evict(*session);
+    cut_ = true;
+    if (--left == 0 || budgets_.used() <= budgets_.quota()) return;
+  }
+}
+
+// A payload that many queues hold is freed when all of them have given it up.
+uint64_t QuotaEnforcer::Cut(const Queue& queue, uint64_t excess) {
+  Session* const session = queue.ended != 0 ? nullptr : sessions_.Find(queue.session);
+  if (queue.ended == 0 && (session == nullptr || !session->has_queued())) return 0;
+  const uint64_t bytes = session == nullptr ? queue.bytes : session->held_bytes();
+  uint64_t cut = std::min({excess, (bytes / 16) + 1, bytes});
+  if (session != nullptr) {
+    Cap(*session, bytes - cut);
+    trimmer_.Cut(*session, bytes - cut,
+                 of_clients() ? session::Room::kGivesWay : session::Room::kConnectorGivesWay);
+    cut = std::max(cut, bytes / session->waiting_messages());
+  } else if (!ended_.Cut(queue.ended, bytes - cut)) {
+    return 0;
+  }
+  cut_ = true;
+  return cut / queue.holders();
+}
+
+// Cuts one batch of queues at a time, so that the freed bytes are known before the next batch.
+bool QuotaEnforcer::CutSome() {
+  if (trimmer_.awaited() + ended_.cutting() > 0) return false;
+  const uint64_t used = budgets_.used();
+  uint64_t excess = used - std::min(used, budgets_.quota() + static_cast<uint64_t>(beyond_quota_));
+  for (; excess > 0 && !queues_.empty() && trimmer_.awaited() < kSlice &&
+         ended_.cutting() < QueueTrimmer::kReads;
+       queues_.pop_back())
+    excess -= std::min(excess, Cut(queues_.back(), excess));
+  if (trimmer_.awaited() + ended_.cutting() > 0) return true;
+  queues_ = {};
+  round_ended_ = env_.now;
+  used_after_round_ = cut_ ? 0 : used;
+  phase_ = Phase::kIdle;
+  return true;
+}
+
+void QuotaEnforcer::Cap(Session& session, uint64_t bytes) {
+  uint64_t& cap = session.notes().cap;
+  if (cap == UINT64_MAX) capped_.push_back({session.slot(), session.token()});
+  cap = std::min(cap, bytes);
+  capped_at_ = env_.now;
+  quota_.Review(session);
+}
+
+void QuotaEnforcer::LiftCaps() {
+  const bool roomy = budgets_.used() + (budgets_.quota() / 8) <= budgets_.level();
+  if (phase_ != Phase::kIdle || (!roomy && env_.now < capped_at_ + kReviseMs)) return;
+  for (const SessionRef& ref : std::exchange(capped_, {})) {
+    if (Session* const session = sessions_.Find(ref)) LiftCap(*session);
+  }
+}
+
+void QuotaEnforcer::LiftCap(Session& session) {
+  session.notes().cap = UINT64_MAX;
+  session.notes().uncut = 0;
+  quota_.Review(session);
+}
+
+}  // namespace skein::shard::queues

@@ -1,0 +1,81 @@
+#include "broker/shard/retained/retained_feed.h"
+
+#include "broker/access/auth/topic_rules.h"
+
+namespace skein::shard::retained {
+
+bool RetainedFeed::IsLate(const mqtt::Message& message) const {
+  const TimeMs written = message.received_at();
+  return written + env_.options.digest_interval_ms <= env_.now && written >= links_changed_at_ &&
+         cluster_.AllMembersUp();
+}
+
+void RetainedFeed::OnMail(ShardAddress /*from*/, const RetainedChange& change) {
+  if (SysTopics::Holds(change.message->topic()) && change.message->from_broker()) {
+    if (env_.ports.sys != nullptr) env_.ports.sys->Set(change.message, env_.now);
+    return;
+  }
+  Merge(change.message, change.repair);
+}
+
+session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_at) {
+  const mqtt::MessagePtr stamped = message.ReceivedAt(retained_at);
+  const session::Lsn before = journal_.last();
+  Merge(stamped, false);
+  // Another shard may have merged this message or a newer one, and not have synced it yet.
+  return journal_.last() == before ? journal_.AppendRetained(stamped) : journal_.last();
+}
+
+session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish& publish) {
+  const uint64_t refusals = refusals_;
+  const session::Lsn lsn = Retain(*publish.message, publish.retained_at);
+  if (refusals_ != refusals) refused_.insert(from);
+  return cluster_.other(from).retained_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;
+}
+
+void RetainedFeed::OnMail(ShardAddress from, const RetainedSync& sync) {
+  syncs_.push_back({from, journal_.last(), {sync.round, refused_.erase(from) == 0}});
+}
+
+void RetainedFeed::AnswerSyncs() {
+  const session::Lsn synced = journal_.store().durable();
+  for (; !syncs_.empty() && syncs_.front().lsn <= synced; syncs_.pop_front()) {
+    Sync& sync = syncs_.front();
+    sync.answer.counts &= !leaving_;
+    mail_.To(sync.asker).emplace_back(sync.answer);
+  }
+}
+
+void RetainedFeed::Sweep() {
+  constexpr size_t kSlice = 1'000;
+  constexpr TimeMs kPauseMs = 1'000 * kSlice / RetainedStore::kExpiredASecond;
+  const bool more =
+      env_.options.id == 0 && env_.trusts_clock && env_.ports.retained->Sweep(env_.now, kSlice);
+  sweep_at_ = more ? env_.now + kPauseMs : kNever;
+}
+
+void RetainedFeed::OnPeerDown(NodeNumber peer) {
+  links_changed_at_ = env_.now;
+  std::erase_if(syncs_, [peer](const Sync& sync) { return sync.asker.node() == peer; });
+}
+
+void RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
+  switch (env_.ports.retained->Merge(message, env_.ExpiryNow())) {
+    case RetainedStore::PutResult::kStored:
+    case RetainedStore::PutResult::kRemoved:
+      if (repair && IsLate(*message)) env_.stats.retained_divergence.Add();
+      journal_.AppendRetained(message);
+      if (env_.ports.on_kept != nullptr && auth::IsOwnTopic(message->topic()))
+        env_.ports.on_kept(*message);
+      return;
+    case RetainedStore::PutResult::kFull:
+      ++refusals_;
+      env_.stats.Drop(DropReason::kRetainedFull);
+      env_.stats.Hit(LimitHit::kMaxRetained);
+      return;
+    case RetainedStore::PutResult::kOlder:
+      return;
+  }
+}
+
+}  // namespace skein::shard::retained

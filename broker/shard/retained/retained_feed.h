@@ -1,0 +1,73 @@
+// Retained messages for the other nodes of the cluster.
+//
+// Purpose: every node holds all retained messages. A publish that is retained goes to all of them
+// (Forwarder::PlanRetained), and its acknowledgement waits for some of their disks
+// (RetainedQuorum). The receiver keeps what it knows better: see RetainedStore::Merge().
+// AntiEntropy finds what a node has missed. Thread: confined to the shard. Limits: beyond
+// Limits::max_waiting_bytes of unsynced records, a publish is answered only after its sync.
+#pragma once
+
+#include <deque>
+#include <set>
+
+#include "broker/shard/kernel/services.h"
+
+namespace skein::shard::retained {
+
+class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal, Postbox> {
+ public:
+  explicit RetainedFeed(Uses uses) : Uses(uses) {
+    if (cluster_.clustered()) env_.ports.retained->RememberExpired();
+  }
+
+  // What is retained, or removed, here without being published.
+  void Announce(const mqtt::MessagePtr& message) { mail_.PostToPeers(RetainedChange{message}); }
+  // What was published at another node and is retained there as written at that time. Returns the
+  // number of the record that has to be durable.
+  session::Lsn Retain(const mqtt::Message& message, TimeMs retained_at);
+  // The same for a peer's publish. Returns kNoLsn if the answer need not wait for the disk.
+  session::Lsn RetainFrom(ShardAddress from, const ForwardedPublish& publish);
+  // See RetainedQuorum::BeginLeave().
+  void SetLeaving() { leaving_ = true; }
+  bool leaving() const { return leaving_; }
+
+  // Call once a second. The first shard drops expired messages, a slice at a time.
+  void Sweep();
+
+  bool OnTurn() override {
+    if (env_.now >= sweep_at_) Sweep();
+    return false;
+  }
+  TimeMs NextWake() const override { return sweep_at_; }
+  bool OnDurable(session::Lsn /*durable*/) override {
+    if (!syncs_.empty()) AnswerSyncs();
+    return false;
+  }
+  void OnPeerUp(NodeNumber /*peer*/) override { links_changed_at_ = env_.now; }
+  void OnPeerDown(NodeNumber peer) override;
+
+  // What a peer says.
+  void OnMail(ShardAddress /*from*/, const RetainedChange& change);
+  void OnMail(ShardAddress from, const RetainedSync& sync);
+
+ private:
+  struct Sync {
+    ShardAddress asker;
+    session::Lsn lsn = session::kNoLsn;
+    RetainedSynced answer;
+  };
+
+  void AnswerSyncs();
+  // It should have come by itself: long ago, and no link was down or broke since it was written.
+  bool IsLate(const mqtt::Message& message) const;
+  void Merge(const mqtt::MessagePtr& message, bool repair);
+
+  TimeMs links_changed_at_ = 0;
+  TimeMs sweep_at_ = kNever;
+  std::deque<Sync> syncs_;          // by lsn
+  uint64_t refusals_ = 0;           // messages for which there was no room
+  std::set<ShardAddress> refused_;  // these have sent such a message since their last RetainedSync
+  bool leaving_ = false;
+};
+
+}  // namespace skein::shard::retained

@@ -1,5 +1,0 @@
-# seats.cc, mount.cc and module/ are a part of the shard, see ../CMakeLists.txt.
-skein_library(tenants UNIT adapters
-  COLD_SOURCES deletions.cc registry.cc spec.cc tenant.cc
-  PUBLIC_DEPS skein::base skein::catalog skein::mqtt absl::status
-  DEPS skein::users_proto absl::strings)

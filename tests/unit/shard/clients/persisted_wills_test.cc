@@ -1,0 +1,283 @@
+// Retained wills of transient clients outlive a crash. See three_nodes.h for the cast of a cluster.
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "broker/access/auth/access_rules.h"
+#include "tests/unit/shard/three_nodes.h"
+#include "tests/unit/shard/transcript.h"
+
+namespace skein::shard::clients {
+namespace {
+
+// The harness keeps retained messages across a crash, whatever the disk has.
+class PersistedWillsScene : public ::testing::Test {
+ protected:
+  explicit PersistedWillsScene(const NodeOptions& options) : t_(options), nodes_(options.nodes) {}
+
+  void Play(const std::string& script) { t_.Play(Script(script)); }
+  // A durable subscriber, offline.
+  void Watch() {
+    Play(R"(
+      w> connect id=@w2 keep expiry=1000
+      w< connack
+      w> subscribe 1 state q1
+      w< suback 1 0x01
+      w> disconnect
+      w< closed
+    )");
+  }
+  // It gets exactly these, and goes offline again.
+  void ExpectHeard(const std::vector<std::string>& payloads) {
+    Play("w> connect id=@w2 keep expiry=1000\nw< connack present\n" + Publishes(payloads) +
+         "w> disconnect\nw< closed");
+  }
+  // words: of its CONNECT.
+  void Online(const std::string& name, const std::string& words) {
+    Play(name + "> connect will=state:offline willqos=1 willretain " + words + "\n" + name +
+         "< connack\n" + name + "> publish - state online retain\nwait 10");
+  }
+  void ExpectRetained(const std::optional<std::string>& payload) {
+    for (NodeNumber node = 0; node < nodes_; ++node)
+      EXPECT_EQ(t_.node().Retains(node, "state"), payload) << "node " << node;
+  }
+  Node& node() { return t_.node(); }
+
+ private:
+  std::string Publishes(const std::vector<std::string>& payloads) {
+    std::string got;
+    std::string acknowledged;
+    for (const std::string& payload : payloads) {
+      got += "w< publish state " + payload + " q1 #" + std::to_string(++heard_) + "\n";
+      acknowledged += "w> puback " + std::to_string(heard_) + "\n";
+    }
+    return got + acknowledged;
+  }
+
+  Transcript t_;
+  NodeNumber nodes_;
+  int heard_ = 0;
+};
+
+// One node with one shard and with two; a fixed list; a coordinator.
+class PersistedWillsTest : public PersistedWillsScene,
+                           public ::testing::WithParamInterface<NodeOptions> {
+ protected:
+  PersistedWillsTest() : PersistedWillsScene(GetParam()) { Watch(); }
+};
+
+INSTANTIATE_TEST_SUITE_P(Everywhere, PersistedWillsTest,
+                         ::testing::Values(NodeOptions{}, NodeOptions{.shards = 2},
+                                           NodeOptions{.shards = 2, .nodes = 3, .fixed = true},
+                                           NodeOptions{.shards = 2, .nodes = 3, .copies = 2}),
+                         [](const auto& each) { return std::to_string(each.index); });
+
+TEST_P(PersistedWillsTest, ItIsPublishedOnceAtTheStart) {
+  for (const char* const words :
+       {"id=@a0 v311", "id=@a1 v5", "id=@a1 willdelay=100", "id=@a1 keep"}) {
+    SCOPED_TRACE(words);
+    Online("a", words);
+    Play("crash\nwait 10");
+    ExpectRetained("offline");
+    ExpectHeard({"offline"});
+    Play("crash\nwait 5000");
+    ExpectHeard({});
+  }
+}
+
+TEST_P(PersistedWillsTest, NobodyWaitsForTheDisk) {
+  Play("hold disk");
+  Online("a", "id=@a1");
+  Play("a> publish 1 other x q1\na< puback 1 0x10");
+}
+
+TEST_P(PersistedWillsTest, TheConnectionEndsWhenItsDisconnectIsDurable) {
+  Online("a", "id=@a1");
+  Play("hold disk\na> disconnect\nwait 10\nrelease disk\na< closed\ncrash\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
+TEST_P(PersistedWillsTest, OneThatWasPublishedDoesNotComeAgain) {
+  Online("a", "id=@a1");
+  Play(R"(
+    b> connect id=@a1
+    a< disconnect 0x8e
+    a< closed
+    b< connack
+    b> publish - state online retain
+    wait 10
+    crash
+    wait 5000
+    w> connect id=@w2 keep expiry=1000
+    w< connack present
+    w< publish state offline q1 #1
+    w< publish state online
+    w> puback 1
+    w> disconnect
+    w< closed
+  )");
+  ExpectRetained("online");
+}
+
+TEST_P(PersistedWillsTest, AnEmptyOneRemovesTheStatus) {
+  Play(R"(
+    a> connect id=@a1 will=state: willretain
+    a< connack
+    a> publish - state online retain
+    wait 10
+    crash
+  )");
+  ExpectRetained(std::nullopt);
+}
+
+TEST_P(PersistedWillsTest, AFullDiskDelaysTheRecordAndStillTakesTheWill) {
+  const auto set_full = [this](bool full) {
+    for (ShardId shard = 0; shard < node().shards(); ++shard)
+      node().SetFull(full, shard);
+  };
+  set_full(true);
+  Play("a> connect id=@a1 will=state:offline willretain\na< connack");
+  set_full(false);
+  Play("a> publish - state online retain\nwait 10");
+  set_full(true);
+  Play("crash");
+  ExpectRetained("offline");
+}
+
+TEST(PersistedWillsAccessTest, TheRulesAtTheStartDecide) {
+  Transcript t;
+  t.Play(R"(
+    a> connect id=a user=alice will=a:offline willretain
+    a< connack
+    b> connect id=b user=bob will=b:offline willretain
+    b< connack
+  )");
+  auth::Rule rule;
+  rule.allow = true;
+  rule.actions = auth::kAllActions;
+  rule.users = {"alice"};
+  rule.filters = {"#"};
+  auto rules = std::make_shared<auth::AccessRules>(false);
+  ASSERT_TRUE(rules->Add(rule).ok());
+  t.node().SetRules(rules);
+  t.Play("crash");
+  EXPECT_EQ(t.node().Retains(0, "a"), "offline");
+  EXPECT_EQ(t.node().Retains(0, "b"), std::nullopt);
+}
+
+class PersistedWillsFixedTest : public PersistedWillsScene {
+ protected:
+  PersistedWillsFixedTest() : PersistedWillsScene({.shards = 2, .nodes = 3, .fixed = true}) {
+    Watch();
+  }
+};
+
+TEST_F(PersistedWillsFixedTest, AClientThatOutlivesItsOwnerKeepsItsWill) {
+  Online("a", "id=@a1");
+  Play("crash 1\nwait 20000\nrevive 1\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+  Play("crash");
+  ExpectHeard({"offline"});
+}
+
+TEST_F(PersistedWillsFixedTest, NoneFollowsADisconnectThatTheOwnerHasMissed) {
+  Online("a", "id=@a1");
+  Play("crash 1\na> disconnect\nwait 20000\na< closed\nwait 2000\nrevive 1\nwait 5000\ncrash");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
+TEST_F(PersistedWillsFixedTest, ItDoesNotFollowAClientThatIsBackAtAnotherNode) {
+  Online("a", "id=@a1 at=2");
+  Play("crash 1\na< closed");
+  Online("b", "id=@a1");
+  Play("revive 1\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
+TEST_F(PersistedWillsFixedTest, NorOneThatHasComeAndGone) {
+  Online("a", "id=@a1 at=2");
+  Play(R"(
+    crash 1
+    a< closed
+    b> connect id=@a1
+    b< connack
+    b> publish - state asleep retain
+    b> disconnect
+    b< closed
+    wait 60000
+    revive 1
+    wait 5000
+  )");
+  ExpectRetained("asleep");
+  ExpectHeard({});
+}
+
+TEST_F(PersistedWillsFixedTest, NorDoesItReplaceTheStatusOfAnotherClientId) {
+  Online("a", "id=@a1 at=2");
+  Play("crash 1\na< closed\nwait 2000");
+  Online("b", "id=@b0");
+  Play("revive 1\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
+TEST_F(PersistedWillsFixedTest, ItWaitsForTheNodeOfItsSubscriber) {
+  Online("a", "id=@a0");
+  Play("crash 2\ncrash 0\na< closed\ncrash 1\nwait 10\nrevive 0\nwait 5000");
+  EXPECT_EQ(node().Retains(0, "state"), "offline");
+  Play("revive 1\nrevive 2\nwait 5000");
+  ExpectRetained("offline");
+  ExpectHeard({"offline"});
+}
+
+class PersistedWillsFailoverTest : public PersistedWillsScene {
+ protected:
+  PersistedWillsFailoverTest() : PersistedWillsScene({.shards = 2, .nodes = 3, .copies = 2}) {
+    Watch();
+  }
+};
+
+TEST_F(PersistedWillsFailoverTest, TheNextOwnerLeavesAConnectedClientAlone) {
+  Online("a", "id=@a1");
+  Play("crash 1\nwait 5000\nrevive 1\nwait 5000");
+  ExpectHeard({});
+  Play("a> disconnect\na< closed\ncrash\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
+TEST_F(PersistedWillsFailoverTest, ItDoesNotFollowAClientThatIsFasterThanTheFailover) {
+  Online("a", "id=@a1 at=2");
+  Play("hold table\ncrash 1\na< closed\nwait 10");
+  Online("b", "id=@a1");
+  Play("release table\nwait 5000\nrevive 1\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
+TEST_F(PersistedWillsFailoverTest, OneWithoutRetainOutlivesTheCrashOfAllNodes) {
+  Play("a> connect id=@a1 will=state:offline willqos=1 at=0\na< connack\ncrash\nwait 5000");
+  ExpectHeard({"offline"});
+}
+
+class PersistedWillsVersionTest : public PersistedWillsScene {
+ protected:
+  PersistedWillsVersionTest()
+      : PersistedWillsScene({.nodes = 3, .copies = 2, .cluster_version = kFirstClusterVersion}) {}
+};
+
+TEST_F(PersistedWillsVersionTest, OnlyThoseOfOtherEdgesWaitForTheClusterVersion) {
+  Online("a", "id=@a1");
+  Play("crash\nwait 5000");
+  ExpectRetained("online");
+  Online("a", "id=@a0");
+  Play("crash\nwait 5000");
+  ExpectRetained("offline");
+}
+
+}  // namespace
+}  // namespace skein::shard::clients
