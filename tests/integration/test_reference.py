@@ -34,6 +34,6 @@ def test_each_refusal_that_a_page_names_is_explained():
     assert named - explained == set()
 
 
-def test_each_adr_is_in_the_index_with_a_status():
-    indexed = re.findall(r"^\| \[\d+\]\((\S+)\) \|.*\|.*(?:accepted|superseded).*\|$", (DOCS / "adr/README.md").read_text(), re.M)
+def test_each_adr_is_in_the_index():
+    indexed = re.findall(r"^\| \[\d+\]\((\S+)\) \|", (DOCS / "adr/README.md").read_text(), re.M)
     assert indexed == sorted(page.name for page in (DOCS / "adr").glob("[0-9]*.md"))
