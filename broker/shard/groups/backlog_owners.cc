@@ -4,7 +4,6 @@
 
 #include "broker/base/check.h"
 #include "broker/routing/topic.h"
-#include "broker/shard/groups/queue_names.h"
 
 namespace skein::shard::groups {
 
@@ -396,7 +395,7 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
     if (session.of_queue()) queue = &member;
     weight->stored |= session.recorded();
     fullness = std::min(fullness, session.fullness);
-    any_at_bound |= session.fullness == routing::Fullness::kQueue;
+    any_at_bound |= IsAtQueuesBound(session, session.fullness);
     connected += session.connected() ? 1 : 0;
     lagging += session.connected() && session.lagging ? 1 : 0;
   }
@@ -411,8 +410,7 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
     weight->fullness = sessions_[queue->session].fullness;
     if (!ordered) weight->holders = TakesNew(queue->handle) ? 1 : 0;
   }
-  if (any_at_bound && IsOrderedQueue(env_.options, subscriptions_.text(group)))
-    weight->fullness = routing::Fullness::kQueue;
+  if (any_at_bound && ordered) weight->fullness = routing::Fullness::kQueue;
 }
 
 GroupSurvey BacklogOwners::Survey(std::string_view group) const {

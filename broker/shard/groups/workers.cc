@@ -14,7 +14,7 @@ const QueueRule* FindRuleOf(const Env& env, const QueueRules& rules,
   const QueueRule* const own =
       FindQueueRule(rules, session.user_name(), session.client_id(), session.of_connector());
   if (own != nullptr || !session.shares || !session.of_client() ||
-      session.subscriptions.size() != 1)
+      session.subscriptions.size() != 1 || env.ClusterVersion() < kQueueMarksVersion)
     return own;
   const std::string_view group = subscriptions.text(session.subscriptions.begin()->first);
   if (!IsOrderedQueue(env.options, group)) return nullptr;

@@ -47,6 +47,13 @@ const QueueRule* FindRuleOf(const Env& env, const QueueRules& rules,
                             const SubscriptionTable& subscriptions,
                             const session::Session& session);
 
+// Returns true if the member is such a worker, or the queue itself, and refuses at that rule's
+// bound.
+inline bool IsAtQueuesBound(const session::Session& member, routing::Fullness fullness) {
+  return fullness == routing::Fullness::kQueue && member.rule != nullptr &&
+         session::IsQueueId(member.rule->client_id);
+}
+
 class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, SubscriptionTable> {
  public:
   explicit Workers(Uses uses) : Uses(uses) {}

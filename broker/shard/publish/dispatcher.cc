@@ -240,12 +240,15 @@ routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost)
     const bool any_will_do = filter.starts_with("$share/");
     const auto group = any_will_do ? routing::GroupTraits::Of(shares) : routing::GroupTraits();
     Fullness of_filter = any_will_do ? Fullness::kDisk : Fullness::kNone;
-    const bool ordered = group.declared && groups::IsOrderedQueue(env_.options, filter);
+    const bool ordered = group.declared && groups::IsOrderedQueue(env_.options, filter) &&
+                         groups::IsRefusingQueue(env_.options, filter);
     for (const routing::RouteTable::Share& share : shares) {
       // One worker that holds the queue's bound has filled the queue.
-      if (ordered && mark_of(share) == Fullness::kQueue)
+      const routing::GroupWeight weight = routing::GroupWeight::Decode(share.weight);
+      if (ordered && mark_of(share) == Fullness::kQueue &&
+          (weight.has_connected_worker() || weight.has_backlog()))
         fullest = std::max(fullest, Fullness::kQueue);
-      if (!group.WaitsAt(routing::GroupWeight::Decode(share.weight))) continue;
+      if (!group.WaitsAt(weight)) continue;
       of_filter =
           any_will_do ? std::min(of_filter, mark_of(share)) : std::max(of_filter, mark_of(share));
     }

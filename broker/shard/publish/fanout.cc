@@ -298,7 +298,7 @@ Fullness Fanout::FullnessFor(const routing::SharedGroup& group, uint64_t cost) {
   const bool backlog = owners_.HasBacklog(group.text());
   const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
   const auto is_at_bound = [&](const routing::Subscriber& member) {
-    return FullnessFor(member, cost) == Fullness::kQueue;
+    return groups::IsAtQueuesBound(sessions_[member.session], FullnessFor(member, cost));
   };
   if (queue != nullptr && owners_.IsOrdered(group.text()) &&
       absl::c_any_of(group.members, is_at_bound))
