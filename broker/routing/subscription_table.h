@@ -176,11 +176,6 @@ class SubscriptionTable {
     });
   }
 
-  template <class F>
-  void ForEachGroup(F visit) const {
-    group_index_.ForEach([&](uint32_t slot) { visit(groups_[slot]); });
-  }
-
   // Changes with each subscription that is added, updated or removed.
   uint64_t version() const { return version_; }
   // Subscriptions.

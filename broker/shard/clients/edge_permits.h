@@ -1,6 +1,6 @@
 // The owner's half of routing at the edge: it gives and recalls the permits.
 //
-// Purpose: the owner of a session checks the first PUBLISH to a topic, and then permits the
+// Purpose: the owner of a session checks the first QoS 1 PUBLISH to a topic, and then permits the
 // client's edge to route the next ones (EdgeRouter, docs/adr/0044). A permit leaves only when
 // nothing of the client is under way here, so that no message overtakes another. For the same
 // reason, whatever follows a connection waits until its edge has returned the permit. Thread:

@@ -296,15 +296,10 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
   init.from_broker = connection.internal;
   init.publisher = session.token();
   init.client_hash = session.client_hash();
-  if (intake_.HasExtras(publish_)) [[unlikely]]
-    return MakeWithExtras(session, &init);
-  return mqtt::Message::Make(init);
-}
-
-[[gnu::noinline]] mqtt::MessagePtr PublishHandler::MakeWithExtras(const Session& session,
-                                                                  mqtt::Message::Init* init) {
+  if (!intake_.HasExtras(publish_)) [[likely]]
+    return mqtt::Message::Make(init);
   if (env_.timing.next) env_.timing.at_hand = publish_.qos != Qos::kAtMostOnce;
-  return intake_.Make(init, {session.client_id(), session.user_name()});
+  return intake_.Make(&init, {session.client_id(), session.user_name()});
 }
 
 session::PartitionId PublishHandler::WillPartitionOf(const Session& session,

@@ -80,7 +80,6 @@ class PublishHandler final : public Module,
   bool IsBehindRefusal(Connection& connection, session::Session& session);
   void RefuseForNow(Connection& connection, session::Session& session);
   mqtt::MessagePtr MakeMessage(const Connection& connection, const session::Session& session);
-  mqtt::MessagePtr MakeWithExtras(const session::Session& session, mqtt::Message::Init* init);
   DedupId DedupIdOf(session::Session& session);
   // See Dispatcher::Options::will_partition.
   session::PartitionId WillPartitionOf(const session::Session& session,

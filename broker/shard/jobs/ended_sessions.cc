@@ -341,7 +341,7 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
     if (entry.released) {
       EndItem(queue, item, queues::Fate());
     } else if (ends && !queue.purged && FindWithDeadLetters(env_, item.group.text()) != nullptr) {
-      item.message = BuryWithSession(&env_, item.group.text(), *item.message);
+      item.message = BuryWithSession(*item.message);
       queue.items.push_back(std::move(item));
     } else if (ends) {
       Drop(queue, item, DropReason::kSessionEnded);
@@ -426,10 +426,8 @@ bool EndedSessions::Settle(Queue* queue) {
     const Fate fate = std::exchange(item.offered, false) ? fates[index++] : Fate::kOpen;
     if (fate == Fate::kTaken) {
       env_.stats.messages_redispatched.Add();
-      queues::Fate moved = queues::Fate::PassedOn();
-      if (item.sent && IsDead(item))
-        moved.receipt = receipts::EndingOf(DropReason::kSessionEnded, /*sent=*/true);
-      EndItem(*queue, item, moved);
+      EndItem(*queue, item,
+              item.sent && IsDead(item) ? LostWithSession() : queues::Fate::PassedOn());
     } else if ((fate == Fate::kNobody && !AwaitsMember(*queue, item)) ||
                (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);
@@ -455,7 +453,8 @@ void EndedSessions::Rest(uint64_t id, Queue* queue) {
 void EndedSessions::EndItem(Queue& queue, const Item& item, const queues::Fate& fate) {
   const receipts::Position at{queue.key, queue.client_id, item.sequence, item.group.text()};
   const bool covered = fate.receipt && GetsReceipt(queue, item);
-  ends_.EndInTransit({at, queue.user_name, item.message.get(), item.cost, covered}, fate);
+  ends_.EndInTransit({at, queue.user_name, &item.group, item.message.get(), item.cost, covered},
+                     fate);
   if (queue.stored()) {
     if (queue.charge) queue.charge->Remove(item.sequence, item.cost);
     return;
@@ -467,6 +466,7 @@ void EndedSessions::EndItem(Queue& queue, const Item& item, const queues::Fate& 
 void EndedSessions::Drop(Queue& queue, const Item& item, DropReason reason) {
   queues::Fate fate = queues::Fate::Dropped(reason, item.sent);
   fate.is_problem = queue.loss_is_problem && reason == DropReason::kSessionEnded;
+  if (reason == DropReason::kLargestQueue) fate.bound = queue.cut.by;
   EndItem(queue, item, fate);
 }
 

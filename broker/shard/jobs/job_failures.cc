@@ -76,8 +76,7 @@ void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker,
     if (queue == nullptr) continue;
     if (sent->delivery.qos == Qos::kExactlyOnce && !worker->durable()) {  // [MQTT-4.8.2-5]
       Bury(*worker, sent->delivery, kLostWithSessionText);
-      ends_.EndInFlight(*worker, sent,
-                        Fate::DeadLetter({ReceiptOutcome::kSessionEnded}, kLostWithSessionText));
+      ends_.EndInFlight(*worker, sent, LostWithSession());
     } else if (sent->outstanding && !planned) {
       OnFailed(connection, worker, sent, *queue,
                detail.empty() ? kEndReasonNames[static_cast<size_t>(why)] : detail);

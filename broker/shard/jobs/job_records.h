@@ -10,6 +10,7 @@
 #include "broker/session/store.h"
 #include "broker/shard/acks/dedup_window.h"
 #include "broker/shard/groups/queue_names.h"
+#include "broker/shard/queues/fate.h"
 
 namespace skein::shard::groups {
 
@@ -24,17 +25,18 @@ inline uint64_t DedupIdOfEntry(const session::SessionKey& queue, uint64_t sequen
 inline constexpr std::string_view kLostWithSessionText =
     "it was sent with QoS 2, and its worker's session has ended";
 
+inline queues::Fate LostWithSession() {
+  return queues::Fate::DeadLetter({ReceiptOutcome::kSessionEnded, {}, true}, kLostWithSessionText);
+}
+
 // Returns null if the group keeps no dead letters.
 inline const DeclaredQueue* FindWithDeadLetters(const Env& env, std::string_view group) {
   return env.ClusterVersion() < kFailingJobsVersion ? nullptr : FindByGroup(env.options, group);
 }
 
-// Counts and returns the dead letter for a sent QoS 2 job of an ended session. The letter keeps the
-// job's time, and so its deduplication id. The group must keep dead letters.
-inline mqtt::MessagePtr BuryWithSession(Env* env, std::string_view group,
-                                        const mqtt::Message& job) {
-  env->stats.jobs_buried.Add();
-  env->job_counts.Add(*FindWithDeadLetters(*env, group), JobOutcome::kDead);
+// Returns the dead letter for a sent QoS 2 job of an ended session. The letter keeps the job's
+// time, and so its deduplication id.
+inline mqtt::MessagePtr BuryWithSession(const mqtt::Message& job) {
   return session::RenewedWithLabels(job, {1, kLostWithSessionText}, job.received_at());
 }
 

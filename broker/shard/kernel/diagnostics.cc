@@ -43,8 +43,6 @@ void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial)
 
 void Diagnostics::NoteLoss(std::string_view client_id, std::string_view user_name,
                            DropReason reason, uint64_t messages) {
-  if (const tenants::Seat* const seat = env_.tenants.OfClient(client_id))
-    seat->Count(tenants::kDropped, messages);
   Incident& incident = incidents.Count(env_.now, ProblemKind::kDropped, client_id,
                                        kDropReasonNames[static_cast<size_t>(reason)], messages);
   if (!incident.NeedsEvent()) return;

@@ -57,14 +57,16 @@ void DeliveryEnds::Count(const Ended& ended, const Fate& fate) {
   }
 }
 
+// A queue without a session reports the drops at a bound once for each cut.
 void DeliveryEnds::Diagnose(const Ended& ended, const Fate& fate) {
-  if (fate.bound) {
-    report_.Lost(*ended.session, *fate.bound, ended.messages);
-  } else if (fate.is_problem && ended.messages > 0) {
-    const std::string_view user =
-        ended.session != nullptr ? ended.session->user_name() : ended.user_name;
-    diagnostics_.NoteLoss(ended.at.client_id, user, fate.reason, ended.messages);
-  }
+  if ((!fate.bound && !fate.is_problem) || ended.messages == 0) return;
+  if (fate.bound && ended.session != nullptr)
+    return report_.Lost(*ended.session, *fate.bound, ended.messages);
+  if (const tenants::Seat* const seat = env_.tenants.OfClient(ended.at.client_id))
+    seat->Count(tenants::kDropped, ended.messages);
+  const std::string_view user =
+      ended.session != nullptr ? ended.session->user_name() : ended.user_name;
+  if (fate.is_problem) diagnostics_.NoteLoss(ended.at.client_id, user, fate.reason, ended.messages);
 }
 
 void DeliveryEnds::Trace(const Ended& ended, const Fate& fate) {
@@ -187,6 +189,7 @@ void DeliveryEnds::EndInTransit(const InTransit& job, const Fate& fate) {
   End({.at = job.at,
        .user_name = job.user_name,
        .message = job.message,
+       .group = job.group,
        .covered = job.covered,
        .record = job.at.queue.number != 0 ? &record : nullptr},
       fate);

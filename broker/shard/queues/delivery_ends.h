@@ -32,6 +32,7 @@ class DeliveryEnds : private Uses<Env, Journal, Tracing, Diagnostics> {
   struct InTransit {
     receipts::Position at;  // the queue's number is 0 if it is in memory only
     std::string_view user_name;
+    const routing::ShareRef* group = nullptr;
     const mqtt::Message* message = nullptr;  // null: only its PUBCOMP was outstanding
     uint32_t cost = 0;
     bool covered = false;  // it gets a receipt
