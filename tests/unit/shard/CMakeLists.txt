@@ -13,10 +13,10 @@ target_compile_options(skein_shard_harness PRIVATE ${SKEIN_SIMULATED_FLAGS})
 # The tests of the shard's subjects share the harness, so they are compiled as one program.
 skein_test(shard_test
   SOURCES
-    queue_scene.cc
-    transcript.cc
+    queue_scene.cc transcript.cc
     topology/partition_test.cc
     kernel/ack_wait_test.cc kernel/client_log_test.cc kernel/counts_test.cc kernel/journal_test.cc kernel/trace_test.cc
+    acks/once_test.cc
     retained/comparison_test.cc retained/deleted_tenant_test.cc retained/retained_expiry_test.cc retained/retained_order_test.cc
     retained/retained_pace_test.cc retained/retained_resume_test.cc
     receipts/receipts_test.cc
@@ -24,7 +24,7 @@ skein_test(shard_test
     groups/borrower_test.cc groups/deserted_group_test.cc groups/share_picker_test.cc groups/shared_groups_test.cc
     route_sync/digest_test.cc route_sync/join_test.cc route_sync/route_order_test.cc
     publish/broker_topics_test.cc publish/delivery_test.cc publish/fanout_test.cc publish/inherited_queues_test.cc
-    publish/job_search_test.cc publish/large_payloads_test.cc publish/once_test.cc publish/outbox_test.cc publish/own_messages_test.cc
+    publish/job_search_test.cc publish/large_payloads_test.cc publish/outbox_test.cc publish/own_messages_test.cc
     publish/packet_ids_test.cc publish/promises_test.cc publish/qos0_room_test.cc publish/refusal_order_test.cc
     publish/retained_quorum_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/upgrade_qos0_test.cc
     publish/work_test.cc
