@@ -6,7 +6,8 @@ namespace skein::shard::queues {
 
 using session::Session;
 
-session::Lsn DeliveryEnds::End(const Ended& ended, const Fate& fate) {
+// Inlined, so that an answer pays only for the steps that its fate needs.
+[[gnu::always_inline]] inline session::Lsn DeliveryEnds::End(const Ended& ended, const Fate& fate) {
   const session::Lsn before = journal_.last();
   Record(ended, fate);
   Count(ended, fate);
@@ -18,7 +19,7 @@ session::Lsn DeliveryEnds::End(const Ended& ended, const Fate& fate) {
 
 // --- what follows from an end ---
 
-void DeliveryEnds::Record(const Ended& ended, const Fate& fate) {
+[[gnu::always_inline]] inline void DeliveryEnds::Record(const Ended& ended, const Fate& fate) {
   if (ended.record != nullptr) {
     if (ended.session != nullptr) {
       journal_.Record(*ended.session, *ended.record, nullptr);
@@ -36,7 +37,7 @@ void DeliveryEnds::Record(const Ended& ended, const Fate& fate) {
   }
 }
 
-void DeliveryEnds::Count(const Ended& ended, const Fate& fate) {
+[[gnu::always_inline]] inline void DeliveryEnds::Count(const Ended& ended, const Fate& fate) {
   const auto count_job = [&](JobOutcome outcome) {
     if (ended.group == nullptr || ended.message == nullptr) return;
     if (const DeclaredQueue* const queue = env_.declared.Of(*ended.group))
@@ -58,7 +59,7 @@ void DeliveryEnds::Count(const Ended& ended, const Fate& fate) {
 }
 
 // A queue without a session reports the drops at a bound once for each cut.
-void DeliveryEnds::Diagnose(const Ended& ended, const Fate& fate) {
+[[gnu::always_inline]] inline void DeliveryEnds::Diagnose(const Ended& ended, const Fate& fate) {
   if ((!fate.bound && !fate.is_problem) || ended.messages == 0) return;
   if (fate.bound && ended.session != nullptr)
     return report_.Lost(*ended.session, *fate.bound, ended.messages);
@@ -110,8 +111,8 @@ session::Lsn DeliveryEnds::EndUnqueued(Session& session, const Unqueued& unqueue
              fate);
 }
 
-DeliveryEnds::Ended DeliveryEnds::Describe(Session& session,
-                                           const session::Delivery& delivery) const {
+[[gnu::always_inline]] inline DeliveryEnds::Ended DeliveryEnds::Describe(
+    Session& session, const session::Delivery& delivery) const {
   const bool covered = receipts_.Covers(session, delivery);
   const session::SessionKey queue =
       session.recorded() || !covered ? session.key : session.notes().job_copies;
@@ -140,7 +141,7 @@ void DeliveryEnds::EndInFlight(Session& session, InFlight* sent, const Fate& fat
   Ended ended = Describe(session, sent->delivery);
   ended.finished.ticket = sent->ticket;
   ended.puback = puback;
-  End(ended, Fate::Answered(ack));
+  End(ended, ended.covered ? Fate::Answered(ack) : Fate{.answer = &ack});
   session.outbound().Discard(sent);
 }
 
