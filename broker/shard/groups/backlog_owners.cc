@@ -395,7 +395,7 @@ void BacklogOwners::AddFlags(FilterId group, routing::Destination to, const Sess
     if (session.of_queue()) queue = &member;
     weight->stored |= session.recorded();
     fullness = std::min(fullness, session.fullness);
-    any_at_bound |= IsAtQueuesBound(session, session.fullness);
+    any_at_bound |= session.fullness == routing::Fullness::kQueue && HasQueuesRule(session);
     connected += session.connected() ? 1 : 0;
     lagging += session.connected() && session.lagging ? 1 : 0;
   }

@@ -124,10 +124,12 @@ bool MemberChooser::IsBetterQueued(const routing::SharedGroup& group,
   if (!job) return !ready || !IsWorker(member);
   if (workers_.IsHeldBack(session) && !owners_.IsOrdered(group.text())) return true;
   if (ready) return false;
+  const session::Room room = session.RoomFor(message.cost(), env_.limits, &message);
+  // At an ordered queue's own bound a job is dropped. Elsewhere it would overtake its key's jobs.
+  if (session::IsOwnBound(room) && HasQueuesRule(session)) return false;
   // Behind a job that no other worker may have, it would not return to the queue.
   return owners_.StateOf(member.handle) == Backlog::State::kUnwanted ||
-         session.RoomFor(message.cost(), env_.limits, &message) != session::Room::kFree ||
-         !env_.tenants.HasRoomFor(session, message.cost());
+         room != session::Room::kFree || !env_.tenants.HasRoomFor(session, message.cost());
 }
 
 void MemberChooser::TraceNoMember(const mqtt::Message& message, const routing::SharedGroup& group) {

@@ -47,11 +47,9 @@ const QueueRule* FindRuleOf(const Env& env, const QueueRules& rules,
                             const SubscriptionTable& subscriptions,
                             const session::Session& session);
 
-// Returns true if the member is such a worker, or the queue itself, and refuses at that rule's
-// bound.
-inline bool IsAtQueuesBound(const session::Session& member, routing::Fullness fullness) {
-  return fullness == routing::Fullness::kQueue && member.rule != nullptr &&
-         session::IsQueueId(member.rule->client_id);
+// Returns true for such a worker, and for the queue itself.
+inline bool HasQueuesRule(const session::Session& member) {
+  return member.rule != nullptr && session::IsQueueId(member.rule->client_id);
 }
 
 class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, SubscriptionTable> {

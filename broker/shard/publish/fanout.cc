@@ -298,7 +298,8 @@ Fullness Fanout::FullnessFor(const routing::SharedGroup& group, uint64_t cost) {
   const bool backlog = owners_.HasBacklog(group.text());
   const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
   const auto is_at_bound = [&](const routing::Subscriber& member) {
-    return groups::IsAtQueuesBound(sessions_[member.session], FullnessFor(member, cost));
+    return groups::HasQueuesRule(sessions_[member.session]) &&
+           FullnessFor(member, cost) == Fullness::kQueue;
   };
   if (queue != nullptr && owners_.IsOrdered(group.text()) &&
       absl::c_any_of(group.members, is_at_bound))

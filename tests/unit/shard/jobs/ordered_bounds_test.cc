@@ -37,13 +37,13 @@ TEST(OrderedBoundsTest, RunningJobsTakeNoRoomFromWaitingOnes) {
   EXPECT_EQ(WaitingWith(&t, "w"), 2U);
 }
 
-TEST(OrderedBoundsTest, ATransientWorkerEndsAtItsMemoryLimitAndItsJobsReturn) {
+TEST(OrderedBoundsTest, ATransientWorkerKeepsItsMemoryLimitAndNoJobIsDropped) {
   NodeOptions options = Ordered({.max_bytes = 1'000'000, .when_full = QueueRule::WhenFull::kDrop});
   options.limits.max_session_memory = 20'000;
   Transcript t(options);
   HireAndPublish(&t, "rm=1", 10, 3'000);
-  t.PlayAndCount("wait 2000");
-  EXPECT_EQ(WaitingWith(&t, "$queue/q"), 10U);
+  EXPECT_EQ(WaitingWith(&t, "w"), 5U);
+  EXPECT_EQ(t.node().Dropped(DropReason::kQueueBytes), 0U);
 }
 
 TEST(OrderedBoundsTest, NoBacklogIsCutBeforeTheUpgradeIsFinalized) {
@@ -67,8 +67,16 @@ TEST(OrderedBoundsTest, AWorkersOwnFullQueueRefusesNoJob) {
     w drops
     p> publish 1 news x q1
     p< puback 1
-    wait 2000
+    idle> connect
+    idle< connack
+    idle> subscribe 1 $share/q/job q1
+    idle< suback 1 0x01
+  )");
+  for (int i = 0; i < 20; ++i)
+    t.Play("wait 100");
+  t.Play(R"(
     p> publish 2 job x q1
+    idle< publish job x q1 #1
     p< puback 2
   )");
 }
