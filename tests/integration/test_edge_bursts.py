@@ -54,8 +54,9 @@ class Site:
         before = value(self.edge, ROUTED)
 
         def is_routed():
-            device.publish("fleet/a", b"first", qos=1)
-            device.loop(0.05)
+            """A PUBACK that stayed unread would turn the device's close into a reset, which discards what it has not sent yet."""
+            sent = device.publish("fleet/a", b"first", qos=1)
+            wait_until(lambda: device.loop(0.05) == 0 and sent.is_published(), DEADLINE, "PUBACK")
             return backend.take().payload == b"first" and value(self.edge, ROUTED) > before
         wait_until(is_routed, DEADLINE, "the edge routes")
         return device
