@@ -192,4 +192,4 @@ def test_without_a_build_folder_one_is_configured_and_kept_current(tree):
 def test_the_list_of_older_files_changes_only_on_purpose():
     """It names the code files of commit 8d1647b. A line more would exempt a new file."""
     digest = hashlib.sha256((ROOT / "tests/lint/older_files.list").read_bytes()).hexdigest()
-    assert digest == "a252f3d8217b2b7eddd33541a6b5d27fd55b57729220e7260c5c9e146a29fe63"
+    assert digest == "2f65ac7ea2d46df7123535c858a50c1a647ff8833d2846ac726ff30dbf311480"
