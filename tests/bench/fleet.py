@@ -79,7 +79,7 @@ def setups_of(options):
             "3 nodes, 2 shards": ({"nodes": 3, "shards": 2}, "variant"),
             "3 nodes, mutual TLS": ({"nodes": 3, "tls_between_nodes": True}, "variant"),
             "3 nodes, 2 shards, mutual TLS": ({"nodes": 3, "shards": 2, "tls_between_nodes": True}, "variant"),
-            "3 nodes, 2 ms a sync": ({"nodes": 3, "preload": slow_sync}, "variant"),
+            "3 nodes, 5 ms a sync": ({"nodes": 3, "preload": slow_sync}, "variant"),
             UNWAITED: ({"nodes": 1, "settings": ("storage.ack_wait=0ms",)}, "unwaited")}
     found = {}
     for name, (fields, group) in ours.items():

@@ -1,11 +1,11 @@
-// Preloaded into a broker under measurement: each sync takes 2 ms longer, as on a network volume.
+// Preloaded into a broker under measurement: each sync takes 5 ms longer, as on a network volume.
 // Unlike tests/support/hang.cc it costs no other call anything.
 #include <dlfcn.h>
 #include <unistd.h>
 
 namespace {
 
-constexpr useconds_t kDelayMicros = 2'000;
+constexpr useconds_t kDelayMicros = 5'000;
 
 int Delayed(const char* name, int fd) {
   usleep(kDelayMicros);
