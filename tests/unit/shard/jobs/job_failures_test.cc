@@ -220,6 +220,28 @@ TEST_P(FailureTest, ASuspectRunsAlthoughNoWorkerRunsDryAndOneHasHung) {
   }
 }
 
+TEST_P(FailureTest, AnotherWorkerIsHeldBackAtOnceWhenTheHeldOneLeaves) {
+  for (const char* leaver : {"a", "b", "c"}) {
+    SCOPED_TRACE(leaver);
+    Crew crew(Declaring(Options()));
+    crew["dies"].window = 1;
+    JoinHung(&crew, "dies", /*durable=*/false);
+    crew.Publish(2'000);
+    for (const char* name : {"a", "b", "c"}) {
+      crew[name].job_ms = 50;
+      crew[name].durable = false;
+      crew.Join(name);
+    }
+    crew.Run(500);
+    crew.Leave("dies");
+    crew.Run(200);  // the worker that is held back still has jobs
+    crew.Unsubscribe(leaver);
+    crew.Run(GroupBacklogs::kHoldBackMs / 2);
+    EXPECT_EQ(crew.deliveries[1].size(), 2U);
+    EXPECT_GT(WaitingIn(&crew), 1'000U) << "the workers have run dry";
+  }
+}
+
 TEST_P(FailureTest, AnotherQueueDoesNotKeepTheOnlyWorkerFromASuspect) {
   NodeOptions options = Declaring(Options());
   options.queues.push_back({"h", "other/#"});
