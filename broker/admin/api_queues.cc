@@ -75,8 +75,13 @@ absl::Status AddStoredAssignments(const ApiOptions& api, const inspect::WorkQueu
   return absl::OkStatus();
 }
 
-Json OldestJobs(std::vector<Json> jobs, size_t limit) {
-  std::stable_sort(jobs.begin(), jobs.end(), [](const Json& a, const Json& b) {
+// A retried job is older than the backlog, but each link that it crossed has made its time later.
+Json OldestJobs(std::vector<Json> jobs, JobList list, size_t limit) {
+  const auto is_retried = [list](const Json& job) {
+    return list == JobList::kWaiting && CountOf(job, "delivery") > 1;
+  };
+  std::stable_sort(jobs.begin(), jobs.end(), [&is_retried](const Json& a, const Json& b) {
+    if (is_retried(a) != is_retried(b)) return is_retried(a);
     return StringOf(a, "received_at") < StringOf(b, "received_at");
   });
   jobs.resize(std::min(jobs.size(), limit));
@@ -107,7 +112,7 @@ Reply JobsOfNode(const ApiOptions& api, const std::string& name, JobList list, s
     }
     RETURN_IF_ERROR(AddStoredAssignments(api, report, query, &jobs));
   }
-  return Ok(OldestJobs(std::move(jobs), limit));
+  return Ok(OldestJobs(std::move(jobs), list, limit));
 }
 
 // An older release shows the jobs only as the messages of a session, and counts no deliveries.
@@ -165,7 +170,7 @@ Reply ListJobs(const ApiOptions& api, const Request& request, const std::string&
     if (part.status == 404 && kList == JobList::kWaiting && part.node == StringOf(queue, "owner"))
       AddJobsOfOlderOwner(api, request, queue, &jobs);
   }
-  Json json = OldestJobs(std::move(jobs), limit);
+  Json json = OldestJobs(std::move(jobs), kList, limit);
   const uint64_t assigned = kList == JobList::kWaiting ? CountOf(queue, "assigned") : 0;
   json["total"] = std::max<uint64_t>(CountOf(queue, count) + assigned, json["messages"].size());
   json["silent_nodes"] = parts.silent;

@@ -12,6 +12,7 @@ from mqtt_client import DEADLINE
 from persistence import LASTING
 from support import metrics
 from support.broker import wait_until
+from tenants import burst
 
 import mqtt_wire as wire
 
@@ -113,7 +114,7 @@ def test_jobs_of_an_ordered_queue_are_shown_with_their_worker(site):
 
 
 def test_a_retried_job_is_listed_before_the_backlog(site):
-    site.publish("returned", range(5))
+    assert burst(site.join(), [("returned", b"%d" % number) for number in range(5)]) == [0] * 5  # within one millisecond
     worker = worker_of(site, "returned", props=[(wire.RECEIVE_MAXIMUM, 1)])
     worker.receive()
     worker.drop()
