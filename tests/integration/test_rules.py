@@ -152,10 +152,17 @@ def test_a_webhook_gets_rows_and_a_refused_row_keeps_its_message(tmp_path):
 def test_a_rule_waits_for_a_queue_that_refuses(tmp_path):
     queues = [{"name": "q", "from": "out/1", "max_messages": 3, "when_full": "refuse"}]
     with Site(tmp_path, rule("SELECT 'out/1' AS topic"), queues=queues) as site:
-        device, wanted = site.guest(), {b"%d" % number for number in range(6)}
-        for payload in wanted:
+        device, wanted = site.guest(), set()
+
+        def is_refusal_or_publish(why):
+            """The queue's shard takes a whole burst, so no fixed number of messages is sure to be refused."""
+            if why and "uota" in why:
+                return True
+            wanted.add(payload := b"%d" % len(wanted))
             device.publish("in/1", payload, 1)
-        site.wait(last_error=lambda why: why and "uota" in why)
+            return False
+
+        site.wait(last_error=is_refusal_or_publish)
         worker = listener(site, "$queue/q")
         while wanted:
             wanted.discard(worker.take().payload)
