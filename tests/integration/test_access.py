@@ -159,7 +159,7 @@ def test_class_reload_that_fails_open(site):
     """A file with a mistake changes nothing, and is told once with its place."""
     site.write("acl.yaml", "rules:\n  - allow: everything\n")
     site.broker.wait_log("config.refused")
-    assert "acl.yaml:2:12: key 'allow': allowed: publish" in site.broker.running.log()
+    site.broker.running.wait_log("acl.yaml:2:12: key 'allow': allowed: publish")
     assert publish(site.join("bob"), "a/1") == NOT_AUTHORIZED
     site.write("users.txt", "eve:secret\n")
     site.broker.wait_log("config.refused", 2)
@@ -241,7 +241,7 @@ def test_what_needs_a_restart_is_refused(site):
     config = site.broker.config
     config.write_text(config.read_text() + "limits: {max_inflight: 7}\nlog: {level: debug}\n")
     site.broker.wait_log("config.refused")
-    assert "needs a restart: limits.max_inflight" in site.broker.running.log()
+    site.broker.running.wait_log("needs a restart: limits.max_inflight")
     config.write_text(config.read_text().replace("limits: {max_inflight: 7}\n", ""))
     site.reloaded()
     site.join("ann", "loud")
@@ -356,7 +356,7 @@ def test_bans_hold_for_new_and_for_connected_clients(open_broker):
     stays.barrier()
     broker.config.write_text("bans: [{client_id: stays}, {address: nowhere}]\n")
     broker.wait_log("config.refused")
-    assert "bans[1].address" in broker.running.log()
+    broker.running.wait_log("bans[1].address")
     stays.barrier()
     for client in (stays, goes):
         client.close()

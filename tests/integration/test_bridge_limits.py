@@ -142,7 +142,7 @@ def test_lower_terms_and_a_lost_session_are_reported(tmp_path, remote):
     with Site(tmp_path, bridge(remote, "t/# out 1", "commands/# in 2")) as site:
         site.wait(state="running", last_notice=lambda text: "only QoS 1 for commands/#" in (text or ""))
         assert (notices(site, "session_shortened"), notices(site, "session_lost")) == (1, 0)
-        assert "for 3600 s only" in site.running.log()
+        site.running.wait_log("for 3600 s only")
         site.end("stop")
         remote.has_session = False
         site.start().wait(state="running")

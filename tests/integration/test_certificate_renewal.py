@@ -183,7 +183,7 @@ def test_files_that_cannot_work_are_refused_and_the_old_ones_stay(tmp_path):
             volume.swap(files)
             node.process.send_signal(signal.SIGHUP)
             cluster.wait_log("a", cause)
-        assert "the old certificates stay in use" in node.log()
+        node.wait_log("the old certificates stay in use")
         wait_value(node, "skeinmq_config_last_reload_successful", 0, DEADLINE)
         assert value(node, EXPIRY, listener="cluster.cert_file") == end_of(first["tls.crt"])
         cluster.kill("b")

@@ -80,8 +80,8 @@ def test_one_node_to_a_list_is_refused_until_the_loss_is_accepted(site):
     assert 0 < lost < len(DEVICES) and f"with {lost} queued messages" in error and "cluster.etcd" in error
     site.arguments = ["--lose-sessions"]
     site.start().wait_whole()
-    assert f'cluster.sessions_lost lost="{lost} sessions' in site.nodes["a"].log()
-    assert "this start does not need it" in site.nodes["b"].log()
+    site.nodes["a"].wait_log(f'cluster.sessions_lost lost="{lost} sessions')
+    site.nodes["b"].wait_log("this start does not need it")
     site.kill()
     site.arguments = []
     site.start().wait_whole()
@@ -122,7 +122,7 @@ def test_without_sessions_a_list_changes_and_keeps_the_catalog_and_retained_mess
         for node in site.nodes.values():
             wait_until(lambda node=node: len(stored.bans_of(node)) == len(stored.BANS) and
                        len(ask(node, "/api/v1/retained?filter=%23")[1]["messages"]) == len(stored.RETAINED), DEADLINE, "it has them")
-    assert "WARN cluster.peers_changed" in site.nodes["b"].log()
+    site.nodes["b"].wait_log("WARN cluster.peers_changed")
 
 
 @pytest.mark.parametrize("jobs", [0, 1])

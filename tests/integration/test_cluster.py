@@ -231,7 +231,7 @@ def test_who_does_not_belong_is_refused(tmp_path):
         cluster.kill("b")
         cluster.start("b", **{"cluster.name": "another"})
         cluster.wait_log("a", "peer.refused node=b")
-        assert "it refuses us: cluster 'skeinmq' instead of 'another'" in cluster.nodes["a"].log()
+        cluster.nodes["a"].wait_log("it refuses us: cluster 'skeinmq' instead of 'another'")
         cluster.kill("b")
         cluster.ports["c"] = free_port()
         cluster.start("b")
@@ -261,7 +261,7 @@ def test_nodes_prove_who_they_are(tmp_path):
                                    "cluster.key_file": tmp_path / "pki" / "liar.key", "cluster.join_timeout_ms": 100})
             if liar == "a":
                 cluster.wait_log("c", "peer.refused node=a")
-                assert "its certificate does not have the name 'a'" in cluster.nodes["c"].log()
+                cluster.nodes["c"].wait_log("its certificate does not have the name 'a'")
             else:
                 wait_until(lambda: "peer.unreachable node=c" in cluster.nodes["a"].log(), DEADLINE, "a does not accept c")
             cluster.kill(liar)

@@ -154,7 +154,7 @@ def test_without_etcd_for_a_while(cluster):
         load.progress(100)
     cluster.kill("b")
     cluster.start("b")
-    assert "coordinator.away" in cluster.nodes["b"].log()
+    cluster.nodes["b"].wait_log("coordinator.away")
     load.progress(50)
     cluster.etcd.start()
     cluster.start("d")
@@ -194,7 +194,7 @@ def test_a_second_process_with_the_name_of_a_node_ends_the_first(cluster, tmp_pa
     first = cluster.nodes["c"]
     cluster.start("c2", node_id="c")
     assert first.process.wait(DEADLINE * 2) == 0
-    assert "cluster.replaced" in first.log()
+    first.wait_log("cluster.replaced")
 
 
 @pytest.mark.tls_between_nodes

@@ -147,7 +147,7 @@ def test_leave(cluster):
     number = cluster_of(node)["number"]
     assert control("leave", "--wait", str(int(DEADLINE * 3)), *server(node)) == "left\n"
     assert node.process.wait(DEADLINE) == 0
-    assert "cluster.left" in node.log()
+    node.wait_log("cluster.left")
     cluster.nodes.pop("c").discard()
     assert set(cluster.state()["nodes"]) == {"a", "b"}
     cluster.wait_balanced()
@@ -172,7 +172,7 @@ def test_a_node_does_not_leave_with_what_waits_in_its_outbox(tmp_path):
         assert "has not left" in control("leave", "--wait", "2", *server(node), code=1)
         cluster.start("c")
         assert node.process.wait(DEADLINE * 3) == 0
-        assert "cluster.left" in node.log()
+        node.wait_log("cluster.left")
         node.discard()
         cluster.wait_balanced()
         subscriber = cluster.join("a", client_id, lasting=True)

@@ -85,7 +85,7 @@ def test_a_torn_tail_is_cut_off_and_told(node):
     assert client.connack.session_present
     assert numbers(collect(client, MESSAGES - 1)) == list(range(MESSAGES - 1))
     client.barrier()
-    assert log.name in node.running.log()
+    node.running.wait_log(log.name)
 
 
 def test_damage_is_refused_and_can_be_repaired(node):

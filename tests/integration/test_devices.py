@@ -223,4 +223,4 @@ def test_silent_connections_give_way_at_the_limit_of_open_files(start_broker):
             silent.enter_context(socket.create_connection(broker.address, DEADLINE))
         wait_until(gets_in, 10 + DEADLINE, "a device gets in")
         assert time.monotonic() - began > 9.9, "a slow device has its ten seconds"
-    assert "ulimit -n" in broker.log()
+    broker.wait_log("ulimit -n")

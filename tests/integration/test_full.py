@@ -95,7 +95,7 @@ def test_a_fast_writer_fills_the_disk(disk, start_broker):
         taken += sum(map(len, queues.promised.values())) * PAYLOAD
         queues.drain()
         wait_until(lambda: queues.fill() == 0, SECONDS, "there is room again")
-    assert "store.disk_full" in broker.log() and "store.disk_has_room" in broker.log()
+    broker.wait_log("store.disk_full", "store.disk_has_room")
     assert "store.waiting" not in broker.log()
 
 

@@ -66,7 +66,7 @@ def test_an_empty_node_does_not_erase_the_older_copies(cluster, tmp_path):
         assert client.connack.session_present
         assert client.receive().payload == b"first"
         client.close()
-    assert "store.replaced" in cluster.nodes["c"].log()
+    cluster.nodes["c"].wait_log("store.replaced")
 
 
 def test_backups_with_one_copy_of_each_partition_restore_all(cluster, tmp_path):
@@ -94,7 +94,7 @@ def test_a_repaired_backup_learns_from_the_other_backups(cluster, tmp_path):
     restored = EtcdCluster(folder, names=NAMES, settings=DEFAULTS)
     try:
         expect_everywhere(restored, "c", [b"first", *payloads])
-        assert "store.damaged_set_aside" in restored.nodes["a"].log()
+        restored.nodes["a"].wait_log("store.damaged_set_aside")
     finally:
         restored.stop()
 
@@ -107,7 +107,7 @@ def test_a_damaged_store_is_set_aside_and_learns_from_the_other_copies(cluster, 
     subprocess.run([*command, *(["--repair"] if repair else [])], timeout=2 * DEADLINE, capture_output=True, check=repair)
     cluster.start("c")
     cluster.wait_balanced()
-    assert f"store.damaged_set_aside folder={tmp_path}/c/damaged-1" in cluster.nodes["c"].log()
+    cluster.nodes["c"].wait_log(f"store.damaged_set_aside folder={tmp_path}/c/damaged-1")
     assert (tmp_path / "c" / "damaged-1" / "db" / "CURRENT").exists()
     cluster.kill("a")
     expect_everywhere(cluster, "c", [b"first"])
@@ -153,7 +153,7 @@ def test_a_store_that_was_repaired_without_the_settings_of_its_cluster_learns_to
     subprocess.run([program(), "--repair", "--data-dir", tmp_path / "c"], timeout=2 * DEADLINE, capture_output=True, check=True)
     cluster.start("c")
     cluster.wait_balanced()
-    assert "store.damaged_set_aside" in cluster.nodes["c"].log()
+    cluster.nodes["c"].wait_log("store.damaged_set_aside")
     expect_everywhere(cluster, "c", [b"first", *payloads])
 
 
@@ -174,7 +174,7 @@ def test_a_repaired_store_with_an_only_copy_gets_its_other_partitions_anew(clust
     for name in ("c", "b", "a"):
         cluster.start(name)
     cluster.wait_balanced()
-    assert "store.damaged_kept" in cluster.nodes["c"].log()
+    cluster.nodes["c"].wait_log("store.damaged_kept")
     cluster.kill("b")
     for client_id in shared:
         client = resume(cluster, "c", client_id)
@@ -197,7 +197,7 @@ def test_a_volume_of_an_earlier_life_does_not_win_by_starting_first(cluster, tmp
     wait_until(lambda: [node["state"] for node in cluster.state()["nodes"].values()] == ["away", "away", "active"],
                2 * DEADLINE, "c has evicted the others")
     assert "c" not in cluster.owners()
-    assert "ERROR store.reverted" in cluster.nodes["c"].log()
+    cluster.nodes["c"].wait_log("ERROR store.reverted")
     cluster.start("a")
     cluster.start("b")
     cluster.wait_balanced()

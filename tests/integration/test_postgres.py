@@ -61,7 +61,8 @@ def test_the_first_example_with_a_filter_and_what_a_device_sends_stays_data(tmp_
         assert not db.ask("TABLE readings")
         publish_all(site, [("fleet/8/telemetry", '{"temperature": "warm"}')])
         site.wait(sent=1, rows=0, warning=says("writes no rows"))
-        assert "writes no rows" in site.control("connectors", "list") and "connector.no_rows" in site.running.log()
+        assert "writes no rows" in site.control("connectors", "list")
+        site.running.wait_log("connector.no_rows")
         publish_all(site, [("fleet/7/telemetry", good), (f"fleet/{attack}/telemetry", good),
                            ("fleet/9/telemetry", '1},{"topic": "fleet/7/telemetry", "payload": ' + good)])
         site.wait(state="running", sent=4, rows=2, dead=0, warning=None)

@@ -118,7 +118,7 @@ def test_backups_do_not_follow_a_table_that_has_changed_since(tmp_path):
         for partition in range(256):  # the last node to stop was handed all of them
             site.etcd.put(f"{PREFIX}table/{partition:05}", '{"epoch": 9, "node": 2}')
         site.start().wait("all have started", lambda status: sum(each["state"] == "active" for each in status["members"]) == 3)
-        assert "cluster recover --lose-newer" in site.nodes["a"].log()
+        site.nodes["a"].wait_log("cluster recover --lose-newer")
         control("recover", "--lose-newer", "--server", site.nodes["a"].admin_url())
         stored.check_all(site.wait_whole(), facts, None)
 

@@ -339,7 +339,8 @@ def test_connected_clients_go_with_what_let_them_in(tmp_path, rules):
         assert_only_these_go(anonymous, ann + eve)
         pair.reload(allow_anonymous=False, authentication=["users"])
         assert_only_these_go(eve, ann)
-        assert "no longer allows anonymous clients" in pair.log() and "no longer has the client's authenticator" in pair.log()
+        for text in ("no longer allows anonymous clients", "no longer has the client's authenticator"):
+            wait_until(lambda text=text: text in pair.log(), DEADLINE, f"the log has {text}")
 
 
 def test_connected_clients_go_when_their_certificates_are_no_longer_accepted(tmp_path):

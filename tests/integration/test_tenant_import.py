@@ -56,5 +56,5 @@ def test_initial_users_with_an_empty_cell_are_refused(tmp_path):
     (tmp_path / "users.csv").write_text(MIXED)
     with start_node(tmp_path, config_of(tenants=ACME, initial_users_file=str(tmp_path / "users.csv"))) as first:
         wait_until(lambda: "users.import" in first.log(), DEADLINE, "the import has ended")
-        assert "'bob' has no tenant" in first.log()
+        first.wait_log("'bob' has no tenant")
         assert api(first, "/api/v1/users")["total"] == 0

@@ -43,7 +43,7 @@ def test_a_device_writes_only_its_own_topics(node, name):
         assert not may_publish(client, "devices/other/t") and not may_subscribe(client, "devices/#")
     for user, given in ((name, password + "x"), (name, None), (name, ""), (f"{name}-unknown", password)):
         assert answer_to(node.devices, user, given) == BAD_PASSWORD
-    assert 'rule="no rule of the user or its roles"' in node.log()
+    node.wait_log('rule="no rule of the user or its roles"')
 
 
 @pytest.mark.parametrize("command", [["delete"], ["disable"], ["rotate"], ["set", "--client-id", "another"]], ids=lambda each: each[0])
@@ -267,7 +267,7 @@ def test_a_deleted_user_does_not_come_back_through_the_next_authenticator(tmp_pa
         ctl(node, "users", "disable", "bob")
         assert answer_to(node.devices, "ann", "secret") == BAD_PASSWORD
     with start_node(tmp_path, config % ", unknown_user: ignore", chain="fleet,old") as node:
-        assert "a user that is deleted from 'fleet' can still log in by 'old'" in node.log()
+        node.wait_log("a user that is deleted from 'fleet' can still log in by 'old'")
         assert [answer_to(node.devices, user, "secret") for user in ("ann", "bob")] == [0, NOT_AUTHORIZED]
 
 

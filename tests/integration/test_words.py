@@ -127,4 +127,4 @@ def test_a_silent_connection_is_logged_with_the_key_that_ended_it(tmp_path):
     with SecureBroker(tmp_path, {"main": "tcp://127.0.0.1:0"}, "limits.connect_timeout_ms: 50ms\nlog.level: debug\n") as broker:
         broker.client("main").expect_gone()
         broker.wait_log("no complete CONNECT within")
-        assert "within limits.connect_timeout_ms" in broker.running.log()
+        broker.running.wait_log("within limits.connect_timeout_ms")

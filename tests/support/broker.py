@@ -231,6 +231,11 @@ class Broker:
             return ""
         return "".join((self.folder / name).read_text(errors="replace") for name in ("stdout", "stderr"))
 
+    def wait_log(self, *texts):
+        """A line can reach the log later than the answer to its cause reaches the client."""
+        for text in texts:
+            wait_until(lambda text=text: text in self.log(), START_SECONDS, f"the log has {text}")
+
     def admin_url(self):
         """Where operators ask it."""
         found = wait_until(lambda: re.findall(r"admin\.ready address=(\S+)", self.log()), START_SECONDS, "admin.ready")
