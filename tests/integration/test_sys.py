@@ -2,6 +2,8 @@
 
 import contextlib
 import json
+import socket
+import struct
 
 import pytest
 
@@ -103,6 +105,23 @@ def test_clients_that_come_and_go(cluster):
         client.disconnect()
         gone = found[0].replace("/connected", "/disconnected")
         assert json.loads(heard.wait(gone))["reason"] == "client"
+
+
+@pytest.mark.parametrize("node", "ab")  # one of them relays the client
+@pytest.mark.parametrize("reset", [False, True])
+def test_events_have_the_fields_that_applications_for_emqx_read(cluster, node, reset):
+    with contextlib.closing(cluster.join("b")) as application:
+        application.subscribe("$SYS/brokers/+/clients/meter/+")
+        client = cluster.join(node, "meter", version=4, lasting=True, keep_alive=77)
+        connected = json.loads(application.take().payload)
+        for _ in range(8):  # a shard remembers only its last client's address
+            cluster.join(node).disconnect()
+        client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", reset, 0))
+        client.close()
+        disconnected = json.loads(application.take().payload)
+    for event, at in ((connected, "connected_at"), (disconnected, "disconnected_at")):
+        expected = {"clientid": "meter", "ipaddress": "127.0.0.1", "proto_name": "MQTT", "proto_ver": 4, "keepalive": 77, "ts": event[at]}
+        assert {name: event.get(name) for name in expected} == expected
 
 
 def test_no_client_speaks_for_the_broker(cluster):

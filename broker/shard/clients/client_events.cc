@@ -14,6 +14,17 @@ Json UserOf(const session::Session& session) {
   return session.user_name().empty() ? Json() : Json(session.user_name());
 }
 
+// The names that applications for EMQX read on the same topics.
+void AddEmqxFields(const Connection& connection, const Peer& peer, TimeMs now, Json* event) {
+  event->update(
+      {{"clientid", event->at("client_id")},
+       {"ipaddress", peer.address},
+       {"proto_name", connection.version == mqtt::ProtocolVersion::k31 ? "MQIsdp" : "MQTT"},
+       {"proto_ver", static_cast<int>(connection.version)},
+       {"keepalive", connection.keep_alive},
+       {"ts", now}});
+}
+
 }  // namespace
 
 void ClientEvents::TellConnected(const Connection& connection) {
@@ -21,13 +32,15 @@ void ClientEvents::TellConnected(const Connection& connection) {
   Json json;
   json["client_id"] = session.client_id();
   json["username"] = UserOf(session);
-  json["address"] = connections_.peer(connection).name;
+  const Peer peer = connections_.peer(connection);
+  json["address"] = peer.name;
   json["listener"] = connections_.ListenerName(connection);
   json["protocol_version"] = kVersionLabels[static_cast<size_t>(connection.version) -
                                             static_cast<size_t>(mqtt::ProtocolVersion::k31)];
   json["keep_alive_seconds"] = connection.keep_alive;
   json["session_expiry_seconds"] = session.expiry_seconds;
   json["connected_at"] = env_.now;
+  AddEmqxFields(connection, peer, env_.now, &json);
   Tell(session.client_id(), "connected", JsonText(json));
 }
 
@@ -39,6 +52,7 @@ void ClientEvents::TellDisconnected(const Connection& connection, EndReason why)
   json["listener"] = connections_.ListenerName(connection);
   json["reason"] = kEndReasonNames[static_cast<size_t>(why)];
   json["disconnected_at"] = env_.now;
+  AddEmqxFields(connection, connections_.peer(connection), env_.now, &json);
   Tell(session.client_id(), "disconnected", JsonText(json));
 }
 
