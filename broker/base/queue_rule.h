@@ -37,7 +37,6 @@ struct QueueRule {
   }
   bool operator==(const QueueRule&) const = default;
 
- private:
   static bool Fits(std::string_view pattern, std::string_view name) {
     if (pattern.empty()) return true;
     if (!pattern.ends_with('*')) return pattern == name;

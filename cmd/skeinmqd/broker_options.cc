@@ -69,6 +69,7 @@ shard::Definitions MakeDefinitions(const config::Config& config) {
   FitToMemory(!config.data_dir.empty(), &made.limits);
   GrowRetainedLimits(config.data_dir, &made.limits);
   made.queues = config.queues;
+  made.auto_subscribe = config.auto_subscribe;
   made.queue_rules = connectors::WithConnectorRules(config.queue_rules, config.connectors);
   made.origin_filters = connectors::OriginFilters(config.connectors);
   made.checks = config::ChecksOf(config);

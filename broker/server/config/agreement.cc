@@ -15,12 +15,26 @@
 namespace skein::config {
 namespace {
 
-constexpr auto kSameEverywhere = std::to_array<const char*>(
-    {"checks", "cluster.copies", "cluster.min_copies", "cluster.rebalance", "connectors",
-     "limits.max_user_bytes", "limits.max_users", "presence.events", "queue_rules", "queues",
-     "receipts", "shared_subscriptions.groups", "shared_subscriptions.qos0_after",
-     "shared_subscriptions.queue_prefix", "shared_subscriptions.strategy", "stamps", "targets",
-     "tenants.list", "tenants.root"});
+constexpr auto kSameEverywhere = std::to_array<const char*>({"auto_subscribe",
+                                                             "checks",
+                                                             "cluster.copies",
+                                                             "cluster.min_copies",
+                                                             "cluster.rebalance",
+                                                             "connectors",
+                                                             "limits.max_user_bytes",
+                                                             "limits.max_users",
+                                                             "presence.events",
+                                                             "queue_rules",
+                                                             "queues",
+                                                             "receipts",
+                                                             "shared_subscriptions.groups",
+                                                             "shared_subscriptions.qos0_after",
+                                                             "shared_subscriptions.queue_prefix",
+                                                             "shared_subscriptions.strategy",
+                                                             "stamps",
+                                                             "targets",
+                                                             "tenants.list",
+                                                             "tenants.root"});
 
 std::string DigestText(uint64_t hash) {
   return absl::StrCat(absl::Hex(static_cast<uint32_t>(hash), absl::kZeroPad8));

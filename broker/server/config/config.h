@@ -13,6 +13,7 @@
 
 #include "broker/access/tenants/names.h"
 #include "broker/access/tenants/spec.h"
+#include "broker/base/auto_subscription.h"
 #include "broker/base/declared_queue.h"
 #include "broker/base/limits.h"
 #include "broker/base/log.h"
@@ -355,6 +356,7 @@ struct Config {
   std::vector<PayloadCheck> checks;
   std::vector<TopicLimit> topic_limits;
   QueueRules queue_rules;
+  std::vector<AutoSubscription> auto_subscribe;
   // A client that connects more often than this within the window is banned for a while; 0: none.
   uint32_t flapping_connects = 0;
   uint32_t flapping_window = 60;  // seconds

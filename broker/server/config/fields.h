@@ -95,6 +95,10 @@ std::vector<std::string> SplitList(std::string_view text);
 inline bool IsGiven(std::string_view text) {
   return !text.empty();
 }
+inline constexpr std::string_view kNamePattern = "a name, or the beginning of names and a *";
+inline bool IsNamePattern(std::string_view text) {
+  return !text.empty() && text.find('*') >= text.size() - 1;
+}
 // A list of addresses and ranges of them.
 bool AreRanges(std::string_view text);
 // Empty, or a URL's path that hides none of the admin listener's own.

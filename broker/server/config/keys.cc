@@ -336,6 +336,10 @@ constexpr Field kKeys[] = {
             "Bounds of the queues of some users or clients, see below. The first rule that matches "
             "a session applies.")
         .Reloads(),
+    Records("auto_subscribe", kMaps, &kAutoSubscriptions,
+            "Subscriptions that the broker makes for a client when it connects, see below. All "
+            "entries that match apply.")
+        .Reloads(),
     Text<&Config::initial_users_file>("initial_users_file", kPath,
                                       "Built-in users that a new cluster imports once."),
     Flag<&Config::require_client_id>(

@@ -26,11 +26,6 @@ constexpr std::string_view kNames[] = {"cn", "dns", "uri", "email", "subject"};
 constexpr std::string_view kUnknownUser[] = {"ignore", "deny"};
 constexpr std::string_view kRuleDrops[] = {"default", "newest", "oldest"};
 constexpr std::string_view kRuleWhenFull[] = {"default", "drop", "refuse"};
-constexpr std::string_view kNamePattern = "a name, or the beginning of names and a *";
-
-bool IsNamePattern(std::string_view text) {
-  return !text.empty() && text.find('*') >= text.size() - 1;
-}
 
 bool IsAuthenticatorName(std::string_view text) {
   return !text.empty() && text.size() <= 64 && text.find(',') == text.npos;

@@ -23,6 +23,7 @@ extern const RecordList kTopicLimits;
 extern const RecordList kDeclaredQueues;
 extern const RecordList kTenantList;
 extern const RecordList kQueueRules;
+extern const RecordList kAutoSubscriptions;
 extern const RecordList kAdminTokens;
 
 inline constexpr std::array<std::string_view, 3> kAdminRoles = {"read", "operate", "admin"};

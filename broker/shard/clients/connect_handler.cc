@@ -342,7 +342,7 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
     return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
                             "re-authentication as another user");
   }
-  session.principal = lifecycle_.MakePrincipal(connection, session.client_id(), decision.grant);
+  session.principal = permissions_.MakePrincipal(connection, session.client_id(), decision.grant);
   connection.expires_at = decision.grant.expires_at;
   lifecycle_.ScheduleTimer(connection);
   connection.allowed_publish.reset();

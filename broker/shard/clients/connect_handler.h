@@ -16,7 +16,7 @@
 
 namespace skein::shard::clients {
 
-class ConnectHandler : private Uses<Env, ConnectionTable, SessionTable, Quota> {
+class ConnectHandler : private Uses<Env, ConnectionTable, SessionTable, Quota, Permissions> {
  public:
   ConnectHandler(Uses uses, Access* access, publish::Sender* sender, Lifecycle* lifecycle,
                  Admission* admission)

@@ -63,27 +63,6 @@ Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate*
   return session;
 }
 
-auth::PrincipalPtr Lifecycle::MakePrincipal(const Connection& connection,
-                                            std::string_view client_id,
-                                            const auth::Grant& grant) const {
-  const bool watched = grant.proof != 0 && grant.proof != auth::kAnonymousProof;
-  const bool plain =
-      grant.user_name.empty() && !grant.superuser && grant.rules == nullptr && !watched;
-  if (plain && grant.tenant.empty() && permissions_.rules() == nullptr) return nullptr;
-  auth::Principal client;
-  client.client_id = client_id;
-  client.user_name = grant.user_name;
-  client.address = connections_.peer(connection).address;
-  client.listener = env_.options.listeners[connection.listener].name;
-  client.superuser = grant.superuser;
-  client.expires_at = grant.expires_at;
-  client.own_rules = permissions_.Share(grant.rules);
-  client.proof = grant.proof;
-  client.account = grant.account;
-  if (!grant.tenant.empty()) env_.tenants.Confine(&client);
-  return std::make_shared<const auth::Principal>(std::move(client));
-}
-
 TimeMs Lifecycle::CredentialsDue(const Connection& connection) const {
   if (connection.expires_at == kNever) return kNever;
   const TimeMs left = connection.expires_at - env_.WallNow();
@@ -141,7 +120,7 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   grant.client_id, grant.user_name);
     return false;
   }
-  const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
+  const auth::PrincipalPtr client = permissions_.MakePrincipal(connection, grant.client_id, grant);
   const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
   if (access_.JudgeWill(client.get(), will->topic(), will->retain()) != Access::WillFate::kRefused)
     return true;
@@ -154,7 +133,7 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
 mqtt::MessagePtr Lifecycle::AllowedWill(const Connection& connection, const mqtt::Connect& connect,
                                         const auth::Grant& grant) const {
   if (!connect.will.has_value()) return {};
-  const auth::PrincipalPtr client = MakePrincipal(connection, grant.client_id, grant);
+  const auth::PrincipalPtr client = permissions_.MakePrincipal(connection, grant.client_id, grant);
   const mqtt::MessagePtr will = WillOf(env_, connection, connect, grant.tenant);
   const auto fate = access_.JudgeWill(client.get(), will->topic(), will->retain());
   if (fate != Access::WillFate::kKept) return {};
@@ -198,7 +177,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   session->version = static_cast<uint8_t>(connect.version);
   if (session->durable() && !session->recorded()) session->key.number = journal_.NewKeyNumber();
   session->connection = connection.slot;
-  session->principal = MakePrincipal(connection, grant.client_id, grant);
+  session->principal = permissions_.MakePrincipal(connection, grant.client_id, grant);
   env_.tenants.Bind(session, grant.tenant);
   session->rules_unknown = false;
   manager_.CountForUser(session);
@@ -309,6 +288,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   history_.NoteConnected(connection, *session, present ? "session present" : "");
   env_.Log(LogLevel::kDebug, "client.connected",
            {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
+  if (!env_.options.auto_subscribe.empty()) auto_subscribe_(connection, grant, &gate);
   if (connection.claim == 0)
     presence_.Connected({session->key.partition, client_id}, session->user_name(),
                         OriginOf(*this, connection), present);

@@ -6,8 +6,10 @@
 // while a message is being fanned out. Limits: Limits::max_sessions.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "broker/mqtt/packets.h"
 #include "broker/session/connect_rules.h"
@@ -36,10 +38,13 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   // Between looks at credentials that run out: the wall clock may be set meanwhile.
   static constexpr TimeMs kCredentialsLookMs = 60'000;
 
+  // Makes the subscriptions of `auto_subscribe`, and adds to what the CONNACK waits for.
+  using AutoSubscribe = std::function<void(const Connection&, const auth::Grant&, Gate*)>;
+
   Lifecycle(Uses uses, Access* access, publish::Sender* sender, publish::Dispatcher* dispatcher,
             publish::Promises* promises, SessionManager* manager, Wills* wills,
             routes::RouteReplica* routes, Claims* claims, Presence* presence, EdgePermits* permits,
-            groups::JobFailures* failures)
+            groups::JobFailures* failures, AutoSubscribe auto_subscribe)
       : Uses(uses),
         access_(*access),
         sender_(*sender),
@@ -51,13 +56,9 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
         presence_(*presence),
         permits_(*permits),
         failures_(*failures),
+        auto_subscribe_(std::move(auto_subscribe)),
         events_(uses, dispatcher),
         history_(uses) {}
-
-  // Who a client is: the grant of an authenticator, and what the connection tells. Null for an
-  // anonymous one without anything special.
-  auth::PrincipalPtr MakePrincipal(const Connection& connection, std::string_view client_id,
-                                   const auth::Grant& grant) const;
 
   // What CONNECT asks for is the client's to have, its will included; if not, it has been refused.
   // Here and below the grant has the client id.
@@ -146,6 +147,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   Presence& presence_;
   EdgePermits& permits_;
   groups::JobFailures& failures_;
+  const AutoSubscribe auto_subscribe_;
   ClientEvents events_;
   ClientHistory history_;
 };

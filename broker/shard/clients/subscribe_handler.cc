@@ -4,6 +4,7 @@
 
 #include <forward_list>
 #include "broker/routing/topic.h"
+#include "broker/shard/clients/auto_filters.h"
 #include "broker/shard/groups/queue_advice.h"
 #include "broker/shard/groups/queue_followers.h"
 #include "broker/shard/groups/queue_names.h"
@@ -41,6 +42,11 @@ std::string FilterOfTenant(const CommonOptions& options, std::string_view prefix
                               std::string(options.queue_prefix ? "$share/" : "").append(filter));
 }
 
+void SetBridgeOptions(const Connection& connection, mqtt::SubscribeEntry* entry) {
+  entry->no_local = connection.bridge && !entry->filter.starts_with("$share/");
+  entry->retain_as_published = connection.bridge;
+}
+
 }  // namespace
 
 void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& frame) {
@@ -59,8 +65,7 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   }
   if (!connection.v5()) {
     for (mqtt::SubscribeEntry& entry : packet.entries) {
-      entry.no_local = connection.bridge && !entry.filter.starts_with("$share/");
-      entry.retain_as_published = connection.bridge;
+      SetBridgeOptions(connection, &entry);
       // 3.x has no reason codes for a filter that breaks the syntax: the connection ends
       // [MQTT-4.7.1-1].
       const auto verdict = routing::ValidateTopicFilter(entry.filter, UINT32_MAX);
@@ -89,6 +94,29 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   const uint64_t suback = promises_.Reply(connection, gate, bytes);
   for (const Granted& each : granted)
     replay_.Start(session, each.filter, each.replay, suback);
+}
+
+void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::Grant& grant,
+                                     Gate* connack) {
+  if (connection.internal || connection.resumes) return;
+  Session& session = sessions_[connection.session];
+  for (const AutoFilter& each : AutoFiltersOf(env_.options.auto_subscribe, grant)) {
+    env_.steps += kStepsAFilter;
+    const std::string filter = FilterMeantBy(session, each.filter).value_or(each.filter);
+    if (!each.flaw.empty()) {
+      Deny(session, filter, ReasonCode::kTopicFilterInvalid, each.flaw);
+    } else if (session.subscriptions.contains(subscriptions_.Find(filter))) {
+      // The connection that made the subscription may have ended before other nodes had the route.
+      connack->routes = cluster_.route_sequence() + 1;
+    } else {
+      mqtt::SubscribeEntry entry{filter, each.qos};
+      SetBridgeOptions(connection, &entry);
+      std::vector<Granted> granted;
+      const ReasonCode reason = Subscribe(session, entry, /*identifier=*/0, connack, &granted);
+      if (tracing_.on()) TraceSubscribe(session, entry, reason);
+      if (!granted.empty()) replay_.Start(session, filter, granted[0].replay, /*suback=*/0);
+    }
+  }
 }
 
 // A connector matches topics against its own filters, so these stand for themselves.

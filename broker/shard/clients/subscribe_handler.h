@@ -43,6 +43,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
 
   void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
+  // At CONNECT. Subscribes to the filters of `auto_subscribe` that the session lacks.
+  void AutoSubscribe(const Connection& connection, const auth::Grant& grant, Gate* connack);
 
  private:
   void UpdateRule(session::Session& worker);

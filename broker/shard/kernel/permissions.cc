@@ -76,6 +76,27 @@ std::shared_ptr<const AccessRules> Permissions::Share(
   return rules;
 }
 
+auth::PrincipalPtr Permissions::MakePrincipal(const Connection& connection,
+                                              std::string_view client_id,
+                                              const auth::Grant& grant) const {
+  const bool watched = grant.proof != 0 && grant.proof != auth::kAnonymousProof;
+  const bool plain =
+      grant.user_name.empty() && !grant.superuser && grant.rules == nullptr && !watched;
+  if (plain && grant.tenant.empty() && rules_ == nullptr) return nullptr;
+  auth::Principal client;
+  client.client_id = client_id;
+  client.user_name = grant.user_name;
+  client.address = connections_.peer(connection).address;
+  client.listener = env_.options.listeners[connection.listener].name;
+  client.superuser = grant.superuser;
+  client.expires_at = grant.expires_at;
+  client.own_rules = Share(grant.rules);
+  client.proof = grant.proof;
+  client.account = grant.account;
+  if (!grant.tenant.empty()) env_.tenants.Confine(&client);
+  return std::make_shared<const auth::Principal>(std::move(client));
+}
+
 Principal Permissions::PrincipalOf(const Session& session) const {
   if (session.principal != nullptr) return *session.principal;
   Principal client;

@@ -45,6 +45,10 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // fleet's rules exist once a shard.
   std::shared_ptr<const auth::AccessRules> Share(
       std::shared_ptr<const auth::AccessRules> rules) const;
+  // Who a client is: the grant of an authenticator, and what the connection tells. Null for an
+  // anonymous one without anything special.
+  auth::PrincipalPtr MakePrincipal(const Connection& connection, std::string_view client_id,
+                                   const auth::Grant& grant) const;
   // Returns the session's principal, or builds one from the client id and the connection.
   auth::Principal PrincipalOf(const session::Session& session) const;
 

@@ -214,9 +214,20 @@ class Parts {
   groups::DeclaredQueues declared_{uses_, &manager_,
                                    [this](session::Session& worker) { deliverer_.Pump(worker); }};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
-  clients::Lifecycle lifecycle_{uses_,      &access_,   &sender_,       &dispatcher_,
-                                &promises_, &manager_,  &wills_,        &routes_,
-                                &claims_,   &presence_, &edge_permits_, &failures_};
+  clients::Lifecycle lifecycle_{
+      uses_,
+      &access_,
+      &sender_,
+      &dispatcher_,
+      &promises_,
+      &manager_,
+      &wills_,
+      &routes_,
+      &claims_,
+      &presence_,
+      &edge_permits_,
+      &failures_,
+      std::bind_front(&clients::SubscribeHandler::AutoSubscribe, &subscribe_handler_)};
   groups::AckDeadlines deadlines_{uses_, std::bind_front(&clients::Lifecycle::Close, &lifecycle_)};
   clients::Dismissals dismissals_{uses_, &lifecycle_, &deliverer_};
   clients::ClientRegistry registry_{uses_, &lifecycle_, &wills_, &presence_, &edge_permits_};

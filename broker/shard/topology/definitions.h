@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/base/auto_subscription.h"
 #include "broker/base/declared_queue.h"
 #include "broker/base/limits.h"
 #include "broker/base/queue_rule.h"
@@ -34,6 +35,7 @@ struct Definitions {
   // False until the catalog is known to be current. A queue that is missing above may be in it.
   bool has_all_queues = true;
   QueueRules queue_rules;
+  std::vector<AutoSubscription> auto_subscribe;
   stamps::Stamps stamps;
   rules::Checks checks;
   std::vector<TopicLimit> topic_limits;

@@ -2,6 +2,7 @@
 
 {{/* What the broker takes in its definitions_file. */}}
 {{- define "skeinmq.reloadingKeys" -}}
+- auto_subscribe
 - checks
 - connectors
 - presence.events
