@@ -83,6 +83,8 @@ inline constexpr uint32_t kQueueMarksVersion = 4;
 inline constexpr uint32_t kLargePropertiesVersion = 4;
 // From this version on, the catalog has connectors, checks, queues, receipts and stamps.
 inline constexpr uint32_t kDefinitionsVersion = 4;
+// From this version on, a login can say that a web server is asked about the client's topics.
+inline constexpr uint32_t kTopicQuestionsVersion = 4;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -110,6 +112,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kTenantsVersion, "tenants"},
     VersionedFeature{kTenantTokensVersion, "tenants' tokens that the admin API makes"},
     VersionedFeature{kDefinitionsVersion, "definitions that the admin API makes"},
+    VersionedFeature{kTopicQuestionsVersion, "authenticators with an acl_url"},
     VersionedFeature{kKeyedRoutesVersion, "compact routes"},
     VersionedFeature{kLargePropertiesVersion, "large properties stored once"},
     VersionedFeature{kPacketIdsVersion, "packet ids that keep counting after a restart or move"},

@@ -251,6 +251,7 @@ class Session {
   uint8_t version = 4;
   // Its messages are asked about one by one (broker/shard/kernel/access.h).
   bool check_each = false;
+  bool asks_about_topics = false;  // its principal has answers
   // Restored, and its client has not been back: what it may do is not known.
   bool rules_unknown = false;
   // It is or was a member of shared groups.

@@ -101,6 +101,7 @@ std::unique_ptr<auth::Decision> LoginOf(const v1::Login& in) {
   login->grant.account = {in.account(), in.account_revision(), in.account_password()};
   login->grant.owns_client_id = in.owns_client_id();
   login->grant.tenant = in.tenant();
+  login->grant.asks_about_topics = in.asks_about_topics();
   login->resume_hops = static_cast<uint8_t>(in.resume_hops());
   login->resume_will = in.resume_will();
   return login;

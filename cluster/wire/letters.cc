@@ -169,6 +169,7 @@ struct Encoder {
     const auth::Account& account = login.grant.account;
     out->set_owns_client_id(login.grant.owns_client_id);
     out->set_tenant(login.grant.tenant);
+    out->set_asks_about_topics(login.grant.asks_about_topics);
     out->set_account(account.id);
     out->set_account_revision(account.revision);
     out->set_account_password(account.password);

@@ -294,6 +294,8 @@ Node::Exit Node::Serve() {
                 [this](const auto& message) { return admin_.messages().Keep(message); }});
   security_.users()->OnChange([this] { broker_->RecheckUsers(); });
   broker_->RecheckUsers();
+  security_.external_logins().OnRecheck(
+      [this](const auto& order) { broker_->RecheckTopics(order); });
   initial_users_.Start();
   connectors_.SetBroker(broker_.get());
   connectors_.Apply(prepared_, hold);

@@ -453,12 +453,12 @@ AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
 }
 
 AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Action action,
-                                                    std::string_view filter,
-                                                    std::string_view group) const {
+                                                    std::string_view filter, std::string_view group,
+                                                    bool granted) const {
   if (const AccessRules* own = impl_->RulesOf(client))
-    return own->CheckFilter(client, action, filter, group);
+    return own->CheckFilter(client, action, filter, group, granted);
   filter = AsSeen(client, filter);
-  FilterVerdict verdict{DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
+  FilterVerdict verdict{granted || DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
   bool partly_denied = summary_.denies_receive;
   bool partly_allowed = false;
   impl_->Each(client, action, group, [&](const Compiled& compiled) {

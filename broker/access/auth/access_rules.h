@@ -121,8 +121,9 @@ class AccessRules {
     std::string_view source;
   };
   // kSubscribe or kShare to a topic filter (without "$share/group/").
+  // granted: what no rule denies is allowed, whatever the default is.
   FilterVerdict CheckFilter(const Principal& client, Action action, std::string_view filter,
-                            std::string_view group = {}) const;
+                            std::string_view group = {}, bool granted = false) const;
 
   // Its text is empty unless the rules came with credentials.
   const Claim& claim() const { return claim_; }

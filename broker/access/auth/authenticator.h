@@ -17,6 +17,7 @@
 
 #include "broker/access/auth/access_rules.h"
 #include "broker/access/auth/account.h"
+#include "broker/access/auth/topic_authority.h"
 #include "broker/base/certificate.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/constants.h"
@@ -75,6 +76,10 @@ struct Grant {
   // The answer has a tenant that the authenticator was not told to read. A node that has tenants
   // refuses or disconnects the client, because it would be outside all of them.
   bool tenant_ignored = false;
+  uint8_t ignored_fields = 0;      // see ignored_fields.h
+  bool asks_about_topics = false;  // see Authenticator::AuthorityOf()
+  // Made by the shard that serves such a client. They do not leave that shard.
+  std::shared_ptr<TopicAnswers> answers = {};
 };
 
 // Of a stored credential's text: another password, another proof. Always odd.
@@ -190,6 +195,9 @@ class Authenticator {
   // Nobody can log in as this user any more. An authenticator without a list of its users cannot
   // tell, unless the user is known to come from such a list (`listed`). Any thread.
   virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
+
+  // Returns who is asked about the topics of a login with that proof, or null. Any thread.
+  virtual std::shared_ptr<TopicAuthority> AuthorityOf(uint64_t /*proof*/) { return nullptr; }
 
   // --- built-in users; any thread
 

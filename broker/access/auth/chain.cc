@@ -143,6 +143,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
         options_->session_keeps_user && !decision.grant.client_id.empty();
     decision.grant.any_session = !options_->session_keeps_user || decision.grant.owns_client_id;
     if (decision.grant.proof == 0) decision.grant.proof = ProofIn(*options_, *list_[next_ - 1]);
+    if (decision.grant.ignored_fields != 0) options_->on_ignored_fields(decision.grant);
     if (decision.grant.tenant_ignored)
       decision.grant.proof = WithTenantIgnored(decision.grant.proof);
     if (const ClientCertificate* const certificate = request_.get().certificate)
@@ -247,6 +248,17 @@ bool Chain::IsRemoved(std::string_view user_name, bool listed) {
     }
   }
   return asked;
+}
+
+std::shared_ptr<TopicAuthority> Chain::AuthorityOf(uint64_t proof) {
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
+  for (const auto& [listener, list] : options->listeners) {
+    for (const auto& each : list) {
+      if (WithTenantIgnored(ProofIn(*options, *each)) == WithTenantIgnored(proof))
+        return each->AuthorityOf(proof);
+    }
+  }
+  return nullptr;
 }
 
 std::optional<Rights> Chain::RightsOf(std::string_view user_name) {

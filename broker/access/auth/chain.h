@@ -51,6 +51,8 @@ struct ChainOptions {
   std::map<const Authenticator*, uint64_t> proofs;
   std::map<std::string, std::string, std::less<>> tenants;   // of the listeners that have one
   std::function<bool()> has_tenants = [] { return false; };  // see Grant::tenant_ignored
+  // Hears of each login with Grant::ignored_fields, on any thread.
+  std::function<void(const Grant&)> on_ignored_fields = [](const Grant&) {};
   // Listeners that admit no anonymous client, whatever a request says of them.
   std::set<std::string, std::less<>> closed_to_anonymous;
   std::shared_ptr<Authenticator> accounts;  // knows the built-in users; null: there are none
@@ -73,6 +75,7 @@ class Chain final : public Authenticator {
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
   // For all authenticators of all listeners. Without any, nothing is known about users.
   bool IsRemoved(std::string_view user_name, bool listed) override;
+  std::shared_ptr<TopicAuthority> AuthorityOf(uint64_t proof) override;
   // By ChainOptions::accounts.
   std::optional<Rights> RightsOf(std::string_view user_name) override;
   bool IsReserved(std::string_view client_id, std::string_view user_name) override;

@@ -145,7 +145,7 @@ struct Fetcher::Loop {
   }
 };
 
-Fetcher::Fetcher() : waiting_(kMaxWaiting) {
+Fetcher::Fetcher(size_t max_waiting) : waiting_(max_waiting) {
   static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
   (void)kInitialized;
   loop_ = std::make_unique<Loop>();

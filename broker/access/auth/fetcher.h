@@ -48,7 +48,7 @@ class Fetcher {
 
   using Done = std::function<void(FetchAnswer)>;
 
-  Fetcher();
+  explicit Fetcher(size_t max_waiting = kMaxWaiting);
   ~Fetcher();
   Fetcher(const Fetcher&) = delete;
 

@@ -7,6 +7,7 @@
 
 #include "broker/access/auth/claim_rules.h"
 #include "broker/access/auth/expiry.h"
+#include "broker/access/auth/ignored_fields.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/base/mask_url.h"
@@ -108,7 +109,7 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
   if (answer.crowded_out)
     return Decision::Deny(ReasonCode::kServerBusy, "http: too many logins at once");
   // What is wrong with the question is the client's doing, but for two that are about the server.
-  if (answer.status >= 400 && answer.status < 500 && answer.status != 408 && answer.status != 429)
+  if (IsClientError(answer.status))
     return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: the back end denies");
   *failed = true;
   if (answer.status == 0) return Unavailable("http: the back end does not answer");
@@ -127,6 +128,7 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
                           std::string(decision.status().message()));
   }
   decision->grant.tenant_ignored = tenant_ignored;
+  decision->grant.ignored_fields = IgnoredFieldsOf(*parsed);
   *failed = false;
   return *std::move(decision);
 }
@@ -139,16 +141,22 @@ HttpBackend::HttpBackend(HttpBackendOptions options, std::shared_ptr<Fetcher> fe
       clocks_(std::move(clocks)),
       breaker_(options_.breaker_failures, options_.breaker_pause_ms) {}
 
-FetchRequest HttpBackend::Question(std::string body) const {
+FetchRequest HttpBackendOptions::RequestTo(std::string address, std::string body) const {
   FetchRequest ask;
-  ask.url = options_.url;
+  ask.url = std::move(address);
   ask.body = std::move(body);
-  ask.headers = options_.headers;
+  ask.headers = headers;
   ask.headers.emplace_back("Content-Type: application/json");
   ask.headers.emplace_back("Accept: application/json");
-  ask.tls = options_.tls;
-  ask.timeout_ms = options_.timeout_ms;
+  ask.tls = tls;
+  ask.timeout_ms = timeout_ms;
   return ask;
+}
+
+void HttpBackend::Send(FetchRequest request, Fetcher::Done done) {
+  options_.dialect.SendLogin(fetcher_.get(), std::move(request),
+                             [self = shared_from_this(), next = std::move(done)](
+                                 FetchAnswer answer) { next(std::move(answer)); });
 }
 
 void HttpBackend::Probe() {
@@ -158,7 +166,7 @@ void HttpBackend::Probe() {
   nobody.password = "";
   FetchRequest ask = Question(BodyOf(nobody));
   ask.turn.first = true;
-  fetcher_->Send(std::move(ask), [self = shared_from_this()](const FetchAnswer& answer) {
+  Send(std::move(ask), [self = shared_from_this()](const FetchAnswer& answer) {
     bool failed = false;
     const Decision decision = DecideByAnswer(answer, {}, &failed);
     if (!self->breaker_.Probed(failed, self->clocks_.steady()) || self->log_ == nullptr) return;
@@ -174,6 +182,8 @@ Decision HttpBackend::OnAnswer(const FetchAnswer& answer, const std::string& use
   bool failed = false;
   Decision decision = DecideByAnswer(answer, user, &failed, options_.read_tenant);
   if (answer.crowded_out) return decision;
+  decision.grant.asks_about_topics =
+      options_.authority != nullptr && !decision.grant.superuser && decision.grant.rules == nullptr;
   if (decision.grant.tenant_ignored && log_ != nullptr && !warned_of_tenant_.exchange(true)) {
     log_->Log(LogLevel::kWarn, "http_backend.tenant_ignored",
               {{"url", MaskUrlAndPath(options_.url)},
@@ -226,10 +236,10 @@ LoginSource::Answers HttpBackend::AskAgain(std::span<const std::string> question
     futures.push_back(promise->get_future());
     FetchRequest ask = Question(R"({"recheck":true,)" + body.substr(1));
     ask.timeout_ms = timeout;
-    fetcher_->Send(std::move(ask), [promise, clock = clocks_.steady,
-                                    sent_at = clocks_.steady()](FetchAnswer answer) {
-      promise->set_value({std::move(answer), clock() - sent_at});
-    });
+    Send(std::move(ask),
+         [promise, clock = clocks_.steady, sent_at = clocks_.steady()](FetchAnswer answer) {
+           promise->set_value({std::move(answer), clock() - sent_at});
+         });
   }
   Answers answers(questions.size(), absl::CancelledError("the node stops"));
   TimeMs quickest = kNever;
@@ -274,8 +284,8 @@ Decision HttpBackend::Begin(const ConnectRequest& request, const Done& done,
   if (verdict == Breaker::Verdict::kProbe) Probe();
   FetchRequest ask = Question(body);
   ask.turn = {SourceOf(request.address), caching && cache_.Knows(key)};
-  fetcher_->Send(std::move(ask), [self = shared_from_this(), key, done, user, now,
-                                  sent = std::move(body)](const FetchAnswer& answer) {
+  Send(std::move(ask), [self = shared_from_this(), key, done, user, now,
+                        sent = std::move(body)](const FetchAnswer& answer) {
     done(self->Watch(self->OnAnswer(answer, user, key), sent, now));
   });
   return Decision::Pending();

@@ -23,6 +23,7 @@
 #include "broker/access/auth/authenticator.h"
 #include "broker/access/auth/breaker.h"
 #include "broker/access/auth/fetcher.h"
+#include "broker/access/auth/http_dialect.h"
 #include "broker/access/auth/login_watch.h"
 #include "broker/base/clocks.h"
 #include "broker/base/log.h"
@@ -41,6 +42,10 @@ struct HttpBackendOptions {
   bool read_tenant =
       false;          // servers written for older releases may have such a field of their own
   Watching watching;  // a recheck repeats the request, with "recheck": true
+  HttpDialect dialect;
+  std::shared_ptr<TopicAuthority> authority;  // null: no server is asked about topics
+
+  FetchRequest RequestTo(std::string address, std::string body = {}) const;
 };
 
 // Must be owned by a shared_ptr: an open request keeps the object alive.
@@ -59,11 +64,16 @@ class HttpBackend final : public Authenticator,
 
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;
+  std::shared_ptr<TopicAuthority> AuthorityOf(uint64_t) override { return options_.authority; }
   size_t largest_batch() const override { return Fetcher::kMaxInFlight / 4; }
   Answers AskAgain(std::span<const std::string> questions, Patience patience) override;
 
  private:
-  FetchRequest Question(std::string body) const;
+  FetchRequest Question(std::string body) const {
+    return options_.RequestTo(options_.url, std::move(body));
+  }
+  // Keeps this object alive until `done` has been called.
+  void Send(FetchRequest request, Fetcher::Done done);
   // With a question that no client can spoil.
   void Probe();
   Decision OnAnswer(const FetchAnswer& answer, const std::string& user, const std::string& key);

@@ -14,6 +14,7 @@
 namespace skein::auth {
 
 class AccessRules;
+class TopicAnswers;
 
 // In place of an address: the one that the rules favour most. Each grant with `from` applies to it,
 // and no such denial.
@@ -31,6 +32,8 @@ struct Principal {
   std::shared_ptr<const AccessRules> own_rules;
   uint64_t proof = 0;    // see Grant
   Account account = {};  // of a built-in user
+  // Null: no TopicAuthority is asked. Only the client's shard may use the answers, which change.
+  std::shared_ptr<TopicAnswers> answers = {};
 
   std::string_view tenant() const {
     return prefix_bytes == 0 ? std::string_view() : tenants::TenantOfId(client_id);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/access/auth/claim_rules.h"
+#include "broker/access/auth/ignored_fields.h"
 #include "broker/base/json_reader.h"
 
 namespace skein::auth {
@@ -25,6 +26,7 @@ Decision DecideByClaims(const std::string& text, const TokenAuthenticatorOptions
   const absl::StatusOr<json> claims = ReadJson(text);
   if (!claims.ok() || !claims->is_object()) return Deny("jwt: bad claims");
   Grant grant;
+  grant.ignored_fields = IgnoredFieldsOf(*claims);
   grant.user_name = TextMember(*claims, options.user_name_claim);
   if (grant.user_name.empty()) return Deny("jwt: the claim with the user name is missing");
   if (!options.client_id_claim.empty()) {

@@ -23,6 +23,9 @@
 
 namespace skein::config {
 
+// Where a web server says yes or no; in the order of auth::HttpDialect::Response.
+enum class HttpResponse : uint8_t { kResult, kStatus, kJson, kText };
+
 // When a record counts as durable.
 enum class Durability : uint8_t {
   kFsync,   // it is on the disk
@@ -160,6 +163,13 @@ struct Authenticator {
   uint32_t breaker_failures = 5;
   uint32_t breaker_pause_seconds = 10;
   uint32_t recheck_seconds = 0;
+  // http alone
+  std::string acl_url;
+  uint32_t acl_cache_seconds = 60;
+  bool go_auth = false;
+  HttpResponse response = HttpResponse::kResult;
+  std::string superuser_url;
+  connectors::Lines rename;
   // postgres, which also has most of the above
   std::string password;
   std::string query;

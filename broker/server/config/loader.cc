@@ -11,6 +11,7 @@
 #include "broker/server/config/keys.h"
 #include "broker/server/config/listener_url.h"
 #include "broker/server/config/tenancy.h"
+#include "broker/server/config/web_server_checks.h"
 #include "broker/server/config/yaml_reader.h"
 
 namespace skein::config {
@@ -198,7 +199,7 @@ void CheckAuthenticator(const Authenticator& each, Problems* problems) {
   }
   if (each.cert_file.empty() != each.key_file.empty())
     problems->errors.push_back(at + "cert_file and key_file go together");
-  for (const std::string& url : {each.url, each.jwks_url}) {
+  for (const std::string& url : {each.url, each.jwks_url, each.acl_url, each.superuser_url}) {
     const bool here = url.starts_with("http://127.") || url.starts_with("http://localhost") ||
                       url.starts_with("http://[::1]");
     if (url.starts_with("http://") && !here)
@@ -283,6 +284,7 @@ void CheckListeners(const Config& config, Problems* problems) {
       problems->warnings.push_back("authentication '" + each.name + "': no listener names it");
     CheckAuthenticator(each, problems);
     CheckLoginSource(each, problems);
+    CheckWebServer(each, problems);
     CheckBuiltinUsers(config, each, problems);
   }
 }
@@ -437,7 +439,7 @@ void CheckAuthorization(const Config& config, Problems* problems) {
   // Built-in users bring their rules, and a database may.
   const bool all_bring_rules = std::all_of(
       config.authentication.begin(), config.authentication.end(), [](const Authenticator& each) {
-        return each.uses_builtin_users() || !each.acl_query.empty() ||
+        return each.uses_builtin_users() || !each.acl_query.empty() || !each.acl_url.empty() ||
                each.query.find(" acl") != std::string::npos;
       });
   if (all_bring_rules || !config.authorization_file.empty() || own_rules ||

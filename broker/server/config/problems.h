@@ -15,7 +15,9 @@ inline std::string Shown(std::string_view key, std::string_view value) {
   for (const std::string_view secret : {"headers", ".password", ".signing_secret", ".properties"}) {
     if (key.ends_with(secret)) return "***";
   }
-  if (key.ends_with(".url") && !key.starts_with("listeners")) return MaskUrlAndPath(value);
+  for (const std::string_view url : {".url", ".acl_url", ".superuser_url"}) {
+    if (key.ends_with(url) && !key.starts_with("listeners")) return MaskUrlAndPath(value);
+  }
   const bool url = key.ends_with("url") || value.find("://") != value.npos;
   return url && !key.starts_with("listeners") ? MaskUrl(value) : std::string(value);
 }

@@ -10,6 +10,7 @@
 #include "broker/routing/topic.h"
 #include "broker/rules/checks.h"
 #include "broker/server/config/cluster_peers.h"
+#include "broker/server/config/web_server_checks.h"
 #include "broker/session/queue_ids.h"
 #include "broker/shard/stamps/stamps.h"
 
@@ -24,6 +25,8 @@ constexpr std::string_view kWhenUnsure[] = {"refuse", "serve"};
 constexpr std::string_view kTokenPlaces[] = {"password", "user_name"};
 constexpr std::string_view kNames[] = {"cn", "dns", "uri", "email", "subject"};
 constexpr std::string_view kUnknownUser[] = {"ignore", "deny"};
+constexpr std::string_view kDialects[] = {"emqx", "go_auth"};
+constexpr std::string_view kResponses[] = {"result", "status", "json", "text"};
 constexpr std::string_view kRuleDrops[] = {"default", "newest", "oldest"};
 constexpr std::string_view kRuleWhenFull[] = {"default", "drop", "refuse"};
 
@@ -209,6 +212,25 @@ constexpr Field kAuthenticatorFields[] = {
         "url", "http://... or https://..., or postgresql://USER@HOST/DATABASE",
         "http: the authentication server; it gets a POST. postgres requires it, too.", IsBackendUrl)
         .Usually("required for http"),
+    Text<&Authenticator::acl_url>("acl_url", "http://... or https://...",
+                                  "http: it is asked about each topic and filter of these clients.",
+                                  IsBackendUrl)
+        .Usually("none"),
+    Number<&Authenticator::acl_cache_seconds>(
+        "acl_cache", Unit::kSeconds, {1, 86'400},
+        "http: an answer of acl_url that is older is renewed at its next use."),
+    Word<&Authenticator::go_auth>("dialect", kDialects,
+                                  "http: the broker or plugin that the server was written for."),
+    Word<&Authenticator::response>(
+        "response", kResponses,
+        "http: go_auth requires status, json or text, as in its http_response_mode."),
+    Text<&Authenticator::superuser_url>(
+        "superuser_url", "http://... or https://...",
+        "go_auth: it is asked after each login whether the user is a superuser.", IsBackendUrl)
+        .Usually("none"),
+    Text<&Authenticator::rename>("rename", kRenamingAllowed,
+                                 "http: the server's names for fields of the requests.",
+                                 IsRenaming),
     Text<&Authenticator::headers>("headers", "lines of the form Name: value",
                                   "http: sent with each request.", AreHeaders),
     Text<&Authenticator::headers_file>(

@@ -228,7 +228,8 @@ class Reader {
     const bool authenticator = name.starts_with("authentication[");
     if (authenticator && IsOneOf(field.name, {"query", "acl_query"})) return true;
     const bool secrets =
-        connector || (authenticator && IsOneOf(field.name, {"url", "password", "headers"}));
+        connector || (authenticator && IsOneOf(field.name, {"url", "acl_url", "superuser_url",
+                                                            "password", "headers"}));
     const std::string rest = secrets ? absl::StrReplaceAll(text, {{"${secret:", ""}}) : text;
     const std::string placeholder(FindPlaceholder(rest));
     const bool free = IsOneOf(field.name, {"password", "signing_secret", "properties", "headers"});

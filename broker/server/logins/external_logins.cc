@@ -1,8 +1,11 @@
 #include "broker/server/logins/external_logins.h"
 
+#include <algorithm>
 #include <chrono>
+#include <future>
 
 #include "broker/base/status.h"
+#include "broker/server/logins/web_server.h"
 
 namespace skein::logins {
 namespace {
@@ -32,12 +35,33 @@ bool TakePrimaryOnly(std::vector<connectors::PostgresSettings>* servers) {
   return primary_only;
 }
 
+// Waits until all shards have carried out the order. Returns the number of connections.
+absl::StatusOr<size_t> AwaitRecheck(const ExternalLogins::RecheckTopics& tell_shards,
+                                    auth::TopicRecheck order) {
+  struct Tally {
+    ~Tally() { done.set_value(count); }
+    std::atomic<size_t> count = 0;
+    std::promise<size_t> done;
+  };
+  auto tally = std::make_shared<Tally>();
+  std::future<size_t> total = tally->done.get_future();
+  order.connections = {tally, &tally->count};
+  if (tell_shards) tell_shards(order);
+  order.connections.reset();
+  tally.reset();
+  if (total.wait_for(std::chrono::seconds(10)) == std::future_status::ready) return total.get();
+  return absl::UnavailableError("the node is busy, and has not finished the recheck within 10 s");
+}
+
 }  // namespace
 
 absl::Status ResolveSecrets(const connectors::ReadSecret& read, config::Authenticator* given) {
   connectors::Spec spec = AsConnector(*given);
+  spec.url = {given->url, given->acl_url, given->superuser_url};
   RETURN_IF_ERROR(connectors::ResolveSecrets(read, &spec));
   given->url = spec.url[0];
+  given->acl_url = spec.url[1];
+  given->superuser_url = spec.url[2];
   given->password = spec.password;
   given->headers.assign(spec.headers.begin(), spec.headers.end());
   return absl::OkStatus();
@@ -68,7 +92,9 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> ExternalLogins::MakePostgre
 
 void ExternalLogins::Install(const config::Config& config, const Authenticators& authenticators) {
   std::map<std::string, Watched> next;
+  std::map<std::string, uint64_t> asking;
   for (const config::Authenticator& each : config.authentication) {
+    if (!each.acl_url.empty()) asking[each.name] = ProofOf(each);
     const std::shared_ptr<auth::LoginWatch> watch = WatchingOf(each).watch;
     if (watch == nullptr) continue;
     watch->SetInterval(TimeMs{each.recheck_seconds} * 1'000);
@@ -79,6 +105,7 @@ void ExternalLogins::Install(const config::Config& config, const Authenticators&
                            patience);
   }
   in_force_.Set(std::move(next));
+  asking_.Set(std::move(asking));
 }
 
 void ExternalLogins::RunRechecks(const std::string& name, auth::Patience patience) {
@@ -124,12 +151,23 @@ std::shared_ptr<PostgresLogins> ExternalLogins::FindDatabase(const std::string& 
 
 absl::StatusOr<size_t> ExternalLogins::Recheck(const std::string& name,
                                                const std::string& user_name) const {
-  absl::StatusOr<size_t> logins = absl::NotFoundError(
-      "there is no authenticator '" + name + "' of the type postgres, or http with recheck");
+  std::map<std::string, size_t> logins;  // by authenticator
   for (const auto& [known, each] : in_force_.Get()) {
-    if (name == known || name == "*") logins = logins.value_or(0u) + each.watch->Hurry(user_name);
+    if (name == known || name == "*") logins[known] = each.watch->Hurry(user_name);
   }
-  return logins;
+  for (const auto& [known, proof] : asking_.Get()) {
+    if (name != known && name != "*") continue;
+    ASSIGN_OR_RETURN(const size_t asking, AwaitRecheck(recheck_topics_.Get(), {proof, user_name}));
+    logins[known] = std::max(logins[known], asking);
+  }
+  if (logins.empty()) {
+    return absl::NotFoundError("there is no authenticator '" + name +
+                               "' of the type postgres, or http with recheck or acl_url");
+  }
+  size_t sum = 0;
+  for (const auto& [known, count] : logins)
+    sum += count;
+  return sum;
 }
 
 }  // namespace skein::logins

@@ -5,6 +5,7 @@
 // the const methods on any.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -15,12 +16,13 @@
 
 namespace skein::logins {
 
-// Replaces ${secret:NAME} in url, password and headers.
+// Replaces ${secret:NAME} in the URLs, password and headers.
 absl::Status ResolveSecrets(const connectors::ReadSecret& read, config::Authenticator* given);
 
 class ExternalLogins {
  public:
   using Authenticators = std::map<std::string, std::shared_ptr<auth::Authenticator>>;
+  using RecheckTopics = std::function<void(const auth::TopicRecheck&)>;
 
   // log may be null if no client logs in.
   ExternalLogins(size_t max_waiting, Logger* log, Clocks clocks)
@@ -34,6 +36,7 @@ class ExternalLogins {
       std::vector<std::string>* warnings);
   // These are in force from now on.
   void Install(const config::Config& config, const Authenticators& authenticators);
+  void OnRecheck(RecheckTopics tell_shards) { recheck_topics_.Set(std::move(tell_shards)); }
   // Once a second. Returns true if logins have been revoked or extended.
   bool Tick();
   void Stop();
@@ -41,7 +44,8 @@ class ExternalLogins {
   std::map<std::string, auth::LoginWatch::Figures> figures() const;
   // Returns null if no authenticator of the type postgres has that name.
   std::shared_ptr<PostgresLogins> FindDatabase(const std::string& name) const;
-  // LoginWatch::Hurry() of one authenticator, or of all for the name "*".
+  // LoginWatch::Hurry() of one authenticator, or of all for the name "*". It also outdates the
+  // answers about topics.
   absl::StatusOr<size_t> Recheck(const std::string& name, const std::string& user_name) const;
 
  private:
@@ -62,6 +66,8 @@ class ExternalLogins {
       watches_;
   std::vector<std::shared_ptr<PostgresLogins>> databases_;  // replaced ones finish their logins
   Guarded<std::map<std::string, Watched>> in_force_;
+  Guarded<std::map<std::string, uint64_t>> asking_;  // the proofs of those with an acl_url
+  Guarded<RecheckTopics> recheck_topics_;
   std::map<std::pair<std::string, auth::Patience>, std::thread> threads_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/server/mosquitto/go_auth.h"
 #include "broker/server/mosquitto/text.h"
 
 namespace skein::mosquitto {
@@ -105,7 +106,7 @@ void NotePlugins(const MosquittoConf& conf, MosquittoResult* result) {
                       Concat("only one config_file is converted, and only if no other plugin "
                              "guards its listeners; ",
                              kNoDynamicSecurity, "; until then its clients are refused"));
-    } else if (!IsImported(plugin)) {
+    } else if (!IsImported(plugin) && !IsGoAuth(plugin)) {
       result->Missing(plugin.place,
                       "there are no plugins, and what it may have guarded is closed; see "
                       "authentication of type jwt and http, and authorization.file");

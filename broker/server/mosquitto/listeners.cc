@@ -7,6 +7,7 @@
 
 #include "broker/access/tenants/names.h"
 #include "broker/server/mosquitto/access.h"
+#include "broker/server/mosquitto/go_auth.h"
 #include "broker/server/mosquitto/text.h"
 
 namespace skein::mosquitto {
@@ -69,6 +70,7 @@ class ListenerImport {
       }
     }
     if (imported_.listeners.empty()) result_.errors.push_back("no listener is left to import");
+    ImportGoAuth(conf_, &imported_.authentication, &result_);
     Authorize();
     return std::move(imported_);
   }

@@ -17,6 +17,7 @@
 #include "broker/net/pem_files.h"
 #include "broker/net/tls_transport.h"
 #include "broker/server/config/tenancy.h"
+#include "broker/server/logins/web_server.h"
 #include "broker/server/security/file_remarks.h"
 
 namespace skein::security {
@@ -233,31 +234,15 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
 
 absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
     const config::Authenticator& given) {
-  if (!given.url.starts_with("http://") && !given.url.starts_with("https://"))
-    return absl::InvalidArgumentError("url: allowed: http://... or https://...");
-  auth::HttpBackendOptions options;
-  options.watching = external_.WatchingOf(given);
-  options.url = given.url;
-  options.headers = given.headers;
-  if (!given.headers_file.empty()) {
-    ASSIGN_OR_RETURN(const std::string text, ReadText(given.headers_file, kMaxKeyFileBytes));
-    std::string_view rest = text;
-    for (size_t number = 1; !rest.empty(); ++number) {
-      const std::string_view line = WithoutBlanks(TakeLine(&rest));
-      if (line.empty() || line.starts_with('#')) continue;
-      if (line.find(": ") == line.npos)
-        return absl::InvalidArgumentError(absl::StrCat(given.headers_file, ":", number,
-                                                       ": allowed: lines of the form Name: value"));
-      options.headers.emplace_back(line);
-    }
-  }
+  ASSIGN_OR_RETURN(auth::HttpBackendOptions options, logins::HttpOptionsOf(given));
   ASSIGN_OR_RETURN(options.tls, ReadTls(given));
-  options.timeout_ms = given.timeout_ms;
-  options.cache_allowed_ms = TimeMs{given.cache_allowed_seconds} * 1'000;
-  options.read_tenant = given.read_tenant;
-  options.cache_denied_ms = TimeMs{given.cache_denied_seconds} * 1'000;
-  options.breaker_failures = given.breaker_failures;
-  options.breaker_pause_ms = TimeMs{given.breaker_pause_seconds} * 1'000;
+  options.watching = external_.WatchingOf(given);
+  if (!given.acl_url.empty()) {
+    options.authority = std::make_shared<auth::HttpAuthority>(
+        auth::HttpAuthority::Options{options.RequestTo(given.acl_url), options.dialect,
+                                     TimeMs{given.acl_cache_seconds} * 1'000},
+        topic_fetcher_, log_, clocks_);
+  }
   return std::make_shared<auth::HttpBackend>(std::move(options), fetcher_, log_, clocks_);
 }
 
@@ -395,8 +380,9 @@ void Security::Install(const config::Config& config, Loaded loaded) {
     for (const std::string& name : listener.authentication)
       chain.listeners[listener.name].push_back(loaded.authenticators.at(name));
   }
-  for (const auto& [name, authenticator] : loaded.authenticators)
-    chain.proofs[authenticator.get()] = auth::ProofOfAuthenticator(name);
+  for (const config::Authenticator& each : config.authentication)
+    chain.proofs[loaded.authenticators.at(each.name).get()] = logins::ProofOf(each);
+  chain.on_ignored_fields = logins::WarnOfIgnoredFields(log_);
   tenants::Configured configured{config.tenants_root};
   for (const auto& [listener, tenant] : chain.tenants)
     configured.of_listeners.insert(tenant);

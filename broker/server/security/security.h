@@ -17,6 +17,7 @@
 #include "broker/access/auth/chain.h"
 #include "broker/access/auth/connection_rates.h"
 #include "broker/access/auth/fetcher.h"
+#include "broker/access/auth/http_authority.h"
 #include "broker/access/auth/key_source.h"
 #include "broker/access/auth/password_file.h"
 #include "broker/access/auth/rules_file.h"
@@ -57,6 +58,7 @@ class Security final : public shard::clients::ConnectionFilter {
   void Stop() {
     external_.Stop();
     fetcher_->Stop();
+    topic_fetcher_->Stop();
     workers_.Stop();
   }
   // About once a second, by main: keys that are to be fetched again, a clock that was set.
@@ -142,6 +144,8 @@ class Security final : public shard::clients::ConnectionFilter {
   net::ClockWatch clock_watch_;
   Logger* const log_;
   const std::shared_ptr<auth::Fetcher> fetcher_ = std::make_shared<auth::Fetcher>();
+  const std::shared_ptr<auth::Fetcher> topic_fetcher_ =
+      std::make_shared<auth::Fetcher>(auth::HttpAuthority::kMaxWaiting);
   // By the name of their authenticator; main's alone.
   std::map<std::string, std::shared_ptr<auth::KeySource>> keys_, next_keys_;
   std::map<std::string, TlsExpiry> tls_, next_tls_;  // the same

@@ -30,13 +30,32 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
   const PartitionId partition = PartitionOf(client_id, env_.options.partitions);
   if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
   Arrival arrival{connection, connect, bytes, std::move(login), partition};
-  if (!CountToUser(arrival)) return;
+  if (arrival.login.grant.asks_about_topics && env_.ClusterVersion() < kTopicQuestionsVersion)
+    return Refuse(arrival, ReasonCode::kServerUnavailable,
+                  "acl_url needs cluster version 4; run `skeinmqctl cluster finalize`");
+  if (CountToUser(arrival)) Place(&arrival);
+}
+
+void Admission::Place(Arrival* arrival) {
+  const mqtt::Connect& connect = arrival->connect;
   const bool clustered = cluster_.clustered();
-  if (clustered && (!connect.clean_start || terms.expiry_seconds > 0))
-    return BringToOwner(&arrival, kNever);
-  if (!cluster_.IsOurPart(partition)) return Leave(&arrival, LocalShardOf(partition));
-  if (clustered) return Claim(&arrival);
-  lifecycle_.Establish(connection, connect, arrival.login);
+  if (clustered &&
+      (!connect.clean_start || session::JudgeConnect(connect, env_.limits).expiry_seconds > 0))
+    return BringToOwner(arrival, kNever);
+  if (!cluster_.IsOurPart(arrival->partition))
+    return Leave(arrival, LocalShardOf(arrival->partition));
+  if (AwaitAnswers(arrival)) return;
+  if (clustered) return Claim(arrival);
+  lifecycle_.Establish(arrival->connection, connect, arrival->login);
+}
+
+bool Admission::AwaitAnswers(Arrival* arrival) {
+  auth::Grant& grant = arrival->login.grant;
+  if (!grant.asks_about_topics ||
+      questions_.PrepareConnect(arrival->connection, arrival->connect, &grant))
+    return false;
+  Wait(arrival, kNever);
+  return true;
 }
 
 // A relayed connection counts at the node that has its descriptor.
@@ -134,6 +153,7 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
       !Resumption::Awaits(sessions_.Find(grant.client_id), arrival->login, env_.now))
     return Refuse(*arrival, ReasonCode::kUseAnotherServer,
                   "the session has changed while it moved");
+  if (AwaitAnswers(arrival)) return;
   if (!registry_.Evict(partition, grant.client_id, grant))
     return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
   if (env_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
@@ -172,6 +192,7 @@ void Admission::Leave(Arrival* arrival, ShardAddress target) {
   if (!returns && (arrival->connection.fd < 0 || arrival->connection.internal))
     return Refuse(*arrival, ReasonCode::kUseAnotherServer,
                   "the session belongs to another node or shard than it was relayed to");
+  arrival->login.grant.answers.reset();
   connections_.Move(arrival->connection, returns ? arrival->connection.edge : target,
                     std::string(arrival->bytes),
                     std::make_unique<auth::Decision>(std::move(arrival->login)));
@@ -193,11 +214,13 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
                       arrival->partition,
                       until,
                       connection.claim,
-                      arrival->connect.clean_start});
+                      arrival->connect.clean_start,
+                      connection.awaits_answers});
   next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);
 }
 
 bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
+  if (waiting.for_answers) return !connection.awaits_answers;
   if (env_.now >= waiting.until) return true;
   if (!cluster_.IsOwnerUp(waiting.partition)) return !connection.resumes;
   if (waiting.claim != 0) return connection.auth->claim.has_value();
@@ -227,8 +250,13 @@ void Admission::RunWaiting() {
                       std::move(*std::exchange(connection->auth->login, nullptr)),
                       waiting.partition};
       connection->auth->pending = false;
-      waiting.claim != 0 ? FinishClaim(&arrival, waiting.claim)
-                         : BringToOwner(&arrival, waiting.until);
+      if (waiting.for_answers) {
+        Place(&arrival);
+      } else if (waiting.claim != 0) {
+        FinishClaim(&arrival, waiting.claim);
+      } else {
+        BringToOwner(&arrival, waiting.until);
+      }
       backlogs_.CountStranger(*connection);
     }
   }

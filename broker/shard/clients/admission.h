@@ -16,6 +16,7 @@
 #include "broker/shard/clients/claims.h"
 #include "broker/shard/clients/client_registry.h"
 #include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/clients/topic_questions.h"
 
 namespace skein::shard::clients {
 
@@ -36,13 +37,14 @@ class Admission final : public Module,
   static constexpr TimeMs kPartitionPatienceMs = 10'000;
 
   Admission(Uses uses, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
-            ClientRegistry* registry, EdgePermits* permits)
+            ClientRegistry* registry, EdgePermits* permits, TopicQuestions* questions)
       : Uses(uses),
         lifecycle_(*lifecycle),
         backlogs_(*backlogs),
         claims_(*claims),
         registry_(*registry),
-        permits_(*permits) {}
+        permits_(*permits),
+        questions_(*questions) {}
 
   // In both, `bytes` begins with the CONNECT and holds all that has been read.
   // True: another shard of this node has the client id, and the connection leaves for it.
@@ -66,6 +68,7 @@ class Admission final : public Module,
     TimeMs until = kNever;  // kNever: it waits for the partition
     ClaimId claim = 0;      // 0: it is not transient
     bool clean_start = false;
+    bool for_answers = false;  // it waits for TopicQuestions instead
   };
   // What the steps pass on. The login has the client id.
   struct Arrival {
@@ -82,6 +85,9 @@ class Admission final : public Module,
   // False: the connection is refused, because its user gives way at a bound of connections.
   bool CountToUser(const Arrival& arrival);
   std::string NewClientId(std::string_view tenant);
+  void Place(Arrival* arrival);
+  // Returns true if the CONNECT now waits for answers about its topics.
+  bool AwaitAnswers(Arrival* arrival);
   void Claim(Arrival* arrival);
   void FinishClaim(Arrival* arrival, ClaimId claim);
   // until: see Waiting, if it has waited before.
@@ -100,6 +106,7 @@ class Admission final : public Module,
   Claims& claims_;
   ClientRegistry& registry_;
   EdgePermits& permits_;
+  TopicQuestions& questions_;
   std::vector<Waiting> waiting_;
   TimeMs next_at_ = kNever;
 };

@@ -27,7 +27,7 @@ uint64_t TagOf(const Connection& connection) {
 bool SurvivesWrite(const Connection& connection, const net::IoResult& wrote) {
   if (wrote.status == net::IoStatus::kOk || wrote.status == net::IoStatus::kWouldBlock) return true;
   return (wrote.error == ECONNRESET || wrote.error == EPIPE) && connection.open() &&
-         !connection.handshaking && !connection.read_paused;
+         !connection.handshaking && (!connection.read_paused || connection.awaits_answers);
 }
 
 }  // namespace
@@ -193,9 +193,12 @@ void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
   if (connection.state == Connection::State::kFree || EventId(connection) != id) return;
   if (events.writable) connections_.MarkDirty(connection);
   // A hang-up is reported even while reading is paused. Nothing can be answered any more, so the
-  // remaining input is not read.
+  // remaining input is not read. But every first PUBLISH awaits an answer, also that of a device
+  // that sends one reading and DISCONNECT: its hang-up is heard again after the answer.
   if (connection.read_paused && events.hung_up) {
-    OnGone(connection);
+    if (!connection.awaits_answers) return OnGone(connection);
+    sockets_.Unwatch(connection.fd);
+    connection.unwatched = true;
   } else if (events.readable || events.hung_up) {
     Read(connection);
   }
@@ -340,7 +343,15 @@ void ClientIo::SettleLingering(Connection& connection, net::Transport* transport
   UpdateInterest(connection, transport);
 }
 
+[[gnu::cold]] bool ClientIo::WatchAgain(Connection& connection) {
+  if (connection.awaits_answers && connection.heard()) return false;
+  connection.unwatched = !sockets_.Watch(connection.fd, TagOf(connection));
+  if (connection.unwatched) OnGone(connection);
+  return !connection.unwatched;
+}
+
 void ClientIo::UpdateInterest(Connection& connection, const net::Transport* transport) {
+  if (connection.unwatched && !WatchAgain(connection)) return;
   const bool read = !connection.read_paused;
   const bool write = !connection.out.empty() || (transport != nullptr && transport->wants_write());
   // No event announces what the transport has buffered during a pause, however short.

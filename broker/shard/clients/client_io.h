@@ -84,6 +84,7 @@ class ClientIo
   void EndHandshake(Connection& connection);
   void ForgetHandshake(const Connection& connection);
   void SettleLingering(Connection& connection, net::Transport* transport);
+  bool WatchAgain(Connection& connection);  // false: the socket is still not watched
   void UpdateInterest(Connection& connection, const net::Transport* transport);
   void OnReadFailed(Connection& connection, const net::IoResult& result);
   void LogTransportFailure(const Connection& connection);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/access/auth/topic_answers.h"
 #include "broker/base/hash.h"
 #include "broker/mqtt/codec.h"
 #include "broker/session/connect_rules.h"
@@ -180,6 +181,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   session->principal = permissions_.MakePrincipal(connection, grant.client_id, grant);
   env_.tenants.Bind(session, grant.tenant);
   session->rules_unknown = false;
+  session->asks_about_topics = connection.asks_about_topics = grant.asks_about_topics;
   manager_.CountForUser(session);
   session->access_epoch = permissions_.epoch();
   if (!connection.resumes) session->will.reset();
@@ -188,9 +190,10 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
     will = {kept->message, kept->delay_seconds, kept->trusted};
   const mqtt::MessagePtr given = WillOf(env_, connection, connect, grant.tenant);
   if (given && access_.MayPublishWill(*session, given->topic(), given->retain())) {
-    will = {publish::WithOrigin(env_, given, grant.client_id, grant.user_name),
-            connect.will->properties.will_delay_interval,
-            grant.rules != nullptr || (grant.account && grant.superuser)};
+    will = {
+        publish::WithOrigin(env_, given, grant.client_id, grant.user_name),
+        connect.will->properties.will_delay_interval,
+        grant.rules != nullptr || grant.asks_about_topics || (grant.account && grant.superuser)};
     session->will = std::make_unique<session::Will>(
         session::Will{will->message, will->delay_seconds, will->trusted});
   }
@@ -314,6 +317,8 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   events_.Disconnected(connection, why);
   Session& session = sessions_[connection.session];
   if (session.tenant != 0) --env_.tenants[session.tenant].tenant->connections;
+  if (session.asks_about_topics)
+    session.principal->answers->KeepOnly(permissions_.FiltersOf(session));
   failures_.OnConnectionEnd(connection, &session, why, detail);
   if (connection.edge) permits_.Recall(session.client_id());
   if (connection.claim == 0)

@@ -83,9 +83,9 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
       break;
     }
     mail_.slow_node = kNoNode;
-    if (!rates_.MayApply(connection)) [[likely]] {
+    if (!rates_.MayApply(connection) && !connection.asks_about_topics) [[likely]] {
       HandleFrame(connection, next.frame, rest);
-    } else if (!HandleAtRate(connection, next.frame, rest)) {
+    } else if (!HandleOrWait(connection, next.frame, rest)) {
       Pause(connection);
       break;
     }
@@ -114,11 +114,13 @@ void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t
   lifecycle_.Close(connection, error.code, rule.c_str());
 }
 
-[[gnu::noinline]] bool PacketReader::HandleAtRate(Connection& connection, const mqtt::Frame& frame,
+[[gnu::noinline]] bool PacketReader::HandleOrWait(Connection& connection, const mqtt::Frame& frame,
                                                   std::string_view bytes) {
+  if (connection.asks_about_topics && !questions_.Prepare(connection, frame)) return false;
   using Verdict = RateLimiter::Verdict;
-  const Verdict verdict =
-      frame.type == PacketType::kPublish ? rates_.Admit(connection, frame) : Verdict::kGo;
+  const Verdict verdict = frame.type == PacketType::kPublish && rates_.MayApply(connection)
+                              ? rates_.Admit(connection, frame)
+                              : Verdict::kGo;
   if (verdict == Verdict::kWait) return false;
   HandleFrame(connection, frame, bytes);
   if (verdict == Verdict::kTooFast && connection.heard()) {
@@ -160,6 +162,10 @@ void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t
   if (connection.slow_node != kNoNode && cluster_.IsSlow(connection.slow_node)) return true;
   return IsCongested() || publish::Promises::TooMany(connection) || OthersBehind(connection) ||
          Stalls(connection);
+}
+
+bool PacketReader::MayResume(const Connection& connection) const {
+  return !connection.awaits_answers && !MustPause(connection);
 }
 
 bool PacketReader::Stalls(const Connection& connection) const {
@@ -205,7 +211,7 @@ void PacketReader::NoteReady(const Connection& connection) {
 bool PacketReader::CanResumeSome() const {
   for (const SlotAndGeneration& entry : paused_) {
     const Connection* connection = connections_.Find(entry.slot, entry.generation);
-    if (connection != nullptr && connection->heard() && !MustPause(*connection)) return true;
+    if (connection != nullptr && connection->heard() && MayResume(*connection)) return true;
   }
   return false;
 }
@@ -218,7 +224,7 @@ void PacketReader::ResumeSome() {
   for (const SlotAndGeneration& entry : paused) {
     Connection* connection = connections_.Find(entry.slot, entry.generation);
     if (connection == nullptr || !connection->heard() || !connection->read_paused) continue;
-    if (MustPause(*connection)) {
+    if (!MayResume(*connection)) {
       waiting.push_back(entry);
       NoteReady(*connection);
       continue;

@@ -16,6 +16,7 @@
 #include "broker/shard/clients/packet_handler.h"
 #include "broker/shard/clients/publish_handler.h"
 #include "broker/shard/clients/rate_limiter.h"
+#include "broker/shard/clients/topic_questions.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/fanout.h"
 
@@ -26,7 +27,8 @@ class PacketReader final : public Module,
  public:
   PacketReader(Uses uses, const publish::Fanout* fanout, Lifecycle* lifecycle, Backlogs* backlogs,
                ConnectHandler* connect, const publish::PublishHandler* publish,
-               PacketHandler* packets, RateLimiter* rates, const Wills* wills)
+               PacketHandler* packets, RateLimiter* rates, const Wills* wills,
+               TopicQuestions* questions)
       : Uses(uses),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -35,7 +37,8 @@ class PacketReader final : public Module,
         publish_handler_(*publish),
         packet_handler_(*packets),
         rates_(*rates),
-        wills_(*wills) {}
+        wills_(*wills),
+        questions_(*questions) {}
 
   // All bytes are taken: what cannot be handled now is kept.
   void Receive(Connection& connection, std::string_view bytes);
@@ -66,11 +69,13 @@ class PacketReader final : public Module,
   [[gnu::cold]] void RefuseFrame(Connection& connection, mqtt::Error error, size_t size,
                                  bool stranger);
   void HandleFrame(Connection& connection, const mqtt::Frame& frame, std::string_view bytes);
-  // The same where a rate may apply. Returns false if the packet has to wait.
-  bool HandleAtRate(Connection& connection, const mqtt::Frame& frame, std::string_view bytes);
+  // The same where a rate may apply, or a web server is asked. Returns false if the packet has to
+  // wait.
+  bool HandleOrWait(Connection& connection, const mqtt::Frame& frame, std::string_view bytes);
   void Keep(Connection& connection, std::string_view rest);
   void ProcessKept(Connection& connection);
   bool MustPause(const Connection& connection) const;
+  bool MayResume(const Connection& connection) const;
   // It does not take what it is sent.
   bool Stalls(const Connection& connection) const;
   bool StoreBehind() const;
@@ -89,6 +94,7 @@ class PacketReader final : public Module,
   PacketHandler& packet_handler_;
   RateLimiter& rates_;
   const Wills& wills_;
+  TopicQuestions& questions_;
   std::vector<SlotAndGeneration> paused_;
   TimeMs next_ready_ = kNever;
   bool mail_congested_ = false;

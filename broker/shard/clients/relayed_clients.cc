@@ -119,7 +119,8 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
     if (end.complete)
       return dismissals_.Dismiss(*connection, kReason, "the client's node drains or rebalances");
     lifecycle_.SendAway(*connection, kReason, "the client's node stops");
-  } else if (follows || connection->state == Connection::State::kSentAway || end.complete) {
+  } else if (follows || connection->state == Connection::State::kSentAway || end.complete ||
+             connection->awaits_answers) {
     TransportOf(*connection).EndInput();
     if (!connection->read_paused) clients_.Read(*connection);
   } else {

@@ -57,7 +57,9 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
   // The owner's password file may have other hashes, so the edge watches for a changed password.
   if (open.login != nullptr) {
     relay.user_name = open.login->grant.user_name;
-    relay.proof = std::exchange(open.login->grant.proof, 0);
+    relay.proof = open.login->grant.proof;
+    // The owner needs the proof only to find the authenticator that it asks about topics.
+    if (!open.login->grant.asks_about_topics) open.login->grant.proof = 0;
     relay.watched = std::move(open.login->grant.watched);
     if (relay.watched != nullptr)
       relay.expires_at = open.login->grant.expires_at = relay.watched->expires_at;

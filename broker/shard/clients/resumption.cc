@@ -41,6 +41,7 @@ std::unique_ptr<auth::Decision> ResumingLogin(const Connection& connection,
   login->grant.tenant = session.tenant_name();
   login->grant.expires_at = connection.expires_at;
   login->grant.watched = connection.watched;
+  login->grant.asks_about_topics = session.asks_about_topics;
   if (const auth::Principal* const client = session.principal.get()) {
     login->grant.user_name = client->user_name;
     login->grant.superuser = client->superuser;

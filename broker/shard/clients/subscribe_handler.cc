@@ -21,12 +21,6 @@ namespace {
 // What a filter costs against Env::steps.
 constexpr uint64_t kStepsAFilter = 16;
 
-// Filters of one packet. Those that a session cannot have are refused one by one, but a client that
-// sends twice as many does not mean it.
-size_t MostFilters(const Limits& limits) {
-  return size_t{2} * std::max(limits.max_subscriptions_per_session, 1'000u);
-}
-
 // For a tenant's client, only the declared queues of its tenant exist.
 std::string FilterOfTenant(const CommonOptions& options, std::string_view prefix,
                            std::string_view filter) {

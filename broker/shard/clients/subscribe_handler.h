@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include <algorithm>
 #include <string>
 #include "broker/mqtt/codec.h"
 #include "broker/shard/clients/lifecycle.h"
@@ -21,6 +22,12 @@
 #include "broker/shard/route_sync/route_replica.h"
 
 namespace skein::shard::clients {
+
+// Filters of one packet. Those that a session cannot have are refused one by one, but a client that
+// sends twice as many does not mean it.
+inline size_t MostFilters(const Limits& limits) {
+  return size_t{2} * std::max(limits.max_subscriptions_per_session, 1'000u);
+}
 
 class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable,
                                       SubscriptionTable, Quota, Permissions, Tracing, Diagnostics> {
@@ -45,6 +52,10 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
   // At CONNECT. Subscribes to the filters of `auto_subscribe` that the session lacks.
   void AutoSubscribe(const Connection& connection, const auth::Grant& grant, Gate* connack);
+  // Returns the filter with its group (groups::GroupMeantBy()) and its tenant's prefix, or nothing
+  // if it stands for itself.
+  std::optional<std::string> FilterMeantBy(const session::Session& session,
+                                           std::string_view filter) const;
 
  private:
   void UpdateRule(session::Session& worker);
@@ -58,10 +69,6 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
     retained::RetainedReplay::Plan replay;
   };
 
-  // Returns the filter with its group (groups::GroupMeantBy()) and its tenant's prefix, or nothing
-  // if it stands for itself.
-  std::optional<std::string> FilterMeantBy(const session::Session& session,
-                                           std::string_view filter) const;
   // The bound that the filter is beyond by itself, if any. The tenant's prefix does not count.
   std::optional<LimitHit> TooLarge(std::string_view prefix, std::string_view filter) const;
   // The bound that it is beyond with all that the session or the node has.

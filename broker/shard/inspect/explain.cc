@@ -132,6 +132,10 @@ void Explain::JudgePublish(const ShardState& state, const auth::Principal& clien
   if (state.permissions.rules() != nullptr || !verdict.source.empty())
     publisher.rule = RuleText(verdict);
   publisher.undecided = unknown && !verdict.allowed && auth::ClientMayPublishTo(query_.topic);
+  if (verdict.source == kNotAsked) {
+    publisher.undecided = true;
+    publisher.why = kNotAsked;
+  }
   if (!verdict.allowed && publisher.why.empty()) publisher.why = "the client may not publish it";
 }
 
@@ -143,6 +147,10 @@ void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& cli
   if (state.permissions.rules() != nullptr || !source.empty())
     subscriber.rule = RuleText({false, source});
   subscriber.undecided = unknown && !subscriber.allowed && auth::ClientMayRead(query_.topic);
+  if (source == kNotAsked) {
+    subscriber.undecided = true;
+    subscriber.why = kNotAsked;
+  }
   if (const std::string advice = AdviceOnFilter(state, client, query_.topic); !advice.empty())
     subscriber.why += (subscriber.why.empty() ? "" : "; ") + advice;
   if (access == auth::Access::kAllow || subscriber.undecided) return;

@@ -4,7 +4,20 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/access/auth/topic_answers.h"
+
 namespace skein::shard::groups {
+namespace {
+
+// The worker has followed its queue to a new filter. It would decline the jobs, and they would
+// rest.
+bool AwaitsAnswerAbout(const Env& env, const session::Session& worker, std::string_view group) {
+  return worker.asks_about_topics &&
+         worker.principal->answers->Find(QuestionAboutFilter(
+             group, env.tenants.PrefixOf(worker).size())) == auth::TopicAnswer::kNone;
+}
+
+}  // namespace
 
 void JobPuller::OnMail(ShardAddress from, const JobNotice& notice) {
   Group& group = groups_[notice.group];
@@ -95,6 +108,7 @@ void JobPuller::ListWorkers(const routing::SharedGroup& group) {
     session::Session& worker = sessions_[member.session];
     if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
     if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
+    if (AwaitsAnswerAbout(env_, worker, group.text())) continue;
     workers_here_.push_back(&worker);
   }
 }

@@ -198,7 +198,8 @@ Access::WillFate Access::JudgeWill(const Principal* client, std::string_view top
   if (permissions_.RuleForPublish(*client, topic, retain).allowed &&
       permissions_.RuleFor(*client, auth::kWill, topic).allowed)
     return WillFate::kKept;
-  const bool foreign = client->own_rules != nullptr || permissions_.rules()->AreForeignFor(*client);
+  const bool foreign = client->own_rules != nullptr || client->answers != nullptr ||
+                       permissions_.rules()->AreForeignFor(*client);
   return foreign || client->account ? WillFate::kDropped : WillFate::kRefused;
 }
 
@@ -314,6 +315,12 @@ bool Access::MaySubscribe(Session& session, std::string_view filter) {
   session.check_each |= access == auth::Access::kCheckEach;
   env_.stats.subscribe_allowed[1].Add();
   return true;
+}
+
+[[gnu::noinline]] bool Access::CheckDelivery(const Session& session, std::string_view topic,
+                                             std::string_view group) const {
+  if (session.asks_about_topics) on_answers_used_(session);
+  return permissions_.MayDeliver(session, topic, group);
 }
 
 void Access::NoteWithheld(const Session& session, const session::Delivery& delivery) {

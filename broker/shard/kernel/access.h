@@ -43,9 +43,13 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
 
   // Hears of a relayed client whose rights may have changed.
   using OnRelayedJudged = std::function<void(const Connection&)>;
+  // Hears of each message for a session with Session::asks_about_topics.
+  using OnAnswersUsed = std::function<void(const session::Session&)>;
 
-  Access(Uses uses, OnRelayedJudged on_relayed_judged)
-      : Uses(uses), on_relayed_judged_(std::move(on_relayed_judged)) {}
+  Access(Uses uses, OnRelayedJudged on_relayed_judged, OnAnswersUsed on_answers_used)
+      : Uses(uses),
+        on_relayed_judged_(std::move(on_relayed_judged)),
+        on_answers_used_(std::move(on_answers_used)) {}
 
   // Other rules from now on; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
@@ -91,10 +95,10 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
   // A message with this topic may be given to the session; group: that it comes through, or null.
   bool MayReceive(const session::Session& session, std::string_view topic,
                   const routing::ShareRef* group) const {
-    if (session.access_epoch == permissions_.epoch() && !session.check_each && session.tenant == 0)
-        [[likely]]
+    if (session.access_epoch == permissions_.epoch() && !session.check_each &&
+        !session.asks_about_topics && session.tenant == 0) [[likely]]
       return true;
-    return permissions_.MayDeliver(session, topic, group == nullptr ? "" : group->text());
+    return CheckDelivery(session, topic, group == nullptr ? "" : group->text());
   }
   // Logs that a message which has waited for the session may not be given to it any more.
   void NoteWithheld(const session::Session& session, const session::Delivery& delivery);
@@ -111,6 +115,8 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
   }
 
  private:
+  bool CheckDelivery(const session::Session& session, std::string_view topic,
+                     std::string_view group) const;
   auth::Standing StandingOf(const session::Session& session) const;
   // Null: the session's login holds, as far as this node knows.
   const char* WhyRevoked(const session::Session& session) const;
@@ -136,6 +142,7 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
   const auth::Principal& Of(const session::Session& session) const;
 
   const OnRelayedJudged on_relayed_judged_;
+  const OnAnswersUsed on_answers_used_;
   // A pass over all sessions is finished before the next begins, or constant changes would keep the
   // last slots from ever being looked at.
   SessionSlot recheck_next_ = 0;  // 0: no pass is under way

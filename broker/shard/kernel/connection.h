@@ -45,6 +45,14 @@ struct AuthState {
   bool reauthenticating = false;
 };
 
+// What a TopicAuthority has replied about a connection's client.
+struct AnsweredTopic {
+  ConnectionSlot slot = 0;
+  uint32_t generation = 0;
+  auth::TopicQuestion question;
+  auth::TopicReply reply;
+};
+
 // What this client was allowed to publish to last.
 struct AllowedPublish {
   std::string topic;
@@ -129,6 +137,9 @@ struct Connection {
   bool may_linger : 1 = true;        // false: it is closed as soon as its refusal is written
   bool mounts_response : 1 = false;  // see ListenerInfo::mounts_response_topic
   bool paused : 1 = false;           // before a planned move, see Dismissals
+  bool awaits_answers : 1 = false;   // its next packet does, see TopicQuestions
+  bool unwatched : 1 = false;        // runner: the socket was reset while it awaited answers
+  bool asks_about_topics = false;    // as its session does
   bool resumes = false;              // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a
   // reconnect, so those that come meanwhile are refused, too. Those under way already are not.

@@ -84,6 +84,8 @@ struct Ports : CommonPorts {
   std::function<void()> wake;          // any thread; the shard takes a turn
   // Any thread; brings the decision back to Core::OnAuthDecision on the shard.
   AuthAnswer auth_answer;
+  // Any thread; brings the reply to TopicQuestions::OnReply() in a later step of the shard.
+  std::function<void(AnsweredTopic)> topic_reply;
 };
 
 // Timing every PUBLISH would cost more than all other metrics. So the shard times one PUBLISH in

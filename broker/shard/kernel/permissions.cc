@@ -1,5 +1,6 @@
 #include "broker/shard/kernel/permissions.h"
 
+#include "broker/access/auth/topic_answers.h"
 #include "broker/access/auth/topic_rules.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/kernel/group_names.h"
@@ -14,6 +15,50 @@ using session::Session;
 constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
 constexpr std::string_view kOutsideTenant =
     "a tenant's client has only its tenant's topics, and none that begin with $";
+constexpr std::string_view kAnswered = "the answer of acl_url";
+
+namespace {
+
+// Returns why the answer denies; empty: it allows, or leaves the decision to the rules.
+std::string_view DenialBy(auth::TopicAnswer answer) {
+  if (answer == auth::TopicAnswer::kNone) return kNotAsked;
+  return answer == auth::TopicAnswer::kDeny ? kAnswered : std::string_view();
+}
+
+// An answer that allows replaces the rules' default, but not a rule that denies.
+[[gnu::noinline]] AccessRules::Verdict WithAnswer(AccessRules::Verdict by_rules,
+                                                  const Principal& client, bool reads,
+                                                  std::string_view topic, std::string_view group) {
+  using Action = auth::TopicQuestion::Action;
+  const auth::TopicAnswer answer = client.answers->Find(
+      {reads ? Action::kSubscribe : Action::kPublish,
+       std::string(topic.substr(std::min<size_t>(client.prefix_bytes, topic.size()))),
+       std::string(group)});
+  if (const std::string_view why = DenialBy(answer); !why.empty()) return {false, why};
+  const bool a_rule_denies = !by_rules.allowed && !by_rules.source.empty();
+  if (answer == auth::TopicAnswer::kIgnore || a_rule_denies) return by_rules;
+  return {true, kAnswered};
+}
+
+}  // namespace
+
+auth::TopicQuestion QuestionAboutFilter(std::string_view filter, size_t prefix_bytes) {
+  const routing::ParsedFilter split = routing::ParseFilter(filter);
+  const std::string_view topic = split.topic_filter;
+  return {
+      auth::TopicQuestion::Action::kSubscribe,
+      std::string(topic.substr(std::min(prefix_bytes, topic.size()))),
+      std::string(prefix_bytes == 0 ? split.share_name : tenants::OwnGroupName(split.share_name))};
+}
+
+std::vector<auth::TopicQuestion> Permissions::FiltersOf(const Session& session) const {
+  std::vector<auth::TopicQuestion> questions;
+  questions.reserve(session.subscriptions.size());
+  for (const auto& [id, handle] : session.subscriptions)
+    questions.push_back(
+        QuestionAboutFilter(subscriptions_.text(id), env_.tenants.PrefixOf(session).size()));
+  return questions;
+}
 
 AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action action,
                                           std::string_view topic, std::string_view filter,
@@ -28,8 +73,11 @@ AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action 
     if (const auto verdict = client.own_rules->Find(client, action, topic, filter, share_name))
       return *verdict;
   }
-  if (rules_ == nullptr) return {true, {}};
-  return rules_->Check(client, action, topic, filter, share_name);
+  const Verdict by_rules = rules_ == nullptr
+                               ? Verdict{true, {}}
+                               : rules_->Check(client, action, topic, filter, share_name);
+  if (client.answers == nullptr) return by_rules;
+  return WithAnswer(by_rules, client, reads, filter.empty() ? topic : filter, share_name);
 }
 
 // A message does not say which non-shared subscription it matched, so any matching one may allow
@@ -39,7 +87,7 @@ AccessRules::Verdict Permissions::RuleForSubscriber(const Session& session, cons
   const auto by_filter = [](const auto& rules) {
     return rules != nullptr && rules->summary().literal_wildcards;
   };
-  if (!by_filter(rules_) && !by_filter(client.own_rules))
+  if (!by_filter(rules_) && !by_filter(client.own_rules) && client.answers == nullptr)
     return RuleFor(client, auth::kSubscribe, topic);
   std::optional<AccessRules::Verdict> verdict;
   for (const auto& [id, handle] : session.subscriptions) {
@@ -80,8 +128,8 @@ auth::PrincipalPtr Permissions::MakePrincipal(const Connection& connection,
                                               std::string_view client_id,
                                               const auth::Grant& grant) const {
   const bool watched = grant.proof != 0 && grant.proof != auth::kAnonymousProof;
-  const bool plain =
-      grant.user_name.empty() && !grant.superuser && grant.rules == nullptr && !watched;
+  const bool plain = grant.user_name.empty() && !grant.superuser && grant.rules == nullptr &&
+                     !watched && !grant.asks_about_topics;
   if (plain && grant.tenant.empty() && rules_ == nullptr) return nullptr;
   auth::Principal client;
   client.client_id = client_id;
@@ -93,6 +141,9 @@ auth::PrincipalPtr Permissions::MakePrincipal(const Connection& connection,
   client.own_rules = Share(grant.rules);
   client.proof = grant.proof;
   client.account = grant.account;
+  if (grant.asks_about_topics)
+    client.answers =
+        grant.answers != nullptr ? grant.answers : std::make_shared<auth::TopicAnswers>();
   if (!grant.tenant.empty()) env_.tenants.Confine(&client);
   return std::make_shared<const auth::Principal>(std::move(client));
 }
@@ -144,6 +195,13 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
   if (client.superuser) return {auth::Access::kAllow, "superuser"};
   const std::string_view group =
       client.prefix_bytes == 0 ? split.share_name : tenants::OwnGroupName(split.share_name);
+  const auth::TopicAnswer answer =
+      client.answers == nullptr
+          ? auth::TopicAnswer::kIgnore
+          : client.answers->Find(QuestionAboutFilter(filter, client.prefix_bytes));
+  if (const std::string_view why = DenialBy(answer); !why.empty())
+    return {auth::Access::kDeny, why};
+  const bool granted = answer == auth::TopicAnswer::kAllow;
   AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
   for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
     if (action == auth::kShare && !split.shared()) continue;
@@ -156,13 +214,14 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
         if (verdict.access == auth::Access::kAllow) verdict.access = auth::Access::kCheckEach;
       }
     } else if (rules_ != nullptr) {
-      verdict = rules_->CheckFilter(client, action, split.topic_filter, group);
+      verdict = rules_->CheckFilter(client, action, split.topic_filter, group, granted);
     }
     if (verdict.access == auth::Access::kDeny) return verdict;
     if (worst.access == auth::Access::kAllow) worst = verdict;
   }
   if (client.own_rules != nullptr && client.own_rules->summary().denies_receive)
     worst.access = auth::Access::kCheckEach;
+  if (granted) worst.source = kAnswered;
   return worst;
 }
 

@@ -1,21 +1,30 @@
 // Which access rule decides what a client may do.
 //
 // Purpose: combines the topics that belong to the broker (auth/topic_rules.h), the node's access
-// rules and the rules that came with a client's credentials. It counts and logs nothing, so
-// delivery, traces and `explain` all ask here. Thread: confined to the shard.
+// rules, the rules that came with a client's credentials, and the answers of its web server. It
+// counts and logs nothing, so delivery, traces and `explain` all ask here. Thread: confined to the
+// shard.
 #pragma once
 
 #include <memory>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/access/auth/access_rules.h"
 #include "broker/access/auth/principal.h"
+#include "broker/access/auth/topic_authority.h"
 #include "broker/base/recent_map.h"
 #include "broker/session/session.h"
 #include "broker/shard/kernel/connection_table.h"
 
 namespace skein::shard {
+
+// The source of a denial for which the client's TopicAuthority has given no answer.
+inline constexpr std::string_view kNotAsked = "acl_url has not been asked about this topic";
+
+// filter: as in the subscription table. prefix_bytes: of the client's tenant.
+auth::TopicQuestion QuestionAboutFilter(std::string_view filter, size_t prefix_bytes);
 
 class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
  public:
@@ -39,7 +48,8 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   bool IsFree(const auth::Principal* client) const {
     if (client == nullptr) return rules_ == nullptr;
     return client->prefix_bytes == 0 &&
-           (client->superuser || (rules_ == nullptr && client->own_rules == nullptr));
+           (client->superuser ||
+            (rules_ == nullptr && client->own_rules == nullptr && client->answers == nullptr));
   }
   // Returns rules that another client has brought with its credentials, if they are the same. So a
   // fleet's rules exist once a shard.
@@ -51,6 +61,8 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
                                    const auth::Grant& grant) const;
   // Returns the session's principal, or builds one from the client id and the connection.
   auth::Principal PrincipalOf(const session::Session& session) const;
+  // Returns a question for each of the session's subscriptions.
+  std::vector<auth::TopicQuestion> FiltersOf(const session::Session& session) const;
 
   // filter, share_name: of the subscription, with kSubscribe and kShare.
   Verdict RuleFor(const auth::Principal& client, auth::Action action, std::string_view topic,

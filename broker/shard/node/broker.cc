@@ -105,6 +105,11 @@ void Broker::RecheckUsers() {
     shard->inbox().NoteUsersChanged();
 }
 
+void Broker::RecheckTopics(const auth::TopicRecheck& order) {
+  for (auto& shard : shared_.shards)
+    shard->inbox().AddTopicRecheck(order);
+}
+
 void Broker::Redefine(Definitions next) {
   const std::shared_ptr<const Definitions> before = definitions_.Get();
   KeepCounters(*before, &next);

@@ -64,6 +64,8 @@ class Broker {
 
   // Built-in users or roles have changed. Any thread, after Start(); it does not wait.
   void RecheckUsers();
+  // The shards ask web servers about topics again. Any thread.
+  void RecheckTopics(const auth::TopicRecheck& order);
 
   // The definitions hold on every shard on return. One thread at a time, while the shards run.
   // A check keeps its counter as long as its name and action stay.

@@ -115,6 +115,7 @@ class Core : private Parts {
   }
   void OnClusterEvent(const ClusterEvent& event);
   void OnAuthDecision(ConnectionSlot slot, uint32_t generation, const auth::Decision& decision);
+  clients::TopicQuestions& topic_questions() { return questions_; }
 
   // Gives each module its turn.
   void Tick();

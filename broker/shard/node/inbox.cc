@@ -13,6 +13,14 @@ void Inbox::AddAuthAnswer(AuthAnswer answer) {
   Put([&](Contents* contents) { contents->auth_answers.push_back(std::move(answer)); });
 }
 
+void Inbox::AddTopicReply(AnsweredTopic reply) {
+  Put([&](Contents* contents) { contents->topic_replies.push_back(std::move(reply)); });
+}
+
+void Inbox::AddTopicRecheck(const auth::TopicRecheck& order) {
+  Put([&](Contents* contents) { contents->topic_rechecks.push_back(order); });
+}
+
 void Inbox::AddConnector(net::Fd fd) {
   Put([&](Contents* contents) { contents->connectors.push_back(std::move(fd)); });
 }

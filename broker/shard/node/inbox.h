@@ -42,6 +42,8 @@ class Inbox {
     std::shared_ptr<const Definitions> definitions;  // null: they stay
     bool users_changed = false;
     std::vector<AuthAnswer> auth_answers;
+    std::vector<AnsweredTopic> topic_replies;
+    std::vector<auth::TopicRecheck> topic_rechecks;
     std::vector<net::Fd> connectors;  // their new connections
   };
 
@@ -50,6 +52,8 @@ class Inbox {
   // --- any thread
   void AddPeerEvent(PeerEvent event);
   void AddAuthAnswer(AuthAnswer answer);
+  void AddTopicReply(AnsweredTopic reply);
+  void AddTopicRecheck(const auth::TopicRecheck& order);
   void AddConnector(net::Fd fd);
   void SetOwnMessages(std::vector<OwnMessage> messages);
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);

@@ -25,6 +25,7 @@
 #include "broker/shard/clients/subscribe_handler.h"
 #include "broker/shard/clients/surplus_clients.h"
 #include "broker/shard/clients/timers.h"
+#include "broker/shard/clients/topic_questions.h"
 #include "broker/shard/clients/wills.h"
 #include "broker/shard/groups/share_picker.h"
 #include "broker/shard/inspect/dead_letter_sweeps.h"
@@ -91,7 +92,7 @@ class Parts {
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
-        closes_, own_mail_, admission_, reader_,
+        closes_, own_mail_, questions_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
         tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_queues_, clients_, drain_);
   }
@@ -103,8 +104,9 @@ class Parts {
   ShardState state_;
   const ShardState::Services& uses_ = state_.services;
   Modules modules_;
-  clients::Access access_{uses_,
-                          [this](const Connection& relayed) { edge_permits_.Void(relayed); }};
+  clients::Access access_{
+      uses_, [this](const Connection& relayed) { edge_permits_.Void(relayed); },
+      [this](const session::Session& session) { questions_.OnDelivery(session); }};
   publish::Sender sender_{uses_};
   clients::ClientEntries entries_{uses_};
   receipts::PendingReceipts pending_receipts_{
@@ -211,8 +213,10 @@ class Parts {
   queues::FullQueues full_queues_{uses_, &routes_, &report_};
   clients::SessionManager manager_{uses_,    &stored_, &ends_,  &ended_,
                                    &owners_, &routes_, &wills_, &presence_};
-  groups::DeclaredQueues declared_{uses_, &manager_,
-                                   [this](session::Session& worker) { deliverer_.Pump(worker); }};
+  groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
+                                     if (worker.asks_about_topics) questions_.RenewFilters(worker);
+                                     deliverer_.Pump(worker);
+                                   }};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Lifecycle lifecycle_{
       uses_,
@@ -243,16 +247,18 @@ class Parts {
       uses_,   &state_.quota.connector_budgets,   &trimmer_, &ended_, &report_, &lifecycle_,
       &scale_, [this] { return !loader_.idle(); }};
   TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &ended_};
-  clients::Admission admission_{uses_,    &lifecycle_, &backlogs_,
-                                &claims_, &registry_,  &edge_permits_};
   retained::RetainedReplay replay_{uses_, &deliverer_};
+  clients::SubscribeHandler subscribe_handler_{
+      uses_,     &access_,     &routes_,   &ended_,     &group_backlogs_,
+      &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
+  clients::TopicQuestions questions_{uses_, &access_, &lifecycle_, &deliverer_,
+                                     &subscribe_handler_};
+  clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,
+                                &registry_, &edge_permits_, &questions_};
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};
   publish::PublishHandler publish_handler_{uses_,        &access_,  &intake_,
                                            &dispatcher_, &tracker_, &promises_,
                                            &lifecycle_,  &rates_,   &edge_permits_};
-  clients::SubscribeHandler subscribe_handler_{
-      uses_,     &access_,     &routes_,   &ended_,     &group_backlogs_,
-      &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
   clients::PacketHandler packet_handler_{
       uses_,       &sender_,          &deliverer_,         &promises_,
       &lifecycle_, &publish_handler_, &subscribe_handler_, &ends_,
@@ -265,7 +271,8 @@ class Parts {
                                 &publish_handler_,
                                 &packet_handler_,
                                 &rates_,
-                                &wills_};
+                                &wills_,
+                                &questions_};
   clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
   partition::Copies copies_{uses_};
   partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};

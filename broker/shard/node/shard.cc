@@ -39,6 +39,7 @@ Ports Shard::Complete(Ports ports) {
   ports.auth_answer = [this](ConnectionSlot slot, uint32_t generation, auth::Decision decision) {
     inbox_.AddAuthAnswer({slot, generation, std::move(decision)});
   };
+  ports.topic_reply = [this](AnsweredTopic reply) { inbox_.AddTopicReply(std::move(reply)); };
   return ports;
 }
 
@@ -213,6 +214,10 @@ void Shard::TakeInbox() {
   }
   for (const Inbox::AuthAnswer& answer : contents.auth_answers)
     core_.OnAuthDecision(answer.slot, answer.generation, answer.decision);
+  for (auth::TopicRecheck& order : contents.topic_rechecks)
+    core_.topic_questions().Recheck(std::move(order));
+  for (const AnsweredTopic& reply : contents.topic_replies)
+    core_.topic_questions().OnReply(reply);
   for (net::Fd& fd : contents.connectors)
     core_.clients().OpenConnector(fd.Release());
 }

@@ -1,5 +1,6 @@
 #include "broker/shard/quotas/user_scale.h"
 
+#include "broker/access/auth/topic_answers.h"
 #include "broker/shard/clients/backlogs.h"
 
 namespace skein::shard::queues {
@@ -24,6 +25,7 @@ uint64_t UserScale::MemoryOf(const session::Session& session) const {
                    (session.subscriptions.size() * kSubscriptionBytes) +
                    (uint64_t{2} * session.subscription_bytes);
   if (session.will != nullptr) bytes += session.will->message->cost();
+  if (session.asks_about_topics) bytes += session.principal->answers->bytes();
   if (session.connected())
     bytes += kConnectionBytes + clients::BacklogOf(sessions_, connections_[session.connection]);
   return bytes;

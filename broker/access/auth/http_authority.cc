@@ -1,0 +1,95 @@
+#include "broker/access/auth/http_authority.h"
+
+#include <cstring>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "broker/base/json_reader.h"
+#include "broker/base/mask_url.h"
+
+namespace skein::auth {
+namespace {
+
+// The values of go-auth's field `acc`.
+constexpr int kAccRead = 1;
+constexpr int kAccWrite = 2;
+constexpr int kAccSubscribe = 4;
+
+// The users of a tenant share one turn.
+Turn TurnOfUser(const Principal& client) {
+  const size_t hash =
+      std::hash<std::string_view>()(tenants::HolderOf(client.client_id, client.user_name));
+  Turn turn;
+  std::memcpy(turn.source.data(), &hash, sizeof hash);
+  return turn;
+}
+
+TopicAnswer ReadTopicAnswer(const FetchAnswer& answer) {
+  if (answer.status == 204) return TopicAnswer::kAllow;
+  // These come from a wrong URL, or from a proxy that has lost its route.
+  if (answer.status == 404 || answer.status == 405) return TopicAnswer::kNone;
+  if (IsClientError(answer.status)) return TopicAnswer::kDeny;
+  if (answer.status != 200) return TopicAnswer::kNone;
+  const std::string result = TextMember(ReadJson(answer.body).value_or(nlohmann::json()), "result");
+  if (result == "allow") return TopicAnswer::kAllow;
+  if (result == "deny") return TopicAnswer::kDeny;
+  return result == "ignore" ? TopicAnswer::kIgnore : TopicAnswer::kNone;
+}
+
+}  // namespace
+
+void HttpAuthority::Ask(const Principal& client, const TopicQuestion& question, Done done) {
+  nlohmann::json fields = {{"username", client.own_user_name()},
+                           {"clientid", client.own_client_id()},
+                           {"topic", question.topic}};
+  if (!client.tenant().empty()) fields["tenant"] = client.tenant();
+  if (options_.dialect.go_auth())
+    return AskGoAuth(TurnOfUser(client), std::move(fields), question, std::move(done));
+  fields["action"] = question.action == TopicQuestion::Action::kPublish ? "publish" : "subscribe";
+  fields["peerhost"] = client.address;
+  fields["listener"] = client.listener;
+  if (!question.group.empty()) fields["group"] = question.group;
+  Post(TurnOfUser(client), fields, std::move(done));
+}
+
+// go-auth asks about reading at each delivery. This asks about it once, for the filter.
+void HttpAuthority::AskGoAuth(const Turn& turn, nlohmann::json fields,
+                              const TopicQuestion& question, Done done) {
+  if (question.action == TopicQuestion::Action::kPublish) {
+    fields["acc"] = kAccWrite;
+    return Post(turn, fields, std::move(done));
+  }
+  nlohmann::json read = fields;
+  read["acc"] = kAccRead;
+  fields["acc"] = kAccSubscribe;
+  if (!question.group.empty()) fields["topic"] = "$share/" + question.group + "/" + question.topic;
+  Post(turn, fields, [this, turn, read, done](TopicReply reply) {
+    if (reply.answer != TopicAnswer::kAllow) return done(reply);
+    Post(turn, read, done);
+  });
+}
+
+void HttpAuthority::Post(const Turn& turn, const nlohmann::json& fields, Done done) {
+  FetchRequest request = options_.request;
+  request.turn = turn;
+  options_.dialect.Send(
+      fetcher_.get(), std::move(request), fields,
+      [self = shared_from_this(), next = std::move(done)](const FetchAnswer& answer) {
+        const TopicAnswer read = ReadTopicAnswer(answer);
+        if (read == TopicAnswer::kNone) self->Warn(answer);
+        next({read, self->options_.cache_ms});
+      });
+}
+
+void HttpAuthority::Warn(const FetchAnswer& failure) {
+  const TimeMs now = clocks_.steady();
+  if (log_ == nullptr || now < next_warning_) return;
+  next_warning_ = now + kWarningPauseMs;
+  std::string error = failure.error;
+  if (failure.status != 0) error = "status " + std::to_string(failure.status);
+  if (failure.status == 200) error += ", but no JSON object whose result is allow, deny or ignore";
+  log_->Log(LogLevel::kWarn, "http_backend.acl_failed",
+            {{"url", MaskUrlAndPath(options_.request.url)}, {"error", error}});
+}
+
+}  // namespace skein::auth

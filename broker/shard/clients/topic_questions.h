@@ -1,0 +1,71 @@
+// Asks a login's TopicAuthority before the client's packets are handled.
+//
+// Purpose: Permissions decides without waiting, so the answers must be there first. A CONNECT waits
+// in Admission, and any other packet in PacketReader. If an answer fails to come, the connection
+// ends with 0x89 and the packet is not acknowledged. Thread: confined to the shard; replies come
+// through ports.topic_reply. Limits: those of auth::TopicAnswers; kRecheckSlice connections a turn.
+// Source of the rules: docs/adr/0066.
+#pragma once
+
+#include <deque>
+#include <vector>
+
+#include "broker/access/auth/topic_answers.h"
+#include "broker/shard/clients/lifecycle.h"
+#include "broker/shard/clients/subscribe_handler.h"
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/publish/deliverer.h"
+
+namespace skein::shard::clients {
+
+class TopicQuestions final : public Module,
+                             private Uses<Env, ConnectionTable, SessionTable, Permissions> {
+ public:
+  static constexpr ConnectionSlot kRecheckSlice = 500;
+
+  TopicQuestions(Uses uses, Access* access, Lifecycle* lifecycle, publish::Deliverer* deliverer,
+                 const SubscribeHandler* subscribes)
+      : Uses(uses),
+        access_(*access),
+        lifecycle_(*lifecycle),
+        deliverer_(*deliverer),
+        subscribes_(*subscribes) {}
+
+  // Both return false if the packet has to wait until Connection::awaits_answers is false.
+  // A CONNECT needs answers about its will, its session's filters and those of `auto_subscribe`.
+  bool PrepareConnect(Connection& connection, const mqtt::Connect& connect, auth::Grant* grant);
+  bool Prepare(Connection& connection, const mqtt::Frame& frame);
+
+  // A message is about to go to the session. It changes nothing that a delivery uses.
+  void OnDelivery(const session::Session& session);
+  // Asks about those filters of a connected session whose answer is expired or missing.
+  void RenewFilters(const session::Session& session);
+  void OnReply(const AnsweredTopic& answered);
+  void Recheck(auth::TopicRecheck order);
+
+  bool OnTurn() override { return !walks_.empty() && WalkSome(); }
+
+ private:
+  // The progress of a recheck.
+  struct Walk {
+    auth::TopicRecheck whom;
+    ConnectionSlot next = 0;
+  };
+
+  void AddQuestion(auth::TopicQuestion question);
+  void AddPublish(const Connection& connection, const mqtt::Frame& frame);
+  void AddSubscribe(const Connection& connection, const mqtt::Frame& frame);
+  // For questions_.
+  bool Require(Connection& connection, const auth::Principal& client);
+  void Send(const Connection& connection, const auth::Principal& client);
+  bool WalkSome();
+
+  Access& access_;
+  Lifecycle& lifecycle_;
+  publish::Deliverer& deliverer_;
+  const SubscribeHandler& subscribes_;
+  std::vector<auth::TopicQuestion> questions_;  // scratch: those of one packet
+  std::deque<Walk> walks_;
+};
+
+}  // namespace skein::shard::clients
