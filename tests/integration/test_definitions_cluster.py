@@ -10,11 +10,13 @@ import pytest
 import yaml
 from admin_client import ask, ctl, ctl_path
 from admin_document import api
+from builtin_users import cluster_of, log_in
 from connectors import Cluster, Collector, Numbers, judge
 from definitions import DEFINITIONS, alarm, apply, each_kind, expect_each_kind, expect_jobs, listed, wait_for_catalog
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 from support.metrics import fetch
+from tenants import Tenant, gets_nothing
 
 pytestmark = [pytest.mark.asan, pytest.mark.tsan]
 
@@ -130,3 +132,40 @@ def test_nodes_that_disagree_say_so(cluster):
     assert len(digests()) == 2
     write((90, 90, 90))
     assert said("reload") == said("cluster", "status") == [] and len(digests()) == 1
+
+
+def test_the_order_of_entries_counts_only_where_the_first_match_decides(cluster):
+    lists = {"queue_rules": [{"client_id": "a*", "when_full": "refuse"}, {"when_full": "drop"}],
+             "queues": [{"name": "one", "from": "1"}, {"name": "two", "from": "2"}]}
+    for name, step in zip("abc", (1, -1, 1), strict=True):
+        (cluster.folder / f"{name}.yaml").write_text(yaml.safe_dump({key: entries[::step] for key, entries in lists.items()}))
+    answer = json.loads(ctl("reload", "--server", cluster.nodes["a"].admin_url(), "--json"))
+    assert answer.get("differing_settings") == [{"key": "queue_rules", "nodes": [["a", "c"], ["b"]]}]
+
+
+def test_definitions_change_under_a_tenants_connected_clients(tmp_path):
+    def document(threshold, jobs):
+        select = f"SELECT 'tenants/' || level(2) || '/alarm' AS topic FROM messages WHERE as_number('t') > {threshold}"
+        rule = {"name": "hot", "type": "republish", "from": ["tenants/+/up"], "select": select, "publish_to": ["tenants/+/alarm"]}
+        return {"connectors": [rule], "queues": [{"name": "tenant.jobs", "from": f"tenants/acme/{jobs}"}]}
+
+    with cluster_of("etcd", tmp_path) as users:
+        node = users.nodes["a"]
+        wait_for_catalog(*users.nodes.values())
+        acme, globex = Tenant(node, "acme", users.devices["b"]), Tenant(node, "globex", users.devices["c"])
+        device, worker = (log_in(*acme.login, name, lasting=True) for name in ("device", "worker"))
+        stranger = log_in(*globex.login, "worker", lasting=True)
+        apply(node, document(80, "old"))
+        device.publish("old", b"before", 1)
+        stranger.subscribe("#", "$share/jobs/old", qos=1)
+        worker.subscribe("$share/jobs/old", "alarm", qos=1)
+        worker.take(topic="old", payload=b"before")
+        apply(node, document(90, "new"), force=True)
+        device.publish("new", b"after", 1)
+        worker.take(topic="new", payload=b"after")
+        for payload in (b'{"t":85}', b'{"t":95}'):
+            device.publish("up", payload, 1)
+        worker.take(topic="alarm", payload=payload)
+        gets_nothing(stranger)
+        token = api(node, "/api/v1/tenants/acme/tokens", "POST", {}, status=201)["token"]
+        assert [ask(node, f"{DEFINITIONS}/queues/tenant.jobs", method, token=token)[0] for method in ("GET", "DELETE")] == [403, 403]

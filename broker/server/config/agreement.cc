@@ -76,9 +76,10 @@ Digests DigestsOf(const Config& config) {
       continue;
     }
     uint64_t sum = 0;
+    const bool first_match_decides = name == "queue_rules" || name == "auto_subscribe";
     for (const Pairs& record : Describe(*key.records, config)) {
       const uint64_t hash = HashOfRecord(name, record);
-      sum += hash;
+      sum = (first_match_decides ? StableHash(absl::StrCat(sum)) : sum) + hash;
       if (name == "connectors" || name == "checks" || name == "queues")
         digests[absl::StrCat(name, "[", record.front().second, "]")] = DigestText(hash);
     }
