@@ -33,7 +33,7 @@ void Intake::OnDelivery(Delivery delivery) {
 
 bool Intake::Run(TimeMs now, bool sending) {
   if (unacknowledged_ > 0 || local_.dead().output().size() >= Client::kFullOutput) return false;
-  if (std::exchange(oldest_, kNever) != kNever) source_->Commit();
+  oldest_ = kNever;
   const std::vector<Delivery> records = source_->Poll(sending ? spec_.window : 0, now);
   if (records.empty()) return false;
   oldest_ = records.front().message->received_at();

@@ -22,11 +22,9 @@ class Source {
  public:
   virtual ~Source() = default;
 
-  // Up to `most` records and kMaxHeldBytes, in the order of their partitions; none while it
-  // commits.
+  // Commits all that it has given before, and reads on meanwhile. Gives up to kMaxHeldBytes, in the
+  // order of their partitions. No more than `most` records are ever uncommitted.
   virtual std::vector<Delivery> Poll(size_t most, TimeMs now) = 0;
-  // All that Poll() has given.
-  virtual void Commit() = 0;
   virtual Worker::Standing Look() const = 0;
 };
 
@@ -51,7 +49,7 @@ class Intake final : public Worker {
   const Template topic_;
   const Template payload_;
   size_t unacknowledged_ = 0;
-  TimeMs oldest_ = kNever;  // of the window; kNever: it is committed
+  TimeMs oldest_ = kNever;  // of the window; kNever: it is acknowledged
 };
 
 }  // namespace skein::connectors

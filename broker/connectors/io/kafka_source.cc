@@ -107,7 +107,7 @@ void KafkaSource::FollowGroup() {
   if (!client_.trouble().ok()) return;
   if (member_ != Member::kAssigned && waited >= kJoinMs)
     client_.set_trouble({Verdict::kLater, "Kafka has not let the consumer join its group"});
-  if (committing_ && now_ - committed_at_ >= kCommitMs)
+  if (committing_ > 0 && now_ - committed_at_ >= kCommitMs)
     client_.set_trouble({Verdict::kLater, kCommitUnanswered});
 }
 
@@ -118,14 +118,21 @@ void KafkaSource::Close() {
     rd_kafka_queue_destroy(queue);
   }
   client_.Close();
-  committing_ = answered_ = false;
+  committing_ = uncommitted_ = 0;
+  answered_ = false;
   unreadable_.clear();
 }
 
+// Without a list, librdkafka would take the offsets later, when more records may have been read.
 void KafkaSource::Commit() {
-  committed_at_ = kNever;  // the next Poll() knows the time
-  if (client_.get() != nullptr)
-    committing_ = !rd_kafka_commit_queue(client_.get(), nullptr, answers_, nullptr, nullptr);
+  const size_t records = std::exchange(uncommitted_, 0);
+  committed_at_ = now_;
+  rd_kafka_topic_partition_list_t* offsets = nullptr;
+  if (rd_kafka_assignment(client_.get(), &offsets)) return;
+  if (!rd_kafka_position(client_.get(), offsets) &&
+      !rd_kafka_commit_queue(client_.get(), offsets, answers_, nullptr, nullptr))
+    committing_ = records;
+  rd_kafka_topic_partition_list_destroy(offsets);
 }
 
 // The next commit makes up for one that has failed.
@@ -136,33 +143,35 @@ void KafkaSource::TakeAnswers() {
     if (client_.trouble().why == kCommitUnanswered) client_.set_trouble({});
     if (error && error != RD_KAFKA_RESP_ERR__NO_OFFSET)
       client_.set_trouble(KafkaTrouble(error, std::string("commit: ") + rd_kafka_err2str(error)));
-    committing_ = false;
+    committing_ = 0;
     rd_kafka_event_destroy(answer);
   }
 }
 
 std::vector<Delivery> KafkaSource::Poll(size_t most, TimeMs now) {
   now_ = now;
-  committed_at_ = std::min(committed_at_, now);
   if (client_.get() != nullptr) {
     TakeAnswers();
+    if (committing_ == 0 && uncommitted_ > 0) Commit();
     FollowGroup();
   }
   if (client_.trouble().ok()) renew_at_ = now + kRenewMs;
   // A paused connector leaves the group to others.
-  if (now >= renew_at_ || (most == 0 && !committing_)) Close();
+  if (now >= renew_at_ || (most == 0 && committing_ == 0)) Close();
   if (client_.get() == nullptr) {
     if (most == 0 || !backoff_.Over(now)) return {};
     backoff_.Fail(now);
     if (!Open()) return {};
   }
-  return committing_ ? std::vector<Delivery>() : Read(most, now);
+  std::vector<Delivery> records = Read(most - std::min(most, committing_ + uncommitted_), now);
+  uncommitted_ += records.size();
+  return records;
 }
 
 Worker::Standing KafkaSource::Look() const {
   Result trouble = client_.trouble();
   if (trouble.ok() && !unreadable_.empty()) trouble = unreadable_.begin()->second;
-  return {std::move(trouble), !answered_, committing_};
+  return {std::move(trouble), !answered_, committing_ > 0};
 }
 
 void KafkaSource::NoteTopic(const rd_kafka_message_t& record) {

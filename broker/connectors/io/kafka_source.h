@@ -35,7 +35,6 @@ class KafkaSource final : public Source {
   ~KafkaSource() override { Close(); }
 
   std::vector<Delivery> Poll(size_t most, TimeMs now) override;
-  void Commit() override;
   Worker::Standing Look() const override;
 
  private:
@@ -47,6 +46,7 @@ class KafkaSource final : public Source {
   void Enter(Member state);
   void FollowGroup();
   void Close();
+  void Commit();
   void TakeAnswers();
   void NoteTopic(const rd_kafka_message_t& record);
   std::vector<Delivery> Read(size_t most, TimeMs now);
@@ -60,7 +60,8 @@ class KafkaSource final : public Source {
   TimeMs now_ = 0;  // of the last Poll()
   Member member_ = Member::kReplacing;
   TimeMs member_since_ = 0;
-  bool committing_ = false;
+  size_t committing_ = 0;   // records of the commit that is under way
+  size_t uncommitted_ = 0;  // records that were read after those
   TimeMs committed_at_ = 0;
   bool answered_ = false;
   TimeMs renew_at_ = 0;
