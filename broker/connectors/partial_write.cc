@@ -56,6 +56,11 @@ RefusedLines ReadPartialWrite(std::string_view request, size_t lines, std::strin
   return refused;
 }
 
+bool MayBeWriteOutage(std::string_view answer) {
+  const auto has = [answer](const char* phrase) { return answer.find(phrase) != answer.npos; };
+  return has("write buffer error: ") && !has("line protocol") && !has("parsing failed");
+}
+
 std::optional<WriteEndpoint> PartialWriteEndpoint(const std::string& url, std::string_view answer) {
   const auto in_answer = [answer](const char* phrase) {
     return answer.find(phrase) != answer.npos;

@@ -19,6 +19,10 @@ using RefusedLines = std::map<size_t, std::string>;
 // stored.
 RefusedLines ReadPartialWrite(std::string_view request, size_t lines, std::string_view answer);
 
+// At /api/v2/write, InfluxDB 3 answers 400 also while it stops or cannot write its log. Returns
+// true for an answer of that form which blames no line.
+bool MayBeWriteOutage(std::string_view answer);
+
 struct WriteEndpoint {
   std::string url;
   std::string token = {};  // for the header Authorization; empty: none

@@ -182,6 +182,10 @@ Result Statement::Judge(const SqlError& error) const {
   if (error.function == "ExecWithCheckOptions") verdict = Verdict::kRefused;
   // A statement with $2 fails with the SQLSTATE of a broken connection.
   if (error.function == "exec_bind_message") verdict = Verdict::kBadTarget;
+  // A database that has run out of transaction ids answers with the SQLSTATE of a value that is too
+  // large.
+  if (error.function == "GetNewTransactionId" || error.function == "GetNewMultiXactId")
+    verdict = Verdict::kLater;
   Result result{verdict, absl::StrCat(PrintableError(error.state), ": ",
                                       PrintableError(error.message), PlaceOf(error.position))};
   result.ambiguous = verdict != Verdict::kRefused && error.state != kReadOnlyState;

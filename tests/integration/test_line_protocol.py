@@ -119,3 +119,23 @@ def test_a_proxy_that_hides_the_newer_endpoint_loses_no_point(tmp_path, status):
             publish_all(site, (reading(device, 1, None) for device in (1, "bad", 2)))
         site.wait(state="running", sent=2, dead_letters=1)
         assert sum(len(each.stored) for each in web.requests if each.status == 204) == 2
+
+
+@pytest.mark.parametrize("second", [500, 404, 204])
+def test_a_failure_of_influxdb_3_itself_makes_no_dead_letters(tmp_path, second):
+    """`second` is the answer at /api/v3/write_lp: it fails too, a proxy hides it, or it works again."""
+    def fail(request):
+        if "/v3/" in request.path:
+            return second
+        cause = b"error from wal: wal is shutdown" if request.body else b"incoming write was empty"
+        request.answer_body = b'{"code": "invalid", "message": "write buffer error: %s"}' % cause
+        return 400
+
+    with WebServer() as web, Site(tmp_path, example("influxdb.md", url=web.url + "/api/v2/write?bucket=raw"), secrets=SECRETS) as site:
+        web.answer = fail
+        with in_one_batch(site):
+            publish_all(site, (reading(device, 1, None) for device in range(20)))
+        if second != 204:
+            site.wait(retried=lambda count: count > 80, last_error=says("wal is shutdown"), dead=0)
+            web.answer = lambda _: 204
+        site.wait(sent=20, dead=0)

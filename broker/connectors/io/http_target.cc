@@ -226,8 +226,10 @@ absl::StatusOr<net::HttpReply> HttpTarget::Post(const Request& request, const Wr
   return session_.Perform(call);
 }
 
-bool HttpTarget::RefuseNamedLines(const Request& request, net::HttpReply reply,
-                                  std::vector<Result>* results) {
+Result HttpTarget::JudgeRefusedPoints(const Request& request, net::HttpReply reply,
+                                      std::vector<Result>* results) {
+  Result first = ResultOf(reply, spec_);
+  const bool may_be_outage = MayBeWriteOutage(reply.body);
   if (const std::optional<WriteEndpoint> other = PartialWriteEndpoint(spec_.url[0], reply.body))
     reply = Post(request, *other).value_or(net::HttpReply());
   const RefusedLines refused =
@@ -238,7 +240,10 @@ bool HttpTarget::RefuseNamedLines(const Request& request, net::HttpReply reply,
     result = RefusalOf(reply.status, cause, spec_);
     result.named = true;
   }
-  return !refused.empty();
+  if (!refused.empty()) return {};
+  if (!may_be_outage || ResultOf(reply, spec_).verdict == Verdict::kRefused) return first;
+  if (reply.status == 204) return {};  // a proxy may answer 200 to a path that it does not know
+  return {.verdict = Verdict::kLater, .why = std::move(first.why), .ambiguous = true};
 }
 
 // Only the same answer counts, because some versions of InfluxDB refuse every empty request.
@@ -258,8 +263,8 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
   const absl::StatusOr<net::HttpReply> reply = Post(request, {spec_.url[0]});
   Result result = ResultOf(reply, spec_);
   const bool points = spec_.format == Format::kLines && payload_.is_line_protocol();
-  if (points && result.verdict == Verdict::kRefused && RefuseNamedLines(request, *reply, &results))
-    result = {};  // the other messages are stored
+  if (points && result.verdict == Verdict::kRefused)
+    result = JudgeRefusedPoints(request, *reply, &results);
   const bool refused = result.verdict == Verdict::kRefused ||
                        (result.verdict == Verdict::kBadTarget && result.ambiguous);
   if (refused && points) result = CompareWithEmptyRequest(std::move(result));

@@ -44,9 +44,10 @@ class HttpTarget final : public Target {
   Request RequestOf(const Batch& batch, std::vector<Result>* results) const;
   void Sign(const std::string& id, net::HttpCall* call) const;
   absl::StatusOr<net::HttpReply> Post(const Request& request, const WriteEndpoint& to);
-  // Returns false, and changes no result, unless InfluxDB names all lines that it has not stored.
-  // For that it may repeat the request at another endpoint.
-  bool RefuseNamedLines(const Request& request, net::HttpReply reply, std::vector<Result>* results);
+  // Refuses the messages whose lines InfluxDB names, and returns the result of the others. For that
+  // it may repeat the request at another endpoint.
+  Result JudgeRefusedPoints(const Request& request, net::HttpReply reply,
+                            std::vector<Result>* results);
   // If a request without points gets the same error, the points are not its cause.
   Result CompareWithEmptyRequest(Result error);
 

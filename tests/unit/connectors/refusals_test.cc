@@ -2,6 +2,8 @@
 
 #include "broker/connectors/worker.h"
 
+#include "broker/connectors/statement.h"
+
 namespace skein::connectors {
 namespace {
 
@@ -17,6 +19,14 @@ TEST(RefusalsTest, TooManyInARowAreTheTargetsFault) {
 TEST(RefusalsTest, WithNoneAllowedEvenAMessageThatIsSingledOutWaits) {
   EXPECT_EQ(Refusals(0).Judge({.singled_out = true}, {Verdict::kRefused}).verdict,
             Verdict::kBadTarget);
+}
+
+TEST(SqlErrors, ADatabaseWithoutTransactionIdsBlamesNoMessage) {
+  const Statement statement(Spec{.table = "t"});
+  SqlError error{.state = "54000"};
+  EXPECT_EQ(statement.Judge(error).verdict, Verdict::kRefused);
+  error.function = "GetNewTransactionId";
+  EXPECT_EQ(statement.Judge(error).verdict, Verdict::kLater);
 }
 
 }  // namespace
