@@ -44,11 +44,14 @@ Bridge::Bridge(const Spec& spec, LocalSessions* local, std::unique_ptr<Link> lin
 void Bridge::OnDelivery(Delivery delivery) {
   retained_.Start();
   if (!delivery.inbound) {
+    if (delivery.replayed) delivery.message = local_.replay_guard().ForRemoteBroker(delivery);
     retained_.OnOutgoing(delivery);
     return out_.OnPublish(std::move(delivery));
   }
   // A dead letter that the remote broker is done with.
+  ++replays_under_way_;
   const auto done = [this, id = delivery.packet_id] {
+    --replays_under_way_;
     local_.queue().Acknowledge(mqtt::PacketType::kPuback, id);
   };
   absl::StatusOr<mqtt::MessagePtr> mapped = routes_.Map(delivery);
@@ -188,7 +191,9 @@ bool Bridge::Run(TimeMs now, bool sending) {
   }
   Advance();
   link_->Write(&remote_);  // makes room
-  const bool more_in = in_.Send(now, sending && now >= local_.receives_from());
+  // Replays use the other connection, so a newer message could overtake them.
+  const bool more_in =
+      in_.Send(now, sending && replays_under_way_ == 0 && now >= local_.receives_from());
   const bool more_out = phase_ == Phase::kFlowing && out_.Send(now, sending);
   link_->Write(&remote_);
   if (!sending && !busy()) Close();

@@ -35,7 +35,6 @@ class Bridge final : public Worker {
   bool Skip() override;
   uint64_t CountHeldQos0() const override { return out_.CountHeldQos0() + in_.CountHeldQos0(); }
   bool CopyRetained() override;
-  Notices TakeNotices() override { return std::exchange(notices_, {}); }
   Standing Look(TimeMs now) const override;
 
  private:
@@ -63,7 +62,8 @@ class Bridge final : public Worker {
   Client remote_;
   Flow out_;
   Flow in_;
-  Notices notices_;
+  Notices& notices_ = local_.notices();
+  size_t replays_under_way_ = 0;  // into this broker
   RemoteSubscriptions subscriptions_;
   RetainedSync retained_;
   AnswerDeadline answer_deadline_;  // PUBACK and PUBREC

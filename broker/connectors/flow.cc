@@ -16,12 +16,6 @@ bool BlamesTheMessage(ReasonCode reason) {
          reason == ReasonCode::kPayloadFormatInvalid;
 }
 
-mqtt::MessagePtr WithoutRetain(const mqtt::Message& message) {
-  mqtt::Message::Init init = message.ToInit();
-  init.retain = false;
-  return mqtt::Message::Make(init);
-}
-
 bool BlamesTheRate(ReasonCode reason) {
   return reason == ReasonCode::kQuotaExceeded || reason == ReasonCode::kMessageRateTooHigh;
 }
@@ -140,6 +134,7 @@ void Flow::SendEntry(uint64_t ordinal, TimeMs now) {
   if (message.has_expiry()) shape.expiry_left = message.expiry_left(now);
   if (inbound_) {
     if (const auto objection = local_.Objection(message)) return Bury(ordinal, *objection);
+    if (shape.retain) local_.replay_guard().Remember(entry.delivery, message);
   } else if (MeasurePublish(message, shape).total > terms.maximum_packet_size) {
     return Bury(ordinal, "larger than the remote broker's Maximum Packet Size");
   } else if (silent_refusals_.IsBlocked(entry.delivery, now)) {

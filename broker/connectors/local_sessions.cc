@@ -206,7 +206,7 @@ void LocalSessions::Publish(const Delivery& original, absl::StatusOr<mqtt::Messa
       message.ok() ? Objection(**message) : std::string(message.status().message());
   if (objection) return letters_.Add(original, *objection, std::move(done));
   // What may go better later has no reason code here: it ends the connection.
-  dead_.Publish(*std::move(message),
+  dead_.Publish(replay_guard_.ForThisBroker(original, *std::move(message)),
                 [this, original, done = std::move(done)](mqtt::ReasonCode reason) {
                   if (mqtt::IsError(reason))
                     return letters_.Add(original, mqtt::ReasonCodeName(reason), done);

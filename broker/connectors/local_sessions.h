@@ -15,6 +15,7 @@
 #include "broker/base/limits.h"
 #include "broker/connectors/client.h"
 #include "broker/connectors/dead_letters.h"
+#include "broker/connectors/replay_guard.h"
 #include "broker/connectors/spec.h"
 #include "broker/connectors/worker.h"
 
@@ -53,6 +54,8 @@ class LocalSessions {
   Client& queue() { return queue_; }
   Client& dead() { return dead_; }
   DeadLetters& dead_letters() { return letters_; }
+  ReplayGuard& replay_guard() { return replay_guard_; }
+  Notices& notices() { return notices_; }
   Tally& tally() { return tally_; }
   // How many places of `window` so many messages take. The queue also limits the bytes in flight.
   size_t WindowUse(size_t messages, size_t bytes) const;
@@ -98,6 +101,8 @@ class LocalSessions {
   Client queue_;
   Client dead_;
   DeadLetters letters_;
+  Notices notices_;
+  ReplayGuard replay_guard_{&notices_};
   const std::string note_prefix_;
   std::set<std::string> notes_;
   std::string scratch_;

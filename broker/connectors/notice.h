@@ -16,15 +16,18 @@ struct Notice {
     kQosLowered,
     kRateLowered,
     kCopyMayBeShort,
+    kMistypedField,
+    kReplayNotRetained,
   };
 
   Kind kind;
   std::string text;
 };
-inline constexpr std::array<std::string_view, 5> kNoticeNames = {
-    "session_lost", "session_shortened", "qos_lowered", "rate_lowered", "copy_may_be_short"};
+inline constexpr std::array<std::string_view, 7> kNoticeNames = {
+    "session_lost",      "session_shortened", "qos_lowered",        "rate_lowered",
+    "copy_may_be_short", "mistyped_field",    "replay_not_retained"};
 
-// A worker collects notices here, and its connector takes them after each turn.
+// LocalSessions collects notices, and the connector takes them after each turn.
 using Notices = std::vector<Notice>;
 
 }  // namespace skein::connectors

@@ -31,7 +31,9 @@ void Republisher::Publish(const Delivery& row) {
   if (const auto objection = local_.Objection(*row.message))
     return selection_.Finish(row, *objection);
   if (row.packet_id == 0) ++open_qos0_;
-  local_.dead().Publish(row.message, [this, row](mqtt::ReasonCode reason) {
+  const mqtt::MessagePtr result =
+      local_.replay_guard().ForThisBroker(row.source->original, row.message);
+  local_.dead().Publish(result, [this, row](mqtt::ReasonCode reason) {
     if (row.packet_id == 0) --open_qos0_;
     if (mqtt::IsError(reason))
       return selection_.Finish(row,

@@ -1,5 +1,6 @@
 #include "broker/connectors/template.h"
 
+#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "absl/algorithm/container.h"
@@ -13,6 +14,8 @@
 
 namespace skein::connectors {
 namespace {
+
+constexpr int kSaltBits = 20;  // of an id, behind its time
 
 std::optional<std::string> LevelOf(std::string_view topic, size_t level) {
   routing::LevelIterator it(topic);
@@ -64,7 +67,6 @@ void LeaveOutMember(std::string* json, std::string_view* next) {
 
 // 44 bits of time, 20 of the salt, and the sequence counted from the salt.
 std::string IdOf(const Delivery& delivery) {
-  constexpr int kSaltBits = 20;
   auto high = static_cast<uint64_t>(delivery.message->received_at());
   if (delivery.id_salt != 0) high = high << kSaltBits | delivery.id_salt >> (64 - kSaltBits);
   const uint64_t first = delivery.id_salt << kSaltBits >> 1;
@@ -75,6 +77,14 @@ std::string IdOf(const Delivery& delivery) {
       absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(first + place, absl::kZeroPad16));
   if (delivery.row > 0) absl::StrAppend(&id, "-", delivery.row);
   return id;
+}
+
+std::optional<TimeMs> TimeOfId(std::string_view id) {
+  uint64_t high = 0;
+  if (id.size() < 32 || std::from_chars(id.data(), &id[16], high, 16).ptr != &id[16])
+    return std::nullopt;
+  const bool salted = high >> (64 - kSaltBits) != 0;
+  return static_cast<TimeMs>(salted ? high >> kSaltBits : high);
 }
 
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name) {

@@ -26,6 +26,8 @@ inline constexpr size_t kMaxJsonBytes = 1u << 20;
 // 32 hexadecimal digits, the same in each repetition of a message. Of one connector they rise with
 // the time of receipt, and then with the place in the queue. A row adds "-" and its number.
 std::string IdOf(const Delivery& delivery);
+// When the broker received the message with that id.
+std::optional<TimeMs> TimeOfId(std::string_view id);
 // The first one of that name.
 std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::string_view name);
 

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/connectors/delivery.h"
-#include "broker/connectors/notice.h"
 #include "broker/mqtt/packets.h"
 
 namespace skein::connectors {
@@ -29,7 +28,6 @@ class Worker {
   virtual bool Skip() = 0;
   // Copies the retained messages again. False: this connector copies none.
   virtual bool CopyRetained() { return false; }
-  virtual Notices TakeNotices() { return {}; }
   // The messages that end with it.
   virtual uint64_t CountHeldQos0() const { return 0; }
 

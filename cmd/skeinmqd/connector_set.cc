@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <chrono>
 #include <future>
+#include <semaphore>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -147,6 +148,21 @@ absl::StatusOr<net::Fd> ConnectorSet::Attach(const std::string& connector) {
   return net::Fd(ends[1]);
 }
 
+std::optional<connectors::RetainedFacts> ConnectorSet::FindRetained(std::string_view topic) const {
+  using Read = shard::RetainedReader::Result;
+  const auto woken = std::make_shared<std::counting_semaphore<>>(0);
+  const auto reader = broker_->retained()->Open(topic, [woken] { woken->release(); });
+  std::vector<mqtt::MessagePtr> found;
+  for (Read read = Read::kMore; read != Read::kDone && found.empty();
+       read = reader->Read(Now(), 1, &found)) {
+    if (read == Read::kPending &&
+        !woken->try_acquire_for(std::chrono::milliseconds(admin::kShardsMs)))
+      return std::nullopt;
+  }
+  return connectors::RetainedFacts{found.empty() ? mqtt::MessagePtr() : found[0],
+                                   broker_->retained()->RemovedBy(topic), started_at_};
+}
+
 // --- for operators ---
 
 std::vector<connectors::Status> ConnectorSet::List() const {
@@ -202,8 +218,8 @@ void ConnectorSet::AddMetrics(metrics::Sheet* sheet) const {
     if (status.type == connectors::Type::kPostgres)
       rows.Set({{"connector", status.name}}, status.tally.rows);
   }
-  metrics::Family notices = sheet->Counter("skeinmq_connector_notices_total",
-                                           "What a bridge has noticed about its remote broker.");
+  metrics::Family notices = sheet->Counter(
+      "skeinmq_connector_notices_total", "What a connector has noticed while it went on working.");
   for (const Status& status : list) {
     for (size_t i = 0; i < status.notices.size(); ++i)
       notices.Set({{"connector", status.name}, {"kind", std::string(connectors::kNoticeNames[i])}},

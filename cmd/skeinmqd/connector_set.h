@@ -28,7 +28,10 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   ~ConnectorSet() override { Stop(); }
 
   // Before the first Apply().
-  void SetBroker(shard::Broker* broker) { broker_ = broker; }
+  void SetBroker(shard::Broker* broker) {
+    broker_ = broker;
+    started_at_ = broker->Now();
+  }
   // One that is as it was goes on undisturbed; one that has changed keeps its queue.
   // hold: see connectors::Connector.
   void Apply(std::vector<PreparedConnector> wanted, const std::shared_ptr<void>& hold);
@@ -57,6 +60,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   bool IsErased(std::string_view topic, TimeMs received_at) const override {
     return tenants_.IsErased(topic, received_at);
   }
+  std::optional<connectors::RetainedFacts> FindRetained(std::string_view topic) const override;
   session::PartitionId PartitionOf(const std::string& connector) const;
   connectors::Status StatusOf(const std::string& connector) const;
   ByName all() const;
@@ -65,6 +69,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   const tenants::Registry& tenants_;
   Logger& log_;
   shard::Broker* broker_ = nullptr;
+  TimeMs started_at_ = 0;
   Guarded<security::Expiries> expiries_;
   std::atomic<bool> trying_ = false;  // a trial holds one of the few threads of the admin API
   mutable Mutex mutex_;

@@ -1,5 +1,7 @@
 #include "storage/log/stamped_retained_store.h"
 
+#include <algorithm>
+
 #include "broker/routing/retained_scan.h"
 
 namespace skein::storage {
@@ -8,8 +10,12 @@ shard::RetainedStore::PutResult StampedRetainedStore::Put(const mqtt::MessagePtr
   const std::string key = routing::EncodeRetainedKey(message->topic());
   mqtt::MessagePtr replaced;  // freed after the lock
   MutexLock lock(mutex_);
-  if (message->payload().empty()) return Remove(key, std::nullopt, &replaced);
-  return Store(key, message, RetainedRoom::Source::kClient, &replaced);
+  if (!message->payload().empty())
+    return Store(key, message, RetainedRoom::Source::kClient, &replaced);
+  removed_at_.resize(kRemovalSlots);
+  TimeMs& slot = removed_at_[std::hash<std::string>()(key) % kRemovalSlots];
+  slot = std::max(slot, message->received_at());
+  return Remove(key, std::nullopt, &replaced);
 }
 
 shard::RetainedStore::PutResult StampedRetainedStore::PutLatest(mqtt::MessagePtr* message) {
@@ -43,6 +49,14 @@ TimeMs StampedRetainedStore::WrittenAt(std::string_view topic) const {
   const std::string key = routing::EncodeRetainedKey(topic);
   MutexLock lock(mutex_);
   return StampOf(key).time;
+}
+
+TimeMs StampedRetainedStore::RemovedBy(std::string_view topic) const {
+  const std::string key = routing::EncodeRetainedKey(topic);
+  MutexLock lock(mutex_);
+  const TimeMs slot =
+      removed_at_.empty() ? 0 : removed_at_[std::hash<std::string>()(key) % kRemovalSlots];
+  return std::max({slot, StampOf(key).time, tombstones_.forgotten_until()});
 }
 
 class StampedRetainedStore::RemovalReader final : public shard::RetainedReader {

@@ -24,6 +24,7 @@ class StampedRetainedStore : public shard::RetainedStore {
   PutResult Merge(const mqtt::MessagePtr& message, TimeMs now) override;
   void RememberExpired() override;
   TimeMs WrittenAt(std::string_view topic) const override;
+  TimeMs RemovedBy(std::string_view topic) const override;
   std::unique_ptr<shard::RetainedReader> OpenRemovals() const override;
   shard::RetainedDigest Digest(TimeMs now) override;
   Stats stats() const override;
@@ -61,6 +62,10 @@ class StampedRetainedStore : public shard::RetainedStore {
   PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
                          RetainedRoom::Source source, mqtt::MessagePtr* replaced)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  // Put() leaves no tombstone. Its last removals by a hash of the key; empty before the first.
+  static constexpr size_t kRemovalSlots = 16'384;
+  std::vector<TimeMs> removed_at_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::storage

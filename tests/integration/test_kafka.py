@@ -152,6 +152,18 @@ def put(kafka, topic, key, value=b"1", **more):
     assert producer.flush(DEADLINE) == 0
 
 
+def test_a_replayed_record_replaces_no_newer_one(tmp_path, kafka):
+    kafka.create("replayed")
+    with Site(tmp_path, consumer(kafka, "replayed", ["replayed"], payload="${payload.v}")) as site:
+        for key, value in (("newer", b"{}"), ("deleted", b"{}"), ("only", b"{}"), ("newer", b'{"v": 2}'), ("deleted", None)):
+            put(kafka, "replayed", key, value)
+        site.wait(received=2, dead_letters=3)
+        site.reconfigure(consumer(kafka, "replayed", ["replayed"]))
+        site.control("connectors", "replay", "in")
+        site.wait(received=3)
+        assert {topic: message.payload for topic, message in site.guest().retained("k/#").items()} == {"k/newer": b"2", "k/only": b"{}"}
+
+
 @pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
 def test_a_consumer_follows_a_changed_from(tmp_path, kafka, strategy):
     old, new, properties = f"old-{strategy}", f"new-{strategy}", {"partition.assignment.strategy": strategy}

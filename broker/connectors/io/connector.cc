@@ -55,6 +55,7 @@ class Connector::Life {
         queue_(owner->loop_.get(), std::move(queue)),
         dead_(owner->loop_.get(), std::move(dead)) {
     local.dead_letters().set_is_erased(std::bind_front(&Host::IsErased, &owner->host_));
+    local.replay_guard().set_find(std::bind_front(&Host::FindRetained, &owner->host_));
   }
   ~Life() {
     const uint64_t lost = worker->CountHeldQos0();
@@ -155,7 +156,7 @@ Result Connector::Serve(const ConnectorFacts& facts) {
     const bool more = life.Turn(now, stop_by == kNever && !order_first);
     if (life.begun() || now >= hold_until) hold_.reset();
     refused_ = life.local.refused();
-    for (const Notice& notice : life.worker->TakeNotices())
+    for (const Notice& notice : std::exchange(life.local.notices(), {}))
       Post(notice);
     if (!life.local.failure().ok()) return life.local.failure();
     if (leaving && (life.local.settled() || now >= stop_by + kStopMs)) return {};

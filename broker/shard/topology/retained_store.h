@@ -76,6 +76,9 @@ class RetainedStore {
   virtual void RememberExpired() = 0;
   // When the topic was last set or removed; 0: never, or too long ago.
   virtual TimeMs WrittenAt(std::string_view topic) const = 0;
+  // For a topic without a message: it has had no removal after that time, since the store was
+  // opened. Topics share these times, so it may be too late.
+  virtual TimeMs RemovedBy(std::string_view topic) const = 0;
   // Reads the removals that are remembered, as messages without a payload. No read is pending.
   virtual std::unique_ptr<RetainedReader> OpenRemovals() const = 0;
   // Of all that is retained or was removed, as of the last full minute or a later one that was
