@@ -22,25 +22,35 @@ absl::StatusOr<std::string> TakeTextField(const char* field, Json* body) {
   return absl::InvalidArgumentError(std::string(field) + ": a text of at most 65535 bytes");
 }
 
-Json SqlResultJson(const char* result, const absl::Status& status) {
+Json SqlResultJson(const char* result, const absl::Status& status,
+                   std::vector<std::string> warnings = {}, const rules::FieldNotes& notes = {}) {
+  warnings.insert(warnings.end(), notes.mistyped.begin(), notes.mistyped.end());
   return {{"result", result},
           {"error", OrNull(std::string(status.message()))},
+          {"warnings", warnings},
+          {"missing_fields", notes.missing},
           {"rows", Json::array()}};
 }
 
 Json TryCondition(const std::string& sql, const mqtt::Message& message) {
   rules::Query condition(rules::Query::Kind::kCondition, sql);
-  if (!condition.status().ok()) return SqlResultJson("invalid", condition.status());
-  const absl::Status met = rules::Require(&condition, {message.ToInit(), message.origin()});
-  return SqlResultJson(met.ok() ? "passed" : "failed", met);
+  if (!condition.status().ok())
+    return SqlResultJson("invalid", condition.status(), condition.Warnings());
+  const absl::Status met =
+      rules::Require(&condition, {message.ToInit(), message.origin(), {}, /*names_missing=*/true});
+  return SqlResultJson(met.ok() ? "passed" : "failed", met, condition.Warnings(),
+                       condition.notes());
 }
 
 Json TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& message) {
-  connectors::Rule rule(spec);
-  if (const absl::Status valid = rule.Check(); !valid.ok()) return SqlResultJson("invalid", valid);
-  const absl::StatusOr<connectors::Batch> rows = rule.Apply({.message = message, .id_salt = 1});
-  if (!rows.ok()) return SqlResultJson("dead", rows.status());
-  Json json = SqlResultJson("rows", rows.status());
+  connectors::Rule rule(spec, /*names_missing=*/true);
+  if (const absl::Status valid = rule.Check(); !valid.ok())
+    return SqlResultJson("invalid", valid, rule.Warnings());
+  rules::FieldNotes notes;
+  const absl::StatusOr<connectors::Batch> rows =
+      rule.Apply({.message = message, .id_salt = 1}, &notes);
+  Json json = SqlResultJson(rows.ok() ? "rows" : "dead", rows.status(), rule.Warnings(), notes);
+  if (!rows.ok()) return json;
   for (const connectors::Delivery& row : *rows) {
     const std::string_view payload = row.message->payload();
     json["rows"].push_back({{"topic", row.message->topic()},

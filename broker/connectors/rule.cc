@@ -36,8 +36,11 @@ void AppendUnlessEmpty(mqtt::PropertyId id, std::string_view value, std::string*
 
 }  // namespace
 
-Rule::Rule(const Spec& spec)
-    : spec_(spec), mark_(QueueIdOf(spec.name)), query_(rules::Query::Kind::kSelect, spec.select) {}
+Rule::Rule(const Spec& spec, bool names_missing)
+    : spec_(spec),
+      names_missing_(names_missing),
+      mark_(QueueIdOf(spec.name)),
+      query_(rules::Query::Kind::kSelect, spec.select) {}
 
 absl::Status Rule::Check() const {
   for (const std::string& filter : spec_.publish_to) {
@@ -83,7 +86,7 @@ absl::Status Rule::Spread(size_t rows, Trail* trail) const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery) {
+absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery, rules::FieldNotes* notes) {
   const mqtt::Message& message = *delivery.message;
   Trail trail = republishes() ? TrailOf(message) : Trail();
   // A receipt has no origin. The broker has given it the marks of the result that it is about.
@@ -92,12 +95,14 @@ absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery) {
   // Without an origin the marks may be forged, so the message is kept.
   if (trail.has_this_rule || trail.rules >= BridgeRoutes::kMaxHops)
     return absl::InvalidArgumentError("it has passed this rule before, or 16 others");
-  ASSIGN_OR_RETURN(const std::vector<rules::Row> rows,
-                   query_.Run({message.ToInit(), message.origin(), IdOf(delivery)}));
-  RETURN_IF_ERROR(Spread(rows.size(), &trail));
+  const absl::StatusOr<std::vector<rules::Row>> rows =
+      query_.Run({message.ToInit(), message.origin(), IdOf(delivery), names_missing_});
+  if (notes != nullptr) *notes = query_.notes();
+  RETURN_IF_ERROR(rows.status());
+  RETURN_IF_ERROR(Spread(rows->size(), &trail));
   Batch made;
   size_t bytes = 0;
-  for (const rules::Row& row : rows) {
+  for (const rules::Row& row : *rows) {
     mqtt::Message::Init init = message.ToInit();
     if (row.topic) init.topic = *row.topic;
     if (row.payload) init.payload = *row.payload;

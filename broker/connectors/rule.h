@@ -7,6 +7,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/connectors/spec.h"
 #include "broker/connectors/target.h"
@@ -25,13 +26,14 @@ class Rule {
   static constexpr uint64_t kMaxSpread = 100'000;
   static constexpr uint64_t kMaxCycleSpread = 32;
 
-  // `spec` outlives the rule.
-  explicit Rule(const Spec& spec);
+  // `spec` outlives the rule. names_missing: see rules::FieldNotes.
+  explicit Rule(const Spec& spec, bool names_missing = false);
 
   // A mistake in `select` or `publish_to`. The error begins with the field.
   absl::Status Check() const;
   // Returns all rows, or the reason why the message is a dead letter.
-  absl::StatusOr<Batch> Apply(const Delivery& delivery);
+  absl::StatusOr<Batch> Apply(const Delivery& delivery, rules::FieldNotes* notes = nullptr);
+  std::vector<std::string> Warnings() const { return query_.Warnings(); }
 
  private:
   // The rules that a message has come through.
@@ -50,6 +52,7 @@ class Rule {
   std::string PropertiesFor(const rules::Row& row, const Delivery& numbered, Trail trail) const;
 
   const Spec& spec_;
+  const bool names_missing_;
   const std::string mark_;  // its value of BridgeRoutes::kVia
   rules::Query query_;
 };

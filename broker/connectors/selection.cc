@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "broker/base/absl_view.h"
+#include "broker/connectors/statement.h"
 
 namespace skein::connectors {
 namespace {
@@ -48,7 +50,12 @@ void Selection::Evaluate(Delivery delivery, TimeMs now, Batch* rows) {
     local_.tally().Add(Outcome::kExpired);
     return Acknowledge(delivery, "it expired before the rule ran");
   }
-  absl::StatusOr<Batch> made = rule_.Apply(delivery);
+  rules::FieldNotes notes;
+  absl::StatusOr<Batch> made = rule_.Apply(delivery, &notes);
+  if (!notes.mistyped.empty())
+    local_.notices().push_back(
+        {Notice::Kind::kMistypedField,
+         PrintableError(delivery.message->topic()) + ": " + absl::StrJoin(notes.mistyped, "; ")});
   if (!made.ok()) return Bury(delivery, std::string(made.status().message()));
   if (made->empty()) {
     local_.tally().Add(Outcome::kFiltered);

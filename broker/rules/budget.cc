@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <ctime>
 
 #include "absl/strings/str_cat.h"
@@ -62,10 +63,20 @@ Budget::~Budget() {
   current_budget = nullptr;
 }
 
+Budget::Waiver::Waiver() : steps_before_(current_budget == nullptr ? 0 : current_budget->steps_) {}
+
+Budget::Waiver::~Waiver() {
+  constexpr size_t kInstructionsOfCall = 2;
+  if (current_budget == nullptr || !Charge(0)) return;  // an exhausted budget stays so
+  Budget& budget = *current_budget;
+  budget.waived_ = std::min(budget.max_steps_,
+                            budget.waived_ + kInstructionsOfCall + budget.steps_ - steps_before_);
+}
+
 bool Budget::Charge(size_t steps) {
   if (current_budget == nullptr) return true;
   current_budget->steps_ += steps;
-  return current_budget->steps_ <= current_budget->max_steps_;
+  return current_budget->steps_ <= current_budget->max_steps_ + current_budget->waived_;
 }
 
 int Budget::OnProgress(void* /*unused*/) {
@@ -78,7 +89,7 @@ int Budget::OnProgress(void* /*unused*/) {
 }
 
 absl::Status Budget::status() const {
-  if (steps_ <= max_steps_ && !timed_out_) return absl::OkStatus();
+  if (steps_ <= max_steps_ + waived_ && !timed_out_) return absl::OkStatus();
   return absl::ResourceExhaustedError(
       timed_out_ ? absl::StrCat("the SQL needs more than ", kMaxCpuMs, " ms")
                  : absl::StrCat("the SQL needs more than ", max_steps_, " steps"));

@@ -20,6 +20,19 @@ class Budget {
   static constexpr size_t kBytesPerStep = 80;
   static constexpr int64_t kMaxCpuMs = 1'000;
 
+  // While it lives, the broker works for a call that PortableSql() has added. The statement does
+  // not pay for that, until such calls have cost a second budget.
+  class Waiver {
+   public:
+    Waiver();
+    Waiver(const Waiver&) = delete;
+    Waiver& operator=(const Waiver&) = delete;
+    ~Waiver();
+
+   private:
+    const size_t steps_before_;
+  };
+
   // Opens an empty database in memory that obeys budgets. Returns null if that fails.
   static sqlite3* OpenDatabase();
   // Charges this thread's budget, if it has one. Returns false if the budget is exhausted.
@@ -39,6 +52,7 @@ class Budget {
 
   const size_t max_steps_;
   size_t steps_ = 0;
+  size_t waived_ = 0;
   int64_t first_cpu_ms_ = -1;  // short evaluations never read the clock
   bool timed_out_ = false;
 };

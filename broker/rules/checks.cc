@@ -17,8 +17,10 @@ bool Check::Covers(std::string_view topic) const {
 absl::Status Require(Query* condition, const Input& input) {
   if (input.message.retain && input.message.payload.empty()) return absl::OkStatus();
   const absl::StatusOr<std::vector<Row>> rows = condition->Run(input);
-  if (rows.ok() && rows->empty()) return absl::InvalidArgumentError("the condition is not true");
-  return rows.status();
+  if (!rows.ok() || !rows->empty()) return rows.status();
+  const std::vector<std::string>& mistyped = condition->notes().mistyped;
+  return absl::InvalidArgumentError("the condition is not true" +
+                                    (mistyped.empty() ? "" : ": " + mistyped.front()));
 }
 
 void Checker::Verdict::Count() const {

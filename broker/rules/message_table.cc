@@ -7,9 +7,11 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
@@ -130,61 +132,106 @@ absl::StatusOr<const Json*> FollowPath(const Json* value, std::string_view path)
   return value;
 }
 
-// The arguments are (), (path) or (json, path).
-const Json* FindField(sqlite3_context* call, int count, sqlite3_value** arguments) {
-  MessageTable& table = TableOf(call);
-  absl::StatusOr<const Json*> found =
-      count == 2 ? table.ParseArgument(TextOf(arguments[0])) : table.ParsePayload();
-  if (found.ok() && count > 0) {
-    const std::string_view path = TextOf(arguments[count - 1]);
-    if (path.empty() || !ChargeResult(call, path.size() / kParsedBytesPerStep)) return nullptr;
-    found = FollowPath(*found, path);
-  }
-  if (!found.ok()) SetError(call, found.status());
-  return found.value_or(nullptr);
+void NoteOnce(std::string note, std::vector<std::string>* notes) {
+  if (notes->size() < FieldNotes::kMost && std::ranges::count(*notes, note) == 0)
+    notes->push_back(std::move(note));
 }
 
-void SetNumber(sqlite3_context* call, const Json& field) {
-  if (!field.is_number()) return;
+// A device may have chosen the name.
+std::string ShownName(std::string_view name) {
+  constexpr size_t kLongestName = 80;
+  name = name.substr(0, kLongestName);
+  const bool plain = mqtt::IsUtf8(name) && std::ranges::none_of(name, absl::ascii_iscntrl);
+  return plain ? std::string(name) : absl::CHexEscape(AsAbsl(name));
+}
+
+// These four return false if they cannot read a field of that type.
+bool SetNumber(sqlite3_context* call, const Json& field) {
+  if (!field.is_number()) return false;
   const bool huge = field.is_number_unsigned() && field.get<uint64_t>() > INT64_MAX;
-  if (field.is_number_float() || huge) return sqlite3_result_double(call, field.get<double>());
-  sqlite3_result_int64(call, field.get<int64_t>());
+  field.is_number_float() || huge ? sqlite3_result_double(call, field.get<double>())
+                                  : sqlite3_result_int64(call, field.get<int64_t>());
+  return true;
 }
 
-void NumberFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
-  if (const Json* const field = FindField(call, count, arguments)) SetNumber(call, *field);
-}
-
-void TextFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
-  const Json* const field = FindField(call, count, arguments);
-  if (field != nullptr && field->is_string())
-    SetText(call, connectors::WithNulReplaced(field->get_ref<const std::string&>()));
+bool SetString(sqlite3_context* call, const Json& field) {
+  if (field.is_string())
+    SetText(call, connectors::WithNulReplaced(field.get_ref<const std::string&>()));
+  return field.is_string();
 }
 
 // Also a boolean, and a text that is wholly a decimal number or names a boolean.
-void AsNumberFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
+bool SetAsNumber(sqlite3_context* call, const Json& field) {
   constexpr size_t kLongestNumber = 64;
-  const Json* const field = FindField(call, count, arguments);
-  if (field == nullptr) return;
-  if (field->is_boolean()) return sqlite3_result_int(call, field->get<bool>() ? 1 : 0);
-  if (!field->is_string()) return SetNumber(call, *field);
-  const std::string& text = field->get_ref<const std::string&>();
-  if (text.size() > kLongestNumber) return;
+  if (field.is_boolean()) return SetNumber(call, field.get<bool>() ? 1 : 0);
+  if (!field.is_string()) return SetNumber(call, field);
+  const auto& text = field.get_ref<const std::string&>();
+  if (text.size() > kLongestNumber) return false;
   const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
-  if (word == "true" || word == "false") return sqlite3_result_int(call, word == "true" ? 1 : 0);
-  if (word.find_first_not_of("0123456789+-.e") != std::string::npos) return;
-  if (int64_t whole = 0; absl::SimpleAtoi(word, &whole)) return sqlite3_result_int64(call, whole);
-  if (double value = 0; absl::SimpleAtod(word, &value) && std::isfinite(value))
-    sqlite3_result_double(call, value);
+  if (word == "true" || word == "false") return SetNumber(call, word == "true" ? 1 : 0);
+  if (word.find_first_not_of("0123456789+-.e") != std::string::npos) return false;
+  if (int64_t whole = 0; absl::SimpleAtoi(word, &whole)) return SetNumber(call, whole);
+  double value = 0;
+  return absl::SimpleAtod(word, &value) && std::isfinite(value) && SetNumber(call, value);
 }
 
 // Also a number or a boolean, as JSON writes it.
-void AsTextFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
-  const Json* const field = FindField(call, count, arguments);
-  if (field == nullptr) return;
-  if (field->is_string())
-    return SetText(call, connectors::WithNulReplaced(field->get_ref<const std::string&>()));
-  if (field->is_number() || field->is_boolean()) SetText(call, JsonText(*field));
+bool SetAsString(sqlite3_context* call, const Json& field) {
+  if (!field.is_number() && !field.is_boolean()) return SetString(call, field);
+  SetText(call, JsonText(field));
+  return true;
+}
+
+struct FieldReader {
+  bool (*set)(sqlite3_context*, const Json&);
+  const char* otherwise;
+  bool converts;
+};
+constexpr FieldReader kNumberReader = {
+    SetNumber, "number() gives NULL; as_number() also reads quoted numbers and booleans", false};
+constexpr FieldReader kTextReader = {
+    SetString, "text() gives NULL; as_text() also reads numbers and booleans", false};
+constexpr FieldReader kAsNumberReader = {SetAsNumber, "as_number() finds no number in it", true};
+constexpr FieldReader kAsTextReader = {SetAsString, "as_text() gives NULL", true};
+
+// The arguments are (), (path) or (json, path).
+template <const FieldReader& kReader>
+void FieldFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
+  MessageTable& table = TableOf(call);
+  absl::StatusOr<const Json*> found =
+      count == 2 ? table.ParseArgument(TextOf(arguments[0])) : table.ParsePayload();
+  if (!found.ok()) return SetError(call, found.status());
+  const std::string_view path = count > 0 ? TextOf(arguments[count - 1]) : "$";
+  if (path.empty() || !ChargeResult(call, path.size() / kParsedBytesPerStep)) return;
+  Json plain;  // json_each() gives a string without its quotes
+  if (kReader.converts && count == 2 && *found == nullptr &&
+      sqlite3_value_type(arguments[0]) == SQLITE_TEXT) {
+    plain = TextOf(arguments[0]);
+    found = &plain;
+  }
+  found = FollowPath(*found, path);
+  if (!found.ok()) return SetError(call, found.status());
+  const Json* const field = *found;
+  if (field == nullptr || field->is_null()) {
+    if (table.input().names_missing) NoteOnce(ShownName(path), &table.notes().missing);
+  } else if (!kReader.set(call, *field) && !table.input().message.payload.empty()) {
+    const std::string name = count == 0 ? "the payload" : "the field '" + ShownName(path) + "'";
+    NoteOnce(absl::StrCat(name, " is a JSON ", field->type_name(), ", and ", kReader.otherwise),
+             &table.notes().mistyped);
+  }
+}
+
+// The arguments are a value, whether it is compared with a text, and its name. Returns the value.
+void ComparedFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const Budget::Waiver waiver;
+  sqlite3_result_value(call, arguments[0]);
+  const int type = sqlite3_value_type(arguments[0]);
+  const bool with_text = sqlite3_value_int(arguments[1]) != 0;
+  if (type == SQLITE_NULL || (type == SQLITE_TEXT) == with_text) return;
+  NoteOnce(ShownName(TextOf(arguments[2])) +
+               (with_text ? " is a number, but is compared with a text; use as_text()"
+                          : " is a text, but is compared with a number; use as_number()"),
+           &TableOf(call).notes().mistyped);
 }
 
 void LevelFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
@@ -228,16 +275,25 @@ void MatchFunction(sqlite3_context* call, int count, sqlite3_value** arguments) 
   sqlite3_result_int(call, difference == 0 ? 1 : 0);
 }
 
-constexpr OwnFunction kOwnFunctions[] = {
-    {"as_number", 0, AsNumberFunction}, {"as_number", 1, AsNumberFunction},
-    {"as_number", 2, AsNumberFunction}, {"as_text", 0, AsTextFunction},
-    {"as_text", 1, AsTextFunction},     {"as_text", 2, AsTextFunction},
-    {"number", 0, NumberFunction},      {"number", 1, NumberFunction},
-    {"number", 2, NumberFunction},      {"text", 0, TextFunction},
-    {"text", 1, TextFunction},          {"text", 2, TextFunction},
-    {"level", 1, LevelFunction},        {"property", 1, PropertyFunction},
-    {"round", 2, RoundFunction},        {"glob", 2, MatchFunction<true>},
-    {"like", 2, MatchFunction<false>},  {"like", 3, MatchFunction<false>}};
+constexpr OwnFunction kOwnFunctions[] = {{"as_number", 0, FieldFunction<kAsNumberReader>},
+                                         {"as_number", 1, FieldFunction<kAsNumberReader>},
+                                         {"as_number", 2, FieldFunction<kAsNumberReader>},
+                                         {"as_text", 0, FieldFunction<kAsTextReader>},
+                                         {"as_text", 1, FieldFunction<kAsTextReader>},
+                                         {"as_text", 2, FieldFunction<kAsTextReader>},
+                                         {"number", 0, FieldFunction<kNumberReader>},
+                                         {"number", 1, FieldFunction<kNumberReader>},
+                                         {"number", 2, FieldFunction<kNumberReader>},
+                                         {"text", 0, FieldFunction<kTextReader>},
+                                         {"text", 1, FieldFunction<kTextReader>},
+                                         {"text", 2, FieldFunction<kTextReader>},
+                                         {"skein_compared", 3, ComparedFunction},
+                                         {"level", 1, LevelFunction},
+                                         {"property", 1, PropertyFunction},
+                                         {"round", 2, RoundFunction},
+                                         {"glob", 2, MatchFunction<true>},
+                                         {"like", 2, MatchFunction<false>},
+                                         {"like", 3, MatchFunction<false>}};
 
 // --- a virtual table with one row ---
 
@@ -303,6 +359,14 @@ bool IsFieldPath(std::string_view path) {
   return FollowPath(nullptr, path).ok();
 }
 
+std::string WithPlainEscapes(std::string_view json) {
+  const size_t escapes = std::ranges::count(json, '\\');
+  if (escapes == 0) return std::string(json);
+  Budget::Charge(escapes);
+  return absl::StrReplaceAll(connectors::JsonForDatabase(json),
+                             {{R"(\\)", R"(\\)"}, {R"(\/)", "/"}});
+}
+
 bool MessageTable::AddTo(sqlite3* database) {
   const auto add = [&](const OwnFunction& function) {
     return sqlite3_create_function(database, function.name, function.arguments, SQLITE_UTF8, this,
@@ -314,6 +378,7 @@ bool MessageTable::AddTo(sqlite3* database) {
 
 void MessageTable::SetInput(const Input* input) {
   input_ = input;
+  if (input != nullptr) notes_ = {};
   payload_ = {};
   argument_ = {};
 }
@@ -359,14 +424,8 @@ absl::Status MessageTable::ReadPayloadColumn(sqlite3_context* result) {
   if (json == nullptr) return absl::OkStatus();
   std::string& text = payload_.text;
   if (text.empty()) {
-    text = json->is_string() ? JsonText(*json)
-                             : std::string(connectors::PayloadText(input_->message.payload));
-    // SQLite 3.40 does not find a key that has an escape, and ends a text at U+0000.
-    if (const size_t escapes = std::ranges::count(text, '\\'); escapes > 0) {
-      Budget::Charge(escapes);
-      text = absl::StrReplaceAll(connectors::JsonForDatabase(text),
-                                 {{R"(\\)", R"(\\)"}, {R"(\/)", "/"}});
-    }
+    text = json->is_string() ? WithPlainEscapes(JsonText(*json))
+                             : WithPlainEscapes(connectors::PayloadText(input_->message.payload));
   }
   SetText(result, text);
   sqlite3_result_subtype(result, kJsonSubtype);

@@ -23,6 +23,9 @@ inline constexpr unsigned kJsonSubtype = 'J';  // json_object() embeds such a te
 bool IsFieldPath(std::string_view path);
 inline constexpr const char* kPathHelp = "a path is written like a.b[0].\"PM2.5\"";
 
+// Of valid JSON. SQLite 3.40 does not find a key that has an escape, and ends a text at U+0000.
+std::string WithPlainEscapes(std::string_view json);
+
 class MessageTable {
  public:
   explicit MessageTable(size_t max_payload_bytes) : max_payload_bytes_(max_payload_bytes) {}
@@ -32,6 +35,8 @@ class MessageTable {
   // `input` is valid until the next call. Null frees what was computed.
   void SetInput(const Input* input);
   const Input& input() const { return *input_; }
+  // They last until the next input that is not null.
+  FieldNotes& notes() { return notes_; }
 
   absl::Status ReadColumn(int column, sqlite3_context* result);
   // Text that is no JSON becomes a JSON string. Returns null for a binary payload.
@@ -54,6 +59,7 @@ class MessageTable {
 
   const size_t max_payload_bytes_;
   const Input* input_ = nullptr;
+  FieldNotes notes_;
   Parsed payload_;
   Parsed argument_;  // the last one
 };

@@ -3,6 +3,7 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -14,7 +15,10 @@
 #include "broker/base/status.h"
 #include "broker/rules/budget.h"
 #include "broker/rules/message_table.h"
+#include "broker/rules/portable_functions.h"
+#include "broker/rules/portable_sql.h"
 #include "broker/rules/sql_text.h"
+#include "broker/rules/sql_warnings.h"
 
 namespace skein::rules {
 namespace {
@@ -23,6 +27,7 @@ namespace {
 constexpr const char* kAllowedFunctions =
     "number text as_number as_text level property "
     "base64 unbase64 unhex uint_be uint_le int_be int_le float_be float_le format_time parse_time "
+    "strftime unixepoch skein_compared skein_json skein_key skein_path skein_value "
     "-> ->> json json_array json_array_length json_extract json_group_array json_group_object "
     "json_insert json_object json_quote json_remove json_replace json_set json_type "
     "char glob hex instr length like lower ltrim replace rtrim substr substring trim unicode upper "
@@ -63,7 +68,8 @@ bool HasInfinity(sqlite3_value* value, std::string_view text) {
 }  // namespace
 
 Query::Query(Kind kind, std::string_view sql)
-    : bounds_(kind == Kind::kSelect ? kRuleBounds : kCheckBounds),
+    : sql_(sql),
+      bounds_(kind == Kind::kSelect ? kRuleBounds : kCheckBounds),
       table_(std::make_unique<MessageTable>(bounds_.payload_bytes)) {
   status_.Update(Prepare(kind, sql));
 }
@@ -80,7 +86,7 @@ absl::Status Query::Open() {
   const char* kept_modules[] = {"json_each", nullptr};
   database_ = Budget::OpenDatabase();
   if (database_ == nullptr || sqlite3_drop_modules(database_, kept_modules) != SQLITE_OK ||
-      !table_->AddTo(database_) ||
+      !table_->AddTo(database_) || !AddPortableFunctions(database_) ||
       sqlite3_exec(database_, kSetUp, nullptr, nullptr, nullptr) != SQLITE_OK)
     return absl::InternalError(absl::StrCat("SQLite does not start: ", sqlite3_errmsg(database_)));
   sqlite3_db_config(database_, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);  // else "topik" is a text
@@ -94,6 +100,30 @@ absl::Status Query::Open() {
 absl::Status Query::Prepare(Kind kind, std::string_view sql) {
   RETURN_IF_ERROR(CheckSqlText(sql));
   RETURN_IF_ERROR(Open());
+  const bool forgets_json = absl::StartsWith(sqlite3_libversion(), "3.45.");
+  if ((forgets_json && Compile(kind, PortableSql(sql, /*marks_elements=*/true)).ok()) ||
+      Compile(kind, PortableSql(sql, /*marks_elements=*/false)).ok())
+    return absl::OkStatus();
+  portable_ = false;
+  return Compile(kind, sql);  // its error has the position in the author's text
+}
+
+const FieldNotes& Query::notes() const {
+  return table_->notes();
+}
+
+std::vector<std::string> Query::Warnings() const {
+  std::vector<std::string> warnings = SqlWarnings(sql_);
+  if (!portable_ && status_.ok())
+    warnings.emplace_back(
+        "the result may depend on the version of SQLite; simplify the SQL, and put the operands of "
+        "-> and ->> in parentheses");
+  return warnings;
+}
+
+absl::Status Query::Compile(Kind kind, std::string_view sql) {
+  sqlite3_finalize(std::exchange(statement_, nullptr));
+  columns_.clear();
   const bool condition = kind == Kind::kCondition;
   const std::string text =
       condition ? absl::StrCat(AsAbsl(kConditionPrefix), AsAbsl(sql), "\n)") : std::string(sql);
@@ -119,6 +149,9 @@ absl::Status Query::PrepareError(std::string_view sql, size_t prefix_bytes) cons
     cause += "; write FROM messages, and the topics in `from`";
   if (cause.starts_with("no such column"))
     cause += "; read a field with as_number('name') or as_text('name'), and columns FROM messages";
+  if (absl::StrContains(cause, "function: ") &&
+      (cause.ends_with("time") || cause.ends_with("date")))
+    cause += "; use time_ms, format_time() and parse_time()";
   return ErrorAt(sql, offset, cause);
 }
 

@@ -33,7 +33,8 @@ inline constexpr size_t kMaxRows = 1'000;
 struct Input {
   mqtt::Message::Init message;
   mqtt::Origin origin = {};
-  std::string_view id = {};  // empty in a check
+  std::string_view id = {};    // empty in a check
+  bool names_missing = false;  // see FieldNotes
 };
 
 // A member without a value stays as it is in the message.
@@ -44,6 +45,14 @@ struct Row {
   std::optional<bool> retain;
   std::optional<Qos> qos;
   bool operator==(const Row&) const = default;
+};
+
+// The fields that a statement could not use, for one message. No text has a value of the payload.
+struct FieldNotes {
+  static constexpr size_t kMost = 8;  // of each list
+
+  std::vector<std::string> mistyped;  // a sentence for each
+  std::vector<std::string> missing;   // paths; only with Input::names_missing
 };
 
 class Query {
@@ -64,21 +73,28 @@ class Query {
   absl::StatusOr<std::vector<Row>> Run(const Input& input);
   // The cost of the last Run().
   size_t steps() const { return steps_; }
+  // Of the last Run().
+  const FieldNotes& notes() const;
+  // What is doubtful about the SQL itself.
+  std::vector<std::string> Warnings() const;
 
  private:
   absl::Status Open();
   absl::Status Prepare(Kind kind, std::string_view sql);
+  absl::Status Compile(Kind kind, std::string_view sql);
   absl::Status PrepareError(std::string_view sql, size_t prefix_bytes) const;
   absl::Status NameColumns(std::string_view sql);
   absl::Status ReadRows(std::vector<Row>* rows);
   absl::Status ReadValue(int column, Row* row);
 
+  const std::string sql_;
   const Bounds bounds_;
   const std::unique_ptr<MessageTable> table_;
   sqlite3* database_ = nullptr;
   sqlite3_stmt* statement_ = nullptr;
   std::vector<std::string> columns_;
   absl::Status status_;
+  bool portable_ = true;
   size_t steps_ = 0;
 };
 

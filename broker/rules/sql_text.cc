@@ -1,85 +1,23 @@
 #include "broker/rules/sql_text.h"
 
 #include <algorithm>
-#include <span>
 #include <string>
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/rules/message_table.h"
+#include "broker/rules/sql_tokens.h"
 
 namespace skein::rules {
 namespace {
 
-using Tokens = std::span<const std::string_view>;
-
-bool IsWordByte(unsigned char c) {
-  return absl::ascii_isalnum(c) || c == '_';
-}
-
-// A token is a comment, a quoted text, a word, or one other byte.
-size_t TokenSize(std::string_view rest) {
-  const auto through = [rest](std::string_view closing, size_t from) {
-    const size_t at = rest.find(closing, from);
-    return at == std::string_view::npos ? rest.size() : at + closing.size();
-  };
-  if (rest.starts_with("--")) return through("\n", 2);
-  if (rest.starts_with("/*")) return through("*/", 2);
-  size_t size = 0;
-  if (rest[0] == '\'' || rest[0] == '"' || rest[0] == '`') {
-    while (size < rest.size() && rest[size] == rest[0])  // a doubled quote continues the text
-      size = through(rest.substr(0, 1), size + 1);
-    return size;
-  }
-  while (size < rest.size() && IsWordByte(rest[size]))
-    ++size;
-  return std::max<size_t>(size, 1);
-}
-
-std::vector<std::string_view> Tokenize(std::string_view sql) {
-  std::vector<std::string_view> tokens;
-  while (!sql.empty()) {
-    const std::string_view token = sql.substr(0, TokenSize(sql));
-    sql.remove_prefix(token.size());
-    if (!absl::ascii_isspace(token[0]) && !token.starts_with("--") && !token.starts_with("/*"))
-      tokens.push_back(token);
-  }
-  return tokens;
-}
-
-bool IsAmong(std::string_view token, std::initializer_list<const char*> words) {
-  if (token[0] == '"' || token[0] == '`') token = token.substr(1, token.size() - 2);
-  return std::ranges::any_of(
-      words, [token](const char* word) { return absl::EqualsIgnoreCase(AsAbsl(token), word); });
-}
-
-int DepthChange(std::string_view token) {
-  if (token == "(") return 1;
-  return token == ")" ? -1 : 0;
-}
-
 // The operators that could turn a literal into another text are ||, -> and ->>.
 bool BeginsWithShortLiteral(Tokens rest) {
   return !rest.empty() && rest[0].starts_with('\'') && rest[0].size() <= kMaxPatternBytes + 2 &&
-         (rest.size() == 1 || !IsAmong(rest[1], {"|", "-", "collate"}));
-}
-
-// `call` begins behind the name of a function. Returns the arguments that are not empty.
-std::vector<Tokens> ArgumentsOf(Tokens call) {
-  std::vector<Tokens> arguments;
-  if (call.empty() || call[0] != "(") return arguments;
-  int depth = 1;
-  for (size_t begin = 1, i = 1; i < call.size() && depth > 0; ++i) {
-    depth += DepthChange(call[i]);
-    if (depth > 1 || (depth == 1 && call[i] != ",")) continue;
-    if (i > begin) arguments.push_back(call.subspan(begin, i - begin));
-    begin = i + 1;
-  }
-  return arguments;
+         (rest.size() == 1 || !IsAmong(rest[1], {"||", "|", "->", "->>", "-", "collate"}));
 }
 
 // SQLite would notice these mistakes only when a message arrives, or not at all.
@@ -93,12 +31,15 @@ const char* FlawOfCall(std::string_view name, const std::vector<Tokens>& argumen
   if (odd ? IsAmong(name, {"json_object"})
           : IsAmong(name, {"json_insert", "json_replace", "json_set"}))
     return "the function has a key or path without a value";
+  if (IsAmong(name, {"strftime", "unixepoch"}) && std::ranges::any_of(arguments, [](Tokens each) {
+        return HasAny(each, {"'now'", "'localtime'"});
+      }))
+    return "the SQL has no clock or local time zone; use the column `time`, or format_time()";
   if (arguments.size() == 1) return nullptr;
   if (IsAmong(name, {"unhex"})) return "unhex takes one argument";  // only newer SQLites take two
   const Tokens second = arguments[1];
-  if (IsAmong(name, {"json_array_length", "json_each", "json_extract", "json_insert", "json_remove",
-                     "json_replace", "json_set", "json_type"}) &&
-      second[0].starts_with("'") && !second[0].starts_with("'$"))
+  if (RoleOfArgument(name, 1) == JsonRole::kPath && second[0].starts_with("'") &&
+      !second[0].starts_with("'$"))
     return "the path must begin with $, as in '$.name'";
   if (IsAmong(name, {"instr", "replace", "trim", "ltrim", "rtrim"}) &&
       (second.size() > 1 || !BeginsWithShortLiteral(second)))

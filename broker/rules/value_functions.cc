@@ -171,6 +171,38 @@ SqlFault ParseMillis(sqlite3_context* call, SqlArguments arguments) {
   return nullptr;
 }
 
+// SQLite's own functions read the clock, and their formats and modifiers depend on its version.
+std::optional<absl::Time> TimeAsInSqlite(SqlArguments arguments) {
+  absl::Time time = absl::InfiniteFuture();
+  if (arguments.size() == 2 && TextOf(arguments[1]) == "unixepoch") {
+    const int type = sqlite3_value_numeric_type(arguments[0]);
+    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
+      time = absl::UnixEpoch() +
+             absl::Milliseconds(std::round(sqlite3_value_double(arguments[0]) * 1'000));
+  } else if (arguments.size() == 1 && TextOf(arguments[0]).size() <= kLongestTimeText) {
+    for (const char* const format :
+         {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M:%E*S", "%Y-%m-%d %H:%M:%E*S", "%Y-%m-%d"}) {
+      if (absl::ParseTime(format, AsAbsl(TextOf(arguments[0])), &time, nullptr)) break;
+    }
+  }
+  const int64_t millis = absl::ToUnixMillis(time);
+  return millis < kFirstSqlTimeMs || millis > kLastSqlTimeMs ? std::nullopt : std::optional(time);
+}
+
+template <bool kFormats>
+SqlFault ConvertTime(sqlite3_context* call, SqlArguments arguments) {
+  if (!ChargeResult(call, kStepsOfTime)) return nullptr;
+  const std::optional<absl::Time> time =
+      TimeAsInSqlite(arguments.subspan(kFormats && !arguments.empty() ? 1 : 0));
+  if (!time)
+    return "strftime, unixepoch: pass an ISO 8601 text such as `time`, or seconds and 'unixepoch'";
+  if (kFormats && !IsTimeFormat(TextOf(arguments[0]))) return kWrongTimeFormat;
+  kFormats
+      ? SetText(call, absl::FormatTime(AsAbsl(TextOf(arguments[0])), *time, absl::UTCTimeZone()))
+      : sqlite3_result_int64(call, absl::ToUnixSeconds(*time));
+  return nullptr;
+}
+
 constexpr auto kValueFunctions = std::to_array<OwnFunction>({
     {"base64", 1, CallUnlessNull<EncodeBase64>},
     {"unbase64", 1, CallUnlessNull<DecodeBase64>},
@@ -187,6 +219,8 @@ constexpr auto kValueFunctions = std::to_array<OwnFunction>({
     {"parse_time", 1, CallUnlessNull<ParseMillis>},
     {"parse_time", 2, CallUnlessNull<ParseMillis>},
     {"parse_time", 3, CallUnlessNull<ParseMillis>},
+    {"strftime", -1, CallUnlessNull<ConvertTime<true>>},
+    {"unixepoch", -1, CallUnlessNull<ConvertTime<false>>},
 });
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "cmd/skeinmqctl/table.h"
@@ -57,6 +58,11 @@ std::optional<Json> AwaitLiveMessage(AskedNode& node, std::string filter, uint32
 }
 
 void PrintSqlTrial(const Json& trial, std::ostream& out) {
+  for (const auto& [list, title] :
+       {std::pair("warnings", "warning: "), std::pair("missing_fields", "missing or null: ")}) {
+    for (const Json& each : trial.value(list, Json::array()))
+      out << title << TextOf(Json{{"text", each}}, "text") << "\n";
+  }
   const std::string result = TextOf(trial, "result");
   if (result != "rows" && result != "passed") {
     out << (result == "dead" ? "it would be a dead letter" : result) << ": "

@@ -437,6 +437,10 @@ test("SQL is tried on a sample and on a live message, and explain runs a check",
   await run();
   await page.getByRole("row", { name: /^alarms\/sensor-1/ }).waitFor();
   await visit.pictures("sql");
+  await page.getByLabel("Statement").fill("SELECT topic FROM messages WHERE text('t') = '85' OR number('gone')");
+  await run();
+  await visit.text(/Warning: the field 't' is a JSON number/);
+  await visit.text(/Missing or null: gone/);
   await page.getByLabel("Statement").fill("SELECT topic\nFROM messages WHERE numbr('t')");
   await run();
   await visit.text(/line 2, column 21: no such function/);

@@ -69,8 +69,7 @@ absl::Status CheckFrom(const Spec& spec) {
 }
 
 // A webhook shows the body for each row, and other connectors the topic and the payload.
-Trial TryRule(const Spec& spec, const Delivery& delivery) {
-  const absl::StatusOr<Batch> rows = Rule(spec).Apply(delivery);
+Trial TryRows(const Spec& spec, const absl::StatusOr<Batch>& rows) {
   if (!rows.ok()) return {{Verdict::kInvalid, std::string(rows.status().message())}};
   Trial trial{.result = {}, .rows = rows->size()};
   std::string lines;
@@ -86,6 +85,15 @@ Trial TryRule(const Spec& spec, const Delivery& delivery) {
   }
   trial.body = std::move(lines);
   if (rows->empty()) trial.warnings.emplace_back("`select` gives no rows for this message");
+  return trial;
+}
+
+Trial TryRule(const Spec& spec, const Delivery& delivery) {
+  Rule rule(spec);
+  rules::FieldNotes notes;
+  Trial trial = TryRows(spec, rule.Apply(delivery, &notes));
+  for (const std::vector<std::string>& texts : {rule.Warnings(), notes.mistyped})
+    trial.warnings.insert(trial.warnings.end(), texts.begin(), texts.end());
   return trial;
 }
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "broker/connectors/rule_graph.h"
+#include "broker/rules/query.h"
 
 namespace skein::config {
 namespace {
@@ -43,7 +45,37 @@ void CheckTargets(const Config& config, Problems* problems) {
   }
 }
 
+void ReviewFilters(const std::string& place, const std::vector<std::string>& filters,
+                   Problems* problems) {
+  for (const std::string& filter : filters) {
+    if (filter.find(',') != std::string::npos)
+      problems->warnings.push_back(absl::StrCat(
+          place, "'", filter, "' is one filter with a comma; write several as [a, b]"));
+  }
+}
+
+void ReviewSql(const std::string& place, const rules::Query& query, Problems* problems) {
+  for (const std::string& warning : query.Warnings())
+    problems->warnings.push_back(place + warning);
+}
+
 }  // namespace
+
+void ReviewDefinitions(const Config& config, Problems* problems) {
+  using Kind = rules::Query::Kind;
+  for (const connectors::Spec& spec : config.connectors) {
+    const std::string place = "connector '" + spec.name + "': ";
+    if (spec.type != connectors::Type::kKafkaConsumer)
+      ReviewFilters(place + "from: ", spec.from, problems);
+    ReviewFilters(place + "publish_to: ", spec.publish_to, problems);
+    if (!spec.select.empty()) ReviewSql(place + "select: ", {Kind::kSelect, spec.select}, problems);
+  }
+  for (const PayloadCheck& check : config.checks) {
+    const std::string place = "check '" + check.name + "': ";
+    ReviewFilters(place + "topics: ", check.topics, problems);
+    ReviewSql(place + "require: ", {Kind::kCondition, check.require}, problems);
+  }
+}
 
 bool IsDefinitionKind(std::string_view key) {
   return std::ranges::count(kDefinitionKinds, key) > 0;
@@ -60,6 +92,7 @@ void CheckDefinitions(const Config& config, Problems* problems) {
   CheckQueueRules(config, problems);
   if (!problems->errors.empty()) return;
   CheckTargets(config, problems);
+  ReviewDefinitions(config, problems);
   const connectors::RuleGraph graph(config.connectors);
   for (const std::vector<std::string>& cycle : graph.Cycles())
     problems->warnings.push_back("connectors: " + connectors::DescribeCycle(cycle));

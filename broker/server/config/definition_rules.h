@@ -22,6 +22,8 @@ bool IsDefinitionKind(std::string_view key);
 // Returns true if the key may stand in definitions_file.
 bool FitsDefinitionsFile(const Field& key);
 
+// Warns of SQL and filters that are valid, but cannot mean what they say.
+void ReviewDefinitions(const Config& config, Problems* problems);
 // A part of Check().
 void CheckDefinitions(const Config& config, Problems* problems);
 

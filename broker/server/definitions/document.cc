@@ -12,6 +12,7 @@
 #include "broker/base/json_text.h"
 #include "broker/base/status.h"
 #include "broker/server/config/checks.h"
+#include "broker/server/config/definition_rules.h"
 #include "broker/server/config/yaml_reader.h"
 #include "broker/server/definitions/merge.h"
 #include "broker/server/definitions/prepare.h"
@@ -106,6 +107,7 @@ absl::StatusOr<Document> ReadDocument(const std::string& source, const std::stri
   if (!problems.errors.empty())
     return absl::InvalidArgumentError(absl::StrJoin(problems.errors, "\n"));
   ASSIGN_OR_RETURN(const YamlDocument yaml, ParseYaml(source, text));
+  config::ReviewDefinitions(read, &problems);
   Document document{{}, std::move(problems.warnings)};
   std::set<std::string> keys;
   for (const auto& list : *yaml.root) {

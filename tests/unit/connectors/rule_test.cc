@@ -214,6 +214,12 @@ TEST(RuleSql, ACheckWorksAfterItHasRunOutOfSteps) {
   }
 }
 
+TEST(RuleSql, AStatementDoesNotPayForWhatTheBrokerAdds) {
+  rules::Query condition(rules::Query::Kind::kCondition,
+                         "(SELECT count(*) FROM json_each(payload) WHERE value > 0)");
+  EXPECT_TRUE(Require(&condition, {{"a", {}, ListOfOnes(750)}}).ok());
+}
+
 TEST(RuleLoops, OnlyMarksFromARuleCount) {
   const Spec spec = RuleSpec("SELECT topic FROM messages");
   Rule rule(spec);

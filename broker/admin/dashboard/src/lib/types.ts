@@ -418,6 +418,8 @@ export interface Changed {
 export interface SqlTrial {
   result: "rows" | "dead" | "passed" | "failed" | "invalid";
   error: string | null;
+  warnings?: string[];
+  missing_fields?: string[];
   rows: { topic: string; qos: number; retain: boolean; payload: string | null; payload_base64: string }[];
 }
 

@@ -29,7 +29,18 @@ const COLUMNS: Column<Row>[] = [
   { title: "Payload", class: "words", cell: (row) => <span class="mono">{row.payload ?? preview(decodeBase64(row.payload_base64))}</span> },
 ];
 
-export function SqlResult({ trial: { result, error, rows } }: { trial: SqlTrial }) {
+export function SqlResult({ trial }: { trial: SqlTrial }) {
+  const { warnings = [], missing_fields: missing = [] } = trial;
+  return (
+    <>
+      {warnings.map((text) => <div key={text} class="notice notice-warn" role="status">Warning: {text}</div>)}
+      {missing.length > 0 && <p class="quiet">Missing or null: <span class="mono">{missing.join(", ")}</span></p>}
+      <SqlOutcome trial={trial} />
+    </>
+  );
+}
+
+function SqlOutcome({ trial: { result, error, rows } }: { trial: SqlTrial }) {
   if (error) return <div class="notice notice-bad" role="alert">{FAILURES[result]}: {error}</div>;
   if (result === "passed") return <div class="notice notice-good" role="status">It passes the check.</div>;
   if (rows.length === 0) return <Empty>No rows: the rule would skip this message.</Empty>;

@@ -1,0 +1,156 @@
+#include "broker/rules/portable_sql.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_replace.h"
+#include "broker/base/absl_view.h"
+#include "broker/rules/portable_functions.h"
+#include "broker/rules/sql_tokens.h"
+
+namespace skein::rules {
+namespace {
+
+std::string SqlLiteral(std::string_view text) {
+  return "'" + absl::StrReplaceAll(AsAbsl(text), {{"'", "''"}}) + "'";
+}
+
+class SqlRewriter {
+ public:
+  SqlRewriter(std::string_view sql, bool marks_elements)
+      : tokens_(Tokenize(sql)),
+        texts_(tokens_.begin(), tokens_.end()),
+        marks_elements_(marks_elements) {
+    for (size_t i = 0; i < tokens_.size(); ++i) {
+      has_bytes_ |= IsAmong(tokens_[i], {"payload_bytes", "unhex", "unbase64", "blob"}) ||
+                    IsAmong(tokens_[i].substr(0, 2), {"x'"});
+      value_is_alias_ |= IsAmong(tokens_[i], {"value"}) && IsAmong(TokenAt(tokens_, i - 1), {"as"});
+    }
+  }
+
+  std::string Rewrite() && {
+    for (size_t i = 0; i < tokens_.size(); ++i)
+      Visit(i);
+    std::ranges::stable_sort(wraps_, {}, [](const Wrapping& each) { return each.inner.size(); });
+    for (const Wrapping& each : wraps_) {
+      TextFor(each.inner.front()).insert(0, " " + each.before);
+      TextFor(each.inner.back()) += each.after;
+    }
+    std::string sql;
+    for (size_t i = 0; i < tokens_.size(); ++i) {
+      if (i > 0 && tokens_[i - 1].end() != tokens_[i].begin()) sql += ' ';
+      sql += texts_[i];
+    }
+    return sql;
+  }
+
+ private:
+  struct Wrapping {
+    std::string before;
+    Tokens inner;
+    std::string after;
+  };
+
+  std::string& TextFor(const std::string_view& token) { return texts_[&token - tokens_.data()]; }
+  void Wrap(std::string before, Tokens inner, std::string after = ")") {
+    if (!inner.empty()) wraps_.push_back({std::move(before), inner, std::move(after)});
+  }
+  bool IsElement(Tokens operand) const {
+    return !value_is_alias_ && IsAmong(ColumnOf(operand), {"value"});
+  }
+
+  void Visit(size_t at) {
+    const Tokens all(tokens_);
+    if (IsNumberToken(all[at])) std::erase(texts_[at], '_');
+    if (all[at] == "->" || all[at] == "->>") {
+      GuardDocument(LastOperand(all.first(at)));
+      GuardKey(FirstTerm(all.subspan(at + 1)));
+    } else if (const std::optional<SqlComparison> both = ComparisonAt(all, at)) {
+      WatchType(both->left, TypeOfOperand(both->right));
+      WatchType(both->right, TypeOfOperand(both->left));
+    } else {
+      GuardCall(all[at], ArgumentsOf(all.subspan(at + 1)));
+    }
+  }
+
+  void GuardCall(const std::string_view& name, const std::vector<Tokens>& arguments) {
+    for (size_t i = 0; i < arguments.size(); ++i) {
+      const JsonRole role = RoleOfArgument(name, i);
+      if (role == JsonRole::kDocument) GuardDocument(arguments[i]);
+      if (role == JsonRole::kPath && !IsPortablePath(LiteralOf(arguments[i]).value_or(""))) {
+        // The versions differ on a NULL among several paths.
+        if (arguments.size() > 2 && IsAmong(name, {"json_extract"}))
+          Wrap("ifnull(", arguments[i], ", '')");
+        Wrap("skein_path(", arguments[i]);
+      }
+      if (role == JsonRole::kValue) GuardValue(arguments[i]);
+    }
+    if (IsAmong(name, {"json_insert", "json_replace", "json_set"})) SeparateEdits(name, arguments);
+  }
+
+  // MessageTable has checked the payload.
+  void GuardDocument(Tokens document) {
+    if (!IsAmong(ColumnOf(document), {"payload"}) && OperationOf(document) != "->")
+      Wrap("skein_json(", document);
+  }
+
+  void GuardKey(Tokens key) {
+    const std::optional<std::string> literal = LiteralOf(key);
+    if (!literal || !IsPortablePath(PathOfKey(*literal))) return Wrap("skein_key(", key);
+    TextFor(key[0]) = SqlLiteral(PathOfKey(*literal));
+  }
+
+  void GuardValue(Tokens value) {
+    if (IsAmong(value[0], {"distinct", "all"})) value = value.subspan(1);
+    if (marks_elements_ && IsElement(value)) {
+      const std::string table(value.front().begin(), value.back().begin());
+      Wrap("iif(" + table + "atom IS NULL, json(" + table + "value), ", value);
+    }
+    if (has_bytes_ && !HasAny(value, {"order"})) Wrap("skein_value(", value);
+  }
+
+  // SQLite 3.40 does not edit within a value that the same call has set. It also returns a new
+  // root as an SQL value.
+  void SeparateEdits(const std::string_view& name, const std::vector<Tokens>& arguments) {
+    std::vector<std::string> edited;  // empty: any path
+    for (size_t i = 1; i + 1 < arguments.size(); i += 2) {
+      const std::string path = LiteralOf(arguments[i]).value_or("");
+      const auto contains_it = [&](const std::string& earlier) {
+        return path.empty() || path.starts_with(earlier);
+      };
+      if (std::ranges::any_of(edited, contains_it)) {
+        Wrap(std::string(name) + "(", Tokens(&name, &arguments[i - 1].back() + 1));
+        edited.clear();
+      }
+      if (path == "$") Wrap("json_quote(", arguments[i + 1]);
+      edited.push_back(path);
+    }
+  }
+
+  void WatchType(Tokens operand, SqlType wanted) {
+    constexpr size_t kLongestName = 80;
+    if (wanted == SqlType::kUnknown ||
+        (!IsElement(operand) && !IsAmong(OperationOf(operand), {"->>", "json_extract"})))
+      return;
+    const std::string_view name(operand.front().begin(), operand.back().end());
+    Wrap("skein_compared(", operand,
+         (wanted == SqlType::kText ? ", 1, " : ", 0, ") + SqlLiteral(name.substr(0, kLongestName)) +
+             ")");
+  }
+
+  const std::vector<std::string_view> tokens_;
+  std::vector<std::string> texts_;  // what each token becomes
+  std::vector<Wrapping> wraps_;
+  const bool marks_elements_;
+  bool has_bytes_ = false;
+  bool value_is_alias_ = false;
+};
+
+}  // namespace
+
+std::string PortableSql(std::string_view sql, bool marks_elements) {
+  return SqlRewriter(sql, marks_elements).Rewrite();
+}
+
+}  // namespace skein::rules

@@ -1,0 +1,17 @@
+// Rewrites a statement so that all versions of SQLite give it one meaning (docs/adr/0064).
+//
+// Purpose: keys become full paths, and arguments on which the versions differ pass through the
+// guards of portable_functions.h. A JSON value that is compared passes through skein_compared() of
+// MessageTable, which notes another type. Thread: pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace skein::rules {
+
+// marks_elements: marks the objects and lists of json_each() as JSON, which SQLite 3.45.1 does not.
+// The result is then invalid if `value` is a column of another table.
+std::string PortableSql(std::string_view sql, bool marks_elements);
+
+}  // namespace skein::rules

@@ -1,0 +1,210 @@
+#include "broker/rules/sql_tokens.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
+#include "broker/base/absl_view.h"
+
+namespace skein::rules {
+namespace {
+
+bool IsWordByte(unsigned char c) {
+  return absl::ascii_isalnum(c) || c == '_';
+}
+
+// A token is a comment, a quoted text, a word, a number, an operator, or one other byte.
+size_t TokenSize(std::string_view rest) {
+  const auto through = [rest](std::string_view closing, size_t from) {
+    const size_t at = rest.find(closing, from);
+    return at == std::string_view::npos ? rest.size() : at + closing.size();
+  };
+  if (rest.starts_with("--")) return through("\n", 2);
+  if (rest.starts_with("/*")) return through("*/", 2);
+  if (rest.starts_with("x'") || rest.starts_with("X'")) return through("'", 2);
+  for (const std::string_view each :
+       {"->>", "->", "||", "<=", ">=", "<>", "!=", "==", "<<", ">>"}) {
+    if (rest.starts_with(each)) return each.size();
+  }
+  size_t size = 0;
+  if (rest[0] == '\'' || rest[0] == '"' || rest[0] == '`') {
+    while (size < rest.size() && rest[size] == rest[0])  // a doubled quote continues the text
+      size = through(rest.substr(0, 1), size + 1);
+    return size;
+  }
+  const bool number = IsNumberToken(rest);
+  while (size < rest.size() && (IsWordByte(rest[size]) || (number && rest[size] == '.')))
+    ++size;
+  return std::max<size_t>(size, 1);
+}
+
+int NestingChange(std::string_view token) {
+  if (absl::EqualsIgnoreCase(AsAbsl(token), "case")) return 1;
+  return absl::EqualsIgnoreCase(AsAbsl(token), "end") ? -1 : DepthChange(token);
+}
+
+// Of a token in front of a parenthesis.
+bool NamesFunction(std::string_view token) {
+  return !token.empty() && (IsWordByte(token[0]) || token[0] == '"' || token[0] == '`') &&
+         !IsAmong(token,
+                  {"select", "distinct", "all", "from", "on", "where", "by", "having", "limit",
+                   "offset", "and", "or", "not", "is", "between", "case", "when", "then", "else"});
+}
+
+bool JoinsTerms(std::string_view token) {
+  return IsAmong(token, {"||", "->", "->>"});
+}
+
+size_t StartOfLastTerm(Tokens tokens) {
+  size_t at = tokens.size();
+  for (int depth = 0; at > 0;) {
+    depth += NestingChange(tokens[--at]);
+    if (depth >= 0) break;
+  }
+  if (TokenAt(tokens, at) == "(" && NamesFunction(TokenAt(tokens, at - 1))) return at - 1;
+  if (at >= 2 && tokens[at - 1] == "-" && JoinsTerms(tokens[at - 2])) return at - 1;
+  return at >= 2 && tokens[at - 1] == "." ? at - 2 : at;
+}
+
+Tokens FirstOperand(Tokens tokens) {
+  size_t size = FirstTerm(tokens).size();
+  while (JoinsTerms(TokenAt(tokens, size)))
+    size += 1 + FirstTerm(tokens.subspan(size + 1)).size();
+  return tokens.first(size);
+}
+
+}  // namespace
+
+std::vector<std::string_view> Tokenize(std::string_view sql,
+                                       std::vector<std::string_view>* comments) {
+  std::vector<std::string_view> tokens;
+  while (!sql.empty()) {
+    const std::string_view token = sql.substr(0, TokenSize(sql));
+    sql.remove_prefix(token.size());
+    const bool comment = token.starts_with("--") || token.starts_with("/*");
+    if (comment && comments != nullptr) comments->push_back(token);
+    if (!comment && !absl::ascii_isspace(token[0])) tokens.push_back(token);
+  }
+  return tokens;
+}
+
+bool IsAmong(std::string_view token, SqlWords words) {
+  if (token.starts_with('"') || token.starts_with('`')) token = token.substr(1, token.size() - 2);
+  return std::ranges::any_of(
+      words, [token](const char* word) { return absl::EqualsIgnoreCase(AsAbsl(token), word); });
+}
+
+bool HasAny(Tokens tokens, SqlWords words) {
+  return std::ranges::any_of(tokens,
+                             [words](std::string_view each) { return IsAmong(each, words); });
+}
+
+int DepthChange(std::string_view token) {
+  if (token == "(") return 1;
+  return token == ")" ? -1 : 0;
+}
+
+bool IsNumberToken(std::string_view token) {
+  if (token.starts_with('.')) token.remove_prefix(1);
+  return !token.empty() && absl::ascii_isdigit(token[0]);
+}
+
+std::optional<std::string> LiteralOf(Tokens tokens) {
+  if (tokens.size() != 1 || !tokens[0].starts_with('\'') ||
+      std::ranges::count(tokens[0], '\'') % 2 != 0)
+    return std::nullopt;
+  return absl::StrReplaceAll(AsAbsl(tokens[0].substr(1, tokens[0].size() - 2)), {{"''", "'"}});
+}
+
+std::string_view ColumnOf(Tokens operand) {
+  return operand.size() == 1 || (operand.size() == 3 && operand[1] == ".") ? operand.back() : "";
+}
+
+std::vector<Tokens> ArgumentsOf(Tokens call) {
+  std::vector<Tokens> arguments;
+  if (call.empty() || call[0] != "(") return arguments;
+  int depth = 1;
+  for (size_t begin = 1, i = 1; i < call.size() && depth > 0; ++i) {
+    depth += DepthChange(call[i]);
+    if (depth > 1 || (depth == 1 && call[i] != ",")) continue;
+    if (i > begin) arguments.push_back(call.subspan(begin, i - begin));
+    begin = i + 1;
+  }
+  return arguments;
+}
+
+JsonRole RoleOfArgument(std::string_view function, size_t index) {
+  const bool odd = index % 2 == 1;
+  if (IsAmong(function, {"json_array", "json_group_array", "json_quote"})) return JsonRole::kValue;
+  if (IsAmong(function, {"json_object", "json_group_object"}))
+    return odd ? JsonRole::kValue : JsonRole::kNone;
+  const bool edits = IsAmong(function, {"json_insert", "json_replace", "json_set"});
+  if (!edits && !IsAmong(function, {"json", "json_array_length", "json_each", "json_extract",
+                                    "json_remove", "json_type"}))
+    return JsonRole::kNone;
+  if (index == 0) return JsonRole::kDocument;
+  return edits && !odd ? JsonRole::kValue : JsonRole::kPath;
+}
+
+Tokens FirstTerm(Tokens tokens) {
+  size_t size = 0;
+  while (IsAmong(TokenAt(tokens, size), {"-", "+", "~"}))
+    ++size;
+  if (TokenAt(tokens, size + 1) == ".") size += 2;
+  if (TokenAt(tokens, size + 1) == "(" && NamesFunction(tokens[size])) ++size;
+  for (int depth = 0; size < tokens.size();) {
+    depth += NestingChange(tokens[size++]);
+    if (depth <= 0) break;
+  }
+  return tokens.first(size);
+}
+
+Tokens LastOperand(Tokens tokens) {
+  size_t at = StartOfLastTerm(tokens);
+  while (JoinsTerms(TokenAt(tokens, at - 1)))
+    at = StartOfLastTerm(tokens.first(at - 1));
+  return tokens.subspan(at);
+}
+
+std::string_view OperationOf(Tokens operand) {
+  while (TokenAt(operand, 0) == "(" && operand.size() > 2 && StartOfLastTerm(operand) == 0)
+    operand = operand.subspan(1, operand.size() - 2);
+  if (LastOperand(operand).size() != operand.size()) return "";
+  if (const size_t last = StartOfLastTerm(operand); last > 0) return operand[last - 1];
+  return TokenAt(operand, 1) == "(" ? operand[0] : "";
+}
+
+std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at) {
+  const bool list = IsAmong(tokens[at], {"in"}) && TokenAt(tokens, at + 1) == "(";
+  if (!list && !IsAmong(tokens[at], {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between"}))
+    return std::nullopt;
+  const size_t end = IsAmong(TokenAt(tokens, at - 1), {"not"}) ? at - 1 : at;
+  const size_t begin = list ? at + 2 : at + 1;
+  SqlComparison found{LastOperand(tokens.first(end)), FirstOperand(tokens.subspan(begin))};
+  // A sign or a subtraction: both give a number.
+  if (found.left.size() == 1 && TokenAt(tokens, end - 2) == "-")
+    found.left = tokens.subspan(end - 2, 2);
+  for (const size_t beside : {end - found.left.size() - 1, begin + found.right.size()}) {
+    if (IsAmong(TokenAt(tokens, beside), {"+", "-", "*", "/", "%", "&", "|", "~", "<<", ">>"}))
+      return std::nullopt;
+  }
+  return found.left.empty() || found.right.empty() ? std::nullopt : std::optional(found);
+}
+
+SqlType TypeOfOperand(Tokens operand) {
+  if (operand.size() == 2 && operand[0] == "-") return SqlType::kNumber;
+  const std::string_view operation = OperationOf(operand);
+  if (IsNumberToken(ColumnOf(operand)) || IsAmong(ColumnOf(operand), {"true", "false"}) ||
+      IsAmong(operation,
+              {"number", "as_number", "abs", "round", "length", "parse_time", "unixepoch", "int_be",
+               "int_le", "uint_be", "uint_le", "float_be", "float_le"}))
+    return SqlType::kNumber;
+  const bool text =
+      LiteralOf(operand) || IsAmong(operation, {"||", "->", "text", "as_text", "level", "property",
+                                                "hex", "base64", "lower", "upper", "trim",
+                                                "replace", "substr", "format_time", "strftime"});
+  return text ? SqlType::kText : SqlType::kUnknown;
+}
+
+}  // namespace skein::rules

@@ -1,0 +1,60 @@
+// The tokens of a statement, and the calls and comparisons among them.
+//
+// Purpose: SQLite shows no syntax tree. These functions take any text, and leave syntax errors to
+// SQLite. All results are views into their arguments. Thread: pure.
+#pragma once
+
+#include <cstddef>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace skein::rules {
+
+using Tokens = std::span<const std::string_view>;
+using SqlWords = std::initializer_list<const char*>;
+
+// Leaves out blanks and comments.
+std::vector<std::string_view> Tokenize(std::string_view sql,
+                                       std::vector<std::string_view>* comments = nullptr);
+// Both ignore the case and the quotes of names.
+bool IsAmong(std::string_view token, SqlWords words);
+bool HasAny(Tokens tokens, SqlWords words);
+// Returns an empty token outside the range.
+inline std::string_view TokenAt(Tokens tokens, size_t at) {
+  return at < tokens.size() ? tokens[at] : "";
+}
+int DepthChange(std::string_view token);
+bool IsNumberToken(std::string_view token);
+// Returns the text if the tokens are one 'literal'.
+std::optional<std::string> LiteralOf(Tokens tokens);
+// The name of `name` or `table.name`; otherwise empty.
+std::string_view ColumnOf(Tokens operand);
+
+// `call` begins behind the name of a function. Returns the arguments that are not empty.
+std::vector<Tokens> ArgumentsOf(Tokens call);
+enum class JsonRole : char { kNone, kDocument, kPath, kValue };
+JsonRole RoleOfArgument(std::string_view function, size_t index);
+
+// A term is a literal, a column, a call, a CASE or a parenthesis. An operand is a chain of terms
+// with ||, -> and ->> between them.
+Tokens FirstTerm(Tokens tokens);
+Tokens LastOperand(Tokens tokens);
+// The last operator of the chain, or else the name of the function; otherwise empty.
+std::string_view OperationOf(Tokens operand);
+
+struct SqlComparison {
+  Tokens left;
+  Tokens right;  // of BETWEEN and IN, the first value
+};
+// Returns nothing unless that token compares two operands without arithmetic.
+std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at);
+
+enum class SqlType : char { kUnknown, kNumber, kText };
+// As far as a literal, an operator or a function shows it.
+SqlType TypeOfOperand(Tokens operand);
+
+}  // namespace skein::rules

@@ -1,0 +1,95 @@
+"""A rule is never silently wrong: fields of another type, and SQL that cannot mean what it says (docs/reference/sql.md)."""
+
+import subprocess
+
+import pytest
+import yaml
+from admin_document import api
+from connectors import Site, says
+from republish_rules import rule
+from support.broker import program
+from support.metrics import value
+
+pytestmark = pytest.mark.asan
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with Site(tmp_path_factory.mktemp("site"), rule("SELECT 'out/1' AS topic WHERE number('t') > 80")) as running:
+        yield running
+
+
+def trials(site, condition, payload):
+    return [api(site.running, "/api/v1/rules/try", "POST", {"topic": "a/7", "payload": payload, **sql})
+            for sql in ({"select": "SELECT topic FROM messages WHERE " + condition}, {"require": condition})]
+
+
+@pytest.mark.parametrize(("condition", "payload", "warning"), [
+    ("number('t') > 80", '{"t": "85.5"}', "the field 't' is a JSON string"),
+    ("number('a.leak') = true", '{"a": {"leak": true}}', "the field 'a.leak' is a JSON boolean"),
+    ("text() = '1'", "1", "the payload is a JSON number"),
+    ("as_number('t') > 80", '{"t": "85 C"}', "finds no number"),
+    ("as_text('t') = 'a'", '{"t": ["a"]}', "JSON array"),
+    ("payload->>'t' > 80", '{"t": "20"}', "payload->>'t' is a text"),
+    ("'1' = (json_extract(payload, '$.t'))", '{"t": 1}', "is a number"),
+    ("(SELECT 1 FROM json_each(payload) WHERE value > 80)", '["1", "2"]', "value is a text"),
+    ("(SELECT 1 FROM json_each(payload) WHERE as_number(value, '$') > 80)", '["a", "b"]', "finds no number"),
+    ("(SELECT 1 FROM json_each(payload) WHERE number(value) > 80)", "[90]", "is a path"),
+    *((each, "{}", "a text with a number") for each in (
+        "payload > 80", "-1.5 <= messages.payload", "level(2) NOT IN (7, 8)", "payload->'t' BETWEEN 1 AND 2", "number('t') = '7'")),
+    ("payload = 'ON'", "ON", "has quotes"),
+    ("payload_bytes = 'ON'", "ON", "bytes equal no text"),
+    ("username <> NULL", "", "IS NOT NULL"),
+    ("10 < number() < 20", "30", "BETWEEN"),
+    ("topic = 'a/+'", "", "wildcards"),
+    ("level(0) = 'a'", "", "level(1)"),
+    ("'a/' + topic", "", "||"),
+    ("json_object('on', true)", "", "json('true')"),
+    ("json_object('data', payload_base64)", "", "base64(payload_bytes)"),
+    ("payload->>'engine.t' > 80", "{}", "one key"),
+    ("payload->>'$.a[x]'", "{}", "JSON path"),
+    ("(SELECT group_concat(key ORDER BY key) FROM json_each(payload))", "{}", "3.44"),
+    ("1 -- only hot ones and number('t') > 80", "", "comment")])
+def test_a_trial_warns(site, condition, payload, warning):
+    for trial in trials(site, condition, payload):
+        (only,) = trial["warnings"]
+        assert warning in only
+
+
+@pytest.mark.parametrize(("condition", "payload"), [
+    ("as_number('t') > 80", '{"t": "85.5"}'),
+    ("number('t') IS NULL", '{"t": null}'),
+    ("number() IS NULL", ""),
+    ("payload->>'40001' > 80", '{"40001": 81}'),
+    ("level(2) + 0 = 7 AND 1 * level(2) = 7 AND CAST(level(2) AS REAL) = 7 AND length(payload) > 0 AND payload = '1'", "1"),
+    ("(SELECT 1 FROM json_each(payload) WHERE as_text(value, '$') = 'ON')", '["ON"]'),
+    ("(SELECT payload > 1 FROM (SELECT 2 AS payload))", ""),
+    ("coalesce(payload_base64, 1) -- hot and cold\n-- AND 0\n", "")])
+def test_a_sound_statement_gets_no_warning(site, condition, payload):
+    select, check = trials(site, condition, payload)
+    assert (select["warnings"], len(select["rows"]), check["warnings"], check["result"]) == ([], 1, [], "passed")
+
+
+def test_the_command_line_names_the_fields(site):
+    message = ("--topic", "in/1", "--message", '{"t": "85"}')
+    shown = site.control("rules", "try", "--require", "number('t') OR number('gone')", *message, code=1)
+    assert says("warning: the field 't'", "missing or null: gone\n", "is not true: the field 't'")(shown)
+    assert "the field 't'" in site.control("connectors", "try", "r", *message)
+
+
+def test_a_running_rule_counts_and_logs_them(site):
+    for payload in (b'{"t": "hush-hush"}', b"{}", b'{"t": true}', b'{"t": 85}'):
+        site.guest().publish("in/1", payload, 1)
+    site.wait(sent=1, filtered=3, last_notice=says("in/1: the field 't' is a JSON boolean"))
+    assert value(site.running, "skeinmq_connector_notices_total", kind="mistyped_field") == 2
+    site.running.wait_log("connector.notice", "mistyped_field")
+    assert "hush-hush" not in str(site.running.log())
+
+
+def test_a_file_and_the_api_warn_but_accept(site, tmp_path):
+    (file := tmp_path / "c.yaml").write_text(yaml.safe_dump({
+        "connectors": [rule("SELECT topic FROM messages -- hot ones WHERE number('t') > 80\n", "w", **{"from": "hall/t, yard/t"})],
+        "checks": [{"name": "c", "topics": ["a"], "require": "payload > 80"}]}))
+    done = subprocess.run([program(), "--check-config", "--config", file], capture_output=True, text=True, check=True)
+    for shown in (done.stdout + done.stderr, site.control("apply", "-f", file)):
+        assert says("'w': from: 'hall/t, yard/t' is one filter", "'w': select: line 1, column 28", "'c': require: line 1, column 9")(shown)

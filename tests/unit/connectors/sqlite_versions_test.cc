@@ -1,0 +1,108 @@
+// What a statement means with every version of SQLite. tests/sqlite_versions.sh runs it with
+// others.
+#include <array>
+#include <iostream>
+#include <string>
+#include <utility>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sqlite3.h>
+
+#include "broker/rules/query.h"
+
+namespace skein::rules {
+namespace {
+
+constexpr const char* kPayloadOfMeanings =
+    R"~({"a":{"b":1},"a.b":2,"40001":3,"x y":4,"l":[1,2.50,{"z":true}],"m\/s")~"
+    R"~(:5,"":6,"in":"{a:1}","ok":"{\"\\u0061\":7}","k":"a.b"})~";
+
+constexpr auto kMeanings = std::to_array<std::pair<const char*, const char*>>({
+    {"payload->>'a.b'", "2"},
+    {"payload->'a.b'", "2"},
+    {"payload->>'$.a.b'", "1"},
+    {"payload->'a'->>'b'", "1"},
+    {R"~(payload->>'"a.b"')~", "2"},
+    {"payload->>'40001'", "3"},
+    {"payload->>40001", "NULL"},
+    {"payload->>'x y'", "4"},
+    {"payload->>'m/s'", "5"},
+    {"payload->>''", "6"},
+    {"payload->>'l[0]'", "NULL"},
+    {"payload->>text('k')", "2"},
+    {"payload->>('400' || '01')", "3"},
+    {"payload->>CASE WHEN n THEN 'a.b' END", "2"},
+    {"CASE WHEN n THEN payload END->>'a.b'", "2"},
+    {"1 + messages.payload->>/* key */'a.b' * 2", "5"},
+    {"payload->>NULL", "NULL"},
+    {"payload->'l'->1", "2.50"},
+    {"payload->'l'->>'0'", "NULL"},
+    {"payload->'l'->>'[0]'", "1"},
+    {"payload->'l'->-1->>'z'", "1"},
+    {"payload->'l'->>1.0", "NULL"},
+    {"payload->>'$.l[#-3]'", "1"},
+    {"payload->>'$.a[x]'", "ERROR"},
+    {"json_type(payload, '$.a[')", "ERROR"},
+    {"json_set('{}', '$.no[x]', 1)", "ERROR"},
+    {R"~(json_extract(payload, '$.k"q'))~", "ERROR"},
+    {R"~(json_extract(payload, '$."\u0061"'))~", "ERROR"},
+    {"json_extract(payload, '$.' || text('k'))", "1"},
+    {"json_extract('1', '$', NULL)", "ERROR"},
+    {"payload->>'in'->>'a'", "ERROR"},
+    {"payload->>'ok'->>'a'", "7"},
+    {"json(text('in'))", "ERROR"},
+    {"json('[1,]')", "ERROR"},
+    {"json('NaN')", "ERROR"},
+    {"(SELECT count(*) FROM json_each(text('in')))", "ERROR"},
+    {R"~(hex('"\u0000a"'->>'$'))~", "EFBFBD61"},
+    {"json(x'01')", "ERROR"},
+    {"json(x'33313233')", "3123"},
+    {"json_array(x'01')", "ERROR"},
+    {"json_object('a', CAST(char(1) AS BLOB))", "ERROR"},
+    {"json_array(payload->'a', hex(x'01'))", R"~([{"b":1},"01"])~"},
+    {"json_set('{}', '$.a', json('{}'), '$.a.b', 1, '$.c', 2)", R"~({"a":{"b":1},"c":2})~"},
+    {"json_set('{}', '$', 'a')", R"~("a")~"},
+    {"(SELECT json_group_array(value) FROM json_each(payload, '$.l'))", R"~([1,2.5,{"z":true}])~"},
+    {"(SELECT json_object('v', e.value) FROM json_each('[[1]]') e)", R"~({"v":[1]})~"},
+    {"(SELECT json_array(value) FROM (SELECT 1 value))", "[1]"},
+    {"(SELECT sum(value) = 0.6 FROM json_each('[0.1,0.2,0.3]'))", "1"},
+    {"(SELECT avg(value) FROM json_each('[1e100,3,-1e100,null]'))", "1.0"},
+    {"(SELECT json_array(sum(value), total(value), avg(value)) FROM json_each('[]'))",
+     "[null,0.0,null]"},
+    {R"~((SELECT sum(DISTINCT value) FROM json_each('[1,1,"2"]')))~", "3"},
+    {"(SELECT sum(value) FROM json_each('[9223372036854775807,1]'))", "ERROR"},
+    {"(SELECT sum(value) > 0 FROM json_each('[9223372036854775807,1,0.5]'))", "1"},
+    {"(SELECT sum(value) OVER (ROWS 1 PRECEDING) FROM json_each('[1,2,4]') LIMIT 2, 1)", "6"},
+    {"floor(log10(1000)) + log2(8)", "6.0"},
+    {"log10(0)", "NULL"},
+    {"round(27.95, 1)", "28.0"},
+    {"1_000 + 1.5e+1 + .5", "1015.5"},
+    {"strftime('%F %T', 1700000000, 'unixepoch')", "2023-11-14 22:13:20"},
+    {"unixepoch('2023-11-14T23:13:20.5+01:00') - unixepoch('2023-11-14')", "80000"},
+    {"unixepoch(time, 'subsec')", "ERROR"},
+    {"unixepoch('n' || 'ow')", "ERROR"},
+    {"unixepoch()", "ERROR"},
+});
+
+TEST(SqliteVersions, AStatementHasOneMeaning) {
+  std::cout << kMeanings.size() << " statements with SQLite " << sqlite3_libversion() << "\n";
+  for (const auto& [expression, wanted] : kMeanings) {
+    SCOPED_TRACE(expression);
+    Query query(Query::Kind::kSelect, std::string("SELECT coalesce(") + expression +
+                                          ", 'NULL') AS payload FROM messages");
+    EXPECT_TRUE(query.status().ok()) << query.status();
+    EXPECT_THAT(query.Warnings(), testing::Each(testing::StartsWith("line"))) << "not rewritten";
+    const auto rows = query.Run({{"a", {}, kPayloadOfMeanings}});
+    EXPECT_EQ(rows.ok() ? rows->at(0).payload.value_or("") : "ERROR", wanted) << rows.status();
+  }
+}
+
+TEST(SqliteVersions, WhatCannotBeRewrittenRunsWithAWarning) {
+  Query query(Query::Kind::kCondition, "payload COLLATE nocase ->> 'a'");
+  EXPECT_THAT(query.Warnings(), testing::ElementsAre(testing::HasSubstr("version of SQLite")));
+  EXPECT_EQ(query.Run({{"a", {}, R"({"a":1})"}})->size(), 1U);
+}
+
+}  // namespace
+}  // namespace skein::rules
