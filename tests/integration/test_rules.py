@@ -34,7 +34,7 @@ def id_of(message):
 
 def test_each_recipe_gives_the_bytes_of_its_page(tmp_path):
     rules = [yaml.safe_load(block)["connectors"][0] for block in RECIPES]
-    assert len(rules) == 11
+    assert len(rules) == 13
     with Site(tmp_path, *rules) as site:
         device = site.join("sensor-1")
         for block, each in zip(RECIPES, rules, strict=True):
