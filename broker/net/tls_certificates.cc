@@ -54,7 +54,6 @@ absl::StatusOr<ServerCertificates::Entry> ServerCertificates::Read(const TlsCert
 
 absl::StatusOr<std::shared_ptr<const ServerCertificates>> ServerCertificates::Load(
     const std::vector<TlsCertificate>& files) {
-  if (files.empty()) return absl::InvalidArgumentError("no certificate is given");
   auto made = std::make_shared<ServerCertificates>();
   for (const TlsCertificate& each : files) {
     ASSIGN_OR_RETURN(Entry entry, Read(each));
@@ -111,7 +110,8 @@ int ServerCertificates::Choose(SSL* ssl, void* self) {
   return 1;
 }
 
-int64_t ServerCertificates::FirstExpiry() const {
+std::optional<int64_t> ServerCertificates::FirstExpiry() const {
+  if (entries_.empty()) return std::nullopt;
   int64_t first = INT64_MAX;
   for (const Entry& entry : entries_)
     first = std::min(first, ExpiryOf(entry.leaf.get(), entry.chain));

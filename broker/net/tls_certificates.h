@@ -10,6 +10,7 @@
 #include <openssl/ssl.h>
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -28,8 +29,8 @@ class ServerCertificates {
   // is too weak for the security level of `ctx`.
   absl::Status Serve(SSL_CTX* ctx) const;
 
-  // Of all certificates and their chains, in seconds since 1970.
-  int64_t FirstExpiry() const;
+  // Of all certificates and their chains, in seconds since 1970. Nothing: there are none.
+  std::optional<int64_t> FirstExpiry() const;
 
  private:
   struct Entry {

@@ -14,19 +14,28 @@
 #include "broker/net/clock.h"
 #include "broker/net/tls_certificates.h"
 #include "broker/net/tls_files.h"
+#include "broker/net/tls_psk.h"
+#include "broker/net/tls_sessions.h"
 #include "broker/net/tls_tickets.h"
 
 namespace skein::net {
 namespace {
 
 constexpr char kAeadCiphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
-// Whatever a list says: no cipher without encryption, or without the server's certificate.
-constexpr char kNeverCiphers[] = ":!aNULL:!eNULL:!PSK:!SRP";
+// These go first, because a client with a key often offers the ciphers for certificates, too.
+constexpr char kPskCiphers[] = "kECDHEPSK+CHACHA20:kPSK+AESGCM:kPSK+CHACHA20:kPSK+AESCCM:";
+// TLS 1.3 chooses the suite first, and then uses a pre-shared key only if that suite has SHA-256.
+constexpr char kPskSuites[] =
+    "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_CCM_SHA256:"
+    "TLS_AES_128_CCM_8_SHA256:TLS_AES_256_GCM_SHA384";
+// Whatever a list says: no cipher without encryption, or with an anonymous server.
+constexpr char kNeverCiphers[] = ":!aNULL:!eNULL:!SRP";
 constexpr char kGroups[] = "X25519:P-256:P-384:P-521:X448";
+constexpr unsigned int kRecordSizeLimit = 28;  // the number of this extension
 
 using CtxPtr = std::unique_ptr<SSL_CTX, Deleter<SSL_CTX, SSL_CTX_free>>;
 
-// Empty: all are an AEAD with forward secrecy.
+// Empty: all are an AEAD, with forward secrecy or a pre-shared key.
 std::string WarnOfOldCiphers(const SSL_CTX* ctx) {
   const STACK_OF(SSL_CIPHER)* const enabled = SSL_CTX_get_ciphers(ctx);
   const char* first = nullptr;
@@ -90,6 +99,32 @@ int ChooseAlpn(SSL*, const unsigned char** out, unsigned char* out_size, const u
   return SSL_TLSEXT_ERR_NOACK;
 }
 
+// Reads max_fragment_length (RFC 6066 4), and record_size_limit (RFC 8449), which OpenSSL ignores.
+int ReadRecordLimits(SSL* ssl, int*, void*) {
+  constexpr size_t kLowestLimit = 64;
+  auto* const records = static_cast<TlsRecordSize*>(SSL_get_app_data(ssl));
+  const unsigned char* value = nullptr;
+  const auto has = [&](unsigned int type, size_t bytes) {
+    size_t size = 0;
+    return records != nullptr && SSL_client_hello_get0_ext(ssl, type, &value, &size) == 1 &&
+           size == bytes;
+  };
+  if (has(TLSEXT_TYPE_max_fragment_length, 1) && value[0] <= TLSEXT_max_fragment_length_4096)
+    records->OnAnnounced(size_t{256} << value[0]);
+  // TLS 1.3 counts one byte for the record's type.
+  if (has(kRecordSizeLimit, 2))
+    records->OnAnnounced(std::max(size_t{value[0]} << 8 | value[1], kLowestLimit) - 1);
+  return SSL_CLIENT_HELLO_SUCCESS;
+}
+
+void WatchRecordLimits(SSL_CTX* ctx) {
+  // OpenSSL shows the callback only extensions that are registered.
+  const SSL_custom_ext_add_cb_ex never_send = [](auto...) { return 0; };
+  SSL_CTX_add_custom_ext(ctx, kRecordSizeLimit, SSL_EXT_CLIENT_HELLO, never_send, nullptr, nullptr,
+                         nullptr, nullptr);
+  SSL_CTX_set_client_hello_cb(ctx, ReadRecordLimits, nullptr);
+}
+
 }  // namespace
 
 struct TlsContext::Impl {
@@ -99,6 +134,9 @@ struct TlsContext::Impl {
   std::string alpn;
   std::array<unsigned char, SHA256_DIGEST_LENGTH> policy{};  // what decides about clients
   std::shared_ptr<TicketKeys> ticket_keys;
+  std::shared_ptr<TlsSessionCache> sessions;
+  std::weak_ptr<const PresharedKeys> preshared_keys;
+  uint16_t record_bytes = 0;
   std::vector<CrlPtr> revoked;
   std::vector<X509Ptr> trusted;
   bool requires_certificate = false;
@@ -115,17 +153,22 @@ absl::Status TlsContext::Impl::SetRules(const TlsOptions& options) {
   SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA |
                                SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_SINGLE_ECDH_USE);
-  if (!options.resumption) SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
-  SSL_CTX_set_num_tickets(ctx, options.resumption ? 1 : 0);
+  const bool psk = options.preshared_keys != nullptr;
+  const bool tickets = options.resumption && !psk;
+  if (!tickets) SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
+  SSL_CTX_set_num_tickets(ctx, tickets ? 1 : 0);
   SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                             SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_CTX_set_read_ahead(ctx, 1);
-  const std::string ciphers = options.ciphers.empty() ? kAeadCiphers : options.ciphers;
-  if (SSL_CTX_set_cipher_list(ctx, (ciphers + kNeverCiphers).c_str()) != 1)
+  const std::string ciphers = options.ciphers.empty()
+                                  ? absl::StrCat(psk ? kPskCiphers : "", kAeadCiphers)
+                                  : options.ciphers;
+  if (SSL_CTX_set_cipher_list(ctx, (ciphers + kNeverCiphers + (psk ? "" : ":!PSK")).c_str()) != 1)
     return RefuseTlsFile("ciphers",
                          absl::StrCat("'", ciphers, "': ", LastTlsError(),
                                       "; openssl ciphers ALL lists those that this system has"));
+  if (psk) SSL_CTX_set_ciphersuites(ctx, kPskSuites);
   if (!options.ciphersuites.empty() &&
       SSL_CTX_set_ciphersuites(ctx, options.ciphersuites.c_str()) != 1) {
     return RefuseTlsFile("ciphersuites",
@@ -136,6 +179,7 @@ absl::Status TlsContext::Impl::SetRules(const TlsOptions& options) {
   SSL_CTX_set_dh_auto(ctx, 1);
   SSL_CTX_set1_groups_list(ctx, kGroups);
   SSL_CTX_set_alpn_select_cb(ctx, ChooseAlpn, &alpn);
+  WatchRecordLimits(ctx);
   return absl::OkStatus();
 }
 
@@ -177,10 +221,18 @@ absl::Status TlsContext::Impl::TrustClients(const TlsOptions& options, std::stri
 absl::Status TlsContext::Impl::Build(const TlsOptions& options) {
   if (ctx == nullptr) return absl::ResourceExhaustedError(LastTlsError());
   alpn = options.alpn;
+  record_bytes = options.record_bytes;
+  preshared_keys = options.preshared_keys;
   RETURN_IF_ERROR(SetRules(options));
   RETURN_IF_ERROR(certificates->Serve(ctx));
   std::string digest = absl::StrCat(static_cast<int>(options.client_certificates), ":");
   RETURN_IF_ERROR(TrustClients(options, &digest));
+  if (options.preshared_keys != nullptr) {
+    RETURN_IF_ERROR(ServePresharedKeys(options.psk_hint, ctx));
+    // Resumption looks up no key, so a session must not outlast a change of the keys.
+    for (const auto& [identity, key] : *options.preshared_keys)
+      absl::StrAppend(&digest, identity, ":", key.size(), ":", key);
+  }
   EVP_Digest(digest.data(), digest.size(), policy.data(), nullptr, EVP_sha256(), nullptr);
   SSL_CTX_set_session_id_context(ctx, policy.data(), policy.size());
   return absl::OkStatus();
@@ -192,6 +244,8 @@ TlsContext::~TlsContext() = default;
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsOptions& options,
                                                                    const TlsContext* previous) {
+  if (options.certificates.empty() && options.preshared_keys == nullptr)
+    return absl::InvalidArgumentError("no certificate is given");
   ASSIGN_OR_RETURN(auto certificates, ServerCertificates::Load(options.certificates));
   return Make(options, std::move(certificates), previous);
 }
@@ -216,6 +270,12 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
     impl.ticket_keys = std::make_shared<TicketKeys>([clock] { return clock->Now(); });
   }
   impl.ticket_keys->Serve(impl.ctx);
+  // Connections keep old contexts alive, so all share one cache. OpenSSL resumes no session of
+  // another policy, which is its session id context.
+  impl.sessions = previous != nullptr
+                      ? previous->impl_->sessions
+                      : std::make_shared<TlsSessionCache>(options.session_cache_bytes);
+  if (options.resumption) impl.sessions->Serve(impl.ctx);
   return std::shared_ptr<const TlsContext>(std::move(made));
 }
 
@@ -227,6 +287,14 @@ const TlsExpiry& TlsContext::expiry() const {
   return impl_->expiry;
 }
 
+uint16_t TlsContext::record_bytes() const {
+  return impl_->record_bytes;
+}
+
+PresharedKeysPtr TlsContext::preshared_keys() const {
+  return impl_->preshared_keys.lock();
+}
+
 bool TlsContext::Revokes(ssl_st* connection, const TlsContext& then) const {
   const auto listed = [this](X509* certificate) {
     return std::any_of(impl_->revoked.begin(), impl_->revoked.end(), [&](const CrlPtr& list) {
@@ -236,8 +304,10 @@ bool TlsContext::Revokes(ssl_st* connection, const TlsContext& then) const {
              X509_CRL_get0_by_cert(list.get(), &entry, certificate) == 1;
     });
   };
+  const bool by_key = !ProvenPskIdentity(connection).empty();
+  if (by_key && !HasKeyOf(connection, preshared_keys().get())) return true;
   X509* const own = SSL_get0_peer_certificate(connection);
-  if (own == nullptr) return impl_->requires_certificate;
+  if (own == nullptr) return impl_->requires_certificate && !by_key;
   if (listed(own)) return true;
   STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(connection);
   for (int i = 0; i < sk_X509_num(chain); ++i) {

@@ -6,10 +6,11 @@
 // reload makes a new one, and connections keep theirs. Thread: immutable after Load(), any thread.
 //
 // Several certificates are chosen by SNI and key type (tls_certificates.h).
-// Session tickets are stateless. Their keys change in time (tls_tickets.h) and are kept as long as
-// what decides about client certificates (authorities, revocation list, whether one is required)
-// stays the same, also over reloads: so a reload of a certificate keeps sessions resumable, and a
-// revoked client cannot resume. Revocation lists must be signed by authorities of client_ca_file.
+// Clients resume by ticket (tls_tickets.h) or by session id (tls_sessions.h). Both are valid as
+// long as what decides about clients (authorities, revocation list, whether a certificate is
+// required, pre-shared keys) stays the same, also over reloads: so a reload of a certificate keeps
+// sessions resumable, and a revoked client cannot resume. With pre-shared keys no ticket is issued.
+// Revocation lists must be signed by authorities of client_ca_file.
 // The client's own certificate needs a list of its authority; those above it are asked about if
 // there is one. A list that is overdue refuses all whom it is about.
 #pragma once
@@ -21,6 +22,8 @@
 
 #include "absl/status/statusor.h"
 #include "broker/base/pem_texts.h"
+#include "broker/base/preshared_keys.h"
+#include "broker/net/tls_record_size.h"
 
 struct ssl_st;
 
@@ -37,7 +40,11 @@ struct TlsCertificate {
 struct TlsOptions {
   enum class ClientCertificates : uint8_t { kNone, kOptional, kRequired };
 
-  std::vector<TlsCertificate> certificates;  // at least one
+  std::vector<TlsCertificate> certificates;  // at least one, unless there are keys
+  // Null: none. The caller keeps them alive while the context is in force. The context does not,
+  // because connections keep old contexts, and each would hold the keys of a whole fleet.
+  PresharedKeysPtr preshared_keys;
+  std::string psk_hint;
   ClientCertificates client_certificates = ClientCertificates::kNone;
   std::string client_ca_file;  // PEM; needed unless kNone
   std::string crl_file;        // PEM; empty: nothing is revoked
@@ -45,6 +52,8 @@ struct TlsOptions {
   std::string ciphers;       // of TLS 1.2, OpenSSL's notation; empty: ECDHE with an AEAD
   std::string ciphersuites;  // of TLS 1.3; empty: OpenSSL's
   bool resumption = true;
+  size_t session_cache_bytes = size_t{32} << 20;
+  uint16_t record_bytes = TlsRecordSize::kLargest;  // see TlsRecordSize
   std::string alpn = "mqtt";  // chosen when the client offers it; "http/1.1" for WebSocket
 };
 
@@ -60,12 +69,17 @@ class TlsContext {
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
 
-  // A new server side, owned by the caller. Null: no memory.
+  // A new server side, owned by the caller. Null: no memory. If its app data is a
+  // TlsRecordSize, that learns the limits in the client's hello.
   ssl_st* NewConnection() const;
+  uint16_t record_bytes() const;
+  // Null: none.
+  PresharedKeysPtr preshared_keys() const;
 
   // A client that has finished its handshake with `then` would be refused now: a revocation list
   // names its certificate or one that it was shown with, its authority has left client_ca_file, or
   // it has shown none and one is required. That a certificate has expired since does not count.
+  // A pre-shared key is revoked if it was removed or changed.
   bool Revokes(ssl_st* connection, const TlsContext& then) const;
 
   // Of each kind of file, the first that expires; of revocation lists their next update.

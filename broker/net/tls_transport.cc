@@ -16,11 +16,10 @@
 #include "broker/base/status.h"
 #include "broker/base/system_authorities.h"
 #include "broker/net/tls_files.h"
+#include "broker/net/tls_psk.h"
 
 namespace skein::net {
 namespace {
-
-constexpr size_t kRecordBytes = 16 * 1024;
 
 // Log texts outlive the connections they are about; there are as many as OpenSSL has reasons.
 std::string_view Intern(std::string text) {
@@ -88,11 +87,22 @@ bool IsPlainText(char first) {
   return byte < 0x80 && (byte < 0x14 || byte > 0x17);
 }
 
+bool IsPeerGone(const IoResult& wrote) {
+  return wrote.error == ECONNRESET || wrote.error == EPIPE;
+}
+
 class TlsTransport final : public Transport {
  public:
   TlsTransport(std::shared_ptr<const TlsContext> context, std::unique_ptr<Transport> below, int fd,
                SSL* ssl)
-      : context_(std::move(context)), below_(std::move(below)), ssl_(ssl), fd_(fd) {
+      : context_(std::move(context)),
+        below_(std::move(below)),
+        ssl_(ssl),
+        fd_(fd),
+        record_size_(context_ == nullptr ? TlsRecordSize::kLargest : context_->record_bytes()) {
+    SSL_set_app_data(ssl_, &record_size_);
+    if (context_ != nullptr) preshared_keys_ = context_->preshared_keys();
+    if (preshared_keys_ != nullptr) SetPresharedKeys(preshared_keys_.get(), ssl_);
     BIO* const bio = BIO_new(Method());
     BIO_set_data(bio, this);
     BIO_set_init(bio, 1);
@@ -112,7 +122,7 @@ class TlsTransport final : public Transport {
   void Shutdown() override;
 
   bool wants_write() const override {
-    return wants_write_ || held_ != nullptr || (below_ != nullptr && below_->wants_write());
+    return wants_write_ || !held_.empty() || (below_ != nullptr && below_->wants_write());
   }
   bool has_input() const override {
     return !drained_ && (SSL_has_pending(ssl_) == 1 || (below_ != nullptr && below_->has_input()));
@@ -120,6 +130,9 @@ class TlsTransport final : public Transport {
   bool handshaking() const override { return handshaking_; }
   const PeerAddress* peer() const override { return below_ == nullptr ? nullptr : below_->peer(); }
   const CertificateIdentity* certificate() const override { return identity_.get(); }
+  std::string_view psk_identity() const override {
+    return handshaking_ ? std::string_view() : ProvenPskIdentity(ssl_);
+  }
   bool RevokedBy(const TlsContext& now) const override {
     return !handshaking_ && context_ != nullptr && now.Revokes(ssl_, *context_);
   }
@@ -134,7 +147,11 @@ class TlsTransport final : public Transport {
   }
 
   IoResult Handshake();
-  // Writes the record that was taken but refused by the descriptor. kOk: none is left.
+  // Appends the records for `plain`. kOk: of so many bytes.
+  IoResult Encrypt(std::string_view plain, std::string* records);
+  // Writes the records. kWouldBlock: the rest is in held_.
+  IoResult Send(std::string_view records);
+  // kOk: nothing is held any more.
   IoResult SendHeld();
   std::string Reason(unsigned long code, const char* text) const;  // NOLINT(google-runtime-int)
   // What a call that did not succeed means.
@@ -143,15 +160,14 @@ class TlsTransport final : public Transport {
   std::shared_ptr<const TlsContext> context_;
   std::unique_ptr<Transport> below_;
   std::unique_ptr<CertificateIdentity> identity_;
+  PresharedKeysPtr preshared_keys_;  // the listener's; after the handshake only the client's
   SSL* const ssl_;
   std::string_view failure_;
-  // A record's plain bytes, taken from the caller but not yet written as a whole. OpenSSL wants to
-  // see them again: it may have sent something of its own instead, an answer to a key update.
-  std::unique_ptr<char[]> held_;
+  std::string held_;  // records that were taken from the caller, but refused by the descriptor
+  std::string* collected_ = nullptr;  // where OpenSSL's output goes during Encrypt()
   const int fd_;
   int error_ = 0;  // of the descriptor
-  uint16_t held_size_ = 0;
-  uint16_t held_at_ = 0;  // written of it
+  TlsRecordSize record_size_;
   bool handshaking_ = true;
   bool wants_write_ = false;
   bool drained_ = true;  // OpenSSL has asked for more input since it last gave some
@@ -188,11 +204,20 @@ int TlsTransport::BioRead(BIO* bio, char* buffer, int size) {
 int TlsTransport::BioWrite(BIO* bio, const char* data, int size) {
   auto* const self = static_cast<TlsTransport*>(BIO_get_data(bio));
   BIO_clear_retry_flags(bio);
+  if (self->collected_ != nullptr) {
+    self->collected_->append(data, static_cast<size_t>(size));
+    return size;
+  }
+  // An alert must not overtake the records that wait.
+  if (!self->held_.empty()) {
+    BIO_set_retry_write(bio);
+    return -1;
+  }
   const iovec part{const_cast<char*>(data), static_cast<size_t>(size)};
   const IoResult put = Writev(self->fd_, self->below_.get(), &part, 1);
   if (put.status == IoStatus::kOk) return static_cast<int>(put.bytes);
   // OpenSSL allows no read after a failed write, so it is not told of this failure.
-  if (!self->handshaking_ && (put.error == ECONNRESET || put.error == EPIPE)) {
+  if (!self->handshaking_ && IsPeerGone(put)) {
     self->peer_gone_ = true;
     return size;
   }
@@ -251,6 +276,7 @@ IoResult TlsTransport::Handshake() {
     return {IoStatus::kError, 0, EPROTO};
   }
   handshaking_ = false;
+  if (preshared_keys_ != nullptr) preshared_keys_ = KeepOnlyProvenKey(ssl_);
   if (certificate != nullptr && SSL_get_verify_result(ssl_) == X509_V_OK)
     identity_ = IdentityOf(certificate);
   return {IoStatus::kOk};
@@ -267,24 +293,49 @@ IoResult TlsTransport::Read(char* buffer, size_t size) {
   size_t bytes = 0;
   const int result = SSL_read_ex(ssl_, buffer, size, &bytes);
   if (result != 1) return Explain(result);
+  record_size_.OnReceived(bytes);  // one call reads from one record
   drained_ = false;
   return {IoStatus::kOk, bytes};
 }
 
-IoResult TlsTransport::SendHeld() {
-  // One record, or several where the client has asked for smaller ones (RFC 6066 4).
-  while (held_ != nullptr) {
-    size_t sent = 0;
-    const int result = SSL_write_ex(ssl_, held_.get() + held_at_,
-                                    static_cast<size_t>(held_size_ - held_at_), &sent);
-    if (result != 1) return Explain(result);
-    held_at_ = static_cast<uint16_t>(held_at_ + sent);
-    if (held_at_ < held_size_) continue;
-    held_.reset();
-    held_at_ = held_size_ = 0;
+IoResult TlsTransport::Encrypt(std::string_view plain, std::string* records) {
+  collected_ = records;
+  size_t taken = 0;
+  int result = 1;
+  while (result == 1 && taken < plain.size()) {
+    const std::string_view record = plain.substr(taken, record_size_.bytes());
+    size_t bytes = 0;
+    result = SSL_write_ex(ssl_, record.data(), record.size(), &bytes);
+    if (result == 1) taken += bytes;
+  }
+  collected_ = nullptr;
+  if (result == 1) return {IoStatus::kOk, taken};
+  const IoResult why = Explain(result);
+  return why.status == IoStatus::kWouldBlock && taken > 0 ? IoResult{IoStatus::kOk, taken} : why;
+}
+
+IoResult TlsTransport::Send(std::string_view records) {
+  while (!records.empty() && !peer_gone_) {
+    const iovec part{const_cast<char*>(records.data()), records.size()};
+    const IoResult put = Writev(fd_, below_.get(), &part, 1);
+    if (put.status == IoStatus::kOk) {
+      records.remove_prefix(put.bytes);
+    } else if (put.status == IoStatus::kWouldBlock) {
+      held_ = records;
+      return put;
+    } else if (IsPeerGone(put)) {
+      peer_gone_ = true;
+    } else {
+      broken_ = true;
+      return put;
+    }
   }
   if (peer_gone_) return {IoStatus::kError, 0, EPIPE};
   return {IoStatus::kOk};
+}
+
+IoResult TlsTransport::SendHeld() {
+  return held_.empty() ? Send({}) : Send(std::exchange(held_, {}));
 }
 
 IoResult TlsTransport::Write(const iovec* parts, int count) {
@@ -294,7 +345,7 @@ IoResult TlsTransport::Write(const iovec* parts, int count) {
   error_ = 0;
   wants_write_ = false;
   if (const IoResult sent = SendHeld(); sent.status != IoStatus::kOk) return sent;
-  thread_local std::array<char, kRecordBytes> scratch;
+  thread_local std::array<char, TlsRecordSize::kLargest> scratch;
   size_t size = 0;
   for (int i = 0; i < count && size < scratch.size(); ++i) {
     const size_t part = std::min(parts[i].iov_len, scratch.size() - size);
@@ -302,16 +353,11 @@ IoResult TlsTransport::Write(const iovec* parts, int count) {
     size += part;
   }
   if (size == 0) return {IoStatus::kOk};
-  size_t taken = 0;
-  const int result = SSL_write_ex(ssl_, scratch.data(), size, &taken);
-  if (peer_gone_) return {IoStatus::kError, 0, EPIPE};
-  if (result == 1) return {IoStatus::kOk, taken};
-  const IoResult why = Explain(result);
-  if (why.status != IoStatus::kWouldBlock) return why;
-  held_ = std::make_unique_for_overwrite<char[]>(size);
-  std::memcpy(held_.get(), scratch.data(), size);
-  held_size_ = static_cast<uint16_t>(size);
-  return {IoStatus::kOk, size};
+  thread_local std::string records;
+  records.clear();
+  const IoResult taken = Encrypt({scratch.data(), size}, &records);
+  const IoResult sent = Send(records);
+  return sent.status == IoStatus::kOk || sent.status == IoStatus::kWouldBlock ? taken : sent;
 }
 
 IoResult TlsTransport::Flush() {
@@ -320,7 +366,7 @@ IoResult TlsTransport::Flush() {
     const IoResult flushed = below_->Flush();
     if (flushed.status != IoStatus::kOk) return flushed;
   }
-  if (!wants_write_ && held_ == nullptr) return {IoStatus::kOk};
+  if (!wants_write_ && held_.empty()) return {IoStatus::kOk};
   ERR_clear_error();
   error_ = 0;
   wants_write_ = false;

@@ -3,9 +3,10 @@
 // Purpose: see transport.h; the handshake is driven by Read() and Flush(), about half a millisecond
 // of the shard's time. Limits: one record (16 KiB) of input and of output while they are under way;
 // nothing is held when the connection is idle but OpenSSL's own state. One call of Write() takes up
-// to 16 KiB, gathered in one record. A record that the descriptor refuses stays inside, encrypted
-// and plain, until Flush() or the next Write() got rid of it: what was taken is never wanted again,
-// and what comes next may be anything.
+// to 16 KiB, cuts them into records (tls_record_size.h), and writes these with one system call.
+// What the descriptor refuses stays inside until Flush() or the next Write() got rid of it: what
+// was taken is never wanted again, and what comes next may be anything. Handshake messages are not
+// cut, because many small stacks cannot join them again.
 #pragma once
 
 #include <memory>

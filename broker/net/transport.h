@@ -58,7 +58,10 @@ class Transport {
   // The verified client certificate; null: none was given, or none was asked for.
   virtual const CertificateIdentity* certificate() const { return nullptr; }
 
-  // The listener has other TLS rules now: they revoke the client's certificate.
+  // The identity whose pre-shared key the client has proven; empty: none.
+  virtual std::string_view psk_identity() const { return {}; }
+
+  // The listener has other TLS rules now: they revoke the client's certificate or key.
   virtual bool RevokedBy(const TlsContext& /*now*/) const { return false; }
 
   // Why the last call returned kError: a rule, for a log line. Static storage.

@@ -45,6 +45,9 @@ class WebSocketTransport final : public Transport {
   const CertificateIdentity* certificate() const override {
     return below_ == nullptr ? nullptr : below_->certificate();
   }
+  std::string_view psk_identity() const override {
+    return below_ == nullptr ? std::string_view() : below_->psk_identity();
+  }
   bool RevokedBy(const TlsContext& now) const override {
     return below_ != nullptr && below_->RevokedBy(now);
   }
