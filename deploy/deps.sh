@@ -82,6 +82,7 @@ packages_of() {
     demo) echo mosquitto-clients ;;
     quick)
       echo ccache git mold patch $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
+      echo libmbedtls-dev # for a client of the integration tests, which lint reads too
       [[ $system != debian-12 ]] || echo clang-format-14 clang-tidy-14 shellcheck mypy python3-typeshed python3-venv
       ;;
     test)

@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "broker/access/auth/password_file.h"
+#include "broker/access/auth/psk_file.h"
 #include "broker/access/users/import/initial_users.h"
 #include "broker/base/read_file.h"
 #include "broker/base/write_file.h"
@@ -74,6 +75,7 @@ std::vector<std::string> WarningsOfFiles(const config::Config& config) {
     files.insert(files.end(), each.cert_files.begin(), each.cert_files.end());
     files.insert(files.end(), each.key_files.begin(), each.key_files.end());
     files.insert(files.end(), {each.client_ca_file, each.crl_file});
+    check(auth::ReadPskFile(each.psk_file, &remarks).status());
   }
   for (const connectors::Spec& each : config.connectors)
     files.insert(files.end(), {each.ca_file, each.cert_file, each.key_file});

@@ -43,6 +43,8 @@ struct ConnectRequest {
   bool again = false;
   bool among_tenants = false;    // the node has tenants, so the names above may be anybody's
   std::string_view tenant = {};  // of the listener; set by the Chain
+  // Proven by the TLS handshake; empty: none.
+  std::string_view psk_identity = {};
 };
 
 // A login that its source is asked about again, see login_watch.h. The node that has the client's

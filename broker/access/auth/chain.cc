@@ -35,6 +35,7 @@ class KeptRequest {
         data_(request.data),
         listener_(request.listener),
         address_(request.address),
+        psk_identity_(request.psk_identity),
         request_(request) {
     request_.client_id = client_id_;
     if (request_.user_name.has_value()) request_.user_name = user_name_;
@@ -46,6 +47,7 @@ class KeptRequest {
     request_.data = data_;
     request_.listener = listener_;
     request_.address = address_;
+    request_.psk_identity = psk_identity_;
     if (request.certificate == nullptr) return;
     certificate_ = *request.certificate;
     request_.certificate = &*certificate_;
@@ -55,7 +57,7 @@ class KeptRequest {
   const ConnectRequest& get() const { return request_; }
 
  private:
-  std::string client_id_, user_name_, password_, method_, data_, listener_, address_;
+  std::string client_id_, user_name_, password_, method_, data_, listener_, address_, psk_identity_;
   std::optional<ClientCertificate> certificate_;
   ConnectRequest request_;
 };

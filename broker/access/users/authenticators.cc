@@ -132,8 +132,9 @@ class RegisteredLogin final : public CatalogLogin {
   Decision Decide(const Attempt& attempt, const Done&) override {
     const std::optional<Directory::Found> found = directory_.Find(attempt.name);
     if (!found.has_value()) {
-      return Decision::Deny(ReasonCode::kNotAuthorized,
-                            "the name in the client certificate is not that of a built-in user");
+      return Decision::Deny(
+          ReasonCode::kNotAuthorized,
+          "the PSK identity or the name in the client certificate is not that of a built-in user");
     }
     if (found->user.disabled)
       return Decision::Deny(ReasonCode::kNotAuthorized, auth::kUserDisabled);

@@ -95,6 +95,9 @@ struct Listener {
   std::string ciphers;
   std::string ciphersuites;
   bool session_resumption = true;
+  uint16_t tls_record_bytes = 0;  // 0: small, until the client shows that it takes more
+  std::string psk_file = {};
+  std::string psk_hint = {};
 
   // ws:// and wss://
   std::vector<std::string> paths = {"/mqtt"};
@@ -114,7 +117,8 @@ enum class AuthenticatorType : uint8_t {
   kJwt,
   kHttp,
   kBuiltin,
-  kPostgres
+  kPostgres,
+  kPsk
 };
 enum class RowHash : uint8_t { kAuto, kPlain, kMd5, kSha1, kSha256, kSha512 };
 inline constexpr std::string_view kRowHashes[] = {"auto", "plain",  "md5",
@@ -186,6 +190,10 @@ struct Authenticator {
   bool serves_when_unsure = false;  // also with `registered`
 
   bool uses_builtin_users() const { return type == AuthenticatorType::kBuiltin || registered; }
+  // The TLS handshake proves the user name.
+  bool uses_handshake() const {
+    return type == AuthenticatorType::kCertificate || type == AuthenticatorType::kPsk;
+  }
 
   bool operator==(const Authenticator&) const = default;
 };

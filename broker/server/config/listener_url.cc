@@ -88,6 +88,19 @@ constexpr Field ClientCertificatesField() {
   return field;
 }
 
+constexpr Field RecordBytesField() {
+  Field field =
+      Number<&Listener::tls_record_bytes>(
+          "tls_record_bytes", Unit::kBytes, {512, 16 << 10},
+          "Most data in one TLS record to a client. A reload changes it for new connections.")
+          .Usually("1900, or what the client shows that it takes");
+  field.get = [](const Field& self, const void* record) {
+    const uint16_t bytes = static_cast<const Listener*>(record)->tls_record_bytes;
+    return bytes == 0 ? "" : WriteValue(self, bytes);
+  };
+  return field;
+}
+
 constexpr Field kListenerFields[] = {
     {.name = "url",
      .help = "Where to listen. IPv6 in brackets (`tcp://[::1]:1883`); port 0 lets the system pick; "
@@ -176,6 +189,14 @@ constexpr Field kListenerFields[] = {
         "PEM: revoked client certificates, signed by an authority of client_ca_file. When it is "
         "overdue, certificates of that authority are refused.")
         .Reloads(),
+    Text<&Listener::psk_file>("psk_file", kFile,
+                              "Pre-shared keys, as lines of `identity:hex`. Makes cert_file "
+                              "optional, and adds PSK ciphers.")
+        .Reloads(),
+    Text<&Listener::psk_hint>("psk_hint", "up to 256 bytes",
+                              "Tells TLS 1.2 clients which key to use.")
+        .Reloads(),
+    RecordBytesField().Reloads(),
     Word<&Listener::only_tls13>("tls_min_version", kTlsVersions, "Oldest TLS.").Reloads(),
     Text<&Listener::ciphers>(
         "ciphers", "OpenSSL's notation",

@@ -11,6 +11,7 @@
 #include "broker/server/config/keys.h"
 #include "broker/server/config/listener_url.h"
 #include "broker/server/config/tenancy.h"
+#include "broker/server/config/transport_rules.h"
 #include "broker/server/config/web_server_checks.h"
 #include "broker/server/config/yaml_reader.h"
 
@@ -113,40 +114,15 @@ void ReplaceListeners(const std::vector<std::string>& urls, Config* config, Prob
   }
 }
 
-void CheckTransport(const Listener& listener, Problems* problems) {
-  const std::string at = "listener '" + listener.name + "': ";
-  const auto refuse = [&](const std::string& what) { problems->errors.push_back(at + what); };
-  const bool files = !listener.cert_files.empty() || !listener.key_files.empty() ||
-                     !listener.client_ca_file.empty() || !listener.crl_file.empty();
-  const bool settings = listener.client_certificates != ClientCertificates::kNone ||
-                        !listener.key_password_file.empty() || listener.only_tls13 ||
-                        !listener.ciphers.empty() || !listener.ciphersuites.empty();
-  if (!listener.tls() && (files || settings))
-    refuse("certificates and TLS settings are for tls:// and wss:// only");
-  if (!listener.websocket() && listener.origins != Listener().origins)
-    problems->warnings.push_back(at + "origins has no effect: it is for ws:// and wss://");
-  if (!listener.tls()) return;
-  if (listener.cert_files.empty()) refuse("cert_file and key_file are missing");
-  if (listener.cert_files.size() != listener.key_files.size())
-    refuse("cert_file and key_file must name as many files");
-  if (listener.client_certificates != ClientCertificates::kNone && listener.client_ca_file.empty())
-    refuse("client_certificates needs client_ca_file");
-  if (listener.client_certificates == ClientCertificates::kNone && !listener.crl_file.empty())
-    refuse("crl_file needs client certificates");
-}
-
 void CheckAuthentication(const Config& config, const Listener& listener, Problems* problems) {
   const std::string at = "listener '" + listener.name + "'";
-  const bool shown = listener.client_certificates != ClientCertificates::kNone;
   for (const std::string& name : listener.authentication) {
     std::string known;
     bool found = false;
     for (const Authenticator& each : config.authentication) {
       found = found || each.name == name;
-      if (each.name == name && each.type == AuthenticatorType::kCertificate && !shown)
-        problems->warnings.push_back(
-            at + ": authenticator '" + name +
-            "' has no effect: the listener asks for no client certificate");
+      if (const char* const why = each.name == name ? WhyIneffective(each, listener) : nullptr)
+        problems->warnings.push_back(at + ": authenticator '" + name + "' has no effect: " + why);
       known += (known.empty() ? "" : ", ") + each.name;
     }
     if (!found) {
@@ -187,10 +163,10 @@ void CheckAuthenticator(const Authenticator& each, Problems* problems) {
   }
   if (each.type == AuthenticatorType::kHttp && each.url.empty())
     problems->errors.push_back(at + "url is missing");
-  if (each.type != AuthenticatorType::kCertificate && each.client_id_must_match) {
+  if (!each.uses_handshake() && each.client_id_must_match) {
     problems->warnings.push_back(at +
                                  "client_id_must_match has no effect: it is for the type "
-                                 "certificate; see security.user_name_is_client_id");
+                                 "certificate or psk; see security.user_name_is_client_id");
   }
   if (each.type != AuthenticatorType::kJwt &&
       !(each.issuer + each.audience + each.client_id_claim).empty()) {
@@ -224,8 +200,8 @@ void CheckLoginSource(const Authenticator& each, Problems* problems) {
 
 void CheckBuiltinUsers(const Config& config, const Authenticator& each, Problems* problems) {
   const std::string at = "authentication '" + each.name + "': ";
-  if (each.registered && each.type != AuthenticatorType::kCertificate)
-    problems->errors.push_back(at + "registered is for the type certificate");
+  if (each.registered && !each.uses_handshake())
+    problems->errors.push_back(at + "registered is for the type certificate or psk");
   if (each.key_is_client_id && each.type != AuthenticatorType::kBuiltin)
     problems->errors.push_back(at + "key is for the type builtin");
   if (!each.uses_builtin_users()) return;
@@ -238,7 +214,7 @@ void CheckBuiltinUsers(const Config& config, const Authenticator& each, Problems
     for (const Authenticator& other : config.authentication) {
       const auto place = std::find(chain.begin(), chain.end(), other.name);
       if (own == chain.end() || place == chain.end() || other.type == AuthenticatorType::kBuiltin ||
-          other.type == AuthenticatorType::kCertificate)
+          other.uses_handshake())
         continue;
       // SCRAM is no login by password, so the built-in users are not asked about it.
       const bool hidden =

@@ -18,7 +18,7 @@ namespace skein::config {
 namespace {
 
 constexpr std::string_view kTypes[] = {"password_file", "certificate", "scram_file", "jwt",
-                                       "http",          "builtin",     "postgres"};
+                                       "http",          "builtin",     "postgres",   "psk"};
 constexpr std::string_view kSaltPlaces[] = {"suffix", "prefix", "disable"};
 constexpr std::string_view kUserKeys[] = {"user_name", "client_id"};
 constexpr std::string_view kWhenUnsure[] = {"refuse", "serve"};
@@ -132,7 +132,8 @@ constexpr Field kAuthenticatorFields[] = {
     Word<&Authenticator::type>(
         "type", kTypes,
         "How clients are authenticated. scram_file: MQTT 5 enhanced authentication, SCRAM-SHA-256. "
-        "builtin: the users of `skeinmqctl users`; it needs data_dir.")
+        "builtin: the users of `skeinmqctl users`; it needs data_dir. psk: the identity in the "
+        "listener's psk_file is the user name.")
         .Usually("required"),
     Text<&Authenticator::file>("file", "a path",
                                "Lines of `user:hash`, made by `skeinmqctl passwd` (`--scram` for "
@@ -158,10 +159,10 @@ constexpr Field kAuthenticatorFields[] = {
     Word<&Authenticator::from>("from", kNames, "certificate: which name in it is the user name."),
     Flag<&Authenticator::client_id_must_match>(
         "client_id_must_match",
-        "certificate: the client id must be that name; a client without one gets it."),
+        "certificate, psk: the client id must be that name; a client without one gets it."),
     Flag<&Authenticator::registered>(
         "registered",
-        "certificate: that name must be an enabled built-in user, and gets its rules."),
+        "certificate, psk: that name must be an enabled built-in user, and gets its rules."),
     Text<&Authenticator::jwks_file>("jwks_file", "a path", "jwt: the keys, a JWK Set.")
         .Usually("one of four for jwt"),
     Text<&Authenticator::jwks_url>("jwks_url", "http://... or https://...",

@@ -72,9 +72,10 @@ const char* HowToNameTenants(const Authenticator& each) {
   }
 }
 
-// Each listener verifies certificates by its own authorities.
+// Each listener verifies certificates by its own authorities, and has its own pre-shared keys.
 bool ShareLogins(const Authenticator& each, const Listener& a, const Listener& b) {
   return a.tenant != b.tenant &&
+         (each.type != AuthenticatorType::kPsk || a.psk_file == b.psk_file) &&
          (each.type != AuthenticatorType::kCertificate || a.client_ca_file == b.client_ca_file);
 }
 

@@ -25,6 +25,16 @@ bool HasTls(const MosquittoSettings& settings) {
   return settings.Find("certfile") != nullptr && settings.Find("keyfile") != nullptr;
 }
 
+bool HasPsk(const MosquittoSettings& settings) {
+  return settings.Find("psk_hint") != nullptr;
+}
+
+// On a listener with keys, mosquitto takes the key's identity for either option.
+bool NamesUserByPsk(const MosquittoSettings& settings) {
+  return HasPsk(settings) && (settings.IsTrue("use_identity_as_username") ||
+                              settings.IsTrue("use_subject_as_username"));
+}
+
 // The list names only ciphers with ECDHE and an AEAD. A word such as HIGH stands for others, too.
 bool AreModernCiphers(std::string_view list) {
   while (!list.empty()) {
@@ -81,8 +91,8 @@ class ListenerImport {
     const MosquittoSettings& settings = listener.settings;
     if (listener.port == 0) return "Unix sockets are not served";
     if (settings.Value("protocol") == "http_api") return "see admin.listen";
-    if (settings.Find("psk_hint") != nullptr)
-      return "TLS is with certificates, not with keys (PSK)";
+    if (HasPsk(settings) && conf_.SecurityOf(listener).Find("psk_file") == nullptr)
+      return "psk_hint needs a psk_file; no plugin is asked for keys";
     if (const MosquittoSetting* const mount = settings.Find("mount_point")) {
       if (const char* const why = WhyNoTenant(mount->value)) return why;
     }
@@ -120,10 +130,12 @@ class ListenerImport {
     const MosquittoSettings& settings = listener.settings;
     const bool websocket = settings.Value("protocol") == "websockets";
     YamlRecord record;
-    const char* const scheme =
-        HasTls(settings) ? (websocket ? "wss://" : "tls://") : (websocket ? "ws://" : "tcp://");
+    const char* const scheme = HasTls(settings) || HasPsk(settings)
+                                   ? (websocket ? "wss://" : "tls://")
+                                   : (websocket ? "ws://" : "tcp://");
     SetText("url", Concat(scheme, HostOf(listener), ":", std::to_string(listener.port)), &record);
     SetTls(settings, &record);
+    if (HasPsk(settings)) SetPsk(listener, &record);
     SetAccess(listener, &record);
     if (const MosquittoSetting* const mount = settings.Find("mount_point"))
       SetTenant(*mount, &record);
@@ -172,7 +184,8 @@ class ListenerImport {
     if (!HasTls(settings)) {
       for (const char* name : {"cafile", "capath", "require_certificate"}) {
         if (const MosquittoSetting* const useless = settings.Find(name))
-          result_.Differs(*useless, "without certfile and keyfile the listener has no TLS");
+          result_.Differs(*useless, Concat("without certfile and keyfile the listener has ",
+                                           HasPsk(settings) ? "only pre-shared keys" : "no TLS"));
       }
       return;
     }
@@ -180,6 +193,17 @@ class ListenerImport {
     SetText("key_file", key->value, record);
     SetClientCertificates(settings, record);
     SetProtocol(settings, record);
+  }
+
+  void SetPsk(const MosquittoListener& listener, YamlRecord* record) {
+    const MosquittoSettings& settings = listener.settings;
+    SetText("psk_file", conf_.SecurityOf(listener).Value("psk_file"), record);
+    SetText("psk_hint", settings.Value("psk_hint"), record);
+    if (!HasTls(settings)) SetProtocol(settings, record);
+    if (settings.Find("ciphers") != nullptr) return;
+    result_.Differs(*settings.Find("psk_hint"),
+                    "ciphers with CBC, DHE or RSA are off; for devices that need them, add "
+                    "'ciphers: PSK' to the listener");
   }
 
   // Clients are sent what is in it. Mosquitto adds what it finds in cafile.
@@ -257,7 +281,10 @@ class ListenerImport {
     bool allowed = anonymous == nullptr ? conf_.local_only : anonymous->is("true");
     if (access.dynsec != nullptr) return SetDynsecAccess(settings, allowed, &access, record);
     std::string who;
-    if (HasTls(settings) && settings.IsTrue("use_identity_as_username")) {
+    if (NamesUserByPsk(settings)) {
+      who = Authenticator("keys", {{"type", {"psk"}}});
+      allowed = false;
+    } else if (HasTls(settings) && settings.IsTrue("use_identity_as_username")) {
       who = Certificates("certificates", "cn");
     } else if (HasTls(settings) && settings.IsTrue("use_subject_as_username")) {
       who = Certificates("subjects", "subject");
@@ -296,7 +323,10 @@ class ListenerImport {
     result_.keys.emplace("data_dir", "/var/lib/skeinmq");
     const bool by_name = settings.IsTrue("use_identity_as_username");
     std::vector<std::string> chain;
-    if (HasTls(settings) && (by_name || settings.IsTrue("use_subject_as_username"))) {
+    if (NamesUserByPsk(settings)) {
+      chain = {Authenticator("registered-keys", {{"type", {"psk"}}, {"registered", {"true"}}})};
+      anonymous = false;
+    } else if (HasTls(settings) && (by_name || settings.IsTrue("use_subject_as_username"))) {
       chain = {Authenticator(by_name ? "registered-certificates" : "registered-subjects",
                              {{"type", {"certificate"}},
                               {"from", {by_name ? "cn" : "subject"}},

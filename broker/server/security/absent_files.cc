@@ -88,7 +88,8 @@ std::vector<std::string> FilesOfAuthenticator(config::Authenticator authenticato
 
 std::vector<std::string> FilesOfListener(const config::Listener& listener) {
   std::vector<std::string> files = {listener.key_password_file, listener.client_ca_file,
-                                    listener.crl_file, listener.authorization_file};
+                                    listener.crl_file, listener.psk_file,
+                                    listener.authorization_file};
   files.insert(files.end(), listener.cert_files.begin(), listener.cert_files.end());
   files.insert(files.end(), listener.key_files.begin(), listener.key_files.end());
   return files;

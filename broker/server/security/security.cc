@@ -9,6 +9,8 @@
 #include "broker/access/auth/certificate_authenticator.h"
 #include "broker/access/auth/http_backend.h"
 #include "broker/access/auth/password_file.h"
+#include "broker/access/auth/psk_authenticator.h"
+#include "broker/access/auth/psk_file.h"
 #include "broker/access/auth/scram_file.h"
 #include "broker/access/auth/token_authenticator.h"
 #include "broker/access/users/authenticators.h"
@@ -19,30 +21,13 @@
 #include "broker/server/config/tenancy.h"
 #include "broker/server/logins/web_server.h"
 #include "broker/server/security/file_remarks.h"
+#include "broker/server/security/listener_tls.h"
 
 namespace skein::security {
 namespace {
 
 absl::Status At(const std::string& what, const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat(what, ": ", status.message()));
-}
-
-net::TlsOptions TlsOptionsOf(const config::Listener& listener) {
-  net::TlsOptions options;
-  for (size_t i = 0; i < listener.cert_files.size(); ++i) {
-    options.certificates.push_back(
-        {listener.cert_files[i], listener.key_files[i], listener.key_password_file});
-  }
-  options.client_certificates =
-      static_cast<net::TlsOptions::ClientCertificates>(listener.client_certificates);
-  options.client_ca_file = listener.client_ca_file;
-  options.crl_file = listener.crl_file;
-  options.only_tls13 = listener.only_tls13;
-  options.ciphers = listener.ciphers;
-  options.ciphersuites = listener.ciphersuites;
-  options.resumption = listener.session_resumption;
-  options.alpn = listener.websocket() ? "http/1.1" : "mqtt";
-  return options;
 }
 
 auth::Bans::Options BanOptionsOf(const config::Config& config) {
@@ -102,7 +87,7 @@ Security::Security(const config::Config& config, catalog::Catalog* catalog, Logg
 Security::~Security() = default;
 
 absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listener,
-                                                  const Door* previous) const {
+                                                  const Door* previous) {
   Door door;
   for (const std::string& text : listener.proxy_from) {
     const auto range = AddressRange::Parse(text);
@@ -123,9 +108,10 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
     door.websocket = std::make_shared<const net::WebSocketOptions>(std::move(options));
   }
   if (listener.tls()) {
+    const net::TlsContext* const old = previous == nullptr ? nullptr : previous->tls.get();
+    ASSIGN_OR_RETURN(door.preshared_keys, auth::ReadPskFile(listener.psk_file, &remarks_));
     ASSIGN_OR_RETURN(door.tls,
-                     net::TlsContext::Load(TlsOptionsOf(listener),
-                                           previous == nullptr ? nullptr : previous->tls.get()));
+                     net::TlsContext::Load(TlsOptionsOf(listener, door.preshared_keys), old));
   }
   return door;
 }
@@ -167,6 +153,21 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
   options.unknown_user_denied = authenticator.unknown_user_denied;
   options.remember_seconds = static_cast<int>(authenticator.remember_seconds);
   return auth::PasswordFile::Load(options, &workers_, &passwords_, &remarks_);
+}
+
+absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakePsk(
+    const config::Authenticator& given, const config::Config& config, const Loaded& loaded) {
+  std::vector<PresharedKeysPtr> keys;
+  for (size_t i = 0; i < loaded.doors.size(); ++i) {
+    const Door* const door = loaded.doors[i].get();
+    if (door != nullptr && door->preshared_keys != nullptr &&
+        absl::c_linear_search(config.listeners[i].authentication, given.name))
+      keys.push_back(door->preshared_keys);
+  }
+  std::shared_ptr<auth::Authenticator> made =
+      std::make_shared<auth::PskAuthenticator>(std::move(keys), given.client_id_must_match);
+  const users::LoginOptions login{.serves_when_unsure = given.serves_when_unsure};
+  return given.registered ? users::MakeRegisteredLogin(users_.get(), login, made) : made;
 }
 
 absl::StatusOr<std::shared_ptr<const PemTexts>> Security::ReadTls(
@@ -275,10 +276,14 @@ void Security::Tick() {
 std::shared_ptr<const Security::Door> Security::KeepDoor(const config::Listener& listener,
                                                          std::shared_ptr<const Door> previous) {
   if (previous == nullptr || previous->tls == nullptr) return previous;
-  auto context = previous->tls->ReloadClientChecks(TlsOptionsOf(listener));
+  Remarks repeated;
+  const PresharedKeysPtr keys =
+      auth::ReadPskFile(listener.psk_file, &repeated).value_or(previous->preshared_keys);
+  auto context = previous->tls->ReloadClientChecks(TlsOptionsOf(listener, keys));
   if (!context.ok()) return previous;
   auto door = std::make_shared<Door>(*previous);
   door->tls = *std::move(context);
+  door->preshared_keys = keys;
   return door;
 }
 
@@ -297,7 +302,9 @@ Security::Loaded Security::Read(const config::Config& config) {
                                      : KeepDoor(listener, previous));
   }
   for (const config::Authenticator& each : config.authentication) {
-    auto made = MakeAuthenticator(each, config.secrets_dir);
+    auto made = each.type == config::AuthenticatorType::kPsk
+                    ? MakePsk(each, config, loaded)
+                    : MakeAuthenticator(each, config.secrets_dir);
     if (made.ok()) {
       loaded.authenticators[each.name] = *std::move(made);
       continue;
@@ -360,7 +367,7 @@ void Security::Install(const config::Config& config, Loaded loaded) {
     if (loaded.doors[i]->tls == nullptr) continue;
     const std::string& name = config.listeners[i].name;
     TlsExpiry expiry = loaded.doors[i]->tls->expiry();
-    expiries_[name] = *std::exchange(expiry.certificate, std::nullopt);
+    if (expiry.certificate) expiries_[name] = *std::exchange(expiry.certificate, std::nullopt);
     AddExpiry(expiry, "listeners[" + name + "].", &expiries_, "client_ca_file");
   }
   auth::ChainOptions chain;

@@ -93,6 +93,7 @@ class Security final : public shard::clients::ConnectionFilter {
   // What one listener's connections are made with.
   struct Door {
     std::shared_ptr<const net::TlsContext> tls;              // null: no TLS
+    PresharedKeysPtr preshared_keys;                         // null: none
     std::shared_ptr<const net::WebSocketOptions> websocket;  // null: no WebSocket
     std::vector<AddressRange> proxy_from;                    // empty: no PROXY header
     // The client's address is not the socket's, and shows later.
@@ -117,10 +118,15 @@ class Security final : public shard::clients::ConnectionFilter {
 
   Loaded Read(const config::Config& config);
   void Install(const config::Config& config, Loaded loaded);
-  // The listener's revocation lists act also when its own certificates cannot be read.
+  // The listener's revocation lists and pre-shared keys act also when its own certificates cannot
+  // be read.
   static std::shared_ptr<const Door> KeepDoor(const config::Listener& listener,
                                               std::shared_ptr<const Door> previous);
-  absl::StatusOr<Door> MakeDoor(const config::Listener& listener, const Door* previous) const;
+  absl::StatusOr<Door> MakeDoor(const config::Listener& listener, const Door* previous);
+  // loaded: has the doors already.
+  absl::StatusOr<std::shared_ptr<auth::Authenticator>> MakePsk(const config::Authenticator& given,
+                                                               const config::Config& config,
+                                                               const Loaded& loaded);
   absl::StatusOr<std::shared_ptr<auth::Authenticator>> MakeAuthenticator(
       config::Authenticator authenticator, const std::string& secrets_dir);
   absl::StatusOr<std::shared_ptr<auth::KeySource>> MakeOperatorKeys(const config::Config& config);

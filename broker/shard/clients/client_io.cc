@@ -163,7 +163,7 @@ void ClientIo::CloseDisplaced() {
 void ClientIo::CloseIfRevoked(Connection& connection) {
   if (listeners_.Revokes(connection.listener, TransportOf(connection)))
     lifecycle_.Close(connection, mqtt::ReasonCode::kNotAuthorized,
-                     "the certificate is revoked, or the listener no longer accepts it");
+                     "the key or the certificate is revoked, or the listener no longer accepts it");
 }
 
 Peer ClientIo::PeerOf(const Connection& connection) const {
@@ -177,6 +177,7 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
   }
   Peer peer{address_.ToString(), address_.AddressText(), nullptr};
   if (transport != nullptr) peer.certificate = transport->certificate();
+  if (transport != nullptr) peer.psk_identity = transport->psk_identity();
   if (!connection.edge || transport == nullptr) return peer;
   const auto& relay = static_cast<const RelayTransport&>(*transport);
   peer.edge_listener = relay.listener();

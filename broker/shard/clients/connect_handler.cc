@@ -151,6 +151,7 @@ auth::ConnectRequest ConnectHandler::MakeRequest(const Connection& connection,
   request.version = connection.version;
   request.address = peer.address;
   request.certificate = peer.certificate;
+  request.psk_identity = peer.psk_identity;
   request.among_tenants = env_.tenants.used();
   return request;
 }

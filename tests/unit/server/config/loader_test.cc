@@ -158,7 +158,7 @@ TEST(ReadYaml, WrongAuthentication) {
   EXPECT_THAT(
       ErrorsOf("authentication: [{name: a, type: pam}]"),
       ElementsAre(HasSubstr(
-          "allowed: password_file, certificate, scram_file, jwt, http, builtin or postgres")));
+          "allowed: password_file, certificate, scram_file, jwt, http, builtin, postgres or psk")));
   EXPECT_THAT(ErrorsOf("authentication: [{name: a}]"),
               ElementsAre("c.yaml:1:18: key 'authentication[0].type' is missing"));
   EXPECT_THAT(ErrorsOf("authentication: users.txt"), ElementsAre(HasSubstr("a list of maps")));

@@ -275,9 +275,8 @@ TEST(MosquittoImportTest, ClosedRatherThanOpen) {
   }
   EXPECT_TRUE(FirstListener("listener 1\nallow_anonymous true\nplugin /mosquitto_persist_sqlite.so")
                   .allow_anonymous);
-  for (const char* guard :
-       {"listener 0 /run/mqtt.sock", "listener 2\nmount_point a",
-        "listener 2\npsk_hint x\npsk_file /psk", "listener 2\nprotocol http_api"}) {
+  for (const char* guard : {"listener 0 /run/mqtt.sock", "listener 2\nmount_point a",
+                            "listener 2\npsk_hint x", "listener 2\nprotocol http_api"}) {
     EXPECT_EQ(
         Loaded(std::string("listener 1 ::1\nallow_anonymous true\n") + guard).listeners.size(), 1u)
         << guard;
