@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 """What TLS costs the broker, against Debian's mosquitto in the same run.
 
-    tests/bench/tls.py --skeinmqd .../skeinmqd [--connections 3000] [--messages 100000] [--json FILE]
+    tests/bench/tls.py --skeinmqd .../skeinmqd [--connections 3000] [--messages 100000] [--records] [--json FILE]
 
 CPU time of a handshake (TLS 1.3, P-256, no client certificate); memory of a connection that is idle, fresh and after a PINGREQ; CPU
 time a QoS 0 message of 100 bytes from one client to one other, each message in a TLS record of its own ("one a record") and as many
 as fit ("many a record"). The brokers take turns; the generator runs on the other core. Everything it starts it ends, by process id.
+
+--records compares skeinmqd with itself instead: what the default small records cost a back end that only subscribes, against a listener
+with tls_record_bytes=16KiB. It prints the CPU time of the broker and of the subscriber, which is Python, for each message.
 """
 
 import argparse
@@ -24,6 +27,7 @@ import time
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS), str(TESTS / "conformance"), str(TESTS / "integration")]
+import mqtt_wire as wire  # noqa: E402
 from secure import Certificates  # noqa: E402
 from support.broker import free_port  # noqa: E402
 
@@ -116,6 +120,35 @@ def traffic(broker, context, count, many):
     return used * 1e6
 
 
+def back_end(broker, context, count, size):
+    """Bursts of 64 KiB, each read before the next is sent. Returns microseconds of CPU a message."""
+    with connect(broker, context, "publisher") as publisher, connect(broker, context, "subscriber") as subscriber:
+        subscriber.sendall(b"\x82\x06\x00\x01\x00\x01t\x00")
+        assert subscriber.recv(5)[0] == 0x90
+        batch = 65536 // size
+        burst, bursts, buffer = wire.publish(4, "t", b"x" * size) * batch, max(count // 100, 1), bytearray(65536)
+        cpu, reading = broker.cpu(), 0
+        for _ in range(bursts):
+            publisher.sendall(burst)
+            left, began = len(burst), time.thread_time()
+            while left:
+                got = subscriber.recv_into(buffer)
+                assert got, "the broker hung up"
+                left -= got
+            reading += time.thread_time() - began
+        used = {"broker": broker.cpu() - cpu, "subscriber": reading}
+    return {f"{size} bytes, {who} CPU us": seconds / bursts / batch * 1e6 for who, seconds in used.items()}
+
+
+def measure(broker, context, options):
+    if options.records:
+        return back_end(broker, context, options.messages, PAYLOAD) | back_end(broker, context, options.messages, 65536)
+    row = idle(broker, context, options.connections)
+    row["a message, one a record, CPU us"] = traffic(broker, context, options.messages, False)
+    row["a message, many a record, CPU us"] = traffic(broker, context, options.messages, True)
+    return row
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--skeinmqd", default=os.environ.get("SKEINMQD"), required="SKEINMQD" not in os.environ)
@@ -123,12 +156,14 @@ def main():
     parser.add_argument("--connections", type=int, default=3000)
     parser.add_argument("--messages", type=int, default=100_000)
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--records", action="store_true")
     parser.add_argument("--json")
     options = parser.parse_args()
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     os.sched_setaffinity(0, {os.cpu_count() - 1})
-    results = {"skeinmqd": [], "mosquitto": []}
+    ours, other = ("small", "large") if options.records else ("skeinmqd", "mosquitto")
+    results = {ours: [], other: []}
     with tempfile.TemporaryDirectory(prefix="skeinmq-tls-") as folder:
         certificates = Certificates(folder)
         cert, key = certificates.files("server")
@@ -144,21 +179,20 @@ def main():
                                       "user root\nmax_queued_messages 0\nset_tcp_nodelay true\nlog_type error\n")
                     command = [options.mosquitto, "-c", str(config)]
                 else:
+                    fields = "&tls_record_bytes=16KiB" if name == "large" else ""
                     command = [options.skeinmqd, "--shards", "1", "--set", "log.level=error", "--set", "admin.listen=", "--listen",
-                               f"tls://127.0.0.1:{port}?cert_file={cert}&key_file={key}"]
+                               f"tls://127.0.0.1:{port}?cert_file={cert}&key_file={key}{fields}"]
                 broker = Broker(name, command, port)
                 try:
-                    row = idle(broker, context, options.connections)
-                    row["a message, one a record, CPU us"] = traffic(broker, context, options.messages, False)
-                    row["a message, many a record, CPU us"] = traffic(broker, context, options.messages, True)
+                    row = measure(broker, context, options)
                 finally:
                     broker.stop()
                 results[name].append(row)
     table = {}
-    for what in results["skeinmqd"][0]:
+    for what in results[ours][0]:
         middle = {name: sorted(row[what] for row in rows)[len(rows) // 2] for name, rows in results.items()}
-        table[what] = {**middle, "ratio": middle["skeinmqd"] / middle["mosquitto"]}
-        print(f"{what:36} skeinmqd {middle['skeinmqd']:10.2f}   mosquitto {middle['mosquitto']:10.2f}   ratio "
+        table[what] = {**middle, "ratio": middle[ours] / middle[other]}
+        print(f"{what:36} {ours} {middle[ours]:10.2f}   {other} {middle[other]:10.2f}   ratio "
               f"{table[what]['ratio']:.2f}")
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(table, indent=1))
