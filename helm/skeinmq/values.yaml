@@ -35,8 +35,10 @@ config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
   shards: 2
   log: {level: info, format: json}
-# -- Definitions and most limits under `config` reload, so a change replaces no pod (docs/definitions.md). false: they belong to the pods' revision, as an image up to e8d8298 needs.
-configReload: true
+# -- Definitions and most limits under `config` reload, so a change replaces no pod (docs/definitions.md). Images up to e8d8298 cannot, so `auto` is off if you name an `image.tag` or `image.digest`; set true for a newer one.
+configReload: auto
+# -- Set by deploy/kubernetes.sh: the image with this tag is as new as the chart, so `configReload: auto` is on for it.
+builtImageTag: ""
 # -- Tenants by name, with the fields of `tenants.list`: `{acme: {max_connections: 5000}}`. Only the first one restarts the pods.
 tenants: {}
 # The check skips mounted files if a Secret is still missing, or if the values add volumes, containers, objects or pod annotations.
@@ -44,7 +46,7 @@ tenants: {}
 configCheck:
   # -- Before an install or an upgrade a pod runs the image on the configuration; a mistake fails the command.
   enabled: true
-  # -- Of its container.
+  # -- Of each of its containers, two at most.
   resources:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {cpu: 500m, memory: 512Mi}
@@ -63,6 +65,7 @@ listeners:
     # Authenticators by name; default: `users` and those of auth.authenticators. []: none, see allow_anonymous.
     # authentication: [users]
     # More fields of the listener (docs/reference/configuration.md), for example {allow_anonymous: true, max_connections: 20000}.
+    # With `psk_file` (docs/reference/small-devices.md), the listener has a certificate only if it has the field `tls`.
     options: {}
     service:
       enabled: true

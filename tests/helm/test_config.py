@@ -38,6 +38,20 @@ def test_logins_from_a_database_and_single_sign_on(tmp_path):
     assert "--print-config" not in str(documents["Pod", "mq-skeinmq-check"]), "it would write credentials to the log"
 
 
+def test_the_manuals_listener_with_preshared_keys(tmp_path):
+    page = (CHART.parents[1] / "docs/reference/small-devices.md").read_text()
+    (values := tmp_path / "values.yaml").write_text(page.split("### With Helm")[1].split("```")[1].removeprefix("yaml"))
+    documents = render("-f", str(CHART / "ci/single-values.yaml"), "-f", str(values))
+    plain, keyed = (each for each in yaml.safe_load(config_of(documents))["listeners"] if each["name"] in ("mqtt", "psk"))
+    assert keyed["authentication"] == ["keys"] and "authentication" not in plain and "cert_file" not in keyed
+    assert "/etc/skeinmq/secrets/device-keys" in str(documents["StatefulSet", "mq-skeinmq"]["spec"]["template"]["spec"])
+    (folder := tmp_path / "etc/skeinmq/secrets/device-keys").mkdir(parents=True)
+    (folder / "keys.txt").write_text("sensor-1:" + "ab" * 16)
+    done = check(tmp_path, documents, "mq-skeinmq", {})
+    assert done.returncode == 0 and "no effect" not in done.stderr, done.stderr
+    assert "cert_file: /etc/skeinmq/tls-psk/" in config_of(render("-f", str(values), "--set", "listeners.psk.tls.existingSecret=mine"))
+
+
 def test_tenants_change_without_new_pods(tmp_path):
     def with_tenants(**tenants):
         (values := tmp_path / f"{len(tenants)}.yaml").write_text(yaml.safe_dump({"tenants": tenants}))

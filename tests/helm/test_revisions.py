@@ -16,6 +16,8 @@ ARGO = ("-f", str(CHART / "examples/argocd.yaml"))
 TYPO = ("--set", "config.limits.max_inflite=3")
 HOOK = json.dumps([{"name": "crm", "type": "http", "url": "https://crm.example/", "from": ["a/#/b"]}])
 RULE = {"name": "copy", "type": "republish", "from": ["a"], "publish_to": ["b"], "select": "SELECT 'b' AS topic FROM messages"}
+ENV_FROM = ("--set", "envFrom[0].secretRef.name=mine")
+OLDER = ("--set", "image.tag=older")
 WITH_RULE = ("--set-json", f"config.connectors={json.dumps([RULE])}")
 
 
@@ -60,8 +62,9 @@ def complaints(folder, documents, secrets=None):
 
 
 @pytest.mark.parametrize("values", CI, ids=lambda path: path.stem)
-def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values):
-    assert complaints(tmp_path, render("-f", str(values))) == ""
+@pytest.mark.parametrize("image", [(), OLDER], ids=["own", "older"])
+def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values, image):
+    assert complaints(tmp_path, render("-f", str(values), *image)) == ""
 
 
 @pytest.mark.parametrize("mistake, named", [
@@ -69,16 +72,21 @@ def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values):
     (("--set-json", 'config.checks=[{"name": "c", "topics": ["a"], "require": "numbr()"}]'), "no such function"),
     (("--set-json", 'config.connectors=[{"name": "r", "type": "republish", "from": "a", "publish_to": "b", "select": "SELEC"}]'), "syntax"),
     (("--set", "auth.rules.defualt=deny"), "defualt"), (("--set-json", f"config.connectors={HOOK}"), "a/#/b")])
-def test_it_finds_a_mistake_without_a_view_of_the_cluster(tmp_path, mistake, named):
-    assert named in complaints(tmp_path, render(*ARGO, *mistake))
+@pytest.mark.parametrize("image", [(), OLDER], ids=["own", "older"])
+def test_it_finds_a_mistake_without_a_view_of_the_cluster(tmp_path, mistake, named, image):
+    assert named in complaints(tmp_path, render(*ARGO, *mistake, *image))
 
 
-def test_it_takes_connectors_whose_secrets_it_cannot_see_and_logs_no_password(tmp_path):
+@pytest.mark.parametrize("image", [(), OLDER], ids=["own", "older"])
+def test_it_takes_connectors_whose_secrets_it_cannot_see_and_logs_no_password(tmp_path, image):
     connectors = [{"name": "up", "type": "mqtt", "url": "mqtts://b.example", "client_id": "a", "topics": ["#"], "username": "ann",
                    "password": "hunter2", "ca_file": "/etc/skeinmq/connectors/ca"},
                   {"name": "crm", "type": "http", "url": "https://crm.example/hunter2", "from": ["#"], "headers": {"X-Key": "hunter2"}},
                   {"name": "erp", "type": "http", "url": "https://erp.example/", "from": ["#"], "signing_secret": "${secret:erp}"}]
-    assert complaints(tmp_path, render("--set", "connectorSecret=mine", "--set-json", f"config.connectors={json.dumps(connectors)}")) == ""
+    connectors.append({"name": "archive", "target": "db", "from": ["#"], "table": "archive"})
+    targets = [{"name": "db", "type": "postgres", "url": "postgresql://mq@db/fleet", "password": "hunter2"}]
+    config = f"config.connectors={json.dumps(connectors)},config.targets={json.dumps(targets)}"
+    assert complaints(tmp_path, render(*image, "--set", "connectorSecret=mine", "--set-json", config)) == ""
 
 
 @pytest.mark.parametrize("values, named", [("config.log.level=warn", "^$"), ("config.authorization.file=/nowhere", "/nowhere"),
@@ -139,7 +147,7 @@ def test_the_chart_moves_the_keys_that_a_definitions_file_takes(tmp_path):
     {"connectors": [RULE]}, {"queues": [{"name": "jobs", "from": "jobs/#"}]}, {"presence": {"events": True}},
     {"targets": [{"name": "crm", "type": "http", "url": "https://crm.example/"}]}, {"topic_limits": [{"filter": "a", "publish_rate": 5}]},
     {"limits": {"max_total_queued_bytes": "2GiB", "when_node_full": "refuse", "max_total_connector_bytes": "1GiB"}}], ids=json.dumps)
-@pytest.mark.parametrize("values", [(), ARGO, ("--set", "envFrom[0].secretRef.name=mine")], ids=["defaults", "argo", "envFrom"])
+@pytest.mark.parametrize("values", [(), ARGO, ("--set", "image.tag=next,builtImageTag=next")], ids=["defaults", "argo", "script"])
 def test_definitions_and_limits_replace_no_pod(tmp_path, values, config):
     changed = render(*values, *(f"--set-json=config.{key}={json.dumps(value)}" for key, value in config.items()))
     assert template_of(changed) == template_of(render(*values))
@@ -151,18 +159,56 @@ def test_running_pods_get_no_definitions_that_are_meant_for_their_successors(api
     api.objects.update(render(*WITH_RULE))
     theirs = definitions_file_of(api.objects)
     queue = ("--set-json", 'config.queues=[{"name": "jobs", "from": "jobs/#"}]')
-    upgraded = render_at(api, *queue, "--set", "image.tag=next")
+    upgraded = render_at(api, *queue, "--set", "image.tag=next,configReload=true")
     entries = upgraded["ConfigMap", f"{BROKER}-access"]["data"]
     assert entries[theirs] == api.objects["ConfigMap", f"{BROKER}-access"]["data"][theirs]
     assert "queues" in definitions_of(upgraded) and "queues" not in entries[theirs]
     api.objects.update(upgraded)
-    assert theirs not in render_at(api, *queue, "--set", "image.tag=next")["ConfigMap", f"{BROKER}-access"]["data"]
+    assert theirs not in render_at(api, *queue, "--set", "image.tag=next,configReload=true")["ConfigMap", f"{BROKER}-access"]["data"]
 
 
 def test_a_variable_still_overrides_a_limit_under_config():
     documents = render("--set", "config.limits.max_sessions=5,extraEnv[0].name=SKEINMQ_LIMITS_MAX_SESSIONS",
                        "--set-string", "extraEnv[0].value=6")
     assert definitions_of(documents) == {} and yaml.safe_load(config_of(documents))["limits"]["max_sessions"] == 5
+
+
+@pytest.mark.parametrize("values", [(), WITH_RULE, OLDER, ("--set", "config.limits.max_connector_queued_bytes=1GiB")])
+def test_env_from_overrides_limits_under_config_and_the_defaults_of_the_chart(tmp_path, values):
+    documents = render(*ENV_FROM, *values, "--set", "config.limits.max_sessions=5,cluster.enabled=false,replicaCount=1")
+    wanted = {"max_sessions": "6", "max_total_connector_bytes": "7MiB", "max_outbox_bytes": "8MiB"}
+    environment = {f"SKEINMQ_LIMITS_{key.upper()}": value for key, value in wanted.items()}
+    for each in template_of(documents)["spec"]["containers"][0]["env"]:  # Kubernetes lets `env` override `envFrom`
+        environment[each["name"]] = each.get("value", "mq-0").replace("/etc/skeinmq/config", str(tmp_path))
+    for name, text in {"skeinmq.yaml": config_of(documents), **documents["ConfigMap", f"{BROKER}-access"]["data"]}.items():
+        (tmp_path / name).write_text(text)
+    printed = subprocess.run([program(), "--print-config", f"--config={tmp_path}/skeinmq.yaml"], env=environment,
+                             capture_output=True, text=True, check=True).stdout
+    assert {key: str(yaml.safe_load(printed)["limits"][key]) for key in wanted} == wanted
+
+
+def test_with_env_from_definitions_still_replace_no_pod():
+    assert template_of(render(*ENV_FROM, *WITH_RULE)) == template_of(render(*ENV_FROM))
+    assert definitions_of(render(*ENV_FROM, *WITH_RULE)) == {"connectors": [RULE]}
+
+
+@pytest.mark.parametrize("values", ["image.tag=older", "image.tag=older,builtImageTag=next", f"image.digest=sha256:{'0' * 64}",
+                                    "configReload=false"])
+def test_an_image_that_may_be_older_gets_nothing_that_it_lacks(values):
+    documents = render(*WITH_RULE, "--set", f"{values},config.limits.max_connector_queued_bytes=1GiB")
+    assert yaml.safe_load(config_of(documents))["connectors"] == [RULE]
+    assert not re.findall("definitions_file|skip-absent-files|max_total_connector_bytes", str(documents).lower())
+
+
+def test_an_image_that_runs_without_a_definitions_file_keeps_doing_so(api):
+    assert definitions_of(render_at(api, *WITH_RULE))["connectors"] == [RULE]
+    api.objects.update(render("--set", "configReload=false"))
+    assert yaml.safe_load(config_of(render_at(api, *WITH_RULE)))["connectors"] == [RULE]
+
+
+def test_an_older_program_cannot_ignore_the_definitions():
+    """It only warns of an unknown variable, but refuses an unknown key in a flag."""
+    assert "--set=definitions_file=$(SKEINMQ_DEFINITIONS_FILE)" in template_of(render())["spec"]["containers"][0]["args"]
 
 
 def test_without_config_reload_the_definitions_belong_to_the_revision(tmp_path):

@@ -10,7 +10,7 @@ with `config`, its entry of the configuration, and `certificates`, which is clie
 {{- $_ := set $mq "authenticators" (include "skeinmq.authenticators" . | fromYamlArray) -}}
 {{- $_ = set $mq "listeners" dict -}}
 {{- range $name, $listener := deepCopy .Values.listeners }}{{ if .enabled -}}
-  {{- if has .scheme (list "tls" "wss") -}}
+  {{- if and (has .scheme (list "tls" "wss")) (or (not (.options).psk_file) (hasKey . "tls")) -}}
     {{- $common := pick $.Values.clientTls "clientCa" "crl" | deepCopy -}}
     {{- /* The common revocation list is not that of another authority. */ -}}
     {{- if hasKey (dig "tls" "clientCa" dict .) "secret" }}{{ $_ = set $common.crl "secret" "" }}{{ end -}}
@@ -158,7 +158,10 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 {{/* (dict "root" $ "name" NAME "listener" FIELDS) */}}
 {{- define "skeinmq.listener" -}}
 {{- $all := list -}}
-{{- range .root.mq.authenticators }}{{ $all = append $all .name }}{{ end -}}
+{{- range .root.mq.authenticators -}}
+  {{- if ne (toString .type) "psk" }}{{ $all = append $all .name -}}
+  {{- else if ($.listener.options).psk_file }}{{ $all = prepend $all .name }}{{ end -}}
+{{- end -}}
 name: {{ quote .name }}
 url: {{ .listener.scheme }}://{{ .root.mq.anyAddress }}:{{ .listener.port }}
 {{- with dig "authentication" $all .listener }}

@@ -35,8 +35,21 @@
 {{- end -}}
 
 {{/*
+"true" unless the image may be one up to e8d8298, which knows neither definitions_file nor --skip-absent-files. A tag does not
+tell its age. So `auto` trusts only the chart's own tags, and not even these if pods run that image without such a file.
+*/}}
+{{- define "skeinmq.imageIsCurrent" -}}
+{{- $v := .Values -}}
+{{- $ownTag := and (not $v.image.digest) (or (not $v.image.tag) (has $v.image.tag (list .Chart.AppVersion $v.builtImageTag))) -}}
+{{- $pod := dig "spec" "template" "spec" dict .mq.running.set | toJson -}}
+{{- $runsWithout := and (contains (toJson .mq.image) $pod) (not (contains "SKEINMQ_DEFINITIONS_FILE" $pod)) -}}
+{{- if ternary $v.configReload (and $ownTag (not $runsWithout)) (kindIs "bool" $v.configReload) }}true{{ end -}}
+{{- end -}}
+
+{{/*
 Sets .mq.config, the whole configuration, and its two parts: .mq.fixed belongs to a revision of the pods, and .mq.definitions
 reloads. The second overrides the first, and the environment too. So a key that extraEnv names stays in the first.
+With envFrom, whose variables are unknown, only the lists reload. .mq.connectorQuota is the default that skeinmq.env sets, if any.
 */}}
 {{- define "skeinmq.divideConfig" -}}
 {{- $v := .Values -}}
@@ -44,21 +57,33 @@ reloads. The second overrides the first, and the environment too. So a key that 
 {{- $given := deepCopy $v.config -}}
 {{- $live := dict -}}
 {{- $variables := toJson $v.extraEnv -}}
+{{- $ownFile := or $given.definitions_file (contains `"SKEINMQ_DEFINITIONS_FILE"` $variables) -}}
+{{- $reloads := and (eq (include "skeinmq.imageIsCurrent" .) "true") (not $ownFile) -}}
+{{- $listsOnly := and $reloads $v.envFrom -}}
+{{- $eighth := and $v.persistence.enabled (include "skeinmq.eighthOfVolume" .) -}}
 
-{{- /* Connectors take half of the outbox's room, unless a variable may have set it. */ -}}
-{{- if and $v.persistence.enabled (or $given.connectors $given.targets) (not $v.envFrom) (not (contains "MAX_OUTBOX_BYTES" $variables)) -}}
-  {{- $_ := set $live "limits" (dict "max_outbox_bytes" (include "skeinmq.eighthOfVolume" .)) -}}
+{{- /* Connectors take half of the outbox's room, unless that may override a variable. */ -}}
+{{- if and $eighth (or $given.connectors $given.targets) (not $listsOnly) (not (contains "MAX_OUTBOX_BYTES" $variables)) -}}
+  {{- $_ := set $live "limits" (dict "max_outbox_bytes" $eighth) -}}
 {{- end -}}
-{{- /* The chart's quota must not undercut a limit that the values give to one connector. */ -}}
-{{- if and (contains "max_connector_queued_bytes" (toJson $given)) (not (contains "max_total_connector_bytes" (lower $variables))) -}}
+
+{{- /* The connectors' quota must not undercut a limit that the values give to one connector. Older programs take it only as a
+variable, which overrides envFrom. */ -}}
+{{- $limited := contains "max_connector_queued_bytes" (toJson $given) -}}
+{{- $quota := and (not (lower $variables | regexMatch "max_(connector_queued|total_connector)_bytes")) $eighth -}}
+{{- if and $quota $limited $reloads (not $listsOnly) -}}
   {{- $_ := mustMergeOverwrite $live (dict "limits" (dict "max_total_connector_bytes" "unlimited")) -}}
+{{- else if or $limited (and $v.envFrom (not $reloads) (not $given.connectors)) -}}
+  {{- $quota = "" -}}
+{{- else if and $quota $listsOnly -}}
+  {{- $_ := set $fixed.limits "max_total_connector_bytes" $quota -}}
 {{- end -}}
 
 {{- range $key := include "skeinmq.reloadingKeys" . | fromYamlArray -}}
   {{- $path := splitList "." $key -}}
   {{- $from := ternary $given (get $given (first $path)) (empty (rest $path)) -}}
   {{- $isVariable := contains (printf `"SKEINMQ_%s"` (replace "." "_" $key | upper)) $variables -}}
-  {{- if and (kindIs "map" $from) (hasKey $from (last $path)) (not $isVariable) -}}
+  {{- if and (kindIs "map" $from) (hasKey $from (last $path)) (not $isVariable) (not (and $listsOnly (rest $path))) -}}
     {{- $moved := pick $from (last $path) -}}
     {{- $_ := mustMergeOverwrite $live (ternary $moved (dict (first $path) $moved) (empty (rest $path))) -}}
     {{- $_ = unset $from (last $path) -}}
@@ -68,10 +93,10 @@ reloads. The second overrides the first, and the environment too. So a key that 
 
 {{- $fixed = mustMergeOverwrite $fixed $given -}}
 {{- $whole := mustMergeOverwrite (deepCopy $fixed) $live -}}
-{{- $reloads := and (ne (toString $v.configReload) "false") (not $given.definitions_file) (not (contains `"SKEINMQ_DEFINITIONS_FILE"` $variables)) -}}
 {{- $_ := set .mq "config" $whole -}}
 {{- $_ = set .mq "fixed" (ternary $fixed $whole $reloads) -}}
 {{- $_ = set .mq "definitions" (ternary $live dict $reloads) -}}
+{{- $_ = set .mq "connectorQuota" $quota -}}
 {{- $_ = set .mq "reloads" $reloads -}}
 {{- end -}}
 

@@ -52,11 +52,7 @@ securityContext: {{ ternary (omit .security "runAsUser" "runAsGroup" "fsGroup") 
 {{- $cluster := .Values.cluster -}}
 - {name: SKEINMQ_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 {{- $keys := dict "limits.when_node_full" "drop" }}
-{{- /* The chart's quota must not undercut a limit that the values give to connectors. */}}
-{{- $limited := toJson .Values.extraEnv | lower | regexMatch "max_(connector_queued|total_connector)_bytes" }}
-{{- if and .Values.persistence.enabled (not $limited) }}
-  {{- $_ := set $keys "limits.max_total_connector_bytes" (include "skeinmq.eighthOfVolume" .) }}
-{{- end }}
+{{- with .mq.connectorQuota }}{{ $_ := set $keys "limits.max_total_connector_bytes" . }}{{ end }}
 {{- if .mq.reloads }}
 - {name: SKEINMQ_DEFINITIONS_FILE, value: /etc/skeinmq/config/{{ include "skeinmq.definitionsName" . }}}
 {{- end }}
@@ -213,7 +209,8 @@ certificate, token or PROXY header, and it knows a private authority only from c
 {{- define "skeinmq.admitsTest" -}}
 {{- $users := ternary "users" "user-secrets" .root.Values.auth.enabled -}}
 {{- $open := or .ownLogin .config.allow_anonymous (has $users (default list .config.authentication)) -}}
-{{- if and $open (not .config.proxy_from) (ne (toString .config.client_certificates) "required") }}true{{ end -}}
+{{- $needsKey := and .config.psk_file (not .config.cert_file) -}}
+{{- if and $open (not $needsKey) (not .config.proxy_from) (ne (toString .config.client_certificates) "required") }}true{{ end -}}
 {{- end -}}
 
 {{/* The variables with a test's login: (dict "root" $ "password" VARIABLE), and optionally "secret". Empty: the chart has no user. */}}

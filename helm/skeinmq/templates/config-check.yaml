@@ -19,13 +19,20 @@
 {{- $secrets := include "skeinmq.projected" (ternary $mq.folders dict $whole) | fromYaml -}}
 {{- $files := dict "skeinmq.yaml" (toYaml $mq.fixed) "acl.yaml" $mq.rules -}}
 {{- $arguments := list "--check-config" "--config=/etc/skeinmq/config/skeinmq.yaml" -}}
-{{- if not $whole }}{{ $arguments = append $arguments "--skip-absent-files" }}{{ end -}}
+{{- $checks := dict -}}
+{{- if and (not $whole) (include "skeinmq.imageIsCurrent" .) -}}
+  {{- $arguments = append $arguments "--skip-absent-files" -}}
+{{- else if not $whole -}}
+  {{- $files = merge (include "skeinmq.filesOfOlderCheck" . | fromJson) $files -}}
+  {{- $arguments = prepend (rest $arguments) "--print-config" -}}
+  {{- $checks = dict "rules" (list "--check-config" "--config=/etc/skeinmq/config/without-files.yaml") -}}
+{{- end -}}
 {{- $definitions := include "skeinmq.definitionsName" . -}}
 {{- if $mq.reloads }}{{ $_ := set $files $definitions (toYaml $mq.definitions) }}{{ end -}}
 {{- if dig "tenants" "file" "" $mq.config }}{{ $_ := set $files "tenants.yaml" $mq.tenants }}{{ end -}}
 {{- /* An older program would ignore these variables: it would lock users out, and drop queues. It refuses the flags. */ -}}
 {{- if and $v.auth.users $mq.usersByApi }}{{ $arguments = append $arguments "--set=user_secrets.dir=/etc/skeinmq/users" }}{{ end -}}
-{{- if $mq.definitions }}{{ $arguments = append $arguments (print "--set=definitions_file=/etc/skeinmq/config/" $definitions) }}{{ end -}}
+{{- if $mq.reloads }}{{ $arguments = append $arguments (print "--set=definitions_file=/etc/skeinmq/config/" $definitions) }}{{ end -}}
 
 {{- /* The brokers' variables. Objects that the new revision may make are optional. */ -}}
 {{- $env := include "skeinmq.env" . | fromYamlArray -}}
@@ -58,13 +65,16 @@ spec:
   {{- $_ := set $fields "serviceAccountName" (and (not $v.serviceAccount.create) $mq.account) }}
   {{- include "skeinmq.podSpec" (dict "root" $ "security" $v.podSecurityContext "fields" $fields) | nindent 2 }}
   containers:
-    - name: config
+    {{- range $name, $_ := set $checks "config" $arguments }}
+    - name: {{ $name }}
       image: {{ $mq.image }}
       imagePullPolicy: {{ $v.image.pullPolicy }}
       securityContext: {{ toJson $v.securityContext }}
-      args: {{ toJson $arguments }}
+      args: {{ toJson . }}
+      {{- if eq $name "config" }}
       env: {{- toYaml $env | nindent 8 }}
       envFrom: {{ toJson $envFrom }}
+      {{- end }}
       terminationMessagePolicy: FallbackToLogsOnError
       resources: {{ default dict ($v.configCheck).resources | toJson }}
       volumeMounts:
@@ -73,6 +83,7 @@ spec:
         - {name: users, mountPath: /etc/skeinmq/users, readOnly: true}
         {{- end }}
         {{- with $secrets.mounts }}{{ toYaml . | nindent 8 }}{{ end }}
+    {{- end }}
   volumes:
     - name: config
       downwardAPI:

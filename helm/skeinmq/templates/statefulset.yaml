@@ -67,7 +67,12 @@ spec:
           image: {{ $mq.image }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
           securityContext: {{ toJson $v.securityContext }}
-          args: [--config=/etc/skeinmq/{{ ternary "zone" "config" $mq.zoneLookup }}/skeinmq.yaml]
+          args:
+            - --config=/etc/skeinmq/{{ ternary "zone" "config" $mq.zoneLookup }}/skeinmq.yaml
+            {{- /* An older program would ignore the variable, and drop the connectors' queues. It refuses the flag. */}}
+            {{- if $mq.reloads }}
+            - --set=definitions_file=$(SKEINMQ_DEFINITIONS_FILE)
+            {{- end }}
           env: {{- include "skeinmq.env" . | nindent 12 }}
           {{- with $v.envFrom }}
           envFrom: {{ toJson . }}

@@ -2,6 +2,7 @@ automountServiceAccountToken: false
 containers:
 - args:
   - --config=/etc/skeinmq/config/skeinmq.yaml
+  - --set=definitions_file=$(SKEINMQ_DEFINITIONS_FILE)
   env:
   - name: SKEINMQ_NODE_ID
     valueFrom:
