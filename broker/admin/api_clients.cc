@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/tenants/names.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
@@ -266,7 +267,13 @@ Reply MySubscriptions(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(const auto place, PlaceOf(request));
   const size_t end = place.find('\0');
   if (end != place.npos) query.after = {place.substr(0, end), place.substr(end + 1)};
-  ASSIGN_OR_RETURN(const auto list, api.clients->Subscriptions(query));
+  // The rows are sorted by client id, so those of a tenant follow each other.
+  const std::optional<std::string> tenant = ParameterOf(request, "tenant");
+  const std::string prefix = tenant ? tenants::IdPrefixOf(*tenant) : "";
+  if (query.after.first < prefix) query.after = {prefix, ""};
+  ASSIGN_OR_RETURN(auto list, api.clients->Subscriptions(query));
+  const auto outside = [&](const auto& row) { return !row.client_id.starts_with(prefix); };
+  if (std::erase_if(list.rows, outside) > 0) list.more = false;
   Json json;
   json["subscriptions"] = Json::array();
   for (const inspect::SubscriptionRow& row : list.rows) {
@@ -284,6 +291,7 @@ Response ListSubscriptions(const ApiOptions& api, const Request& request) {
   const Response mine = ResponseOf(MySubscriptions(api, request));
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
   Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  AddRefusals(&parts);
   return Ok(Merge(&parts, "subscriptions", LimitOf(request).value(), SubscriptionPlace));
 }
 
@@ -297,6 +305,7 @@ Reply MyEvents(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(query.kind, ChoiceOf<shard::EventKind>(request, "kind", shard::kEventNames));
   query.client_id = ParameterOf(request, "client_id");
   query.user_name = ParameterOf(request, "username");
+  query.tenant = ParameterOf(request, "tenant");
   ASSIGN_OR_RETURN(const auto events, api.clients->EventsOf(query));
   Json json;
   json["events"] = Json::array();
@@ -372,9 +381,9 @@ void AddClientRoutes(const ApiOptions& api, Router* router) {
               KickClient);
   router->Add("DELETE", "/api/v1/clients/{client_id}/session", Role::kAdmin, {}, &api, EndSession);
   router->Add("GET", "/api/v1/subscriptions", Role::kRead,
-              {"filter", "client_id", "limit", "cursor"}, &api, ListSubscriptions);
+              {"filter", "client_id", "limit", "cursor", "tenant"}, &api, ListSubscriptions);
   router->Add("GET", "/api/v1/events", Role::kRead,
-              {"after", "kind", "client_id", "username", "limit"}, &api, ListEvents);
+              {"after", "kind", "client_id", "username", "limit", "tenant"}, &api, ListEvents);
 }
 
 }  // namespace skein::admin

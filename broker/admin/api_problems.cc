@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "broker/access/tenants/names.h"
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/problem_json.h"
@@ -100,13 +101,20 @@ Parts GatherEvidence(const ApiOptions& api, Request request, const inspect::Clie
 Reply ListProblems(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(const auto kind,
                    ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames));
-  const inspect::SuspectQuery query{kind, ParameterOf(request, "search").value_or("")};
+  inspect::SuspectQuery query{kind, ParameterOf(request, "search").value_or("")};
+  const std::optional<std::string> tenant = ParameterOf(request, "tenant");
+  const std::string prefix = tenant ? tenants::IdPrefixOf(*tenant) : "";
+  if (query.search.empty()) query.search = prefix;
   ASSIGN_OR_RETURN(const auto limit, LimitOf(request));
   if (request.from_node)
     return request.body.empty() ? MySuspects(api, query) : ResponseOf(MyEvidence(api, request));
 
   Request told = request;
   told.body.clear();
+  if (told.query.erase("tenant") > 0) {  // older releases know only the search
+    told.query.erase("search");
+    told.query.emplace("search", query.search);
+  }
   const Parts named = Gather(told, api.peers, api.node->name(), MySuspects(api, query));
   std::vector<inspect::ClientIds> lists;
   for (const Part& part : named.parts)
@@ -114,7 +122,8 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
   const inspect::ClientIds suspects = inspect::MergeSuspects(lists);
   if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
   Parts examined = GatherEvidence(api, told, suspects);
-  const std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), query);
+  std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), query);
+  std::erase_if(faulty, [&](const auto& each) { return !each.client_id.starts_with(prefix); });
 
   std::set<std::string> silent;
   AddUnanswered(named, &silent);
@@ -128,7 +137,7 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
 }  // namespace
 
 void AddProblemRoutes(const ApiOptions& api, Router* router) {
-  router->Add("GET", "/api/v1/problems", Role::kRead, {"kind", "search", "limit"}, &api,
+  router->Add("GET", "/api/v1/problems", Role::kRead, {"kind", "search", "limit", "tenant"}, &api,
               ListProblems);
 }
 

@@ -125,10 +125,11 @@ struct RotationOrder {
 absl::StatusOr<RotationOrder> ReadRotationOrder(const Request& request) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::FieldReader fields(body);
-  fields.Update(users::CheckFields(body, {"role", "action", "force", "cursor"}));
+  fields.Update(users::CheckFields(body, {"role", "action", "force", "cursor", "prefix"}));
   RotationOrder order;
   fields.Read("role", &order.query.role);
   if (order.query.role.empty()) fields.Refuse("role", "is missing");
+  fields.Read("prefix", &order.query.prefix);
   fields.ReadWord("action", {"start", "finish", "cancel"}, &order.action);
   if (order.action.empty()) fields.Refuse("action", "is missing");
   order.query.only_open = order.action != "start";

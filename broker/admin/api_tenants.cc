@@ -115,7 +115,7 @@ Reply SetTenant(UserApi& api, const Request& request, const std::string& name) {
   return api.writer.Write(
       request, [&](const catalog::Table& table, UserWriter::Plan* plan, Json* answer) {
         const auto entry = EntryToChange(request, table, EntryKind::kTenant, name);
-        if (!entry.ok() && !request.if_match.empty())
+        if (!entry.ok() && !MayCreate(request, entry.status()))
           return absl::AbortedError(entry.status().message());
         tenants::Spec spec = tenants::Decode(name, entry.ok() ? entry->value : "");
         if (spec.deleting)

@@ -296,7 +296,7 @@ Reply SetRole(UserApi& api, const Request& request, const std::string& name) {
   RETURN_IF_ERROR(users::ReadRole(body, {}, &role));
   return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
-    if (!entry.ok() && !request.if_match.empty())
+    if (!entry.ok() && !MayCreate(request, entry.status()))
       return absl::AbortedError(entry.status().message());
     plan->batch.changes.push_back({EntryKind::kRole, name, users::Encode(role),
                                    entry.ok() ? entry->revision : catalog::kAbsent});

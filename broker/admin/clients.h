@@ -43,6 +43,7 @@ struct EventQuery {
   std::optional<std::string> client_id;
   std::optional<std::string> user_name;
   size_t limit = 100;
+  std::optional<std::string> tenant = {};
 };
 
 struct Events {

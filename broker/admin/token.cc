@@ -34,13 +34,17 @@ Hash HashOf(std::string_view text) {
 absl::StatusOr<std::string> ReadToken(const std::string& file) {
   const absl::StatusOr<std::string> text = skein::ReadText(file);
   if (!text.ok()) return text.status();
-  std::string_view lines = WithoutBlanks(*text);
+  return ParseToken(file, *text);
+}
+
+absl::StatusOr<std::string> ParseToken(const std::string& source, std::string_view text) {
+  std::string_view lines = WithoutBlanks(text);
   const std::string token(WithoutBlanks(TakeLine(&lines)));
   const bool good =
       std::all_of(token.begin(), token.end(), [](unsigned char c) { return std::isgraph(c) != 0; });
   if (!good || token.size() < kShortest || token.size() > kMaxBearerBytes) {
     return absl::InvalidArgumentError(
-        absl::StrCat(file, ": its first line is no token: ", kShortest, " to ", kMaxBearerBytes,
+        absl::StrCat(source, ": its first line is no token: ", kShortest, " to ", kMaxBearerBytes,
                      " printable characters without blanks; try `openssl rand -hex 32`"));
   }
   return token;

@@ -16,6 +16,8 @@ namespace skein::admin {
 
 // The first line of the file.
 absl::StatusOr<std::string> ReadToken(const std::string& file);
+// The same for a text. source: what an error calls it.
+absl::StatusOr<std::string> ParseToken(const std::string& source, std::string_view text);
 
 // Whether an Authorization header ("Bearer ...") shows the token.
 bool ShowsToken(std::string_view authorization, std::string_view token);

@@ -14,6 +14,7 @@
 #include "broker/admin/node.h"
 #include "broker/shard/inspect/explain.h"
 #include "broker/shard/trace/book.h"
+#include "broker/shard/trace/message_feed.h"
 #include "broker/shard/trace/topic_watch.h"
 
 namespace skein::admin {
@@ -39,6 +40,9 @@ class Traces {
   // see trace::TopicWatches.
   virtual absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string& filter,
                                                           uint64_t after) = 0;
+  // The same for each message, see trace::MessageFeeds.
+  virtual absl::StatusOr<trace::FeedPage> ReadFeed(const std::string& filter,
+                                                   std::optional<uint64_t> after) = 0;
 };
 
 }  // namespace skein::admin

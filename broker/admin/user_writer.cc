@@ -64,6 +64,11 @@ absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catal
                                          " has revision ", revision, " now; read it again"));
 }
 
+bool MayCreate(const Request& request, const absl::Status& missing) {
+  const std::string& wanted = request.if_match;
+  return wanted.empty() || (absl::IsNotFound(missing) && (wanted == "0" || wanted == "\"0\""));
+}
+
 Response OkWithRevision(Json json, catalog::Revision revision, int status) {
   json["revision"] = revision;
   Response response = Ok(json, status);

@@ -72,6 +72,8 @@ bool MaySee(const Request& request, const catalog::Entry& user);
 // The entry that a request wants to change. NOT_FOUND: there is none; ABORTED: If-Match differs.
 absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catalog::Table& table,
                                              catalog::Kind kind, const std::string& name);
+// missing: the error of EntryToChange(). "If-Match: 0" asks for an entry that does not exist.
+bool MayCreate(const Request& request, const absl::Status& missing);
 // A successful response that carries the revision in the field "revision" and as its ETag.
 Response OkWithRevision(Json json, catalog::Revision revision, int status = 200);
 // "there is no user 'NAME'".

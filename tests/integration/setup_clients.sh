@@ -4,6 +4,7 @@
 #   tests/integration/setup_clients.sh BUILD_DIR
 #
 # BUILD_DIR/clients/venv2   a Python environment with Paho MQTT 2.x
+# BUILD_DIR/clients/openapi a Python environment with a generator of OpenAPI clients
 # BUILD_DIR/clients/js      MQTT.js with the versions of drivers/js/package-lock.json
 # BUILD_DIR/clients/c       the Paho C driver program
 # build/kafka               a Kafka broker
@@ -32,6 +33,14 @@ if [[ $("$venv/bin/python" -c 'import paho.mqtt; print(paho.mqtt.__version__)' 2
   rm -rf "$venv"
   /usr/bin/python3 -m venv "$venv"
   "$venv/bin/python" -m pip install --quiet --disable-pip-version-check "paho-mqtt==$paho_python_version"
+fi
+
+generator=$clients/openapi
+if ! cmp -s "$here/drivers/openapi-requirements.txt" "$generator/requirements.txt"; then
+  echo "setup_clients: openapi-python-client -> $generator"
+  /usr/bin/python3 -m venv --clear "$generator"
+  "$generator/bin/python" -m pip install --quiet --disable-pip-version-check -r "$here/drivers/openapi-requirements.txt"
+  cp "$here/drivers/openapi-requirements.txt" "$generator/requirements.txt"
 fi
 
 js=$clients/js

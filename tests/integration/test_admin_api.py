@@ -417,6 +417,14 @@ def test_topics_are_watched_on_all_nodes(cluster, node, name):
         api(node, "/api/v1/topics", filter=wrong, status=400)
 
 
+def test_messages_are_followed(cluster, node, name):
+    begun = api(node, "/api/v1/messages", filter=name)
+    api(cluster.nodes["c"], "/api/v1/publish", "POST", {"topic": name, "user_properties": [["k", "v"]]})
+    answer = api(node, "/api/v1/messages", filter=name, after=begun["last"])
+    assert [(row["node"], row["properties"]) for row in answer["messages"]] == [("c", {"user_properties": [["k", "v"]]})]
+    assert api(node, "/api/v1/messages", filter=name, after=answer["last"])["messages"] == []
+
+
 def test_a_client_is_shown_where_it_connected_and_where_it_left_last(cluster, node, name):
     for client_id in cluster.ids(name, 12):
         cluster.join("c", client_id, lasting=True)

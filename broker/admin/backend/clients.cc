@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/tenants/names.h"
 #include "broker/admin/backend/shards.h"
 #include "broker/base/status.h"
 #include "broker/shard/inspect/password_scan.h"
@@ -84,7 +85,7 @@ struct EventScan {
   bool Step(const shard::ShardState& state) {
     for (const shard::ClientEvent& event : state.diagnostics.events.events())
       AddIfWanted(event);
-    if (!query.kind && !query.client_id && !query.user_name) return true;
+    if (!query.kind && !query.client_id && !query.user_name && !query.tenant) return true;
     // An incident keeps its event when other clients have pushed that out of the log.
     for (const shard::IncidentLog::Entry& entry : state.diagnostics.incidents.All())
       AddIfWanted(entry.incident->event);
@@ -95,7 +96,14 @@ struct EventScan {
     const bool wanted =
         (!query.kind || event.kind == *query.kind) && Names(query.client_id, event.client_id) &&
         Names(query.user_name, event.user_name) && (!query.after || event.number > *query.after);
-    if (wanted) events.push_back(event);
+    if (wanted && IsOfTenant(event)) events.push_back(event);
+  }
+
+  // A refused login may have its tenant only in the user name.
+  bool IsOfTenant(const shard::ClientEvent& event) const {
+    if (!query.tenant) return true;
+    const std::string_view by_id = tenants::TenantOfId(event.client_id);
+    return *query.tenant == (by_id.empty() ? tenants::TenantOfUser(event.user_name) : by_id);
   }
 
   // The log has only the beginning of a long name.

@@ -48,6 +48,7 @@ absl::Status AdminTraces::TellShards(shard::Broker* broker) {
   trace::Targets all;
   if (const TargetsPtr traces = book_.Running(broker->Now())) all = *traces;
   watches_.AddTargets(broker->Now(), &all);
+  feeds_.AddTargets(broker->Now(), &all);
   const auto targets = std::make_shared<const trace::Targets>(std::move(all));
   const auto set = [](TargetsPtr* its, shard::Core* core) {
     core->state().tracing.Set(*its);
@@ -90,12 +91,29 @@ absl::StatusOr<trace::TopicChanges> AdminTraces::WatchTopics(const std::string& 
         trace::TopicWatches::kMaxWatches, " other filters are being watched; a watch ends ",
         trace::TopicWatches::kLeaseMs / 1'000, " s after its last request"));
   }
-  if (lease.changed || shards_behind_) {
-    const absl::Status told = TellShards(broker);
-    shards_behind_ = !told.ok();
-    if (!told.ok()) return told;
-  }
+  RETURN_IF_ERROR(UpdateShards(broker, lease.changed));
   return lease.watch->Read(after);
+}
+
+absl::StatusOr<trace::FeedPage> AdminTraces::ReadFeed(const std::string& filter,
+                                                      std::optional<uint64_t> after) {
+  ASSIGN_OR_RETURN(shard::Broker* const broker, node_.broker());
+  const trace::MessageFeeds::Lease lease = feeds_.Renew(filter, broker->Now());
+  if (lease.feed == nullptr) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        trace::MessageFeeds::kMaxFeeds, " other filters are being followed; one gives way ",
+        trace::MessageFeeds::kIdleMs / 1'000, " s after its last request"));
+  }
+  // A new reader must not return while the reader that has begun the feed still tells the shards.
+  RETURN_IF_ERROR(UpdateShards(broker, lease.changed || !after));
+  return lease.feed->Read(after);
+}
+
+absl::Status AdminTraces::UpdateShards(shard::Broker* broker, bool changed) {
+  if (!changed && !shards_behind_) return absl::OkStatus();
+  const absl::Status told = TellShards(broker);
+  shards_behind_ = !told.ok();
+  return told;
 }
 
 std::string AdminTraces::NewTraceId() {

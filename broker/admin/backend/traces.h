@@ -35,14 +35,19 @@ class AdminTraces final : public Traces {
   std::string NewTraceId() override;
   absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string& filter,
                                                   uint64_t after) override;
+  absl::StatusOr<trace::FeedPage> ReadFeed(const std::string& filter,
+                                           std::optional<uint64_t> after) override;
 
  private:
+  // Tells the shards if a lease has changed, or if the last attempt has failed.
+  absl::Status UpdateShards(shard::Broker* broker, bool changed);
   // The shards follow the traces of the book, and the watches.
   absl::Status TellShards(shard::Broker* broker);
 
   BrokerSource& node_;
   trace::Book book_;
   trace::TopicWatches watches_;
+  trace::MessageFeeds feeds_;
   std::atomic<bool> shards_behind_{false};  // some shard has not heard of the last watch
   Mutex telling_;                           // one change after the other
 };

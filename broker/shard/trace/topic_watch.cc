@@ -7,31 +7,43 @@
 namespace skein::trace {
 namespace {
 
+constexpr size_t kWatchOverheadBytes = 128;
+
 // Estimates the topic's size in memory, and as JSON.
 size_t WatchedBytes(const WatchedTopic& topic) {
-  constexpr size_t kOverheadBytes = 128;
-  constexpr size_t kEscapedBytes = 6;  // of a control character
-  size_t bytes = kOverheadBytes + topic.topic.size();
-  for (const WatchedMessage& message : topic.messages) {
-    bytes += kOverheadBytes + message.payload.size() + message.client_id.size();
-    if (message.properties) bytes += kEscapedBytes * message.properties->size();
-  }
+  size_t bytes = kWatchOverheadBytes + topic.topic.size();
+  for (const WatchedMessage& message : topic.messages)
+    bytes += message.EstimateBytes();
   return bytes;
 }
 
 }  // namespace
 
-void TopicWatch::Add(const mqtt::Message& message, TimeMs now, std::string_view client_id,
-                     size_t payload_bytes) {
+WatchedMessage WatchedMessage::Of(const mqtt::Message& message, TimeMs now,
+                                  std::string_view publisher, size_t most_payload,
+                                  size_t most_properties) {
   WatchedMessage watched{0,
                          now,
                          message.qos(),
                          message.retain(),
                          message.payload().size(),
-                         std::string(message.payload().substr(0, payload_bytes))};
-  watched.client_id = client_id;
-  if (message.properties().size() <= kPayloadBytes) watched.properties = message.properties();
+                         std::string(message.payload().substr(0, most_payload))};
+  watched.client_id = publisher;
+  if (message.properties().size() <= most_properties) watched.properties = message.properties();
   watched.expiry_seconds = message.expiry_seconds();
+  return watched;
+}
+
+size_t WatchedMessage::EstimateBytes() const {
+  constexpr size_t kEscapedBytes = 6;  // of a control character
+  return kWatchOverheadBytes + payload.size() + client_id.size() +
+         (properties ? kEscapedBytes * properties->size() : 0);
+}
+
+void TopicWatch::Add(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+                     size_t payload_bytes) {
+  WatchedMessage watched =
+      WatchedMessage::Of(message, now, client_id, payload_bytes, kPayloadBytes);
   MutexLock lock(mutex_);
   if (const auto found = index_.find(message.topic()); found != index_.end()) {
     bytes_ -= WatchedBytes(*found->second);

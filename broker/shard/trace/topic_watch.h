@@ -19,10 +19,16 @@
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
+#include "broker/shard/trace/watch.h"
 
 namespace skein::trace {
 
 struct WatchedMessage {
+  static WatchedMessage Of(const mqtt::Message& message, TimeMs now, std::string_view publisher,
+                           size_t most_payload, size_t most_properties);
+  // Its size in memory, and as JSON.
+  size_t EstimateBytes() const;
+
   uint64_t number = 0;  // ascends over all topics of the watch
   TimeMs time = 0;
   Qos qos = Qos::kAtMostOnce;
@@ -47,7 +53,7 @@ struct TopicChanges {
   uint64_t evicted = 0;  // since the watch began
 };
 
-class TopicWatch {
+class TopicWatch final : public Watch {
  public:
   static constexpr size_t kMessagesATopic = 5;
   static constexpr size_t kPayloadBytes = 1'024;
@@ -59,6 +65,10 @@ class TopicWatch {
   // Numbers begin above those of any earlier watch, so a reader's `after` stays valid.
   explicit TopicWatch(TimeMs now) : last_(static_cast<uint64_t>(now) << 16) {}
 
+  void OnPublished(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+                   std::string_view filter) override {
+    Add(message, now, client_id, filter == message.topic() ? kOneTopicPayloadBytes : kPayloadBytes);
+  }
   void Add(const mqtt::Message& message, TimeMs now, std::string_view client_id = {},
            size_t payload_bytes = kPayloadBytes);
   // The topics that have messages with a number above `after`, with only those messages.

@@ -13,7 +13,7 @@ TopicWatches::Lease TopicWatches::Renew(const std::string& filter, TimeMs now) {
   }
   const bool due = target.ends_at - now < kLeaseMs / 2;
   if (due) target.ends_at = now + kLeaseMs;
-  return {target.watch, due};
+  return {std::static_pointer_cast<const TopicWatch>(target.watch), due};
 }
 
 void TopicWatches::AddTargets(TimeMs now, Targets* targets) const {

@@ -5,7 +5,7 @@
 
 #include "broker/base/hash.h"
 #include "broker/routing/topic.h"
-#include "broker/shard/trace/topic_watch.h"
+#include "broker/shard/trace/watch.h"
 
 namespace skein::trace {
 namespace {
@@ -92,10 +92,9 @@ void Tracer::Published(TimeMs now, const mqtt::Message& message) {
   for (const Target& target : *targets_) {
     if (target.watch != nullptr && now < target.ends_at &&
         routing::TopicMatchesFilter(message.topic(), target.filter))
-      target.watch->Add(message, now,
-                        publisher != nullptr ? *publisher : message.origin().client_id,
-                        target.filter == message.topic() ? TopicWatch::kOneTopicPayloadBytes
-                                                         : TopicWatch::kPayloadBytes);
+      target.watch->OnPublished(message, now,
+                                publisher != nullptr ? *publisher : message.origin().client_id,
+                                target.filter);
   }
 }
 

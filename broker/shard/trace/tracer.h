@@ -24,7 +24,7 @@
 
 namespace skein::trace {
 
-class TopicWatch;
+class Watch;
 
 // What one trace follows: a client or a topic filter; the other is empty.
 struct Target {
@@ -34,7 +34,7 @@ struct Target {
   std::string filter;
   TimeMs ends_at = 0;
   // Not null: the target is no trace, and is given only the messages that are published.
-  std::shared_ptr<TopicWatch> watch = {};
+  std::shared_ptr<Watch> watch = {};
 };
 using Targets = std::vector<Target>;
 

@@ -165,6 +165,9 @@ class FakeTraces final : public Traces {
   absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string&, uint64_t) override {
     return trace::TopicChanges();
   }
+  absl::StatusOr<trace::FeedPage> ReadFeed(const std::string&, std::optional<uint64_t>) override {
+    return trace::FeedPage();
+  }
 
   absl::Status answer;
   shard::inspect::ExplainQuery asked;
