@@ -9,4 +9,9 @@ skein_library(user_json UNIT core
   PUBLIC_DEPS skein::users absl::status
   DEPS absl::strings nlohmann_json::nlohmann_json)
 
+skein_library(rights
+  COLD_SOURCES rights.cc
+  PUBLIC_DEPS skein::auth absl::statusor
+  DEPS skein::base absl::status absl::strings)
+
 add_subdirectory(import)

@@ -1,0 +1,37 @@
+// Adds rights to a list of access rules, removes them, and compares two lists.
+//
+// Purpose: the decisions of `skeinmqctl roles grant`, `revoke` and `set`. auth::AccessRules judges
+// each filter, with %u and %c standing for themselves. Thread: pure. Limits: the time grows with
+// the square of the filters, so no node should run it for a caller.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/access/auth/access_rules.h"
+
+namespace skein::users {
+
+struct Right {
+  uint8_t actions = 0;  // bits of auth::Action
+  std::string filter;
+};
+
+// Appends a rule, unless the rules have the right already. Errors: InvalidArgument for a bad
+// filter; FailedPrecondition if an earlier rule denies the whole filter.
+absl::StatusOr<std::vector<auth::Rule>> WithRight(std::vector<auth::Rule> rules,
+                                                  const Right& right);
+
+// Takes the actions from every allowed filter that the right's filter covers. Errors:
+// InvalidArgument for a bad filter; FailedPrecondition if a wider rule would still allow some of
+// it; NotFound if no rule allows it.
+absl::StatusOr<std::vector<auth::Rule>> WithoutRight(const std::vector<auth::Rule>& rules,
+                                                     const Right& right);
+
+// Describes each filter that `after` allows less of, or denies anew: "publish, will on 'up'".
+std::vector<std::string> LostRights(const std::vector<auth::Rule>& before,
+                                    const std::vector<auth::Rule>& after);
+
+}  // namespace skein::users
