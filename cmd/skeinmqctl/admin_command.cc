@@ -16,7 +16,7 @@ namespace {
 
 struct ClientLine {
   ListOptions list;
-  std::string subject;  // a client or a user
+  std::string subject;  // a client, a user or a prefix
   std::string message_id;
   bool force = false;
   size_t peeked = 20;
@@ -63,6 +63,27 @@ Json WithFlatLastSeen(Json row) {
   return row;
 }
 
+void KeepRows(const RowFilter& keep, OrderedJson* rows) {
+  std::erase_if(rows->get_ref<OrderedJson::array_t&>(),
+                [&](const OrderedJson& row) { return !keep(Json(row)); });
+}
+
+int PrintList(AskedNode& node, const OrderedJson& json, const char* list,
+              const std::vector<Column>& columns) {
+  if (node.json) {
+    node.out << JsonLine(json);
+    return kExitOk;
+  }
+  Json rows(json[list]);
+  for (Json& row : rows)
+    row = node.tenant.Shown(WithFlatLastSeen(std::move(row)));
+  PrintTable(columns, rows, node.out);
+  TellSilent(json, node.err);
+  if (json.contains("next") && json["next"].is_string())
+    node.err << "skeinmqctl: there are more (--limit, --all)\n";
+  return kExitOk;
+}
+
 // Page after page, as many rows as are wanted, as one answer.
 std::optional<OrderedJson> AskPages(AskedNode& node, const char* path, const char* list,
                                     const ListOptions& wanted) {
@@ -80,6 +101,7 @@ std::optional<OrderedJson> AskPages(AskedNode& node, const char* path, const cha
       node.NotUnderstood();
       return std::nullopt;
     }
+    if (wanted.keep) KeepRows(wanted.keep, &(*part)[list]);
     if (!all) {
       all = std::move(part);
     } else {
@@ -92,33 +114,60 @@ std::optional<OrderedJson> AskPages(AskedNode& node, const char* path, const cha
   return all;
 }
 
+// Gives the names in the query their tenant.
+ListOptions WithWholeNames(const SelectedTenant& tenant, ListOptions list) {
+  for (auto& [name, value] : list.query) {
+    if (name == "client_id") value = tenant.ClientId(value);
+    if (name == "username") value = tenant.UserName(value);
+    if (name == "filter") value = tenant.Topic(value);
+  }
+  return list;
+}
+
+// For the routes that have the parameter `tenant`.
+ListOptions InTenant(const SelectedTenant& tenant, ListOptions list) {
+  if (tenant) list.query.emplace_back("tenant", *tenant.name);
+  return WithWholeNames(tenant, std::move(list));
+}
+
+// Returns the id of a client, or of "$queue/NAME" or "$queue/NAME/dead". Nothing: the node's `code`
+// is set.
+std::optional<std::string> FindQueueHolder(AskedNode& node, const std::string& id) {
+  const std::string root = "$queue/";
+  if (!id.starts_with(root)) return node.tenant.ClientId(id);
+  const size_t end = std::min(id.find('/', root.size()), id.size());
+  const auto name = FindQueue(node, id.substr(root.size(), end - root.size()));
+  return name ? std::optional(root + *name + id.substr(end)) : std::nullopt;
+}
+
 std::string PathOf(const std::string& client_id, const char* rest = "") {
   return "/api/v1/clients/" + EscapeSegment(client_id) + rest;
 }
 
 int ListProblems(AskedNode& node, const ListOptions& list) {
-  return node.Show({"GET", "/api/v1/problems", list.query}, [&](const Json& answer) {
-    if (!answer.contains("clients")) return false;
-    std::vector<TextRow> rows = {{"CLIENT", "KIND", "COUNT", "PROBLEM"}};
-    for (const Json& client : answer["clients"]) {
-      if (!client.contains("problems")) return false;
-      for (const Json& problem : client["problems"]) {
-        rows.push_back({TextOf(client, "client_id"), TextOf(problem, "kind"),
-                        TextOf(problem, "count"), TextOf(problem, "text")});
-      }
-    }
-    PrintRows(rows, node.out);
-    TellSilent(answer, node.err);
-    if (TextOf(answer, "truncated") == "yes")
-      node.err << "skeinmqctl: there are more (--limit, --kind, --search)\n";
-    return true;
-  });
+  return node.Show({"GET", "/api/v1/problems", InTenant(node.tenant, list).query},
+                   [&](const Json& answer) {
+                     if (!answer.contains("clients")) return false;
+                     std::vector<TextRow> rows = {{"CLIENT", "KIND", "COUNT", "PROBLEM"}};
+                     for (const Json& client : node.tenant.Shown(answer["clients"])) {
+                       if (!client.contains("problems")) return false;
+                       for (const Json& problem : client["problems"]) {
+                         rows.push_back({TextOf(client, "client_id"), TextOf(problem, "kind"),
+                                         TextOf(problem, "count"), TextOf(problem, "text")});
+                       }
+                     }
+                     PrintRows(rows, node.out);
+                     TellSilent(answer, node.err);
+                     if (TextOf(answer, "truncated") == "yes")
+                       node.err << "skeinmqctl: there are more (--limit, --kind, --search)\n";
+                     return true;
+                   });
 }
 
 int ShowClient(AskedNode& node, const std::string& client_id) {
   const auto answer = AskServer(node.server, {"GET", PathOf(client_id)});
   if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
-  const Json client = Json::parse(answer->body, nullptr, false);
+  const Json client = node.tenant.Shown(Json::parse(answer->body, nullptr, false));
   if (answer->status != 200) {
     PrintProblems(client, node.err);  // of a client without a session
     return node.Refuse(*answer);
@@ -152,7 +201,8 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
   if (user_name.empty()) return node.Fail("--username: the name is empty", kExitUsage);
   ListOptions all;
   all.all = true;
-  all.query.emplace_back("username", user_name);
+  all.query.emplace_back("username", node.tenant.UserName(user_name));
+  if (node.tenant) all.query.emplace_back("prefix", node.tenant.IdPrefix());
   const auto json = AskPages(node, "/api/v1/clients", "clients", all);
   if (!json) return node.code;
   uint64_t deleted = 0;
@@ -170,8 +220,10 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
 }
 
 int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
-  const HttpRequest request{"GET", PathOf(client_id, "/queue"), {{"limit", std::to_string(limit)}}};
-  return node.Show(request, [&](const Json& queue) {
+  const std::optional<std::string> holder = FindQueueHolder(node, client_id);
+  if (!holder) return node.code;
+  const HttpRequest request{"GET", PathOf(*holder, "/queue"), {{"limit", std::to_string(limit)}}};
+  const int code = node.Show(request, [&](const Json& queue) {
     if (!queue.contains("messages")) return false;
     PrintTable({{"RECEIVED", "received_at"},
                 {"QOS", "qos"},
@@ -179,16 +231,22 @@ int ShowQueue(AskedNode& node, const std::string& client_id, size_t limit) {
                 {"BYTES", "payload_bytes"},
                 {"TOPIC", "topic"},
                 {"ID", "id"}},
-               queue["messages"], node.out);
+               node.tenant.Shown(queue["messages"]), node.out);
     const std::string total = TextOf(queue, "total");
     node.out << total << (total == "1" ? " message\n" : " messages\n");
     return true;
   });
+  if (code == kExitRefused && !node.tenant &&
+      node.Peek("/api/v1/queues/" + EscapeSegment(client_id)))
+    node.Note("for the work queue of that name, see `skeinmqctl queues waiting " + client_id + "`");
+  return code;
 }
 
 int WithdrawMessage(AskedNode& node, const std::string& client_id, const std::string& message_id,
                     bool force) {
-  HttpRequest request{"DELETE", PathOf(client_id, "/queue"), {{"id", message_id}}};
+  const std::optional<std::string> holder = FindQueueHolder(node, client_id);
+  if (!holder) return node.code;
+  HttpRequest request{"DELETE", PathOf(*holder, "/queue"), {{"id", message_id}}};
   if (force) request.query.emplace_back("force", "true");
   return Do(node, request, "withdrawn");
 }
@@ -197,7 +255,7 @@ int WithdrawMessage(AskedNode& node, const std::string& client_id, const std::st
 int ShowEvents(AskedNode& node, const ListOptions& list, bool follow) {
   std::string after;
   do {
-    HttpRequest request{"GET", "/api/v1/events", list.query};
+    HttpRequest request{"GET", "/api/v1/events", InTenant(node.tenant, list).query};
     request.query.emplace_back("limit", std::to_string(std::min(list.rows, kMostRowsAPage)));
     if (!after.empty()) request.query.emplace_back("after", after);
     const auto json = node.AskJson(request);
@@ -210,7 +268,7 @@ int ShowEvents(AskedNode& node, const ListOptions& list, bool follow) {
     } else if (node.json) {
       node.out << JsonLine(*json);
     } else if (after.empty() || !(*json)["events"].empty()) {
-      PrintTable(kEventColumns, Json((*json)["events"]), node.out);
+      PrintTable(kEventColumns, node.tenant.Shown(Json((*json)["events"])), node.out);
       if (after.empty()) PrintProblems(*json, node.out);
     }
     node.out.flush();
@@ -234,13 +292,16 @@ void AddClientLists(CLI::App* clients, NodeCommands* commands) {
         if (line->connected) line->list.query.emplace_back("connected", "true");
         if (line->offline) line->list.query.emplace_back("connected", "false");
         if (line->by_queue) line->list.query.emplace_back("order", "queued");
-        return ShowList(node, "/api/v1/clients", "clients", line->list, kClientColumns);
+        const std::string prefix = node.tenant.ClientId(line->subject);
+        line->list.query.emplace_back("prefix", prefix.empty() ? node.tenant.IdPrefix() : prefix);
+        return ShowList(node, "/api/v1/clients", "clients", WithWholeNames(node.tenant, line->list),
+                        kClientColumns);
       });
   line->list.AddQuery(list, "--search", "search", "TEXT", kSearchHelp);
   line->list.AddQuery(list, "--address", "address", "ADDRESS",
                       "Only this IP address or CIDR range");
-  line->list.AddQuery(list, "--prefix", "prefix", "TEXT", "Only client ids that begin with it");
-  line->list.AddQuery(list, "--username", "username", "NAME", "Only this user's");
+  AddOption(list, "--prefix", "TEXT", &line->subject, "Only client ids that begin with it");
+  line->list.AddQuery(list, kUserFlag, "username", "NAME", "Only this user's");
   line->list.AddQuery(list, "--listener", "listener", "NAME", "Only clients of this listener");
   line->list.AddQuery(list, "--node", "node", "ID", "Only clients connected to this node");
   auto* const connected = list->add_flag("--connected", line->connected, "Only connected clients");
@@ -260,6 +321,50 @@ void AddClientLists(CLI::App* clients, NodeCommands* commands) {
   line->list.AddQuery(problems, "--search", "search", "TEXT", kSearchHelp);
   line->list.AddQuery(problems, "--limit", "limit", "N", "Show at most N clients (default: 100)")
       ->check(CLI::Range(1, 1'000));
+}
+
+void AddWaitingMessageCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<ClientLine>();
+  CLI::App* const queue = commands->Add(
+      app, "queue", "Show the first messages that wait for a client",
+      [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });
+  commands->SetScope(queue, Scope::kTenant);
+  queue->add_option("CLIENT", line->subject, "Its client id")->required();
+  AddOption(queue, "--limit", "N", &line->peeked, "Show at most N rows (default: 20)")
+      ->check(CLI::Range(1, 100));
+  CLI::App* const withdraw =
+      commands->Add(app, "withdraw", "Remove a waiting message, job or dead letter from a queue",
+                    [line](AskedNode& node) {
+                      return WithdrawMessage(node, line->subject, line->message_id, line->force);
+                    });
+  commands->SetScope(withdraw, Scope::kTenant);
+  withdraw->add_option("CLIENT", line->subject, "Its client id")->required();
+  withdraw->add_option("ID", line->message_id, "The message's id, as `queue` shows it")->required();
+  withdraw->add_flag("--force", line->force, "Also if it was sent to a client that is offline now");
+}
+
+void AddSubscriptionsAndEvents(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<ClientLine>();
+  CLI::App* const subscriptions = commands->Add(
+      app, "subscriptions", "Show subscriptions with their clients", [line](AskedNode& node) {
+        return ShowList(node, "/api/v1/subscriptions", "subscriptions",
+                        InTenant(node.tenant, line->list), kSubscriptionColumns);
+      });
+  AllowVerb(commands->SetScope(subscriptions, Scope::kTenant), "list");
+  line->list.AddQuery(subscriptions, "--filter", "filter", "FILTER", "Only this very filter");
+  line->list.AddQuery(subscriptions, kClientFlag, "client_id", "ID", "Only this client's");
+  line->list.AddRows(subscriptions);
+  CLI::App* const events =
+      commands->Add(app, "events", "Show connects, disconnects, refused logins, denials and drops",
+                    [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
+  AllowVerb(commands->SetScope(events, Scope::kTenant), "list");
+  line->list.AddQuery(events, "--kind", "kind", "KIND", "Only events of this kind")
+      ->check(IsOneOf(shard::kEventNames));
+  line->list.AddQuery(events, kClientFlag, "client_id", "ID", "Only this client's");
+  line->list.AddQuery(events, kUserFlag, "username", "NAME", "Only this user's");
+  AddOption(events, "--limit", "N", &line->list.rows, "The newest so many (default: 100)")
+      ->check(CLI::Range(1, 1'000));
+  events->add_flag("--follow", line->follow, "Then show new ones as they come");
 }
 
 }  // namespace
@@ -287,18 +392,16 @@ int ShowList(AskedNode& node, const char* path, const char* list, const ListOpti
              const std::vector<Column>& columns) {
   const auto json = AskPages(node, path, list, wanted);
   if (!json) return node.code;
-  if (node.json) {
-    node.out << JsonLine(*json);
-    return kExitOk;
-  }
-  Json rows((*json)[list]);
-  for (Json& row : rows)
-    row = WithFlatLastSeen(std::move(row));
-  PrintTable(columns, rows, node.out);
-  TellSilent(*json, node.err);
-  if (json->contains("next") && (*json)["next"].is_string())
-    node.err << "skeinmqctl: there are more (--limit, --all)\n";
-  return kExitOk;
+  return PrintList(node, *json, list, columns);
+}
+
+int ShowRows(AskedNode& node, const char* path, const char* list, const RowFilter& keep,
+             const std::vector<Column>& columns) {
+  auto json = node.AskJson({"GET", path});
+  if (!json) return node.code;
+  if (!(*json)[list].is_array()) return node.NotUnderstood();
+  KeepRows(keep, &(*json)[list]);
+  return PrintList(node, *json, list, columns);
 }
 
 int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
@@ -309,12 +412,15 @@ int Do(AskedNode& node, const HttpRequest& request, const std::string& done) {
 void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<ClientLine>();
   CLI::App* const clients = AddGroup(app, "clients", "Clients of the whole cluster");
+  commands->SetScope(clients, Scope::kTenant);
   AddClientLists(clients, commands);
   const auto add = [&](const char* name, const char* help,
                        int (*command)(AskedNode&, const std::string&)) {
     commands
         ->Add(clients, name, help,
-              [line, command](AskedNode& node) { return command(node, line->subject); })
+              [line, command](AskedNode& node) {
+                return command(node, node.tenant.ClientId(line->subject));
+              })
         ->add_option("CLIENT", line->subject, "Its client id")
         ->required();
   };
@@ -324,42 +430,12 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   commands
       ->Add(clients, "delete-all", "End all sessions of a user, with subscriptions and queues",
             [line](AskedNode& node) { return DeleteClientsOf(node, line->subject); })
-      ->add_option("--username", line->subject, "The user")
+      ->add_option(kUserFlag, line->subject, "The user")
       ->type_name("NAME")
       ->required();
   AddQueueCommands(app, commands);
-  CLI::App* const queue = commands->Add(
-      app, "queue", "Show the first messages that wait for a client",
-      [line](AskedNode& node) { return ShowQueue(node, line->subject, line->peeked); });
-  queue->add_option("CLIENT", line->subject, "Its client id")->required();
-  AddOption(queue, "--limit", "N", &line->peeked, "Show at most N rows (default: 20)")
-      ->check(CLI::Range(1, 100));
-  CLI::App* const withdraw =
-      commands->Add(app, "withdraw", "Remove a waiting message, job or dead letter from a queue",
-                    [line](AskedNode& node) {
-                      return WithdrawMessage(node, line->subject, line->message_id, line->force);
-                    });
-  withdraw->add_option("CLIENT", line->subject, "Its client id")->required();
-  withdraw->add_option("ID", line->message_id, "The message's id, as `queue` shows it")->required();
-  withdraw->add_flag("--force", line->force, "Also if it was sent to a client that is offline now");
-  CLI::App* const subscriptions = commands->Add(
-      app, "subscriptions", "Show subscriptions with their clients", [line](AskedNode& node) {
-        return ShowList(node, "/api/v1/subscriptions", "subscriptions", line->list,
-                        kSubscriptionColumns);
-      });
-  line->list.AddQuery(subscriptions, "--filter", "filter", "FILTER", "Only this very filter");
-  line->list.AddQuery(subscriptions, "--client", "client_id", "ID", "Only this client's");
-  line->list.AddRows(subscriptions);
-  CLI::App* const events =
-      commands->Add(app, "events", "Show connects, disconnects, refused logins, denials and drops",
-                    [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
-  line->list.AddQuery(events, "--kind", "kind", "KIND", "Only events of this kind")
-      ->check(IsOneOf(shard::kEventNames));
-  line->list.AddQuery(events, "--client", "client_id", "ID", "Only this client's");
-  line->list.AddQuery(events, "--user,--username", "username", "NAME", "Only this user's");
-  AddOption(events, "--limit", "N", &line->list.rows, "The newest so many (default: 100)")
-      ->check(CLI::Range(1, 1'000));
-  events->add_flag("--follow", line->follow, "Then show new ones as they come");
+  AddWaitingMessageCommands(app, commands);
+  AddSubscriptionsAndEvents(app, commands);
 }
 
 }  // namespace skein::ctl

@@ -17,6 +17,8 @@
 
 namespace skein::ctl {
 
+using RowFilter = std::function<bool(const nlohmann::json& row)>;
+
 // A list: its path, parameters, and how much of it.
 struct ListOptions {
   // Declares --limit and --all.
@@ -28,6 +30,7 @@ struct ListOptions {
   std::vector<std::pair<std::string, std::string>> query;
   size_t rows = 100;
   bool all = false;
+  RowFilter keep;  // null: all rows
 };
 
 // Names the nodes that have not answered.
@@ -35,8 +38,15 @@ void TellSilent(const nlohmann::json& json, std::ostream& err);
 // Asks for the pages of a list, and prints them.
 int ShowList(AskedNode& node, const char* path, const char* list, const ListOptions& wanted,
              const std::vector<Column>& columns);
+// The same for a list without pages.
+int ShowRows(AskedNode& node, const char* path, const char* list, const RowFilter& keep,
+             const std::vector<Column>& columns);
 // What has no more to say than that it is done.
 int Do(AskedNode& node, const HttpRequest& request, const std::string& done);
+
+// Returns the whole name of a declared queue. Nothing: it is not the selected tenant's, and the
+// node's `code` is set.
+std::optional<std::string> FindQueue(AskedNode& node, const std::string& name);
 
 // A backup that stays on the nodes.
 int Backup(AskedNode& node, const std::string& name);

@@ -30,7 +30,8 @@ std::string UrlOf(const std::string& server, const HttpRequest& request) {
 
 absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& request) {
   // Nobody else is shown it unasked.
-  if (server.token_file.empty() && server.url == kLocalNode && access(kPackageToken, R_OK) == 0)
+  if (server.token.empty() && server.token_file.empty() && server.url == kLocalNode &&
+      access(kPackageToken, R_OK) == 0)
     server.token_file = kPackageToken;
   net::HttpCall call;
   call.method = request.method;
@@ -40,8 +41,10 @@ absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& re
   if (!server.token_file.empty()) {
     const absl::StatusOr<std::string> token = admin::ReadToken(server.token_file);
     if (!token.ok()) return token.status();
-    call.headers.push_back("Authorization: Bearer " + *token);
+    server.token = *token;
   }
+  if (!server.token.empty()) call.headers.push_back("Authorization: Bearer " + server.token);
+  if (!request.if_match.empty()) call.headers.push_back("If-Match: " + request.if_match);
   call.ca_file = server.ca_file;
   call.cert_file = server.cert_file;
   call.key_file = server.key_file;
@@ -71,8 +74,10 @@ int AskedNode::Refuse(const HttpAnswer& answer) {
   std::string why = "status " + std::to_string(answer.status);
   if (body.is_object() && body.contains("error") && body["error"].is_string())
     why = body["error"].get<std::string>();
-  if (answer.status == 401)
-    why += server.token_file.empty() ? " (--token-file)" : " (" + server.token_file + ")";
+  if (answer.status == 401) {
+    const char* const otherwise = server.token.empty() ? "--token-file" : "SKEINMQCTL_TOKEN";
+    why += " (" + (server.token_file.empty() ? otherwise : server.token_file) + ")";
+  }
   const bool refused = answer.status >= 400 && answer.status < 500;
   return Fail(server.url + ": " + why, refused ? kExitRefused : kExitProblem);
 }
@@ -100,6 +105,39 @@ std::optional<nlohmann::ordered_json> AskedNode::AskJson(const HttpRequest& requ
   if (body.is_object()) return body;
   NotUnderstood();
   return std::nullopt;
+}
+
+std::optional<nlohmann::ordered_json> AskedNode::Create(const std::string& path,
+                                                        const std::string& body,
+                                                        const std::string& what) {
+  if (!Peek(path)) return AskJson({"PUT", path, {}, body, /*if_match=*/"0"});
+  Fail("the " + what + " exists already", kExitRefused);
+  return std::nullopt;
+}
+
+std::optional<nlohmann::ordered_json> AskedNode::Peek(const std::string& path) const {
+  const absl::StatusOr<HttpAnswer> answer = AskServer(server, {"GET", path});
+  if (!answer.ok() || answer->status != 200) return std::nullopt;
+  auto body = nlohmann::ordered_json::parse(answer->body, nullptr, false);
+  if (body.is_object()) return body;
+  return std::nullopt;
+}
+
+bool AskedNode::CheckTopic(const std::string& own) {
+  if (!tenant) return true;
+  if (own.starts_with(tenant.topic_prefix))
+    Note("the tenant's prefix is added, so this is " + tenant.Topic(own));
+  if (!own.starts_with('$')) return true;
+  Fail("a tenant has no topics that begin with '$'; see --no-tenant", kExitUsage);
+  return false;
+}
+
+void AskedNode::Warn(const std::string& text) const {
+  ctl::Fail("warning: " + text, err);
+}
+
+void AskedNode::Note(const std::string& text) const {
+  ctl::Fail("note: " + text, err);
 }
 
 int AskedNode::Print(const std::string& answer, const std::string& text) {

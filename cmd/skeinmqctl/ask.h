@@ -13,10 +13,11 @@
 #include <vector>
 
 #include "broker/net/http_session.h"
+#include "cmd/skeinmqctl/selected_tenant.h"
 
 namespace skein::ctl {
 
-// Documented in docs/admin-api.md.
+// Documented in docs/reference/command-line.md.
 enum ExitCode : int {
   kExitOk = 0,
   kExitProblem = 1,  // the store or the node cannot be read, or verify found something
@@ -35,6 +36,7 @@ struct ServerOptions {
   std::string token_file;
   // PEM, with https. ca_file: empty: what the system trusts. cert_file, key_file: both or none.
   std::string ca_file, cert_file, key_file;
+  std::string token = {};  // instead of token_file
 };
 
 struct HttpRequest {
@@ -42,6 +44,7 @@ struct HttpRequest {
   std::string path;
   std::vector<std::pair<std::string, std::string>> query = {};
   std::string body = {};
+  std::string if_match = {};
 };
 
 using HttpAnswer = net::HttpReply;
@@ -59,10 +62,22 @@ struct AskedNode {
   std::ostream& out;
   std::ostream& err;
   int code = kExitOk;  // of the command, when something went wrong
+  SelectedTenant tenant = {};
 
   // Nothing: it went wrong. `err` was told why, and `code` is set.
   std::optional<HttpAnswer> Ask(const HttpRequest& request);
   std::optional<nlohmann::ordered_json> AskJson(const HttpRequest& request);
+  // PUT, unless the path exists. what: "role 'sensor'".
+  std::optional<nlohmann::ordered_json> Create(const std::string& path, const std::string& body,
+                                               const std::string& what);
+  // GET, for an answer that the command can do without. A failure is not told.
+  std::optional<nlohmann::ordered_json> Peek(const std::string& path) const;
+
+  // Returns false, and sets `code`, if the selected tenant cannot have this topic or filter.
+  bool CheckTopic(const std::string& own);
+
+  void Warn(const std::string& text) const;
+  void Note(const std::string& text) const;
 
   // These tell what went wrong and return `code`.
   int Fail(const std::string& why, ExitCode how = kExitProblem);

@@ -16,11 +16,12 @@ std::vector<std::string> WordsOf(const CLI::App& app) {
   for (const CLI::App* const sub : app.get_subcommands([](const CLI::App*) { return true; })) {
     if (!sub->get_name().empty()) {
       words.push_back(sub->get_name());
+      words.insert(words.end(), sub->get_aliases().begin(), sub->get_aliases().end());
       continue;
     }
     // A group of options: they are the command's own.
-    for (const CLI::Option* const option : sub->get_options())
-      words.push_back("--" + option->get_lnames().front());
+    for (const std::string& word : WordsOf(*sub))
+      words.push_back(word);
   }
   for (const CLI::Option* const option : app.get_options()) {
     for (const std::string& name : option->get_lnames())
@@ -45,8 +46,10 @@ using Visit = std::function<void(const std::string& path, const CLI::App& app)>;
 void Walk(const std::string& path, const CLI::App& app, const Visit& visit) {
   visit(path, app);
   for (const CLI::App* const sub : app.get_subcommands([](const CLI::App*) { return true; })) {
-    if (!sub->get_name().empty())
-      Walk(path + (path.empty() ? "" : " ") + sub->get_name(), *sub, visit);
+    std::vector<std::string> names = sub->get_aliases();
+    if (!sub->get_name().empty()) names.push_back(sub->get_name());
+    for (const std::string& name : names)
+      Walk(path + (path.empty() ? "" : " ") + name, *sub, visit);
   }
 }
 

@@ -1,5 +1,6 @@
-// skeinmqctl diff and apply; and definitions: list, export, pause, resume and delete.
+// skeinmqctl diff and apply; and definitions: list, show, export, pause, resume and delete.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -29,16 +30,26 @@ struct DefinitionOptions {
   bool force = false;
 };
 
+struct DefinitionVerb {
+  const char* name;
+  const char* help;
+  const char* method;
+  const char* path;  // below the definition's
+  const char* done;
+};
+
+constexpr DefinitionVerb kDefinitionVerbs[] = {
+    {"pause", "Stop it from acting; a connector or a queue goes on collecting", "POST", "/pause",
+     "paused"},
+    {"resume", "Let it act again", "POST", "/resume", "resumed"},
+    {"delete", "Remove it, with its backlog and dead letters", "DELETE", "", ""}};
+
 HttpRequest ChangeRequest(const char* method, std::string path, const DefinitionOptions& options) {
   HttpRequest request{method, std::move(path)};
   if (!options.owner.empty()) request.query.emplace_back("owner", options.owner);
   if (options.prune) request.query.emplace_back("prune", "true");
   if (options.force) request.query.emplace_back("force", "true");
   return request;
-}
-
-std::string RawTextOf(const nlohmann::json& row, const char* key) {
-  return row.contains(key) && row[key].is_string() ? row[key].get<std::string>() : "";
 }
 
 // Returns nothing if the node has refused.
@@ -137,6 +148,35 @@ int ExportDefinitions(AskedNode& node, const std::string& owner) {
   });
 }
 
+// A name has two rows if a file shadows a stored definition.
+int ShowDefinition(AskedNode& node, const DefinitionOptions& options) {
+  auto answer = node.AskJson({"GET", kDefinitions});
+  if (!answer) return node.code;
+  bool found = false;
+  for (const nlohmann::ordered_json& each : (*answer)["definitions"]) {
+    nlohmann::json row(each);
+    if (RawTextOf(row, "kind") != options.kind || RawTextOf(row, "name") != options.name) continue;
+    found = true;
+    const std::string yaml = RawTextOf(row, "yaml");
+    row.erase("yaml");
+    if (!node.json) PrintFields(row, node.out);
+    node.out << (node.json ? JsonLine(each) : "\n" + EscapeControlsInLines(yaml));
+  }
+  if (found) return kExitOk;
+  return node.Fail("there is no definition " + options.kind + "/" + options.name, kExitRefused);
+}
+
+// Asks for the kind too, unless `options` has one.
+void AddDefinitionName(CLI::App* command, DefinitionOptions* options) {
+  if (options->kind.empty()) {
+    command->add_option("KIND", options->kind, "connectors, checks, queues, receipts or stamps")
+        ->required()
+        ->check(CLI::IsMember(std::vector<std::string>(config::kDefinitionKinds.begin(),
+                                                       config::kDefinitionKinds.end())));
+  }
+  command->add_option("NAME", options->name, "Its name")->required();
+}
+
 void AddOwnerOptions(CLI::App* command, DefinitionOptions* options) {
   AddOption(command, "--owner", "NAME", &options->owner,
             "Who manages these definitions; others then need --force to change them");
@@ -173,25 +213,29 @@ void AddDefinitionCommands(CLI::App* app, NodeCommands* commands) {
       commands->Add(group, "export", "Print those of the API, as a file for `apply`",
                     [options](AskedNode& node) { return ExportDefinitions(node, options->owner); });
   AddOption(exporting, "--owner", "NAME", &options->owner, "Only this owner's");
-  const auto add = [&](const char* name, const char* help, const char* method,
-                       const std::string& action, const char* done) {
-    CLI::App* const command = commands->Add(group, name, help, [=](AskedNode& node) {
+  AddDefinitionName(
+      commands->Add(group, "show", "Show one, with its fields if the API has made it",
+                    [options](AskedNode& node) { return ShowDefinition(node, *options); }),
+      options.get());
+  AddDefinitionVerbs(group, commands, "", {"pause", "resume", "delete"});
+}
+
+void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kind,
+                        const std::vector<std::string_view>& verbs, FindDefinition find) {
+  const auto options = std::make_shared<DefinitionOptions>();
+  options->kind = kind;
+  for (const DefinitionVerb& verb : kDefinitionVerbs) {
+    if (std::ranges::count(verbs, std::string_view(verb.name)) == 0) continue;
+    CLI::App* const command = commands->Add(group, verb.name, verb.help, [=](AskedNode& node) {
+      const auto name = find == nullptr ? options->name : find(node, options->name);
+      if (!name) return node.code;
       const std::string path =
-          absl::StrCat(kDefinitions, "/", options->kind, "/", EscapeSegment(options->name), action);
-      return CommitChanges(node, ChangeRequest(method, path, *options), done);
+          absl::StrCat(kDefinitions, "/", options->kind, "/", EscapeSegment(*name), verb.path);
+      return CommitChanges(node, ChangeRequest(verb.method, path, *options), verb.done);
     });
-    command->add_option("KIND", options->kind, "connectors, checks, queues, receipts or stamps")
-        ->required()
-        ->check(CLI::IsMember(std::vector<std::string>(config::kDefinitionKinds.begin(),
-                                                       config::kDefinitionKinds.end())));
-    command->add_option("NAME", options->name, "Its name")->required();
-    return command;
-  };
-  add("pause", "Stop it from acting; a connector or a queue goes on collecting", "POST", "/pause",
-      "paused");
-  add("resume", "Let it act again", "POST", "/resume", "resumed");
-  AddOwnerOptions(add("delete", "Remove it, with its backlog and dead letters", "DELETE", "", ""),
-                  options.get());
+    AddDefinitionName(command, options.get());
+    if (std::string_view(verb.name) == "delete") AddOwnerOptions(command, options.get());
+  }
 }
 
 }  // namespace skein::ctl

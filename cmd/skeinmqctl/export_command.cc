@@ -66,8 +66,8 @@ void AddExportCommand(CLI::App* store, NodeCommands* commands) {
       store, "export", "Print sessions, queues and retained messages as JSON lines", options,
       ExportStore);
   AddDataDir(command, &options->data_dir);
-  auto* one = AddOption(command, "--client-id", "ID", &options->client_id,
-                        "Only this session and its queue");
+  auto* one =
+      AddOption(command, kClientFlag, "ID", &options->client_id, "Only this session and its queue");
   auto* retained =
       command->add_flag("--retained", options->only_retained, "Only the retained messages");
   auto* all = command->add_flag("--all")->description("Everything (the default)");

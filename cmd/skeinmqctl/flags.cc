@@ -13,10 +13,10 @@ namespace skein::ctl {
 namespace {
 
 constexpr char kFooter[] =
+    "\nEnvironment: SKEINMQCTL_SERVER, _TOKEN, _TOKEN_FILE, _CA, _CERT, _KEY, _TENANT and _CONTEXT."
     "\nExit codes: 0 done and nothing wrong, 1 something cannot be read, written or reached or has "
     "problems, 2 wrong command line, 3 the node refuses.";
 
-// In the order of --help.
 void Declare(CLI::App* app, NodeCommands* commands) {
   CLI::App* const store = AddGroup(
       app, "store", "Look into the store of a stopped or running node; nothing is changed");
@@ -30,6 +30,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddBackupCommand(app, commands);
   AddClientCommands(app, commands);
   AddMessageCommands(app, commands);
+  AddSubscribeCommand(app, commands);
   AddAuthCommands(app, commands);
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);
@@ -37,8 +38,10 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddDefinitionCommands(app, commands);
   AddSettingsCommands(app, commands);
   AddUserCommands(app, commands);
+  AddRoleCommands(app, commands);
   AddTenantCommands(app, commands);
   AddTraceCommands(app, commands);
+  AddContextCommands(app, commands);
 }
 
 }  // namespace

@@ -154,7 +154,7 @@ void AddInspectCommand(CLI::App* store, NodeCommands* commands) {
       store, "inspect", "Show what the store holds, or one session", options, InspectStore);
   AddDataDir(command, &options->data_dir);
   auto* id =
-      AddOption(command, "--client-id", "ID", &options->client_id, "Show this session in detail");
+      AddOption(command, kClientFlag, "ID", &options->client_id, "Show this session in detail");
   AddOption(command, "--partition", "N", &options->partition, "Show the sessions of this partition")
       ->excludes(id);
   command->add_flag("--json", options->json, "Print one JSON object");

@@ -8,11 +8,13 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/rule_trials.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
@@ -58,6 +60,8 @@ struct MessageLine {
   PublishOptions publish;
   std::string subject;  // a topic, a filter or a connector
   size_t peeked = 20;
+  bool wait = false;
+  uint32_t timeout_seconds = 30;
 };
 
 const std::vector<Column> kRetainedColumns = {
@@ -65,7 +69,9 @@ const std::vector<Column> kRetainedColumns = {
 
 // The payload as it is, as far as the node gives it.
 int GetRetained(AskedNode& node, const std::string& topic) {
-  const auto json = node.AskJson({"GET", "/api/v1/retained", {{"filter", topic}}});
+  if (!node.CheckTopic(topic)) return node.code;
+  const auto json =
+      node.AskJson({"GET", "/api/v1/retained", {{"filter", node.tenant.Filter(topic)}}});
   if (!json) return node.code;
   if (!json->contains("messages") || !(*json)["messages"].is_array()) return node.NotUnderstood();
   if ((*json)["messages"].empty())
@@ -84,9 +90,11 @@ int GetRetained(AskedNode& node, const std::string& topic) {
 }
 
 int DeleteRetained(AskedNode& node, const std::string& filter) {
+  if (!node.CheckTopic(filter)) return node.code;
   uint64_t deleted = 0;
   for (bool more = true; more;) {
-    const auto json = node.AskJson({"DELETE", "/api/v1/retained", {{"filter", filter}}});
+    const auto json =
+        node.AskJson({"DELETE", "/api/v1/retained", {{"filter", node.tenant.Filter(filter)}}});
     if (!json) return node.code;
     deleted += json->value("deleted", uint64_t{0});
     more = json->value("more", false);
@@ -109,8 +117,8 @@ std::optional<std::string> PayloadOf(AskedNode& node, const PublishOptions& publ
   return std::string(std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>());
 }
 
-Json MessageBody(const PublishOptions& publish, const std::string& payload) {
-  Json body = {{"topic", publish.topic},
+Json MessageBody(const AskedNode& node, const PublishOptions& publish, const std::string& payload) {
+  Json body = {{"topic", node.tenant.Topic(publish.topic)},
                {"payload_base64", absl::Base64Escape(payload)},
                {"qos", publish.qos},
                {"retain", publish.retain}};
@@ -124,11 +132,14 @@ Json MessageBody(const PublishOptions& publish, const std::string& payload) {
   return body;
 }
 
-int Publish(AskedNode& node, const PublishOptions& publish) {
+int Publish(AskedNode& node, const MessageLine& line) {
+  const PublishOptions& publish = line.publish;
+  if (!node.CheckTopic(publish.topic)) return node.code;
   const std::optional<std::string> payload = PayloadOf(node, publish);
   if (!payload) return node.code;
-  const std::string text = JsonText(MessageBody(publish, *payload));
-  return node.Show({"POST", "/api/v1/publish", {}, text}, [&](const Json& answer) {
+  const Json body = MessageBody(node, publish, *payload);
+  if (line.wait) return PublishAndWait(node, body, line.timeout_seconds);
+  return node.Show({"POST", "/api/v1/publish", {}, JsonText(body)}, [&](const Json& answer) {
     node.out << (answer.value("no_subscriber", false) ? "published; no subscription matches\n"
                                                       : "published\n");
     return true;
@@ -171,9 +182,45 @@ int ListConnectors(AskedNode& node) {
 
 int ShowConnector(AskedNode& node, const std::string& name) {
   return node.Show({"GET", ConnectorPath(name)}, [&](const Json& connector) {
-    PrintFields(connector, node.out);
+    Json fields = connector;
+    std::string statements;
+    for (const char* const key : {"sql", "select"}) {
+      const std::string sql = RawTextOf(connector, key);
+      if (sql.find('\n') == sql.npos) continue;
+      fields[key] = "(below)";
+      absl::StrAppend(&statements, "\n", key, ":\n");
+      for (const absl::string_view line : absl::StrSplit(sql, '\n', absl::SkipEmpty()))
+        absl::StrAppend(&statements, "  ", line, "\n");
+    }
+    PrintFields(fields, node.out);
+    node.out << EscapeControlsInLines(statements);
     return true;
   });
+}
+
+bool IsRule(const Json& connector) {
+  return TextOf(connector, "type") == "republish";
+}
+
+int ListRules(AskedNode& node) {
+  return ShowRows(node, "/api/v1/connectors", "connectors", IsRule,
+                  {{"NAME", "name"},
+                   {"NODE", "node"},
+                   {"STATE", "state"},
+                   {"SENT", "sent"},
+                   {"FILTERED", "filtered"},
+                   {"QUEUED", "queued_messages"},
+                   {"DEAD", "dead_letters"},
+                   {"FROM", "topics"}});
+}
+
+// Nothing: the node's `code` is set.
+std::optional<std::string> FindRule(AskedNode& node, const std::string& name) {
+  const auto connector = node.AskJson({"GET", ConnectorPath(name)});
+  if (!connector) return std::nullopt;
+  if (IsRule(*connector)) return name;
+  node.Fail("'" + name + "' is no rule; see `skeinmqctl connectors`", kExitRefused);
+  return std::nullopt;
 }
 
 int ShowDeadLetters(AskedNode& node, const std::string& name, size_t limit) {
@@ -203,9 +250,9 @@ int OrderConnector(AskedNode& node, const std::string& name, const ConnectorOrde
 int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& trial) {
   const std::optional<std::string> payload = PayloadOf(node, trial.message);
   if (!payload) return node.code;
-  Json body = MessageBody(trial.message, *payload);
-  body["client_id"] = trial.client_id;
-  body["user_name"] = trial.user_name;
+  Json body = MessageBody(node, trial.message, *payload);
+  body["client_id"] = node.tenant.ClientId(trial.client_id);
+  body["user_name"] = node.tenant.UserName(trial.user_name);
   const std::optional<HttpAnswer> answer =
       node.Ask({"POST", "/api/v1/connectors/" + EscapeSegment(name) + "/try", {}, JsonText(body)});
   if (!answer) return node.code;
@@ -236,14 +283,15 @@ int TrySql(AskedNode& node, const SqlTrialOptions& trial) {
     return node.Fail("give either --select or --require, and either --topic or --live", kExitUsage);
   const std::optional<std::string> payload = PayloadOf(node, trial.message);
   if (!payload) return node.code;
-  Json body = MessageBody(trial.message, *payload);
+  Json body = MessageBody(node, trial.message, *payload);
   if (!trial.live.empty()) {
-    const std::optional<Json> live = AwaitLiveMessage(node, trial.live, trial.seconds);
+    const std::optional<Json> live =
+        AwaitLiveMessage(node, node.tenant.Filter(trial.live), trial.seconds);
     if (!live) return node.code;
     body = *live;
   }
-  if (!trial.client_id.empty()) body["client_id"] = trial.client_id;
-  body["user_name"] = trial.user_name;
+  if (!trial.client_id.empty()) body["client_id"] = node.tenant.ClientId(trial.client_id);
+  body["user_name"] = node.tenant.UserName(trial.user_name);
   body["select"] = trial.select;
   body["require"] = trial.require;
   body["publish_to"] = trial.publish_to;
@@ -278,16 +326,20 @@ void AddMessageOptions(CLI::App* command, PublishOptions* options) {
 void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<MessageLine>();
   CLI::App* const retained = AddGroup(app, "retained", "Retained messages");
+  commands->SetScope(retained, Scope::kTenant);
   CLI::App* const list = commands->Add(
       retained, "list", "Show retained messages that match a filter", [line](AskedNode& node) {
-        line->list.query.emplace_back("filter", line->subject);
+        const std::string filter = line->subject.empty() ? "#" : line->subject;
+        if (!node.CheckTopic(filter)) return node.code;
+        line->list.query.emplace_back("filter", node.tenant.Filter(filter));
         return ShowList(node, "/api/v1/retained", "messages", line->list, kRetainedColumns);
       });
-  list->add_option("FILTER", line->subject, "A topic filter")->required();
+  list->add_option("FILTER", line->subject, "A topic filter (default: #)");
   line->list.AddRows(list);
   commands
-      ->Add(retained, "get", "Print the payload of a retained message",
+      ->Add(retained, "show", "Print the payload of a retained message",
             [line](AskedNode& node) { return GetRetained(node, line->subject); })
+      ->alias("get")
       ->add_option("TOPIC", line->subject, "Its topic")
       ->required();
   commands
@@ -295,11 +347,17 @@ void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
             [line](AskedNode& node) { return DeleteRetained(node, line->subject); })
       ->add_option("FILTER", line->subject, "A topic filter")
       ->required();
-  CLI::App* const publish =
-      commands->Add(app, "publish", "Publish a message",
-                    [line](AskedNode& node) { return Publish(node, line->publish); });
+  CLI::App* const publish = commands->Add(app, "publish", "Publish a message",
+                                          [line](AskedNode& node) { return Publish(node, *line); });
   publish->add_option("TOPIC", line->publish.topic, "Its topic")->required();
   AddMessageOptions(publish, &line->publish);
+  commands->SetScope(publish, Scope::kTenant)->alias("pub");
+  publish->add_flag("--wait", line->wait,
+                    "Print its receipts; exit code 0 if all say `acknowledged`");
+  AddOption(publish, "--timeout", "SECONDS", &line->timeout_seconds,
+            "Fail after so long (default: 30)")
+      ->check(CLI::Range(1, 86'400))
+      ->needs("--wait");
 }
 
 void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
@@ -331,29 +389,42 @@ void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const try_it =
       add("try", "Run its SQL on one message and roll back, or show the body of a webhook",
           [line, trial](AskedNode& node) { return TryConnector(node, line->subject, *trial); });
+  commands->SetScope(try_it, Scope::kTenant);
   AddOption(try_it, "--topic", "TOPIC", &trial->message.topic, "Of the message")->required();
   AddMessageOptions(try_it, &trial->message);
-  AddOption(try_it, "--client", "ID", &trial->client_id, "Client id of its publisher");
-  AddOption(try_it, "--user", "NAME", &trial->user_name, "User name of its publisher");
+  AddOption(try_it, kClientFlag, "ID", &trial->client_id, "Client id of its publisher");
+  AddOption(try_it, kUserFlag, "NAME", &trial->user_name, "User name of its publisher");
   for (const ConnectorOrder& order : kOrders)
     add(order.command, order.help,
         [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });
+  AddDefinitionVerbs(connectors, commands, "connectors", {"delete"});
 }
 
 void AddRuleCommands(CLI::App* app, NodeCommands* commands) {
+  CLI::App* const rules = AddGroup(app, "rules", "Rules and checks in SQL; `apply` creates them");
+  commands->Add(rules, "list", "Show all rules; `definitions list` has the checks", ListRules);
+  const auto name = std::make_shared<std::string>();
+  commands
+      ->Add(rules, "show", "Show one rule with its SQL",
+            [name](AskedNode& node) {
+              return FindRule(node, *name) ? ShowConnector(node, *name) : node.code;
+            })
+      ->add_option("NAME", *name, "Its name")
+      ->required();
+  AddDefinitionVerbs(rules, commands, "connectors", {"pause", "resume", "delete"}, FindRule);
   const auto trial = std::make_shared<SqlTrialOptions>();
   CLI::App* const command =
-      commands->Add(AddGroup(app, "rules", "Rules and checks in SQL"), "try",
-                    "Run SQL on a sample or a live message; nothing is published",
+      commands->Add(rules, "try", "Run SQL on a sample or a live message; nothing is published",
                     [trial](AskedNode& node) { return TrySql(node, *trial); });
+  commands->SetScope(command, Scope::kTenant);
   AddOption(command, "--select", "SQL", &trial->select, "The statement of a rule");
   AddOption(command, "--publish-to", "FILTER", &trial->publish_to,
             "Topics that the rule may publish to; repeatable");
   AddOption(command, "--require", "SQL", &trial->require, "The condition of a check");
   AddOption(command, "--topic", "TOPIC", &trial->message.topic, "Of the sample");
   AddMessageOptions(command, &trial->message);
-  AddOption(command, "--client", "ID", &trial->client_id, "Client id of its publisher");
-  AddOption(command, "--user", "NAME", &trial->user_name, "User name of its publisher");
+  AddOption(command, kClientFlag, "ID", &trial->client_id, "Client id of its publisher");
+  AddOption(command, kUserFlag, "NAME", &trial->user_name, "User name of its publisher");
   AddOption(command, "--live", "FILTER", &trial->live, "Wait for a message on these topics")
       ->excludes("--message", "--file");
   AddOption(command, "--seconds", "N", &trial->seconds, "How long --live waits (default: 60)");

@@ -2,23 +2,78 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/tenants/names.h"
+#include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/users_command.h"
 
 namespace skein::ctl {
+namespace {
+
+// Returns an exit code.
+int SelectTenant(AskedNode& node, const std::string& name, Scope scope) {
+  if (scope == Scope::kCluster) {
+    node.Note("this command is for the whole cluster, not only for the tenant " +
+              auth::Quoted(name));
+    return kExitOk;
+  }
+  node.tenant.name = name;
+  if (scope == Scope::kAsGiven) return kExitOk;
+  if (name.empty()) return node.Fail("--tenant: " + RefuseEmptyValue(name), kExitUsage);
+  if (!tenants::IsPath(name))
+    return node.Fail("tenant " + auth::Quoted(name) + ": allowed: " + tenants::kPathAllowed,
+                     kExitUsage);
+  if (scope == Scope::kUsers) return kExitOk;
+  const auto tenant = node.AskJson({"GET", TenantPath(name)});
+  if (!tenant) return node.code;
+  node.tenant.topic_prefix = RawTextOf(*tenant, "topic_prefix");
+  return node.tenant.topic_prefix.empty() ? node.NotUnderstood() : kExitOk;
+}
+
+}  // namespace
 
 void NodeCommands::AddServerOptions(CLI::App* sub) {
-  AddOption(sub, "--server", "URL", &server_.url,
-            "The node's admin.listen (default: http://127.0.0.1:9883)");
-  AddOption(sub, "--token-file", "FILE", &server_.token_file,
-            "File whose first line is the token, as in admin.token_file or admin.tokens "
-            "(default, without --server: /etc/skeinmq/admin-token if it may be read)");
-  AddOption(sub, "--ca", "FILE", &server_.ca_file,
-            "With https: the authority of the node's certificate (default: the system's)");
-  auto* const cert =
-      AddOption(sub, "--cert", "FILE", &server_.cert_file, "PEM: the client certificate");
-  auto* const key = AddOption(sub, "--key", "FILE", &server_.key_file, "Its key");
-  cert->needs(key);
-  key->needs(cert);
-  sub->add_flag("--json", json_, "Print what the node answers");
+  constexpr char kGroup[] = "Options that most commands have";
+  // CLI11 would read an empty value into an optional as no value.
+  const auto add = [&](const std::string& flag, const char* type, std::optional<std::string>* value,
+                       const char* help) {
+    const auto set = [value](const std::string& text) { *value = text; };
+    sub->add_option_function<std::string>(flag, set, help)->type_name(type)->group(kGroup);
+  };
+  add("--context", "NAME", &flags_.context,
+      "A saved context; SKEINMQCTL_ variables are then ignored");
+  for (const ContextField& field : kContextFields)
+    add(field.flag(), field.type, &(flags_.given.*field.value), field.help);
+  sub->get_option("--cert")->needs("--key");
+  sub->get_option("--key")->needs("--cert");
+  sub->add_flag("--no-tenant", flags_.no_tenant,
+                "Ignore the tenant of the context or the environment")
+      ->group(kGroup);
+  sub->add_flag("--json", flags_.json, "Print what the node answers")->group(kGroup);
+}
+
+CLI::App* NodeCommands::SetScope(CLI::App* command, Scope scope) {
+  scopes_[command] = scope;
+  return command;
+}
+
+Scope NodeCommands::ScopeOf(const CLI::App* command) const {
+  if (command == nullptr) return Scope::kCluster;
+  return scopes_.contains(command) ? scopes_.at(command) : ScopeOf(command->get_parent());
+}
+
+int NodeCommands::Prepare(Scope scope, AskedNode& node) const {
+  if (flags_.given.tenant && flags_.no_tenant)
+    return node.Fail("give either --tenant or --no-tenant", kExitUsage);
+  if (flags_.given.tenant && (scope == Scope::kCluster || scope == Scope::kLocal))
+    return node.Fail("--tenant: this command cannot be limited to one tenant", kExitUsage);
+  if (scope == Scope::kLocal || scope == Scope::kFlags) return kExitOk;
+  const absl::StatusOr<ResolvedContext> context = ResolveContext(flags_);
+  if (!context.ok()) return node.Fail(std::string(context.status().message()), kExitUsage);
+  node.server = context->ToServer();
+  return context->values.tenant ? SelectTenant(node, *context->values.tenant, scope) : kExitOk;
 }
 
 CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Command command) {
@@ -32,14 +87,18 @@ std::optional<int> NodeCommands::Run(std::ostream& out, std::ostream& err) const
   for (const auto& [app, command] : commands_) {
     const auto is_command = [](const CLI::App* below) { return !below->get_name().empty(); };
     if (!app->parsed() || std::ranges::any_of(app->get_subcommands(), is_command)) continue;
-    AskedNode node{server_, json_, out, err};
-    return command(node);
+    AskedNode node{{}, flags_.json, out, err};
+    return Prepare(ScopeOf(app), node) == kExitOk ? command(node) : node.code;
   }
   return std::nullopt;
 }
 
 void AddDataDir(CLI::App* command, std::string* data_dir) {
   AddOption(command, "--data-dir", "DIR", data_dir, "The data directory of the node")->required();
+}
+
+void AllowVerb(CLI::App* command, const char* verb) {
+  command->add_option(verb)->description("May be left out")->check(CLI::IsMember({verb}));
 }
 
 CLI::App* AddGroup(CLI::App* to, const char* name, const char* help) {

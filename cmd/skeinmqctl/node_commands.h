@@ -6,11 +6,13 @@
 
 #include <functional>
 #include <iosfwd>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "cmd/skeinmqctl/ask.h"
+#include "cmd/skeinmqctl/contexts.h"
 
 namespace CLI {
 class App;
@@ -18,6 +20,16 @@ class Option;
 }  // namespace CLI
 
 namespace skein::ctl {
+
+// What a command does with the selected tenant.
+enum class Scope : uint8_t {
+  kCluster,  // refuses --tenant, and says that it ignores the tenant of a context
+  kTenant,   // works inside the tenant, which must exist
+  kUsers,    // needs only the tenant's name, so it works with a token that cannot read tenants
+  kAsGiven,  // passes even an empty name to the node, as earlier releases did
+  kLocal,    // asks no node, and refuses --tenant
+  kFlags,    // asks no node, and reads NodeCommands::flags() itself
+};
 
 class NodeCommands {
  public:
@@ -30,8 +42,13 @@ class NodeCommands {
   // A command that works on local files: run(*options, out, err).
   CLI::App* AddLocal(auto* to, const char* name, const char* help, const auto& options, auto run) {
     const auto command = [=](AskedNode& node) { return run(*options, node.out, node.err); };
-    return commands_.emplace_back(to->add_subcommand(name, help), command).first;
+    return SetScope(commands_.emplace_back(to->add_subcommand(name, help), command).first,
+                    Scope::kLocal);
   }
+  // Also holds for the commands below it; the default is kCluster. Returns `command`.
+  CLI::App* SetScope(CLI::App* command, Scope scope);
+
+  const CommonFlags& flags() const { return flags_; }
 
   // The exit code; nothing if the command line names another command.
   std::optional<int> Run(std::ostream& out, std::ostream& err) const;
@@ -39,9 +56,12 @@ class NodeCommands {
  private:
   // They may stand before the command, too.
   void AddServerOptions(CLI::App* sub);
+  Scope ScopeOf(const CLI::App* command) const;
+  // Gives the node its server and its tenant. Returns an exit code.
+  int Prepare(Scope scope, AskedNode& node) const;
 
-  ServerOptions server_;
-  bool json_ = false;
+  CommonFlags flags_;
+  std::map<const CLI::App*, Scope> scopes_;
   std::vector<std::pair<CLI::App*, Command>> commands_;
 };
 
@@ -51,9 +71,24 @@ CLI::Option* AddOption(auto* command, const char* flag, const char* type, auto* 
   return command->add_option(flag, *value, help)->type_name(type)->allow_extra_args(false);
 }
 void AddDataDir(CLI::App* command, std::string* data_dir);
+// Lets a command that needs no verb take the usual one: `events list`.
+void AllowVerb(CLI::App* command, const char* verb);
 // A command that only has others below it.
 CLI::App* AddGroup(CLI::App* to, const char* name, const char* help);
 
+// Every command that has one of these options takes all its spellings.
+inline constexpr char kClientFlag[] = "--client,--client-id";
+inline constexpr char kUserFlag[] = "--user,--username,--user-name";
+
+// Adds verbs of `definitions`, such as "delete", to the group of one kind. find() returns the name
+// of the definition, or nothing if the node's `code` is set.
+using FindDefinition = std::optional<std::string> (*)(AskedNode& node, const std::string& name);
+void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kind,
+                        const std::vector<std::string_view>& verbs, FindDefinition find = nullptr);
+
+void AddContextCommands(CLI::App* app, NodeCommands* commands);
+void AddSubscribeCommand(CLI::App* app, NodeCommands* commands);
+void AddRoleCommands(CLI::App* app, NodeCommands* commands);
 void AddInspectCommand(CLI::App* store, NodeCommands* commands);
 void AddVerifyCommand(CLI::App* store, NodeCommands* commands);
 void AddExportCommand(CLI::App* store, NodeCommands* commands);

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/access/auth/rule_text.h"
+#include "broker/shard/kernel/group_names.h"
 #include "cmd/skeinmqctl/admin_command.h"
 
 namespace skein::ctl {
@@ -26,6 +28,9 @@ int ListDeclaredQueues(AskedNode& node) {
   ListOptions list;
   list.all = true;
   list.query.emplace_back("prefix", "$queue/");
+  list.keep = [&node](const Json& row) {
+    return node.tenant.HasQueue(RawTextOf(row, "worker_filter"));
+  };
   return ShowList(node, "/api/v1/clients", "clients", list,
                   {{"QUEUE", "client_id"},
                    {"OWNER", "owner"},
@@ -38,21 +43,19 @@ int ListDeclaredQueues(AskedNode& node) {
 }
 
 int ListWorkQueues(AskedNode& node) {
-  return node.Show({"GET", "/api/v1/queues"}, [&](const Json& answer) {
-    if (!answer.contains("queues")) return false;
-    PrintTable({{"QUEUE", "name"},
-                {"OWNER", "owner"},
-                {"WORKERS", "workers"},
-                {"WAITING", "waiting"},
-                {"ASSIGNED", "assigned"},
-                {"RUNNING", "running"},
-                {"DEAD", "dead_letters"},
-                {"DONE", "done_total"},
-                {"OLDEST", "waiting_since"}},
-               answer["queues"], node.out);
-    TellSilent(answer, node.err);
-    return true;
-  });
+  const auto keep = [&node](const Json& row) {
+    return node.tenant.HasQueue(RawTextOf(row, "worker_filter"));
+  };
+  return ShowRows(node, "/api/v1/queues", "queues", keep,
+                  {{"QUEUE", "name"},
+                   {"OWNER", "owner"},
+                   {"WORKERS", "workers"},
+                   {"WAITING", "waiting"},
+                   {"ASSIGNED", "assigned"},
+                   {"RUNNING", "running"},
+                   {"DEAD", "dead_letters"},
+                   {"DONE", "done_total"},
+                   {"OLDEST", "waiting_since"}});
 }
 
 int ShowWorkQueue(AskedNode& node, const QueueLine& line) {
@@ -74,7 +77,7 @@ int ShowWorkQueue(AskedNode& node, const QueueLine& line) {
                   {"ASSIGNED", "assigned"},
                   {"USER", "username"},
                   {"ADDRESS", "address"}},
-                 queue["worker_list"], node.out);
+                 node.tenant.Shown(queue["worker_list"]), node.out);
     }
     TellSilent(queue, node.err);
     return true;
@@ -90,7 +93,7 @@ int ShowJobs(AskedNode& node, const HttpRequest& request, const char* noun,
              const std::vector<Column>& columns) {
   return node.Show(request, [&](const Json& jobs) {
     if (!jobs.contains("messages")) return false;
-    PrintTable(columns, jobs["messages"], node.out);
+    PrintTable(columns, node.tenant.Shown(jobs["messages"]), node.out);
     node.out << CountedAs(jobs, "total", noun) << "\n";
     TellSilent(jobs, node.err);
     return true;
@@ -151,18 +154,31 @@ int DropDeadJobs(AskedNode& node, const QueueLine& line) {
 
 }  // namespace
 
+std::optional<std::string> FindQueue(AskedNode& node, const std::string& name) {
+  if (!node.tenant) return name;
+  const std::string whole = std::string(tenants::kGroupPrefix).append(tenants::OwnGroupName(name));
+  const auto queue = node.AskJson({"GET", "/api/v1/queues/" + EscapeSegment(whole)});
+  if (!queue) return std::nullopt;
+  if (node.tenant.HasQueue(RawTextOf(*queue, "worker_filter"))) return whole;
+  node.Fail("the tenant " + auth::Quoted(*node.tenant.name) + " has no queue " + auth::Quoted(name),
+            kExitRefused);
+  return std::nullopt;
+}
+
 void AddQueueCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<QueueLine>();
   CLI::App* const queues = commands->Add(
       app, "queues", "Declared work queues; without a command, show what workers subscribe to",
       &ListDeclaredQueues);
-  queues->require_subcommand(0, 1);
+  commands->SetScope(queues, Scope::kTenant)->require_subcommand(0, 1);
   commands->Add(queues, "list", "Show all queues with their workers, jobs and dead letters",
                 &ListWorkQueues);
   const auto add = [&](const char* name, const char* help,
                        int (*run)(AskedNode&, const QueueLine&)) {
-    CLI::App* const command = commands->Add(
-        queues, name, help, [line, run](AskedNode& node) { return run(node, *line); });
+    CLI::App* const command = commands->Add(queues, name, help, [line, run](AskedNode& node) {
+      const std::optional<std::string> whole = FindQueue(node, line->name);
+      return whole ? run(node, {*whole, line->list}) : node.code;
+    });
     command->add_option("NAME", line->name, "The queue's name")->required();
     return command;
   };
@@ -182,6 +198,7 @@ void AddQueueCommands(CLI::App* app, NodeCommands* commands) {
   line->list.AddQuery(replay, "--limit", "limit", "N", "Only the oldest N (default: all)")
       ->check(CLI::Range(1, 1'000'000'000));
   add("drop", "Delete the dead letters", &DropDeadJobs);
+  AddDefinitionVerbs(queues, commands, "queues", {"pause", "resume", "delete"}, FindQueue);
 }
 
 }  // namespace skein::ctl

@@ -83,12 +83,19 @@ const std::vector<Column> kBanColumns = {
     {"SOURCE", "source"},    {"NODE", "node"},      {"NOTE", "note"}};
 
 int ListBans(AskedNode& node) {
-  return node.Show({"GET", "/api/v1/bans"}, [&](const Json& answer) {
-    if (!answer.contains("bans")) return false;
-    PrintTable(kBanColumns, answer["bans"], node.out);
-    TellSilent(answer, node.err);
-    return true;
-  });
+  const auto keep = [&node](const Json& ban) {
+    return RawTextOf(ban, "client_id").starts_with(node.tenant.IdPrefix()) ||
+           RawTextOf(ban, "user_name").starts_with(node.tenant.UserPrefix());
+  };
+  return ShowRows(node, "/api/v1/bans", "bans", keep, kBanColumns);
+}
+
+int ChangeBan(AskedNode& node, BanOptions ban, int (*change)(AskedNode&, const BanOptions&)) {
+  if (node.tenant && !ban.address.empty())
+    return node.Fail("the ban of an address holds for all tenants; see --no-tenant", kExitUsage);
+  ban.client_id = node.tenant.ClientId(ban.client_id);
+  ban.user_name = node.tenant.UserName(ban.user_name);
+  return change(node, ban);
 }
 
 int AddBan(AskedNode& node, const BanOptions& ban) {
@@ -124,7 +131,8 @@ HttpRequest AuthRequest(const AuthLine& line, const char* action) {
   return {"POST", path, {}, JsonText(body)};
 }
 
-int TryAuthenticator(AskedNode& node, const AuthLine& line) {
+int TryAuthenticator(AskedNode& node, AuthLine line) {
+  line.tenant = node.tenant.name.value_or("");  // of the listener
   const std::optional<HttpAnswer> answer = node.Ask(AuthRequest(line, "/try"));
   if (!answer) return node.code;
   nlohmann::json trial = nlohmann::json::parse(answer->body, nullptr, false);
@@ -140,7 +148,10 @@ int TryAuthenticator(AskedNode& node, const AuthLine& line) {
   return trial["refusal"].is_null() ? kExitOk : kExitProblem;
 }
 
-int RecheckConnections(AskedNode& node, const AuthLine& line) {
+int RecheckConnections(AskedNode& node, AuthLine line) {
+  if (node.tenant && line.user_name.empty())
+    return node.Fail("inside a tenant, give a USER; or see --no-tenant", kExitUsage);
+  line.user_name = node.tenant.UserName(line.user_name);
   const auto answer = node.AskJson(AuthRequest(line, "/recheck"));
   if (!answer) return node.code;
   if (!answer->contains("silent_nodes")) return node.NotUnderstood();
@@ -159,12 +170,13 @@ void AddAuthCommands(CLI::App* app, NodeCommands* commands) {
                     [line](AskedNode& node) { return TryAuthenticator(node, *line); });
   try_it->add_option("NAME", line->authenticator, "Of the authenticator")->required();
   try_it->add_option("USER", line->user_name, "The user name")->required();
-  AddOption(try_it, "--client", "ID", &line->client_id, "The client id");
+  AddOption(try_it, kClientFlag, "ID", &line->client_id, "The client id");
   AddOption(try_it, "--common-name", "NAME", &line->common_name, "Of its certificate");
-  AddOption(try_it, "--tenant", "NAME", &line->tenant, "Of the listener");
+  commands->SetScope(try_it, Scope::kAsGiven);
   CLI::App* const recheck =
       commands->Add(group, "recheck", "Ask about connected clients again, on all nodes",
                     [line](AskedNode& node) { return RecheckConnections(node, *line); });
+  commands->SetScope(recheck, Scope::kUsers);
   recheck->add_option("USER", line->user_name, "Only this user's connections");
   AddOption(recheck, "--authenticator", "NAME", &line->authenticator, "Only this one's");
 }
@@ -183,16 +195,19 @@ int Backup(AskedNode& node, const std::string& name) {
 void AddBanCommands(CLI::App* app, NodeCommands* commands) {
   const auto ban = std::make_shared<BanOptions>();
   CLI::App* const bans = AddGroup(app, "bans", "Clients, users and addresses that may not connect");
+  commands->SetScope(bans, Scope::kTenant);
   commands->Add(bans, "list", "Show all bans", ListBans);
   CLI::App* const add =
       commands->Add(bans, "add", "Ban a client id, a user or an address on all nodes",
-                    [ban](AskedNode& node) { return AddBan(node, *ban); });
-  CLI::App* const remove = commands->Add(bans, "remove", "Lift a ban",
-                                         [ban](AskedNode& node) { return RemoveBan(node, *ban); });
+                    [ban](AskedNode& node) { return ChangeBan(node, *ban, AddBan); });
+  CLI::App* const remove = commands->Add(bans, "delete", "Lift a ban", [ban](AskedNode& node) {
+    return ChangeBan(node, *ban, RemoveBan);
+  });
+  remove->alias("remove");
   for (CLI::App* const command : {add, remove}) {
     auto* const who = command->add_option_group("target");
-    AddOption(who, "--client-id", "ID", &ban->client_id, "A client id");
-    AddOption(who, "--user-name", "NAME", &ban->user_name, "A user");
+    AddOption(who, kClientFlag, "ID", &ban->client_id, "A client id");
+    AddOption(who, kUserFlag, "NAME", &ban->user_name, "A user");
     AddOption(who, "--address", "ADDRESS", &ban->address, "An address or a range");
     who->require_option(1);
   }
@@ -209,6 +224,7 @@ void AddSettingsCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const config = commands->Add(
       app, "config", "Show the configuration in force, and where each value comes from",
       [line](AskedNode& node) { return ShowConfig(node, line->subject, line->changed); });
+  AllowVerb(config, "show");
   AddOption(config, "--node", "ID", &line->subject, "Of this node (default: the one of --server)");
   config->add_flag("--changed", line->changed, "Leave out keys that have their default");
   commands->Add(app, "reload", "Read the configuration again, on all nodes", ReloadConfig);

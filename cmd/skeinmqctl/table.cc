@@ -32,6 +32,10 @@ std::string TextOf(const nlohmann::json& row, const std::string& key) {
   return EscapeControlsInJson(found->dump());
 }
 
+std::string RawTextOf(const nlohmann::json& row, const char* key) {
+  return row.contains(key) && row[key].is_string() ? row[key].get<std::string>() : "";
+}
+
 const nlohmann::json* ListOf(const nlohmann::json& json, const char* key) {
   if (!json.contains(key) || !json[key].is_array()) return nullptr;
   const nlohmann::json& list = json[key];

@@ -18,6 +18,8 @@ void PrintRows(const std::vector<TextRow>& rows, std::ostream& out);
 
 // "-" for null and what is not there; lists and objects as JSON.
 std::string TextOf(const nlohmann::json& row, const std::string& key);
+// A string without escapes, so not for printing; empty for anything else.
+std::string RawTextOf(const nlohmann::json& row, const char* key);
 
 // The rows below `key`, or null.
 const nlohmann::json* ListOf(const nlohmann::json& json, const char* key);

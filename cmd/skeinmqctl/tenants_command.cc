@@ -1,4 +1,4 @@
-// skeinmqctl tenants: list, show, set, disable, enable and delete, and their tokens.
+// skeinmqctl tenants: list, show, add, set, disable, enable and delete, and their tokens.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
@@ -27,10 +27,6 @@ struct TenantOptions {
   std::string token_id;
 };
 
-std::string TenantPath(const std::string& name) {
-  return "/api/v1/tenants/" + EscapeSegment(name);
-}
-
 std::string FlagOfQuota(const tenants::QuotaField& quota) {
   std::string flag = std::string("--") + quota.name;
   std::ranges::replace(flag, '_', '-');
@@ -44,7 +40,7 @@ int PatchTenant(AskedNode& node, const std::string& name, const nlohmann::ordere
   return node.Print(JsonLine(*answer), "tenant " + auth::Quoted(name) + done);
 }
 
-int SetTenant(AskedNode& node, const TenantOptions& tenant) {
+int SetTenant(AskedNode& node, const TenantOptions& tenant, bool create) {
   auto body = nlohmann::ordered_json::object();
   if (tenant.note) body["note"] = *tenant.note;
   for (size_t i = 0; i < tenant.quotas.size(); ++i) {
@@ -59,7 +55,10 @@ int SetTenant(AskedNode& node, const TenantOptions& tenant) {
     }
     body[quota.name] = *value;
   }
-  return PatchTenant(node, tenant.name, body, " set");
+  if (!create) return PatchTenant(node, tenant.name, body, " set");
+  const std::string what = "tenant " + auth::Quoted(tenant.name);
+  const auto answer = node.Create(TenantPath(tenant.name), JsonText(body), what);
+  return answer ? ReportChange(node, *answer, what + " added") : node.code;
 }
 
 int SwitchTenant(AskedNode& node, const std::string& name, bool disabled) {
@@ -147,6 +146,10 @@ int RevokeTenantToken(AskedNode& node, const TenantOptions& tenant) {
 
 }  // namespace
 
+std::string TenantPath(const std::string& name) {
+  return "/api/v1/tenants/" + EscapeSegment(name);
+}
+
 bool ProvideTenant(AskedNode& node, const std::string& name) {
   const auto known = AskServer(node.server, {"GET", TenantPath(name)});
   if (!known.ok() || known->status != 404) return true;
@@ -170,14 +173,18 @@ void AddTenantCommands(CLI::App* app, NodeCommands* commands) {
     sub->add_option("TENANT", tenant->name, "Its name")->required();
     return sub;
   };
-  CLI::App* const set = add("set", "Add a tenant, or change what is given of it",
-                            [tenant](AskedNode& node) { return SetTenant(node, *tenant); });
-  for (size_t i = 0; i < tenants::kQuotas.size(); ++i) {
-    const tenants::QuotaField& quota = tenants::kQuotas[i];
-    AddOption(set, FlagOfQuota(quota).c_str(), quota.in_bytes() ? "SIZE" : "N", &tenant->quotas[i],
-              quota.help);
+  for (const bool create : {true, false}) {
+    CLI::App* const set =
+        add(create ? "add" : "set",
+            create ? "Add a tenant" : "Add a tenant, or change what is given of it",
+            [tenant, create](AskedNode& node) { return SetTenant(node, *tenant, create); });
+    for (size_t i = 0; i < tenants::kQuotas.size(); ++i) {
+      const tenants::QuotaField& quota = tenants::kQuotas[i];
+      AddOption(set, FlagOfQuota(quota).c_str(), quota.in_bytes() ? "SIZE" : "N",
+                &tenant->quotas[i], quota.help);
+    }
+    set->add_option("--note", tenant->note, "For people");
   }
-  set->add_option("--note", tenant->note, "For people");
   add("show", "Show a tenant's quotas and figures",
       [tenant](AskedNode& node) { return ShowTenant(node, tenant->name); });
   add("disable", "Disconnect its clients and refuse them; its data stays",

@@ -13,11 +13,13 @@
 #include <thread>
 #include <vector>
 
+#include "broker/access/tenants/names.h"
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/rule_trials.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
+#include "cmd/skeinmqctl/users_command.h"
 
 namespace skein::ctl {
 namespace {
@@ -198,7 +200,24 @@ int Follow(AskedNode& node, const std::string& path) {
   }
 }
 
-int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
+// A tenant's client is denied every topic outside its tenant, which is seldom the question.
+void NoteTopicOfTenant(const AskedNode& node, const ExplainOptions& options) {
+  std::string name(tenants::TenantOfId(options.client_id));
+  if (name.empty()) name = tenants::TenantOfUser(options.user_name);
+  const auto found = name.empty() ? std::nullopt : node.Peek(TenantPath(name));
+  if (!found) return;
+  const SelectedTenant tenant{name, RawTextOf(*found, "topic_prefix")};
+  if (options.topic.starts_with('$') || options.topic.starts_with(tenant.topic_prefix)) return;
+  node.Note("what this client calls " + options.topic + " is " + tenant.Topic(options.topic) +
+            "; add --tenant " + name + " to ask about that topic");
+}
+
+int ExplainTopic(AskedNode& node, ExplainOptions options) {
+  if (!options.topic.starts_with("$share/") && !node.CheckTopic(options.topic)) return node.code;
+  if (!node.tenant) NoteTopicOfTenant(node, options);
+  options.topic = node.tenant.Topic(options.topic);
+  options.client_id = node.tenant.ClientId(options.client_id);
+  options.user_name = node.tenant.UserName(options.user_name);
   HttpRequest request{"GET", "/api/v1/explain", {{"topic", options.topic}}};
   if (!options.client_id.empty()) request.query.emplace_back("client_id", options.client_id);
   if (!options.user_name.empty()) request.query.emplace_back("username", options.user_name);
@@ -215,10 +234,11 @@ int ExplainTopic(AskedNode& node, const ExplainOptions& options) {
 
 // Prints what happens until the time is over or SIGINT or SIGTERM comes; then the trace is deleted.
 int TraceMessages(AskedNode& node, const TraceOptions& options) {
+  if (!node.CheckTopic(options.topic)) return node.code;
   CatchSignals();
   Json body = {{"seconds", options.seconds}};
-  if (!options.client_id.empty()) body["client_id"] = options.client_id;
-  if (!options.topic.empty()) body["topic"] = options.topic;
+  if (!options.client_id.empty()) body["client_id"] = node.tenant.ClientId(options.client_id);
+  if (!options.topic.empty()) body["topic"] = node.tenant.Filter(options.topic);
   const auto begun = node.AskJson({"POST", "/api/v1/traces", {}, body.dump()});
   if (!begun) return node.code;
   if (!begun->contains("id") || !(*begun)["id"].is_string()) return node.NotUnderstood();
@@ -238,12 +258,12 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
       app, "explain",
       "Show which clients would get a message published now, and why others would not",
       [explain](AskedNode& node) { return ExplainTopic(node, *explain); });
+  commands->SetScope(who, Scope::kTenant);
   who->add_option("TOPIC", explain->topic, "The topic of the message, or a filter to subscribe to")
       ->required();
-  AddOption(who, "--client", "ID", &explain->client_id,
+  AddOption(who, kClientFlag, "ID", &explain->client_id,
             "Say whether this client may publish and subscribe");
-  AddOption(who, "--user,--username", "NAME", &explain->user_name,
-            "The user that the client logs in as");
+  AddOption(who, kUserFlag, "NAME", &explain->user_name, "The user that the client logs in as");
   who->add_flag("--subscribe", explain->subscribe, "Judge the client only as a subscriber");
   who->add_option("--qos", explain->qos, "Of the message (default: 1)")->check(CLI::Range(0, 2));
   who->add_flag("--retain", explain->retain, "It would have RETAIN set");
@@ -257,8 +277,9 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
       app, "trace",
       "Follow a client or a topic through all nodes, and say what happens to messages",
       [trace](AskedNode& node) { return TraceMessages(node, *trace); });
+  commands->SetScope(how, Scope::kTenant);
   CLI::Option* const client =
-      AddOption(how, "--client", "ID", &trace->client_id, "What this client does, and is given");
+      AddOption(how, kClientFlag, "ID", &trace->client_id, "What this client does, and is given");
   AddOption(how, "--topic", "FILTER", &trace->topic, "Messages with topics that match")
       ->excludes(client);
   how->add_option("--seconds", trace->seconds, "End after so long (default: 60; at most 3600)")

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "broker/server/config/values.h"
 
 namespace skein::ctl {
@@ -43,9 +44,10 @@ constexpr std::string_view kExamples[] = {
     "clients list --search pump --sort traffic",
     "clients problems",
     "clients show pump-7",
+    "clients show pump-7 --tenant acme",
     "clients kick pump-7",
     "clients delete pump-7",
-    "clients delete-all --username pump-7",
+    "clients delete-all --user pump-7",
     "queues list",
     "queues show jobs",
     "queues waiting jobs --limit 5",
@@ -54,18 +56,32 @@ constexpr std::string_view kExamples[] = {
     "queues purge jobs",
     "queues replay jobs --limit 1",
     "queues drop jobs",
+    "queues pause jobs",
+    "queues resume jobs",
+    "queues delete jobs",
     "queue pump-7 --limit 5",
     "withdraw pump-7 5c1e0f6b9a7d3e42-17",
     "subscriptions --client pump-7",
     "events --kind client.refused --follow",
     "retained list 'plant/#'",
-    "retained get plant/1/state",
+    "retained show plant/1/state",
     "retained delete 'plant/1/#'",
     "publish plant/1/command --message stop",
     "publish firmware/latest --file image.bin --retain",
+    "publish plant/1/command --message stop --wait --timeout 10",
+    "subscribe 'plant/#'",
+    "subscribe plant/+/telemetry --tenant acme --count 1 --seconds 60 --raw",
+    "contexts list",
+    "contexts show",
+    "contexts add prod --server https://mq.example.com:9883 --token-file prod.token",
+    "contexts add acme --context prod --tenant acme",
+    "contexts set prod --ca ca.crt",
+    "contexts use prod",
+    "contexts reset",
+    "contexts delete prod",
     "bans list",
     "bans add --address 192.0.2.0/24 --seconds 3600",
-    "bans remove --address 192.0.2.0/24",
+    "bans delete --address 192.0.2.0/24",
     "users list --role sensor",
     "users add pump-7 --role sensor --client-id pump-7",
     "users show pump-7",
@@ -84,11 +100,15 @@ constexpr std::string_view kExamples[] = {
     "roles list",
     "roles set sensor --publish 'devices/%u/#' --subscribe 'commands/%u/#'",
     "roles set sensor --file sensor.yaml",
+    "roles add sensor --publish 'devices/%u/#'",
+    "roles grant sensor --publish 'jobs/%u'",
+    "roles revoke sensor --publish 'jobs/%u'",
     "roles show sensor",
     "roles delete sensor",
     "auth try devices sensor-17",
     "auth recheck sensor-17",
     "tenants list",
+    "tenants add acme",
     "tenants set acme --max-connections 5000 --max-queued-bytes 200MiB",
     "tenants show acme",
     "tenants disable acme",
@@ -107,11 +127,18 @@ constexpr std::string_view kExamples[] = {
     "connectors copy head-office",
     "connectors replay head-office",
     "connectors drop head-office",
+    "connectors delete head-office",
+    "rules list",
+    "rules show alarms",
+    "rules pause alarms",
+    "rules resume alarms",
+    "rules delete alarms",
     "rules try --require 'payload_size<100' --live plant/+/telemetry",
     "diff -f plant.yaml",
     "apply -f plant.yaml",
     "apply -f plant.yaml --owner git --prune",
     "definitions list",
+    "definitions show queues jobs",
     "definitions export --owner git",
     "definitions pause queues jobs",
     "definitions resume queues jobs",
@@ -125,6 +152,24 @@ constexpr std::string_view kExamples[] = {
     "trace --topic 'plant/#' --seconds 30",
     "completion bash",
     "sleep 15"};
+
+// The parts of `skeinmqctl --help`. Its examples are those of each part's first command.
+struct Task {
+  const char* heading;
+  const char* commands;
+};
+constexpr Task kTasks[] = {
+    {"Commands to send and read messages", "publish subscribe retained queue withdraw"},
+    {"Commands to find out what a device does", "clients subscriptions events explain trace"},
+    {"Commands to control access", "users roles tenants bans auth passwd"},
+    {"Commands to process and forward data", "apply diff definitions rules connectors queues"},
+    {"Commands to run the cluster", "cluster top config reload log-level sleep"},
+    {"Commands to back up and migrate", "backup restore store import"},
+    {"Commands to set up this tool", "contexts completion"}};
+
+std::vector<std::string> NamesOfTask(const Task& task) {
+  return absl::StrSplit(task.commands, ' ');
+}
 
 std::vector<CLI::App*> CommandsOf(CLI::App* app) {
   return app->get_subcommands([](CLI::App* each) { return !each->get_name().empty(); });
@@ -147,6 +192,18 @@ class PlainFormatter final : public CLI::Formatter {
       return " " + type.substr(choices + 1);
     const std::string name = type.substr(0, type.find(':'));
     return name == "INT" || name == "UINT" ? " N" : " " + name;
+  }
+
+  // A command that no task names is listed last, under "Subcommands".
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
+    std::string text;
+    for (const Task& task : kTasks) {
+      if (app->get_parent() != nullptr) break;
+      absl::StrAppend(&text, "\n", task.heading, ":\n");
+      for (const std::string& name : NamesOfTask(task))
+        text += make_subcommand(app->get_subcommand(name));
+    }
+    return text + CLI::Formatter::make_subcommands(app, mode);
   }
 
   std::string make_option_desc(const CLI::Option* option) const override {
@@ -220,6 +277,11 @@ std::string ExamplesOf(const std::string& path, CLI::App* command) {
       --most;
     }
   };
+  if (path.empty()) {
+    for (const Task& task : kTasks)
+      add(NamesOfTask(task).front() + " ", 1);
+    return text;
+  }
   if (CommandsOf(command).empty()) add(path, SIZE_MAX);
   for (const CLI::App* const each : CommandsOf(command))
     add(path + each->get_name() + " ", 1);
@@ -243,6 +305,10 @@ void DescribeCommand(const std::string& path, CLI::App* command,
 }  // namespace
 
 void DescribeUsage(CLI::App* app) {
+  for (const Task& task : kTasks) {
+    for (const std::string& name : NamesOfTask(task))
+      app->get_subcommand(name)->group("");  // PlainFormatter lists it
+  }
   DescribeCommand("", app, std::make_shared<PlainFormatter>());
   app->failure_message(
       [app](const CLI::App*, const CLI::Error& error) { return DescribeFailure(app, error); });

@@ -30,6 +30,7 @@
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/password_prompt.h"
+#include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 
@@ -289,7 +290,18 @@ int PrintDryRun(AskedNode& node, const users::Import& import, const users::Previ
   return kExitOk;
 }
 
-int ImportUsers(AskedNode& node, const BulkOptions& options) {
+// False: the node's `code` is set.
+bool PutIntoTenant(AskedNode& node, users::ImportSettings* settings) {
+  if (!node.tenant) return true;
+  settings->tenant = *node.tenant.name;
+  if (settings->allow_no_tenant)
+    node.Fail("--allow-no-tenant: a tenant is selected; see --no-tenant", kExitUsage);
+  return !settings->allow_no_tenant;
+}
+
+int ImportUsers(AskedNode& node, BulkOptions options) {
+  if (!PutIntoTenant(node, &options.list.settings)) return node.code;
+  options.try_user = node.tenant.UserName(options.try_user);
   if (options.list.file == "-" && !options.try_user.empty())
     return node.Fail("--try reads the password from standard input; name a file", kExitUsage);
   std::optional<users::Import> import = ReadUserList(options.list, node.err);
@@ -328,6 +340,8 @@ int ImportUsers(AskedNode& node, const BulkOptions& options) {
 
 int GenerateUsers(AskedNode& node, BulkOptions options) {
   UserList& list = options.list;
+  if (!PutIntoTenant(node, &list.settings)) return node.code;
+  if (node.json) node.Note("the passwords are CSV, also with --json");
   if (list.file.empty() && list.count == 0) return node.Fail("give --count or --names", kExitUsage);
   list.settings.passwords = users::ImportSettings::Passwords::kGenerated;
   std::optional<users::Import> import = ReadUserList(list, node.err);
@@ -373,10 +387,11 @@ int ExportUsers(AskedNode& node, const std::string& output) {
       for (const BulkJson& role : (*page)["roles"]) {
         BulkJson line = {{"type", "role"}};
         if (role.is_object()) line.update(role);
-        lines += JsonLine(line);
+        if (!node.tenant) lines += JsonLine(line);  // roles belong to no tenant
       }
-      for (const BulkJson& user : (*page)["users"])
-        lines += JsonLine(user);
+      for (const BulkJson& user : (*page)["users"]) {
+        if (!node.tenant || RawTextOf(user, "tenant") == node.tenant.name) lines += JsonLine(user);
+      }
       if (!sink(lines)) return absl::UnavailableError("the export cannot be written");
       next = (*page)["next"];
     }
@@ -397,12 +412,9 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
   users::ImportSettings* const settings = &bulk->list.settings;
   const auto add_for_all = [&](CLI::App* to) {
     AddOption(to, "--role", "ROLE", &settings->roles, "Give each user this role, too");
-    auto* const tenant =
-        AddOption(to, "--tenant", "TENANT", &settings->tenant, "Put all users into this tenant")
-            ->check(RefuseEmptyValue);
     to->add_flag("--allow-no-tenant", settings->allow_no_tenant,
                  "Users without a tenant are meant to be outside all tenants")
-        ->excludes(tenant);
+        ->excludes("--tenant");
     to->add_flag("--tie-client-id", settings->tie_client_id,
                  "A user has its name as client id, and no other client may use that");
     AddColumnFlag(to, &bulk->list);
@@ -434,8 +446,10 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
   importer->add_flag("--overwrite", bulk->overwrite, "The file's users and roles replace others")
       ->excludes(merge);
   commands
-      ->Add(users, "export", "Print all users and roles as JSON Lines, with the hashes",
-            [bulk](AskedNode& node) { return ExportUsers(node, bulk->list.output); })
+      ->SetScope(
+          commands->Add(users, "export", "Print all users and roles as JSON Lines, with the hashes",
+                        [bulk](AskedNode& node) { return ExportUsers(node, bulk->list.output); }),
+          Scope::kTenant)
       ->add_option("--output", bulk->list.output, "Write this file, for its owner only")
       ->type_name("FILE");
 }

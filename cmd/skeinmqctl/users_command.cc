@@ -26,12 +26,8 @@ using UserBody = nlohmann::ordered_json;
 
 constexpr std::chrono::seconds kSilencePatience(60);
 
-std::string UserPath(const std::string& name) {
-  return "/api/v1/users/" + EscapeSegment(name);
-}
-
-std::string RolePath(const std::string& name) {
-  return "/api/v1/roles/" + EscapeSegment(name);
+std::string UserPath(const AskedNode& node, const std::string& name) {
+  return "/api/v1/users/" + EscapeSegment(node.tenant.UserName(name));
 }
 
 // Adds "rules" if any are given. False: the node's `code` is set.
@@ -55,58 +51,25 @@ bool AddRules(AskedNode& node, const RuleOptions& options, UserBody* body) {
     rule.actions = actions;
     rule.filters = *filters;
   }
-  for (const std::string& filter : options.subscribe) {
-    if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos) continue;
-    node.err << "skeinmqctl: note: users with this rule can join any shared group on "
-             << auth::Quoted(filter)
-             << " and take its messages; {allow: subscribe} in --file grants no groups\n";
-  }
+  NoteSubscribeRights(node, options.subscribe);
   if (!rules->empty() || options.none) (*body)["rules"] = users::RulesJson(*rules);
   return true;
 }
 
-// The fields that the options give. Nothing: the node's `code` is set.
-std::optional<UserBody> BodyOfUser(AskedNode& node, const UserOptions& user) {
-  UserBody body = UserBody::object();
-  if (!user.roles.empty() || user.no_roles) body["roles"] = user.roles;
-  if (user.client_id) body["client_id"] = *user.client_id;
-  if (user.note) body["note"] = *user.note;
-  if (user.superuser) body["superuser"] = *user.superuser;
-  if (user.disabled) body["disabled"] = *user.disabled;
-  if (user.no_password) body["password_hashes"] = UserBody::array();
-  if (user.keep_old) body["keep_old"] = true;
-  if (user.finish) body["finish"] = true;
-  if (!AddRules(node, user.rules, &body)) return std::nullopt;
-  if (!user.password_stdin) return body;
-  absl::StatusOr<std::string> password = AskPassword(node.err);
-  if (password.ok() && UserBody::parse(JsonText(UserBody(*password))) != *password)
-    password = absl::InvalidArgumentError("the password is not UTF-8");
-  if (!password.ok()) return node.Fail(std::string(password.status().message())), std::nullopt;
-  body["password"] = *password;
-  return body;
-}
-
-// A generated password is all that goes to `out`, so that a script can take it.
 int SendChange(AskedNode& node, const char* method, const std::string& path, const UserBody& body,
                const std::string& done) {
+  const bool replaces_rights =
+      std::string_view(method) == "PATCH" &&
+      (body.contains("roles") || body.contains("rules") || body.contains("superuser"));
+  const auto before = replaces_rights ? node.Peek(path) : std::nullopt;
   const auto answer = node.AskJson({method, path, {}, body.is_null() ? "" : JsonText(body)});
   if (!answer) return node.code;
-  const bool secret = answer->contains("password") && (*answer)["password"].is_string();
-  if (node.json) node.out << JsonLine(*answer);
-  if (!node.json && secret) node.out << (*answer)["password"].get<std::string>() << std::endl;
-  for (const UserBody& warning : answer->value("warnings", UserBody::array()))
-    node.err << "skeinmqctl: warning: " << (warning.is_string() ? warning.get<std::string>() : "")
-             << "\n";
+  if (before) WarnOfUsersLoss(node, *before, *answer);
   // Taking its last role away can give a user more rights.
-  if (!answer->contains("warnings") && answer->contains("roles") && (*answer)["roles"].empty() &&
-      !body.contains("disabled") && answer->value("rules", UserBody()).empty() &&
-      !answer->value("superuser", false) && !path.ends_with("/rotate"))
-    node.err << "skeinmqctl: note: the user has no role and no rule, so the node's rules decide\n";
-  const int code = AwaitAllNodes(node, *answer);
-  if (code == kExitOk && !node.json)
-    (secret ? node.err : node.out)
-        << done << (secret ? "; the password is shown only once\n" : "\n");
-  return code;
+  if (!answer->contains("warnings") && FollowsNodeRules(*answer) && !body.contains("disabled") &&
+      !path.ends_with("/rotate"))
+    node.Note("the user has no role and no rule, so the node's rules decide");
+  return ReportChange(node, *answer, done);
 }
 
 bool PrintWithRules(const nlohmann::json& object, std::ostream& out) {
@@ -130,11 +93,9 @@ int AddUser(AskedNode& node, const UserOptions& user) {
   if (const std::string flaw = users::FlawOfName(user.name); !flaw.empty())
     return node.Fail("the name " + auth::Quoted(user.name) + " " + flaw, kExitUsage);
   (*body)["name"] = user.name;
-  if (user.tenant) (*body)["tenant"] = *user.tenant;
-  users::User added{.name = user.name, .tenant = user.tenant.value_or("")};
-  users::AddTenant(&added);
+  if (node.tenant) (*body)["tenant"] = *node.tenant.name;
   return SendChange(node, "POST", "/api/v1/users", *body,
-                    "user " + auth::Quoted(added.name) + " added");
+                    "user " + auth::Quoted(node.tenant.UserName(user.name)) + " added");
 }
 
 int ChangeUser(AskedNode& node, const UserOptions& user) {
@@ -142,36 +103,17 @@ int ChangeUser(AskedNode& node, const UserOptions& user) {
   if (!body) return node.code;
   if (body->empty()) return node.Fail("nothing is to be changed; see --help", kExitUsage);
   const char* const done = !user.disabled ? " changed" : *user.disabled ? " disabled" : " enabled";
-  return SendChange(node, "PATCH", UserPath(user.name), *body,
-                    "user " + auth::Quoted(user.name) + done);
-}
-
-int ShowWithRules(AskedNode& node, const std::string& path) {
-  return node.Show({"GET", path},
-                   [&](const nlohmann::json& entry) { return PrintWithRules(entry, node.out); });
+  return SendChange(node, "PATCH", UserPath(node, user.name), *body,
+                    "user " + auth::Quoted(node.tenant.UserName(user.name)) + done);
 }
 
 int DeleteUser(AskedNode& node, const std::string& name) {
-  return SendChange(node, "DELETE", UserPath(name), nullptr,
-                    "user " + auth::Quoted(name) + " deleted");
+  return SendChange(node, "DELETE", UserPath(node, name), nullptr,
+                    "user " + auth::Quoted(node.tenant.UserName(name)) + " deleted");
 }
 
-// role: its name, rules and note.
-int SetRole(AskedNode& node, const UserOptions& role) {
-  const std::optional<UserBody> body = BodyOfUser(node, role);
-  if (!body) return node.code;
-  if (!body->contains("rules"))
-    return node.Fail("give the rules: --file, --publish, --subscribe or --no-rules", kExitUsage);
-  return SendChange(node, "PUT", RolePath(role.name), *body,
-                    "role " + auth::Quoted(role.name) + " set");
-}
-
-int DeleteRole(AskedNode& node, const std::string& name) {
-  return SendChange(node, "DELETE", RolePath(name), nullptr,
-                    "role " + auth::Quoted(name) + " deleted");
-}
-
-int ListUsers(AskedNode& node, const ListOptions& list) {
+int ListUsers(AskedNode& node, ListOptions list) {
+  if (node.tenant) list.query.emplace_back("tenant", *node.tenant.name);
   return ShowList(node, "/api/v1/users", "users", list,
                   {{"USER", "name"},
                    {"ROLES", "roles"},
@@ -182,27 +124,9 @@ int ListUsers(AskedNode& node, const ListOptions& list) {
                    {"NOTE", "note"}});
 }
 
-int ListRoles(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/roles", "roles", list,
-                  {{"ROLE", "name"}, {"USERS", "users"}, {"NOTE", "note"}});
-}
-
-void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
-  auto* const file =
-      AddOption(command, "--file", "FILE", &rules->file, "Rules as in acl.yaml; -: standard input");
-  auto* const publish =
-      AddOption(command, "--publish", "FILTER", &rules->publish,
-                "Allow to publish there, also retained and as a will; %u is the user name");
-  auto* const subscribe = AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
-                                    "Allow to subscribe there, also in any shared group");
-  file->check(RefuseEmptyValue);
-  command->add_flag("--no-rules", rules->none, "Remove all rules")
-      ->excludes(file, publish, subscribe);
-}
-
 CLI::Option* AddUserFlags(CLI::App* command, UserOptions* user) {
   AddRuleFlags(command, &user->rules);
-  AddOption(command, "--client-id", "ID", &user->client_id,
+  AddOption(command, kClientFlag, "ID", &user->client_id,
             "Its client id, which no other user may use; '': any");
   command->add_option("--note", user->note, "For people");
   command->add_flag_function(
@@ -222,12 +146,11 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
   CLI::App* const create = add("add", "Add a user, and print its generated password",
                                [user](AskedNode& node) { return AddUser(node, *user); });
   AddUserFlags(create, user.get());
-  AddOption(create, "--tenant", "TENANT", &user->tenant,
-            "Its tenant; the user is then called TENANT:USER");
+  commands->SetScope(create, Scope::kAsGiven);
   create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
       ->excludes(AddPasswordFlag(create, user.get()));
   add("show", "Show a user and its own rules",
-      [user](AskedNode& node) { return ShowWithRules(node, UserPath(user->name)); });
+      [user](AskedNode& node) { return ShowWithRules(node, UserPath(node, user->name)); });
   CLI::App* const set = add("set", "Replace what is given of a user; connected clients follow",
                             [user](AskedNode& node) { return ChangeUser(node, *user); });
   set->add_flag("--no-roles", user->no_roles, "Remove all roles")
@@ -244,31 +167,77 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
       [user](AskedNode& node) { return DeleteUser(node, user->name); });
 }
 
-void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
-  CLI::App* const roles = AddGroup(app, "roles", "Access rules that built-in users share");
-  const auto list = std::make_shared<ListOptions>();
-  CLI::App* const listing =
-      commands->Add(roles, "list", "Show roles, and how many users have each",
-                    [list](AskedNode& node) { return ListRoles(node, *list); });
-  list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
-  list->AddRows(listing);
-  const auto role = std::make_shared<UserOptions>();
-  const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
-    CLI::App* const sub = commands->Add(roles, name, help, command);
-    sub->add_option("ROLE", role->name, "Its name")->required();
-    return sub;
-  };
-  CLI::App* const set = add("set", "Add or replace a role; connected clients follow",
-                            [role](AskedNode& node) { return SetRole(node, *role); });
-  AddRuleFlags(set, &role->rules);
-  set->add_option("--note", role->note, "For people");
-  add("show", "Show a role's rules",
-      [role](AskedNode& node) { return ShowWithRules(node, RolePath(role->name)); });
-  add("delete", "Remove a role that no user has",
-      [role](AskedNode& node) { return DeleteRole(node, role->name); });
+}  // namespace
+
+void NoteSubscribeRights(AskedNode& node, const std::vector<std::string>& filters) {
+  for (const std::string& filter : filters) {
+    if (filter.starts_with("$queue/")) {
+      node.Warn(auth::Quoted(filter) +
+                " lets no worker into a declared queue; allow the topics of its `from`");
+      continue;
+    }
+    if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos) continue;
+    node.err << "skeinmqctl: note: users with this rule can join any shared group on "
+             << auth::Quoted(filter)
+             << " and take its messages; {allow: subscribe} in --file grants no groups\n";
+  }
 }
 
-}  // namespace
+std::optional<UserBody> BodyOfUser(AskedNode& node, const UserOptions& user) {
+  UserBody body = UserBody::object();
+  if (!user.roles.empty() || user.no_roles) body["roles"] = user.roles;
+  if (user.client_id) body["client_id"] = *user.client_id;
+  if (user.note) body["note"] = *user.note;
+  if (user.superuser) body["superuser"] = *user.superuser;
+  if (user.disabled) body["disabled"] = *user.disabled;
+  if (user.no_password) body["password_hashes"] = UserBody::array();
+  if (user.keep_old) body["keep_old"] = true;
+  if (user.finish) body["finish"] = true;
+  if (!AddRules(node, user.rules, &body)) return std::nullopt;
+  if (!user.password_stdin) return body;
+  absl::StatusOr<std::string> password = AskPassword(node.err);
+  if (password.ok() && UserBody::parse(JsonText(UserBody(*password))) != *password)
+    password = absl::InvalidArgumentError("the password is not UTF-8");
+  if (!password.ok()) return node.Fail(std::string(password.status().message())), std::nullopt;
+  body["password"] = *password;
+  return body;
+}
+
+int ShowWithRules(AskedNode& node, const std::string& path) {
+  return node.Show({"GET", path},
+                   [&](const nlohmann::json& entry) { return PrintWithRules(entry, node.out); });
+}
+
+void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
+  auto* const file =
+      AddOption(command, "--file", "FILE", &rules->file, "Rules as in acl.yaml; -: standard input");
+  auto* const publish =
+      AddOption(command, "--publish", "FILTER", &rules->publish,
+                "Allow to publish there, also retained and as a will; %u is the user name");
+  auto* const subscribe = AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
+                                    "Allow to subscribe there, also in any shared group");
+  file->check(RefuseEmptyValue);
+  command->add_flag("--no-rules", rules->none, "Remove all rules")
+      ->excludes(file, publish, subscribe);
+}
+
+bool FollowsNodeRules(const UserBody& user) {
+  return user.contains("roles") && user["roles"].empty() &&
+         user.value("rules", UserBody()).empty() && !user.value("superuser", false);
+}
+
+int ReportChange(AskedNode& node, const UserBody& answer, const std::string& done) {
+  const bool secret = answer.contains("password") && answer["password"].is_string();
+  if (node.json) node.out << JsonLine(answer);
+  if (!node.json && secret) node.out << answer["password"].get<std::string>() << std::endl;
+  for (const UserBody& warning : answer.value("warnings", UserBody::array()))
+    node.Warn(warning.is_string() ? warning.get<std::string>() : "");
+  const int code = AwaitAllNodes(node, answer);
+  if (code == kExitOk && !node.json)
+    (secret ? node.err : node.out)
+        << done << (secret ? "; the password is shown only once\n" : "\n");
+  return code;
+}
 
 int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer) {
   UserBody silent = answer.value("silent_nodes", UserBody::array());
@@ -295,8 +264,8 @@ int RotatePassword(AskedNode& node, const UserOptions& user) {
   const char* const done = user.finish     ? " has only its newest password now"
                            : user.keep_old ? " has a new password, and the old one until --finish"
                                            : " has a new password";
-  return SendChange(node, "POST", UserPath(user.name) + "/rotate", *body,
-                    "user " + auth::Quoted(user.name) + done);
+  return SendChange(node, "POST", UserPath(node, user.name) + "/rotate", *body,
+                    "user " + auth::Quoted(node.tenant.UserName(user.name)) + done);
 }
 
 std::string RefuseEmptyValue(const std::string& value) {
@@ -316,12 +285,12 @@ void AddUserCommands(CLI::App* app, NodeCommands* commands) {
                     [list](AskedNode& node) { return ListUsers(node, *list); });
   list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
   list->AddQuery(listing, "--role", "role", "TEXT", "Only users with this role");
-  list->AddQuery(listing, "--tenant", "tenant", "TEXT", "Only users of this tenant");
+  commands->SetScope(users, Scope::kUsers);
+  commands->SetScope(listing, Scope::kAsGiven);
   list->AddRows(listing);
   AddSingleUserCommands(users, commands);
   AddRotationCommands(users, commands);
   AddBulkUserCommands(users, commands);
-  AddRoleCommands(app, commands);
 }
 
 }  // namespace skein::ctl

@@ -27,7 +27,6 @@ struct UserOptions {
   bool no_roles = false;
   RuleOptions rules;
   std::optional<std::string> client_id;
-  std::optional<std::string> tenant;
   std::optional<std::string> note;
   std::optional<bool> superuser;
   std::optional<bool> disabled;
@@ -36,6 +35,22 @@ struct UserOptions {
   bool keep_old = false;
   bool finish = false;
 };
+
+// What users and roles share.
+void AddRuleFlags(CLI::App* command, RuleOptions* rules);
+// The fields that the options give. Nothing: the node's `code` is set.
+std::optional<nlohmann::ordered_json> BodyOfUser(AskedNode& node, const UserOptions& user);
+// Says where --subscribe allows more, or less, than it seems to.
+void NoteSubscribeRights(AskedNode& node, const std::vector<std::string>& filters);
+int ShowWithRules(AskedNode& node, const std::string& path);
+// Prints the answer to a change, and waits for all nodes. A generated password is all that goes to
+// `out`, so that a script can take it.
+int ReportChange(AskedNode& node, const nlohmann::ordered_json& answer, const std::string& done);
+
+// These take users as the API shows them.
+bool FollowsNodeRules(const nlohmann::ordered_json& user);
+void WarnOfUsersLoss(AskedNode& node, const nlohmann::ordered_json& before,
+                     const nlohmann::ordered_json& after);
 
 // The commands of `users` that change many users at a time.
 void AddRotationCommands(CLI::App* users, NodeCommands* commands);
@@ -47,6 +62,7 @@ std::string RefuseEmptyValue(const std::string& value);
 CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user);
 int RotatePassword(AskedNode& node, const UserOptions& user);
 
+std::string TenantPath(const std::string& name);
 // Creates the tenant if it does not exist. False: the node's `code` is set.
 bool ProvideTenant(AskedNode& node, const std::string& name);
 

@@ -47,6 +47,7 @@ int RotatePages(AskedNode& node, const RotationOptions& options, std::ostream& s
                 RotationTotals* totals) {
   RotationJson body = {
       {"role", options.role}, {"action", options.action}, {"force", options.force}};
+  if (node.tenant) body["prefix"] = node.tenant.UserPrefix();
   for (;;) {
     auto page = node.AskJson({"POST", kRotationsRoute, {}, JsonText(body)});
     if (!page) return node.code;
@@ -111,8 +112,11 @@ int ListRotations(AskedNode& node, const RotationOptions& options) {
   RotationJson pending = RotationJson::array();
   std::set<RotationJson> silent;
   for (RotationJson next = ""; next.is_string();) {
-    auto page = node.AskJson(
-        {"GET", kRotationsRoute, {{"role", options.role}, {"cursor", next.get<std::string>()}}});
+    auto page = node.AskJson({"GET",
+                              kRotationsRoute,
+                              {{"role", options.role},
+                               {"prefix", node.tenant.UserPrefix()},
+                               {"cursor", next.get<std::string>()}}});
     if (!page) return node.code;
     for (const RotationJson& row : (*page)["users"]) {
       const std::string uses = row.value("uses", "unknown");

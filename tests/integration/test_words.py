@@ -19,7 +19,7 @@ pytestmark = pytest.mark.asan
 
 def commands_below(*path):
     text = ctl(*path, "--help")
-    names = re.findall(r"^  ([a-z-]+) ", text.partition("Subcommands:")[2].partition("Examples:")[0], re.M)
+    names = re.findall(r"^  ([a-z-]+)[ ,]", "".join(re.findall(r"^(?:Subcommands|Commands).*\n((?:  .*\n)+)", text, re.M)), re.M)
     if not names:
         yield path, text
     for name in names:
@@ -36,7 +36,7 @@ def test_each_command_has_an_example_with_options_that_it_knows():
         assert lines, path
         for words in lines:
             assert tuple(words[1:1 + len(path)]) == path
-            assert all(f"  {word} " in options for word in words if word.startswith("--")), words
+            assert all(re.search(rf"^  +(\S+,)?{word}[ ,]", options, re.M) for word in words if word.startswith("--")), words
         assert not re.search(r"INT in|Needs:|Excludes:|:\{", options), path
 
 

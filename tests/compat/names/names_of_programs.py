@@ -15,9 +15,9 @@ def run(program, *arguments, environment=None):
 
 
 def entries(help_text, heading):
-    """The left column of a part of --help."""
-    part = re.search(rf"^{heading}\b.*\n((?:  .*\n)+)", help_text, re.M)
-    return re.findall(r"^  (\S.*?)(?:  |$)", part[1], re.M) if part else []
+    """The left column of the parts of --help with that heading."""
+    parts = re.findall(rf"^(?:{heading})\b.*\n((?:  .*\n)+)", help_text, re.M)
+    return re.findall(r"^  (\S.*?)(?:  |$)", "".join(parts), re.M)
 
 
 def command_line(program, command=()):
@@ -31,7 +31,7 @@ def command_line(program, command=()):
                 yield f"{program.name} flag", " ".join((*command, flag, choice))
     for entry in entries(text, "Scenarios"):
         yield f"{program.name} scenario", entry.split()[0]
-    for entry in entries(text, "Subcommands"):
+    for entry in entries(text, "Subcommands|Commands"):
         for name in entry.split(", "):
             yield f"{program.name} command", " ".join((*command, name))
             yield from command_line(program, (*command, name))

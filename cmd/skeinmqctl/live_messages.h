@@ -1,0 +1,49 @@
+// Follows the messages that are published in a cluster.
+//
+// Purpose: `subscribe` and `publish --wait` poll GET /api/v1/messages with it. Each gap is named on
+// `err`. Thread: called from main. Limits: those of trace::MessageFeed.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cmd/skeinmqctl/ask.h"
+
+namespace skein::ctl {
+
+class LiveMessages {
+ public:
+  LiveMessages(AskedNode* node, std::string filter) : node_(*node), filter_(std::move(filter)) {}
+
+  // On return, every node that has answered keeps the messages. False: the node's `code` is set.
+  bool Begin();
+
+  enum class End : uint8_t { kDone, kTimeout, kFailed };  // kFailed: the node's `code` is set
+  // Gives each message since Begin() to more(), until that returns false.
+  using Reader = std::function<bool(const nlohmann::json& message, const std::string& payload)>;
+  End Follow(std::optional<uint32_t> seconds, const Reader& more);
+
+  // Messages were lost, or a node is silent now.
+  bool incomplete() const { return has_gaps_ || silent_ != "[]"; }
+
+ private:
+  // Returns the new messages, or nothing if the node's `code` is set.
+  std::optional<nlohmann::json> Poll();
+  void ReportGaps(const nlohmann::json& answer);
+
+  AskedNode& node_;
+  const std::string filter_;
+  std::string after_;
+  std::string silent_ = "[]";  // as last reported
+  bool has_gaps_ = false;
+};
+
+// Publishes the body of a POST /api/v1/publish, and prints its receipts. Returns kExitOk if each
+// receiver that gives receipts has acknowledged the message in time.
+int PublishAndWait(AskedNode& node, nlohmann::json body, uint32_t seconds);
+
+}  // namespace skein::ctl
