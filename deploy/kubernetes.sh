@@ -34,7 +34,7 @@ millicores() { awk '{ for (i = 1; i <= NF; i++) sum += $i ~ /m$/ ? $i : $i * 100
 
 own_values() { # TAG
   local values="image.registry=$registry,image.repository=skeinmq,image.tag=$1,image.digest=,nodeSelector.kubernetes\\.io/arch=$arch"
-  echo "$values,builtImageTag=$1${loader:+,image.pullPolicy=IfNotPresent}"
+  echo "$values${loader:+,image.pullPolicy=IfNotPresent}"
 }
 
 # TAG ARGUMENT...: the script's values come last, so they overrule those of files and of the release.

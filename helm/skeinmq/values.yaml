@@ -35,10 +35,8 @@ config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
   shards: 2
   log: {level: info, format: json}
-# -- Definitions and most limits under `config` reload, so a change replaces no pod (docs/definitions.md). Images up to e8d8298 cannot, so `auto` is off if you name an `image.tag` or `image.digest`; set true for a newer one.
+# -- Definitions and most limits under `config` reload, so a change replaces no pod (docs/definitions.md). Images up to e8d8298 cannot, and need false. `auto` is off while Helm sees pods that run the same image without it.
 configReload: auto
-# -- Set by deploy/kubernetes.sh: the image with this tag is as new as the chart, so `configReload: auto` is on for it.
-builtImageTag: ""
 # -- Tenants by name, with the fields of `tenants.list`: `{acme: {max_connections: 5000}}`. Only the first one restarts the pods.
 tenants: {}
 # The check skips mounted files if a Secret is still missing, or if the values add volumes, containers, objects or pod annotations.

@@ -17,7 +17,7 @@ TYPO = ("--set", "config.limits.max_inflite=3")
 HOOK = json.dumps([{"name": "crm", "type": "http", "url": "https://crm.example/", "from": ["a/#/b"]}])
 RULE = {"name": "copy", "type": "republish", "from": ["a"], "publish_to": ["b"], "select": "SELECT 'b' AS topic FROM messages"}
 ENV_FROM = ("--set", "envFrom[0].secretRef.name=mine")
-OLDER = ("--set", "image.tag=older")
+OLDER = ("--set", "image.tag=older,configReload=false")
 WITH_RULE = ("--set-json", f"config.connectors={json.dumps([RULE])}")
 
 
@@ -147,7 +147,7 @@ def test_the_chart_moves_the_keys_that_a_definitions_file_takes(tmp_path):
     {"connectors": [RULE]}, {"queues": [{"name": "jobs", "from": "jobs/#"}]}, {"presence": {"events": True}},
     {"targets": [{"name": "crm", "type": "http", "url": "https://crm.example/"}]}, {"topic_limits": [{"filter": "a", "publish_rate": 5}]},
     {"limits": {"max_total_queued_bytes": "2GiB", "when_node_full": "refuse", "max_total_connector_bytes": "1GiB"}}], ids=json.dumps)
-@pytest.mark.parametrize("values", [(), ARGO, ("--set", "image.tag=next,builtImageTag=next")], ids=["defaults", "argo", "script"])
+@pytest.mark.parametrize("values", [(), ARGO, ("--set", "image.tag=next")], ids=["defaults", "argo", "own tag"])
 def test_definitions_and_limits_replace_no_pod(tmp_path, values, config):
     changed = render(*values, *(f"--set-json=config.{key}={json.dumps(value)}" for key, value in config.items()))
     assert template_of(changed) == template_of(render(*values))
@@ -159,12 +159,12 @@ def test_running_pods_get_no_definitions_that_are_meant_for_their_successors(api
     api.objects.update(render(*WITH_RULE))
     theirs = definitions_file_of(api.objects)
     queue = ("--set-json", 'config.queues=[{"name": "jobs", "from": "jobs/#"}]')
-    upgraded = render_at(api, *queue, "--set", "image.tag=next,configReload=true")
+    upgraded = render_at(api, *queue, "--set", "image.tag=next")
     entries = upgraded["ConfigMap", f"{BROKER}-access"]["data"]
     assert entries[theirs] == api.objects["ConfigMap", f"{BROKER}-access"]["data"][theirs]
     assert "queues" in definitions_of(upgraded) and "queues" not in entries[theirs]
     api.objects.update(upgraded)
-    assert theirs not in render_at(api, *queue, "--set", "image.tag=next,configReload=true")["ConfigMap", f"{BROKER}-access"]["data"]
+    assert theirs not in render_at(api, *queue, "--set", "image.tag=next")["ConfigMap", f"{BROKER}-access"]["data"]
 
 
 def test_a_variable_still_overrides_a_limit_under_config():
@@ -192,10 +192,8 @@ def test_with_env_from_definitions_still_replace_no_pod():
     assert definitions_of(render(*ENV_FROM, *WITH_RULE)) == {"connectors": [RULE]}
 
 
-@pytest.mark.parametrize("values", ["image.tag=older", "image.tag=older,builtImageTag=next", f"image.digest=sha256:{'0' * 64}",
-                                    "configReload=false"])
-def test_an_image_that_may_be_older_gets_nothing_that_it_lacks(values):
-    documents = render(*WITH_RULE, "--set", f"{values},config.limits.max_connector_queued_bytes=1GiB")
+def test_an_older_image_gets_nothing_that_it_lacks():
+    documents = render(*WITH_RULE, *OLDER, "--set", "config.limits.max_connector_queued_bytes=1GiB")
     assert yaml.safe_load(config_of(documents))["connectors"] == [RULE]
     assert not re.findall("definitions_file|skip-absent-files|max_total_connector_bytes", str(documents).lower())
 

@@ -180,7 +180,7 @@ def test_a_rule_a_queue_and_a_quota_change_without_a_disconnect(release):
 
     def all_have(text):
         return all(text in release.skeinmqctl(number, "config", "--json") for number in release.pods())
-    release.start("configReload=true")
+    release.start()
     before = release.processes()
     device = Client(release.address(), 5)
     device.handshake("device", user="skeinmq", password=release.secret("auth", "password"), keep_alive=0)

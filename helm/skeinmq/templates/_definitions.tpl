@@ -36,14 +36,13 @@
 
 {{/*
 "true" unless the image may be one up to e8d8298, which knows neither definitions_file nor --skip-absent-files. A tag does not
-tell its age. So `auto` trusts only the chart's own tags, and not even these if pods run that image without such a file.
+tell its age. So `auto` takes an image for an older one only if pods run it without such a file.
 */}}
 {{- define "skeinmq.imageIsCurrent" -}}
 {{- $v := .Values -}}
-{{- $ownTag := and (not $v.image.digest) (or (not $v.image.tag) (has $v.image.tag (list .Chart.AppVersion $v.builtImageTag))) -}}
 {{- $pod := dig "spec" "template" "spec" dict .mq.running.set | toJson -}}
 {{- $runsWithout := and (contains (toJson .mq.image) $pod) (not (contains "SKEINMQ_DEFINITIONS_FILE" $pod)) -}}
-{{- if ternary $v.configReload (and $ownTag (not $runsWithout)) (kindIs "bool" $v.configReload) }}true{{ end -}}
+{{- if ternary $v.configReload (not $runsWithout) (kindIs "bool" $v.configReload) }}true{{ end -}}
 {{- end -}}
 
 {{/*
