@@ -288,7 +288,7 @@ def test_go_auth_is_imported_and_stays_closed_until_the_operator_opens_it(tmp_pa
 class Asking(EtcdUsers):
     def __init__(self, folder, web):
         self.config = yaml.safe_dump({"authentication": [web.authenticator()]})
-        super().__init__(folder)
+        super().__init__(folder, settings={"cluster.keep_connections": "true"})
         for node in self.nodes.values():
             wait_for_users(node)
 
