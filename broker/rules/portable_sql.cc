@@ -130,9 +130,11 @@ class SqlRewriter {
 
   void WatchType(Tokens operand, SqlType wanted) {
     constexpr size_t kLongestName = 80;
-    if (wanted == SqlType::kUnknown ||
-        (!IsElement(operand) && !IsAmong(OperationOf(operand), {"->>", "json_extract"})))
-      return;
+    const std::string_view operation = OperationOf(operand);
+    const bool passes_on = IsAmong(operation, {"coalesce", "ifnull", "nullif", "iif"});
+    const bool is_field = IsElement(operand) || HasAny(passes_on ? operand : Tokens(&operation, 1),
+                                                       {"->>", "json_extract"});
+    if (wanted == SqlType::kUnknown || !is_field) return;
     const std::string_view name(operand.front().begin(), operand.back().end());
     Wrap("skein_compared(", operand,
          (wanted == SqlType::kText ? ", 1, " : ", 0, ") + SqlLiteral(name.substr(0, kLongestName)) +

@@ -67,6 +67,10 @@ size_t StartOfLastTerm(Tokens tokens) {
   return at >= 2 && tokens[at - 1] == "." ? at - 2 : at;
 }
 
+bool IsArithmetic(std::string_view token) {
+  return IsAmong(token, {"+", "-", "*", "/", "%", "&", "|", "~", "<<", ">>"});
+}
+
 Tokens FirstOperand(Tokens tokens) {
   size_t size = FirstTerm(tokens).size();
   while (JoinsTerms(TokenAt(tokens, size)))
@@ -177,23 +181,26 @@ std::string_view OperationOf(Tokens operand) {
 
 std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at) {
   const bool list = IsAmong(tokens[at], {"in"}) && TokenAt(tokens, at + 1) == "(";
-  if (!list && !IsAmong(tokens[at], {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between"}))
+  const bool when = IsAmong(tokens[at], {"when"}) && !IsAmong(TokenAt(tokens, at - 1), {"case"});
+  if (!list && !when &&
+      !IsAmong(tokens[at], {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between"}))
     return std::nullopt;
   const size_t end = IsAmong(TokenAt(tokens, at - 1), {"not"}) ? at - 1 : at;
   const size_t begin = list ? at + 2 : at + 1;
   SqlComparison found{LastOperand(tokens.first(end)), FirstOperand(tokens.subspan(begin))};
-  // A sign or a subtraction: both give a number.
-  if (found.left.size() == 1 && TokenAt(tokens, end - 2) == "-")
-    found.left = tokens.subspan(end - 2, 2);
-  for (const size_t beside : {end - found.left.size() - 1, begin + found.right.size()}) {
-    if (IsAmong(TokenAt(tokens, beside), {"+", "-", "*", "/", "%", "&", "|", "~", "<<", ">>"}))
-      return std::nullopt;
-  }
-  return found.left.empty() || found.right.empty() ? std::nullopt : std::optional(found);
+  const size_t before = end - found.left.size() - 1;
+  if (found.left.empty() || found.right.empty() ||
+      (when && !IsAmong(TokenAt(tokens, before), {"case"})))
+    return std::nullopt;
+  if (IsArithmetic(TokenAt(tokens, before))) found.left = tokens.subspan(before, end - before);
+  if (IsArithmetic(TokenAt(tokens, begin + found.right.size())))
+    found.right = tokens.subspan(begin, found.right.size() + 1);
+  return found;
 }
 
 SqlType TypeOfOperand(Tokens operand) {
-  if (operand.size() == 2 && operand[0] == "-") return SqlType::kNumber;
+  if (operand.size() > 1 && (IsArithmetic(operand.front()) || IsArithmetic(operand.back())))
+    return SqlType::kNumber;
   const std::string_view operation = OperationOf(operand);
   if (IsNumberToken(ColumnOf(operand)) || IsAmong(ColumnOf(operand), {"true", "false"}) ||
       IsAmong(operation,

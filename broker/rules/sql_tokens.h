@@ -48,9 +48,10 @@ std::string_view OperationOf(Tokens operand);
 
 struct SqlComparison {
   Tokens left;
-  Tokens right;  // of BETWEEN and IN, the first value
+  Tokens right;  // of BETWEEN, IN and CASE, the first value
 };
-// Returns nothing unless that token compares two operands without arithmetic.
+// Returns nothing unless that token compares two operands. A side with arithmetic is cut off after
+// its nearest operator.
 std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at);
 
 enum class SqlType : char { kUnknown, kNumber, kText };

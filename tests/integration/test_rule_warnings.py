@@ -31,6 +31,9 @@ def trials(site, condition, payload):
     ("as_number('t') > 80", '{"t": "85 C"}', "finds no number"),
     ("as_text('t') = 'a'", '{"t": ["a"]}', "JSON array"),
     ("payload->>'t' > 80", '{"t": "20"}', "payload->>'t' is a text"),
+    *((each, '{"t": "20"}', "is a text") for each in (
+        "coalesce(payload->>'t', 0) > 80", "payload->>'t' > 40 * 2", "70 + 10 < payload->>'t'", "CASE payload->>'t' WHEN 20 THEN 1 END")),
+    ("CASE level(2) WHEN 7 THEN 1 END", "", "a text with a number"),
     ("'1' = (json_extract(payload, '$.t'))", '{"t": 1}', "is a number"),
     ("(SELECT 1 FROM json_each(payload) WHERE value > 80)", '["1", "2"]', "value is a text"),
     ("(SELECT 1 FROM json_each(payload) WHERE as_number(value, '$') > 80)", '["a", "b"]', "finds no number"),
