@@ -89,7 +89,8 @@ def test_access_rules_decide_what_is_ignored_and_their_denials_always_hold(start
     device.take(topic="plant/t")
 
 
-@pytest.mark.parametrize("failure", [(503, b""), (404, b""), (200, b"<html>")])
+@pytest.mark.parametrize(("web", "failure"), [("status", (503, b"")), ("emqx", (404, b"")), ("json", (404, b"")),
+                                              ("emqx", (200, b"<html>"))], indirect=["web"])
 def test_an_outage_is_no_denial(start, web, failure):
     node = start(acl_cache="1s")
     backend = backend_of(node)
@@ -157,6 +158,36 @@ def test_a_recheck_clears_the_answers_and_explain_shows_them(start, web):
     node.wait_log("access.subscription_lost")
     join(node, "root").publish("in", qos=1)
     ann.barrier()
+
+
+def test_a_recheck_revokes_a_will(start, web):
+    node = start()
+    backend = backend_of(node)
+    devices = [join(node, will=wire.will(topic)) for topic in ("revoked", "kept")]
+    web.revoked = {"revoked"}
+    ctl(node, "auth", "recheck")
+    wait_until(lambda: not may_publish(devices[0], "revoked"), DEADLINE, "the new answer has come")
+    for device in devices:
+        device.drop()
+    while (message := backend.take()).payload:  # of may_publish()
+        pass
+    assert message.topic == "kept"
+
+
+def test_a_quick_reconnect_does_not_cut_off_the_last_packets(start, web):
+    node = start()
+    backend, device = backend_of(node), join(node, client_id="d1", will=wire.will("will"))
+    web.running.clear()
+    device.send(wire.publish(5, "reading"), wire.disconnect(5))
+    wait_until(lambda: web.asked("reading"), DEADLINE, "the server is asked")
+    again = Client(node.devices, 5)
+    again.send(wire.connect(5, "d1", user="ann", password="right"))
+    wait_until(lambda: len(web.logins.asked) == 3, DEADLINE, "the next login is under way")
+    join(node, "bob")  # a later login has been answered
+    web.running.set()
+    again.expect(wire.CONNACK, reason=0)
+    again.publish("next")
+    assert [backend.take().topic for _ in range(2)] == ["reading", "next"]
 
 
 def test_wills_and_stored_filters_are_asked_about_at_connect(start, web):
@@ -257,6 +288,7 @@ def test_fields_that_would_separate_clients_are_named_once(tmp_path, web):
     ({"superuser_url": "http://127.0.0.1/s"}, "need dialect: go_auth"),
     ({"rename": {"client_id": "id"}}, "new names for username, password, clientid"),
     ({"rename": {"clientid": "id", "username": "id"}}, "two fields the name 'id'"),
+    ({"rename": {"clientid": "username"}}, "two fields the name 'username'"),
     ({"acl_url": "app/acl"}, "http://"),
     ({"type": "certificate"}, "are for the type http")])
 def test_mistakes_are_named(tmp_path, fields, error):

@@ -26,8 +26,7 @@ Turn TurnOfUser(const Principal& client) {
 
 TopicAnswer ReadTopicAnswer(const FetchAnswer& answer) {
   if (answer.status == 204) return TopicAnswer::kAllow;
-  // These come from a wrong URL, or from a proxy that has lost its route.
-  if (answer.status == 404 || answer.status == 405) return TopicAnswer::kNone;
+  if (IsWrongAddress(answer.status)) return TopicAnswer::kNone;
   if (IsClientError(answer.status)) return TopicAnswer::kDeny;
   if (answer.status != 200) return TopicAnswer::kNone;
   const std::string result = TextMember(ReadJson(answer.body).value_or(nlohmann::json()), "result");

@@ -32,6 +32,7 @@ std::optional<bool> ReadOkField(const std::string& body) {
 
 // Status 200 in the result means that its body is kAllowBody or kDenyBody.
 FetchAnswer FromGoAuth(FetchAnswer answer, HttpDialect::Response response) {
+  if (IsWrongAddress(answer.status) && response != HttpDialect::Response::kStatus) return answer;
   if (IsClientError(answer.status)) return AnswerWith(kDenyBody);
   if (answer.status / 100 != 2) return answer;
   std::optional<bool> ok = true;
@@ -70,8 +71,9 @@ void HttpDialect::SendLogin(Fetcher* fetcher, FetchRequest request, Fetcher::Don
   FetchRequest second = request;
   second.url = superuser_url;
   const auto on_superuser = [done](const FetchAnswer& answer) {
-    if (answer.status != 200) return done(answer);
-    done(AnswerWith(answer.body == kAllowBody ? kSuperuserBody : kAllowBody));
+    if (answer.status != 200 && !IsClientError(answer.status)) return done(answer);
+    done(AnswerWith(answer.status == 200 && answer.body == kAllowBody ? kSuperuserBody
+                                                                      : kAllowBody));
   };
   Send(fetcher, std::move(request), fields, [=, this](const FetchAnswer& answer) {
     if (answer.status != 200 || answer.body != kAllowBody) return done(answer);

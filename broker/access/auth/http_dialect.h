@@ -19,6 +19,11 @@ inline bool IsClientError(int status) {
   return status >= 400 && status < 500 && status != 408 && status != 429;
 }
 
+// True for the statuses of a wrong URL, or of a proxy that has lost its route.
+inline bool IsWrongAddress(int status) {
+  return status == 404 || status == 405;
+}
+
 struct HttpDialect {
   // All but the first are go-auth's response modes.
   enum class Response : uint8_t { kEmqx, kStatus, kJson, kText };

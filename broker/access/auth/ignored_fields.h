@@ -4,9 +4,8 @@
 #pragma once
 
 #include <array>
-#include <cstddef>
 #include <cstdint>
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 
 namespace skein::auth {
 
@@ -14,13 +13,6 @@ inline constexpr std::array kIgnoredFields = {"client_attrs", "clientid_override
                                               "zone_override"};
 
 // Returns a bit for each of kIgnoredFields that has a value.
-inline uint8_t IgnoredFieldsOf(const nlohmann::json& object) {
-  uint8_t bits = 0;
-  for (size_t i = 0; i < kIgnoredFields.size(); ++i) {
-    const auto found = object.find(kIgnoredFields[i]);
-    if (found != object.end() && !found->empty()) bits |= 1U << i;
-  }
-  return bits;
-}
+uint8_t IgnoredFieldsOf(const nlohmann::json& object);
 
 }  // namespace skein::auth

@@ -1,17 +1,23 @@
 #include "broker/server/config/web_server_checks.h"
 
-#include <algorithm>
 #include <set>
 #include <string>
 
 #include "broker/server/config/fields.h"
 
 namespace skein::config {
+namespace {
+
+std::set<std::string> RequestFields() {
+  const auto names = SplitList(kRenamingAllowed.substr(kRenamingAllowed.find("username")));
+  return {names.begin(), names.end()};
+}
+
+}  // namespace
 
 bool IsRenaming(std::string_view line) {
   const auto [ours, theirs] = connectors::SplitLine(line);
-  const auto known = SplitList(kRenamingAllowed.substr(kRenamingAllowed.find("username")));
-  return !theirs.empty() && std::ranges::count(known, ours) > 0;
+  return !theirs.empty() && RequestFields().contains(ours);
 }
 
 void CheckWebServer(const Authenticator& each, Problems* problems) {
@@ -29,7 +35,10 @@ void CheckWebServer(const Authenticator& each, Problems* problems) {
     refuse("dialect: go_auth needs response: status, json or text, as in http_response_mode");
   if (each.go_auth && each.read_tenant)
     refuse("an answer for go_auth has no tenant; remove read_tenant, and give the listener one");
-  std::set<std::string> names;
+  std::set<std::string> names = RequestFields();
+  names.erase(each.go_auth ? "action" : "acc");
+  for (const std::string& line : each.rename)
+    names.erase(connectors::SplitLine(line).first);
   for (const std::string& line : each.rename) {
     const std::string theirs = connectors::SplitLine(line).second;
     if (!names.insert(theirs).second) refuse("rename gives two fields the name '" + theirs + "'");

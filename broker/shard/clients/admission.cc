@@ -51,11 +51,23 @@ void Admission::Place(Arrival* arrival) {
 
 bool Admission::AwaitAnswers(Arrival* arrival) {
   auth::Grant& grant = arrival->login.grant;
-  if (!grant.asks_about_topics ||
-      questions_.PrepareConnect(arrival->connection, arrival->connect, &grant))
-    return false;
-  Wait(arrival, kNever);
+  if (!grant.asks_about_topics) return false;
+  TimeMs until = kNever;
+  if (questions_.PrepareConnect(arrival->connection, arrival->connect, &grant)) {
+    if (!HolderHasUnreadPackets(*arrival)) return false;
+    constexpr TimeMs kPollMs = 20;
+    until = env_.now + kPollMs;
+  }
+  Wait(arrival, until, /*for_answers=*/true);
   return true;
+}
+
+// A device that reconnects at once would otherwise cut off its own last PUBLISH and DISCONNECT.
+bool Admission::HolderHasUnreadPackets(const Arrival& arrival) {
+  const session::Session* const session = sessions_.Find(arrival.login.grant.client_id);
+  if (session == nullptr || !session->connected() || !session->asks_about_topics) return false;
+  const Connection& holder = connections_[session->connection];
+  return holder.read_paused && env_.now < arrival.connection.last_activity + kHolderPatienceMs;
 }
 
 // A relayed connection counts at the node that has its descriptor.
@@ -200,7 +212,7 @@ void Admission::Leave(Arrival* arrival, ShardAddress target) {
 
 // --- waiting ---
 
-void Admission::Wait(Arrival* arrival, TimeMs until) {
+void Admission::Wait(Arrival* arrival, TimeMs until, bool for_answers) {
   Connection& connection = arrival->connection;
   if (connection.auth == nullptr) connection.auth = std::make_unique<AuthState>();
   connection.state = Connection::State::kAuthenticating;
@@ -215,13 +227,13 @@ void Admission::Wait(Arrival* arrival, TimeMs until) {
                       until,
                       connection.claim,
                       arrival->connect.clean_start,
-                      connection.awaits_answers});
+                      for_answers});
   next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);
 }
 
 bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
-  if (waiting.for_answers) return !connection.awaits_answers;
   if (env_.now >= waiting.until) return true;
+  if (waiting.for_answers) return waiting.until == kNever && !connection.awaits_answers;
   if (!cluster_.IsOwnerUp(waiting.partition)) return !connection.resumes;
   if (waiting.claim != 0) return connection.auth->claim.has_value();
   const auth::Grant& grant = connection.auth->login->grant;

@@ -35,6 +35,8 @@ class Admission final : public Module,
   // Limits::connect_timeout_ms is made for slow networks; a client that waits so long for its
   // partition does better to try another node.
   static constexpr TimeMs kPartitionPatienceMs = 10'000;
+  // For a connection with the same client id whose packets wait for a web server.
+  static constexpr TimeMs kHolderPatienceMs = 5'000;
 
   Admission(Uses uses, Lifecycle* lifecycle, Backlogs* backlogs, Claims* claims,
             ClientRegistry* registry, EdgePermits* permits, TopicQuestions* questions)
@@ -86,15 +88,16 @@ class Admission final : public Module,
   bool CountToUser(const Arrival& arrival);
   std::string NewClientId(std::string_view tenant);
   void Place(Arrival* arrival);
-  // Returns true if the CONNECT now waits for answers about its topics.
+  // Returns true if the CONNECT now waits for answers about its own or its predecessor's topics.
   bool AwaitAnswers(Arrival* arrival);
+  bool HolderHasUnreadPackets(const Arrival& arrival);
   void Claim(Arrival* arrival);
   void FinishClaim(Arrival* arrival, ClaimId claim);
   // until: see Waiting, if it has waited before.
   void BringToOwner(Arrival* arrival, TimeMs until);
   void Leave(Arrival* arrival, ShardAddress target);
   void Refuse(const Arrival& arrival, mqtt::ReasonCode reason, const char* why);
-  void Wait(Arrival* arrival, TimeMs until);
+  void Wait(Arrival* arrival, TimeMs until, bool for_answers = false);
   // Nothing else holds the client id that a new connection should wait for.
   bool IsFree(session::PartitionId partition, const std::string& client_id,
               const Connection& newcomer);

@@ -318,7 +318,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   Session& session = sessions_[connection.session];
   if (session.tenant != 0) --env_.tenants[session.tenant].tenant->connections;
   if (session.asks_about_topics)
-    session.principal->answers->KeepOnly(permissions_.FiltersOf(session));
+    session.principal->answers->KeepOnly(permissions_.StandingQuestionsOf(session));
   failures_.OnConnectionEnd(connection, &session, why, detail);
   if (connection.edge) permits_.Recall(session.client_id());
   if (connection.claim == 0)

@@ -28,7 +28,8 @@ bool TopicQuestions::PrepareConnect(Connection& connection, const mqtt::Connect&
   if (grant->answers == nullptr) grant->answers = std::make_shared<TopicAnswers>();
   questions_.clear();
   const session::Session* const session = sessions_.Find(grant->client_id);
-  if (session != nullptr && !connect.clean_start) questions_ = permissions_.FiltersOf(*session);
+  if (session != nullptr && !connect.clean_start)
+    questions_ = permissions_.StandingQuestionsOf(*session);
   if (connect.will.has_value())
     AddQuestion({TopicQuestion::Action::kPublish, std::string(connect.will->topic)});
   for (const AutoFilter& each : AutoFiltersOf(env_.options.auto_subscribe, *grant)) {
@@ -45,7 +46,7 @@ bool TopicQuestions::Prepare(Connection& connection, const mqtt::Frame& frame) {
   if (questions_.empty()) return true;
   const session::Session& session = sessions_[connection.session];
   TopicAnswers& answers = *session.principal->answers;
-  if (answers.IsFull()) answers.KeepOnly(permissions_.FiltersOf(session));
+  if (answers.IsFull()) answers.KeepOnly(permissions_.StandingQuestionsOf(session));
   return Require(connection, *session.principal);
 }
 
@@ -130,7 +131,7 @@ void TopicQuestions::OnDelivery(const session::Session& session) {
 }
 
 void TopicQuestions::RenewFilters(const session::Session& session) {
-  session.principal->answers->RenewFilters(permissions_.FiltersOf(session), env_.now);
+  session.principal->answers->RenewFilters(permissions_.StandingQuestionsOf(session), env_.now);
   Send(connections_[session.connection], *session.principal);
 }
 
@@ -151,7 +152,7 @@ bool TopicQuestions::WalkSome() {
       continue;
     if (!user.empty() && user != client.user_name && user != client.own_user_name()) continue;
     ++*visited;
-    client.answers->KeepOnly(permissions_.FiltersOf(session));
+    client.answers->KeepOnly(permissions_.StandingQuestionsOf(session));
     client.answers->Outdate();
     RenewFilters(session);
   }

@@ -267,7 +267,8 @@ bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
     if (standing.state == auth::Standing::State::kChanged)
       return MayPublishWillWith(*session.principal, standing.rights, message);
   }
-  if (will.trusted && (!built_in || session.rules_unknown)) return true;
+  const bool rights_change = built_in || session.asks_about_topics;
+  if (will.trusted && (!rights_change || session.rules_unknown)) return true;
   if (RenewRights(session)) Judge(session);
   return MayPublishWill(session, message.topic(), message.retain());
 }

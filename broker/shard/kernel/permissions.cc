@@ -51,12 +51,16 @@ auth::TopicQuestion QuestionAboutFilter(std::string_view filter, size_t prefix_b
       std::string(prefix_bytes == 0 ? split.share_name : tenants::OwnGroupName(split.share_name))};
 }
 
-std::vector<auth::TopicQuestion> Permissions::FiltersOf(const Session& session) const {
+std::vector<auth::TopicQuestion> Permissions::StandingQuestionsOf(const Session& session) const {
   std::vector<auth::TopicQuestion> questions;
-  questions.reserve(session.subscriptions.size());
+  questions.reserve(session.subscriptions.size() + 1);
+  const size_t prefix_bytes = env_.tenants.PrefixOf(session).size();
   for (const auto& [id, handle] : session.subscriptions)
-    questions.push_back(
-        QuestionAboutFilter(subscriptions_.text(id), env_.tenants.PrefixOf(session).size()));
+    questions.push_back(QuestionAboutFilter(subscriptions_.text(id), prefix_bytes));
+  if (session.will != nullptr) {
+    questions.push_back({auth::TopicQuestion::Action::kPublish,
+                         std::string(session.will->message->topic().substr(prefix_bytes))});
+  }
   return questions;
 }
 

@@ -61,8 +61,8 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
                                    const auth::Grant& grant) const;
   // Returns the session's principal, or builds one from the client id and the connection.
   auth::Principal PrincipalOf(const session::Session& session) const;
-  // Returns a question for each of the session's subscriptions.
-  std::vector<auth::TopicQuestion> FiltersOf(const session::Session& session) const;
+  // Returns a question for each of the session's subscriptions, and for its will.
+  std::vector<auth::TopicQuestion> StandingQuestionsOf(const session::Session& session) const;
 
   // filter, share_name: of the subscription, with kSubscribe and kShare.
   Verdict RuleFor(const auth::Principal& client, auth::Action action, std::string_view topic,
