@@ -132,10 +132,10 @@ TEST(ClientEventsTest, TellsWhoComesAndGoes) {
     s< suback 1 0x00
     c> connect v311 id=a/b user=root keepalive=30
     c< connack
-    s< publish $SYS/brokers/n0/clients/a%2Fb/connected bytes:184
+    s< publish $SYS/brokers/n0/clients/a%2Fb/connected bytes:287
     c> disconnect
     c< closed
-    s< publish $SYS/brokers/n0/clients/a%2Fb/disconnected bytes:99
+    s< publish $SYS/brokers/n0/clients/a%2Fb/disconnected bytes:202
   )");
 }
 
