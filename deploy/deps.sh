@@ -10,6 +10,7 @@
 #         arm64    the same, to compile for arm64 on an amd64 machine, after `dpkg --add-architecture arm64`
 #         package  what makes and tries a Debian package
 #         demo     mosquitto_sub and mosquitto_pub for a first try
+#         tutorial what docs/getting-started.md needs beside the broker
 #         quick    what tests/run.sh --quick needs on top of build; the linters only on Debian 12, for their versions are fixed
 #         test     the same for all lanes of tests/run.sh
 #         etcd     what a cluster that grows and shrinks keeps its members in
@@ -80,6 +81,7 @@ packages_of() {
       ;;
     package) echo dpkg-dev file mosquitto-clients python3-minimal $test_libraries ;;
     demo) echo mosquitto-clients ;;
+    tutorial) echo etcd-server mosquitto-clients openssl postgresql ;;
     quick)
       echo ccache git mold patch $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
       echo libmbedtls-dev # for a client of the integration tests, which lint reads too
@@ -99,7 +101,7 @@ packages_of() {
       command -v containerd >/dev/null || echo containerd runc # Docker brings its own
       ;;
     *)
-      echo "deps.sh: unknown group '$1' (run, build, arm64, package, demo, quick, test, etcd, bench, kubernetes)" >&2
+      echo "deps.sh: unknown group '$1' (run, build, arm64, package, demo, tutorial, quick, test, etcd, bench, kubernetes)" >&2
       return 2
       ;;
   esac

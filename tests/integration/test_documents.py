@@ -1,93 +1,40 @@
-"""Every command block of README.md's first screen and of docs/getting-started.md, pasted as a whole, and the output that they promise.
+"""Every command block of README.md's first screen and of docs/getting-started.md, pasted as a whole, and the output that they promise."""
 
-The long build is left out: the programs are there already. A network of its own has the ports that the documents name.
-"""
-
-import os
-import pathlib
-import shutil
+import re
 
 import pytest
-from network import Network, why_not
-from support.broker import program
-from support.terminal import Terminal, blocks, chapter
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-PATIENCE = 60
-# A reader takes some seconds to get to the next command; the test waits until the nodes have taken their shares.
-SHARED = 'until skeinmqctl cluster status | grep -q "self  8[56] "; do sleep 0.2; done; skeinmqctl cluster wait\n'
-NOTICED = 'until skeinmqctl cluster status | grep -q "offline  down"; do sleep 0.2; done'
-CMAKE = """#!/bin/sh
-[ "$1" = --build ] || exit 0
-for program in skeinmqd skeinmqctl; do
-  case " $* " in *" $program "*) ;; *) continue ;; esac
-  mkdir -p "$2/cmd/$program"
-  ln -sf "$BUILT/$program/$program" "$2/cmd/$program/"
-done
-"""
+import tutorial
+from fresh_clone import PATIENCE, ROOT, FreshClone
+from network import why_not
+from support.broker import wait_until
+from support.terminal import blocks, chapter
 
 pytestmark = [pytest.mark.release, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]  # readers have the release build
 
 
-class Reader:
-    """Somebody who has cloned the repository, and follows a document in two terminals."""
-
-    def __init__(self, folder):
-        self.clone = folder / "skeinmq"
-        shutil.copytree(ROOT / "deploy", self.clone / "deploy")
-        (folder / "bin").mkdir()
-        (folder / "bin" / "cmake").write_text(CMAKE)
-        (folder / "bin" / "cmake").chmod(0o755)
-        environment = {name: value for name, value in os.environ.items() if not name.startswith(("SKEINMQ", "XDG"))}
-        self.environment = {**environment, "PATH": f"{folder}/bin:{os.environ['PATH']}", "HOME": str(folder),
-                            "BUILT": str(pathlib.Path(program()).resolve().parents[1])}
-        self.network = Network()
-        self.machine = self.network.add("reader")
-        self.first, self.second = None, self.open()
-
-    def open(self):
-        return Terminal(self.clone, self.environment, self.machine.launcher)
-
-    def follow(self, commands, output):
-        if commands.startswith("deploy/quickstart.sh"):
-            if self.first:
-                self.first.interrupt()
-            self.first = self.open()
-            self.first.begin(commands)
-            self.first.wait_shown(output or ["INFO listener.ready url=tcp://127.0.0.1:1883"], PATIENCE)
-            self.first.wait("Built skeinmqctl", PATIENCE)
-        else:
-            if commands == "skeinmqctl cluster status\n":
-                self.second.paste(SHARED, PATIENCE)
-            self.second.paste(commands.replace("sleep 3", NOTICED), PATIENCE)
-            self.second.wait_shown(output, PATIENCE)
-
-    def leave(self):
-        try:
-            self.second.close()
-            if self.first:
-                self.first.interrupt()
-        finally:
-            self.network.remove()
+def test_first_screen_of_the_readme():
+    (start, _), (message, _) = blocks(chapter(ROOT / "README.md", "Start"))
+    with FreshClone() as clone:
+        clone.start(start, r"INFO listener\.ready url=tcp://127\.0\.0\.1:1883").wait("Built skeinmqctl", PATIENCE)
+        tutorial.check(clone.terminal(), message, ["hello"])
 
 
-@pytest.fixture
-def reader(tmp_path):
-    made = Reader(tmp_path)
-    yield made
-    made.leave()
+def test_the_commands_that_the_quickstart_prints_for_three_nodes():
+    with FreshClone() as clone:
+        first, second = clone.start("deploy/quickstart.sh --nodes 3", "Ctrl-C stops them"), clone.terminal()
+        first.wait("Built skeinmqctl", PATIENCE)
+        for port in (9883, 9884, 9885):
+            second.paste(f"build/quickstart/cmd/skeinmqctl/skeinmqctl cluster wait --server http://127.0.0.1:{port}\n", PATIENCE)
+        publish, subscribe, status, *_ = re.findall(r"^    (.*\n)", first.text, re.M)
+        tutorial.check(second, publish + subscribe, ["hello"])
+        assert len(re.findall(r"^node-\d +active +\w+ +8[56] ", tutorial.paste(second, status), re.M)) == 3
+        first.interrupt()
+        assert clone.processes() == [str(second.shell.pid)]
 
 
-def test_first_screen_of_the_readme(reader):
-    found = blocks(chapter(ROOT / "README.md", "Start"))
-    assert len(found) == 2
-    for commands, output in found:
-        reader.follow(commands, output)
-    reader.second.wait(r"^hello$", PATIENCE)
-
-
-def test_getting_started(reader):
-    found = blocks((ROOT / "docs" / "getting-started.md").read_text())
-    assert len(found) >= 5 and all(output for _, output in found)
-    for commands, output in found:
-        reader.follow(commands, output)
+def test_getting_started():
+    with FreshClone() as clone:
+        tutorial.follow(clone).close()
+        wait_until(lambda: not clone.processes(), PATIENCE, "the tutorial has left no process")
+        (log,) = clone.home.glob("*/mq-0.log")
+        assert log.read_text().count("listener.ready url=tcp://") == 3, "only the new listener and the cluster need a restart"
