@@ -22,8 +22,8 @@ sys.path[:0] = [str(TESTS / folder) for folder in ("", "conformance", "integrati
 os.environ["CONFORMANCE_DEADLINE"] = "120"
 
 import mqtt_wire as wire  # noqa: E402
-from connectors import Site, example  # noqa: E402
-from databases import PgBouncer, Postgres, Schema, table_of_the_manual  # noqa: E402
+from connectors import Site  # noqa: E402
+from databases import PgBouncer, Postgres, Schema, connector_of_the_manual, table_of_the_manual  # noqa: E402
 
 CLIENTS, WINDOW = 8, 100
 GOOD = b'{"temperature": 21.5, "note": "'.ljust(62, b"x") + b'"}'
@@ -57,7 +57,7 @@ def new_table(server: Postgres) -> Schema:
 def rate(folder: pathlib.Path, db: Schema, count: int, bad_of_100: int = 0, **fields: object) -> tuple[float, float]:
     """Messages a second, and microseconds of CPU for each."""
     bad = count * bad_of_100 // 100
-    with Site(pathlib.Path(tempfile.mkdtemp(dir=folder)), example("postgres.md", **{**db.login, **fields})) as site:
+    with Site(pathlib.Path(tempfile.mkdtemp(dir=folder)), connector_of_the_manual(0, **{**db.login, **fields})) as site:
         began, before = time.monotonic(), cpu_seconds(site)
         flood(site, count, bad_of_100)
         site.wait(seconds=600, sent=count - bad, dead=bad)
@@ -82,7 +82,7 @@ def p99_at_1000_a_second(site: Site, seconds: int) -> float:
 
 
 def outage(folder: pathlib.Path, db: Schema, seconds: int) -> None:
-    with Site(folder / "outage", example("postgres.md", **db.login)) as site:
+    with Site(folder / "outage", connector_of_the_manual(0, **db.login)) as site:
         usual = p99_at_1000_a_second(site, min(seconds, 60))
         db.server.end()
         meanwhile = p99_at_1000_a_second(site, seconds)
@@ -95,7 +95,7 @@ def outage(folder: pathlib.Path, db: Schema, seconds: int) -> None:
 
 def silent_server(folder: pathlib.Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        connector = example("postgres.md", url=f"postgresql://mq@127.0.0.1:{silent.getsockname()[1]}/x", password="x", concurrency=1)
+        connector = connector_of_the_manual(0, url=f"postgresql://mq@127.0.0.1:{silent.getsockname()[1]}/x", password="x", concurrency=1)
         with Site(folder / "silent", connector) as site:
             site.guest().publish("fleet/7/telemetry", GOOD, qos=1)
             with silent.accept()[0]:

@@ -24,11 +24,11 @@ import mqtt_wire as wire  # noqa: E402
 from connectors import Site, example  # noqa: E402
 
 TOPIC = "fleet/sensor-1/telemetry"
-READING = json.dumps({"t": 85.5, "humidity": 41, "battery": 97, "place": {"lat": 52.52, "lon": 13.4}, "note": "x" * 108}).encode()
+READING = json.dumps({"temperature": 85.5, "humidity": 41, "battery": 97, "place": {"lat": 52.52, "lon": 13.4}, "note": "x" * 98}).encode()
 ONES = b"[" + b"1," * 2040 + b"1]"
 BURST, PUBACK_BYTES = 500, 4
 CHECKS = {
-    "ordinary": ("number('t') BETWEEN -40 AND 125", READING),
+    "ordinary": ("number('temperature') BETWEEN -40 AND 125", READING),
     "deep": ("number('t')", b"[" * 4096),
     "keys": ("number('t')", json.dumps({f"{key:x}": 0 for key in range(400)}).encode()),
     "escapes": ("payload->>0", b'["' + b"\\u0041 " * 580 + b'"]'),

@@ -57,8 +57,8 @@ def run(tmp_path, files):
     return with_installed
 
 
-def commands_of(*headings):
-    found = [commands for heading in headings for commands, _ in blocks(chapter(PAGE, heading))]
+def commands_of(*headings, page=PAGE):
+    found = [commands for heading in headings for commands, _ in blocks(chapter(page, heading))]
     assert len(found) >= len(headings)
     return "".join(found)
 
@@ -70,7 +70,7 @@ def test_the_steps_keep_a_queue_and_make_a_backup(run):
 
 
 def test_the_steps_from_43dda70_keep_a_queue_and_make_a_backup(run):
-    run(QUEUE + commands_of("From 43dda70") + TAKE)
+    run(QUEUE + commands_of("From 43dda70", page=ROOT / "docs/reference/release-changes.md") + TAKE)
 
 
 @pytest.mark.parametrize("of_43dda70, cluster", [(True, True), (True, False), (False, True)])

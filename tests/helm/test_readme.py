@@ -36,7 +36,7 @@ def test_from_install_to_the_first_message_the_first_graph_and_five_nodes(place,
     assert re.search(r"TEST SUITE: +mq-skeinmq-test[\s\S]*Phase: +Succeeded", place.terminal.text), place.terminal.text
 
     place.terminal.paste(message, 4 * DEADLINE)
-    place.terminal.wait(r"^hello$", DEADLINE)
+    place.terminal.wait(r'^\{"temperature": 21\.5\}$', DEADLINE)
 
     place.terminal.paste(graph, 4 * DEADLINE)
     kinds = {kind for kind, _ in place.api.objects}

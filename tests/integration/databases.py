@@ -15,7 +15,7 @@ import urllib.request
 
 import mqtt_wire as wire
 import psycopg2
-from connectors import DOCS
+from connectors import DOCS, example
 from mqtt_client import DEADLINE
 from support.broker import wait_until
 from targets import Server, system_program
@@ -52,7 +52,16 @@ def freeze(process):
 
 
 def table_of_the_manual(number):
-    return re.findall(r"^CREATE TABLE .*?;", (DOCS / "postgres.md").read_text(), re.M | re.S)[number]
+    """The tutorial's table has the number 0, and those of the recipes follow."""
+    text = (DOCS / "getting-started.md").read_text() + (DOCS / "reference/postgres-recipes.md").read_text()
+    return re.findall(r"^CREATE TABLE .*?;", text, re.M | re.S)[number]
+
+
+def connector_of_the_manual(number, **fields):
+    """The connector for that table. `fields` replace its target."""
+    connector = example("reference/postgres-recipes.md", number - 1) if number else example("postgres.md")
+    del connector["target"]
+    return {**connector, "type": "postgres", **fields}
 
 
 class OwnFolderServer(Server):

@@ -1,7 +1,6 @@
 """Tables and configurations for the PostgreSQL connector."""
 
-from connectors import example
-from databases import table_of_the_manual
+from databases import connector_of_the_manual, table_of_the_manual
 
 NUMBERS = "CREATE TABLE numbers (id uuid PRIMARY KEY, value int)"
 INSERT = "INSERT INTO numbers SELECT id, (payload #>> '{}')::int FROM messages ON CONFLICT DO NOTHING"
@@ -10,4 +9,4 @@ PLAIN = {"name": "db", "type": "postgres", "url": "postgresql://mq@127.0.0.1:1/x
 
 def recipe(db, number):
     db.ask(table_of_the_manual(number))
-    return example("postgres.md", number, **db.login)
+    return connector_of_the_manual(number, **db.login)

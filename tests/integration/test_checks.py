@@ -20,7 +20,7 @@ from support.metrics import value
 pytestmark = pytest.mark.asan
 
 CHECKS = yaml.safe_load(re.search(r"```yaml\n(checks.*?)```", (DOCS / "rules.md").read_text(), re.DOTALL)[1])["checks"]
-GOOD, BAD = b'{"t": 20}', b'{"t": 200}'
+GOOD, BAD = b'{"temperature": 20}', b'{"temperature": 200}'
 
 
 def failures(broker, action="refuse"):
@@ -31,7 +31,8 @@ def test_each_kind_of_publish(tmp_path):
     with Site(tmp_path, checks=CHECKS) as site:
         backend, device = listener(site, TOPIC), site.join("d")
         trace = api(site.running, "/api/v1/traces", "POST", {"topic": TOPIC}, status=201)["id"]
-        for payload in (b"", b"{}", b'{"t": "warm"}', b"{t: 20}", b'{"t": 20, "t": 200}', b"\xff", b"[" * 4000, GOOD + b" " * 4096):
+        for payload in (b"", b"{}", b'{"temperature": "warm"}', b"{temperature: 20}", b'{"temperature": 20, "temperature": 200}',
+                        b"\xff", b"[" * 4000, GOOD + b" " * 4096):
             device.publish(TOPIC, payload, 1, ok=[0x99], props=[(wire.TOPIC_ALIAS, 1)])
         old = site.join("old", 4, will=wire.will(TOPIC, BAD, 1, True))
         for qos in (0, 1, 2):

@@ -23,7 +23,9 @@ from support.terminal import Terminal, blocks
 pytestmark = [pytest.mark.release, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
 
 PAGE = (DOCS / "clients.md").read_text()
-(CREATE_USERS, _), (SEND_COMMAND, COMMAND_SHOWN), (SERVE_PAGE, _) = blocks(PAGE)
+(SAVE_PASSWORDS, _), (SEND_COMMAND, COMMAND_SHOWN), (SERVE_PAGE, _) = blocks(PAGE)
+TUTORIAL = (DOCS / "getting-started.md").read_text()
+CREATE_USERS = next(commands for commands, _ in blocks(TUTORIAL) if "users add backend" in commands) + SAVE_PASSWORDS
 READING = r'fleet/sensor-1/telemetry \{"temperature": ?21\.5\}'
 DEVICES = ["python3 device.py", "node device.mjs"]
 PUBLISH_20 = """for n in $(seq 20); do
@@ -54,7 +56,9 @@ class Developer:
 
     def __init__(self, folder, launcher):
         self.folder, self.launcher, self.terminals = folder, launcher, []
-        (folder / "broker.yaml").write_text(printed("yaml")[0])
+        config = yaml.safe_load(re.search(r"^authentication:.*?tcp://.*?$", TUTORIAL, re.M | re.S)[0])
+        config["listeners"] += yaml.safe_load(printed("yaml")[0])["listeners"]
+        (folder / "broker.yaml").write_text(yaml.safe_dump({**config, "data_dir": "data"}))
         for source in printed("python") + printed("js"):
             (folder / source.split()[1]).write_text(source)
         (folder / "www").mkdir()

@@ -3,15 +3,14 @@
 import base64
 import json
 import os
-import re
 import socket
 
 import mqtt_wire as wire
 import pytest
 import yaml
 from admin_document import api
-from connectors import DOCS, Site, example, in_one_batch, letters, run_program, says
-from databases import PASSWORD, PgBouncer, Postgres, Schema, publish_all, table_of_the_manual
+from connectors import Site, in_one_batch, letters, run_program, says
+from databases import PASSWORD, PgBouncer, Postgres, Schema, connector_of_the_manual, publish_all, table_of_the_manual
 from login_tables import Devices, LoginNode
 from mqtt_client import DEADLINE
 from postgres_connector import INSERT, NUMBERS, PLAIN, recipe
@@ -72,21 +71,6 @@ def test_the_first_example_with_a_filter_and_what_a_device_sends_stays_data(tmp_
         assert metrics.value(site.running, "skeinmq_connector_rows_total", connector="readings") == 2
 
 
-def test_the_role_of_the_manual_has_the_rights_for_each_recipe(tmp_path, server):
-    page = (DOCS / "postgres.md").read_text()
-    *statements, hypertable = re.findall(r"^```sql\n(.*?)^```", page, re.M | re.S)
-    assert "timescaledb" in hypertable
-    server.ask("CREATE DATABASE fleet")
-    server.ask("".join(statements), "fleet")
-    login = {"url": example("postgres.md")["url"].replace("127.0.0.1", f"127.0.0.1:{server.port}"), "password": "${secret:db}"}
-    connectors = [example("postgres.md", number, **login) for number in range(len(statements))]
-    with Site(tmp_path, *connectors, secrets={"db": "change-me"}, presence={"events": True}) as site:
-        site.join("sensor-1").publish("fleet/sensor-1/telemetry", '{"temperature": 21.5, "samples": [1.5]}', qos=1)
-        for connector in connectors:
-            site.wait(connector["name"], state="running", rows=1, dead=0)
-        assert server.ask(re.search(r"psql fleet -Atc '(.*)'", page).group(1), "fleet") == [("sensor-1", 21.5)]
-
-
 def test_the_archive_has_every_payload_exactly(tmp_path, db):
     payloads = {b'{"b": 1,  "a": 2}': {"a": 2, "b": 1}, b'{"a": "\\u0000"}': {"a": "\ufffd"},
                 b'"\\\\u0000"': "\\u0000", b"\xff\x00": None, b"": "",
@@ -137,7 +121,7 @@ def test_an_array_as_rows_and_who_is_online(tmp_path, db):
 
 def test_a_missing_partition_makes_dead_letters_that_can_be_replayed(tmp_path, db):
     db.ask(table_of_the_manual(0).replace(";", " PARTITION BY RANGE (time)"))
-    with Site(tmp_path, example("postgres.md", **db.login)) as site:
+    with Site(tmp_path, connector_of_the_manual(0, **db.login)) as site:
         publish_all(site, [("fleet/7/telemetry", '{"temperature": 1}')] * 30)
         site.wait(state="running", dead_letters=30)
         assert letters(site)[0]["reason"].startswith("23514: ")
@@ -214,6 +198,17 @@ def test_try_tells_a_wrong_statement_from_a_wrong_message(tmp_path, db):
         publish_all(site, [("t/a", "1")])
         site.wait("constant", state="failing", dead=0, last_error=says("without any message", "22P02"))
         site.wait("select", sent=1, rows=0, warning=says("no rows"))
+
+
+def test_it_is_running_only_when_the_database_would_take_a_message(tmp_path, db):
+    db.ask(f"ALTER USER {db.user} PASSWORD 'other'")
+    with Site(tmp_path, db.connector(INSERT)) as site:
+        site.wait(state="failing", last_error=says("28P01"))
+        db.ask(f"ALTER USER {db.user} PASSWORD '{PASSWORD}'")
+        site.wait(state="failing", last_error=says("42P01"))
+        assert "connector.running" not in site.running.log()
+        db.ask(NUMBERS)
+        site.wait(state="running", untried=False, sent=0)
 
 
 def test_messages_wait_while_table_rights_or_password_are_wrong(tmp_path, db):

@@ -1,4 +1,4 @@
-"""No name of a release goes, and no default of one changes unless "Changed defaults" in docs/upgrading.md says so.
+"""No name of a release goes, and no default of one changes unless "Changed defaults" in the manual says so.
 
 The lists of the releases are in tests/compat/names; its README.md says what to do when a test here fails.
 """
@@ -19,6 +19,7 @@ sys.path.append(str(LISTS))
 
 import public_names  # noqa: E402  (the path above is needed first)
 
+CHANGES = "docs/reference/release-changes.md"
 RELEASES = {file.stem: json.loads(file.read_text()) for file in sorted(LISTS.glob("*.json"))}
 KINDS = sorted({kind for release in RELEASES.values() for kind in release["names"]})
 # One default in other words.
@@ -42,7 +43,7 @@ def today():
 @pytest.fixture(scope="module")
 def upgrading():
     """The table rows, list items and paragraphs of the section "Changed defaults"."""
-    return re.split(r"\n(?=[-|\n])", chapter(ROOT / "docs/upgrading.md", "Changed defaults"))
+    return re.split(r"\n(?=[-|\n])", chapter(ROOT / CHANGES, "Changed defaults"))
 
 
 def is_told(upgrading, *words):
@@ -71,14 +72,14 @@ def test_a_changed_default_is_in_the_manual_with_the_value_that_restores_it(toda
             new = today["defaults"][kind].get(name, "not set")
             if new != old and (old, new) not in REWORDED and not is_told(upgrading, name, old):
                 untold.append(f"`{name}` was `{old}` in {commit} and is `{new}`")
-    assert not untold, 'name each with its old value under "Changed defaults" in docs/upgrading.md:\n' + "\n".join(untold)
+    assert not untold, f'name each with its old value under "Changed defaults" in {CHANGES}:\n' + "\n".join(untold)
 
 
 def test_a_new_restriction_is_in_the_manual(today, upgrading):
     in_all = set.intersection(*(set(release["names"]["configuration key"]) for release in RELEASES.values()))
     untold = [key for key in today["names"]["configuration key"]
               if key.startswith(RESTRICTING) and key not in in_all and not is_told(upgrading, key)]
-    assert not untold, 'a release did not have these; say under "Changed defaults" in docs/upgrading.md what each restricts:\n' + (
+    assert not untold, f'a release did not have these; say under "Changed defaults" in {CHANGES} what each restricts:\n' + (
         "\n".join(untold))
 
 
@@ -115,6 +116,6 @@ WITH_ETCD = {"cluster.etcd": "http://127.0.0.1:2379", "cluster.listen": "127.0.0
 def test_a_configuration_of_43dda70_that_needs_one_more_key_is_told_which(settings, key, value):
     refused = check_config(settings)
     assert refused.returncode == 2 and key in refused.stderr
-    assert is_told((ROOT / "docs/upgrading.md").read_text().splitlines(), key)
+    assert is_told((ROOT / CHANGES).read_text().splitlines(), key)
     mended = check_config({**settings, key: value})
     assert mended.returncode == 0, mended.stderr

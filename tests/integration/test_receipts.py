@@ -6,19 +6,16 @@ import contextlib
 import http.client
 import json
 import random
-import re
 import select
-import shlex
 import subprocess
 import threading
 import time
 
 import mqtt_wire as wire
 import pytest
-import yaml
 from admin_client import ask
 from admin_document import api
-from connectors import DOCS, Site, write_config
+from connectors import Site, write_config
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
 from support.broker import program, wait_until
@@ -28,16 +25,6 @@ pytestmark = pytest.mark.asan
 
 RECEIPTS = [{"topics": ["devices/+/cmd"]}]
 OUTCOMES = {"acknowledged", "expired", "dropped", "withdrawn", "session_ended", "no_subscriber"}
-
-
-def test_the_recipe_of_the_manual(tmp_path):
-    config, commands, shown = re.findall(r"^```\w+\n(.*?)^```", (DOCS / "receipts.md").read_text(), re.M | re.S)
-    with Site(tmp_path, **yaml.safe_load(config)) as site:
-        for line in commands.splitlines():
-            done = subprocess.run([*shlex.split(line), "-h", "127.0.0.1", "-p", str(site.running.port)], capture_output=True,
-                                  timeout=DEADLINE, check=True)
-        got = json.loads(done.stdout)
-        assert got == {**json.loads(shown), **{field: got[field] for field in ("id", "received_at", "time")}}
 
 
 def test_an_operator_explains_traces_and_withdraws(tmp_path):

@@ -32,22 +32,26 @@ def id_of(message):
     return found
 
 
-def test_each_recipe_gives_the_bytes_of_its_page(tmp_path):
-    rules = [yaml.safe_load(block)["connectors"][0] for block in RECIPES]
-    assert len(rules) == 13
-    with Site(tmp_path, *rules) as site:
-        device = site.join("sensor-1")
-        for block, each in zip(RECIPES, rules, strict=True):
-            backend = listener(site, *each["publish_to"])
-            for topic, payload in re.findall(r"# in:  (\S+) (.*)", block):
-                device.publish(topic, payload.encode(), 1)
-            for topic, payload in re.findall(r"# out: (\S+) (.*)", block):
-                backend.take(topic=topic, payload=payload.encode())
+@pytest.mark.parametrize("block", RECIPES, ids=lambda block: re.search(r"name: (.*)", block)[1])
+def test_each_recipe_gives_the_bytes_of_its_page(tmp_path, block):
+    assert len(RECIPES) == 13
+    (each,) = yaml.safe_load(block)["connectors"]
+    messages, results = (re.findall(rf"# {way}: +(\S+) (.*)", block) for way in ("in", "out"))
+    with Site(tmp_path, each) as site:
+        backend, device = listener(site, *each["publish_to"]), site.join("sensor-1")
+        for topic, payload in messages:
+            device.publish(topic, payload.encode(), 1)
+        for topic, payload in results:
+            backend.take(topic=topic, payload=payload.encode())
+        site.wait(sent=len(results), filtered=max(len(messages) - len(results), 0), dead=0)
+
+
+def test_the_recipe_for_sparkplug_retains_a_binary_birth(tmp_path):
+    with Site(tmp_path, recipe("births")) as site:
         birth = bytes(range(256)) * 400
-        device.publish("spBv1.0/p/DBIRTH/e/d", birth)
-        site.wait("births", sent=2)
+        site.join("sensor-1").publish("spBv1.0/p/DBIRTH/e/d", birth)
+        site.wait(sent=1)
         listener(site, "$sparkplug/certificates/+/+/DBIRTH/#").take(payload=birth, retain=True)
-        site.wait("alarms", sent=2, filtered=1, dead=0)
 
 
 def test_a_device_cannot_leave_publish_to_and_a_corrected_rule_gets_the_dead_letters(tmp_path):
@@ -188,21 +192,22 @@ def recipe(name):
 
 
 def test_recipes_make_no_value_of_a_deletion(tmp_path):
-    with Site(tmp_path, recipe("fahrenheit"), recipe("tanks")) as site:
-        backend, device = listener(site, "fahrenheit/a"), site.guest()
-        for topic, payload in (("celsius/a", b'{"t": 0}'), ("celsius/a", b""), ("tanks/1", b"")):
-            device.publish(topic, payload, 1, retain=True)
-        assert [backend.take().payload for _ in range(2)] == [b'{"t":32.0}', b""]
-        site.wait("tanks", filtered=1)
+    with Site(tmp_path, recipe("fahrenheit"), {**recipe("states"), "from": ["other"]}) as site:
+        backend, device = listener(site, "fahrenheit/sensor-1"), site.guest()
+        for payload in (b'{"temperature": 0}', b""):
+            device.publish(TOPIC, payload, 1, retain=True)
+        device.publish("other", b"", 1, retain=True)
+        assert [backend.take().payload for _ in range(2)] == [b'{"temperature":32.0}', b""]
+        site.wait("states", filtered=1)
         assert api(site.running, "/api/v1/retained", filter="#")["messages"] == []
 
 
 def test_an_overflow_is_a_dead_letter(tmp_path):
     with Site(tmp_path, {**recipe("fahrenheit"), "name": "r"}) as site:
-        backend, device = listener(site, "fahrenheit/a"), site.guest()
-        for payload in (b'{"t": 1e308}', b'{"t": 0, "level": "Info"}'):
-            device.publish("celsius/a", payload, 1)
-        backend.take(payload=b'{"t":32.0,"level":"Info"}')
+        backend, device = listener(site, "fahrenheit/sensor-1"), site.guest()
+        for payload in (b'{"temperature": 1e308}', b'{"temperature": 0, "level": "Info"}'):
+            device.publish(TOPIC, payload, 1)
+        backend.take(payload=b'{"temperature":32.0,"level":"Info"}')
         site.wait(dead_letters=1)
         assert reasons(site) == ["the result's payload has an infinite number"]
         assert "infinite" in site.control("rules", "try", "--select", "SELECT 1e308 * 10 AS payload", "--topic", "a", code=1)
@@ -213,21 +218,21 @@ def test_trials_explain_and_trace(tmp_path):
         good, bad = re.findall(r"\$ skeinmqctl (.*)\n((?:    [^$].*\n)+)", (DOCS / "rules.md").read_text())
         for code, (command, output) in enumerate((good, bad)):
             assert site.control(*shlex.split(command), code=code).split() == output.split()
-        hot = ("--message", '{"t": 99}', "--client", "d")
-        assert site.control("connectors", "try", "alarms", "--topic", TOPIC, *hot) == 'alarms/sensor-1 {"t":99,"by":"d"}\n'
+        hot = ("--message", '{"temperature": 99}', "--client", "d")
+        assert site.control("connectors", "try", "alarms", "--topic", TOPIC, *hot) == 'alarms/sensor-1 {"temperature":99,"by":"d"}\n'
         assert re.search(r'rule +alarms .*\n.*\nalarms/sensor-1 .*"by":"d"', site.control("explain", TOPIC, *hot))
         assert api(site.running, "/api/v1/explain", topic=TOPIC, payload="{")["rules"][0]["trial"]["result"] == "dead"
 
         device = site.join("d")
         trace = api(site.running, "/api/v1/traces", "POST", {"topic": TOPIC}, status=201)["id"]
-        for payload in (b'{"t": 1}', b'{"t": 99}', b"{"):
+        for payload in (b'{"temperature": 1}', b'{"temperature": 99}', b"{"):
             device.publish(TOPIC, payload, 1)
         wanted = {"the rule made no row", "the rule made 1 row, for alarms/sensor-1", "the payload is not JSON"}
         wait_until(lambda: wanted <= {each["why"] for each in api(site.running, f"/api/v1/traces/{trace}")["events"]}, DEADLINE, "traced")
 
         live = pool.submit(site.control, "rules", "try", "--select", ALARMS["select"], "--live", "fleet/#")
-        wait_until(lambda: device.publish(TOPIC, b'{"t": %5000d}' % 98, 1) and live.done(), DEADLINE, "a live message is tried")
-        assert '{"t":98,"by":"d"}' in live.result()
+        wait_until(lambda: device.publish(TOPIC, b'{"temperature": %5000d}' % 98, 1) and live.done(), DEADLINE, "a live message is tried")
+        assert '{"temperature":98,"by":"d"}' in live.result()
 
 
 @pytest.mark.parametrize(("config", "error"), [

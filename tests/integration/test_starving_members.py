@@ -57,7 +57,7 @@ def test_a_tenants_group_is_deserted_while_its_namesake_has_a_worker(tmp_path):
 
 def test_the_manuals_worker_gets_its_jobs_through_a_library_that_routes_by_filter(tmp_path):
     page, handled, discarded = (DOCS / "work-queues.md").read_text(), [], []
-    taught = re.search(r"mosquitto_sub .* -t '(.+?)'", page)[1]
+    taught = re.search(r"backend sub .* -t '(.+?)'", page)[1]
     with Site(tmp_path, "single") as site:
         site.restart(re.search(r"^queues:\n.*", page, re.M)[0]).publish("fleet/7/job", range(635))
         worker = paho.Client(paho.CallbackAPIVersion.VERSION2) if hasattr(paho, "CallbackAPIVersion") else paho.Client()

@@ -23,6 +23,7 @@ MAX_FILE_LINES = 500
 MAX_FUNCTION_LINES = 70
 MAX_CPP_COLUMNS = 100
 MAX_TEXT_COLUMNS = 140
+MAX_MANUAL_WORDS = 28_000
 
 # The folders of broker/, and those of broker/shard. Each may include itself and those before it, so none is in a cycle.
 BROKER = ("base", "mqtt", "net", "routing", "access", "session", "rules", "connectors", "shard", "server", "admin")
@@ -259,6 +260,13 @@ def check_format(root, paths):
             yield match.group(1), int(match.group(2)), "not in clang-format's layout"
 
 
+def check_manual(root):
+    """The manual's length, as `cat docs/*.md | wc -w` counts it."""
+    words = sum(len(page.read_bytes().split()) for page in root.glob("docs/*.md"))
+    if words > MAX_MANUAL_WORDS:
+        yield "docs", 1, f"docs/*.md has {words} words; allowed: {MAX_MANUAL_WORDS}"
+
+
 def violations(root):
     """All of them as (path, line, text)."""
     root = pathlib.Path(root)
@@ -276,6 +284,7 @@ def violations(root):
         for rule in rules:
             for number, text in rule:
                 yield path.as_posix(), number, text
+    yield from check_manual(root)
     yield from check_format(root, paths)
 
 
