@@ -24,7 +24,7 @@ skein_library(admin UNIT core
   PUBLIC_DEPS skein::auth skein::base skein::catalog skein::mqtt skein::net skein::routing skein::shard_core skein::users
     absl::status absl::statusor
   DEPS skein::connectors_core skein::json skein::user_json absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto
-    skein::config skein::definitions skein::logins skein::user_import Threads::Threads ZLIB::ZLIB)
+    skein::config skein::definitions skein::logins skein::rights skein::user_import Threads::Threads ZLIB::ZLIB)
 
 add_subdirectory(backend)
 add_subdirectory(dashboard)

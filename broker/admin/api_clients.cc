@@ -165,6 +165,7 @@ Response MissingClient(const Response& mine, const Parts& parts, const Json& dia
   Json json = {{"error", error},
                {"username", diagnosis["username"]},
                {"problems", diagnosis["problems"]},
+               {"commands", diagnosis["commands"]},
                {"silent_nodes", parts.silent}};
   if (!seen.is_null()) json["last_seen"] = seen;
   return Ok(json, miss.status);
@@ -232,6 +233,7 @@ Response FindClient(const ApiOptions& api, const Request& request, const std::st
   for (const Part& part : parts.parts) {
     if (part.status != 200) continue;
     (*part.json)["problems"] = diagnosis["problems"];
+    (*part.json)["commands"] = diagnosis["commands"];
     (*part.json)["silent_nodes"] = parts.silent;
     return Ok(*part.json);
   }

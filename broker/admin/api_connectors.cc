@@ -30,6 +30,7 @@ Json ConnectorJson(const connectors::Status& status, const std::string& node) {
   json["table"] = OrNull(status.table);
   json["node"] = here ? Json(node) : Json();
   json["state"] = here ? connectors::kStateNames[static_cast<size_t>(status.state)] : "offline";
+  json["untried"] = status.untried;
   json["since"] = TimeOf(status.since);
   json["last_error"] = OrNull(status.error);
   json["last_error_at"] = TimeOf(status.error_at);

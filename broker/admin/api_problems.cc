@@ -1,8 +1,8 @@
 // The list of clients that have a problem.
 //
 // Purpose: GET /api/v1/problems. It asks all nodes for their suspects, and then for their evidence
-// on these. Thread: any of the API's. Limits: inspect::kMaxSuspects clients are
-// examined.
+// on these. If some suspects are aliases, a question in between finds their clients. Thread: any of
+// the API's. Limits: inspect::kMaxSuspects clients are examined.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -86,6 +86,28 @@ Response MySuspects(const ApiOptions& api, const inspect::SuspectQuery& query) {
   return suspects.ok() ? Ok({{"suspects", *suspects}}) : Fail(suspects.status());
 }
 
+// body: has the hashes of aliases.
+Response MySuspectsByHash(const ApiOptions& api, inspect::SuspectQuery query, const Json& body) {
+  query.kind = shard::ProblemKind::kDeadLetter;
+  for (const Json& hash : body["hashes"]) {
+    if (hash.is_number_unsigned()) query.hashes.insert(hash.get<uint32_t>());
+  }
+  return MySuspects(api, query);
+}
+
+// Adds a list for each node. Returns the hashes of the aliases, which it leaves out of the lists.
+std::set<uint32_t> CollectSuspects(const Parts& parts, std::vector<inspect::ClientIds>* lists) {
+  std::set<uint32_t> hashes;
+  for (const Part& part : parts.parts) {
+    std::erase_if(lists->emplace_back(SuspectsIn(*part.json)), [&](const std::string& client_id) {
+      const uint32_t hash = shard::HashInAlias(client_id);
+      if (hash != 0 && hashes.size() <= inspect::kMaxSuspects) hashes.insert(hash);
+      return hash != 0;
+    });
+  }
+  return hashes;
+}
+
 // On the suspects in the body.
 Reply MyEvidence(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
@@ -98,6 +120,14 @@ Parts GatherEvidence(const ApiOptions& api, Request request, const inspect::Clie
   return Gather(request, api.peers, api.node->name(), ResponseOf(MyEvidence(api, request)));
 }
 
+Reply AnswerNode(const ApiOptions& api, const Request& request,
+                 const inspect::SuspectQuery& query) {
+  if (request.body.empty()) return MySuspects(api, query);
+  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
+  if (body.contains("hashes")) return MySuspectsByHash(api, query, body);
+  return MyEvidence(api, request);
+}
+
 Reply ListProblems(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(const auto kind,
                    ChoiceOf<shard::ProblemKind>(request, "kind", shard::kProblemNames));
@@ -106,8 +136,7 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
   const std::string prefix = tenant ? tenants::IdPrefixOf(*tenant) : "";
   if (query.search.empty()) query.search = prefix;
   ASSIGN_OR_RETURN(const auto limit, LimitOf(request));
-  if (request.from_node)
-    return request.body.empty() ? MySuspects(api, query) : ResponseOf(MyEvidence(api, request));
+  if (request.from_node) return AnswerNode(api, request, query);
 
   Request told = request;
   told.body.clear();
@@ -117,20 +146,28 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
   }
   const Parts named = Gather(told, api.peers, api.node->name(), MySuspects(api, query));
   std::vector<inspect::ClientIds> lists;
-  for (const Part& part : named.parts)
-    lists.push_back(SuspectsIn(*part.json));
-  const inspect::ClientIds suspects = inspect::MergeSuspects(lists);
+  const std::set<uint32_t> hashes = CollectSuspects(named, &lists);
   if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
+  std::set<std::string> silent;
+  if (!hashes.empty()) {
+    const Json body = {{"hashes", hashes}};
+    told.body = TextOf(body);
+    const Parts found =
+        Gather(told, api.peers, api.node->name(), MySuspectsByHash(api, query, body));
+    CollectSuspects(found, &lists);
+    AddUnanswered(found, &silent);
+  }
+  const inspect::ClientIds suspects = inspect::MergeSuspects(lists);
   Parts examined = GatherEvidence(api, told, suspects);
   std::vector<FaultyClient> faulty = FaultyAmong(suspects, TakeEvidence(&examined), query);
   std::erase_if(faulty, [&](const auto& each) { return !each.client_id.starts_with(prefix); });
 
-  std::set<std::string> silent;
   AddUnanswered(named, &silent);
   AddUnanswered(examined, &silent);
   return Ok({{"clients", FaultyJson(faulty, limit)},
              {"total", faulty.size()},
-             {"truncated", faulty.size() > limit || suspects.size() > inspect::kMaxSuspects},
+             {"truncated", faulty.size() > limit ||
+                               std::max(suspects.size(), hashes.size()) > inspect::kMaxSuspects},
              {"silent_nodes", silent}});
 }
 

@@ -92,6 +92,7 @@ Json RowOf(const inspect::ExplainRow& row, const ClusterStatus& cluster) {
   json["durable"] = row.durable;
   json["would"] = inspect::kWouldNames[static_cast<size_t>(row.would)];
   json["why"] = row.why;
+  json["receipt"] = row.receipt ? Json(*row.receipt) : Json();
   json["rule"] = OrNull(row.rule);
   json["connector"] = row.connector_state.empty() ? Json()
                                                   : Json{{"state", row.connector_state},
@@ -228,12 +229,14 @@ Reply Explain(const ApiOptions& api, const Request& request) {
   if (json["publisher"].is_object() && json["publisher"]["allowed"] == false) {
     for (Json& row : rows) {
       row["would"] = "drop";
+      if (row["receipt"] == true) row["receipt"] = false;
       row["why"] = "the publisher may not publish it";
       row["rule"] = json["publisher"]["rule"];
     }
   } else if (json.contains("refused_by")) {
     for (Json& row : rows) {
       row["would"] = "drop";
+      if (row["receipt"] == true) row["receipt"] = false;
       row["why"] = "it fails the check " + json.value("refused_by", "");
     }
   }

@@ -14,6 +14,7 @@
 #include "broker/access/tenants/tokens.h"
 #include "broker/access/users/directory.h"
 #include "broker/access/users/field_reader.h"
+#include "broker/access/users/rights.h"
 #include "broker/access/users/user_json.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
@@ -290,10 +291,26 @@ Response ShowRole(UserApi& api, const Request& /*request*/, const std::string& n
   return OkWithRevision(ShownRole(RoleOfEntry(*entry), &api.users->census()), entry->revision);
 }
 
+// The answer of a dry run: the role, and the rights that the stored role would lose.
+Reply PreviewRole(UserApi& api, const users::Role& role) {
+  constexpr size_t kMostComparedBytes = 4 << 10;  // of each role; see rights.h
+  const catalog::Table table = api.users->catalog().table();
+  const std::optional<catalog::Entry> stored = table.Find(EntryKind::kRole, role.name);
+  Json json = ShownRole(role, &api.users->census());
+  json["lost"] = Json::array();
+  if (!stored.has_value()) return OkWithRevision(std::move(json), 0);
+  const bool small =
+      std::max(stored->value.size(), users::Encode(role).size()) <= kMostComparedBytes;
+  json["lost"] = small ? Json(users::LostRights(RoleOfEntry(*stored).rules, role.rules)) : Json();
+  return OkWithRevision(std::move(json), stored->revision);
+}
+
 Reply SetRole(UserApi& api, const Request& request, const std::string& name) {
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   users::Role role{name};
   RETURN_IF_ERROR(users::ReadRole(body, {}, &role));
+  ASSIGN_OR_RETURN(const auto dry_run, FlagOf(request, "dry_run"));
+  if (dry_run.value_or(false)) return PreviewRole(api, role);
   return api.writer.Write(request, [&](const catalog::Table& table, WritePlan* plan, Json* answer) {
     const auto entry = EntryToChange(request, table, EntryKind::kRole, name);
     if (!entry.ok() && !MayCreate(request, entry.status()))
@@ -376,7 +393,7 @@ void AddUserRoutes(UserApi& api, Router* router) {
   own.Add("POST", "/api/v1/users/{name}/rotate", Role::kAdmin, {}, &api, RotatePassword);
   own.Add("GET", "/api/v1/roles", Role::kRead, {"prefix", "limit", "cursor"}, &api, ListRoles);
   own.Add("GET", "/api/v1/roles/{name}", Role::kRead, {}, &api, ShowRole);
-  own.Add("PUT", "/api/v1/roles/{name}", Role::kAdmin, {}, &api, SetRole);
+  own.Add("PUT", "/api/v1/roles/{name}", Role::kAdmin, {"dry_run"}, &api, SetRole);
   own.Add("DELETE", "/api/v1/roles/{name}", Role::kAdmin, {}, &api, DeleteRole);
   own.Add("POST", "/api/v1/user-changes", Role::kAdmin, {}, &api, ChangeMany);
   own.Add("POST", "/api/v1/user-import", Role::kAdmin, {}, &api, ImportUsers);

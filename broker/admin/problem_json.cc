@@ -30,6 +30,20 @@ Json IncidentJson(const shard::Incident& incident) {
   return json;
 }
 
+// Nodes send times as numbers, and operators get them as text.
+Json CommandJson(const shard::CommandOutcome& command, bool for_node) {
+  const auto time = [for_node](TimeMs at) { return for_node ? Json(at) : Json(TimeOf(at)); };
+  Json json;
+  json["id"] = command.id;
+  json["topic"] = command.topic;
+  json["outcome"] = command.outcome;
+  json["reason"] = OrNull(command.reason);
+  json["sent"] = command.sent;
+  json["received_at"] = time(command.received_at);
+  json["time"] = time(command.time);
+  return json;
+}
+
 Json EvidenceJson(const std::string& client_id, const inspect::Evidence& evidence) {
   Json json;
   json["client_id"] = client_id;
@@ -41,6 +55,8 @@ Json EvidenceJson(const std::string& client_id, const inspect::Evidence& evidenc
   json["address"] = evidence.login.address;
   for (const shard::Incident& incident : evidence.incidents)
     json["incidents"].push_back(IncidentJson(incident));
+  for (const shard::CommandOutcome& command : evidence.commands)
+    json["commands"].push_back(CommandJson(command, /*for_node=*/true));
   return json;
 }
 
@@ -77,6 +93,12 @@ inspect::Evidence ReadEvidence(const Json& json) {
     const auto kind =
         ParseEnum<shard::ProblemKind>(StringOf(incident, "kind"), shard::kProblemNames);
     if (kind) evidence.incidents.push_back(ReadIncident(*kind, incident));
+  }
+  for (const Json& each : json.value("commands", Json())) {
+    evidence.commands.push_back({StringOf(each, "id"), StringOf(each, "topic"),
+                                 StringOf(each, "outcome"), StringOf(each, "reason"),
+                                 IsTrueIn(each, "sent"), MillisecondsOf(each, "received_at"),
+                                 MillisecondsOf(each, "time")});
   }
   return evidence;
 }
@@ -128,7 +150,11 @@ Json DiagnosisJson(const inspect::LastLogin& login, const std::vector<inspect::P
 
 Json TakeDiagnosis(Parts* parts, const std::string& client_id) {
   const inspect::Evidence evidence = TakeEvidence(parts)[client_id];
-  return DiagnosisJson(evidence.login, inspect::Diagnose(evidence));
+  Json json = DiagnosisJson(evidence.login, inspect::Diagnose(evidence));
+  json["commands"] = Json::array();
+  for (auto each = evidence.commands.rbegin(); each != evidence.commands.rend(); ++each)
+    json["commands"].push_back(CommandJson(*each, /*for_node=*/false));
+  return json;
 }
 
 }  // namespace skein::admin

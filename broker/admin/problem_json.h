@@ -25,7 +25,7 @@ inspect::EvidenceByClient TakeEvidence(Parts* parts);
 // "username", "address", "connected" and "problems" of a client. Without a session, user and
 // address are those of its first problem.
 Json DiagnosisJson(const inspect::LastLogin& login, const std::vector<inspect::Problem>& problems);
-// The same from the parts of an answer about one client.
+// The same from the parts of an answer about one client, and its "commands", newest first.
 Json TakeDiagnosis(Parts* parts, const std::string& client_id);
 
 }  // namespace skein::admin

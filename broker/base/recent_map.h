@@ -23,6 +23,10 @@ class RecentMap {
     const auto found = index_.find(key);
     return found == index_.end() ? nullptr : &found->second->second;
   }
+  const Value* Find(const Key& key) const {
+    const auto found = index_.find(key);
+    return found == index_.end() ? nullptr : &found->second->second;
+  }
 
   // The key's value, made if there was none; the key is the newest now.
   Value& Touch(const Key& key) {
@@ -42,6 +46,12 @@ class RecentMap {
     if (found == index_.end()) return;
     entries_.erase(found->second);
     index_.erase(found);
+  }
+
+  void EraseIf(auto key_matches) {
+    entries_.remove_if([&](const auto& entry) {
+      return key_matches(entry.first) && index_.erase(entry.first) > 0;
+    });
   }
 
   void Clear() {

@@ -51,6 +51,7 @@ struct Status {
   std::string select = {};
   Lines publish_to = {};
   bool subscribed = false;  // here, and all nodes know its routes
+  bool untried = false;     // it is running, but its target has not been asked yet
 };
 
 // What a connector that is running has to tell all the same; empty: nothing.

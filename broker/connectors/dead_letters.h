@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,9 +29,21 @@ struct DeadLetter {
   std::string reason;
 };
 
+// The new dead letters of one publisher, for its diagnosis.
+struct DeadLetterCount {
+  uint64_t letters = 0;
+  // Of the last letter.
+  std::string user_name;
+  std::string topic;
+  std::string reason;
+};
+// By the client id, which is empty without an origin, and Message::client_hash().
+using DeadLetterCounts = std::map<std::pair<std::string, uint32_t>, DeadLetterCount>;
+
 class DeadLetters {
  public:
   static constexpr uint16_t kWindow = 64;
+  static constexpr size_t kMaxCountedPublishers = 1'024;  // between calls of TakeCounts()
 
   DeadLetters(const std::string& connector, Client* session, Tally* tally)
       : topic_("$dead/" + connector),
@@ -54,6 +67,7 @@ class DeadLetters {
 
   // kept: it is durable, and the message may be acknowledged.
   void Add(const Delivery& delivery, std::string_view reason, std::function<void()> kept);
+  DeadLetterCounts TakeCounts() { return std::exchange(counts_, {}); }
   // The session has sent one.
   void OnLetter(Delivery letter);
   // Of the oldest so many.
@@ -69,6 +83,7 @@ class DeadLetters {
     TimeMs received_at = 0;
   };
 
+  void Count(const mqtt::Message& message, const std::string& reason);
   void Begin(uint64_t count, bool replay);
   void Run();
   void Keep(const mqtt::Message::Init& letter, std::function<void()> kept);
@@ -79,6 +94,7 @@ class DeadLetters {
   Tally& tally_;
   IsErased is_erased_ = [](std::string_view, TimeMs) { return false; };
   std::deque<Held> first_;
+  DeadLetterCounts counts_;
   std::vector<std::function<void()>> dropped_;  // at most the connector's window
   uint64_t left_ = 0;
   uint64_t moving_ = 0;

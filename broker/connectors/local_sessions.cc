@@ -144,7 +144,9 @@ Delivery LocalSessions::Read(const mqtt::Publish& packet) {
     init.properties = properties;
     std::from_chars(receipt.begin(), receipt.end(), init.received_at);
     receipt.remove_prefix(receipt.find(' ') + 1);
-    std::from_chars(receipt.begin(), receipt.end(), delivery.sequence);
+    const char* const blank =
+        std::from_chars(receipt.begin(), receipt.end(), delivery.sequence).ptr;
+    if (blank != receipt.end()) std::from_chars(blank + 1, receipt.end(), init.client_hash);
   }
   if (init.received_at >= salted_since_) delivery.id_salt = id_salt_;
   delivery.message = mqtt::Message::Make(init, wants_origin_ ? origin : mqtt::Origin());

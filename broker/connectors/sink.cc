@@ -154,6 +154,7 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
   Batch batch = std::exchange(lane->under_way, {});
   lane->took_ms = now - lane->sent_at;
   for (const Result& result : results) {
+    tried_ |= result.verdict != Verdict::kInvalid;
     if (result.retry_after_ms > 0)
       paused_until_ = std::max(paused_until_, now + result.retry_after_ms);
   }
@@ -438,6 +439,11 @@ Worker::Standing Sink::Look(TimeMs now) const {
     standing.busy |= busy;
   }
   note(Batch(), blame_.Trouble(now));
+  if (tried_) return standing;
+  const std::optional<Greeting> greeting = lanes_.front().channel->greeting();
+  standing.untried = !greeting;
+  standing.starting = greeting && greeting->pending;
+  if (greeting) note(Batch(), greeting->result);
   return standing;
 }
 

@@ -117,6 +117,7 @@ class Sink final : public Worker {
   Blame blame_;
   std::unique_ptr<Selection> selection_;  // with `select`; the lanes then hold rows
   bool sending_ = false;
+  bool tried_ = false;       // a message has shown whether the target works
   TimeMs paused_until_ = 0;  // by the target's Retry-After
   size_t bytes_ = 0;
 };

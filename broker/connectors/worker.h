@@ -36,6 +36,7 @@ class Worker {
     bool starting = false;   // it has not heard from the target yet
     bool busy = false;       // it waits for answers
     TimeMs oldest = kNever;  // when the oldest message that it holds was received
+    bool untried = false;    // only a message can show whether the target works
   };
   virtual Standing Look(TimeMs now) const = 0;
 };

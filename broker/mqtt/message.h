@@ -40,6 +40,10 @@ class Message {
   static constexpr uint32_t kNoExpiry = UINT32_MAX;
   static constexpr uint8_t kNotTimed = UINT8_MAX;
   static constexpr size_t kLargePayloadBytes = size_t{16} << 10;
+  // No session's token has these bits. While a trace is on, they number the messages in
+  // Init::publisher, so that equal messages have different ids on every node.
+  static constexpr int kSerialShift = 36;
+  static constexpr uint64_t kSerialBits = uint64_t{0xFFF} << kSerialShift;
   static uint8_t FractionOf(int64_t micros) {
     return static_cast<uint8_t>(micros % 1'000 / kFraction);
   }
@@ -109,7 +113,8 @@ class Message {
   Qos qos() const { return static_cast<Qos>(bits_ & 3); }
   bool retain() const { return (bits_ & kRetainBit) != 0; }
   bool from_broker() const { return (bits_ & kFromBrokerBit) != 0; }
-  uint64_t publisher() const { return publisher_; }
+  uint64_t publisher() const { return publisher_ & ~kSerialBits; }
+  uint64_t publisher_and_serial() const { return publisher_; }
   uint32_t client_hash() const { return client_hash_; }
   TimeMs received_at() const { return received_at_; }
   // Its way through this node is timed; then received_micros() is when it came, to 4 microseconds.

@@ -17,7 +17,8 @@ inline constexpr std::string_view kConnectorIdPrefix = "$connector/";
 inline constexpr TimeMs kConnectorExpiryMs = 24 * 3'600'000;
 
 // The first user property of each PUBLISH to a connector that has subscribed with an identifier:
-// "{time of receipt} {sequence in the queue}". It is the same in each repetition.
+// "{time of receipt} {sequence in the queue} {Message::client_hash()}". The first two are the same
+// in each repetition.
 inline constexpr std::string_view kReceiptProperty = "r";
 // At the end of a receipt: the next two user properties are the message's origin. A client cannot
 // forge it, since its own properties follow the receipt.

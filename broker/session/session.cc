@@ -14,7 +14,11 @@ Session::Session(std::string client_id, SessionSlot slot, uint64_t token)
       timer_(kTimerKind, slot),
       token_(token),
       slot_(slot),
-      client_hash_(static_cast<uint32_t>(StableHash(client_id_)) | 1) {}
+      client_hash_(HashOf(client_id_)) {}
+
+uint32_t Session::HashOf(std::string_view client_id) {
+  return static_cast<uint32_t>(StableHash(client_id)) | 1;
+}
 
 Session::~Session() = default;
 

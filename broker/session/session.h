@@ -121,6 +121,7 @@ class Session {
   const std::string& client_id() const { return client_id_; }
   // The same for a client id on every node; never 0.
   uint32_t client_hash() const { return client_hash_; }
+  static uint32_t HashOf(std::string_view client_id);
   SessionSlot slot() const { return slot_; }
   uint64_t token() const { return token_; }
 

@@ -54,7 +54,7 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
 [[gnu::always_inline]] inline void PutHead(const mqtt::Message& message, TimeMs now,
                                            Writer* writer) {
   writer->Put(AgeOf(message.received_at(), now));
-  writer->Put(message.publisher());
+  writer->Put(message.publisher_and_serial());
   writer->Put(message.client_hash());
   if (message.has_expiry()) writer->Put(message.expiry_seconds());
   if (message.has_properties_or_origin()) {

@@ -164,12 +164,25 @@ int ListProblems(AskedNode& node, const ListOptions& list) {
                    });
 }
 
+void PrintCommands(const Json& client, std::ostream& out) {
+  const Json* const commands = ListOf(client, "commands");
+  if (commands == nullptr || commands->empty()) return;
+  out << "\n";
+  PrintTable({{"COMMAND", "id"},
+              {"ENDED", "time"},
+              {"OUTCOME", "outcome"},
+              {"REASON", "reason"},
+              {"TOPIC", "topic"}},
+             *commands, out);
+}
+
 int ShowClient(AskedNode& node, const std::string& client_id) {
   const auto answer = AskServer(node.server, {"GET", PathOf(client_id)});
   if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
   const Json client = node.tenant.Shown(Json::parse(answer->body, nullptr, false));
   if (answer->status != 200) {
     PrintProblems(client, node.err);  // of a client without a session
+    PrintCommands(client, node.err);
     return node.Refuse(*answer);
   }
   if (!client.is_object()) return node.NotUnderstood();
@@ -184,6 +197,7 @@ int ShowClient(AskedNode& node, const std::string& client_id) {
     PrintTable({{"QOS", "qos"}, {"SHARE", "share"}, {"FILTER", "filter"}},
                client["subscription_list"], node.out);
   }
+  PrintCommands(client, node.out);
   TellSilent(client, node.err);
   return kExitOk;
 }

@@ -166,6 +166,7 @@ int ListConnectors(AskedNode& node) {
     bool any_database = false;
     for (Json& row : rows) {
       if (TextOf(row, "state") == "running") row["last_error"] = row.value("warning", Json());
+      if (TextOf(row, "untried") == "yes") row["state"] = "running (untried)";
       any_database |= TextOf(row, "type") == "postgres";
     }
     if (any_database) columns.insert(columns.begin() + 5, {"ROWS", "rows"});
@@ -248,6 +249,7 @@ int OrderConnector(AskedNode& node, const std::string& name, const ConnectorOrde
 
 // kExitProblem: the target would not take the message.
 int TryConnector(AskedNode& node, const std::string& name, const TrialOptions& trial) {
+  if (!node.CheckTopic(trial.message.topic)) return node.code;
   const std::optional<std::string> payload = PayloadOf(node, trial.message);
   if (!payload) return node.code;
   Json body = MessageBody(node, trial.message, *payload);
@@ -281,6 +283,7 @@ int TrySql(AskedNode& node, const SqlTrialOptions& trial) {
   if (trial.select.empty() == trial.require.empty() ||
       trial.live.empty() == trial.message.topic.empty())
     return node.Fail("give either --select or --require, and either --topic or --live", kExitUsage);
+  if (!node.CheckTopic(trial.message.topic) || !node.CheckTopic(trial.live)) return node.code;
   const std::optional<std::string> payload = PayloadOf(node, trial.message);
   if (!payload) return node.code;
   Json body = MessageBody(node, trial.message, *payload);

@@ -12,7 +12,6 @@
 #include "broker/base/json_text.h"
 #include "broker/base/random.h"
 #include "broker/routing/topic.h"
-#include "broker/shard/kernel/tracing.h"
 #include "broker/shard/receipts/receipt.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/json.h"
@@ -44,12 +43,10 @@ absl::StatusOr<Awaited> AwaitedAmong(const SelectedTenant& tenant,
     if (RawTextOf(row, "client_id").empty())
       return absl::UnavailableError("some receivers are unknown: " + why);
     const std::string name = ReceiverName(tenant, row);
-    if (why.starts_with(shard::DropText(DropReason::kNotAuthorized)) ||
-        why.find("; no receipt:") != why.npos) {
-      obstacle = name + ": " + why;
-    } else if (why.find("; receipts are on") != why.npos) {
-      awaited.insert(name);
-    }
+    if (!row.contains("receipt"))
+      return absl::UnavailableError(name + " is on a node of an older release");
+    if (row["receipt"] == true) awaited.insert(name);
+    if (row["receipt"] == false) obstacle = absl::StrCat(name, ": ", why);
   }
   if (awaited.empty() && !receivers.empty()) return absl::FailedPreconditionError(obstacle);
   return awaited;

@@ -140,6 +140,23 @@ std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& 
   return answered ? *facts : std::nullopt;
 }
 
+void ConnectorSet::Report(const connectors::Spec& connector, connectors::DeadLetterCounts counts) {
+  if (counts.empty() || !broker_->serving()) return;
+  const std::string source =
+      (connector.type == connectors::Type::kRepublish ? "rule " : "connector ") + connector.name;
+  const auto question = std::make_shared<shard::inspect::Question>(
+      [source, counts = std::move(counts)](shard::Core* core) {
+        for (const auto& [publisher, count] : counts) {
+          core->state().diagnostics.NoteForPublisher(
+              publisher.second, {shard::ProblemKind::kDeadLetter, publisher.first, count.user_name,
+                                 source, count.reason, count.topic, count.letters});
+        }
+        return shard::inspect::Question::Left::kNothing;
+      });
+  if (broker_->Ask(PartitionOf(connector.name) % broker_->shards(), question))
+    question->Await(admin::kShardsMs);
+}
+
 absl::StatusOr<net::Fd> ConnectorSet::Attach(const std::string& connector) {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0)

@@ -53,6 +53,7 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   bool serving() const override { return broker_->serving(); }
   Limits limits() const override { return broker_->limits(); }
   std::optional<connectors::ConnectorFacts> Look(const std::string& connector) override;
+  void Report(const connectors::Spec& connector, connectors::DeadLetterCounts counts) override;
   absl::StatusOr<net::Fd> Attach(const std::string& connector) override;
   absl::Status CheckTenant(const mqtt::Message& row) const override {
     return tenants_.CheckResult(row.topic(), row.origin().client_id, row.received_at());

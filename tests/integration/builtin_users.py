@@ -94,14 +94,15 @@ def may_subscribe(client, topic_filter):
 class FixedUsers(Cluster):
     """`devices[name]` is where built-in users connect; it stays over restarts."""
 
-    def __init__(self, folder, names=("a", "b", "c"), settings=None):
+    def __init__(self, folder, names=("a", "b", "c"), settings=None, config=CONFIG):
+        self.config = config
         self.devices = {name: ("127.0.0.1", free_port()) for name in names}
         self.environments = {}
         super().__init__(folder, names, settings)
 
     def start(self, name, **settings):
         arguments = ["--node-id", name, "--cluster-listen", f"127.0.0.1:{self.ports[name]}", "--peers", self.peers,
-                     *arguments_for(self.folder, self.devices[name][1])]
+                     *arguments_for(self.folder, self.devices[name][1], self.config)]
         self.nodes[name] = Broker.start(shards=2, data_dir=self.folder / name, arguments=arguments, environment=self.environments.get(name),
                                         settings={"cluster.join_timeout_ms": 500, **self.settings, **settings})
 

@@ -11,6 +11,7 @@ from admin_client import ctl_path
 from admin_document import api
 from builtin_users import add_user, answer_to, cluster_of, ctl, log_in, may_publish, secrets_of
 from mqtt_client import DEADLINE
+from support.broker import wait_until
 from tenants import Tenant, burst
 
 pytestmark = pytest.mark.tsan
@@ -18,6 +19,9 @@ pytestmark = pytest.mark.tsan
 DEFINITIONS = """
 receipts: [{name: commands, topics: [cmd/#, tenants/+/cmd]}]
 queues: [{name: jobs, from: cmd/job}, {name: tenant.print, from: tenants/acme/job}, {name: tenant.scan, from: tenants/acme2/job}]
+connectors:
+  - {name: who, type: republish, from: [tenants/+/sample], publish_to: [tenants/+/sample/by],
+     select: "SELECT topic || '/by' AS topic, client_id || ' ' || username AS payload FROM messages"}
 """
 
 
@@ -42,10 +46,11 @@ def acme(node):
 
 @contextlib.contextmanager
 def running(node, typed):
-    command = [ctl_path(), "--server", node.admin_url(), *typed.split(), "--timeout", str(int(2 * DEADLINE))]
+    limit = "--seconds" if typed.startswith(("trace", "rules")) else "--timeout"
+    command = [ctl_path(), "--server", node.admin_url(), *typed.split(), limit, str(int(2 * DEADLINE))]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         try:
-            if typed.startswith("subscribe"):
+            if typed.startswith(("subscribe", "trace")):
                 assert process.stderr.readline().startswith(b"following")
             yield process
         finally:
@@ -184,6 +189,45 @@ def test_a_tenants_users_and_their_problems(cluster, node, acme):
     assert column(acme("bans list"), 1) == ["acme:m"] and column(ctl(node, "bans", "list", "--tenant", "acme2")) == []
     acme("users delete m")
     ctl(node, "users", "show", "m", "--tenant", "acme2")
+
+
+@pytest.mark.parametrize("subject", ["--client traced", "--topic #"])
+def test_a_tenants_trace(cluster, node, subject):
+    devices = [tenant.join("traced") for tenant in (cluster.other, cluster.acme)]
+    with running(node, f"trace {subject} --tenant acme") as process:
+        for device in devices:
+            device.publish("up", qos=1)
+        line = next(line for line in process.stdout if b"received" in line)
+        assert b"$tenant/acme:traced" in line and b"tenants/acme/up" in line
+    for device in devices:
+        device.disconnect()
+
+
+def test_a_tenants_samples(cluster, node, acme):
+    sample = "--topic sample --client p --user dev"
+    assert acme(f"connectors try who {sample}").stdout == "tenants/acme/sample/by $tenant/acme:p acme:dev\n"
+    assert acme(f"rules try {sample} --require topic||client_id||username='tenants/acme/sample$tenant/acme:pacme:dev'").stdout == "passed\n"
+    devices = [tenant.join("live") for tenant in (cluster.other, cluster.acme)]
+    with running(node, "rules try --live # --tenant acme --require client_id='$tenant/acme:live'") as process:
+        wait_until(lambda: all(each.publish("up", qos=1) for each in devices) and process.poll() is not None, DEADLINE, "it has a sample")
+        assert output_of(process) == b"passed\n"
+    for typed in ("trace --topic", "connectors try who --topic", "rules try --require 1 --topic", "rules try --require 1 --live"):
+        assert "$" in acme(typed + " $SYS/x", code=2).stderr
+
+
+def test_a_dry_run_names_the_rights_that_a_role_would_lose(node):
+    def preview(*topics):
+        return api(node, "/api/v1/roles/lamp", "PUT", {"rules": [{"allow": ["publish"], "topics": topics}]}, dry_run="true")["lost"]
+
+    assert preview("up") == []
+    ctl(node, "roles", "add", "lamp", "--publish", "up", "--subscribe", "down")
+    stored = api(node, "/api/v1/roles/lamp")
+    assert "subscribe, share on 'down'" in preview("up") and preview(*(f"{number:0100}" for number in range(50))) is None
+    assert api(node, "/api/v1/roles/lamp") == stored
+
+
+def test_the_key_rules_points_to_connectors(node):
+    assert "'connectors' with 'type: republish'" in ctl(node, "apply", "-f", "-", given="rules: [{name: a}]", code=3).stderr
 
 
 def test_a_tenants_queues(acme):

@@ -118,7 +118,8 @@ def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_pa
         wait_until(lambda: ann.publish("fleet/ann/t", b'{"t":1}', qos=1).reason == 0, DEADLINE, "the rule has subscribed")
         reader.take(topic="fleet/ann/t/echo")
         db.ask("UPDATE devices SET extra = 'other'")
-        assert node.ask("recheck", user_name="acme:ann")["connections"] >= 1
+        assert "give a USER" in ctl(node.running, "auth", "recheck", "--tenant", "acme", code=2).stderr
+        assert re.search("to recheck: [1-9]", ctl(node.running, "auth", "recheck", "ann", "--tenant", "acme").stdout)
         expect_revoked(ann)
 
 

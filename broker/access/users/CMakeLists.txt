@@ -9,7 +9,7 @@ skein_library(user_json UNIT core
   PUBLIC_DEPS skein::users absl::status
   DEPS absl::strings nlohmann_json::nlohmann_json)
 
-skein_library(rights
+skein_library(rights UNIT core
   COLD_SOURCES rights.cc
   PUBLIC_DEPS skein::auth absl::statusor
   DEPS skein::base absl::status absl::strings)

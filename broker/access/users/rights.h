@@ -2,7 +2,7 @@
 //
 // Purpose: the decisions of `skeinmqctl roles grant`, `revoke` and `set`. auth::AccessRules judges
 // each filter, with %u and %c standing for themselves. Thread: pure. Limits: the time grows with
-// the square of the filters, so no node should run it for a caller.
+// the square of the filters, so a node compares only small roles.
 #pragma once
 
 #include <cstdint>

@@ -14,6 +14,15 @@ namespace {
 using Left = inspect::Question::Left;
 using Sent = inspect::OperatorDesk::Sent;
 
+mqtt::MessagePtr Receive(const mqtt::Message& message, shard::ShardState* state) {
+  if (!state->tracing.follows()) return message.ReceivedAt(state->env.now);
+  state->tracing.NextSerial();
+  mqtt::Message::Init init = message.ToInit();
+  init.received_at = state->env.now;
+  init.publisher = state->tracing.serial();
+  return mqtt::Message::Make(init, message.origin());
+}
+
 // Publishes in an order, a slice at a time, and waits for what has to be durable and answered.
 struct PublishOrder {
   static constexpr size_t kSlice = 50;
@@ -21,7 +30,7 @@ struct PublishOrder {
   Left Step(shard::Core* core) {
     inspect::OperatorDesk& desk = core->desk();
     for (size_t i = 0; i < kSlice && sent.size() < messages.size(); ++i) {
-      const mqtt::MessagePtr message = messages[sent.size()]->ReceivedAt(core->state().env.now);
+      const mqtt::MessagePtr message = Receive(*messages[sent.size()], &core->state());
       sent.push_back(keep ? desk.Keep(message) : desk.Publish(message));
     }
     if (sent.size() < messages.size()) return Left::kMore;

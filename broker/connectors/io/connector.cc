@@ -177,6 +177,7 @@ Result Connector::Serve(const ConnectorFacts& facts) {
     }
     if (now >= look_at) {
       look_at = now + kLookEveryMs;
+      host_.Report(spec_, life.local.dead_letters().TakeCounts());
       if (const std::optional<ConnectorFacts> now_facts = host_.Look(spec_.name)) {
         life.local.OnQueueLength(now_facts->queue.messages, now);
         life.local.dead_letters().OnCount(now_facts->dead.messages);
@@ -310,6 +311,7 @@ void Connector::Post(State state, const Worker::Standing& standing) {
   MutexLock lock(mutex_);
   if (std::exchange(status_.state, state) != state) status_.since = now;
   status_.tally = tally_;
+  status_.untried = state == State::kRunning && standing.untried;
   status_.oldest_ms = now - std::min(now, standing.oldest);
   const std::string_view warning = WarningOf(status_);
   if (!warning.empty() && now >= warn_at_) {

@@ -14,6 +14,7 @@
 #include "broker/base/log.h"
 #include "broker/base/mutex.h"
 #include "broker/connectors/control.h"
+#include "broker/connectors/dead_letters.h"
 #include "broker/connectors/local_sessions.h"
 #include "broker/connectors/republisher.h"
 #include "broker/net/event_loop.h"
@@ -31,6 +32,8 @@ class Host {
   virtual Limits limits() const = 0;
   // Waits for the shard. Nothing: this node does not serve the connector's sessions now.
   virtual std::optional<ConnectorFacts> Look(const std::string& connector) = 0;
+  // Tells that shard whose messages have become dead letters.
+  virtual void Report(const Spec& connector, DeadLetterCounts counts) = 0;
   // A new connection to that shard.
   virtual absl::StatusOr<net::Fd> Attach(const std::string& connector) = 0;
   // See TenantCheck.

@@ -24,6 +24,7 @@ class PostgresTarget final : public Target {
   explicit PostgresTarget(const Spec& spec);
 
   std::vector<Result> Send(const Batch& batch) override { return Write(batch, End::kCommit); }
+  Result Greet() override { return Connect(); }
   void Cancel() override { cancelled_ = true; }
   Result Trouble() const override { return connection_.Trouble(); }
   // Runs the statement and rolls back.

@@ -1,5 +1,7 @@
 #include "broker/connectors/io/threaded_channel.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace skein::connectors {
@@ -27,7 +29,25 @@ std::optional<std::vector<Result>> ThreadedChannel::TakeResults() {
   return std::exchange(results_, std::nullopt);
 }
 
+std::optional<Greeting> ThreadedChannel::greeting() const {
+  const std::lock_guard lock(mutex_);
+  return greeting_;
+}
+
+void ThreadedChannel::Greet() {
+  constexpr std::chrono::milliseconds kFirstPause(250), kLongestPause(5'000);
+  for (auto pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause)) {
+    const Result result = target_->Greet();
+    std::unique_lock lock(mutex_);
+    greeting_ = Greeting{false, result};
+    if (result.ok() ||
+        changed_.wait_for(lock, pause, [this] { return stopping_ || !batch_.empty(); }))
+      return;
+  }
+}
+
 void ThreadedChannel::Run() {
+  if (greeting()) Greet();
   for (;; wake_()) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return stopping_ || !batch_.empty(); });

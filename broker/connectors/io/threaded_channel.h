@@ -16,21 +16,28 @@ namespace skein::connectors {
 
 class ThreadedChannel final : public Channel {
  public:
-  ThreadedChannel(std::unique_ptr<Target> target, std::function<void()> wake)
-      : target_(std::move(target)), wake_(std::move(wake)), thread_([this] { Run(); }) {}
+  // greets: calls Target::Greet() until that succeeds or the first batch comes.
+  ThreadedChannel(std::unique_ptr<Target> target, std::function<void()> wake, bool greets = false)
+      : target_(std::move(target)),
+        wake_(std::move(wake)),
+        greeting_(greets ? std::optional(Greeting()) : std::nullopt),
+        thread_([this] { Run(); }) {}
   ~ThreadedChannel() override;
 
   void Begin(Batch batch) override;
   std::optional<std::vector<Result>> TakeResults() override;
   void Cancel() override { target_->Cancel(); }
   Result Trouble() const override { return target_->Trouble(); }
+  std::optional<Greeting> greeting() const override;
 
  private:
   void Run();
+  void Greet();
 
   const std::unique_ptr<Target> target_;
   const std::function<void()> wake_;
-  std::mutex mutex_;  // guards the next three
+  mutable std::mutex mutex_;  // guards the next four
+  std::optional<Greeting> greeting_;
   Batch batch_;
   std::optional<std::vector<Result>> results_;
   bool stopping_ = false;

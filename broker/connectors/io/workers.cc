@@ -148,8 +148,10 @@ std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::
     return std::make_unique<HttpTarget>(spec);
   };
   std::vector<std::unique_ptr<Channel>> channels;
-  while (channels.size() < (kafka ? 1 : spec.concurrency))
-    channels.push_back(std::make_unique<ThreadedChannel>(make_target(), wake));
+  while (channels.size() < (kafka ? 1 : spec.concurrency)) {
+    const bool greets = spec.type == Type::kPostgres && channels.empty();
+    channels.push_back(std::make_unique<ThreadedChannel>(make_target(), wake, greets));
+  }
   const size_t batch = spec.format == Format::kRaw ? 1 : spec.batch;
   return std::make_unique<Sink>(spec, local, std::move(channels), kafka ? spec.window : batch);
 }

@@ -57,7 +57,12 @@ class Reader {
     const Key* const key = FindKey(name);
     if (lines_ != nullptr && key != nullptr) (*lines_)[name] = place.Mark().line + 1;
     if (!IsFirst(place, name)) return;
-    if (scope_ == YamlScope::kCaller && !IsDefinitionKind(name)) {
+    if (name == "rules") {
+      problems_->errors.push_back(
+          At(place) +
+          ": unknown key 'rules'; an SQL rule is an entry of 'connectors' with "
+          "'type: republish', and access rules belong to a role or an authorization file");
+    } else if (scope_ == YamlScope::kCaller && !IsDefinitionKind(name)) {
       problems_->errors.push_back(At(place) + ": unknown kind '" + ShownKey(name) +
                                   "'; allowed: connectors, checks, queues, receipts and stamps");
     } else if (scope_ == YamlScope::kDefinitionsFile && key != nullptr &&

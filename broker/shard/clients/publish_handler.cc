@@ -51,13 +51,15 @@ void PublishHandler::Trace(const Connection& connection, const Session& session,
                            std::string_view why) {
   if (step == trace::Step::kReceived) tracing_.NamePublisher(session.token(), session.client_id());
   if (!tracing_.follows()) return;
+  if (step == trace::Step::kReceived) tracing_.NextSerial();
   trace::Detail detail;
   detail.client = session.client_id();
   detail.qos = publish_.qos;
   detail.dup = publish_.dup;
   detail.retain = publish_.retain;
   detail.packet_id = publish_.packet_id;
-  detail.message = trace::NumberOf(session.token(), publish_.topic, publish_.payload);
+  detail.message =
+      trace::NumberOf(session.token() | tracing_.serial(), publish_.topic, publish_.payload);
   auth::AccessRules::Verdict verdict;
   std::string text(why);
   if (step == trace::Step::kReceived) {
@@ -151,8 +153,16 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
   const rules::Checker::Verdict& checks = found.checks;
   ReportChecks(env_, checks, publish_.topic,
                {session::PartitionKey(session.client_id()), session.user_name()});
-  if (!checks.refused && !checks.failed.empty() && tracing_.on())
-    Trace(connection, session, trace::Step::kAllowed, "only counted: " + checks.why);
+  if (!checks.refused && !checks.failed.empty()) {
+    diagnostics_.Note({ProblemKind::kCheckFailed,
+                       session.client_id(),
+                       session.user_name(),
+                       {},
+                       checks.why,
+                       publish_.topic});
+    if (tracing_.on())
+      Trace(connection, session, trace::Step::kAllowed, "only counted: " + checks.why);
+  }
   if (found.room.nearly_full && !of_one_tenant) rates_.Throttle(connection);
   if (found.malformed || checks.refused) {
     RefusePublish(
@@ -300,7 +310,7 @@ inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection
                                                     const Session& session) {
   mqtt::Message::Init init = intake_.InitOf(publish_);
   init.from_broker = connection.internal;
-  init.publisher = session.token();
+  init.publisher = session.token() | tracing_.serial();
   init.client_hash = session.client_hash();
   if (!intake_.HasExtras(publish_)) [[likely]]
     return mqtt::Message::Make(init);

@@ -2,9 +2,20 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard::clients {
+namespace {
+
+// "publish_rate is 10 a second". rates: has `bytes`, and is overdrawn.
+std::string ExceededKey(const auto& rates, uint64_t messages, uint64_t bytes, TimeMs now) {
+  const bool by_bytes = messages == 0 || rates.bytes.ready_at() > now;
+  return absl::StrCat(by_bytes ? "publish_bytes is " : "publish_rate is ",
+                      by_bytes ? bytes : messages, " a second");
+}
+
+}  // namespace
 
 bool RateLimiter::HasRate(const ListenerInfo& listener) {
   return listener.total_publish_rate > 0 || listener.total_publish_bytes > 0 ||
@@ -27,6 +38,14 @@ RateLimiter::PublishRates& RateLimiter::RatesOf(const Connection& connection) {
 void RateLimiter::NoteRate() {
   env_.stats.publish_rate_limited.Add();
   env_.stats.Hit(LimitHit::kPublishRate);
+}
+
+void RateLimiter::Report(const Connection& connection, absl::FunctionRef<std::string()> limit) {
+  TimeMs& next = RatesOf(connection).next_report;
+  if (env_.now < next) return;
+  next = env_.now + kReportEveryMs;
+  const session::Session& session = sessions_[connection.session];
+  diagnostics_.Note({ProblemKind::kThrottled, session.client_id(), session.user_name(), limit()});
 }
 
 // A packet that is malformed has none: its handler closes the connection.
@@ -53,6 +72,12 @@ std::shared_ptr<const SharedRates> RateLimiter::FindOverdrawn(const Connection& 
                          by_bytes ? tenants::Quota::kPublishBytes : tenants::Quota::kPublishRate,
                          sessions_[connection.session].client_id());
     env_.stats.publish_rate_limited.Add();
+    Report(connection, [&] {
+      const tenants::Tenant& tenant = *seat->tenant;
+      return "all clients of its tenant: " +
+             ExceededKey(tenant.published, tenant.quota(tenants::Quota::kPublishRate),
+                         tenant.quota(tenants::Quota::kPublishBytes), env_.now);
+    });
     return {seat->tenant, &seat->tenant->published};
   }
   const auto is_overdrawn = [this](const std::shared_ptr<SharedRates>& rates) {
@@ -61,9 +86,22 @@ std::shared_ptr<const SharedRates> RateLimiter::FindOverdrawn(const Connection& 
     return true;
   };
   const ListenerInfo& listener = env_.options.listeners[connection.listener];
-  if (is_overdrawn(listener.total)) return listener.total;
+  if (is_overdrawn(listener.total)) {
+    Report(connection, [&] {
+      return absl::StrCat("all clients of listener ", listener.name, ": total_",
+                          ExceededKey(*listener.total, listener.total_publish_rate,
+                                      listener.total_publish_bytes, env_.now));
+    });
+    return listener.total;
+  }
   for (const TopicLimit* const limit : limits_) {
-    if (is_overdrawn(limit->taken)) return limit->taken;
+    if (!is_overdrawn(limit->taken)) continue;
+    Report(connection, [&] {
+      return absl::StrCat(
+          "topic_limits for '", limit->filter,
+          "': ", ExceededKey(*limit->taken, limit->publish_rate, limit->publish_bytes, env_.now));
+    });
+    return limit->taken;
   }
   return nullptr;
 }
@@ -102,6 +140,11 @@ RateLimiter::Verdict RateLimiter::CountOwn(Connection& connection, size_t bytes)
   if (listener.publish_bytes > 0) rates.bytes.Take(bytes, listener.publish_bytes, env_.now);
   if (rates.ready_at() <= env_.now) return Verdict::kGo;
   NoteRate();
+  Report(connection, [&] {
+    return absl::StrCat(
+        "each client of listener ", listener.name, ": ",
+        ExceededKey(rates, listener.publish_rate, listener.publish_bytes, env_.now));
+  });
   if (rates.over_since == 0) rates.over_since = env_.now;
   const bool patient = listener.publish_patience_ms == 0 ||
                        env_.now - rates.over_since < listener.publish_patience_ms;
@@ -111,6 +154,8 @@ RateLimiter::Verdict RateLimiter::CountOwn(Connection& connection, size_t bytes)
 void RateLimiter::Throttle(Connection& connection) {
   env_.stats.publish_rate_limited.Add();
   RatesOf(connection).throttled_until = env_.now + kThrottleMs;
+  Report(connection,
+         [] { return std::string("a subscriber's queue with when_full: refuse is nearly full"); });
 }
 
 TimeMs RateLimiter::ReadyAtByRates(const Connection& connection) const {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "absl/functional/function_ref.h"
 #include "broker/base/rate.h"
 #include "broker/mqtt/codec.h"
 #include "broker/shard/kernel/services.h"
@@ -22,9 +23,10 @@
 
 namespace skein::shard::clients {
 
-class RateLimiter : private Uses<Env, SessionTable> {
+class RateLimiter : private Uses<Env, SessionTable, Diagnostics> {
  public:
-  static constexpr TimeMs kThrottleMs = 20;  // a message
+  static constexpr TimeMs kThrottleMs = 20;        // a message
+  static constexpr TimeMs kReportEveryMs = 1'000;  // of one connection
 
   explicit RateLimiter(Uses uses) : Uses(uses) { OnRedefined(); }
 
@@ -60,6 +62,7 @@ class RateLimiter : private Uses<Env, SessionTable> {
     Rate bytes;
     TimeMs over_since = 0;  // since when it has been over without a rest; 0: it is not
     TimeMs throttled_until = 0;
+    TimeMs next_report = 0;
     std::shared_ptr<const SharedRates> awaited;  // by its next packet, which is a PUBLISH
     TimeMs ready_at() const { return std::max(messages.ready_at(), bytes.ready_at()); }
     TimeMs even_at() const { return std::max(messages.even_at(), bytes.even_at()); }
@@ -75,6 +78,8 @@ class RateLimiter : private Uses<Env, SessionTable> {
   std::shared_ptr<const SharedRates> FindOverdrawn(const Connection& connection,
                                                    tenants::Seat* seat);
   void NoteRate();
+  // Names the limit in the client's diagnosis.
+  void Report(const Connection& connection, absl::FunctionRef<std::string()> limit);
 
   bool any_rate_ = false;
   // Of the packet at hand.

@@ -43,6 +43,8 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
     case ProblemKind::kLoginRefused:
       return remembered && login.at < incident.at;
     case ProblemKind::kTakeover:
+    case ProblemKind::kThrottled:
+    case ProblemKind::kJobFailed:
       return recent;
     case ProblemKind::kClosed:
     case ProblemKind::kPublishDenied:
@@ -55,6 +57,9 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
     case ProblemKind::kStalled:
       return incident.at - incident.since >= kStalledMs;
     case ProblemKind::kDropped:
+    case ProblemKind::kCheckFailed:
+    case ProblemKind::kDeadLetter:
+    case ProblemKind::kExpired:
       return remembered;
     case ProblemKind::kForeignPrefix:
       return remembered || (login.connected && !reconnected);
@@ -94,6 +99,7 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
                         const Evidence& evidence) {
   const ClientEvent& event = problem.event;
   const std::string times = problem.count == 1 ? "" : " " + Counted(problem.count, "time");
+  const std::string causes = absl::StrCat(" (", absl::StrJoin(reasons, "; "), ").");
   switch (problem.kind) {
     case ProblemKind::kLoginRefused:
       return absl::StrCat("Its login", Phrase(" as user ", event.user_name),
@@ -118,8 +124,21 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
       return absl::StrCat("Its window is stalled: it has acknowledged no message for ",
                           SpanText(problem.at - problem.since), " (", event.reason, ").");
     case ProblemKind::kDropped:
-      return absl::StrCat("The broker dropped ", Counted(problem.count, "message"), " for it (",
-                          absl::StrJoin(reasons, "; "), ").");
+      return absl::StrCat("The broker dropped ", Counted(problem.count, "message"), " for it",
+                          causes);
+    case ProblemKind::kThrottled:
+      return "The broker throttled it, so its messages arrived late" + causes;
+    case ProblemKind::kCheckFailed:
+      return absl::StrCat(problem.count, " of its messages failed a check that only counts",
+                          causes);
+    case ProblemKind::kDeadLetter:
+      return absl::StrCat(problem.count, " of its messages became ",
+                          problem.count == 1 ? "a dead letter" : "dead letters", causes);
+    case ProblemKind::kJobFailed:
+      return absl::StrCat(Counted(problem.count, "job"), " failed at this worker", causes);
+    case ProblemKind::kExpired:
+      return absl::StrCat(Counted(problem.count, "message"), " for it expired before delivery",
+                          causes);
   }
   return {};
 }
@@ -132,6 +151,11 @@ void Evidence::Merge(Evidence other) {
     login = std::move(other.login);
   for (Incident& incident : other.incidents)
     incidents.push_back(std::move(incident));
+  for (CommandOutcome& command : other.commands)
+    commands.push_back(std::move(command));
+  absl::c_stable_sort(commands, [](const auto& a, const auto& b) { return a.time < b.time; });
+  if (commands.size() > CommandLog::kCommands)
+    commands.erase(commands.begin(), commands.end() - CommandLog::kCommands);
 }
 
 std::vector<Problem> Diagnose(const Evidence& evidence) {

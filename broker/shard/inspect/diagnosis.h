@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/base/types.h"
+#include "broker/shard/kernel/command_log.h"
 #include "broker/shard/kernel/incident_log.h"
 
 namespace skein::shard::inspect {
@@ -34,6 +35,7 @@ struct Evidence {
   TimeMs now = 0;  // when the evidence was collected
   LastLogin login = {};
   std::vector<Incident> incidents = {};
+  std::vector<CommandOutcome> commands = {};  // the latest, oldest first
 };
 using EvidenceByClient = std::map<std::string, Evidence>;
 

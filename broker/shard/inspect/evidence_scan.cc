@@ -133,6 +133,17 @@ Evidence EvidenceOnClient(const ShardState& state, const std::string& client_id)
   return evidence;
 }
 
+// Two client ids can have one hash. A tenant's client gets only the incidents of its own topics.
+void AddIncidentsOfAlias(const ShardState& state, const std::string& client_id,
+                         Evidence* evidence) {
+  const std::string_view tenant = tenants::TenantOfId(client_id);
+  for (const Incident& incident :
+       state.diagnostics.incidents.Of(AliasOf(Session::HashOf(client_id)))) {
+    if (tenant.empty() || incident.event.topic.starts_with(state.env.tenants.PrefixOf(tenant)))
+      evidence->incidents.push_back(incident);
+  }
+}
+
 ClientIds ClientsWithIncidents(const IncidentLog& log) {
   ClientIds client_ids;
   absl::flat_hash_set<const std::string*> seen;
@@ -159,7 +170,12 @@ ClientIds MergeSuspects(const std::vector<ClientIds>& lists) {
 bool EvidenceScan::Step(const ShardState& state) {
   for (size_t i = 0; i < kClientsASlice && !left_.empty(); ++i, left_.pop_back()) {
     Evidence evidence = EvidenceOnClient(state, left_.back());
-    if (evidence.login.at != 0 || !evidence.incidents.empty())
+    AddIncidentsOfAlias(state, left_.back(), &evidence);
+    if (with_commands_) {
+      const auto commands = state.diagnostics.commands.Of(left_.back());
+      evidence.commands.assign(commands.begin(), commands.end());
+    }
+    if (evidence.login.at != 0 || !evidence.incidents.empty() || !evidence.commands.empty())
       found_[left_.back()] = std::move(evidence);
   }
   return left_.empty();
@@ -196,15 +212,17 @@ bool SuspectScan::StepThroughSessions(const ShardState& state) {
       examine(*session, ProblemKind::kDropped, &dropping_);
     if (!StarvationOf(state, *session, &workers).empty())
       examine(*session, ProblemKind::kStarving, &starving_);
+    if (hashes_.contains(session->client_hash()))
+      examine(*session, ProblemKind::kDeadLetter, &by_hash_);
   }
   return next_slot_ >= state.sessions.slots();
 }
 
 void SuspectScan::Examine(const ShardState& state, const std::string& client_id, ClientIds* list) {
   const Evidence evidence = EvidenceOnClient(state, client_id);
-  if (!Matches(client_id, evidence)) return;
+  if (HashInAlias(client_id) == 0 && !Matches(client_id, evidence)) return;
   const auto wanted = [this](const Problem& problem) { return Wants(problem.kind); };
-  if (absl::c_any_of(Diagnose(evidence), wanted)) {
+  if (absl::c_any_of(Diagnose(evidence), wanted) || hashes_.contains(Session::HashOf(client_id))) {
     list->push_back(client_id);
   } else if (Wants(ProblemKind::kReconnectLoop) && MayBeLooping(evidence)) {
     may_be_looping_.push_back(client_id);

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "broker/base/types.h"
 #include "broker/shard/inspect/client_search.h"
 #include "broker/shard/inspect/diagnosis.h"
@@ -33,7 +34,9 @@ class EvidenceScan {
  public:
   static constexpr size_t kClientsASlice = 100;
 
-  explicit EvidenceScan(ClientIds client_ids) : left_(std::move(client_ids)) {}
+  // Commands are collected only for a single client, because no list shows them.
+  explicit EvidenceScan(ClientIds client_ids)
+      : left_(std::move(client_ids)), with_commands_(left_.size() == 1) {}
 
   // Returns true when the scan is complete.
   bool Step(const ShardState& state);
@@ -42,24 +45,28 @@ class EvidenceScan {
 
  private:
   ClientIds left_;
+  const bool with_commands_;
   EvidenceByClient found_;
 };
 
 struct SuspectQuery {
   std::optional<ProblemKind> kind;
   std::string search;  // see ClientSearch
+  // The clients with these hashes are suspects, too. See AliasOf().
+  absl::flat_hash_set<uint32_t> hashes = {};
 };
 
 class SuspectScan {
  public:
   static constexpr size_t kSessionsASlice = 4'000;
 
-  explicit SuspectScan(const SuspectQuery& query) : kind_(query.kind), search_(query.search) {}
+  explicit SuspectScan(const SuspectQuery& query)
+      : kind_(query.kind), search_(query.search), hashes_(query.hashes) {}
 
   // Returns true when the scan is complete.
   bool Step(const ShardState& state);
   ClientIds Take() const {
-    return MergeSuspects({logged_, stalled_, dropping_, starving_, may_be_looping_});
+    return MergeSuspects({logged_, stalled_, dropping_, starving_, by_hash_, may_be_looping_});
   }
 
  private:
@@ -71,6 +78,7 @@ class SuspectScan {
 
   const std::optional<ProblemKind> kind_;
   const ClientSearch search_;
+  const absl::flat_hash_set<uint32_t> hashes_;
   std::optional<ClientIds> with_incidents_;  // when the scan began
   size_t next_client_ = 0;
   SessionSlot next_slot_ = 0;
@@ -78,6 +86,7 @@ class SuspectScan {
   ClientIds stalled_;
   ClientIds dropping_;
   ClientIds starving_;
+  ClientIds by_hash_;
   ClientIds may_be_looping_;
 };
 

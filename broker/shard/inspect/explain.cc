@@ -212,9 +212,14 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   if (!receipts::WantsReceipt(state.env.options.receipt_filters, *message_)) return;
   const bool copied =
       group != nullptr && !session.recorded() && groups::Workers(state.services).IsStored(*group);
-  row.why += (receipts::GivesReceipts(session) || copied) && row.qos != Qos::kAtMostOnce
-                 ? "; receipts are on"
-                 : "; no receipt: that needs a client with a durable session and QoS 1 or 2";
+  const bool gives = (receipts::GivesReceipts(session) || copied) && row.qos != Qos::kAtMostOnce;
+  const std::string share(group == nullptr ? "" : group->text());
+  const bool gets = state.permissions.MayDeliver(session, query_.topic, share) &&
+                    (group != nullptr || !IsOwn(state, subscriber));
+  row.receipt = gives && gets;
+  if (!gets) return;
+  row.why += gives ? "; receipts are on"
+                   : "; no receipt: that needs a client with a durable session and QoS 1 or 2";
 }
 
 void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& member,

@@ -67,6 +67,7 @@ struct ExplainRow {
   NodeNumber owner = kNoNode;        // of its client id
   std::string connector_state = {};  // empty: the receiver is no connector
   uint64_t dead_letters = 0;         // of that connector
+  std::optional<bool> receipt = {};  // it would give one; nothing: the message gets no receipts
   bool operator==(const ExplainRow&) const = default;
 };
 

@@ -9,19 +9,58 @@
 namespace skein::shard {
 namespace {
 
-// "publish to 'plant/1' was denied (role sensor, rule 2)". A long topic leaves room for the rule.
-std::string DenialText(const Denial& denial) {
+// The topic as the client knows it. A long topic leaves room for the rest of a reason.
+std::string QuotedTopic(const Env& env, std::string_view client_id, std::string_view topic) {
   constexpr size_t kShownBytes = 100;
+  if (!tenants::TenantOfId(client_id).empty()) topic = env.tenants.WithoutPrefix(topic);
+  return absl::StrCat("'", AsAbsl(topic.substr(0, kShownBytes)),
+                      topic.size() > kShownBytes ? "...'" : "'");
+}
+
+// "rule alarms, topic 'plant/1': the payload is not JSON".
+std::string FindingText(const Env& env, const Finding& finding) {
+  std::string text(finding.source);
+  if (!finding.topic.empty())
+    absl::StrAppend(&text, text.empty() ? "" : ", ", "topic ",
+                    QuotedTopic(env, finding.client_id, finding.topic));
+  if (!finding.why.empty()) text.append(": ").append(finding.why.substr(0, EventLog::kTextBytes));
+  return text;
+}
+
+// "publish to 'plant/1' was denied (role sensor, rule 2)".
+std::string DenialText(const Env& env, const Denial& denial) {
   const char* what = denial.kind == ProblemKind::kSubscribeDenied ? "subscription" : "publish";
   if (denial.action == DeniedAction::kRetain) what = "retained publish";
   if (denial.action == DeniedAction::kWill) what = "will";
-  return absl::StrCat(what, " to '", AsAbsl(denial.topic.substr(0, kShownBytes)),
-                      denial.topic.size() > kShownBytes ? "..." : "", "' was denied (",
-                      denial.rule.empty() ? "by default: no rule allows it" : AsAbsl(denial.rule),
-                      ")");
+  return absl::StrCat(
+      what, " to ", QuotedTopic(env, denial.client_id, denial.topic), " was denied (",
+      denial.rule.empty() ? "by default: no rule allows it" : AsAbsl(denial.rule), ")");
 }
 
 }  // namespace
+
+void Diagnostics::Note(const Finding& finding) {
+  Incident& incident =
+      incidents.Count(env_.now, finding.kind, finding.client_id, finding.source, finding.times);
+  if (!incident.NeedsEvent()) return;
+  const std::string text = FindingText(env_, finding);
+  const std::string kind(kProblemNames[static_cast<size_t>(finding.kind)]);
+  const std::string_view client_id = HashInAlias(finding.client_id) == 0 ? finding.client_id : "";
+  ClientEvent& event = events.Add(env_.now, EventKind::kProblem, client_id, {}, {},
+                                  kind + ": " + text, finding.user_name);
+  event.topic = finding.topic.substr(0, EventLog::kTextBytes);
+  event.rule = incident.subject;
+  incident.event = event;
+  incident.event.reason = text;
+}
+
+void Diagnostics::NoteForPublisher(uint32_t client_hash, Finding finding) {
+  if (!finding.client_id.empty()) return Note(finding);
+  if (client_hash == 0) return;
+  const std::string alias = AliasOf(client_hash);
+  finding.client_id = alias;
+  Note(finding);
+}
 
 void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial) {
   if (denial.client_id.empty()) return;
@@ -29,8 +68,8 @@ void Diagnostics::NoteDenial(const Connection* connection, const Denial& denial)
   if (!incident.NeedsEvent()) return;
   const EventKind kind = denial.kind == ProblemKind::kSubscribeDenied ? EventKind::kSubscribeDenied
                                                                       : EventKind::kPublishDenied;
-  ClientEvent& event =
-      events.Add(env_.now, kind, denial.client_id, {}, {}, DenialText(denial), denial.user_name);
+  ClientEvent& event = events.Add(env_.now, kind, denial.client_id, {}, {},
+                                  DenialText(env_, denial), denial.user_name);
   if (connection != nullptr) {
     event.listener = connections_.ListenerName(*connection);
     event.address = connections_.peer(*connection).name;

@@ -1,7 +1,7 @@
-// What operators can learn about a shard's clients afterwards: events, incidents, and when a client
-// without a session was last seen.
+// What operators can learn about a shard's clients afterwards: events, incidents, outcomes of
+// commands, and when a client without a session was last seen.
 //
-// Thread: confined to the shard. Limits: those of the three logs; one event of an incident in
+// Thread: confined to the shard. Limits: those of the four logs; one event of an incident in
 // Incident::kEventEveryMs.
 #pragma once
 
@@ -11,6 +11,7 @@
 
 #include <array>
 #include "broker/session/session.h"
+#include "broker/shard/kernel/command_log.h"
 #include "broker/shard/kernel/connection_table.h"
 #include "broker/shard/kernel/departed_clients.h"
 #include "broker/shard/kernel/event_log.h"
@@ -28,6 +29,17 @@ struct Denial {
   DeniedAction action = DeniedAction::kNone;
 };
 
+// What a part of the broker has found wrong with a client.
+struct Finding {
+  ProblemKind kind;
+  std::string_view client_id;  // or AliasOf() its hash
+  std::string_view user_name;
+  std::string_view source;  // the limit, connector or queue; each has a count of its own
+  std::string_view why = {};
+  std::string_view topic = {};
+  uint64_t times = 1;
+};
+
 // The table of departed clients never brings a node near limits.max_client_memory.
 constexpr uint64_t LastSeenBytes(const Limits& limits) {
   if (limits.max_client_memory == 0) return limits.max_last_seen_bytes;
@@ -37,6 +49,11 @@ constexpr uint64_t LastSeenBytes(const Limits& limits) {
 class Diagnostics : private Uses<Env, ConnectionTable> {
  public:
   explicit Diagnostics(Uses uses) : Uses(uses) {}
+
+  // Feeds the client's diagnosis and the events.
+  void Note(const Finding& finding);
+  // Notes it for the publisher, if that is known. finding.client_id: empty without an origin.
+  void NoteForPublisher(uint32_t client_hash, Finding finding);
 
   // connection: null if the client has none.
   void NoteDenial(const Connection* connection, const Denial& denial);
@@ -53,6 +70,7 @@ class Diagnostics : private Uses<Env, ConnectionTable> {
 
   EventLog events{env_.ports.event_numbers};
   IncidentLog incidents;
+  CommandLog commands{env_.PartOf(CommandLog::kClientsOfNode)};
   DepartedClients departed{env_.PartOf(LastSeenBytes(env_.limits))};
 
  private:

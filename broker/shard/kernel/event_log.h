@@ -22,11 +22,12 @@ enum class EventKind : uint8_t {
   kRefused,
   kDropped,
   kPublishDenied,
-  kSubscribeDenied
+  kSubscribeDenied,
+  kProblem,  // any other; the reason begins with its kind
 };
-inline constexpr auto kEventNames =
-    std::to_array<std::string_view>({"client.connected", "client.disconnected", "client.refused",
-                                     "queue.dropped", "publish.denied", "subscribe.denied"});
+inline constexpr auto kEventNames = std::to_array<std::string_view>(
+    {"client.connected", "client.disconnected", "client.refused", "queue.dropped", "publish.denied",
+     "subscribe.denied", "client.problem"});
 
 struct ClientEvent {
   uint64_t number = 0;  // of all shards of the node, in order

@@ -1,6 +1,7 @@
 #include "broker/shard/kernel/incident_log.h"
 
 #include <algorithm>
+#include <charconv>
 #include <tuple>
 
 #include "absl/container/flat_hash_set.h"
@@ -50,6 +51,16 @@ Incident* IncidentFor(ProblemKind kind, std::string_view subject, std::span<Inci
 }
 
 }  // namespace
+
+std::string AliasOf(uint32_t client_hash) {
+  return '\0' + std::to_string(client_hash);
+}
+
+uint32_t HashInAlias(std::string_view client_id) {
+  uint32_t hash = 0;
+  if (client_id.starts_with('\0')) std::from_chars(client_id.begin() + 1, client_id.end(), hash);
+  return hash;
+}
 
 Incident& IncidentLog::Count(TimeMs now, ProblemKind kind, std::string_view client_id,
                              std::string_view subject, uint64_t times) {

@@ -33,10 +33,16 @@ enum class ProblemKind : uint8_t {
   kDropped,
   kForeignPrefix,
   kStarving,  // a member of a shared group gets no jobs
+  kThrottled,
+  kCheckFailed,  // a check that only counts
+  kDeadLetter,   // of a message that the client has published
+  kJobFailed,    // at this worker
+  kExpired,
 };
 inline constexpr auto kProblemNames = std::to_array<std::string_view>(
     {"login_refused", "takeover", "closed", "reconnect_loop", "subscribe_denied", "publish_denied",
-     "stalled", "dropped", "foreign_prefix", "starving"});
+     "stalled", "dropped", "foreign_prefix", "starving", "throttled", "check_failed", "dead_letter",
+     "job_failed", "expired"});
 
 // What the access rules were asked. kNone: something else has denied the request.
 enum class DeniedAction : uint8_t { kNone, kPublish, kRetain, kWill, kSubscribe };
@@ -67,6 +73,12 @@ struct Incident {
   DeniedAction action = DeniedAction::kNone;
   std::vector<ConnectionEnd> ends = {};  // of kReconnectLoop: the last kEnds, oldest first
 };
+
+// Most messages name their publisher only by Session::client_hash(). An incident of such a message
+// is logged under an alias, which no client can have as its id.
+std::string AliasOf(uint32_t client_hash);
+// Returns 0 if `client_id` is no alias.
+uint32_t HashInAlias(std::string_view client_id);
 
 class IncidentLog {
  public:

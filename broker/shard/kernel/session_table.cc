@@ -1,5 +1,6 @@
 #include "broker/shard/kernel/session_table.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/base/check.h"
@@ -17,7 +18,8 @@ session::Session& SessionTable::Create(std::string client_id, session::Partition
     slot = free_.back();
     free_.pop_back();
   }
-  sessions_[slot] = std::make_unique<session::Session>(std::move(client_id), slot, next_token_++);
+  sessions_[slot] = std::make_unique<session::Session>(std::move(client_id), slot, next_token_);
+  next_token_ = std::max<uint64_t>((next_token_ + 1) & ~mqtt::Message::kSerialBits, 1);
   static_assert(kMaxPartitions <= 256);
   partitions_[slot] = static_cast<uint8_t>(partition);
   index_.Insert(sessions_[slot]->client_id(), slot);

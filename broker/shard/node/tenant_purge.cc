@@ -102,9 +102,11 @@ void TenantPurge::ForgetClients(Core* core) const {
   Diagnostics& diagnostics = core->state().diagnostics;
   const auto is_own = [this](std::string_view client_id, const ClientEvent& event) {
     return tenants::TenantOfId(client_id) == tenant_ ||
-           tenants::TenantOfUser(event.user_name) == tenant_;
+           tenants::TenantOfUser(event.user_name) == tenant_ ||
+           (event.kind == EventKind::kProblem && event.topic.starts_with(prefix_));
   };
   diagnostics.departed.EraseWithPrefix(tenants::IdPrefixOf(tenant_));
+  diagnostics.commands.EraseWithPrefix(tenants::IdPrefixOf(tenant_));
   diagnostics.events.EraseIf(
       [&](const ClientEvent& event) { return is_own(event.client_id, event); });
   diagnostics.incidents.EraseIf([&](std::string_view client_id, const Incident& incident) {

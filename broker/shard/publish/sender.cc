@@ -114,7 +114,8 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   // QoS 0 has no place in the queue, and is never repeated.
   const uint64_t sequence = sent != nullptr ? sent->delivery.sequence : --unqueued_;
   std::string properties;
-  std::string receipt = absl::StrCat(message.received_at(), " ", sequence);
+  std::string receipt =
+      absl::StrCat(message.received_at(), " ", sequence, " ", message.client_hash());
   if (message.has_origin()) receipt += session::kOriginMark;
   mqtt::AppendUserProperty(session::kReceiptProperty, receipt, &properties);
   mqtt::AppendOrigin(message.origin(), &properties);

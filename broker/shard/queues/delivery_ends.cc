@@ -61,6 +61,9 @@ using session::Session;
 
 // A queue without a session reports the drops at a bound once for each cut.
 [[gnu::always_inline]] inline void DeliveryEnds::Diagnose(const Ended& ended, const Fate& fate) {
+  if (fate.reason == DropReason::kExpired) DiagnoseExpiry(ended);
+  if (fate.reason == DropReason::kRejected || fate.kind == Fate::Kind::kDeadLetter)
+    DiagnoseFailedJob(ended, fate);
   if ((!fate.bound && !fate.is_problem) || ended.messages == 0) return;
   if (fate.bound && ended.session != nullptr) {
     const bool shared = ended.message != nullptr && ended.session->portions() != nullptr;
@@ -70,9 +73,31 @@ using session::Session;
   }
   if (const tenants::Seat* const seat = env_.tenants.OfClient(ended.at.client_id))
     seat->Count(tenants::kDropped, ended.messages);
-  const std::string_view user =
-      ended.session != nullptr ? ended.session->user_name() : ended.user_name;
-  if (fate.is_problem) diagnostics_.NoteLoss(ended.at.client_id, user, fate.reason, ended.messages);
+  if (fate.is_problem)
+    diagnostics_.NoteLoss(ended.at.client_id, ended.user(), fate.reason, ended.messages);
+}
+
+[[gnu::noinline]] void DeliveryEnds::DiagnoseExpiry(const Ended& ended) {
+  if (ended.message == nullptr || ended.at.client_id.empty()) return;
+  diagnostics_.Note(
+      {ProblemKind::kExpired, ended.at.client_id, ended.user(), {}, {}, ended.message->topic()});
+}
+
+// The fault can be the worker's or the publisher's, so both get a finding.
+[[gnu::noinline]] void DeliveryEnds::DiagnoseFailedJob(const Ended& ended, const Fate& fate) {
+  if (ended.message == nullptr || ended.group == nullptr) return;
+  const mqtt::Message& job = *ended.message;
+  const DeclaredQueue* const queue = env_.declared.Of(*ended.group);
+  const std::string source =
+      queue != nullptr ? "queue " + queue->name : "group " + std::string(ended.group->text());
+  if (!ended.at.client_id.empty())
+    diagnostics_.Note(
+        {ProblemKind::kJobFailed, ended.at.client_id, ended.user(), source, fate.why, job.topic()});
+  if (fate.kind != Fate::Kind::kDeadLetter) return;
+  const mqtt::Origin origin = job.origin();
+  diagnostics_.NoteForPublisher(
+      job.client_hash(), {ProblemKind::kDeadLetter, origin.client_id, origin.user_name, source,
+                          fate.why, job.topic()});
 }
 
 void DeliveryEnds::Trace(const Ended& ended, const Fate& fate) {

@@ -90,6 +90,8 @@ class DeliveryEnds : private Uses<Env, Journal, Tracing, Diagnostics> {
     const session::RecordBody* record = nullptr;
     session::Finished finished = {};
     const Connection* puback = nullptr;  // where its PUBACK has come from
+
+    std::string_view user() const { return session != nullptr ? session->user_name() : user_name; }
   };
 
   session::Lsn End(const Ended& ended, const Fate& fate);
@@ -105,6 +107,8 @@ class DeliveryEnds : private Uses<Env, Journal, Tracing, Diagnostics> {
   void Record(const Ended& ended, const Fate& fate);
   void Count(const Ended& ended, const Fate& fate);
   void Diagnose(const Ended& ended, const Fate& fate);
+  void DiagnoseExpiry(const Ended& ended);
+  void DiagnoseFailedJob(const Ended& ended, const Fate& fate);
   void Trace(const Ended& ended, const Fate& fate);
   void TraceAnswer(const Ended& ended, const mqtt::Ack& ack);
 

@@ -101,8 +101,7 @@ mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
   json["id"] = id;
   json["outcome"] = outcome;
   json["reason"] = TextOrNull(ending.reason);
-  // A job does not record whether an earlier worker had it.
-  json["sent"] = ending.sent || !position.group.empty();
+  json["sent"] = MayHaveIt(position, ending);
   json["client_id"] = TextOrNull(position.client_id);
   json["group"] = TextOrNull(position.group);
   json["topic"] = message.topic();

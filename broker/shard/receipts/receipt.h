@@ -48,6 +48,11 @@ struct Position {
   std::string_view group = {};  // of a job
 };
 
+// A receipt's `sent`. A job does not record whether an earlier worker had it.
+inline bool MayHaveIt(const Position& position, const Ending& ending) {
+  return ending.sent || !position.group.empty();
+}
+
 mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
                              const mqtt::Message& message, const Ending& ending, TimeMs now);
 inline bool IsReceipt(const mqtt::Message& message) {

@@ -47,9 +47,13 @@ mqtt::MessagePtr Receipts::Issue(const Position& position, const mqtt::Message& 
                              ? UnqueuedId(env_.ports.random())
                              : MessageId(position.queue, position.sequence, message);
   env_.stats.receipts.Add(ending.outcome);
+  const std::string outcome(kReceiptOutcomeNames[static_cast<size_t>(ending.outcome)]);
+  diagnostics_.commands.Add(
+      position.client_id,
+      {id, std::string(message.topic().substr(0, EventLog::kTextBytes)), outcome,
+       std::string(ending.reason), MayHaveIt(position, ending), message.received_at(), env_.now});
   if (tracing_.on()) {
-    const std::string why =
-        std::string(kReceiptOutcomeNames[static_cast<size_t>(ending.outcome)]) + ", id " + id;
+    const std::string why = outcome + ", id " + id;
     tracing_.NoteStep(trace::Step::kReceipt, message, {.client = position.client_id, .why = why});
   }
   return MakeReceipt(id, position, message, ending, env_.now);

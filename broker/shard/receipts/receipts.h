@@ -12,7 +12,7 @@
 
 namespace skein::shard::receipts {
 
-class Receipts : private Uses<Env, ClusterMap, Journal, Tracing> {
+class Receipts : private Uses<Env, ClusterMap, Journal, Tracing, Diagnostics> {
  public:
   Receipts(Uses uses, PendingReceipts* pending) : Uses(uses), pending_(*pending) {}
 

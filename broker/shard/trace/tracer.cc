@@ -60,7 +60,8 @@ void Tracer::Message(TimeMs now, Step step, const mqtt::Message& message, const 
             ? routing::TopicMatchesFilter(message.topic(), target.filter)
             : target.client_id == detail.client || target.client_hash == message.client_hash();
     if (!wanted) continue;
-    if (number == 0) number = NumberOf(message.publisher(), message.topic(), message.payload());
+    if (number == 0)
+      number = NumberOf(message.publisher_and_serial(), message.topic(), message.payload());
     Write(target, now, step, message.topic(), detail, number);
   }
 }

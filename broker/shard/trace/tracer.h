@@ -77,6 +77,12 @@ class Tracer {
   void NamePublisher(uint64_t token, std::string_view client_id) {
     publishers_.Touch(token) = client_id;
   }
+  // Needs on(). Gives the message that has just arrived a new serial().
+  void NextSerial() {
+    serial_ = (serial_ + (uint64_t{1} << mqtt::Message::kSerialShift)) & mqtt::Message::kSerialBits;
+  }
+  // To be added to Message::Init::publisher.
+  uint64_t serial() const { return serial_; }
   // Needs on(). The message has been accepted for delivery; once a message in the cluster.
   void Published(TimeMs now, const mqtt::Message& message);
 
@@ -94,12 +100,12 @@ class Tracer {
   std::shared_ptr<const Targets> targets_;
   TimeMs ends_at_ = 0;
   bool follows_ = false;
+  uint64_t serial_ = 0;
   RecentMap<uint64_t, std::string> publishers_{kNamedPublishers};
 };
 
-// Names a message, the same on all nodes: by its publisher (Session::token()), topic and payload;
-// what is sent again and again has one name. When it came is another time on each node's clock.
-// Never 0.
+// Names a message, the same on all nodes: by Message::publisher_and_serial(), topic and payload.
+// The time of arrival would differ from node to node. Never 0.
 uint64_t NumberOf(uint64_t publisher, std::string_view topic, std::string_view payload);
 
 }  // namespace skein::trace

@@ -179,6 +179,29 @@ TEST(IncidentLogTest, InventedNamesPushOutNoOtherClient) {
     EXPECT_EQ(log.Of(client_id).size(), 1u) << client_id;
 }
 
+TEST(DiagnosisTest, ThrottlingIsOverAfterFiveMinutesAndDeadLettersAfterAnHour) {
+  const auto problems_at = [](TimeMs now) {
+    return Diagnose(
+        {.now = now, .incidents = {{ProblemKind::kThrottled, 1}, {ProblemKind::kDeadLetter, 1}}});
+  };
+  EXPECT_EQ(problems_at(300'000).size(), 2u);
+  ASSERT_EQ(problems_at(300'001).size(), 1u);
+  EXPECT_EQ(problems_at(300'001)[0].kind, ProblemKind::kDeadLetter);
+  EXPECT_TRUE(problems_at(Incident::kLifeMs + 1).empty());
+}
+
+TEST(CommandLogTest, OnlyAnotherClientPushesOutAClient) {
+  CommandLog log(2);
+  log.Add("quiet", {});
+  for (int i = 0; i < 100; ++i)
+    log.Add("busy", {});
+  EXPECT_EQ(log.Of("quiet").size(), 1u);
+  EXPECT_EQ(log.Of("busy").size(), CommandLog::kCommands);
+  log.Add("third", {});
+  EXPECT_TRUE(log.Of("quiet").empty());
+  EXPECT_FALSE(log.Of("busy").empty());
+}
+
 TEST(ClientSearchTest, AnAddressMatchesByRangeOrByItsBeginning) {
   for (const char* const text : {"192.0.2.71", "192.0.", "192.0.2.0/24", "192.0.2.71:50"}) {
     EXPECT_TRUE(ClientSearch(text).MayMatchHost("192.0.2.71")) << text;
