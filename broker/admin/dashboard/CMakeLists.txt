@@ -16,87 +16,13 @@ if(SKEINMQ_DASHBOARD)
     DEPENDS fetch.cmake package.json package-lock.json
     COMMENT "Fetching the dashboard's packages"
     VERBATIM)
-  set(page_sources
-    src/index.html
-    src/main.tsx
-    src/mark.svg
-    src/theme_early.ts
-    src/lib/api.ts
-    src/lib/broker.ts
-    src/lib/caller.ts
-    src/lib/download.ts
-    src/lib/format.ts
-    src/lib/freshness.ts
-    src/lib/history.ts
-    src/lib/live.ts
-    src/lib/oidc.ts
-    src/lib/payload.ts
-    src/lib/place.ts
-    src/lib/plot.ts
-    src/lib/poll.ts
-    src/lib/rates.ts
-    src/lib/reasons.ts
-    src/lib/route.ts
-    src/lib/rules.ts
-    src/lib/scale.ts
-    src/lib/theme.ts
-    src/lib/tree.ts
-    src/lib/types.ts
-    src/lib/visible.ts
-    src/lib/work_queues.ts
-    src/screens/bans.tsx
-    src/screens/client.tsx
-    src/screens/client_traffic.tsx
-    src/screens/clients.tsx
-    src/screens/config.tsx
-    src/screens/connectors.tsx
-    src/screens/events.tsx
-    src/screens/explain.tsx
-    src/screens/live.tsx
-    src/screens/live_topic.tsx
-    src/screens/loss.tsx
-    src/screens/nodes.tsx
-    src/screens/overview.tsx
-    src/screens/partitions.tsx
-    src/screens/problems.tsx
-    src/screens/queue_jobs.tsx
-    src/screens/queues.tsx
-    src/screens/retained.tsx
-    src/screens/roles.tsx
-    src/screens/rotation.tsx
-    src/screens/subscriptions.tsx
-    src/screens/tenants.tsx
-    src/screens/topics.tsx
-    src/screens/trace.tsx
-    src/screens/user.tsx
-    src/screens/user_import.tsx
-    src/screens/user_tenant.tsx
-    src/screens/users.tsx
-    src/style/charts.css
-    src/style/layout.css
-    src/style/main.css
-    src/style/parts.css
-    src/style/tokens.css
-    src/ui/age.tsx
-    src/ui/chart.tsx
-    src/ui/cluster_map.tsx
-    src/ui/confirm.tsx
-    src/ui/form_dialog.tsx
-    src/ui/icons.tsx
-    src/ui/navigation.tsx
-    src/ui/parts.tsx
-    src/ui/payload.tsx
-    src/ui/sign_in.tsx
-    src/ui/table.tsx
-    src/ui/tile.tsx
-    src/ui/toast.tsx
-    src/ui/topic_tree.tsx)
   set(dashboard_files "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cc")
   add_custom_command(
     OUTPUT "${dashboard_files}"
     COMMAND "${NODE_PROGRAM}" "${CMAKE_CURRENT_SOURCE_DIR}/build.mjs" --source "${CMAKE_CURRENT_SOURCE_DIR}"
             --modules "${modules}/node_modules" --out "${CMAKE_CURRENT_BINARY_DIR}/page" --cc "${dashboard_files}"
-    DEPENDS build.mjs tsconfig.json ${page_sources} "${modules}/.complete"
+    DEPENDS build.mjs tsconfig.json src/index.html src/mark.svg "${modules}/.complete"
+    DEPFILE "${dashboard_files}.d"
     COMMENT "Building the dashboard"
     VERBATIM)
 endif()

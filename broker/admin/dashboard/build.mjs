@@ -3,6 +3,7 @@
 //   node build.mjs --source DIR --modules NODE_MODULES --out DIR --cc FILE
 //
 // CMakeLists.txt runs it. DIR gets the files as they are served; names carry a hash of the content, but for index.html.
+// FILE.d lists the sources that were bundled, so that CMake builds the page again when one of them changes.
 import { createHash } from "node:crypto";
 import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -48,18 +49,27 @@ const COMMON = {
   logLevel: "warning",
 };
 
+function writeDepfile(inputs) {
+  const escaped = (path) => path.replace(/[ #]/g, "\\$&").replaceAll("$", "$$$$");
+  const own = inputs.filter((path) => path.startsWith("src/")).map((path) => escaped(join(source, path)));
+  writeFileSync(`${options.cc}.d`, `${escaped(resolve(options.cc))}: ${own.join(" ")}\n`);
+}
+
 // Entry point -> the name of what was made of it.
 async function bundle() {
   const made = {};
+  const inputs = [];
   for (const kind of [
     { entryPoints: ["src/main.tsx", "src/style/main.css"], format: "esm", splitting: true },
     { entryPoints: ["src/theme_early.ts"], format: "iife" }, // no module: it must not wait for the page
   ]) {
     const { metafile } = await esbuild.build({ ...COMMON, ...kind });
+    inputs.push(...Object.keys(metafile.inputs));
     for (const [path, output] of Object.entries(metafile.outputs)) {
       if (output.entryPoint) made[output.entryPoint] = basename(path);
     }
   }
+  writeDepfile(inputs);
   return made;
 }
 
