@@ -14,6 +14,7 @@ import sys
 FOLDER = pathlib.Path(__file__).resolve().parent / "skeinmq" / "dashboards"
 WHERE = 'namespace=~"$namespace",job=~"$job"'
 NODE = 'namespace=~"$namespace",job=~"$job",instance=~"$instance"'
+TENANT = 'tenant=~"$tenant"'
 MEMBERS = f'skeinmq_cluster_members{{{WHERE},state!="away"}}'  # away repeats offline
 
 
@@ -39,7 +40,8 @@ def of_connectors(metric):
 
 def largest(metric, by, rate=False):
     """The twenty tenants or queues with the highest values."""
-    return [(or_zero(f"topk(20, {total(metric, by, rate=rate)})"), f"{{{{{by}}}}}")]
+    select = TENANT if by == "tenant" else ""
+    return [(or_zero(f"topk(20, {total(metric, by, select, rate)})"), f"{{{{{by}}}}}")]
 
 
 def quantiles(metric, by=""):
@@ -164,6 +166,11 @@ BOARDS = {
         [graph("Queued bytes of tenants", largest("skeinmq_tenant_queued_bytes", "tenant"), "bytes"),
          graph("Quotas that tenants reached", largest("skeinmq_tenant_quota_hits_total", "tenant", rate=True), "ops"),
          graph("Dropped messages of tenants", largest("skeinmq_tenant_messages_dropped_total", "tenant", rate=True), "mps")],
+        [graph("Sessions of tenants", largest("skeinmq_tenant_sessions", "tenant")),
+         graph("Bytes from tenants", largest("skeinmq_tenant_received_bytes_total", "tenant", rate=True), "Bps"),
+         # Every node has all retained messages.
+         graph("Retained bytes of tenants",
+               [(or_zero(f"topk(20, max by (tenant) (skeinmq_tenant_retained_bytes{{{NODE},{TENANT}}}))"), "{{tenant}}")], "bytes")],
         [graph("Jobs in declared queues", largest("skeinmq_work_queue_messages", "queue")),
          graph("Bytes in declared queues", largest("skeinmq_work_queue_bytes", "queue"), "bytes"),
          graph("Oldest job", largest("skeinmq_work_queue_oldest_age_seconds", "queue"), "s")],
@@ -206,6 +213,8 @@ def board_of(name, title, lines):
         for at, panel in enumerate(line):
             panels.append(panel_of(panel, len(panels) + 1, at * width, y, width, height))
         y += height
+    tenant = variable("tenant", f"label_values(skeinmq_tenant_connections{{{WHERE}}}, tenant)",
+                      "Narrows the panels of tenants. If it offers none, give Prometheus an operator's token.")
     return {"uid": f"skeinmq-{name}", "title": title, "tags": ["skeinmq"], "schemaVersion": 39, "version": 1, "editable": True,
             "time": {"from": "now-1h", "to": "now"}, "refresh": "30s", "timezone": "", "graphTooltip": 1, "panels": panels,
             "links": [{"type": "dashboards", "tags": ["skeinmq"], "title": "SkeinMQ", "asDropdown": False, "keepTime": True,
@@ -215,6 +224,7 @@ def board_of(name, title, lines):
                 variable("namespace", "label_values(skeinmq_build_info, namespace)", "Kubernetes namespace"),
                 variable("job", 'label_values(skeinmq_build_info{namespace=~"$namespace"}, job)', "Release"),
                 variable("instance", f"label_values(skeinmq_build_info{{{WHERE}}}, instance)", "Node"),
+                *([tenant] if "$tenant" in json.dumps(panels) else []),
             ]}}
 
 

@@ -124,13 +124,13 @@ def test_users_come_and_go_in_running_pods(world, cluster):
     assert lets_in(pod, "ann", "changed") and files() == before, "a file that is written again makes the node reload"
 
 
-def expressions():
+def expressions(tenant=".*"):
     """(dashboard, panel, expression) of all dashboards, with their variables filled in as Grafana does it for "All"."""
     for path in sorted((CHART / "dashboards").glob("*.json")):
         for panel in json.loads(path.read_text())["panels"]:
             for target in panel["targets"]:
                 text = re.sub(r"\$(namespace|job|instance)\b", ".*", target["expr"]).replace("$__rate_interval", "15s")
-                yield path.stem, panel["title"], text
+                yield path.stem, panel["title"], text.replace("$tenant", tenant)
 
 
 def test_every_panel_has_data_and_every_rule_is_well(world, cluster):
@@ -155,3 +155,20 @@ def test_every_panel_has_data_and_every_rule_is_well(world, cluster):
     finally:
         prometheus.stop()
         load.finish()
+
+
+def test_the_panels_of_tenants_show_the_selected_one(world, cluster):
+    """Without data these panels show 0, so this test asks for the label."""
+    for name in ("acme", "acme2"):
+        done = world.pods[f"{BROKER}-0"].execute(["skeinmqctl", "tenants", "add", name, "--token-file=/etc/skeinmq/admin/token"])
+        assert done.returncode == 0, done.stderr
+    prometheus = Prometheus(world.folder / "prometheus-tenants", world.clients, world.members(BROKER), DEADLINE)
+
+    def shown(selected):
+        return {tuple(sorted(series["metric"].get("tenant", "") for series in prometheus.query(text)))
+                for _, _, text in expressions(selected) if "skeinmq_tenant_" in text}
+    try:
+        wait_until(lambda: shown(".*") == {("acme", "acme2")}, DEADLINE, "every panel has both tenants")
+        assert shown("acme") == {("acme",)}
+    finally:
+        prometheus.stop()
