@@ -333,6 +333,29 @@ test("roles have pages, and a new one replaces none of another page", async () =
   await visit.close();
 });
 
+test("before a role loses rights, the form names them and the number of users", async () => {
+  const rulesFor = (...topics) => [{ allow: ["publish"], topics }];
+  const stored = async () => (await (await broker.ask("roles/drill")).json()).rules;
+  await broker.ask("roles/drill", "PUT", JSON.stringify({ rules: rulesFor("up/%u") }));
+  for (const name of ["drill-1", "drill-2"]) await broker.ask("users", "POST", JSON.stringify({ name, roles: ["drill"] }));
+  const visit = await signedIn("#/roles");
+  const role = visit.page.getByRole("region", { name: "Role drill" });
+  const save = async (rules) => {
+    await role.getByRole("button", { name: "Edit" }).click();
+    await role.getByLabel("Rules").fill(JSON.stringify(rules));
+    await role.getByRole("button", { name: "Save" }).click();
+  };
+  await save(rulesFor("up/#"));
+  await role.locator("pre", { hasText: "up/#" }).waitFor();
+  await save(rulesFor("job/%u"));
+  await visit.text(/This takes rights from 2 users:\s+• publish on 'up\/#'/);
+  await visit.pictures("role-loss");
+  assert.deepEqual(await stored(), rulesFor("up/#"));
+  await role.getByRole("button", { name: "Save anyway" }).click();
+  await role.locator("pre", { hasText: "job/%u" }).waitFor();
+  await visit.close();
+});
+
 test("tenants are listed, and lead to their own clients and users", async () => {
   const url = [...broker.log().matchAll(/listener\.ready url=(\S+)/g)][3][1];
   const devices = [];
@@ -343,11 +366,12 @@ test("tenants are listed, and lead to their own clients and users", async () => 
     await connected(devices.at(-1));
   }
   const visit = await signedIn("#/tenants");
-  for (const [link, only] of [["acme", "$tenant/acme:pump"], ["Users", "acme:pump"]]) {
+  await visit.page.getByRole("link", { name: "acme", exact: true }).click();
+  for (const link of ["Its clients", "Its users"]) {
     await visit.text("quota 50");
-    await visit.page.getByRole("table").getByRole("link", { name: link, exact: true }).first().click();
-    await visit.text(only);
-    assert.deepEqual(await visit.page.getByRole("rowheader").allInnerTexts(), [only]);
+    await visit.page.getByRole("link", { name: link }).click();
+    await visit.text("pump");
+    assert.deepEqual(await visit.page.getByRole("rowheader").allInnerTexts(), ["pump"]);
     await visit.page.goBack();
   }
   for (const device of devices) device.end(true);
@@ -370,6 +394,21 @@ test("users that are added or imported on a tenant's page belong to that tenant"
   const { users } = await (await broker.ask("users?tenant=north")).json();
   assert.deepEqual(users.map((user) => user.name), ["north:ann", "north:portal"]);
   await visit.close();
+});
+
+test("a token for users selects a tenant by name, and a tenant's own token has no selector", async () => {
+  await broker.ask("tenants/south", "PUT", "{}");
+  await broker.ask("users", "POST", JSON.stringify({ name: "gate", tenant: "south" }));
+  const visit = await signedIn("#/users", USERS_TOKEN);
+  await visit.submit("Tenant: whole cluster", { Name: "south" }, "Select");
+  await visit.page.getByRole("link", { name: "gate", exact: true }).click();
+  await visit.text("logs in as south:gate");
+  await visit.close();
+  const { token } = await (await broker.ask("tenants/south/tokens", "POST", "{}")).json();
+  const customer = await signedIn("#/users?tenant=north", token);
+  await customer.text("south:gate");
+  assert.doesNotMatch(await customer.page.locator("main").innerText(), /Tenant|north/);
+  await customer.close();
 });
 
 test("where tenants exist, a user outside them is a choice, also for a token that cannot list them", async () => {
@@ -428,7 +467,8 @@ test("a connector in trouble, and its dead letters", async () => {
 });
 
 test("SQL is tried on a sample and on a live message, and explain runs a check", async () => {
-  appendFileSync(join(broker.folder, "broker.yaml"), 'checks: [{name: cool, topics: [alarms/+], require: "number(\'t\') < 90"}]\n');
+  const check = `{name: cool, topics: [alarms/+], require: "number('temperature') < 90"}`;
+  appendFileSync(join(broker.folder, "broker.yaml"), `checks: [${check}]\n`);
   await broker.ask("config/reload", "POST");
   const visit = await signedIn("#/connectors");
   const { page } = visit;
@@ -437,18 +477,18 @@ test("SQL is tried on a sample and on a live message, and explain runs a check",
   await run();
   await page.getByRole("row", { name: /^alarms\/sensor-1/ }).waitFor();
   await visit.pictures("sql");
-  await page.getByLabel("Statement").fill("SELECT topic FROM messages WHERE text('t') = '85' OR number('gone')");
+  await page.getByLabel("Statement").fill("SELECT topic FROM messages WHERE text('temperature') = '85' OR number('gone')");
   await run();
-  await visit.text(/Warning: the field 't' is a JSON number/);
+  await visit.text(/Warning: the field 'temperature' is a JSON number/);
   await visit.text(/Missing or null: gone/);
-  await page.getByLabel("Statement").fill("SELECT topic\nFROM messages WHERE numbr('t')");
+  await page.getByLabel("Statement").fill("SELECT topic\nFROM messages WHERE numbr('temperature')");
   await run();
   await visit.text(/line 2, column 21: no such function/);
   await page.getByLabel("Statement").fill("SELECT 'alarms/live' AS topic FROM messages");
   await page.getByLabel("Use live messages").check();
   await run();
   await visit.text(/Waiting for a message/);
-  await broker.ask("publish", "POST", JSON.stringify({ topic: "fleet/sensor-1/telemetry", payload: '{"t": 99}' }));
+  await broker.ask("publish", "POST", JSON.stringify({ topic: "fleet/sensor-1/telemetry", payload: '{"temperature": 99}' }));
   await page.getByRole("link", { name: "alarms/live" }).click();
   await visit.text(/It fails the check: the condition is not true/);
   await visit.close();

@@ -41,7 +41,7 @@ test("a live message becomes an alarm that fires on every node, and its threshol
   const alarms = [];
   pager.on("message", (topic, payload) => alarms.push(`${topic} ${payload}`));
   await pager.subscribeAsync("alarms/#", { qos: 1 });
-  const report = (node, t) => sensors[node].publishAsync(`fleet/sensor-${node}/telemetry`, `{"t":${t}}`, { qos: 1 });
+  const report = (node, t) => sensors[node].publishAsync(`fleet/sensor-${node}/telemetry`, `{"temperature":${t}}`, { qos: 1 });
 
   const visit = await Visit.open(browser, cluster.url, { hash: "#/live?filter=fleet/%23", viewport: LAPTOP });
   const topic = visit.page.getByRole("button", { name: "telemetry" });
@@ -60,7 +60,7 @@ test("a live message becomes an alarm that fires on every node, and its threshol
   await visit.text("Saved hot.");
   await Promise.all([0, 1, 2].map((node) => report(node, 86)));
   await until(() => alarms.length === 3, "three alarms");
-  assert.deepEqual(alarms.splice(0).sort(), [0, 1, 2].map((node) => `alarms/sensor-${node} {"t":86}`));
+  assert.deepEqual(alarms.splice(0).sort(), [0, 1, 2].map((node) => `alarms/sensor-${node} {"temperature":86}`));
 
   await visit.go("#/definitions", "Definitions");
   await visit.page.getByRole("link", { name: "Try SQL" }).click();
@@ -73,7 +73,7 @@ test("a live message becomes an alarm that fires on every node, and its threshol
   await report(0, 86);
   await report(0, 91);
   await until(() => alarms.length > 0, "an alarm");
-  assert.deepEqual(alarms, ['alarms/sensor-0 {"t":91}']);
+  assert.deepEqual(alarms, ['alarms/sensor-0 {"temperature":91}']);
   assert.ok(clients.every((client) => client.connected));
   await visit.close();
 });

@@ -275,13 +275,6 @@ export class Mock {
   on_clients(path, query, method) {
     if (path[1] !== undefined) return this.client(path, method);
     const wanted = (name) => query.get(name) ?? "";
-    if (wanted("prefix") === "$queue/") {
-      const queue = {
-        client_id: "$queue/jobs", worker_filter: "$share/jobs/fleet/+/job",
-        queued_messages: 120, queued_bytes: 48_000, queued_since: new Date().toISOString(),
-      };
-      return [200, { clients: [queue], next: null, silent_nodes: [] }];
-    }
     let found = this.clients.filter((client) =>
       client.client_id.includes(wanted("search")) &&
       (!wanted("username") || client.username === wanted("username")) &&

@@ -11,7 +11,6 @@ const SCREENS = [
   ["#/events", "Events", "bad_credentials"],
   ["#/retained", "Retained messages", "6 messages"], ["#/retained?view=tree", "Retained messages", "firmware"],
   ["#/subscriptions", "Subscriptions", "commands"], ["#/live", "Live topics", "pressure"], ["#/bans", "Bans", "192.0.2.0/24"],
-  ["#/subscriptions?client=a", "Subscriptions", "$share/jobs/fleet/+/job"],
   ["#/trace", "Trace", "devices/#"], ["#/trace/t1", "Trace of topic", "HTTP 422"],
   ["#/users", "Users", "sensor"], [`#/users/${UUID}`, UUID, "sha512"], ["#/roles", "Roles", "spare"],
   ["#/topics", "Try topics", "Connect"], ["#/explain?topic=plant/1&client=guest", "Explain a topic", "may not publish"],

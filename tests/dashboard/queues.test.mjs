@@ -10,7 +10,7 @@ let browser;
 let broker;
 
 before(async () => {
-  const queues = ["welds", "paint", "scrap"].map((name) => `{name: ${name}, from: ${name}/+, window: 1}`);
+  const queues = ["welds", "paint", "scrap", "glue"].map((name) => `{name: ${name}, from: ${name}/+, window: 1}`);
   broker = await new Broker([`queues: [${queues.join(", ")}]`]).ready();
   browser = await startBrowser();
 });
@@ -110,5 +110,30 @@ test("an operator removes one waiting job and one dead letter", async () => {
   await press(visit, /^scrap\/bad/);
   await visit.submit("Remove");
   await counted("scrap", { waiting: 1, dead_letters: 0 });
+  await visit.close();
+});
+
+test("a queue leads to the worker that gets no job because of QoS 0", async () => {
+  await (await joined("idler")).subscribeAsync("$share/glue/glue/+", { qos: 0 });
+  await (await joined("glue-source")).publishAsync("glue/1", "part", { qos: 1 });
+  const visit = await signedIn("#/queues/glue");
+  await visit.text("no workers");
+  await visit.page.getByRole("link", { name: "Who gets no jobs?" }).click();
+  await visit.page.getByRole("row", { name: /^idler .*subscribe with QoS 1/ }).waitFor();
+  await visit.close();
+});
+
+test("a queue is no client and no subscriber, and a broker without tenants has no selector", async () => {
+  const queues = Array.from({ length: 110 }, (_, number) => ({ name: `hall-${number}`, from: `hall/${number}` }));
+  assert.ok((await broker.ask("definition-changes", "POST", JSON.stringify({ document: JSON.stringify({ queues }) }))).ok);
+  await (await joined("panel")).subscribeAsync("lamps/#");
+  const visit = await signedIn("#/subscriptions");
+  await visit.text("lamps/#");
+  assert.doesNotMatch(await visit.page.locator("main").innerText(), /\$queue|tenant/i);
+  await visit.pictures("subscriptions");
+  await visit.page.getByLabel("Show connectors and queues").check();
+  await visit.text("$queue/hall-0");
+  await visit.go("#/clients/$queue/welds");
+  await visit.text("All work queues");
   await visit.close();
 });

@@ -38,4 +38,4 @@ export SKEINMQ_LIMITS_MAX_LOOP_LAG_MS=60s # or a node that the browser starves s
 node --test --test-concurrency="$(nproc)" --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
   "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs" \
-  "$here/queues.test.mjs" "$here/definitions.test.mjs"
+  "$here/queues.test.mjs" "$here/definitions.test.mjs" "$here/tenants.test.mjs" "$here/device_page.test.mjs"

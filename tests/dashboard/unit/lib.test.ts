@@ -15,6 +15,8 @@ import { rateOf, ratesOfAll, ratesOfNode, worstLatency } from "../../../broker/a
 import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/route";
 import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
+import { TenantScope, WHOLE_CLUSTER } from "../../../broker/admin/dashboard/src/lib/tenant_scope";
+import { parseQuota, QUOTAS, quotaText } from "../../../broker/admin/dashboard/src/lib/tenants";
 import { treeOf } from "../../../broker/admin/dashboard/src/lib/tree";
 import type { NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/types";
 import { visible } from "../../../broker/admin/dashboard/src/lib/visible";
@@ -134,10 +136,10 @@ test("topics as a tree keep empty levels and messages of inner topics", () => {
 
 test("an address names the screen, a client of any name, and filters", () => {
   for (const id of ["plain", "a/b", "ü?#% &", "..", "\u0001"]) {
-    assert.deepEqual(parseRoute(hashOf("clients", id, { view: "a&b=c" })), { screen: "clients", id, query: { view: "a&b=c" } });
+    assert.deepEqual(parseRoute(hashOf("clients", id, { view: "a&b=c" })), { screen: "clients", id, tenant: "", query: { view: "a&b=c" } });
   }
-  assert.deepEqual(parseRoute(""), { screen: "overview", id: null, query: {} });
-  assert.deepEqual(parseRoute("#/clients/%zz"), { screen: "clients", id: "%zz", query: {} });
+  assert.deepEqual(parseRoute(""), { screen: "overview", id: null, tenant: "", query: {} });
+  assert.deepEqual(parseRoute("#/clients/%zz"), { screen: "clients", id: "%zz", tenant: "", query: {} });
   assert.equal(hashOf("clients", null, { prefix: "" }), "#/clients");
 });
 
@@ -283,4 +285,25 @@ test("recent loss is counted by reason, and old loss is not", () => {
   const history = [at(0, { disk_full: 9 }), at(1000, { disk_full: 9, queue_full: 4 })].reduce(remember, NO_HISTORY);
   assert.deepEqual(recentLosses(history.samples), [["queue_full", 4]]);
   assert.deepEqual(recentLosses(remember(history, at(200_000, {})).samples), []);
+});
+
+test("a tenant's topics get their prefix and lose it again, and others stay whole", () => {
+  const acme = new TenantScope("acme", "t/acme/");
+  const pairs = [["up", "t/acme/up"], ["t/acme/up", "t/acme/t/acme/up"], ["$share/g/up/#", "$share/tenant.g/t/acme/up/#"], ["", ""]];
+  for (const [own, whole] of pairs) {
+    assert.deepEqual([acme.wholeTopic(own), acme.ownTopic(whole)], [whole, own]);
+    assert.deepEqual([WHOLE_CLUSTER.wholeTopic(own), WHOLE_CLUSTER.ownTopic(whole)], [own, whole]);
+  }
+  for (const outside of ["t/acme2/up", "t/+/up", "$share/g/t/acme/up"]) assert.equal(acme.ownTopic(outside), outside);
+  assert.deepEqual([acme.wholeFilter("#"), WHOLE_CLUSTER.wholeFilter("#")], ["t/acme/+/#", "#"]);
+  assert.deepEqual(acme.ownMessages(["t/acme/", "t/acme/$x", "t/acme//"].map((topic) => ({ topic }))), [{ topic: "/" }]);
+});
+
+test("a quota is exact in a form, and a wrong one is named", () => {
+  const [connections, , , bytesASecond] = QUOTAS;
+  for (const [value, text] of [[0, ""], [1025, "1025"], [1536 * 1024, "1536KiB"], [2 ** 31, "2GiB"]] as const) {
+    assert.deepEqual([quotaText(bytesASecond, value), parseQuota(bytesASecond, text)], [text, value]);
+  }
+  assert.equal(quotaText(connections, 1024), "1024");
+  for (const text of ["-1", "1.5", "1KiB", "1e3", "1 000"]) assert.throws(() => parseQuota(connections, text), /Connections: enter/);
 });

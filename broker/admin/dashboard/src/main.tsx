@@ -8,6 +8,7 @@ import { endSignOn, finishSignOn, forgetSignOn, renewToken } from "./lib/oidc";
 import { EVERY_MS, usePoll } from "./lib/poll";
 import { useRoute, type Route } from "./lib/route";
 import { GAP_MS } from "./lib/scale";
+import { useTenant } from "./lib/tenant_scope";
 import { followSystem } from "./lib/theme";
 import type { Caller, Overview } from "./lib/types";
 import { showInvisibleCharacters, visible } from "./lib/visible";
@@ -29,7 +30,7 @@ import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
 import { SqlScreen } from "./screens/sql";
 import { SubscriptionsScreen } from "./screens/subscriptions";
-import { TenantsScreen } from "./screens/tenants";
+import { TenantScreen, TenantsScreen } from "./screens/tenants";
 import { TopicsScreen } from "./screens/topics";
 import { TraceScreen, TracesScreen } from "./screens/trace";
 import { UserScreen } from "./screens/user";
@@ -38,14 +39,16 @@ import { DataAge } from "./ui/age";
 import { Navigation, SCREENS, screensOf } from "./ui/navigation";
 import { Empty, Loading, Problem, Title } from "./ui/parts";
 import { SignIn } from "./ui/sign_in";
+import { TenantSelector } from "./ui/tenant_selector";
 import { Toasts } from "./ui/toast";
 
 function Screen({ route, history, error }: { route: Route; history: History; error: unknown }) {
+  const tenant = useTenant();
   const nodes = history.overview?.nodes.map((node) => node.node) ?? [];
   const query = JSON.stringify(route.query); // a form that begins with its values begins anew when it changes
   switch (route.screen) {
     case "clients":
-      return route.id ? <ClientScreen key={route.id} id={route.id} /> : <ClientsScreen route={route} nodes={nodes} />;
+      return route.id ? <ClientScreen key={route.id} id={tenant.wholeId(route.id)} /> : <ClientsScreen route={route} nodes={nodes} />;
     case "subscriptions":
       return <SubscriptionsScreen route={route} />;
     case "live":
@@ -53,11 +56,11 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "trace":
       return route.id ? <TraceScreen key={route.id} id={route.id} /> : <TracesScreen key={query} route={route} />;
     case "users":
-      return route.id ? <UserScreen key={route.id} name={route.id} /> : <UsersScreen route={route} />;
+      return route.id ? <UserScreen key={route.id} name={tenant.wholeUser(route.id)} /> : <UsersScreen route={route} />;
     case "roles":
       return route.id ? <RotationScreen key={route.id} role={route.id} /> : <RolesScreen />;
     case "tenants":
-      return <TenantsScreen route={route} />;
+      return route.id ? <TenantScreen name={route.id} /> : <TenantsScreen route={route} />;
     case "bans":
       return <BansScreen route={route} />;
     case "problems":
@@ -67,7 +70,7 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "retained":
       return <RetainedScreen route={route} />;
     case "topics":
-      return <TopicsScreen overview={history.overview} />;
+      return <TopicsScreen key={route.tenant} overview={history.overview} />;
     case "explain":
       return <ExplainScreen key={query} route={route} />;
     case "sql":
@@ -77,7 +80,7 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "partitions":
       return <PartitionsScreen />;
     case "queues":
-      return route.id ? <QueueScreen key={route.id} name={route.id} /> : <QueuesScreen />;
+      return route.id ? <QueueScreen key={route.id} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
     case "connectors":
       return route.id ? <ConnectorScreen name={route.id} /> : <ConnectorsScreen />;
     case "config":
@@ -118,7 +121,9 @@ function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) 
   const { data: caller, error: noCaller } = usePoll("whoami", (signal) => ask<Caller>("whoami", { signal }), 5_000, false);
   const { history, error } = useHistory(allows(caller, "GET overview"), asked.screen === "overview");
   // A token that manages only users begins with those.
-  const route = asked.screen === "overview" ? { ...asked, screen: screensOf(caller)[0]?.[0] ?? "overview" } : asked;
+  const shown = asked.screen === "overview" ? screensOf(caller)[0]?.[0] ?? "overview" : asked.screen;
+  // Only a tenant's own token cannot read roles. It sees its tenant, whatever the address selects.
+  const route = { ...asked, screen: shown, tenant: allows(caller, "GET roles") ? asked.tenant : "" };
   const needs = SCREENS.find(([screen]) => screen === route.screen)?.[2] ?? "GET overview";
   const main = useRef<HTMLElement>(null);
   const place = `${route.screen} ${route.id ?? ""}`;
@@ -136,7 +141,11 @@ function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) 
       <main id="main" ref={main} tabIndex={-1}>
         <CallerContext.Provider value={caller}>
           {!caller && (noCaller ? <Problem error={noCaller} /> : <Loading />)}
-          {caller && (allows(caller, needs) ? <Screen route={route} history={history} error={error} /> : <Forbidden caller={caller} />)}
+          {caller && (
+            <TenantSelector route={route}>
+              {allows(caller, needs) ? <Screen route={route} history={history} error={error} /> : <Forbidden caller={caller} />}
+            </TenantSelector>
+          )}
         </CallerContext.Provider>
       </main>
       <DataAge />

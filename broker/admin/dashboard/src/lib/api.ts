@@ -15,8 +15,8 @@ export class ApiError extends Error {
 
 type Parameters = Record<string, string | number | boolean | null | undefined>;
 
-// revision: the change is refused if the object has another one by now.
-type Options = { method?: string; parameters?: Parameters; body?: unknown; signal?: AbortSignal; revision?: number };
+// revision: the change is refused if the object has another one by now. 0: it must be new. "*": it must exist.
+type Options = { method?: string; parameters?: Parameters; body?: unknown; signal?: AbortSignal; revision?: number | "*" };
 
 // Replaces the token. expired: the node has refused it, so it is due whatever the page's clock says. Returns why it cannot, or "".
 type Renew = (expired: boolean) => Promise<string>;
@@ -77,7 +77,7 @@ async function send<T>(path: string, options: Options, shown: string): Promise<T
   const headers: Record<string, string> = {};
   if (shown) headers.Authorization = `Bearer ${shown}`;
   if (options.body !== undefined) headers["Content-Type"] = "application/json";
-  if (options.revision !== undefined) headers["If-Match"] = `"${options.revision}"`;
+  if (options.revision !== undefined) headers["If-Match"] = options.revision === "*" ? "*" : `"${options.revision}"`;
   const timeout = AbortSignal.timeout(options.method ? CHANGE_PATIENCE_MS : READ_PATIENCE_MS);
   const stop = new AbortController();
   const abort = () => stop.abort();

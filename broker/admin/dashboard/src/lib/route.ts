@@ -1,10 +1,12 @@
-// Where in the page one is: the part of the address after '#', as "#/clients/ID?prefix=a". Pure, but for the hook.
+// Where in the page one is: the part of the address after '#', as "#/clients/ID?tenant=acme&prefix=a".
 import { useEffect, useState } from "preact/hooks";
+import { queueOfSession } from "./work_queues";
 
 export interface Route {
   screen: string;
   id: string | null;
-  query: Record<string, string>;
+  tenant: string; // the selected one; empty: the whole cluster
+  query: Record<string, string>; // without the tenant
 }
 
 export function parseRoute(hash: string): Route {
@@ -17,11 +19,19 @@ export function parseRoute(hash: string): Route {
   } catch {
     id = rest.join("/"); // typed by hand
   }
-  return { screen: screen || "overview", id: id || null, query: Object.fromEntries(new URLSearchParams(query)) };
+  const { tenant = "", ...filters } = Object.fromEntries(new URLSearchParams(query));
+  const route = { screen: screen || "overview", id: id || null, tenant: tenant.trim(), query: filters };
+  if (screen === "tenants" && id) return { ...route, tenant: id };
+  const queue = screen === "clients" && queueOfSession(id ?? "");
+  return queue ? { ...route, screen: "queues", id: queue } : route;
 }
 
+// Tests of single parts have no location.
+export const selectedTenant = () => (typeof location === "undefined" ? "" : parseRoute(location.hash).tenant);
+
+// The link stays in the selected tenant, unless `query` names another one, or "" for the whole cluster.
 export function hashOf(screen: string, id?: string | null, query: Record<string, string> = {}): string {
-  const filled = Object.entries(query).filter(([, value]) => value !== "");
+  const filled = Object.entries({ tenant: selectedTenant(), ...query }).filter(([, value]) => value !== "");
   const text = new URLSearchParams(filled).toString();
   return `#/${screen}${id ? `/${encodeURIComponent(id)}` : ""}${text ? `?${text}` : ""}`;
 }

@@ -148,6 +148,7 @@ export interface ClientProblem {
   since: string | null;
   at: string | null;
   topic: string | null;
+  rule: string | null;
   action: "publish" | "retain" | "will" | "subscribe" | null; // that the access rules denied
 }
 
@@ -167,7 +168,18 @@ export interface ProblemList {
 }
 
 // What the cluster knows of a client id, with or without a session.
+export interface CommandOutcome {
+  id: string;
+  topic: string;
+  outcome: string;
+  reason: string | null;
+  sent: boolean;
+  received_at: string;
+  time: string;
+}
+
 export interface Diagnosis {
+  commands?: CommandOutcome[];
   username?: string | null;
   last_seen?: LastSeen | null;
   problems?: ClientProblem[];
@@ -278,6 +290,7 @@ export interface Connector {
   filtered?: number;
   node: string | null;
   state: "offline" | "starting" | "running" | "retrying" | "failing" | "paused";
+  untried?: boolean;
   since: string | null;
   last_error: string | null;
   last_error_at: string | null;
@@ -421,26 +434,4 @@ export interface SqlTrial {
   warnings?: string[];
   missing_fields?: string[];
   rows: { topic: string; qos: number; retain: boolean; payload: string | null; payload_base64: string }[];
-}
-
-export interface Tenant {
-  name: string;
-  state: string;
-  note: string;
-  topic_prefix: string;
-  connections: number;
-  max_connections: number;
-  sessions: number;
-  max_sessions: number;
-  queued_bytes: number;
-  max_queued_bytes: number;
-  retained_bytes: number;
-  max_retained_bytes: number;
-  messages_dropped: number;
-}
-
-export interface TenantList {
-  tenants: Tenant[];
-  next: string | null;
-  silent_nodes: string[];
 }

@@ -1,6 +1,9 @@
 // The answers below /api/v1/queues; docs/openapi.json describes their fields.
 export const queuePath = (name: string) => `queues/${encodeURIComponent(name)}`;
 
+// The name of the queue whose jobs or dead letters are in the session with this client id.
+export const queueOfSession = (id: string) => /^\$queue\/([^/]+)/.exec(id)?.[1];
+
 export interface QueueSettings {
   max_messages: number;
   max_bytes: number;

@@ -5,6 +5,7 @@ import { useAllowed } from "../lib/caller";
 import { count, moment } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
+import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import type { Ban } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
@@ -21,21 +22,25 @@ const DURATIONS: [string, string][] = [
 
 const kindOf = (ban: Ban): Kind => (ban.client_id !== null ? "client_id" : ban.user_name !== null ? "user_name" : "address");
 const nameOf = (ban: Ban) => ban[kindOf(ban)] ?? "";
+const ownNameOf = (ban: Ban, tenant: TenantScope) => (ban.client_id ? tenant.ownId(ban.client_id) : tenant.ownUser(nameOf(ban)));
 
 function BanForm({ clientId, close, done }: { clientId: string; close: () => void; done?: () => void }) {
+  const tenant = useTenant();
   const [kind, setKind] = useState<Kind>("client_id");
-  const [name, setName] = useState(clientId);
+  const [name, setName] = useState(tenant.ownId(clientId));
   const [seconds, setSeconds] = useState("3600");
   const [note, setNote] = useState("");
+  const kinds = Object.entries(KINDS).filter(([each]) => !tenant.name || each !== "address");
   const submit = async () => {
-    await ask("bans", { method: "POST", body: { [kind]: name, note, ...(seconds ? { seconds: Number(seconds) } : {}) } });
+    const whole = kind === "client_id" ? tenant.wholeId(name) : tenant.wholeUser(name);
+    await ask("bans", { method: "POST", body: { [kind]: whole, note, ...(seconds ? { seconds: Number(seconds) } : {}) } });
     done?.();
     return `${name} is banned.`;
   };
   return (
     <FormDialog title="Ban a client" action="Ban" submit={submit} close={close}>
       <p class="quiet">Clients that match are disconnected on all nodes, and refused until the ban ends.</p>
-      <Choice id="ban-kind" label="Ban by" value={kind} onInput={(value) => setKind(value as Kind)} options={Object.entries(KINDS)} />
+      <Choice id="ban-kind" label="Ban by" value={kind} onInput={(value) => setKind(value as Kind)} options={kinds} />
       <Field
         id="ban-name" label={KINDS[kind]} value={name} onInput={setName} placeholder={kind === "address" ? "192.0.2.0/24" : ""}
         mono required
@@ -52,14 +57,15 @@ function BanButton({ label, clientId = "", done }: { label: string; clientId?: s
 }
 
 function Lift({ ban, done, label }: { ban: Ban; done: () => void; label?: string }) {
+  const name = ownNameOf(ban, useTenant());
   if (ban.source === "configuration") return <span class="quiet small">banned in the configuration</span>;
   return (
     <ConfirmButton
-      needs="DELETE bans" label={label ?? "Lift"} question={`Lift the ban of ${nameOf(ban)}?`} text="It can connect again at once."
+      needs="DELETE bans" label={label ?? "Lift"} question={`Lift the ban of ${name}?`} text="It can connect again at once."
       danger={false} small={!label}
       act={async () => {
         await ask("bans", { method: "DELETE", parameters: { [kindOf(ban)]: nameOf(ban) } });
-        return `${nameOf(ban)} is no longer banned.`;
+        return `${name} is no longer banned.`;
       }}
       done={done}
     />
@@ -77,8 +83,8 @@ export function BanOrLift({ clientId, username }: { clientId: string; username?:
   return <Lift ban={ban} done={refresh} label={ban.client_id ? "Lift ban" : "Lift ban of its user"} />;
 }
 
-const COLUMNS: Column<Ban>[] = [
-  { title: "Banned", head: true, class: "mono", cell: nameOf },
+const columnsOf = (tenant: TenantScope): Column<Ban>[] => [
+  { title: "Banned", head: true, class: "mono", cell: (ban) => ownNameOf(ban, tenant) },
   { title: "Kind", class: "nowrap", cell: (ban) => KINDS[kindOf(ban)] },
   { title: "Until", cell: (ban) => (ban.until ? moment(ban.until) : "it is lifted") },
   { title: "Source", wide: true, cell: (ban) => <>{ban.source}<Below>{ban.node && `only on ${ban.node}`}</Below></> },
@@ -87,14 +93,17 @@ const COLUMNS: Column<Ban>[] = [
 
 export function BansScreen({ route }: { route: Route }) {
   const { data, error, refresh } = useBans();
+  const tenant = useTenant();
   const text = route.query.text ?? "";
-  const bans = data?.bans.filter((ban) => nameOf(ban).includes(text) || ban.note.includes(text));
+  const bans = data?.bans.filter((ban) => tenant.hasId(ban.client_id) || tenant.hasUser(ban.user_name))
+    .filter((ban) => ownNameOf(ban, tenant).includes(text) || ban.note.includes(text));
   const lift: Column<Ban> = { title: "Action", cell: (ban) => <Lift ban={ban} done={refresh} /> };
-  const columns = useAllowed("DELETE bans") ? [...COLUMNS, lift] : COLUMNS;
+  const columns = useAllowed("DELETE bans") ? [...columnsOf(tenant), lift] : columnsOf(tenant);
   const keyOf = (ban: Ban) => `${kindOf(ban)} ${ban.source} ${ban.node} ${nameOf(ban)}`;
   return (
     <>
       <Title aside={<BanButton label="Add a ban" done={refresh} />}>Bans</Title>
+      {tenant.name && <p class="quiet">The ban of an address holds for all tenants. Select the whole cluster to see such bans.</p>}
       <form class="filters" role="search" aria-label="Bans" onSubmit={(event) => event.preventDefault()}>
         <Field id="text" label="Name or note contains" value={text} onInput={(value) => replaceQuery(route, { text: value })} />
       </form>

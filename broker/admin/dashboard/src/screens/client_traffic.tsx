@@ -7,6 +7,7 @@ import { hashOf } from "../lib/route";
 import { LIVE_SPAN } from "../lib/scale";
 import type { Client } from "../lib/types";
 import { Chart } from "../ui/chart";
+import { OwnTopic } from "../ui/own_names";
 import { Facts } from "../ui/parts";
 
 interface Counts {
@@ -25,6 +26,7 @@ export function Traffic({ client }: { client: Client }) {
     name, tone, values: samples.map((now, at) => rateOf(samples[at - 1]?.[name], now[name], now.time - (samples[at - 1]?.time ?? 0))),
   });
   const topic = client.last_topic;
+  const link = topic ? <a class="mono" href={hashOf("live", null, { filter: topic })}><OwnTopic name={topic} /></a> : "not recorded";
   return (
     <>
       <h2>Traffic of this connection</h2>
@@ -37,7 +39,7 @@ export function Traffic({ client }: { client: Client }) {
               ["Bytes from the client", bytes(client.bytes_in)],
               ["Bytes to the client", bytes(client.bytes_out)],
               ["Last packet", moment(client.last_packet_at)],
-              ["Last topic", topic ? <a class="mono" href={hashOf("live", null, { filter: topic })}>{topic}</a> : "not recorded"],
+              ["Last topic", link],
             ]}
           />
         </div>

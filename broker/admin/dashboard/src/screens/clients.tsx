@@ -4,7 +4,9 @@ import { ago, bytes, count } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { endReason } from "../lib/reasons";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { Client, ClientList } from "../lib/types";
+import { OwnUser } from "../ui/own_names";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Pages, Table, type Column } from "../ui/table";
 import { ProblemTable, useProblems } from "./problems";
@@ -24,7 +26,7 @@ const COLUMNS: Column<Client>[] = [
       </>
     ),
   },
-  { title: "User", wide: true, class: "name", cell: (row) => row.username },
+  { title: "User", wide: true, class: "name", cell: (row) => row.username && <OwnUser name={row.username} /> },
   {
     title: "Address", wide: true, class: "address",
     cell: (row) => (
@@ -57,14 +59,14 @@ function MatchingProblems({ search }: { search: string }) {
 }
 
 function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
+  const tenant = useTenant();
   const query = route.query;
   const set = (name: string) => (value: string) => replaceQuery(route, { ...query, [name]: value });
   return (
     <form class="filters" role="search" aria-label="Clients" onSubmit={(event) => event.preventDefault()}>
       <Field id="search" label="Id, user or address" value={query.search ?? ""} onInput={set("search")} mono />
       {query.prefix && <Field id="prefix" label="Client id begins with" value={query.prefix} onInput={set("prefix")} mono />}
-      {query.username && <Field id="username" label="Exactly this user" value={query.username} onInput={set("username")} />}
-      <Field id="tenant" label="Tenant" value={query.tenant ?? ""} onInput={set("tenant")} mono />
+      {query.username && <Field id="username" label="Exactly this user" value={tenant.ownUser(query.username)} onInput={set("username")} />}
       <Field id="listener" label="Listener" value={query.listener ?? ""} onInput={set("listener")} />
       <Choice
         id="connected" label="State" value={query.connected ?? ""} onInput={set("connected")}
@@ -80,14 +82,14 @@ function Filters({ route, nodes }: { route: Route; nodes: string[] }) {
 }
 
 export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] }) {
+  const tenant = useTenant();
   const filters = useSettled(JSON.stringify(route.query));
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1] ?? "";
-  const { search: typed, order, prefix: begins, tenant, username, listener, connected, node } =
-    JSON.parse(filters) as Record<string, string>;
-  const prefix = tenant ? `$tenant/${tenant.trim()}:${begins ?? ""}` : begins;
+  const { search: typed, order, prefix: begins, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
+  const prefix = tenant.wholeId(begins) || tenant.idPrefix;
   const search = typed?.trim();
-  const parameters = { search, order, prefix, username, listener, connected, node, limit: PAGE, cursor };
+  const parameters = { search, order, prefix, username: tenant.wholeUser(username), listener, connected, node, limit: PAGE, cursor };
   const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask<ClientList>("clients", { parameters, signal }), 2_000);
   return (
     <>

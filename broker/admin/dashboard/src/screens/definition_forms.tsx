@@ -1,6 +1,7 @@
 // Forms that save a definition: a rule or a check from Try SQL, and a work queue.
 import { useState } from "preact/hooks";
-import { saveDefinition, type Definition } from "../lib/definitions";
+import { saveDefinition, type Definition, type Fields } from "../lib/definitions";
+import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
 import { Choice, Field } from "../ui/parts";
 
@@ -8,10 +9,10 @@ import { Choice, Field } from "../ui/parts";
 const listOf = (value: unknown): string[] => [value ?? []].flat().map(String);
 const withFirst = (first: string, stored: unknown) => [first, ...listOf(stored).slice(1)];
 
-// The first level of the topic that a statement begins with, as in SELECT 'alarms/' || level(2) AS topic.
+// The levels of the topic that a statement begins with, as in SELECT 'alarms/' || level(2) AS topic.
 function guessResults(select: string): string {
-  const level = /'([^'/+#$]+)\/[^']*'[^,]*\bAS\s+topic\b/i.exec(select)?.[1];
-  return level ? `${level}/#` : "";
+  const levels = /'([^'+#$]+)\/[^']*'[^,]*\bAS\s+topic\b/i.exec(select)?.[1];
+  return levels ? `${levels}/#` : "";
 }
 
 interface SqlProps {
@@ -64,19 +65,26 @@ const QUEUE_FIELDS: [field: string, label: string, placeholder: string][] = [
 ];
 
 export function QueueForm({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
-  const [fields, setFields] = useState(stored?.fields ?? {});
+  const tenant = useTenant();
+  const [fields, setFields] = useState<Fields>({
+    ...stored?.fields, name: tenant.ownGroup(stored?.name ?? ""), from: tenant.ownTopic(listOf(stored?.fields?.from)[0]),
+  });
   const text = (field: string) => String(fields[field] ?? "");
   const bound = (field: string) => ({
     id: field, value: text(field), onInput: (value: string) => setFields((old) => ({ ...old, [field]: value })),
   });
   const submit = async () => {
-    const done = await saveDefinition("queues", text("name"), fields, stored);
+    const refusal = tenant.topicError(text("from"));
+    if (refusal) throw refusal;
+    const name = stored?.name ?? tenant.wholeGroup(text("name"));
+    const done = await saveDefinition("queues", name, { ...fields, name, from: tenant.wholeTopic(text("from")) }, stored);
     saved();
     return done;
   };
   return (
-    <FormDialog title={stored ? `Edit ${stored.name}` : "New queue"} action="Save" submit={submit} close={close}>
+    <FormDialog title={stored ? `Edit ${text("name")}` : "New queue"} action="Save" submit={submit} close={close}>
       {!stored && <Field label="Name" {...bound("name")} mono required />}
+      {!stored && tenant.name && <p class="small">No other tenant can have a queue of the same name.</p>}
       <Field label="Jobs are the messages on" placeholder="jobs/#" {...bound("from")} mono required />
       <details class="more">
         <summary>Retries and limits</summary>

@@ -4,8 +4,10 @@ import { ask } from "../lib/api";
 import { moment } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { BrokerEvent } from "../lib/types";
 import { PauseButton } from "../ui/age";
+import { OwnUser } from "../ui/own_names";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 
@@ -14,9 +16,10 @@ const MOST = 500; // the oldest go
 const KINDS: [string, string][] = [
   ["", "All"], ["client.refused", "Refused"], ["client.connected", "Connected"], ["client.disconnected", "Disconnected"],
   ["queue.dropped", "Dropped"], ["publish.denied", "Publish denied"], ["subscribe.denied", "Subscribe denied"],
+  ["client.problem", "Problem"],
 ];
 const TONES: Record<string, Tone> = {
-  refused: "bad", dropped: "bad", "publish denied": "bad", "subscribe denied": "bad", connected: "good",
+  refused: "bad", dropped: "bad", "publish denied": "bad", "subscribe denied": "bad", problem: "bad", connected: "good",
 };
 
 interface Answer {
@@ -44,7 +47,7 @@ const COLUMNS: Column<BrokerEvent>[] = [
   { title: "Time", class: "nowrap", cell: (event) => moment(event.time) },
   { title: "What", cell: (event) => <KindOf event={event} /> },
   { title: "Client id", head: true, cell: (event) => <ClientLink id={event.client_id} /> },
-  { title: "User", wide: true, class: "name", cell: (event) => event.username },
+  { title: "User", wide: true, class: "name", cell: (event) => event.username && <OwnUser name={event.username} /> },
   { title: "Why", class: "words", cell: (event) => event.reason || "–" },
   {
     title: "Address", wide: true, class: "address",
@@ -62,6 +65,7 @@ export function EventTable({ events, ofOneClient }: { events: BrokerEvent[]; ofO
 }
 
 export function EventsScreen({ route }: { route: Route }) {
+  const tenant = useTenant();
   const filters = useSettled(JSON.stringify(route.query));
   const { kind, client, username } = JSON.parse(filters) as Record<string, string>;
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
@@ -74,7 +78,8 @@ export function EventsScreen({ route }: { route: Route }) {
   }, [filters]);
   const { data, error } = usePoll<Answer | null>(`events ${filters} ${paused}`, async (signal) => {
     if (paused) return null;
-    const answer = await ask<Answer>("events", { parameters: { after: after.current, kind, client_id: client, username }, signal });
+    const names = { tenant: tenant.name, client_id: tenant.wholeId(client), username: tenant.wholeUser(username) };
+    const answer = await ask<Answer>("events", { parameters: { after: after.current, kind, ...names }, signal });
     if (signal.aborted) return null;
     after.current = String(answer.last ?? "");
     setEvents((old) => merge(old, answer.events));
@@ -84,8 +89,8 @@ export function EventsScreen({ route }: { route: Route }) {
     <>
       <Title aside={<PauseButton since={paused} change={setPaused} />}>Events</Title>
       <form class="filters" onSubmit={(event) => event.preventDefault()}>
-        <Field id="client" label="Client id" value={route.query.client ?? ""} onInput={set("client")} mono />
-        <Field id="username" label="User" value={route.query.username ?? ""} onInput={set("username")} />
+        <Field id="client" label="Client id" value={tenant.ownId(route.query.client)} onInput={set("client")} mono />
+        <Field id="username" label="User" value={tenant.ownUser(route.query.username)} onInput={set("username")} />
         <Choice id="kind" label="Kind" value={route.query.kind ?? ""} options={KINDS} onInput={set("kind")} />
       </form>
       <Problem error={error} />

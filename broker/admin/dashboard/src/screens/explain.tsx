@@ -5,20 +5,26 @@ import { ask } from "../lib/api";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
+import { tenantOfId, TenantScope, useTenant, WHOLE_CLUSTER } from "../lib/tenant_scope";
+import { findTenant } from "../lib/tenants";
 import type { Explanation, Permission, Receiver } from "../lib/types";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 import { ProblemSentences } from "./problems";
 import { SqlResult } from "./sql";
 
+// A receiver outside the tenant has subscribed with the whole filter.
+function Filter({ row }: { row: Receiver }) {
+  const tenant = useTenant();
+  const view = tenant.hasId(row.client_id) ? tenant : WHOLE_CLUSTER;
+  return <><span class="mono">{view.ownTopic(row.filter)}</span><Below>{row.share && `group ${view.ownGroup(row.share)}`}</Below></>;
+}
+
 const COLUMNS: Column<Receiver>[] = [
   { title: "Client id", head: true, cell: (row) => (row.client_id ? <ClientLink id={row.client_id} /> : "(any)") },
   { title: "Would", cell: (row) => <Pill>{row.would}</Pill> },
   { title: "Why", class: "words", cell: (row) => <>{row.why || "–"}<Below>{row.rule && `Rule: ${row.rule}`}</Below></> },
-  {
-    title: "Filter", class: "words",
-    cell: (row) => <><span class="mono">{row.filter}</span><Below>{row.share && `group ${row.share}`}</Below></>,
-  },
+  { title: "Filter", class: "words", cell: (row) => <Filter row={row} /> },
   { title: "QoS", number: true, cell: (row) => row.qos },
   {
     title: "Node", class: "nowrap",
@@ -28,29 +34,31 @@ const COLUMNS: Column<Receiver>[] = [
 
 const ACTIONS: [string, string][] = [["publish", "Publish"], ["retain", "Publish retained"], ["subscribe", "Subscribe"]];
 
-function permissionText({ client_id, username, allowed, rule, why }: Permission, action: string): string {
-  const who = `${client_id}${username ? ` as user ${username}` : ""}`;
+function permissionText({ client_id, username, allowed, rule, why }: Permission, action: string, tenant: TenantScope): string {
+  const who = `${tenant.ownId(client_id)}${username ? ` as user ${tenant.ownUser(username)}` : ""}`;
   if (allowed === null) return `Whether ${who} may ${action} here depends on its user, which is not known: enter it. `;
   const reasons = [rule && `Rule: ${rule}. `, why && `(${why}) `].filter(Boolean).join("");
   return `${who} ${allowed ? "may" : "may not"} ${action} here. ${reasons}`;
 }
 
 function SubscriberVerdict({ subscriber }: { subscriber: Permission }) {
+  const tenant = useTenant();
   const tone = subscriber.allowed === false ? "bad" : subscriber.allowed ? "good" : "warn";
   return (
     <div class={`notice notice-${tone}`} role="status">
-      {permissionText(subscriber, "subscribe")}It is {subscriber.subscribed ? "subscribed" : "not subscribed"}.
+      {permissionText(subscriber, "subscribe", tenant)}It is {subscriber.subscribed ? "subscribed" : "not subscribed"}.
     </div>
   );
 }
 
 function Verdict({ answer, retain }: { answer: Explanation; retain: boolean }) {
+  const tenant = useTenant();
   const counts = ["deliver", "queue", "drop"].map((would) => answer.receivers.filter((each) => each.would === would).length);
   const stuck = answer.receivers.filter(({ connector }) => connector && (connector.state !== "running" || connector.dead_letters > 0));
   const doubtful = answer.publisher?.allowed === null || stuck.length > 0 || (counts[2] ?? 0) > 0;
   return (
     <div class={`notice notice-${answer.publisher?.allowed === false ? "bad" : doubtful ? "warn" : "good"}`} role="status">
-      {answer.publisher && permissionText(answer.publisher, retain ? "publish a retained message" : "publish")}
+      {answer.publisher && permissionText(answer.publisher, retain ? "publish a retained message" : "publish", tenant)}
       {`${plural(counts[0] ?? 0, "client")} would be sent it, ${counts[1]} would find it in their queue, ${counts[2]} would not get it. `}
       {answer.stamps && `The broker stamps it with ${answer.stamps.join(", ")}. `}
       {answer.retained ? "The topic has a retained message." : "The topic has no retained message."}
@@ -66,6 +74,21 @@ function ChecksAndRules({ answer: { checks = [], rules = [] } }: { answer: Expla
   return all.map(({ title, sql, trial }) => (
     <Fragment key={title}><h2>{title}</h2><pre class="panel rules">{sql}</pre>{trial && <SqlResult trial={trial} />}</Fragment>
   ));
+}
+
+// A tenant's client is denied every topic outside its tenant, which is seldom the question.
+function TenantHint({ query }: { query: Route["query"] }) {
+  const { topic = "", client = "", username = "" } = query;
+  const name = tenantOfId(client) || /^([^:]+):/.exec(username)?.[1];
+  const { data } = usePoll("tenant", async (signal) => (name ? findTenant(name, signal) : null), 0);
+  const tenant = new TenantScope(data?.name, data?.topic_prefix);
+  if (tenant.hasTopic(topic) || tenant.topicError(topic)) return null;
+  return (
+    <p class="notice notice-warn">
+      What this client calls {topic} is {tenant.wholeTopic(topic)}.{" "}
+      <a href={hashOf("explain", null, { ...query, tenant: tenant.name })}>Explain it inside the tenant {tenant.name}</a>
+    </p>
+  );
 }
 
 function Result({ query: { topic, client, username, action, payload } }: { query: Route["query"] }) {
@@ -99,9 +122,16 @@ function Result({ query: { topic, client, username, action, payload } }: { query
 }
 
 export function ExplainScreen({ route }: { route: Route }) {
-  const [topic, setTopic] = useState(route.query.topic ?? "");
-  const [client, setClient] = useState(route.query.client ?? "");
-  const [username, setUsername] = useState(route.query.username ?? "");
+  const tenant = useTenant();
+  const asked = {
+    topic: tenant.ownTopic(route.query.topic), client: tenant.ownId(route.query.client), username: tenant.ownUser(route.query.username),
+  };
+  const whole = (own: typeof asked) =>
+    ({ topic: tenant.wholeTopic(own.topic), client: tenant.wholeId(own.client), username: tenant.wholeUser(own.username) });
+  const refusal = tenant.topicError(asked.topic);
+  const [topic, setTopic] = useState(asked.topic);
+  const [client, setClient] = useState(asked.client);
+  const [username, setUsername] = useState(asked.username);
   const [payload, setPayload] = useState(route.query.payload ?? "");
   const [action, setAction] = useState(route.query.action ?? "publish");
   return (
@@ -112,7 +142,7 @@ export function ExplainScreen({ route }: { route: Route }) {
         class="filters"
         onSubmit={(event) => {
           event.preventDefault();
-          location.hash = hashOf("explain", null, { topic, client, username, action, payload });
+          location.hash = hashOf("explain", null, { ...whole({ topic, client, username }), action, payload });
         }}
       >
         <Choice id="action" label="Action" value={action} onInput={setAction} options={ACTIONS} />
@@ -122,7 +152,9 @@ export function ExplainScreen({ route }: { route: Route }) {
         <Field id="payload" label="Payload (optional)" value={payload} onInput={setPayload} mono />
         <button type="submit" class="button button-full">Explain</button>
       </form>
-      {route.query.topic && <Result query={route.query} />}
+      <Problem error={refusal} />
+      {asked.topic && !tenant.name && <TenantHint query={route.query} />}
+      {asked.topic && !refusal && <Result query={{ ...route.query, ...whole(asked) }} />}
     </>
   );
 }

@@ -7,6 +7,7 @@ import { addRows, MAX_TOPICS, withRetained, type LiveTopic, type LiveTopics } fr
 import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { RetainedMessage, TopicRow } from "../lib/types";
 import { PauseButton } from "../ui/age";
 import { FormButton, FormDialog } from "../ui/form_dialog";
@@ -26,12 +27,16 @@ interface Changes {
 }
 
 function PublishForm({ to, close }: { to: string; close: () => void }) {
+  const tenant = useTenant();
   const [topic, setTopic] = useState(to);
   const [payload, setPayload] = useState("");
   const [qos, setQos] = useState("1");
   const [retain, setRetain] = useState(false);
   const submit = async () => {
-    const answer = await ask<{ no_subscriber: boolean }>("publish", { method: "POST", body: { topic, payload, qos: Number(qos), retain } });
+    const refusal = tenant.topicError(topic);
+    if (refusal) throw refusal;
+    const body = { topic: tenant.wholeTopic(topic), payload, qos: Number(qos), retain };
+    const answer = await ask<{ no_subscriber: boolean }>("publish", { method: "POST", body });
     return `Published to ${topic}${answer.no_subscriber ? "; no subscription matches" : ""}.`;
   };
   return (
@@ -63,12 +68,13 @@ function describe(topic: LiveTopic) {
 }
 
 function useLiveTopics(filter: string, watching: boolean, picked: string | null) {
+  const tenant = useTenant();
   const read = useRef({ after: "", topics: new Map() as LiveTopics, evicted: 0, silent: [] as string[] });
   const { error } = usePoll(`topics ${watching}`, async (signal) => {
     if (!watching) return;
     const answer = await ask<Changes>("topics", { parameters: { filter, after: read.current.after }, signal });
     if (signal.aborted) return;
-    const topics = addRows(read.current.topics, answer.topics, Date.now(), picked);
+    const topics = addRows(read.current.topics, tenant.ownMessages(answer.topics), Date.now(), picked);
     read.current = { after: answer.last, topics, evicted: answer.evicted, silent: answer.silent_nodes };
   });
   return { ...read.current, error };
@@ -77,18 +83,20 @@ function useLiveTopics(filter: string, watching: boolean, picked: string | null)
 function Watch({ filter, client, watching, picked, pick }: {
   filter: string; client: string; watching: boolean; picked: string | null; pick: (topic: string | null) => void;
 }) {
-  const live = useLiveTopics(filter, watching, picked);
+  const tenant = useTenant();
+  const parameters = { filter: tenant.wholeFilter(filter), limit: RETAINED };
+  const live = useLiveTopics(parameters.filter, watching, picked);
   const { data: retained, error } = usePoll("retained", (signal) =>
-    ask<{ messages: RetainedMessage[]; next: string | null }>("retained", { parameters: { filter, limit: RETAINED }, signal }), 10_000);
+    ask<{ messages: RetainedMessage[]; next: string | null }>("retained", { parameters, signal }), 10_000);
   const topics = useMemo(() => {
-    const all = withRetained(live.topics, retained?.messages ?? []);
-    return client ? all.filter((topic) => topic.messages.some((message) => message.client_id === client)) : all;
+    const all = withRetained(live.topics, tenant.ownMessages(retained?.messages ?? []));
+    return client ? all.filter((topic) => topic.messages.some((message) => message.client_id === tenant.wholeId(client))) : all;
   }, [live.topics, retained, client]);
   const shown = topics.find((each) => each.topic === picked);
   const ready = retained && (!watching || live.after);
   return (
     <>
-      <Problem error={live.error ?? error} />
+      <Problem error={tenant.topicError(filter) ?? live.error ?? error} />
       <Silent nodes={live.silent} />
       {(live.evicted > 0 || live.topics.size >= MAX_TOPICS) && (
         <div class="notice notice-warn" role="status">More topics match than can be kept, so some may be missing. Narrow the filter.</div>
@@ -111,12 +119,13 @@ function Watch({ filter, client, watching, picked, pick }: {
 }
 
 export function LiveScreen({ route }: { route: Route }) {
-  const typed = route.query.filter ?? "";
+  const tenant = useTenant();
+  const typed = tenant.ownTopic(route.query.filter);
   // Each filter that is asked for is watched for a while, so not every keystroke may be one.
   const [draft, setDraft] = useState(typed);
   useLayoutEffect(() => setDraft(typed), [typed]);
   const filter = typed || "#";
-  const client = route.query.client ?? "";
+  const client = tenant.ownId(route.query.client);
   const mayWatch = useAllowed("GET topics");
   const [paused, setPaused] = useState<string | null>(null);
   const [picked, setPicked] = useState<string | null>(null);
@@ -128,7 +137,7 @@ export function LiveScreen({ route }: { route: Route }) {
   );
   const apply = (event: Event) => {
     event.preventDefault();
-    replaceQuery(route, { filter: draft, client });
+    replaceQuery(route, { filter: tenant.wholeTopic(draft), client });
   };
   return (
     <>
@@ -139,7 +148,7 @@ export function LiveScreen({ route }: { route: Route }) {
         <button type="submit" class="button">Show</button>
         <Field
           id="client" label="Only topics of this client id" value={client} mono
-          onInput={(value) => replaceQuery(route, { filter: typed, client: value })}
+          onInput={(value) => replaceQuery(route, { ...route.query, client: value })}
         />
       </form>
       <Watch key={filter} filter={filter} client={client} watching={mayWatch && !paused} picked={picked} pick={setPicked} />

@@ -7,8 +7,10 @@ import { MAX_MESSAGES, type LiveTopic } from "../lib/live";
 import { decodeBase64, preview, previewOf } from "../lib/payload";
 import { linesOf, rangeOf } from "../lib/plot";
 import { hashOf } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { LiveMessage, MessageProperties } from "../lib/types";
 import { Chart } from "../ui/chart";
+import { OwnTopic } from "../ui/own_names";
 import { Choice, Facts } from "../ui/parts";
 import { Payload } from "../ui/payload";
 import { ClientLink } from "../ui/table";
@@ -40,7 +42,7 @@ function Properties({ properties }: { properties: MessageProperties | null }) {
   const all: [string, ComponentChildren][] = [
     ["Content type", properties.content_type],
     ["Payload format", properties.payload_is_utf8 && "UTF-8"],
-    ["Response topic", properties.response_topic],
+    ["Response topic", properties.response_topic && <OwnTopic name={properties.response_topic} />],
     ["Correlation data", correlation && preview(decodeBase64(correlation))],
     ["Expires after", expiry !== undefined && duration(expiry)],
     ["User properties", properties.user_properties?.map(([name, value], index) => <p key={index}>{name}: {value}</p>)],
@@ -53,6 +55,7 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
   const [chosen, setChosen] = useState<LiveMessage | null>(null); // null: the newest, as it changes
   const mayTrace = useAllowed("POST traces");
   const mayTry = useAllowed("POST rules/try");
+  const query = { topic: useTenant().wholeTopic(topic.topic) };
   const message = chosen ?? topic.messages[0];
   if (!message) return null;
   const before = topic.messages.find((_, index) => topic.messages[index - 1] === message);
@@ -62,9 +65,9 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
       <p class="row small">
         <span class="quiet">{moment(message.time)} · QoS {message.qos}{message.retain && ", retained"}</span>
         {message.client_id && <span class="quiet break">from <ClientLink id={message.client_id} /></span>}
-        <a href={hashOf("explain", null, { topic: topic.topic })}>Who gets it?</a>
-        {mayTrace && <a href={hashOf("trace", null, { topic: topic.topic })}>Trace it</a>}
-        {mayTry && <a href={hashOf("sql", null, { topic: topic.topic })}>Try SQL</a>}
+        <a href={hashOf("explain", null, query)}>Who gets it?</a>
+        {mayTrace && <a href={hashOf("trace", null, query)}>Trace it</a>}
+        {mayTry && <a href={hashOf("sql", null, query)}>Try SQL</a>}
       </p>
       <Payload
         data={decodeBase64(message.payload_base64)} size={message.payload_bytes} before={before && decodeBase64(before.payload_base64)}

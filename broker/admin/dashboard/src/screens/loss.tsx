@@ -27,7 +27,7 @@ export function LossNotice({ losses }: { losses: Loss[] }) {
   return (
     <div class="notice notice-bad" role="status">
       Messages were lost in the last 3 minutes. {losses.map(([reason, many]) => `${lossReason(reason)} (${count(many)} lost). `)}
-      <a href={hashOf("problems", null, { kind: "dropped" })}>Which clients?</a>
+      <a href={hashOf("problems", null, { tenant: "", kind: "dropped" })}>Which clients?</a>
     </div>
   );
 }

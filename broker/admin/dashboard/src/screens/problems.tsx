@@ -4,6 +4,7 @@ import { count, moment, plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { PROBLEM_KINDS } from "../lib/reasons";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
+import { tenantOfId, useTenant } from "../lib/tenant_scope";
 import type { ClientProblem, ProblemList, TroubledClient } from "../lib/types";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
@@ -13,14 +14,14 @@ const SHOWN = 100;
 const kindOf = (problem: ClientProblem) => PROBLEM_KINDS.get(problem.kind) ?? problem.kind;
 
 export function useProblems(filters: { search?: string; kind?: string; limit?: number }) {
-  const parameters = { limit: SHOWN, ...filters };
+  const parameters = { tenant: useTenant().name, limit: SHOWN, ...filters };
   return usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask<ProblemList>("problems", { parameters, signal }), 5_000);
 }
 
 // Explain judges neither wills nor limits, so it could call such a request allowed.
 function explainHash(client: string, username: string, { action, topic }: ClientProblem): string | null {
   if (!topic || !action || action === "will") return null;
-  return hashOf("explain", null, { topic, client, username, action });
+  return hashOf("explain", null, { tenant: tenantOfId(client), topic, client, username, action });
 }
 
 export function ProblemSentences({ id, username, problems }: { id: string; username?: string | null; problems: ClientProblem[] }) {
@@ -51,7 +52,7 @@ export function ProblemsNotice() {
   return (
     <div class="notice notice-warn" role="status">
       {data.truncated && "At least "}
-      <a href={hashOf("problems")}>{plural(data.total, "client has a problem", "clients have problems")}</a>.
+      <a href={hashOf("problems", null, { tenant: "" })}>{plural(data.total, "client has a problem", "clients have problems")}</a>.
     </div>
   );
 }

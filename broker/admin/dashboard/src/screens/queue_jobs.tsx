@@ -4,6 +4,7 @@ import { ask } from "../lib/api";
 import { count, moment } from "../lib/format";
 import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
+import { useTenant } from "../lib/tenant_scope";
 import { queuePath, type Job } from "../lib/work_queues";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Loading, Problem, Segments } from "../ui/parts";
@@ -16,12 +17,13 @@ const LISTS = [
 ] as const;
 
 function Remove({ session, job, done }: { session: string; job: Job; done: () => void }) {
+  const topic = useTenant().ownTopic(job.topic);
   const id = job.id;
   if (!id) return null;
   return (
     <div class="payload">
       <ConfirmButton
-        small needs="DELETE clients/{client_id}/queue" label="Remove" question={`Remove this job on ${job.topic}?`}
+        small needs="DELETE clients/{client_id}/queue" label="Remove" question={`Remove this job on ${topic}?`}
         text="No worker will get it. This cannot be undone." done={done}
         act={async () => {
           await ask(`clients/${encodeURIComponent(session)}/queue`, { method: "DELETE", parameters: { id } });
@@ -33,6 +35,7 @@ function Remove({ session, job, done }: { session: string; job: Job; done: () =>
 }
 
 export function QueueJobs({ name, changed }: { name: string; changed: () => void }) {
+  const tenant = useTenant();
   const [chosen, choose] = useState<string>(LISTS[0].name);
   const [open, setOpen] = useState<string | null>(null);
   const list = LISTS.find((each) => each.name === chosen) ?? LISTS[0];
@@ -57,11 +60,12 @@ export function QueueJobs({ name, changed }: { name: string; changed: () => void
         <ul class="messages panel">
           {data.messages.map((job, index) => {
             const key = job.id ?? `${job.received_at} ${index}`;
-            const notes = [job.reason, job.worker && `${list.worker} ${job.worker}`, `delivery ${job.delivery}`, moment(job.received_at)];
+            const worker = job.worker && `${list.worker} ${tenant.ownId(job.worker)}`;
+            const notes = [job.reason, worker, `delivery ${job.delivery}`, moment(job.received_at)];
             return (
               <li key={key}>
                 <button type="button" class="message-head" aria-expanded={open === key} onClick={() => setOpen(open === key ? null : key)}>
-                  <span class="mono">{job.topic}</span>
+                  <span class="mono">{tenant.ownTopic(job.topic)}</span>
                   <span class="quiet">{notes.filter(Boolean).join(" · ")}</span>
                 </button>
                 {open === key && <Payload data={decodeBase64(job.payload_base64)} size={job.payload_bytes} />}

@@ -6,6 +6,7 @@ import { ago, bytes, count, duration, plural, rate, short, workerFilter } from "
 import { usePoll } from "../lib/poll";
 import { rateOf } from "../lib/rates";
 import { hashOf } from "../lib/route";
+import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import { queuePath, type QueueDetail, type QueueSettings, type QueueWorker, type WorkQueue } from "../lib/work_queues";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton } from "../ui/form_dialog";
@@ -51,8 +52,8 @@ function State({ queue }: { queue: WorkQueue }) {
   return queue.workers ? <Pill tone="good">working</Pill> : <Pill tone="bad">no workers</Pill>;
 }
 
-const columnsOf = (samples: Sample[]): Column<WorkQueue>[] => [
-  { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("queues", row.name)} name={row.name} /> },
+const columnsOf = (samples: Sample[], tenant: TenantScope): Column<WorkQueue>[] => [
+  { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("queues", row.name)} name={tenant.ownGroup(row.name)} /> },
   { title: "State", cell: (row) => <State queue={row} /> },
   { title: "Workers", number: true, cell: (row) => count(row.workers) },
   { title: "Waiting", number: true, cell: (row) => count(row.waiting) },
@@ -64,10 +65,12 @@ const columnsOf = (samples: Sample[]): Column<WorkQueue>[] => [
 ];
 
 export function QueuesScreen() {
+  const tenant = useTenant();
   const record = useSamples(2);
   const { data, error, refresh } = usePoll("queues", async (signal) => {
     const answer = await ask<{ queues: WorkQueue[]; silent_nodes: string[] }>("queues", { signal });
-    return { ...answer, samples: record(answer.queues, answer.silent_nodes) };
+    const queues = answer.queues.filter((queue) => tenant.hasTopic(queue.worker_filter));
+    return { ...answer, queues, samples: record(queues, answer.silent_nodes) };
   }, EVERY_MS);
   const form = (close: () => void) => <QueueForm close={close} saved={refresh} />;
   return (
@@ -76,18 +79,19 @@ export function QueuesScreen() {
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data?.queues.length === 0 && <Empty>No work queue is declared.</Empty>}
+      {data?.queues.length === 0 && <Empty>No work queue is declared{tenant.name && " for this tenant"}.</Empty>}
       {data && data.queues.length > 0 && (
-        <Table cards label="Work queues" columns={columnsOf(data.samples)} rows={data.queues} keyOf={(row) => row.name} />
+        <Table cards label="Work queues" columns={columnsOf(data.samples, tenant)} rows={data.queues} keyOf={(row) => row.name} />
       )}
     </>
   );
 }
 
 function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) {
+  const name = useTenant().ownGroup(queue.name);
   const button = (verb: string, what: string, text: string, method: "POST" | "DELETE", path: string, result: string) => (
     <ConfirmButton
-      key={verb} needs={`${method} queues/{name}/${path}`} label={`${verb} ${what}s`} question={`${verb} all ${what}s of ${queue.name}?`}
+      key={verb} needs={`${method} queues/{name}/${path}`} label={`${verb} ${what}s`} question={`${verb} all ${what}s of ${name}?`}
       text={text} danger={method === "DELETE"} done={changed}
       act={async () => {
         const answer = await ask<{ purged?: number; dead_letters?: number }>(`${queuePath(queue.name)}/${path}`, { method });
@@ -139,6 +143,10 @@ const WORKER_COLUMNS: Column<QueueWorker>[] = [
   { title: "Address", wide: true, class: "mono", cell: (row) => row.address },
 ];
 
+function NoWorkers() {
+  return <>No worker has subscribed with QoS 1 or 2. <a href={hashOf("problems", null, { kind: "starving" })}>Who gets no jobs?</a></>;
+}
+
 const factsOf = (settings: QueueSettings): [string, string][] => [
   ["Max deliveries", settings.max_deliveries ? count(settings.max_deliveries) : "unlimited"],
   ["Ack deadline", settings.ack_deadline_seconds ? duration(settings.ack_deadline_seconds) : "none"],
@@ -149,15 +157,20 @@ const factsOf = (settings: QueueSettings): [string, string][] => [
 ];
 
 export function QueueScreen({ name }: { name: string }) {
+  const tenant = useTenant();
   const record = useSamples(SAMPLES);
   const { data, error, refresh } = usePoll(`queue ${name}`, async (signal) => {
     const queue = await ask<QueueDetail>(queuePath(name), { signal });
     return { ...queue, samples: record([queue], queue.silent_nodes) };
   }, EVERY_MS);
+  if (data && !tenant.hasTopic(data.worker_filter)) {
+    return <Empty>This queue is outside the tenant. <a href={hashOf("queues", name, { tenant: "" })}>Show it anyway</a></Empty>;
+  }
+  const filter = data && (tenant.name ? data.tenant_worker_filter : workerFilter(data));
   return (
     <>
       <a class="back" href={hashOf("queues")}>All work queues</a>
-      <Title aside={data && <Actions queue={data} changed={refresh} />}><span class="mono break">{name}</span></Title>
+      <Title aside={data && <Actions queue={data} changed={refresh} />}><span class="mono break">{tenant.ownGroup(name)}</span></Title>
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
@@ -168,7 +181,7 @@ export function QueueScreen({ name }: { name: string }) {
             <Facts
               rows={[
                 ["State", <State key="state" queue={data} />],
-                ["Workers subscribe to", <span key="filter" class="mono break">{workerFilter(data)}</span>],
+                ["Workers subscribe to", <span key="filter" class="mono break">{filter}</span>],
                 ["Stored on", data.owner ?? "–"],
                 ["Size", bytes(data.waiting_bytes)],
                 ["Oldest job", ago(data.waiting_since)],
@@ -180,7 +193,7 @@ export function QueueScreen({ name }: { name: string }) {
           <QueueJobs name={name} changed={refresh} />
           <h2>Workers</h2>
           {data.worker_list.length === 0
-            ? <Empty>{data.settings ? "No worker has subscribed." : "Only a declared queue lists its workers."}</Empty>
+            ? <Empty>{data.settings ? <NoWorkers /> : "Only a declared queue lists its workers."}</Empty>
             : <Table cards label="Workers" columns={WORKER_COLUMNS} rows={data.worker_list} keyOf={(row) => row.client_id} />}
         </>
       )}

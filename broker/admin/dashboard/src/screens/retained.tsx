@@ -5,6 +5,7 @@ import { bytes, expiry, moment, plural } from "../lib/format";
 import { decodeBase64, previewOf } from "../lib/payload";
 import { usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { RetainedMessage } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Field, Loading, Problem, Scroll, Title } from "../ui/parts";
@@ -56,6 +57,7 @@ function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Pick
 const describe = (message: RetainedMessage) => <span class="quiet mono clip">{previewOf(message)}</span>;
 
 function Detail({ message, changed, close }: { message: RetainedMessage; changed: () => void; close: () => void }) {
+  const tenant = useTenant();
   const data = useMemo(() => decodeBase64(message.payload_base64), [message.payload_base64]);
   return (
     <TopicPanel topic={message.topic} close={close}>
@@ -71,7 +73,7 @@ function Detail({ message, changed, close }: { message: RetainedMessage; changed
         needs="DELETE retained" label="Delete" question={`Delete the retained message of ${message.topic}?`}
         text="It is deleted on all nodes. New subscribers will not get it."
         act={async () => {
-          await ask("retained", { method: "DELETE", parameters: { filter: message.topic } });
+          await ask("retained", { method: "DELETE", parameters: { filter: tenant.wholeTopic(message.topic) } });
           return `The retained message of ${message.topic} is deleted.`;
         }}
         done={changed}
@@ -81,11 +83,14 @@ function Detail({ message, changed, close }: { message: RetainedMessage; changed
 }
 
 export function RetainedScreen({ route }: { route: Route }) {
-  const filter = route.query.filter ?? "#";
+  const tenant = useTenant();
+  const filter = tenant.ownTopic(route.query.filter ?? "#");
   const tree = route.query.view === "tree";
   const settled = useSettled(filter) || "#";
-  const { data, error, refresh } = usePoll(`retained ${settled}`, (signal) =>
-    ask<Answer>("retained", { parameters: { filter: settled, limit: PAGE }, signal }), 2_000);
+  const { data, error, refresh } = usePoll(`retained ${settled}`, async (signal) => {
+    const answer = await ask<Answer>("retained", { parameters: { filter: tenant.wholeFilter(settled), limit: PAGE }, signal });
+    return { ...answer, messages: tenant.ownMessages(answer.messages) };
+  }, 2_000);
   const [picked, setPicked] = useState<string | null>(null);
   const message = data?.messages.find((each) => each.topic === picked);
   const set = (name: string, value: string) => replaceQuery(route, { ...route.query, [name]: value });
@@ -94,14 +99,16 @@ export function RetainedScreen({ route }: { route: Route }) {
     <>
       <Title>Retained messages</Title>
       <form class="filters" role="search" aria-label="Retained messages" onSubmit={(event) => event.preventDefault()}>
-        <Field id="filter" label="Topic filter" value={filter} onInput={(value) => set("filter", value)} mono placeholder="#" />
+        <Field
+          id="filter" label="Topic filter" value={filter} onInput={(value) => set("filter", tenant.wholeTopic(value))} mono placeholder="#"
+        />
         <div class="segments" role="group" aria-label="Show as">
           {views.map(([key, name]) => (
             <button key={name} type="button" aria-pressed={tree === (key === "tree")} onClick={() => set("view", key)}>{name}</button>
           ))}
         </div>
       </form>
-      <Problem error={error} />
+      <Problem error={tenant.topicError(settled) ?? error} />
       {!data && !error && <Loading />}
       {data && data.messages.length === 0 && <Empty>No retained message matches.</Empty>}
       {data && data.messages.length > 0 && (

@@ -18,25 +18,53 @@ async function roleExists(name: string): Promise<boolean> {
   return roles[0]?.name === name;
 }
 
+// What a role would lose with the rules in `text`. lost is null if the node cannot compare so many rules.
+interface Preview {
+  text: string;
+  users: number;
+  lost: string[] | null;
+}
+
+function Loss({ preview: { users, lost } }: { preview: Preview }) {
+  const text = lost
+    ? [`This takes rights from ${plural(users, "user")}:`, ...lost].join("\n• ")
+    : `This may take rights from ${plural(users, "user")}. The role has too many rules to compare them.`;
+  return <div class="notice notice-warn" role="alert">{text}</div>;
+}
+
 // role: to be changed; none: a new one, whose name must be free, for PUT would replace that role.
 function RoleForm({ role, close, done }: { role?: Role; close: () => void; done: () => void }) {
   const [opened] = useState(role); // the revision that the operator saw
   const [name, setName] = useState(role?.name ?? "");
   const [rules, setRules] = useState(role ? rulesText(role.rules) : EXAMPLE_RULES);
   const [note, setNote] = useState(role?.note ?? "");
+  const [preview, setPreview] = useState<Preview>();
+  const warned = preview?.text === rules;
   const submit = async () => {
     if (!opened && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
-    const body = { rules: rulesOfText(rules), note };
-    const answer = await ask<Changed>(`roles/${segment(name)}`, { method: "PUT", body, revision: opened?.revision });
+    const path = `roles/${segment(name)}`;
+    const request = { method: "PUT", body: { rules: rulesOfText(rules), note }, revision: opened?.revision ?? 0 };
+    if (opened && !warned && rules !== rulesText(opened.rules)) {
+      const { users, lost } = await ask<Omit<Preview, "text">>(path, { ...request, parameters: { dry_run: true } });
+      if (users > 0 && lost?.length !== 0) {
+        setPreview({ text: rules, users, lost });
+        return null;
+      }
+    }
+    const answer = await ask<Changed>(path, request);
     done();
     return doneText(`The role ${name} is saved.`, answer);
   };
   return (
-    <FormDialog title={opened ? `Edit the role ${name}` : "Add a role"} action="Save" submit={submit} close={close}>
+    <FormDialog
+      title={opened ? `Edit the role ${name}` : "Add a role"} action={warned ? "Save anyway" : "Save"} danger={warned}
+      submit={submit} close={close}
+    >
       {!opened && <Field id="name" label="Role name" value={name} onInput={setName} mono required />}
       <TextArea id="rules" label="Rules" value={rules} onInput={setRules} rows={8} />
       <p class="quiet small">The first rule that matches decides; the rest is denied. %u is the user name, %c the client id.</p>
       <Field id="note" label="Note" value={note} onInput={setNote} />
+      {warned && <Loss preview={preview} />}
     </FormDialog>
   );
 }

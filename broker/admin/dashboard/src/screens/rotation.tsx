@@ -5,10 +5,12 @@ import { download, passwordFile } from "../lib/download";
 import { count, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { Role, Rotation, Secret } from "../lib/types";
 import { FormButton, FormDialog } from "../ui/form_dialog";
+import { UserLink } from "../ui/own_names";
 import { Check, Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
-import { ClientLink, NameLink, Table, type Column } from "../ui/table";
+import { ClientLink, Table, type Column } from "../ui/table";
 
 const MAX_READ = 50_000; // users
 const SHOWN = 200;
@@ -46,19 +48,20 @@ const ACTIONS = {
   },
 };
 type Action = keyof typeof ACTIONS;
+type Order = { role: string; prefix: string; action: Action; force: boolean };
 
-async function readRotations(role: string, signal: AbortSignal): Promise<Rotations> {
+async function readRotations(role: string, prefix: string, signal: AbortSignal): Promise<Rotations> {
   const users: Rotation[] = [];
   let page: Rotations | undefined;
   do {
-    page = await ask<Rotations>("user-rotations", { parameters: { role, cursor: page?.next }, signal });
+    page = await ask<Rotations>("user-rotations", { parameters: { role, prefix, cursor: page?.next }, signal });
     users.push(...page.users);
   } while (page.next && page.silent_nodes.length === 0 && users.length < MAX_READ);
   return { ...page, users };
 }
 
 // Hands over the passwords even if a later request fails, because the node sends them only once.
-async function rotate(order: { role: string; action: Action; force: boolean }, generated: (secrets: Secret[]) => void): Promise<string> {
+async function rotate(order: Order, generated: (secrets: Secret[]) => void): Promise<string> {
   const pages: Rotated[] = [];
   try {
     do {
@@ -94,7 +97,7 @@ export function PasswordInUse({ name }: { name: string }) {
 }
 
 const COLUMNS: Column<Rotation>[] = [
-  { title: "User", head: true, cell: (user) => <NameLink href={hashOf("users", user.name)} name={user.name} /> },
+  { title: "User", head: true, cell: (user) => <UserLink name={user.name} /> },
   { title: "State", cell: (user) => <UsePill uses={user.uses} /> },
   { title: "Client with the old password", wide: true, class: "words", cell: (user) => <ClientLink id={user.old_client_id} /> },
   { title: "Last login with it in this rotation", wide: true, cell: (user) => moment(user.old_login_at) },
@@ -123,8 +126,9 @@ function Progress({ rotations: { users, next } }: { rotations: Rotations }) {
 }
 
 export function RotationScreen({ role }: { role: string }) {
+  const { name: tenant, userPrefix: prefix } = useTenant();
   const { data, error, refresh } = usePoll(`rotations ${role}`, async (signal) => ({
-    role: await ask<Role>(`roles/${segment(role)}`, { signal }), ...(await readRotations(role, signal)),
+    role: await ask<Role>(`roles/${segment(role)}`, { signal }), ...(await readRotations(role, prefix, signal)),
   }), 3_000);
   const [secrets, setSecrets] = useState<Secret[]>([]);
   const save = (generated: Secret[]) => {
@@ -133,17 +137,18 @@ export function RotationScreen({ role }: { role: string }) {
     setSecrets(generated);
   };
   const button = (action: Action) => {
-    const submit = (force: boolean) => rotate({ role, action, force }, save).finally(refresh);
+    const submit = (force: boolean) => rotate({ role, prefix, action, force }, save).finally(refresh);
     const form = (close: () => void) => <ActionForm action={action} submit={submit} close={close} />;
     return <FormButton key={action} needs="POST user-rotations" label={ACTIONS[action].label} form={form} />;
   };
   const startable = data !== null && data.users.length < data.role.users;
+  const users = plural(data?.role.users ?? 0, "user") + (tenant && " in the whole cluster");
   const open = data !== null && data.users.length > 0;
   return (
     <>
       <a class="back" href={hashOf("roles")}>All roles</a>
       <Title aside={data && <div class="row">{startable && button("start")}{open && [button("finish"), button("cancel")]}</div>}>
-        Passwords of the role <span class="mono break">{role}</span>
+        Passwords of the role <span class="mono break">{role}</span>{tenant && <span class="break"> in the tenant {tenant}</span>}
       </Title>
       {secrets.length > 0 && open && (
         <div class="notice notice-warn row row-apart" role="status">
@@ -154,7 +159,7 @@ export function RotationScreen({ role }: { role: string }) {
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data && (open ? <Progress rotations={data} /> : <Empty>No rotation is open. The role has {plural(data.role.users, "user")}.</Empty>)}
+      {data && (open ? <Progress rotations={data} /> : <Empty>No rotation is open. The role has {users}.</Empty>)}
     </>
   );
 }

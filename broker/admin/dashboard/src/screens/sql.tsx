@@ -5,6 +5,7 @@ import { PUT_DEFINITION, type Definition } from "../lib/definitions";
 import { asText, decodeBase64, preview } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { SqlTrial, TopicRow } from "../lib/types";
 import { FormButton } from "../ui/form_dialog";
 import { Check, Choice, Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
@@ -17,13 +18,20 @@ type Sql = Record<string, string>;
 
 const KINDS: [string, string][] = [["select", "Rule"], ["require", "Check"]];
 const FAILURES: Record<string, string> = { invalid: "The SQL is wrong", dead: "It would be a dead letter", failed: "It fails the check" };
-const EXAMPLE = "SELECT 'alarms/' || level(2) AS topic\nFROM messages WHERE as_number('t') > 80";
+
+// For the topic fleet/DEVICE/telemetry below a tenant's prefix.
+const exampleFor = (prefix: string) =>
+  `SELECT '${prefix}alarms/' || level(${prefix.split("/").length + 1}) AS topic\nFROM messages WHERE as_number('temperature') > 80`;
+
+// SQL has whole names, so its result may be outside the selected tenant.
+function ResultLink({ row: { topic, payload } }: { row: Row }) {
+  const scope = useTenant();
+  const tenant = scope.hasTopic(topic) ? scope.name : "";
+  return <a class="mono" href={hashOf("explain", null, { tenant, topic, payload: payload ?? "" })}>{topic}</a>;
+}
 
 const COLUMNS: Column<Row>[] = [
-  {
-    title: "Topic", head: true,
-    cell: ({ topic, payload }) => <a class="mono" href={hashOf("explain", null, { topic, payload: payload ?? "" })}>{topic}</a>,
-  },
+  { title: "Topic", head: true, cell: (row) => <ResultLink row={row} /> },
   { title: "QoS", number: true, cell: (row) => row.qos },
   { title: "Retain", cell: (row) => (row.retain ? "yes" : "no") },
   { title: "Payload", class: "words", cell: (row) => <span class="mono">{row.payload ?? preview(decodeBase64(row.payload_base64))}</span> },
@@ -83,28 +91,32 @@ export function SqlScreen({ route }: { route: Route }) {
 }
 
 function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definition; saved: () => void }) {
+  const tenant = useTenant();
   const old = stored?.fields;
   const watched = old ? String([old.from ?? old.topics].flat()[0]) : route.query.topic;
   const [kind, setKind] = useState(stored?.kind === "checks" ? "require" : "select");
-  const [text, setText] = useState(String(old?.[kind] ?? route.query.select ?? EXAMPLE));
-  const [topic, setTopic] = useState(watched ?? "fleet/sensor-1/telemetry");
+  const [text, setText] = useState(String(old?.[kind] ?? route.query.select ?? exampleFor(tenant.topicPrefix)));
+  const [topic, setTopic] = useState(tenant.ownTopic(watched ?? "fleet/sensor-1/telemetry"));
+  const whole = tenant.wholeFilter(topic);
   const [live, setLive] = useState(Boolean(watched));
-  const [payload, setPayload] = useState('{"t": 85}');
+  const [payload, setPayload] = useState('{"temperature": 85}');
   const [client, setClient] = useState("");
   const [shown, setShown] = useState<{ trial?: SqlTrial; error?: unknown; watch?: { sql: Sql; filter: string } }>({});
   const run = (event: Event) => {
     event.preventDefault();
     const sql = { [kind]: text };
-    if (live) setShown({ watch: { sql, filter: topic } });
-    else trySql({ ...sql, topic, payload, client_id: client }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
+    const sample = { topic: whole, payload, client_id: tenant.wholeId(client) };
+    if (live) setShown({ watch: { sql, filter: whole } });
+    else trySql({ ...sql, ...sample }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
   };
   const form = (close: () => void) =>
-    <SqlForm isRule={kind === "select"} sql={text} topic={topic} stored={stored} close={close} saved={saved} />;
+    <SqlForm isRule={kind === "select"} sql={text} topic={whole} stored={stored} close={close} saved={saved} />;
   return (
     <>
       <a class="back" href={hashOf("connectors")}>All connectors</a>
       <Title aside={<FormButton needs={PUT_DEFINITION} label="Save" form={form} />}>Try SQL</Title>
       <p class="quiet">What {stored?.name ?? "a rule or a check"} would do with a message. Nothing is published until you save it.</p>
+      {tenant.name && <p class="quiet break">SQL reads and returns whole names. It sees this topic as <code>{whole}</code>.</p>}
       <form class="panel form-grid" onSubmit={run}>
         {!stored && <Choice id="kind" label="Kind" value={kind} onInput={setKind} options={KINDS} />}
         <Field id="topic" label={live ? "Topic filter" : "Topic"} value={topic} onInput={setTopic} mono required />
@@ -118,7 +130,7 @@ function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definit
           <Check label="Use live messages" checked={live} onInput={setLive} />
         </div>
       </form>
-      <Problem error={shown.error} />
+      <Problem error={tenant.topicError(topic) ?? shown.error} />
       {shown.trial && <SqlResult trial={shown.trial} />}
       {shown.watch && <LiveTrial key={JSON.stringify(shown.watch)} {...shown.watch} />}
     </>

@@ -1,13 +1,16 @@
-// All subscriptions of the cluster, with their clients, and the declared queues.
+// All subscriptions of the cluster, with their clients.
 import { ask } from "../lib/api";
-import { ago, bytes, count, workerFilter } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
-import type { Client, Subscription } from "../lib/types";
-import { Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
+import { useTenant } from "../lib/tenant_scope";
+import type { Subscription } from "../lib/types";
+import { OwnGroup, OwnTopic } from "../ui/own_names";
+import { Check, Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
 import { ClientLink, Pages, Table, type Column } from "../ui/table";
 
 const PAGE = 100;
+const MAX_REQUESTS = 10; // for one page
+const INTERNAL = /^\$(connector|queue)\//;
 
 type Row = Subscription & { client_id: string; node: string };
 
@@ -19,47 +22,52 @@ interface Answer {
 
 const COLUMNS: Column<Row>[] = [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
-  { title: "Filter", class: "mono words", cell: (row) => row.filter },
+  { title: "Filter", class: "mono words", cell: (row) => <OwnTopic name={row.filter} /> },
   { title: "QoS", number: true, cell: (row) => row.qos },
-  { title: "Shared group", wide: true, class: "name", cell: (row) => row.share },
+  { title: "Shared group", wide: true, class: "name", cell: (row) => row.share && <OwnGroup name={row.share} /> },
   { title: "Node", wide: true, class: "nowrap", cell: (row) => row.node },
 ];
 
-const QUEUE_COLUMNS: Column<Client>[] = [
-  { title: "Work queue", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
-  { title: "Workers subscribe to", class: "mono words", cell: workerFilter },
-  { title: "Jobs", number: true, cell: (row) => count(row.queued_messages) },
-  { title: "Size", number: true, wide: true, cell: (row) => bytes(row.queued_bytes) },
-  { title: "Oldest", class: "nowrap", cell: (row) => ago(row.queued_since) },
-];
-
-function WorkQueues() {
-  const { data } = usePoll("work queues", (signal) =>
-    ask<{ clients: Client[] }>("clients", { parameters: { prefix: "$queue/", limit: 1_000 }, signal }), 5_000);
-  if (!data?.clients.length) return null;
-  return <Table label="Work queues" columns={QUEUE_COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />;
+// The API lists the sessions of connectors and work queues among the clients, and they can fill whole pages.
+async function readPage(parameters: Record<string, string | undefined>, internal: boolean, signal: AbortSignal): Promise<Answer> {
+  const subscriptions: Row[] = [];
+  let cursor = parameters.cursor;
+  for (let requests = 1; ; requests += 1) {
+    const answer = await ask<Answer>("subscriptions", { parameters: { ...parameters, limit: PAGE, cursor }, signal });
+    subscriptions.push(...answer.subscriptions.filter((row) => internal || !INTERNAL.test(row.client_id)));
+    const enough = subscriptions.length >= PAGE / 2 || answer.silent_nodes.length > 0 || requests === MAX_REQUESTS;
+    if (enough || !answer.next) return { ...answer, subscriptions };
+    cursor = answer.next;
+  }
 }
 
 export function SubscriptionsScreen({ route }: { route: Route }) {
+  const tenant = useTenant();
   const filters = useSettled(JSON.stringify(route.query));
-  const { filter, client } = JSON.parse(filters) as Record<string, string>;
+  const { filter, client, internal } = JSON.parse(filters) as Record<string, string>;
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1];
+  const parameters = { tenant: tenant.name, filter: tenant.wholeTopic(tenant.ownTopic(filter)), client_id: tenant.wholeId(client), cursor };
   const { data, error } = usePoll(`subscriptions ${filters} ${cursor}`, (signal) =>
-    ask<Answer>("subscriptions", { parameters: { filter, client_id: client, limit: PAGE, cursor }, signal }), 2_000);
+    readPage(parameters, Boolean(internal || client), signal), 2_000);
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   return (
     <>
       <Title>Subscriptions</Title>
-      <WorkQueues />
       <form class="filters" role="search" aria-label="Subscriptions" onSubmit={(event) => event.preventDefault()}>
-        <Field id="filter" label="Exactly this topic filter" value={route.query.filter ?? ""} onInput={set("filter")} mono />
-        <Field id="client" label="Client id" value={route.query.client ?? ""} onInput={set("client")} mono />
+        <Field
+          id="filter" label="Exactly this topic filter" value={tenant.ownTopic(route.query.filter)} mono
+          onInput={(value) => set("filter")(tenant.wholeTopic(value))}
+        />
+        <Field id="client" label="Client id" value={tenant.ownId(route.query.client)} onInput={set("client")} mono />
+        {!tenant.name && (
+          <Check label="Show connectors and queues" checked={!!route.query.internal} onInput={(on) => set("internal")(on ? "true" : "")} />
+        )}
       </form>
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data?.subscriptions.length === 0 && <Empty>No subscription matches. Explain finds those that match a topic.</Empty>}
+      {data?.subscriptions.length === 0 && !data.next && <Empty>No subscription matches. Explain finds those that match a topic.</Empty>}
       {data && data.subscriptions.length > 0 && (
         <Table label="Subscriptions" columns={COLUMNS} rows={data.subscriptions} keyOf={(row) => `${row.client_id}\0${row.filter}`} />
       )}

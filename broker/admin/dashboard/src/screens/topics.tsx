@@ -3,7 +3,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { reachable, TryClient, type ConnectFields, type Incoming } from "../lib/broker";
 import { moment, plural } from "../lib/format";
 import { preview } from "../lib/payload";
-import { hashOf } from "../lib/route";
+import { hashOf, selectedTenant } from "../lib/route";
+import { TenantScope } from "../lib/tenant_scope";
 import type { Overview } from "../lib/types";
 import { Choice, Empty, Field, Pill, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
@@ -24,7 +25,7 @@ function ConnectForm({ overview, connect }: { overview: Overview | null; connect
   const known = listenersOf(overview);
   const [url, setUrl] = useState<string | null>(null);
   const [clientId, setClientId] = useState(() => `dashboard-${Math.random().toString(36).slice(2, 8)}`);
-  const [username, setUsername] = useState("");
+  const [username, setUsername] = useState(new TenantScope(selectedTenant()).userPrefix);
   const [password, setPassword] = useState("");
   const [busy, setBusy] = useState(false);
   const shown = url ?? known[0]?.[0] ?? `${location.protocol === "https:" ? "wss" : "ws"}://${location.hostname}:8083/mqtt`;

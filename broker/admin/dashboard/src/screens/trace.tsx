@@ -5,8 +5,10 @@ import { download, jsonFile } from "../lib/download";
 import { duration, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
+import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import type { TraceEvent, TraceSpec } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
+import { OwnTopic } from "../ui/own_names";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { Below, ClientLink, NameLink, Table, type Column } from "../ui/table";
 
@@ -20,19 +22,24 @@ const TONES: Record<string, Tone> = {
   connected: "good", acknowledged: "good",
 };
 
-const subjectOf = (trace: TraceSpec) => (trace.client_id ? `client ${trace.client_id}` : `topic ${trace.topic}`);
+const subjectOf = ({ client_id, topic }: TraceSpec, tenant: TenantScope) =>
+  (client_id ? `client ${tenant.ownId(client_id)}` : `topic ${tenant.ownTopic(topic ?? "")}`);
 const keyOf = (event: TraceEvent) => `${event.node} ${event.id}`;
 const stateOf = (trace: TraceSpec) => (trace.seconds_left > 0 ? `ends in ${duration(trace.seconds_left)}` : "has ended");
 
 function StartForm({ query }: { query: Route["query"] }) {
+  const tenant = useTenant();
   const [kind, setKind] = useState(query.client ? "client_id" : "topic");
-  const [name, setName] = useState(query.client ?? query.topic ?? "");
+  const [name, setName] = useState(tenant.ownId(query.client) || tenant.ownTopic(query.topic));
   const [seconds, setSeconds] = useState("600");
   const [error, setError] = useState<unknown>(null);
   const start = async (event: Event) => {
     event.preventDefault();
+    const refusal = kind === "topic" && tenant.topicError(name);
+    if (refusal) return setError(refusal);
+    const whole = kind === "topic" ? tenant.wholeFilter(name) : tenant.wholeId(name);
     try {
-      const { id } = await ask<{ id: string }>("traces", { method: "POST", body: { [kind]: name, seconds: Number(seconds) } });
+      const { id } = await ask<{ id: string }>("traces", { method: "POST", body: { [kind]: whole, seconds: Number(seconds) } });
       location.hash = hashOf("trace", id);
     } catch (refused) {
       setError(refused);
@@ -51,13 +58,15 @@ function StartForm({ query }: { query: Route["query"] }) {
   );
 }
 
-const TRACES: Column<TraceSpec>[] = [
-  { title: "Follows", head: true, cell: (trace) => <NameLink href={hashOf("trace", trace.id)} name={subjectOf(trace)} /> },
+const traceColumns = (tenant: TenantScope): Column<TraceSpec>[] => [
+  { title: "Follows", head: true, cell: (trace) => <NameLink href={hashOf("trace", trace.id)} name={subjectOf(trace, tenant)} /> },
   { title: "State", cell: stateOf },
 ];
 
 export function TracesScreen({ route }: { route: Route }) {
   const { data, error } = usePoll("traces", (signal) => ask<{ traces: TraceSpec[] }>("traces", { signal }), 2_000);
+  const tenant = useTenant();
+  const traces = data?.traces.filter((trace) => tenant.hasId(trace.client_id) || tenant.hasTopic(trace.topic));
   return (
     <>
       <Title>Trace</Title>
@@ -66,8 +75,8 @@ export function TracesScreen({ route }: { route: Route }) {
       <h2>Traces</h2>
       <Problem error={error} />
       {!data && !error && <Loading />}
-      {data?.traces.length === 0 && <Empty>Nothing is being traced.</Empty>}
-      {data && data.traces.length > 0 && <Table label="Traces" columns={TRACES} rows={data.traces} keyOf={(trace) => trace.id} />}
+      {traces?.length === 0 && <Empty>Nothing is being traced.</Empty>}
+      {traces && traces.length > 0 && <Table label="Traces" columns={traceColumns(tenant)} rows={traces} keyOf={(trace) => trace.id} />}
     </>
   );
 }
@@ -102,7 +111,7 @@ function stepColumns(select: (message: string) => void): Column<TraceEvent>[] {
         message && <button type="button" class="link mono" onClick={() => select(message)}>{message.slice(0, 6)}</button>,
     },
     { title: "Client id", head: true, cell: (event) => <ClientLink id={event.client_id} /> },
-    { title: "Topic", class: "mono words", cell: (event) => event.topic },
+    { title: "Topic", class: "mono words", cell: (event) => event.topic && <OwnTopic name={event.topic} /> },
     { title: "Why", class: "words", cell: (event) => <>{event.why}{others(event)}<Below>{event.rule && `Rule: ${event.rule}`}</Below></> },
   ];
 }
@@ -114,6 +123,7 @@ function DownloadButton({ trace: { id, client_id, topic, lost, silent_nodes, eve
 
 export function TraceScreen({ id }: { id: string }) {
   const { data, error } = useTrace(id);
+  const tenant = useTenant();
   const [text, setText] = useState("");
   const matches = (event: TraceEvent) =>
     [event.step.replace("_", " "), event.message, event.client_id, event.topic, event.why].some((each) => each?.includes(text));
@@ -132,7 +142,7 @@ export function TraceScreen({ id }: { id: string }) {
     <>
       <a class="back" href={hashOf("trace")}>All traces</a>
       <Title aside={data && <div class="row"><DownloadButton trace={data} />{remove}</div>}>
-        <span class="break">Trace{data && ` of ${subjectOf(data)}`}</span>
+        <span class="break">Trace{data && ` of ${subjectOf(data, tenant)}`}</span>
       </Title>
       <Problem error={error} />
       {!data && !error && <Loading />}

@@ -6,10 +6,13 @@ import { plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { rulesOfText, rulesText } from "../lib/rules";
+import { useTenant } from "../lib/tenant_scope";
 import type { Changed, Role, Secret, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
+import { OwnUser } from "../ui/own_names";
 import { Check, Facts, Field, Loading, Pill, Problem, TextArea, Title } from "../ui/parts";
+import { Below } from "../ui/table";
 import { complain, tell } from "../ui/toast";
 import { PasswordInUse } from "./rotation";
 import { chosenTenant, TenantFields } from "./user_tenant";
@@ -89,12 +92,12 @@ function WithoutRole() {
   return <p class="notice notice-warn">Without a role or a rule, this configuration lets the user use any topic.</p>;
 }
 
-// user: to be changed; none: a new one. tenant: offered for a new one.
-export function UserForm({ user, tenant = "", close, done, generated }: { user?: User; tenant?: string; close: () => void } & Changing) {
+// user: to be changed; none: a new one.
+export function UserForm({ user, close, done, generated }: { user?: User; close: () => void } & Changing) {
   const [opened] = useState(user); // the revision that the operator saw
   const [name, setName] = useState(user?.name ?? "");
   const [password, setPassword] = useState("");
-  const [choice, setChoice] = useState({ tenant, outside: false });
+  const [choice, setChoice] = useState({ tenant: useTenant().name, outside: false });
   const [roles, setRoles] = useState(user?.roles.join(", ") ?? "");
   const [clientId, setClientId] = useState(user?.client_id ?? "");
   const [rules, setRules] = useState(rulesText(user?.rules ?? []));
@@ -190,13 +193,13 @@ function Actions({ user, ...changing }: { user: User } & Changing) {
   );
 }
 
-function Related({ name }: { name: string }) {
+function Related({ user: { name, tenant } }: { user: User }) {
   if (!useAllowed("GET clients")) return null;
   return (
     <p class="row links">
       <a href={hashOf("clients", null, { username: name })}>Its clients</a>
       <a href={hashOf("events", null, { username: name })}>Its logins</a>
-      <a href={hashOf("explain", null, { username: name })}>May it publish or subscribe?</a>
+      <a href={hashOf("explain", null, { tenant: tenant ?? "", username: name })}>May it publish or subscribe?</a>
     </p>
   );
 }
@@ -208,7 +211,9 @@ export function UserScreen({ name }: { name: string }) {
   return (
     <>
       <a class="back" href={hashOf("users")}>All users</a>
-      <Title aside={user && <Actions user={user} done={refresh} generated={setSecret} />}><span class="mono break">{name}</span></Title>
+      <Title aside={user && <Actions user={user} done={refresh} generated={setSecret} />}>
+        <span class="mono break"><OwnUser name={name} /></span>
+      </Title>
       <NewPassword secret={secret} hide={() => setSecret(null)} />
       <Problem error={error} />
       {!user && !error && <Loading />}
@@ -218,7 +223,7 @@ export function UserScreen({ name }: { name: string }) {
             <Facts
               rows={[
                 ["State", <Pill key="state">{user.disabled ? "disabled" : "enabled"}</Pill>],
-                ["Tenant", user.tenant ?? "none"],
+                ["Tenant", user.tenant ? <>{user.tenant}<Below>logs in as {name}</Below></> : "none"],
                 ["Roles", user.roles.length > 0 ? roleLinks : "–"],
                 ["Superuser", user.superuser ? "yes" : "no"],
                 ["Client id", user.client_id ?? "any"],
@@ -229,7 +234,7 @@ export function UserScreen({ name }: { name: string }) {
             />
           </div>
           {user.rules.length > 0 && <><h2>Own rules</h2><pre class="panel rules">{rulesText(user.rules)}</pre></>}
-          <Related name={name} />
+          <Related user={user} />
         </>
       )}
     </>

@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
 import { count, plural } from "../lib/format";
+import { useTenant } from "../lib/tenant_scope";
 import type { User } from "../lib/types";
 import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field } from "../ui/parts";
@@ -116,9 +117,9 @@ function DryRun({ report }: { report: Report }) {
   );
 }
 
-export function ImportForm({ tenant = "", close, done }: { tenant?: string; close: () => void; done: () => void }) {
+export function ImportForm({ close, done }: { close: () => void; done: () => void }) {
   const [file, setFile] = useState<File>();
-  const [options, setOptions] = useState({ ...DEFAULTS, tenant });
+  const [options, setOptions] = useState({ ...DEFAULTS, tenant: useTenant().name });
   const [tried, setTried] = useState<{ file: File; options: Options; report: Report }>();
   const report = tried?.file === file && tried?.options === options ? tried.report : null;
   const checked = report?.error_count === 0;

@@ -1,16 +1,12 @@
 // The tenant of new users. Where tenants exist, "no tenant" is a choice and never the result of an empty field.
-import { ask } from "../lib/api";
 import { usePoll } from "../lib/poll";
+import { useTenant } from "../lib/tenant_scope";
+import { hasTenants } from "../lib/tenants";
 import { Check, Field } from "../ui/parts";
 
 export interface TenantChoice {
   tenant: string;
   outside: boolean; // the operator has chosen "no tenant"; `tenant` is then empty
-}
-
-// False also for a tenant's token, whose users the node puts into that tenant.
-async function hasTenants(signal?: AbortSignal): Promise<boolean> {
-  return (await ask<{ has_tenants?: boolean }>("users", { parameters: { limit: 1 }, signal })).has_tenants ?? false;
 }
 
 // Returns the fields for a request that adds a user. Throws if the operator still has to choose.
@@ -29,6 +25,7 @@ interface TenantFieldsProps {
 
 export function TenantFields({ label, outsideLabel, choice, change }: TenantFieldsProps) {
   const { data: needed } = usePoll("has tenants", hasTenants, 5_000, false);
+  if (useTenant().name) return <p class="break">Tenant: <b>{choice.tenant}</b></p>;
   if (!needed && !choice.tenant && !choice.outside) return null;
   return (
     <>

@@ -3,18 +3,20 @@ import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import { plural } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
-import { hashOf, replaceQuery, type Route } from "../lib/route";
+import { replaceQuery, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
 import type { Secret, User } from "../lib/types";
 import { FormButton } from "../ui/form_dialog";
+import { UserLink } from "../ui/own_names";
 import { Empty, Field, Loading, Pill, Problem, Title } from "../ui/parts";
-import { Below, NameLink, Pages, Table, type Column } from "../ui/table";
+import { Below, Pages, Table, type Column } from "../ui/table";
 import { NewPassword, rightsOf, UserForm } from "./user";
 import { ImportForm } from "./user_import";
 
 const PAGE = 50;
 
 const COLUMNS: Column<User>[] = [
-  { title: "User", head: true, cell: (user) => <NameLink href={hashOf("users", user.name)} name={user.name} /> },
+  { title: "User", head: true, cell: (user) => <UserLink name={user.name} /> },
   {
     title: "State",
     cell: (user) => <><Pill>{user.disabled ? "disabled" : "enabled"}</Pill><Below>{user.passwords.length > 1 && "in rotation"}</Below></>,
@@ -25,8 +27,9 @@ const COLUMNS: Column<User>[] = [
 ];
 
 export function UsersScreen({ route }: { route: Route }) {
+  const tenant = useTenant().name;
   const filters = useSettled(JSON.stringify(route.query));
-  const { prefix, role, tenant } = JSON.parse(filters) as Record<string, string>;
+  const { prefix, role } = JSON.parse(filters) as Record<string, string>;
   const [cursors, setCursors] = useCursors(filters);
   const cursor = cursors[cursors.length - 1];
   const parameters = { prefix, role, tenant, limit: PAGE, cursor };
@@ -35,8 +38,8 @@ export function UsersScreen({ route }: { route: Route }) {
   5_000);
   const [secret, setSecret] = useState<Secret | null>(null);
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
-  const form = (close: () => void) => <UserForm tenant={route.query.tenant} close={close} done={refresh} generated={setSecret} />;
-  const importForm = (close: () => void) => <ImportForm tenant={route.query.tenant} close={close} done={refresh} />;
+  const form = (close: () => void) => <UserForm close={close} done={refresh} generated={setSecret} />;
+  const importForm = (close: () => void) => <ImportForm close={close} done={refresh} />;
   const actions = (
     <div class="row">
       <FormButton needs="POST user-import" label="Import" form={importForm} />
@@ -47,14 +50,13 @@ export function UsersScreen({ route }: { route: Route }) {
     <>
       <Title aside={actions}>Users</Title>
       <p class="quiet">
-        {data && `${plural(data.total, "built-in user")}. `}
-        They log in at listeners that have an authenticator of type <code>builtin</code>.
+        {tenant ? `The built-in users of ${tenant}. ` : data && `${plural(data.total, "built-in user")}. `}
+        They log in at listeners that have an authenticator of type <code>builtin</code>{tenant && <>, as <code>{tenant}:NAME</code></>}.
       </p>
       <NewPassword secret={secret} hide={() => setSecret(null)} />
       <form class="filters" role="search" aria-label="Users" onSubmit={(event) => event.preventDefault()}>
         <Field id="prefix" label="Name begins with" value={route.query.prefix ?? ""} onInput={set("prefix")} mono />
         <Field id="role" label="Has the role" value={route.query.role ?? ""} onInput={set("role")} />
-        <Field id="tenant" label="Tenant" value={route.query.tenant ?? ""} onInput={set("tenant")} mono />
       </form>
       <Problem error={error} />
       {!data && !error && <Loading />}

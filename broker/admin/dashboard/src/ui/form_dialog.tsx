@@ -8,12 +8,13 @@ import { tell } from "./toast";
 interface FormProps {
   title: string;
   action: string; // on the button that submits
+  danger?: boolean;
   submit: () => Promise<string | null>; // returns what was done, in words; null keeps the dialog open
   close: () => void;
   children: ComponentChildren;
 }
 
-export function FormDialog({ title, action, submit, close, children }: FormProps) {
+export function FormDialog({ title, action, danger, submit, close, children }: FormProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
@@ -41,7 +42,7 @@ export function FormDialog({ title, action, submit, close, children }: FormProps
         <Problem error={error} />
         <div class="row row-end">
           <button type="button" class="button" onClick={() => dialog.current?.close()}>Cancel</button>
-          <button type="submit" class="button button-full" disabled={busy}>{action}</button>
+          <button type="submit" class={danger ? "button button-danger-full" : "button button-full"} disabled={busy}>{action}</button>
         </div>
       </form>
     </dialog>
@@ -52,14 +53,15 @@ interface OpenerProps {
   needs: string; // the request that the form makes, see allows()
   label: string;
   primary?: boolean;
+  danger?: boolean;
   small?: boolean;
   form: (close: () => void) => ComponentChildren; // exists only while it is open, so it begins with fresh values
 }
 
-export function FormButton({ needs, label, primary, small, form }: OpenerProps) {
+export function FormButton({ needs, label, primary, danger, small, form }: OpenerProps) {
   const [open, setOpen] = useState(false);
   if (!useAllowed(needs)) return null;
-  const kind = ["button", primary && "button-full", small && "button-small"].filter(Boolean).join(" ");
+  const kind = ["button", primary && "button-full", danger && "button-danger", small && "button-small"].filter(Boolean).join(" ");
   return (
     <>
       <button type="button" class={kind} onClick={() => setOpen(true)}>{label}</button>

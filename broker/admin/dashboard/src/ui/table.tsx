@@ -1,6 +1,8 @@
 // A table from a list of columns, its pages, and the cells that several screens have.
 import type { ComponentChildren } from "preact";
-import { hashOf } from "../lib/route";
+import { hashOf, selectedTenant } from "../lib/route";
+import { tenantOfId, useTenant } from "../lib/tenant_scope";
+import { queueOfSession } from "../lib/work_queues";
 import { Scroll } from "./parts";
 
 export interface Column<T> {
@@ -67,13 +69,20 @@ export function NameLink({ href, name }: { href: string; name: string }) {
   return <a class={name.length <= UNBROKEN ? "mono nowrap" : "mono long-name"} href={href}>{name}</a>;
 }
 
-// The session of a connector or a work queue leads to that screen.
+// The session of a connector or a work queue leads to that screen. A link to a client outside the selected tenant leaves the tenant.
 export function ClientLink({ id }: { id: string | null | undefined }) {
+  const tenant = useTenant();
   if (!id) return <>–</>;
-  const queue = id.match(/^\$queue\/([^/]+)/)?.[1];
-  if (queue) return <NameLink href={hashOf("queues", queue)} name={id} />;
+  const queue = queueOfSession(id);
+  if (queue) return <NameLink href={hashOf("queues", queue, tenant.ownGroup(queue) === queue ? { tenant: "" } : {})} name={id} />;
   const connector = id.match(/^\$connector\/([^/]+)/)?.[1];
-  return <NameLink href={connector ? hashOf("connectors", connector) : hashOf("clients", id)} name={id} />;
+  if (connector) return <NameLink href={hashOf("connectors", connector)} name={id} />;
+  return (
+    <>
+      <NameLink href={hashOf("clients", id, tenantOfId(id) === selectedTenant() ? {} : { tenant: "" })} name={tenant.ownId(id)} />
+      <Below>{!tenant.hasId(id) && "outside the tenant"}</Below>
+    </>
+  );
 }
 
 // A second, quiet line of a cell.
