@@ -354,6 +354,7 @@ run_nightly_lane() {
         step "servers" - "$root/tests/helm/setup.sh" --servers "$root/build"
       MARKS="(nightly or servers) and not long" test_integration release
       MARKS="nightly or servers" test_helm release
+      ! has_micromamba tests/sqlite_versions.sh || step "versions of SQLite" - "$root/tests/sqlite_versions.sh"
       test_conformance_at_edge
       test_conformance_as_tenant
       step "load generator" "$results/bench.xml" run_ctest release "$results/bench.xml" -L integration

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -22,6 +23,7 @@
 #include "broker/routing/topic.h"
 #include "broker/rules/budget.h"
 #include "broker/rules/payload.h"
+#include "broker/rules/portable_sql.h"
 #include "broker/rules/sql_values.h"
 #include "broker/rules/value_functions.h"
 
@@ -145,6 +147,17 @@ std::string ShownName(std::string_view name) {
   return plain ? std::string(name) : absl::CHexEscape(AsAbsl(name));
 }
 
+constexpr size_t kLongestNumber = 64;
+
+// Returns nothing unless the text is wholly a decimal number.
+std::optional<double> NumberIn(std::string_view text) {
+  double value = 0;
+  const bool decimal = text.size() <= kLongestNumber &&
+                       text.find_first_not_of("0123456789+-.eE ") == std::string_view::npos;
+  if (decimal && absl::SimpleAtod(AsAbsl(text), &value) && std::isfinite(value)) return value;
+  return std::nullopt;
+}
+
 // These four return false if they cannot read a field of that type.
 bool SetNumber(sqlite3_context* call, const Json& field) {
   if (!field.is_number()) return false;
@@ -162,17 +175,15 @@ bool SetString(sqlite3_context* call, const Json& field) {
 
 // Also a boolean, and a text that is wholly a decimal number or names a boolean.
 bool SetAsNumber(sqlite3_context* call, const Json& field) {
-  constexpr size_t kLongestNumber = 64;
   if (field.is_boolean()) return SetNumber(call, field.get<bool>() ? 1 : 0);
   if (!field.is_string()) return SetNumber(call, field);
   const auto& text = field.get_ref<const std::string&>();
   if (text.size() > kLongestNumber) return false;
   const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
   if (word == "true" || word == "false") return SetNumber(call, word == "true" ? 1 : 0);
-  if (word.find_first_not_of("0123456789+-.e") != std::string::npos) return false;
   if (int64_t whole = 0; absl::SimpleAtoi(word, &whole)) return SetNumber(call, whole);
-  double value = 0;
-  return absl::SimpleAtod(word, &value) && std::isfinite(value) && SetNumber(call, value);
+  const std::optional<double> value = NumberIn(word);
+  return value && SetNumber(call, *value);
 }
 
 // Also a number or a boolean, as JSON writes it.
@@ -221,17 +232,25 @@ void FieldFunction(sqlite3_context* call, int count, sqlite3_value** arguments) 
   }
 }
 
-// The arguments are a value, whether it is compared with a text, and its name. Returns the value.
-void ComparedFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+// Returns null if the value fits its use.
+const char* MisfitOf(sqlite3_value* value, FieldUse use) {
+  const int type = sqlite3_value_type(value);
+  if (type == SQLITE_NULL || (type == SQLITE_TEXT) == (use == FieldUse::kComparedWithText))
+    return nullptr;
+  if (use == FieldUse::kComparedWithText)
+    return " is a number, but is compared with a text; use as_text()";
+  if (use == FieldUse::kComparedWithNumber)
+    return " is a text, but is compared with a number; use as_number()";
+  return NumberIn(TextOf(value)) ? nullptr : " is a text, but is used as a number; use as_number()";
+}
+
+// The arguments are a value, its FieldUse and its name. Returns the value.
+void WatchFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
   const Budget::Waiver waiver;
   sqlite3_result_value(call, arguments[0]);
-  const int type = sqlite3_value_type(arguments[0]);
-  const bool with_text = sqlite3_value_int(arguments[1]) != 0;
-  if (type == SQLITE_NULL || (type == SQLITE_TEXT) == with_text) return;
-  NoteOnce(ShownName(TextOf(arguments[2])) +
-               (with_text ? " is a number, but is compared with a text; use as_text()"
-                          : " is a text, but is compared with a number; use as_number()"),
-           &TableOf(call).notes().mistyped);
+  const auto use = static_cast<FieldUse>(sqlite3_value_int(arguments[1]));
+  if (const char* const misfit = MisfitOf(arguments[0], use))
+    NoteOnce(ShownName(TextOf(arguments[2])) + misfit, &TableOf(call).notes().mistyped);
 }
 
 void LevelFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
@@ -287,7 +306,7 @@ constexpr OwnFunction kOwnFunctions[] = {{"as_number", 0, FieldFunction<kAsNumbe
                                          {"text", 0, FieldFunction<kTextReader>},
                                          {"text", 1, FieldFunction<kTextReader>},
                                          {"text", 2, FieldFunction<kTextReader>},
-                                         {"skein_compared", 3, ComparedFunction},
+                                         {"skein_watch", 3, WatchFunction},
                                          {"level", 1, LevelFunction},
                                          {"property", 1, PropertyFunction},
                                          {"round", 2, RoundFunction},

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "broker/base/absl_view.h"
+#include "broker/rules/operand_types.h"
 #include "broker/rules/portable_functions.h"
 #include "broker/rules/sql_tokens.h"
 
@@ -16,11 +17,19 @@ std::string SqlLiteral(std::string_view text) {
   return "'" + absl::StrReplaceAll(AsAbsl(text), {{"'", "''"}}) + "'";
 }
 
+bool TakesNumbers(std::string_view function) {
+  return IsAmong(function,
+                 {"abs",   "acos",  "asin", "atan",  "atan2", "avg", "ceil",  "cos",   "degrees",
+                  "exp",   "floor", "ln",   "log10", "log2",  "mod", "pow",   "power", "radians",
+                  "round", "sign",  "sin",  "sqrt",  "sum",   "tan", "total", "trunc"});
+}
+
 class SqlRewriter {
  public:
   SqlRewriter(std::string_view sql, bool marks_elements)
       : tokens_(Tokenize(sql)),
         texts_(tokens_.begin(), tokens_.end()),
+        types_(tokens_),
         marks_elements_(marks_elements) {
     for (size_t i = 0; i < tokens_.size(); ++i) {
       has_bytes_ |= IsAmong(tokens_[i], {"payload_bytes", "unhex", "unbase64", "blob"}) ||
@@ -67,11 +76,16 @@ class SqlRewriter {
       GuardDocument(LastOperand(all.first(at)));
       GuardKey(FirstTerm(all.subspan(at + 1)));
     } else if (const std::optional<SqlComparison> both = ComparisonAt(all, at)) {
-      WatchType(both->left, TypeOfOperand(both->right));
-      WatchType(both->right, TypeOfOperand(both->left));
+      WatchComparison(both->left, both->right);
+    } else if (IsArithmetic(all[at]) && EndsOperand(TokenAt(all, at - 1))) {
+      Watch(LastOperand(all.first(at)), FieldUse::kAsNumber);
+      Watch(FirstOperand(all.subspan(at + 1)), FieldUse::kAsNumber);
     } else {
-      GuardCall(all[at], ArgumentsOf(all.subspan(at + 1)));
+      const std::vector<Tokens> arguments = ArgumentsOf(all.subspan(at + 1));
+      GuardCall(all[at], arguments);
+      WatchCall(all[at], arguments);
     }
+    WatchCondition(at);
   }
 
   void GuardCall(const std::string_view& name, const std::vector<Tokens>& arguments) {
@@ -128,25 +142,58 @@ class SqlRewriter {
     }
   }
 
-  void WatchType(Tokens operand, SqlType wanted) {
+  void WatchComparison(Tokens left, Tokens right) {
+    for (const auto& [one, other] : {std::pair(left, right), std::pair(right, left)}) {
+      const SqlType type = types_.Of(other);
+      if (type == SqlType::kNumber) Watch(one, FieldUse::kComparedWithNumber);
+      if (type == SqlType::kText) Watch(one, FieldUse::kComparedWithText);
+    }
+  }
+
+  void WatchCall(std::string_view name, const std::vector<Tokens>& arguments) {
+    if (arguments.empty()) return;
+    const Tokens first = arguments[0];
+    if (IsAmong(name, {"min", "max", "nullif"}) && arguments.size() > 1) {
+      WatchComparison(first, arguments[1]);
+    } else if (IsAmong(name, {"cast"}) && first.size() > 2) {
+      if (IsAmong(first.back(), {"real", "float", "double", "int", "integer", "numeric"}))
+        Watch(first.first(first.size() - 2), FieldUse::kAsNumber);
+    } else if (TakesNumbers(name)) {
+      for (const Tokens argument : arguments)
+        Watch(argument, FieldUse::kAsNumber);
+    }
+  }
+
+  // A field that is a whole condition. SQLite reads it as a number, so "true" is false.
+  void WatchCondition(size_t at) {
+    const std::string_view before = TokenAt(tokens_, at - 1);
+    if (IsAmong(before, {"between"})) within_between_ = true;
+    if (IsAmong(before, {"and"}) && std::exchange(within_between_, false)) return;
+    if (!IsAmong(before, {"", "where", "and", "or", "not"}) ||
+        IsAmong(TokenAt(tokens_, at - 2), {"is"}))
+      return;
+    const Tokens operand = FirstOperand(Tokens(tokens_).subspan(at));
+    if (IsAmong(TokenAt(tokens_, at + operand.size()), {"", ")", "and", "or", "then"}))
+      Watch(operand, FieldUse::kAsNumber);
+  }
+
+  void Watch(Tokens operand, FieldUse use) {
     constexpr size_t kLongestName = 80;
-    const std::string_view operation = OperationOf(operand);
-    const bool passes_on = IsAmong(operation, {"coalesce", "ifnull", "nullif", "iif"});
-    const bool is_field = IsElement(operand) || HasAny(passes_on ? operand : Tokens(&operation, 1),
-                                                       {"->>", "json_extract"});
-    if (wanted == SqlType::kUnknown || !is_field) return;
+    if (types_.Of(operand) != SqlType::kField) return;
     const std::string_view name(operand.front().begin(), operand.back().end());
-    Wrap("skein_compared(", operand,
-         (wanted == SqlType::kText ? ", 1, " : ", 0, ") + SqlLiteral(name.substr(0, kLongestName)) +
-             ")");
+    Wrap("skein_watch(", operand,
+         ", " + std::to_string(static_cast<int>(use)) + ", " +
+             SqlLiteral(name.substr(0, kLongestName)) + ")");
   }
 
   const std::vector<std::string_view> tokens_;
   std::vector<std::string> texts_;  // what each token becomes
+  const OperandTypes types_;
   std::vector<Wrapping> wraps_;
   const bool marks_elements_;
   bool has_bytes_ = false;
   bool value_is_alias_ = false;
+  bool within_between_ = false;  // its AND is still to come
 };
 
 }  // namespace

@@ -27,7 +27,7 @@ namespace {
 constexpr const char* kAllowedFunctions =
     "number text as_number as_text level property "
     "base64 unbase64 unhex uint_be uint_le int_be int_le float_be float_le format_time parse_time "
-    "strftime unixepoch skein_compared skein_json skein_key skein_path skein_value "
+    "strftime unixepoch skein_json skein_key skein_path skein_value skein_watch "
     "-> ->> json json_array json_array_length json_extract json_group_array json_group_object "
     "json_insert json_object json_quote json_remove json_replace json_set json_type "
     "char glob hex instr length like lower ltrim replace rtrim substr substring trim unicode upper "

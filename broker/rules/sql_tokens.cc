@@ -67,17 +67,6 @@ size_t StartOfLastTerm(Tokens tokens) {
   return at >= 2 && tokens[at - 1] == "." ? at - 2 : at;
 }
 
-bool IsArithmetic(std::string_view token) {
-  return IsAmong(token, {"+", "-", "*", "/", "%", "&", "|", "~", "<<", ">>"});
-}
-
-Tokens FirstOperand(Tokens tokens) {
-  size_t size = FirstTerm(tokens).size();
-  while (JoinsTerms(TokenAt(tokens, size)))
-    size += 1 + FirstTerm(tokens.subspan(size + 1)).size();
-  return tokens.first(size);
-}
-
 }  // namespace
 
 std::vector<std::string_view> Tokenize(std::string_view sql,
@@ -107,6 +96,14 @@ bool HasAny(Tokens tokens, SqlWords words) {
 int DepthChange(std::string_view token) {
   if (token == "(") return 1;
   return token == ")" ? -1 : 0;
+}
+
+bool IsArithmetic(std::string_view token) {
+  return IsAmong(token, {"+", "-", "*", "/", "%", "&", "|", "~", "<<", ">>"});
+}
+
+bool EndsOperand(std::string_view token) {
+  return token == ")" || token.ends_with('\'') || IsNumberToken(token) || NamesFunction(token);
 }
 
 bool IsNumberToken(std::string_view token) {
@@ -164,6 +161,13 @@ Tokens FirstTerm(Tokens tokens) {
   return tokens.first(size);
 }
 
+Tokens FirstOperand(Tokens tokens) {
+  size_t size = FirstTerm(tokens).size();
+  while (JoinsTerms(TokenAt(tokens, size)))
+    size += 1 + FirstTerm(tokens.subspan(size + 1)).size();
+  return tokens.first(size);
+}
+
 Tokens LastOperand(Tokens tokens) {
   size_t at = StartOfLastTerm(tokens);
   while (JoinsTerms(TokenAt(tokens, at - 1)))
@@ -196,22 +200,6 @@ std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at) {
   if (IsArithmetic(TokenAt(tokens, begin + found.right.size())))
     found.right = tokens.subspan(begin, found.right.size() + 1);
   return found;
-}
-
-SqlType TypeOfOperand(Tokens operand) {
-  if (operand.size() > 1 && (IsArithmetic(operand.front()) || IsArithmetic(operand.back())))
-    return SqlType::kNumber;
-  const std::string_view operation = OperationOf(operand);
-  if (IsNumberToken(ColumnOf(operand)) || IsAmong(ColumnOf(operand), {"true", "false"}) ||
-      IsAmong(operation,
-              {"number", "as_number", "abs", "round", "length", "parse_time", "unixepoch", "int_be",
-               "int_le", "uint_be", "uint_le", "float_be", "float_le"}))
-    return SqlType::kNumber;
-  const bool text =
-      LiteralOf(operand) || IsAmong(operation, {"||", "->", "text", "as_text", "level", "property",
-                                                "hex", "base64", "lower", "upper", "trim",
-                                                "replace", "substr", "format_time", "strftime"});
-  return text ? SqlType::kText : SqlType::kUnknown;
 }
 
 }  // namespace skein::rules

@@ -28,6 +28,9 @@ inline std::string_view TokenAt(Tokens tokens, size_t at) {
   return at < tokens.size() ? tokens[at] : "";
 }
 int DepthChange(std::string_view token);
+bool IsArithmetic(std::string_view token);
+// Returns true if a - or * behind the token has two operands.
+bool EndsOperand(std::string_view token);
 bool IsNumberToken(std::string_view token);
 // Returns the text if the tokens are one 'literal'.
 std::optional<std::string> LiteralOf(Tokens tokens);
@@ -42,6 +45,7 @@ JsonRole RoleOfArgument(std::string_view function, size_t index);
 // A term is a literal, a column, a call, a CASE or a parenthesis. An operand is a chain of terms
 // with ||, -> and ->> between them.
 Tokens FirstTerm(Tokens tokens);
+Tokens FirstOperand(Tokens tokens);
 Tokens LastOperand(Tokens tokens);
 // The last operator of the chain, or else the name of the function; otherwise empty.
 std::string_view OperationOf(Tokens operand);
@@ -53,9 +57,5 @@ struct SqlComparison {
 // Returns nothing unless that token compares two operands. A side with arithmetic is cut off after
 // its nearest operator.
 std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at);
-
-enum class SqlType : char { kUnknown, kNumber, kText };
-// As far as a literal, an operator or a function shows it.
-SqlType TypeOfOperand(Tokens operand);
 
 }  // namespace skein::rules

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
+#include "broker/rules/operand_types.h"
 #include "broker/rules/portable_functions.h"
 #include "broker/rules/sql_text.h"
 #include "broker/rules/sql_tokens.h"
@@ -15,24 +16,16 @@ namespace {
 
 using SqlDoubt = const char*;  // null: there is none
 
-// Otherwise a name such as `payload` may be the alias of anything.
-bool ReadsMessagesDirectly(Tokens tokens) {
-  for (size_t i = 1; i < tokens.size(); ++i) {
-    if (tokens[i] == "(" && IsAmong(tokens[i - 1], {"as", "materialized", "from", "join"}))
-      return false;
-  }
-  return HasAny(tokens, {"messages"}) || !IsAmong(TokenAt(tokens, 0), {"select"});
-}
-
-SqlDoubt DoubtOfComparison(Tokens one, Tokens other, bool direct) {
+SqlDoubt DoubtOfComparison(Tokens one, Tokens other, const OperandTypes& types) {
   if (IsAmong(ColumnOf(one), {"null"}))
     return "a comparison with NULL is never true; write IS NULL or IS NOT NULL";
-  const std::string_view column = direct ? ColumnOf(one) : "";
-  SqlType type = TypeOfOperand(one);
-  if (IsAmong(column, {"payload", "topic", "client_id", "username", "time"})) type = SqlType::kText;
-  if (IsAmong(column, {"time_ms", "payload_size", "retain"})) type = SqlType::kNumber;
-  const SqlType other_type = TypeOfOperand(other);
-  if (type != other_type && type != SqlType::kUnknown && other_type != SqlType::kUnknown)
+  const std::string_view column = types.MessageColumnOf(one);
+  const SqlType type = types.Of(one);
+  const SqlType other_type = types.Of(other);
+  if (type == SqlType::kField && other_type == SqlType::kField)
+    return "this compares two fields with the types that the device has sent, and \"9\" is greater "
+           "than 10; read them with as_number() or as_text()";
+  if (type == SqlType::kText && other_type == SqlType::kNumber)
     return "this compares a text with a number, and any text is greater than any number; use "
            "as_number(), CAST(... AS REAL) or quotes to give both sides one type";
   const std::optional<std::string> literal = LiteralOf(other);
@@ -78,15 +71,15 @@ SqlDoubt DoubtOfKey(const std::optional<std::string>& key) {
   return R"(this names one key, not a path; write '$.a.b' for a path, or '$."a.b"' for the key)";
 }
 
-SqlDoubt DoubtOfToken(Tokens tokens, size_t at, bool direct) {
+SqlDoubt DoubtOfToken(Tokens tokens, size_t at, const OperandTypes& types) {
   const std::string_view token = tokens[at];
   const Tokens rest = tokens.subspan(at + 1);
   if (const std::optional<SqlComparison> both = ComparisonAt(tokens, at)) {
     if (IsAmong(token, {"<", "<=", ">", ">="}) &&
         IsAmong(TokenAt(rest, both->right.size()), {"<", "<=", ">", ">="}))
       return "a < b < c compares 0 or 1 with c; write BETWEEN or AND";
-    const SqlDoubt doubt = DoubtOfComparison(both->left, both->right, direct);
-    return doubt != nullptr ? doubt : DoubtOfComparison(both->right, both->left, direct);
+    const SqlDoubt doubt = DoubtOfComparison(both->left, both->right, types);
+    return doubt != nullptr ? doubt : DoubtOfComparison(both->right, both->left, types);
   }
   if (token == "->" || token == "->>") return DoubtOfKey(LiteralOf(FirstTerm(rest)));
   if (token == "+" && (LiteralOf(LastOperand(tokens.first(at))) || LiteralOf(FirstTerm(rest))))
@@ -119,9 +112,9 @@ std::vector<std::string> SqlWarnings(std::string_view sql) {
   };
   std::vector<std::string_view> comments;
   const std::vector<std::string_view> tokens = Tokenize(sql, &comments);
-  const bool direct = ReadsMessagesDirectly(tokens);
+  const OperandTypes types(tokens);
   for (size_t i = 0; i < tokens.size(); ++i)
-    warn(tokens[i], DoubtOfToken(tokens, i, direct));
+    warn(tokens[i], DoubtOfToken(tokens, i, types));
   for (const std::string_view comment : comments) {
     if (HidesClause(comment, sql))
       warn(comment,

@@ -33,6 +33,14 @@ def trials(site, condition, payload):
     ("payload->>'t' > 80", '{"t": "20"}', "payload->>'t' is a text"),
     *((each, '{"t": "20"}', "is a text") for each in (
         "coalesce(payload->>'t', 0) > 80", "payload->>'t' > 40 * 2", "70 + 10 < payload->>'t'", "CASE payload->>'t' WHEN 20 THEN 1 END")),
+    *((each, '{"t": "20"}', "is a text, but is compared") for each in (
+        "(SELECT u > 80 FROM (SELECT r.t u FROM (SELECT payload->>'t' AS t) r))", "(SELECT max(value) FROM json_each(payload)) > 80",
+        "(WITH r(a, t) AS (SELECT 1, payload->>'t') SELECT t > 80 FROM r)", "max(payload->>'t', 80) IS NULL", "payload->>'t' < time_ms",
+        "CASE WHEN 1 THEN payload->>'t' END > 80")),
+    *((each, '{"t": "fault"}', "is used as a number") for each in (
+        "payload->>'t' * 1.8 + 32 > 80", "100 - payload->>'t' > 80", "round(payload->>'t', 1) > 80", "CAST(payload->>'t' AS REAL) > 80",
+        "(SELECT avg(value) FROM json_each(payload))", "(SELECT t / 10 FROM (SELECT payload->>'t' AS t))", "1 AND payload->>'t'")),
+    ("payload->>'t' > payload->>'limit'", "{}", "two fields"),
     ("CASE level(2) WHEN 7 THEN 1 END", "", "a text with a number"),
     ("'1' = (json_extract(payload, '$.t'))", '{"t": 1}', "is a number"),
     ("(SELECT 1 FROM json_each(payload) WHERE value > 80)", '["1", "2"]', "value is a text"),
@@ -66,6 +74,9 @@ def test_a_trial_warns(site, condition, payload, warning):
     ("payload->>'40001' > 80", '{"40001": 81}'),
     ("level(2) + 0 = 7 AND 1 * level(2) = 7 AND CAST(level(2) AS REAL) = 7 AND length(payload) > 0 AND payload = '1'", "1"),
     ("(SELECT 1 FROM json_each(payload) WHERE as_text(value, '$') = 'ON')", '["ON"]'),
+    ("payload->>'t' * 2 = 171 AND payload->'a'->>-1 - 1 = 1 AND payload->>'on'", '{"t": "85.5", "a": [1, 2], "on": true}'),
+    ("(SELECT t = '7' FROM (SELECT CAST(t AS REAL) AS t FROM (SELECT payload->>'t' AS t)))", '{"t": 7}'),
+    ("(SELECT count(*) FROM json_each(payload) WHERE value BETWEEN 'a' AND payload->>0) = 1", '["b"]'),
     ("(SELECT payload > 1 FROM (SELECT 2 AS payload))", ""),
     ("coalesce(payload_base64, 1) -- hot and cold\n-- AND 0\n", "")])
 def test_a_sound_statement_gets_no_warning(site, condition, payload):

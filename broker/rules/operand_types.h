@@ -1,0 +1,47 @@
+// The types of a statement's operands, as far as its text shows them.
+//
+// Purpose: SQLite compares and adds values of any type without an error. PortableSql() watches the
+// operands whose type a device chooses, and SqlWarnings() names the mistakes that are certain.
+// Thread: pure. The tokens must outlive the object.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "broker/rules/sql_tokens.h"
+
+namespace skein::rules {
+
+enum class SqlType : char {
+  kUnknown,
+  kNumber,
+  kText,
+  kField,  // the type that the value has in the JSON: from ->>, json_extract() or json_each()
+};
+
+class OperandTypes {
+ public:
+  explicit OperandTypes(Tokens statement);
+
+  SqlType Of(Tokens operand) const;
+  // Like ColumnOf(), but empty if the name may be an alias instead of a column of `messages`.
+  std::string_view MessageColumnOf(Tokens operand) const {
+    return reads_messages_directly_ ? ColumnOf(operand) : "";
+  }
+
+ private:
+  // A field is followed through so many aliases, and through so many calls or parentheses.
+  static constexpr int kDeepest = 8;
+
+  void ReadAliases(Tokens statement);
+  void AddAlias(std::string_view name, Tokens operand);
+  bool IsField(Tokens operand, int depth = 0) const;
+
+  const bool reads_messages_directly_;
+  std::set<std::string> fields_ = {"value", "atom"};
+  // Aliases with a CAST or COLLATE. A function around them would change how they are compared.
+  std::set<std::string> declared_;
+};
+
+}  // namespace skein::rules
