@@ -79,10 +79,8 @@ def disk_limits(tmp_path, connectors, *arguments):
     (values := tmp_path / f"{connectors}.yaml").write_text(yaml.safe_dump({"config": {"connectors": hooks}}))
     documents = render("-f", str(values), *arguments)
     limits = yaml.safe_load(config_of(documents))["limits"]
-    assert "max_total_connector_bytes" not in limits, "older programs refuse it in the file"
-    variables = documents["StatefulSet", "mq-skeinmq"]["spec"]["template"]["spec"]["containers"][0]["env"]
-    (limits["max_total_connector_bytes"],) = [each["value"] for each in variables if each["name"].endswith("MAX_TOTAL_CONNECTOR_BYTES")]
     limits.update(definitions_of(documents)["limits"])
+    del limits["when_node_full"]
     mib = {key: None if value == "unlimited" else int(value.removesuffix("MiB")) for key, value in limits.items()}
     return mib, mib["max_total_connector_bytes"]
 

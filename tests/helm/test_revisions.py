@@ -147,7 +147,7 @@ def test_the_chart_moves_the_keys_that_a_definitions_file_takes(tmp_path):
     {"connectors": [RULE]}, {"queues": [{"name": "jobs", "from": "jobs/#"}]}, {"presence": {"events": True}},
     {"targets": [{"name": "crm", "type": "http", "url": "https://crm.example/"}]}, {"topic_limits": [{"filter": "a", "publish_rate": 5}]},
     {"limits": {"max_total_queued_bytes": "2GiB", "when_node_full": "refuse", "max_total_connector_bytes": "1GiB"}}], ids=json.dumps)
-@pytest.mark.parametrize("values", [(), ARGO, ("--set", "image.tag=next")], ids=["defaults", "argo", "own tag"])
+@pytest.mark.parametrize("values", [(), ARGO, ("--set", "image.tag=next"), ENV_FROM], ids=["defaults", "argo", "own tag", "envFrom"])
 def test_definitions_and_limits_replace_no_pod(tmp_path, values, config):
     changed = render(*values, *(f"--set-json=config.{key}={json.dumps(value)}" for key, value in config.items()))
     assert template_of(changed) == template_of(render(*values))
@@ -167,14 +167,8 @@ def test_running_pods_get_no_definitions_that_are_meant_for_their_successors(api
     assert theirs not in render_at(api, *queue, "--set", "image.tag=next")["ConfigMap", f"{BROKER}-access"]["data"]
 
 
-def test_a_variable_still_overrides_a_limit_under_config():
-    documents = render("--set", "config.limits.max_sessions=5,extraEnv[0].name=SKEINMQ_LIMITS_MAX_SESSIONS",
-                       "--set-string", "extraEnv[0].value=6")
-    assert definitions_of(documents) == {} and yaml.safe_load(config_of(documents))["limits"]["max_sessions"] == 5
-
-
 @pytest.mark.parametrize("values", [(), WITH_RULE, OLDER, ("--set", "config.limits.max_connector_queued_bytes=1GiB")])
-def test_env_from_overrides_limits_under_config_and_the_defaults_of_the_chart(tmp_path, values):
+def test_variables_override_limits_under_config_and_the_defaults_of_the_chart(tmp_path, values):
     documents = render(*ENV_FROM, *values, "--set", "config.limits.max_sessions=5,cluster.enabled=false,replicaCount=1")
     wanted = {"max_sessions": "6", "max_total_connector_bytes": "7MiB", "max_outbox_bytes": "8MiB"}
     environment = {f"SKEINMQ_LIMITS_{key.upper()}": value for key, value in wanted.items()}
@@ -187,15 +181,16 @@ def test_env_from_overrides_limits_under_config_and_the_defaults_of_the_chart(tm
     assert {key: str(yaml.safe_load(printed)["limits"][key]) for key in wanted} == wanted
 
 
-def test_with_env_from_definitions_still_replace_no_pod():
-    assert template_of(render(*ENV_FROM, *WITH_RULE)) == template_of(render(*ENV_FROM))
-    assert definitions_of(render(*ENV_FROM, *WITH_RULE)) == {"connectors": [RULE]}
-
-
 def test_an_older_image_gets_nothing_that_it_lacks():
     documents = render(*WITH_RULE, *OLDER, "--set", "config.limits.max_connector_queued_bytes=1GiB")
     assert yaml.safe_load(config_of(documents))["connectors"] == [RULE]
     assert not re.findall("definitions_file|skip-absent-files|max_total_connector_bytes", str(documents).lower())
+
+
+def test_an_older_image_gets_newer_defaults_as_variables():
+    documents = render(*WITH_RULE, *OLDER)
+    for key in ("when_node_full", "max_total_connector_bytes"):
+        assert key not in config_of(documents) and f"SKEINMQ_LIMITS_{key.upper()}" in json.dumps(template_of(documents))
 
 
 def test_an_image_that_runs_without_a_definitions_file_keeps_doing_so(api):

@@ -282,7 +282,7 @@ constexpr Field kKeys[] = {
     Text<&Config::definitions_file>(
         "definitions_file", kPath,
         "A file with more definitions, and with limits that reload. Its lists are added to those "
-        "here, and its other keys override all sources.")
+        "here, and its other keys override the main file.")
         .Reloads(),
     Records("targets", kMaps, &kTargets,
             "Addresses and credentials that connectors can name, see below.")

@@ -40,9 +40,8 @@ void ReadTenantsFile(Config* config, Problems* problems) {
   config->tenant_list = std::move(read.tenant_list);
 }
 
-void ReadDefinitionsFile(const Sources& sources, Config* config, Problems* problems,
+void ReadDefinitionsFile(const std::string& file, Config* config, Problems* problems,
                          Origins* origins) {
-  const std::string file = sources.last_good ? LastGoodFileOf(*config) : config->definitions_file;
   absl::StatusOr<std::string> text = ReadFile(file);
   if (!text.ok()) {
     problems->errors.emplace_back(text.status().message());
@@ -426,6 +425,23 @@ void CheckAuthorization(const Config& config, Problems* problems) {
       "subscribe; give authorization.file, or authorization.allow_without_rules: true");
 }
 
+void ApplyOverrides(const Sources& sources, Config* config, Problems* problems, Origins* origins) {
+  ReadEnvironment(sources.environment, config, problems, origins);
+  for (const Assignment& assignment : sources.sets)
+    Apply(assignment, "flag", config, problems, origins);
+  for (const Assignment& assignment : sources.flags)
+    Apply(assignment, "flag", config, problems, origins);
+}
+
+// A variable or a flag may name the file, although both override its keys. Empty: there is none.
+std::string DefinitionsFileOf(const Sources& sources, Config config) {
+  Problems reported_later;
+  Origins unread;
+  ApplyOverrides(sources, &config, &reported_later, &unread);
+  if (config.definitions_file.empty()) return {};
+  return sources.last_good ? LastGoodFileOf(config) : config.definitions_file;
+}
+
 }  // namespace
 
 Config Load(const Sources& sources, Problems* problems, Origins* origins) {
@@ -434,15 +450,12 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   if (origins == nullptr) origins = &unread;
   origins->clear();
   if (!sources.file.empty()) ReadConfigFile(sources.file, &config, problems, origins);
-  ReadEnvironment(sources.environment, &config, problems, origins);
-  for (const Assignment& assignment : sources.sets)
-    Apply(assignment, "flag", &config, problems, origins);
-  for (const Assignment& assignment : sources.flags)
-    Apply(assignment, "flag", &config, problems, origins);
+  if (const std::string file = DefinitionsFileOf(sources, config); !file.empty())
+    ReadDefinitionsFile(file, &config, problems, origins);
+  ApplyOverrides(sources, &config, problems, origins);
   ReplaceListeners(sources.listen, &config, problems);
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
   if (!config.tenants_file.empty()) ReadTenantsFile(&config, problems);
-  if (!config.definitions_file.empty()) ReadDefinitionsFile(sources, &config, problems, origins);
   CompleteQuota(*origins, &config.limits);
   CompleteRetained(*origins, &config);
   TellApart(&config);

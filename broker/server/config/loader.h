@@ -1,6 +1,6 @@
 // Layers the sources of configuration.
 //
-// Purpose: defaults < file < environment < --set < dedicated flags < definitions_file. Every source
+// Purpose: defaults < file < definitions_file < environment < --set < dedicated flags. Every source
 // is told by name in errors. Reads those two files and tenants.file, and nothing else from outside.
 // Thread: any.
 #pragma once

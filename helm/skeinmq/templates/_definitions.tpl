@@ -47,8 +47,8 @@ tell its age. So `auto` takes an image for an older one only if pods run it with
 
 {{/*
 Sets .mq.config, the whole configuration, and its two parts: .mq.fixed belongs to a revision of the pods, and .mq.definitions
-reloads. The second overrides the first, and the environment too. So a key that extraEnv names stays in the first.
-With envFrom, whose variables are unknown, only the lists reload. .mq.connectorQuota is the default that skeinmq.env sets, if any.
+reloads. The second overrides the first, and variables override both. .mq.newerLimits has the defaults that older programs take only
+as variables.
 */}}
 {{- define "skeinmq.divideConfig" -}}
 {{- $v := .Values -}}
@@ -57,32 +57,29 @@ With envFrom, whose variables are unknown, only the lists reload. .mq.connectorQ
 {{- $live := dict -}}
 {{- $variables := toJson $v.extraEnv -}}
 {{- $ownFile := or $given.definitions_file (contains `"SKEINMQ_DEFINITIONS_FILE"` $variables) -}}
-{{- $reloads := and (eq (include "skeinmq.imageIsCurrent" .) "true") (not $ownFile) -}}
-{{- $listsOnly := and $reloads $v.envFrom -}}
+{{- $current := eq (include "skeinmq.imageIsCurrent" .) "true" -}}
+{{- $reloads := and $current (not $ownFile) -}}
 {{- $eighth := and $v.persistence.enabled (include "skeinmq.eighthOfVolume" .) -}}
 
-{{- /* Connectors take half of the outbox's room, unless that may override a variable. */ -}}
-{{- if and $eighth (or $given.connectors $given.targets) (not $listsOnly) (not (contains "MAX_OUTBOX_BYTES" $variables)) -}}
+{{- /* Connectors take half of the outbox's room. */ -}}
+{{- if and $eighth (or $given.connectors $given.targets) -}}
   {{- $_ := set $live "limits" (dict "max_outbox_bytes" $eighth) -}}
 {{- end -}}
 
-{{- /* The connectors' quota must not undercut a limit that the values give to one connector. Older programs take it only as a
-variable, which overrides envFrom. */ -}}
+{{- /* The connectors' quota must not undercut a limit that the values give to one connector. As a variable it would override envFrom. */ -}}
+{{- $newer := dict "when_node_full" "drop" -}}
 {{- $limited := contains "max_connector_queued_bytes" (toJson $given) -}}
 {{- $quota := and (not (lower $variables | regexMatch "max_(connector_queued|total_connector)_bytes")) $eighth -}}
-{{- if and $quota $limited $reloads (not $listsOnly) -}}
-  {{- $_ := mustMergeOverwrite $live (dict "limits" (dict "max_total_connector_bytes" "unlimited")) -}}
-{{- else if or $limited (and $v.envFrom (not $reloads) (not $given.connectors)) -}}
-  {{- $quota = "" -}}
-{{- else if and $quota $listsOnly -}}
-  {{- $_ := set $fixed.limits "max_total_connector_bytes" $quota -}}
+{{- if and $quota (or $current (not (or $limited (and $v.envFrom (not $given.connectors))))) -}}
+  {{- $_ := set $newer "max_total_connector_bytes" $quota -}}
+  {{- if $limited }}{{ $_ = mustMergeOverwrite $live (dict "limits" (dict "max_total_connector_bytes" "unlimited")) }}{{ end -}}
 {{- end -}}
+{{- if $current }}{{ $_ := mustMergeOverwrite $fixed (dict "limits" $newer) }}{{ end -}}
 
 {{- range $key := include "skeinmq.reloadingKeys" . | fromYamlArray -}}
   {{- $path := splitList "." $key -}}
   {{- $from := ternary $given (get $given (first $path)) (empty (rest $path)) -}}
-  {{- $isVariable := contains (printf `"SKEINMQ_%s"` (replace "." "_" $key | upper)) $variables -}}
-  {{- if and (kindIs "map" $from) (hasKey $from (last $path)) (not $isVariable) (not (and $listsOnly (rest $path))) -}}
+  {{- if and (kindIs "map" $from) (hasKey $from (last $path)) -}}
     {{- $moved := pick $from (last $path) -}}
     {{- $_ := mustMergeOverwrite $live (ternary $moved (dict (first $path) $moved) (empty (rest $path))) -}}
     {{- $_ = unset $from (last $path) -}}
@@ -95,7 +92,7 @@ variable, which overrides envFrom. */ -}}
 {{- $_ := set .mq "config" $whole -}}
 {{- $_ = set .mq "fixed" (ternary $fixed $whole $reloads) -}}
 {{- $_ = set .mq "definitions" (ternary $live dict $reloads) -}}
-{{- $_ = set .mq "connectorQuota" $quota -}}
+{{- $_ = set .mq "newerLimits" $newer -}}
 {{- $_ = set .mq "reloads" $reloads -}}
 {{- end -}}
 

@@ -51,8 +51,8 @@ securityContext: {{ ternary (omit .security "runAsUser" "runAsGroup" "fsGroup") 
 {{- define "skeinmq.env" -}}
 {{- $cluster := .Values.cluster -}}
 - {name: SKEINMQ_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-{{- $keys := dict "limits.when_node_full" "drop" }}
-{{- with .mq.connectorQuota }}{{ $_ := set $keys "limits.max_total_connector_bytes" . }}{{ end }}
+{{- $keys := dict }}
+{{- range $key, $value := .mq.newerLimits }}{{ $_ := set $keys (print "limits." $key) $value }}{{ end }}
 {{- if .mq.reloads }}
 - {name: SKEINMQ_DEFINITIONS_FILE, value: /etc/skeinmq/config/{{ include "skeinmq.definitionsName" . }}}
 {{- end }}

@@ -9,7 +9,7 @@ containers:
       fieldRef:
         fieldPath: metadata.name
   - name: SKEINMQ_DEFINITIONS_FILE
-    value: /etc/skeinmq/config/definitions-45a13fb3.yaml
+    value: /etc/skeinmq/config/definitions-e44b2282.yaml
   - name: POD_IP
     valueFrom:
       fieldRef:
@@ -34,10 +34,6 @@ containers:
     value: auto
   - name: SKEINMQ_CLUSTER_SEEDS
     value: mq-skeinmq-peers.iot.svc.cluster.local:7883
-  - name: SKEINMQ_LIMITS_MAX_TOTAL_CONNECTOR_BYTES
-    value: 512MiB
-  - name: SKEINMQ_LIMITS_WHEN_NODE_FULL
-    value: drop
   - name: SKEINMQ_USER_SECRETS_DIR
     value: /etc/skeinmq/users
   - name: SKEINMQ_USER_SECRETS_FILE

@@ -26,7 +26,9 @@ limits:
   max_connector_queued_bytes: 512MiB
   max_outbox_bytes: 1024MiB
   max_retained_bytes: 1024MiB
+  max_total_connector_bytes: 512MiB
   max_total_queued_bytes: 1536MiB
+  when_node_full: drop
 listeners:
 - authentication:
   - users
