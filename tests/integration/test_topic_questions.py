@@ -1,6 +1,7 @@
 """An authenticator's acl_url: a web server decides about each topic, on one node and on three."""
 
 import contextlib
+import itertools
 import signal
 import socket
 import struct
@@ -31,6 +32,7 @@ from topic_server import DIALECTS, TopicServer
 pytestmark = [pytest.mark.asan, pytest.mark.tsan]
 
 BUSY = 0x89
+WITH_WILL = 0x04
 
 
 @pytest.fixture
@@ -355,6 +357,26 @@ def test_relayed_clients_keep_their_order_with_aliases_and_every_qos(cluster):
                     device.send(wire.ack(5, wire.PUBREL, answer.packet_id))
                     device.expect(wire.PUBCOMP)
             device.disconnect()
+
+
+@pytest.mark.parametrize("end", ["takeover", "outage"])
+def test_a_disconnect_behind_a_waiting_publish_withdraws_the_will(cluster, web, end):
+    backend = backend_of(cluster.nodes["a"])
+    for number, (node, lasting, reason) in enumerate(itertools.product(cluster.nodes.values(), (False, True), (0, WITH_WILL))):
+        device = join(node, client_id="d1", lasting=lasting, will=wire.will(f"will/{number}"))
+        web.running.clear()
+        device.send(wire.publish(5, f"secret/{number}"))
+        wait_until(lambda number=number: web.asked(f"secret/{number}"), DEADLINE, "the server is asked")
+        device.send(wire.disconnect(5, reason))
+        ctl(node, "clients", "list")  # the owner of a relayed client has the bytes
+        if end == "takeover":
+            join(cluster.nodes["c" if node is cluster.nodes["b"] else "b"], client_id="d1").disconnect()
+        web.failure = (503, b"")
+        web.running.set()
+        device.expect_closed()
+        web.failure = None
+        if reason == WITH_WILL:
+            backend.take(topic=f"will/{number}")
 
 
 def test_rights_hold_through_a_reset_a_recheck_and_a_hand_over(cluster, web):

@@ -45,7 +45,7 @@ bool TopicAnswers::Require(Questions questions, TimeMs now) {
   return !waiting();
 }
 
-void TopicAnswers::RenewFilters(Questions subscriptions, TimeMs now) {
+void TopicAnswers::RenewStanding(Questions subscriptions, TimeMs now) {
   filters_due_ = kNever;
   for (const TopicQuestion& question : subscriptions) {
     Entry& entry = EntryOf(question);

@@ -34,7 +34,7 @@ class TopicAnswers {
   bool waiting() const { return awaited_ > 0; }
 
   // Asks about those subscriptions whose answer is expired or missing. Nothing waits for them.
-  void RenewFilters(Questions subscriptions, TimeMs now);
+  void RenewStanding(Questions subscriptions, TimeMs now);
   bool AreFiltersDue(TimeMs now) const { return filters_due_ <= now; }
 
   // Returns nothing if no question may be sent now.

@@ -43,6 +43,7 @@ ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
       listeners_(*env_.ports.listeners),
       read_buffer_(new char[kReadBytes]) {
   connections_.peer = [this](const Connection& connection) { return PeerOf(connection); };
+  connections_.read_last_input = [this](Connection& connection) { ReadLastInput(connection); };
 }
 
 // --- how connections come and go -----------------------------------------------------------------
@@ -194,7 +195,7 @@ void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
   if (connection.state == Connection::State::kFree || EventId(connection) != id) return;
   if (events.writable) connections_.MarkDirty(connection);
   // A hang-up is reported even while reading is paused. Nothing can be answered any more, so the
-  // remaining input is not read. But every first PUBLISH awaits an answer, also that of a device
+  // remaining input is not handled. But every first PUBLISH awaits an answer, also that of a device
   // that sends one reading and DISCONNECT: its hang-up is heard again after the answer.
   if (connection.read_paused && events.hung_up) {
     if (!connection.awaits_answers) return OnGone(connection);
@@ -232,6 +233,18 @@ bool ClientIo::ReadOnce(Connection& connection, net::Transport* transport, size_
   if (!net::ShouldReadAgain(transport, got.bytes, wanted)) return false;
   *left -= got.bytes;
   return true;
+}
+
+// During a takeover, read_buffer_ holds the CONNECT of the next connection.
+void ClientIo::ReadLastInput(Connection& connection) {
+  std::string chunk(kReadBytes, '\0');
+  for (size_t total = 0; total < kLastInputBytes;) {
+    const net::IoResult got =
+        SocketOf(connection, TransportOf(connection)).Read(chunk.data(), chunk.size());
+    if (got.status != net::IoStatus::kOk || got.bytes == 0) return;
+    connection.partial.append(chunk, 0, got.bytes);
+    total += got.bytes;
+  }
 }
 
 void ClientIo::ReadLater(Connection& connection) {

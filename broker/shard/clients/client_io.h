@@ -70,6 +70,7 @@ class ClientIo
 
  private:
   static constexpr size_t kReadBytes = 64 * 1024;
+  static constexpr size_t kLastInputBytes = 1024 * 1024;
 
   void Release(Connection& connection);
   // Call after output was written. Sends the session's next messages.
@@ -79,6 +80,7 @@ class ClientIo
   }
   // Returns false if nothing more can be read now.
   bool ReadOnce(Connection& connection, net::Transport* transport, size_t wanted, size_t* left);
+  void ReadLastInput(Connection& connection);
   void ReadLater(Connection& connection);
   bool Write(Connection& connection, net::Transport* transport);
   void EndHandshake(Connection& connection);

@@ -397,11 +397,30 @@ void Lifecycle::SendAway(Connection& connection, ReasonCode reason, const char* 
   connections_.MarkDirty(connection);
 }
 
+bool Lifecycle::HasWithdrawnWill(Connection& connection) {
+  if (!connection.read_paused || connection.session == kNoSession ||
+      sessions_[connection.session].will == nullptr)
+    return false;
+  connections_.read_last_input(connection);
+  const std::string input = std::exchange(connection.partial, {});
+  for (std::string_view rest = input;;) {
+    const mqtt::FrameResult next =
+        mqtt::NextFrame(rest, env_.limits.max_packet_size, connection.version);
+    if (next.status != mqtt::FrameStatus::kComplete) return false;
+    rest.remove_prefix(next.frame.size);
+    if (next.frame.type != mqtt::PacketType::kDisconnect) continue;
+    mqtt::Disconnect packet;
+    return !mqtt::DecodeDisconnect(next.frame, connection.version, &packet) &&
+           packet.reason == ReasonCode::kSuccess;
+  }
+}
+
 void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
   if (!connection.heard()) return;
   if (connection.open()) TellEnd(connection, reason, rule);
   const SessionSlot slot = connection.session;
-  const bool want_will = rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant;
+  const bool want_will = rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant &&
+                         !HasWithdrawnWill(connection);
   Detach(connection, EndReasonOf(reason, rule), want_will, rule);
   Linger(connection);
   if (slot != kNoSession) manager_.GoOffline(sessions_[slot], want_will);
@@ -436,13 +455,14 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
 void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
   const SessionSlot slot = connection.heard() ? connection.session : kNoSession;
   if (connection.state == Connection::State::kSentAway) why = EndReason::kDraining;
-  if (slot != kNoSession) Detach(connection, why, true);
+  const bool want_will = slot != kNoSession && !HasWithdrawnWill(connection);
+  if (slot != kNoSession) Detach(connection, why, want_will);
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
   if (slot == kNoSession) return;
   history_.NoteLeft(connection, sessions_[slot], /*orderly=*/false, "the network connection ended");
   env_.Log(LogLevel::kDebug, "client.lost", {{"client_id", sessions_[slot].client_id()}});
-  manager_.GoOffline(sessions_[slot], /*want_will=*/true);
+  manager_.GoOffline(sessions_[slot], want_will);
 }
 
 void Lifecycle::CloseAll(ReasonCode reason) {

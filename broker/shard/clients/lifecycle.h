@@ -126,6 +126,9 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
  private:
   std::optional<mqtt::Error> WhyNotNow(const Connection& connection, const mqtt::Connect& connect,
                                        const auth::Grant& grant);
+  // Returns true if a connection with a will has a DISCONNECT 0x00 behind packets that wait. Call
+  // it only as the connection ends, since it drops the input.
+  bool HasWithdrawnWill(Connection& connection);
   void TellEnd(Connection& connection, mqtt::ReasonCode reason, const char* rule);
   // Null: the client has been refused.
   session::Session* Create(Connection& connection, const auth::Grant& grant,

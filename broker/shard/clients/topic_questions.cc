@@ -127,11 +127,11 @@ void TopicQuestions::OnReply(const AnsweredTopic& answered) {
 
 void TopicQuestions::OnDelivery(const session::Session& session) {
   if (session.connected() && session.principal->answers->AreFiltersDue(env_.now))
-    RenewFilters(session);
+    RenewStanding(session);
 }
 
-void TopicQuestions::RenewFilters(const session::Session& session) {
-  session.principal->answers->RenewFilters(permissions_.StandingQuestionsOf(session), env_.now);
+void TopicQuestions::RenewStanding(const session::Session& session) {
+  session.principal->answers->RenewStanding(permissions_.StandingQuestionsOf(session), env_.now);
   Send(connections_[session.connection], *session.principal);
 }
 
@@ -154,7 +154,7 @@ bool TopicQuestions::WalkSome() {
     ++*visited;
     client.answers->KeepOnly(permissions_.StandingQuestionsOf(session));
     client.answers->Outdate();
-    RenewFilters(session);
+    RenewStanding(session);
   }
   if (end == connections_.slots()) walks_.pop_front();
   return !walks_.empty();

@@ -38,8 +38,9 @@ class TopicQuestions final : public Module,
 
   // A message is about to go to the session. It changes nothing that a delivery uses.
   void OnDelivery(const session::Session& session);
-  // Asks about those filters of a connected session whose answer is expired or missing.
-  void RenewFilters(const session::Session& session);
+  // Asks about the filters and the will of a connected session, if their answer is expired or
+  // missing.
+  void RenewStanding(const session::Session& session);
   void OnReply(const AnsweredTopic& answered);
   void Recheck(auth::TopicRecheck order);
 

@@ -76,7 +76,9 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   std::string_view ListenerName(const Connection& connection) const;
 
   std::function<Peer(const Connection&)> peer;  // of an open connection; ClientIo sets it
-  mqtt::ChunkPool chunks;                       // for Connection::out
+  // Appends to Connection::partial what the socket of a paused connection holds; ClientIo sets it.
+  std::function<void(Connection&)> read_last_input;
+  mqtt::ChunkPool chunks;  // for Connection::out
   // Clients empties these two at the end of the turn.
   std::vector<ConnectionSlot> dirty;
   std::vector<Departure> departures;

@@ -214,7 +214,7 @@ class Parts {
   clients::SessionManager manager_{uses_,    &stored_, &ends_,  &ended_,
                                    &owners_, &routes_, &wills_, &presence_};
   groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
-                                     if (worker.asks_about_topics) questions_.RenewFilters(worker);
+                                     if (worker.asks_about_topics) questions_.RenewStanding(worker);
                                      deliverer_.Pump(worker);
                                    }};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};

@@ -62,6 +62,19 @@ TEST(LastInputTest, AResetEndsAThrottledClientAtOnce) {
   }
 }
 
+TEST(LastInputTest, ADisconnectBehindThrottledPacketsWithdrawsTheWill) {
+  for (const bool reset : {false, true}) {
+    RelayedDevice test({.nodes = 3, .publish_rate = 1});
+    for (int i = 0; i < 30; ++i)
+      test.Play("d> publish - nobody x");
+    test.node().Feed(kDevice, Disconnect());
+    test.Play(reset ? "d drops"
+                    : "n> connect at=1 id=@d1 keep expiry=100\n d< disconnect 0x8e\n d< closed\n"
+                      "n< connack present");
+    EXPECT_EQ(ReceivedWithin(test.node(), 2'500), Counts());
+  }
+}
+
 TEST(LastInputTest, AHalfClosedClientStillGetsItsOutput) {
   RelayedDevice test({.nodes = 3, .publish_rate = 10});
   test.Play("d> subscribe 2 down\n d< suback 2 0x00");
