@@ -58,11 +58,11 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(self.found(), [])
 
     def test_the_manual_has_a_limit_of_words_and_the_reference_has_none(self):
-        self.write("docs/a.md", "word\n" * (tidy.MAX_MANUAL_WORDS - 1))
-        self.write("docs/b.md", "word\n")
-        self.write("docs/reference/c.md", "word\n")
+        self.write("docs/users.md", "word\n" * (tidy.MAX_MANUAL_WORDS - 1))
+        self.write("docs/rules.md", "word\n")
+        self.write("docs/reference/sql.md", "word\n")
         self.expect()
-        self.write("docs/b.md", "two words\n")
+        self.write("docs/rules.md", "two words\n")
         self.expect("docs/*.md has 28001 words; allowed: 28000")
 
     def test_direction(self):
