@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # From a bare Debian 12, Debian 13 or Ubuntu 24.04 to a running broker in one command.
 #
-# Usage: deploy/quickstart.sh [--port N | --listen URL] [--nodes N [--fixed]] [--no-dashboard] [--build-only] [-- skeinmqd flags...]
+# Usage: deploy/quickstart.sh [--demo] [--port N | --listen URL] [--nodes N [--fixed]] [--no-dashboard] [--build-only] [-- skeinmqd flags...]
 #
+#   --demo         also run a simulated fleet, in a data folder of its own that each start empties
 #   --port N       serve on tcp://127.0.0.1:N (default 1883)
 #   --listen URL   serve here instead, for example 'tcp://0.0.0.0:1883?allow_anonymous=true'
 #   --nodes N      a cluster of N nodes (1..9) on this machine: clients on --port and the N-1 ports after it
@@ -24,6 +25,7 @@ nodes=1
 etcd=
 build_only=false
 dashboard=true
+demo=false
 
 say() { printf '\n==> %s\n' "$*"; }
 fail() {
@@ -71,6 +73,7 @@ while [[ $# -gt 0 ]]; do
       [[ $value =~ ^[1-9]$ ]] || fail "--nodes: got '$value'; allowed: integer 1..9"
       nodes=$value
       ;;
+    --demo) demo=true ;;
     --etcd) etcd=true ;;
     --fixed) etcd=false ;;
     --no-dashboard) dashboard=false ;;
@@ -88,6 +91,8 @@ cluster=${etcd:-false}
 ((nodes == 1)) || cluster=true
 etcd=${etcd:-$cluster}
 ! $cluster || [[ -z $listen ]] || fail "--nodes: nodes listen on ports of their own, give --port instead of --listen"
+! $demo || [[ -z $listen ]] || fail "--demo serves only this machine, give --port instead of --listen"
+! $demo || (($# == 0)) || fail "--demo takes no skeinmqd flags; its settings are in deploy/demo/broker.yaml"
 ((first_port + nodes - 1 <= 65535)) || fail "--port: $nodes nodes need the ports from $first_port on"
 listen=${listen:-tcp://127.0.0.1:$first_port}
 
@@ -127,7 +132,8 @@ locked cmake -S "$root" -B "$build" -DCMAKE_BUILD_TYPE=Release -DSKEIN_TESTS=OFF
   -DSKEIN_CCACHE=OFF -DSKEINMQ_DASHBOARD="$dashboard" -Wno-dev --log-level=WARNING ||
   use_a_container "a tool or a library is missing or too old; see above. \`deploy/deps.sh list build\` names all that a build needs."
 targets=(skeinmqd)
-! $build_only || targets+=(skeinmqctl)
+if $build_only || $demo; then targets+=(skeinmqctl); fi
+! $demo || targets+=(skeinmq-bench)
 NINJA_STATUS='[%p, %es] ' locked cmake --build "$build" --parallel "$jobs" --target "${targets[@]}" ||
   use_a_container "the build failed; see above. docs/installation.md names the systems on which it is tested."
 skeinmqd=$build/cmd/skeinmqd/skeinmqd
@@ -144,9 +150,10 @@ build_skeinmqctl() {
   fi
 }
 [[ -x $skeinmqctl ]] || echo "skeinmqctl is built while the broker serves; a line will say when it is there."
-(build_skeinmqctl &)
+$demo || (build_skeinmqctl &)
 
 data=${XDG_STATE_HOME:-$HOME/.local/state}/skeinmq
+! $demo || data+=-demo
 mkdir -p "$data"
 
 # A cluster: one process a node. Nodes speak to each other on ports that are 10000 above (or below) the clients'; etcd has
@@ -157,23 +164,37 @@ admin_of() {
 show_dashboard() { # ADDRESS
   ! $dashboard || [[ -z $1 ]] || printf 'See it in a browser: http://%s/dashboard/\n\n' "$1"
 }
-pids=()
-run_cluster() {
-  local offset=10000 node peers="" how data=$data/cluster
-  ((first_port + nodes + 1 + offset <= 65535)) || offset=-10000
-  local ports=$((first_port + offset))
-  # shellcheck disable=SC2317
-  stop_nodes() {
-    trap - INT TERM EXIT
-    # etcd last: nodes that stop hand over to those that are left.
-    local pid
-    kill ${pids[@]+"${pids[@]:0:nodes}"} 2>/dev/null || true
-    for pid in ${pids[@]+"${pids[@]:0:nodes}"}; do wait "$pid" 2>/dev/null || true; done
-    kill ${pids[@]+"${pids[@]:nodes}"} 2>/dev/null || true
-    wait || true
-  }
+pids=() # the nodes, and then etcd
+generator=
+# shellcheck disable=SC2317
+stop_nodes() {
+  trap - EXIT
+  trap '' INT TERM # a second Ctrl-C must not leave etcd behind
+  # etcd last: nodes that stop hand over to those that are left.
+  local pid
+  kill ${generator:+"$generator"} ${pids[@]+"${pids[@]:0:nodes}"} 2>/dev/null || true
+  for pid in ${pids[@]+"${pids[@]:0:nodes}"}; do wait "$pid" 2>/dev/null || true; done
+  kill ${pids[@]+"${pids[@]:nodes}"} 2>/dev/null || true
+  wait || true
+}
+stop_at_exit() {
   trap stop_nodes EXIT
   trap 'stop_nodes; exit 0' INT TERM
+}
+wait_for_nodes() {
+  # With copies a node may be killed to see what happens; without, one that ends takes the others with it.
+  if $etcd; then wait "${pids[@]:0:nodes}" || true; else wait -n || true; fi
+  exit 1
+}
+
+# Sets `data` to the cluster's folder, `ports` to the first port between nodes, and `how` to the flags by which a node joins.
+start_cluster() { # LISTENER-QUERY [SKEINMQD-FLAG...]
+  local query=$1 offset=10000 node peers=""
+  shift
+  ((first_port + nodes + 1 + offset <= 65535)) || offset=-10000
+  ports=$((first_port + offset))
+  data=$data/cluster
+  stop_at_exit
   if $etcd; then
     data=$data-etcd
     how=(--etcd "http://127.0.0.1:$((ports + nodes))")
@@ -188,7 +209,7 @@ run_cluster() {
     mkdir -p "$data/node-$node"
     SKEINMQ_ADMIN_LISTEN=$(admin_of $((first_port + node))) \
       "$skeinmqd" --node-id "node-$node" --data-dir "$data/node-$node" \
-      --listen "tcp://127.0.0.1:$((first_port + node))" \
+      --listen "tcp://127.0.0.1:$((first_port + node))$query" \
       --cluster-listen "127.0.0.1:$((ports + node))" "${how[@]}" "$@" 2> >(sed -u "s/^/node-$node  /" >&2) &
     pids+=($!)
   done
@@ -200,6 +221,16 @@ run_cluster() {
       --initial-cluster "quickstart=$peer" --logger zap &
     pids+=($!)
   fi
+}
+
+if $demo; then
+  # shellcheck source=deploy/demo/demo.sh
+  source "$root/deploy/demo/demo.sh"
+  run_demo
+fi
+
+run_cluster() {
+  start_cluster "" "$@"
   say "Starting $nodes nodes, data in $data"
   cat <<TEXT
 
@@ -222,9 +253,7 @@ Add a node; it takes its share of the sessions, and hands them over when you sto
 
 TEXT
   printf 'Ctrl-C stops them.\n\n'
-  # With copies a node may be killed to see what happens; without, one that ends takes the others with it.
-  if $etcd; then wait "${pids[@]:0:nodes}" || true; else wait -n || true; fi
-  exit 1
+  wait_for_nodes
 }
 if $cluster; then run_cluster "$@"; fi
 

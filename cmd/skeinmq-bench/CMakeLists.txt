@@ -1,6 +1,7 @@
 skein_library(bench
   SOURCES
     broker_usage.cc
+    demo_scenario.cc
     devices/books.cc
     devices/client_pool.cc
     devices/names.cc

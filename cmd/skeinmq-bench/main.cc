@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 
+#include "cmd/skeinmq-bench/demo_scenario.h"
 #include "cmd/skeinmq-bench/devices/scenario.h"
 #include "cmd/skeinmq-bench/options.h"
 #include "cmd/skeinmq-bench/report.h"
@@ -41,6 +42,7 @@ int main(int argc, char** argv) {
   if (const std::optional<int> code = ParseOptions(argc, argv, &options)) return *code;
   RaiseDescriptorLimit();
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
+  if (options.scenario == Scenario::kDemo) demo::Run(options);
   if (options.scenario == Scenario::kDevices) return Print(options, devices::Run(options));
   return Print(options,
                options.scenario == Scenario::kConnect ? RunIdle(options) : RunTraffic(options));

@@ -25,7 +25,7 @@ constexpr char kDevicesGroup[] = "Options of devices";
 constexpr std::pair<const char*, Scenario> kScenarios[] = {
     {"connect", Scenario::kConnect}, {"pairs", Scenario::kPairs},     {"pub", Scenario::kPub},
     {"sub", Scenario::kSub},         {"fanin", Scenario::kFanin},     {"fanout", Scenario::kFanout},
-    {"backlog", Scenario::kBacklog}, {"devices", Scenario::kDevices},
+    {"backlog", Scenario::kBacklog}, {"devices", Scenario::kDevices}, {"demo", Scenario::kDemo},
 };
 
 constexpr char kFooter[] = R"(
@@ -43,6 +43,8 @@ Scenarios (N is --clients):
             --id device-, --topic fleet, --keep-alive 300, --stall-seconds 120, --window 200
             (devices that enrol at once), --password $SKEINMQ_BENCH_PASSWORD. SIGUSR1 starts a
             reconnect storm; SIGTERM or SIGINT ends --seconds early
+  demo      the 50 sensors of deploy/quickstart.sh --demo, until Ctrl-C. It measures nothing, and
+            takes only --host, --port, --allow-remote and --password
 
 --host and --port may name all nodes of a cluster: as many of both, or many of one. Clients are
 spread evenly, the two of a pair independently of each other.
@@ -262,7 +264,21 @@ std::string CompleteDevices(Options* options) {
   return ResolveAll(options);
 }
 
+// What is wrong; empty: nothing.
+std::string CompleteDemo(const CLI::App& app, Options* options) {
+  constexpr std::string_view kAllowed[] = {"SCENARIO", "--host", "--port", "--allow-remote",
+                                           "--password"};
+  for (const CLI::Option* given : app.parse_order()) {
+    const std::string name = given->get_name();
+    if (std::find(std::begin(kAllowed), std::end(kAllowed), name) == std::end(kAllowed))
+      return absl::StrCat(name, " is not for demo");
+  }
+  SetDeviceDefaults(app, options);
+  return ResolveAll(options);
+}
+
 std::string Complete(const CLI::App& app, Options* options) {
+  if (options->scenario == Scenario::kDemo) return CompleteDemo(app, options);
   if (std::string wrong = FindMisplaced(app, options->scenario); !wrong.empty()) return wrong;
   if (options->scenario == Scenario::kDevices) {
     SetDeviceDefaults(app, options);

@@ -12,7 +12,7 @@
 
 namespace skein::bench {
 
-enum class Scenario { kConnect, kPairs, kPub, kSub, kFanin, kFanout, kBacklog, kDevices };
+enum class Scenario { kConnect, kPairs, kPub, kSub, kFanin, kFanout, kBacklog, kDevices, kDemo };
 
 // A device's topics: PREFIX/ID/config, PREFIX/config/ID, or PREFIX/SERIAL/config.
 enum class Naming { kId, kIdLast, kSerial };

@@ -38,6 +38,7 @@ Wiring WiringOf(const Options& options) {
       return {.subscribers = n};
     case Scenario::kConnect:
     case Scenario::kDevices:
+    case Scenario::kDemo:
       break;
   }
   return {};

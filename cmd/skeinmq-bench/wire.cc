@@ -124,7 +124,8 @@ std::string EncodePublish(Version version, const Publication& message, uint16_t 
   wire::AddBinary(&body, message.topic);
   wire::AddTwoByte(&body, packet_id);
   if (version == Version::kV5) wire::AddVarint(&body, 0);
-  if (message.payload_bytes > 0)
+  body.append(message.text);
+  if (message.text.empty() && message.payload_bytes > 0)
     body.append(BytesOf(message.stamp)).append(message.payload_bytes - kStampBytes, 'x');
   return Packet(kPublish << 4 | (dup ? 0x08 : 0) | 0x02 | (message.retain ? 0x01 : 0), body);
 }

@@ -71,6 +71,7 @@ struct Publication {
   Stamp stamp;
   uint32_t payload_bytes = kStampBytes;  // 0, or at least kStampBytes
   bool retain = false;
+  std::string text;  // if not empty, it is the whole payload
 };
 std::string EncodePublish(Version version, const Publication& message, uint16_t packet_id,
                           bool dup);

@@ -1,4 +1,4 @@
-"""deploy/quickstart.sh on a system without apt, with stand-ins for the build. test_documents.py runs it with the real programs."""
+"""deploy/quickstart.sh on a system without apt, with stand-ins for the build. test_demo.py runs it with the real programs."""
 
 import os
 import pathlib
@@ -39,8 +39,8 @@ def system_with(folder, **scripts):
     return {"PATH": str(tools), "HOME": str(folder)}
 
 
-def build_only(folder, **scripts):
-    return subprocess.run([folder / "deploy/quickstart.sh", "--build-only"], env=system_with(folder, **scripts),
+def build_only(folder, *arguments, **scripts):
+    return subprocess.run([folder / "deploy/quickstart.sh", "--build-only", *arguments], env=system_with(folder, **scripts),
                           capture_output=True, text=True, timeout=PATIENCE, check=False)
 
 
@@ -64,6 +64,17 @@ def test_it_builds_both_programs_and_the_dashboard_with_what_is_installed(tmp_pa
     done = build_only(tmp_path, cmake=CMAKE, **NODE)
     assert done.returncode == 0 and "--target skeinmqd skeinmqctl" in done.stdout, done
     assert "-DSKEIN_WERROR=OFF" in done.stdout and "-DSKEINMQ_DASHBOARD=true" in done.stdout
+
+
+def test_only_the_demo_builds_the_generator(tmp_path):
+    assert "--target skeinmqd skeinmqctl skeinmq-bench\n" in build_only(tmp_path / "demo", "--demo", cmake=CMAKE, **NODE).stdout
+    assert "--target skeinmqd skeinmqctl\n" in build_only(tmp_path / "plain", cmake=CMAKE, **NODE).stdout
+
+
+@pytest.mark.parametrize(("arguments", "reason"), [("--listen tcp://127.0.0.1:1", "give --port"), ("-- --data-dir a", "no skeinmqd flags")])
+def test_the_demo_keeps_to_its_own_listener_and_data(tmp_path, arguments, reason):
+    done = build_only(tmp_path, "--demo", *arguments.split())
+    assert done.returncode == 2 and reason in done.stderr, done
 
 
 @pytest.mark.parametrize(("code", "news"), [(0, "Built skeinmqctl: "), (1, r"skeinmqctl was not built; see .*skeinmqctl\.log")])

@@ -1,0 +1,9 @@
+# The rule, the queue and the receipts of docs/getting-started.md.
+connectors:
+  - name: alarms
+    type: republish
+    from: [fleet/+/telemetry]
+    select: SELECT 'alarms/' || level(2) AS topic FROM messages WHERE as_number('temperature') > 80
+    publish_to: [alarms/#]
+queues: [{name: jobs, from: fleet/+/job}]
+receipts: [{name: commands, topics: [fleet/+/commands]}]
