@@ -77,8 +77,8 @@ class SqlRewriter {
       GuardKey(FirstTerm(all.subspan(at + 1)));
     } else if (const std::optional<SqlComparison> both = ComparisonAt(all, at)) {
       WatchComparison(both->left, both->right);
-    } else if (IsArithmetic(all[at]) && EndsOperand(TokenAt(all, at - 1))) {
-      Watch(LastOperand(all.first(at)), FieldUse::kAsNumber);
+    } else if (IsArithmetic(all[at])) {
+      if (EndsOperand(TokenAt(all, at - 1))) Watch(LastOperand(all.first(at)), FieldUse::kAsNumber);
       Watch(FirstOperand(all.subspan(at + 1)), FieldUse::kAsNumber);
     } else {
       const std::vector<Tokens> arguments = ArgumentsOf(all.subspan(at + 1));
@@ -180,6 +180,7 @@ class SqlRewriter {
   void Watch(Tokens operand, FieldUse use) {
     constexpr size_t kLongestName = 80;
     if (types_.Of(operand) != SqlType::kField) return;
+    if (IsNegated(tokens_, operand) && FirstTerm(operand).size() < operand.size()) return;
     const std::string_view name(operand.front().begin(), operand.back().end());
     Wrap("skein_watch(", operand,
          ", " + std::to_string(static_cast<int>(use)) + ", " +

@@ -175,6 +175,11 @@ Tokens LastOperand(Tokens tokens) {
   return tokens.subspan(at);
 }
 
+bool IsNegated(Tokens tokens, Tokens operand) {
+  const size_t at = operand.data() - tokens.data();
+  return IsAmong(TokenAt(tokens, at - 1), {"-", "~"}) && !EndsOperand(TokenAt(tokens, at - 2));
+}
+
 std::string_view OperationOf(Tokens operand) {
   while (TokenAt(operand, 0) == "(" && operand.size() > 2 && StartOfLastTerm(operand) == 0)
     operand = operand.subspan(1, operand.size() - 2);

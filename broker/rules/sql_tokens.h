@@ -47,6 +47,9 @@ JsonRole RoleOfArgument(std::string_view function, size_t index);
 Tokens FirstTerm(Tokens tokens);
 Tokens FirstOperand(Tokens tokens);
 Tokens LastOperand(Tokens tokens);
+// Returns true if a sign stands in front of the operand, which is a part of `tokens`. It belongs to
+// the first term alone.
+bool IsNegated(Tokens tokens, Tokens operand);
 // The last operator of the chain, or else the name of the function; otherwise empty.
 std::string_view OperationOf(Tokens operand);
 

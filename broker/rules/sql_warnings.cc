@@ -81,7 +81,11 @@ SqlDoubt DoubtOfToken(Tokens tokens, size_t at, const OperandTypes& types) {
     const SqlDoubt doubt = DoubtOfComparison(both->left, both->right, types);
     return doubt != nullptr ? doubt : DoubtOfComparison(both->right, both->left, types);
   }
-  if (token == "->" || token == "->>") return DoubtOfKey(LiteralOf(FirstTerm(rest)));
+  if (token == "->" || token == "->>") {
+    if (IsNegated(tokens, LastOperand(tokens.first(at))))
+      return "the sign belongs to the JSON, not to its field; write -as_number('name')";
+    return DoubtOfKey(LiteralOf(FirstTerm(rest)));
+  }
   if (token == "+" && (LiteralOf(LastOperand(tokens.first(at))) || LiteralOf(FirstTerm(rest))))
     return "+ adds numbers; join texts with ||";
   if (IsAmong(token, {"payload_base64"}) && !HasAny(tokens, {"coalesce", "ifnull", "is"}))

@@ -41,6 +41,7 @@ def trials(site, condition, payload):
         "payload->>'t' * 1.8 + 32 > 80", "100 - payload->>'t' > 80", "round(payload->>'t', 1) > 80", "CAST(payload->>'t' AS REAL) > 80",
         "(SELECT avg(value) FROM json_each(payload))", "(SELECT t / 10 FROM (SELECT payload->>'t' AS t))", "1 AND payload->>'t'")),
     ("payload->>'t' > payload->>'limit'", "{}", "two fields"),
+    ("-payload->>'t' * 2", '{"t": 1}', "the sign belongs"),
     ("CASE level(2) WHEN 7 THEN 1 END", "", "a text with a number"),
     ("'1' = (json_extract(payload, '$.t'))", '{"t": 1}', "is a number"),
     ("(SELECT 1 FROM json_each(payload) WHERE value > 80)", '["1", "2"]', "value is a text"),
