@@ -9,6 +9,7 @@
 #include "broker/mqtt/codec.h"
 #include "broker/session/connect_rules.h"
 #include "broker/shard/clients/end_reason.h"
+#include "broker/shard/clients/last_input.h"
 #include "broker/shard/publish/origins.h"
 
 namespace skein::shard::clients {
@@ -402,17 +403,7 @@ bool Lifecycle::HasWithdrawnWill(Connection& connection) {
       sessions_[connection.session].will == nullptr)
     return false;
   connections_.read_last_input(connection);
-  const std::string input = std::exchange(connection.partial, {});
-  for (std::string_view rest = input;;) {
-    const mqtt::FrameResult next =
-        mqtt::NextFrame(rest, env_.limits.max_packet_size, connection.version);
-    if (next.status != mqtt::FrameStatus::kComplete) return false;
-    rest.remove_prefix(next.frame.size);
-    if (next.frame.type != mqtt::PacketType::kDisconnect) continue;
-    mqtt::Disconnect packet;
-    return !mqtt::DecodeDisconnect(next.frame, connection.version, &packet) &&
-           packet.reason == ReasonCode::kSuccess;
-  }
+  return HasNormalDisconnect(std::exchange(connection.partial, {}), connection.version);
 }
 
 void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
