@@ -50,7 +50,7 @@ class EcKey:
 class Server:
     """A web server whose answer a test sets: answer(request body) -> (status, JSON or bytes)."""
 
-    def __init__(self, answer, tls=None):
+    def __init__(self, answer, tls=None, host="127.0.0.1"):
         self.answer, self.asked, self.lock = answer, [], threading.Lock()
         outer = self
 
@@ -74,10 +74,10 @@ class Server:
             def log_message(self, *_):
                 pass
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server = http.server.ThreadingHTTPServer((host, 0), Handler)
         if tls:
             self.server.socket = tls.wrap_socket(self.server.socket, server_side=True)
-        self.url = f"http://127.0.0.1:{self.server.server_port}/auth"
+        self.url = f"http://{host}:{self.server.server_port}/auth"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def close(self):

@@ -54,6 +54,16 @@ def test_a_name_cannot_widen_its_filter_and_a_client_gets_twenty(start_broker, t
         assert text in ctl(node, "clients", "show", name).stdout
 
 
+@pytest.mark.parametrize("limit", ["max_subscriptions", "max_subscriptions_per_session"])
+def test_at_a_full_quota_the_client_connects_and_its_page_names_the_missing_filter(start_broker, tmp_path, limit):
+    node = start_broker(arguments=write(tmp_path, {"topics": ["first", "second", "third"]}), settings={f"limits.{limit}": 1}, shards=1)
+    device = Client(node.address, 5).handshake("sensor-1")
+    device.publish("third")
+    device.publish("first")
+    device.take(topic="first")
+    assert "third" in ctl(node, "clients", "show", "sensor-1").stdout
+
+
 def test_tenants_and_access_rules_apply(tmp_path):
     config = {"authentication": [{"name": "fleet", "type": "builtin"}], "tenants": {"list": [{"name": "acme"}]},
               "auto_subscribe": [{"user_name": "acme:*", "topics": ["cmd/%u/%c", "secret"]}]}

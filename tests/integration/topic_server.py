@@ -11,12 +11,12 @@ DIALECTS = ("emqx", "status", "json", "text")  # the last three are go-auth's re
 class TopicServer:
     """It admits the password "right", and allows each topic without "secret" that is not in `revoked`. The user "root" is a superuser."""
 
-    def __init__(self, dialect="emqx"):
+    def __init__(self, dialect="emqx", host="127.0.0.1"):
         self.dialect, self.revoked, self.failure, self.login_fields = dialect, set(), None, {}
         self.running = threading.Event()  # while it is clear, questions about topics wait
         self.running.set()
-        self.logins, self.topics = Server(self.judge_login), Server(self.judge_topic)
-        self.superusers = Server(lambda body: self.say(body["username"] == "root"))
+        self.logins, self.topics = Server(self.judge_login, host=host), Server(self.judge_topic, host=host)
+        self.superusers = Server(lambda body: self.say(body["username"] == "root"), host=host)
         for each in (self.logins, self.topics, self.superusers):
             each.server.socket.listen(128)
 
