@@ -1,6 +1,7 @@
 // The page against a real broker, with a token and real clients.
 import assert from "node:assert/strict";
 import { appendFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Broker, mqtt, READ_TOKEN, TOKEN, USERS_TOKEN } from "./broker.mjs";
@@ -441,8 +442,11 @@ test("a connector in trouble, and its dead letters", async () => {
   const visit = await signedIn("#/connectors");
   const { page } = visit;
   await visit.text("There are no rules, bridges");
-  appendFileSync(join(broker.folder, "broker.yaml"), 'connectors: [{name: crm, type: http, url: "http://127.0.0.1:1/", from: [crm/#]}]\n');
-  await page.getByRole("row", { name: /^crm http running/ }).waitFor();
+  const target = createServer((socket) => socket.destroy()).unref();
+  await new Promise((resolve) => target.listen(0, "127.0.0.1", resolve));
+  const url = `http://127.0.0.1:${target.address().port}/`;
+  appendFileSync(join(broker.folder, "broker.yaml"), `connectors: [{name: crm, type: http, url: "${url}", from: [crm/#]}]\n`);
+  await page.getByRole("row", { name: /^crm http untried/ }).waitFor();
   const publisher = broker.client(0, "publisher");
   await connected(publisher);
   await publisher.publishAsync("crm/alarm", "level 3", { qos: 1 });

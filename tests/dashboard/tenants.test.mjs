@@ -184,9 +184,9 @@ test("a queue, a ban and a password rotation reach only the selected tenant", as
     await visit.go(`#/${path}?tenant=acme2`);
     await visit.text(text);
   }
-  visit.expect(/412/);
+  visit.expect(/409/);
   await visit.submit("New queue", { Name: "print", "Jobs are the messages on": "job" }, "Save");
-  await visit.text("The name tenant.print is taken.");
+  await visit.text("tenant.print exists already");
   await visit.close();
 });
 

@@ -1,5 +1,5 @@
 // The requests below /api/v1/definitions; docs/openapi.json describes their fields.
-import { ApiError, ask, doneText } from "./api";
+import { ask, doneText } from "./api";
 
 export type Kind = "connectors" | "checks" | "queues" | "receipts" | "stamps";
 export type Fields = Record<string, unknown>;
@@ -53,7 +53,6 @@ export async function saveDefinition(kind: Kind, name: string, fields: Fields, s
     const outcome = await ask<Outcome>(definitionPath(kind, name), { method: "PUT", body, revision: stored?.revision ?? 0 });
     return outcomeText(`Saved ${name}.`, outcome);
   } catch (error) {
-    if (!stored && error instanceof ApiError && error.status === 412) throw new Error(`The name ${name} is taken. Choose another one.`);
     // A place in the request means nothing to somebody who has filled in a form.
     if (error instanceof Error) error.message = error.message.replace(/^body:\d+:\d+: /gm, "");
     throw error;
