@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # From a bare Debian 12, Debian 13 or Ubuntu 24.04 to a running broker in one command.
 #
-# Usage: deploy/quickstart.sh [--demo] [--port N | --listen URL] [--nodes N [--fixed]] [--no-dashboard] [--build-only] [-- skeinmqd flags...]
+# Usage: deploy/quickstart.sh [--demo] [--port N | --listen URL] [--nodes N [--fixed]] [--no-dashboard] [--build-only]
+#                             [-- skeinmqd flags...]
 #
 #   --demo         also run a simulated fleet, in a data folder of its own that each start empties
 #   --port N       serve on tcp://127.0.0.1:N (default 1883)

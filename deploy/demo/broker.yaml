@@ -9,7 +9,6 @@ limits:
   max_connector_queued_bytes: 16MiB
   max_total_queued_bytes: 64MiB
   when_node_full: drop
-  queue_drop: oldest
 storage:
   write_buffer_bytes: 8MiB
   checkpoint_bytes: 8MiB

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154
 # --demo of deploy/quickstart.sh, which sources this file after the build. It uses that script's variables and functions.
 
 # Prints only a failure.
