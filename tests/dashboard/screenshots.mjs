@@ -1,39 +1,39 @@
-// Pictures of the dashboard, light and dark, from a cluster of three real nodes. screenshots.sh runs it.
+// Takes one picture of the dashboard on this machine's default port: screenshots.mjs FOLDER NAME. screenshots.py runs it.
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startBrowser, Visit } from "./browser.mjs";
-import { Cluster } from "./cluster.mjs";
-import { Fleet } from "./fleet.mjs";
 
-const CURVES_MS = 185_000; // what the charts show, and a little
+const CLUSTER = ".panel:has-text('rings: share of')";
+// A picture waits for `text`, and lets the charts fill for `seconds`. It reaches from the element `first` to the element `last`.
+const PICTURES = {
+  "dashboard": { text: "node-2", first: "body", last: "[aria-label=Nodes]", width: 1440, themes: true, seconds: 190 },
+  "demo-device": { hash: "#/clients/sensor-7", text: "became dead letters", first: "h1", last: "main .panel" },
+  "tutorial-connectors": { hash: "#/connectors", text: "readings", first: "h1", last: "main table" },
+  "tutorial-device": {
+    hash: "#/clients/sensor-1", text: "acknowledged", first: "h2:text('Subscriptions')", last: "tr:has-text('acknowledged')",
+  },
+  "tutorial-cluster": { text: "All 3 nodes serve", first: CLUSTER, last: CLUSTER },
+};
+const MARGIN = 11;
 
-async function openPage(browser, url) {
-  const visit = await Visit.open(browser, url, { scale: 2 });
-  await visit.text("All 3 nodes serve");
+const [folder, name] = process.argv.slice(2);
+const { hash, text, first, last, width = 1200, themes, seconds = 0 } = PICTURES[name];
+const browser = await startBrowser();
+try {
+  const visit = await Visit.open(browser, "http://127.0.0.1:9883", { hash, viewport: { width, height: 1400 }, scale: 1.5 });
+  await visit.text(text);
   // What most systems have instead of the browser's own is as good to read as this one.
   await visit.page.evaluate(() => document.documentElement.style.setProperty("--sans", "Inter, system-ui, sans-serif"));
-  const nodes = await visit.page.getByRole("region", { name: "Nodes", exact: true }).boundingBox();
-  await visit.page.setViewportSize({ width: 1440, height: Math.ceil(nodes.y + nodes.height) + 14 });
-  return visit;
-}
-
-const cluster = new Cluster();
-for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
-try {
-  await cluster.start();
-  const fleet = new Fleet(cluster.ports);
-  await fleet.start();
-  console.log(`${fleet.devices.length} devices are connected; ${cluster.url}/dashboard/`);
-  const browser = await startBrowser();
-  const visit = await openPage(browser, cluster.url);
-  await sleep(CURVES_MS);
-  for (const colorScheme of ["light", "dark"]) {
+  await sleep(seconds * 1000);
+  const [from, to] = await Promise.all([first, last].map((selector) => visit.page.locator(selector).first().boundingBox()));
+  const [x, y] = [from.x, from.y].map((edge) => Math.max(0, edge - MARGIN));
+  const right = Math.max(from.x + from.width, to.x + to.width + MARGIN);
+  const clip = { x, y, width: right - x, height: to.y + to.height + MARGIN - y };
+  for (const colorScheme of themes ? ["light", "dark"] : ["light"]) {
     await visit.page.emulateMedia({ colorScheme });
-    await visit.page.screenshot({ path: join(process.argv[2], `dashboard-${colorScheme}.png`) });
+    await visit.page.screenshot({ path: join(folder, themes ? `${name}-${colorScheme}.png` : `${name}.png`), clip });
   }
   await visit.close();
-  await browser.close();
-  await fleet.stop();
 } finally {
-  await cluster.stop();
+  await browser.close();
 }

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Takes the pictures of the dashboard in docs/images, from three real nodes with a fleet that is made up.
+# Takes the pictures of the dashboard in docs/images, from the tutorial and from the demo on three nodes.
 #
 #   tests/dashboard/screenshots.sh BUILD-FOLDER
 #
-# BUILD-FOLDER: a CMake build folder with skeinmqd in it, such as build/release. It needs chromium, fonts-inter and pngquant, and
-# four minutes: the curves show three.
+# BUILD-FOLDER: a CMake build folder with all three programs, such as build/release. It needs root (for a network namespace),
+# the packages of the tests, fonts-inter and pngquant, and five minutes.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -13,10 +13,10 @@ build=$(cd "$1" && pwd)
 # shellcheck source=tests/dashboard/tools.sh
 source "$here/tools.sh"
 
-images=$root/docs/images
-mkdir -p "$images"
-node "$here/screenshots.mjs" "$images"
-for theme in light dark; do
-  pngquant --force --skip-if-larger --strip --speed 1 --output "$images/dashboard-$theme.png" "$images/dashboard-$theme.png"
+taken=$(mktemp -d)
+trap 'rm -r "$taken"' EXIT
+PYTHONPATH=$root/tests:$root/tests/integration:$root/tests/cluster python3 "$here/screenshots.py" "$taken"
+for picture in "$taken"/*.png; do
+  pngquant --force --strip --nofs --speed 1 --output "$root/docs/images/${picture##*/}" 128 "$picture"
 done
-ls -l "$images"/dashboard-*.png
+ls -l "$root"/docs/images/*.png
