@@ -120,8 +120,8 @@ Parts GatherEvidence(const ApiOptions& api, Request request, const inspect::Clie
   return Gather(request, api.peers, api.node->name(), ResponseOf(MyEvidence(api, request)));
 }
 
-Reply AnswerNode(const ApiOptions& api, const Request& request,
-                 const inspect::SuspectQuery& query) {
+Reply MyPartOfProblems(const ApiOptions& api, const Request& request,
+                       const inspect::SuspectQuery& query) {
   if (request.body.empty()) return MySuspects(api, query);
   ASSIGN_OR_RETURN(const Json body, BodyOf(request));
   if (body.contains("hashes")) return MySuspectsByHash(api, query, body);
@@ -136,7 +136,7 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
   const std::string prefix = tenant ? tenants::IdPrefixOf(*tenant) : "";
   if (query.search.empty()) query.search = prefix;
   ASSIGN_OR_RETURN(const auto limit, LimitOf(request));
-  if (request.from_node) return AnswerNode(api, request, query);
+  if (request.from_node) return MyPartOfProblems(api, request, query);
 
   Request told = request;
   told.body.clear();

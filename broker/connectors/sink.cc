@@ -154,7 +154,8 @@ void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
   Batch batch = std::exchange(lane->under_way, {});
   lane->took_ms = now - lane->sent_at;
   for (const Result& result : results) {
-    tried_ |= result.verdict != Verdict::kInvalid;
+    // Only a database is asked before a message is found invalid.
+    tried_ |= result.verdict != Verdict::kInvalid || spec_.type == Type::kPostgres;
     if (result.retry_after_ms > 0)
       paused_until_ = std::max(paused_until_, now + result.retry_after_ms);
   }

@@ -109,6 +109,7 @@ def test_throttling_names_its_limit(tmp_path, query, config, said):
         wait_problem({"only": broker.running}, "fast", "throttled", said)
         assert list(listed(broker.running)) == ["fast"]
         assert said in api(broker.running, "/api/v1/events", client_id="fast", kind="client.problem")["events"][0]["reason"]
+        wait_until(lambda: "client.problem client_id=fast kind=throttled" in broker.running.log(), DEADLINE, "it is logged")
 
 
 def test_a_tenants_device_until_the_tenant_is_deleted(cluster):
@@ -123,6 +124,7 @@ def test_a_tenants_device_until_the_tenant_is_deleted(cluster):
     wait_problem(cluster.nodes, whole, "dead_letter", "^8 of its .*connector crm")
     assert list(listed(node, tenant="acme", kind="dead_letter")) == [whole] and page_of(node, "pump")["problems"] == []
     assert re.search(r"acknowledged +- +cmd\n", ctl(node, "clients", "show", "pump", "--tenant", "acme").stdout)
+    assert "tenants/acme/order" in api(node, "/api/v1/explain", topic="order", client_id=whole)["publisher"]["why"]
     ctl(node, "tenants", "delete", "acme")
     wait_until(lambda: page_of(node, whole)["problems"] == page_of(node, whole)["commands"] == [], DEADLINE, "the device is forgotten")
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/access/auth/topic_rules.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/groups/queue_advice.h"
 #include "broker/shard/groups/queue_names.h"
@@ -135,6 +136,12 @@ void Explain::JudgePublish(const ShardState& state, const auth::Principal& clien
   if (verdict.source == kNotAsked) {
     publisher.undecided = true;
     publisher.why = kNotAsked;
+  }
+  if (client.prefix_bytes != 0 && !query_.topic.starts_with('$')) {
+    const std::string prefix = state.env.tenants.PrefixOf(client.tenant());
+    if (!query_.topic.starts_with(prefix))
+      publisher.why =
+          "the topic is outside its tenant; its own topic of that name is " + prefix + query_.topic;
   }
   if (!verdict.allowed && publisher.why.empty()) publisher.why = "the client may not publish it";
 }

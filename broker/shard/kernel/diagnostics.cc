@@ -52,6 +52,15 @@ void Diagnostics::Note(const Finding& finding) {
   event.rule = incident.subject;
   incident.event = event;
   incident.event.reason = text;
+  // Failed checks and jobs have log events of their own.
+  const bool logged = incident.count > finding.times || finding.kind == ProblemKind::kCheckFailed ||
+                      finding.kind == ProblemKind::kJobFailed;
+  if (logged || !env_.ports.log->Enabled(LogLevel::kInfo) ||
+      !env_.client_log.Admits(ClientLog::Kind::kPublish, {{}, finding.user_name, client_id},
+                              env_.now))
+    return;
+  env_.Log(LogLevel::kInfo, "client.problem",
+           {{"client_id", client_id}, {"kind", kind}, {"text", text}});
 }
 
 void Diagnostics::NoteForPublisher(uint32_t client_hash, Finding finding) {
