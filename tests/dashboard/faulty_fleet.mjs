@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { until } from "./browser.mjs";
 
 const { default: mqtt } = createRequire(join(process.env.DASHBOARD_MODULES, "package.json"))("mqtt");
 
 const AT_ONCE = 100; // logins
-const DURABLE = { clean: false, properties: { sessionExpiryInterval: 3600, receiveMaximum: 2 } };
+export const DURABLE = { clean: false, properties: { sessionExpiryInterval: 3600, receiveMaximum: 2 } };
 
 const closed = (client) => new Promise((resolve) => client.once("close", resolve));
 
@@ -79,6 +80,14 @@ export class FaultyFleet {
 
   constructor(cluster) {
     this.cluster = cluster;
+  }
+
+  // A change without content answers 200 once all nodes know the earlier changes.
+  usersAreKnown() {
+    return until(async () => {
+      const answer = await this.cluster.ask("user-changes", {}).catch(() => null);
+      return answer?.silent_nodes.length === 0;
+    }, "all nodes know the users");
   }
 
   async connect(name, fields = {}) {

@@ -15,15 +15,9 @@ const cluster = new Cluster();
 const fleet = new FaultyFleet(cluster);
 let browser;
 
-// A change without content answers 200 once all nodes know the earlier changes.
-const usersAreKnown = () => until(async () => {
-  const answer = await cluster.ask("user-changes", {}).catch(() => null);
-  return answer?.silent_nodes.length === 0;
-}, "all nodes know the users");
-
 before(async () => {
   await cluster.start(SETTINGS, { authentication: ["fleet"] });
-  await usersAreKnown();
+  await fleet.usersAreKnown();
   await cluster.ask("user-changes", { roles: [ROLE] });
   browser = await startBrowser();
 });
@@ -58,7 +52,7 @@ test("users are imported, and only after a dry run without errors", async () => 
   assert.equal((await cluster.ask("users")).total, 0);
   await form.getByRole("button", { name: "Import" }).click();
   await visit.text(`${shown(DEVICES)} built-in users.`);
-  await usersAreKnown();
+  await fleet.usersAreKnown();
   await visit.close();
 });
 
@@ -134,14 +128,14 @@ test("a rotation by role shows who still uses the old password, and finishing it
   assert.deepEqual([file.name, [...passwords.keys()]], ["passwords-device.csv", NAMES]);
   const row = (number) => page.getByRole("row", { name: `${nameOf(number)} uses the old password` });
   await row(1).waitFor();
-  await usersAreKnown();
+  await fleet.usersAreKnown();
   await fleet.connect(nameOf(1), { password: passwords.get(nameOf(1)) });
   await row(1).waitFor({ state: "detached" });
   await row(2).waitFor();
   await visit.pictures("rotation");
   await visit.submit("Finish rotation");
   await visit.text(`1 user finished the rotation; ${shown(DEVICES - 1)} skipped.`);
-  await usersAreKnown();
+  await fleet.usersAreKnown();
   await assert.rejects(fleet.connect(nameOf(1)));
   await fleet.connect(nameOf(2));
   await visit.close();

@@ -52,4 +52,9 @@ export const PROBLEM_KINDS = new Map(Object.entries({
   dropped: "Messages dropped",
   foreign_prefix: "Unsupported prefix",
   starving: "Gets no jobs",
+  throttled: "Throttled",
+  check_failed: "Check failed",
+  dead_letter: "Dead letters",
+  job_failed: "Jobs failed",
+  expired: "Messages expired",
 }));

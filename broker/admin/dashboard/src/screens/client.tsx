@@ -3,17 +3,20 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError, ask, segment } from "../lib/api";
 import { useAllowed } from "../lib/caller";
-import { ago, bytes, count, duration, expiry, moment, plural, workerFilter } from "../lib/format";
+import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
 import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { endReason } from "../lib/reasons";
 import { hashOf } from "../lib/route";
+import { tenantOfId, useTenant } from "../lib/tenant_scope";
 import type { BrokerEvent, ClientDetail, Diagnosis, LastSeen, QueuedMessage, Subscription, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
+import { OwnGroup, OwnTopic, OwnUser } from "../ui/own_names";
 import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
 import { Below } from "../ui/table";
 import { BanOrLift } from "./bans";
+import { RecentCommands } from "./client_commands";
 import { Traffic } from "./client_traffic";
 import { EventTable } from "./events";
 import { ProblemSentences } from "./problems";
@@ -32,7 +35,7 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
           ["Last address", <span key="address" class="mono">{seen.address ?? "–"}</span>],
           ["Last node", seen.node ?? "–"],
           ["Last listener", seen.listener ?? "–"],
-          ["Last user", seen.username ?? "–"],
+          ["Last user", <OwnUser key="user" name={seen.username ?? "–"} />],
           ["Had connected", moment(seen.connected_at)],
           ["Offline since", moment(seen.disconnected_at)],
         ]}
@@ -41,10 +44,7 @@ function LastSeenPanel({ seen }: { seen: LastSeen }) {
   );
 }
 
-const isQueue = (client: ClientDetail) => client.client_id.startsWith("$queue/");
-
 function FactsOf({ client }: { client: ClientDetail }) {
-  const queue: [string, ComponentChildren][] = [["Workers subscribe to", workerFilter(client)]];
   const connection: [string, ComponentChildren][] = [
     ["Connected to", client.node ?? "–"],
     ["Since", moment(client.connected_at)],
@@ -55,10 +55,9 @@ function FactsOf({ client }: { client: ClientDetail }) {
   return (
     <Facts
       rows={[
-        ["State", isQueue(client) ? "work queue" : <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
+        ["State", <Pill key="state">{client.connected ? "connected" : "offline"}</Pill>],
         ...(client.connected ? connection : []),
-        ...(isQueue(client) ? queue : []),
-        ["User", client.username ?? "–"],
+        ["User", <OwnUser key="user" name={client.username ?? "–"} />],
         ["MQTT", client.protocol_version ?? "–"],
         ["Session", client.durable ? "durable" : "transient"],
         [client.durable ? "Session kept by" : "Client id owned by", client.owner ?? "–"],
@@ -66,7 +65,7 @@ function FactsOf({ client }: { client: ClientDetail }) {
         ["Queued", `${count(client.queued_messages)} (${bytes(client.queued_bytes)})`],
         ["Queues QoS 0", client.queue_qos0 ? "yes" : "no"],
         ["In flight", count(client.inflight)],
-        ["Dropped", count(client.dropped_messages)],
+        ["Dropped at a queue limit", count(client.dropped_messages)],
       ]}
     />
   );
@@ -97,9 +96,9 @@ function Subscriptions({ rows }: { rows: Subscription[] }) {
         <tbody>
           {rows.map((row) => (
             <tr key={`${row.share ?? ""} ${row.filter}`}>
-              <th scope="row" class="mono"><a href={liveHash(row.filter)}>{row.filter}</a></th>
+              <th scope="row" class="mono"><a href={liveHash(row.filter)}><OwnTopic name={row.filter} /></a></th>
               <td class="number">{row.qos}</td>
-              <td>{row.share || "–"}</td>
+              <td><OwnGroup name={row.share || "–"} /></td>
               <td class="wide">{optionsOf(row)}</td>
             </tr>
           ))}
@@ -143,7 +142,7 @@ function Waiting({ message, open, turn, children }: WaitingProps) {
   return (
     <li>
       <button type="button" class="message-head" aria-expanded={open} onClick={turn}>
-        <span class="mono">{message.topic}</span>
+        <span class="mono"><OwnTopic name={message.topic} /></span>
         <span class="quiet">
           {message.packet_id ? "sent · " : ""}QoS {message.qos}{message.retain ? ", retained" : ""} · {bytes(message.payload_bytes)} ·{" "}
           {moment(message.received_at)}
@@ -228,17 +227,26 @@ function RecentEvents({ id }: { id: string }) {
 function UserLink({ name }: { name: string }) {
   const { data } = usePoll(`user ${name}`, (signal) =>
     ask<{ users: User[] }>("users", { parameters: { prefix: name, limit: 1 }, signal }), 0);
-  return data?.users[0]?.name === name ? <a class="break" href={hashOf("users", name)}>User {name}</a> : null;
+  return data?.users[0]?.name === name ? <a class="break" href={hashOf("users", name)}>User <OwnUser name={name} /></a> : null;
 }
 
-function Related({ id, username }: { id: string; username?: string | null }) {
+// The screen of the rule, connector or queue that has the client's latest dead letter.
+function DeadLettersLink({ problems = [] }: Diagnosis) {
+  const source = problems.find(({ kind }) => kind === "dead_letter" || kind === "job_failed")?.rule;
+  const [, kind, name] = /^(rule|connector|queue) (.+)$/.exec(source ?? "") ?? [];
+  if (!name) return null;
+  return <a href={hashOf(kind === "queue" ? "queues" : "connectors", name, { tenant: "" })}>Dead letters of {source}</a>;
+}
+
+function Related({ id, username, problems }: { id: string } & Diagnosis) {
   const mayWatch = useAllowed("GET topics");
   return (
     <p class="row links">
+      <DeadLettersLink problems={problems} />
       {username && <UserLink name={username} />}
       {username && <a href={hashOf("clients", null, { username })}>Clients of this user</a>}
       {mayWatch && <a href={hashOf("live", null, { client: id })}>Watch what it publishes</a>}
-      <a href={hashOf("explain", null, { client: id, username: username ?? "" })}>May it publish or subscribe?</a>
+      <a href={hashOf("explain", null, { client: id, username: username ?? "", tenant: tenantOfId(id) })}>May it publish or subscribe?</a>
     </p>
   );
 }
@@ -259,7 +267,9 @@ async function readClient(id: string, signal: AbortSignal): Promise<Reading> {
 function Summary({ id, reading: { client, username, last_seen, problems = [], silent_nodes } }: { id: string; reading: Reading }) {
   if (problems.length > 0) return <ProblemSentences id={id} username={username} problems={problems} />;
   if (silent_nodes?.length) return null;
-  if (client && isQueue(client)) return <p class="notice notice-good">This work queue holds {plural(client.queued_messages, "job")}.</p>;
+  if (client?.connected && !client.messages_in && !client.messages_out) {
+    return <p class="notice">This client is connected, but has not published or received a message on this connection.</p>;
+  }
   if (client?.connected) return <p class="notice notice-good">This client is connected, and no problem is known.</p>;
   if (!client && !last_seen) return <Empty>The cluster has no session and no recent record of this client id.</Empty>;
   return (
@@ -274,6 +284,7 @@ export function ClientScreen({ id }: { id: string }) {
   const { data, error, refresh } = usePoll(`client ${id}`, (signal) => readClient(id, signal));
   const client = data?.client;
   const username = data?.username ?? data?.last_seen?.username;
+  const tenant = useTenant();
   const mayTrace = useAllowed("POST traces");
   const actions = (
     <div class="row">
@@ -285,12 +296,12 @@ export function ClientScreen({ id }: { id: string }) {
   return (
     <>
       <a class="back" href={hashOf("clients")}>All clients</a>
-      <Title aside={actions}><span class="mono break">{id}</span></Title>
+      <Title aside={actions}><span class="mono break">{tenant.ownId(id)}</span></Title>
       <Problem error={error} />
       {!data && !error && <Loading />}
       {data && <Summary id={id} reading={data} />}
       <Silent nodes={data?.silent_nodes} />
-      {data && <Related id={id} username={username} />}
+      {data && <Related id={id} username={username} problems={data.problems} />}
       {data?.last_seen && <LastSeenPanel seen={data.last_seen} />}
       {client && (
         <>
@@ -302,6 +313,7 @@ export function ClientScreen({ id }: { id: string }) {
           <Queue id={id} connected={client.connected} />
         </>
       )}
+      {data && <RecentCommands commands={data.commands} />}
       <h2>Events</h2>
       <RecentEvents id={id} />
     </>

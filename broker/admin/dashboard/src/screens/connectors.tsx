@@ -20,10 +20,12 @@ const pathOf = (name: string) => `connectors/${encodeURIComponent(name)}`;
 const isStuck = (row: Connector) => row.state === "retrying" || row.state === "failing";
 const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_seconds) : "–");
 
+const State = ({ row }: { row: Connector }) => (row.untried ? <Pill>untried</Pill> : <Pill tone={TONES[row.state]}>{row.state}</Pill>);
+
 const COLUMNS: Column<Connector>[] = [
   { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("connectors", row.name)} name={row.name} /> },
   { title: "Type", cell: (row) => row.type },
-  { title: "State", cell: (row) => <Pill tone={TONES[row.state]}>{row.state}</Pill> },
+  { title: "State", cell: (row) => <State row={row} /> },
   { title: "Sent", number: true, cell: (row) => count(row.sent) },
   { title: "Rows", number: true, wide: true, cell: (row) => count(row.rows) },
   { title: "Received", number: true, wide: true, cell: (row) => count(row.received) },
@@ -119,11 +121,12 @@ export function ConnectorScreen({ name }: { name: string }) {
       {!data && !error && <Loading />}
       {data && (
         <>
+          {data.untried && <p class="notice">The connector is ready. Its first message will show whether the target works.</p>}
           {data.warning && <div class="notice notice-warn" role="status">{data.warning}</div>}
           <div class="panel">
             <Facts
               rows={[
-                ["State", <Pill key="state" tone={TONES[data.state]}>{data.state}</Pill>],
+                ["State", <State key="state" row={data} />],
                 ["Since", moment(data.since)],
                 ["Runs on", data.node ?? "–"],
                 ["Target", <span key="target" class="mono break">{data.target}</span>],
