@@ -10,6 +10,7 @@ from admin_document import api
 from connectors import Site, write_config
 from definitions import alarm, each_kind, expect_each_kind, expect_jobs
 from mqtt_client import DEADLINE, Client
+from republish_rules import rule
 from support.broker import program, wait_until
 from support.metrics import value
 
@@ -115,6 +116,20 @@ def test_a_lower_limit_discards_nothing_and_a_higher_one_takes_more(tmp_path):
         site.settle()
         device = site.join("device")
         assert [device.take().payload for _ in payloads] == payloads
+
+
+def test_a_full_queue_does_not_grow_by_what_it_has_dropped_during_a_read(tmp_path):
+    burst, size, bound = 80, 60_000, 10 << 20
+    failing = rule("SELECT 'out/1' AS topic WHERE number('t') > 80")
+    with Site(tmp_path, failing, limits={"queue_drop": "oldest", "max_connector_queued_bytes": bound}) as site:
+        for total in range(burst, 8 * burst, burst):
+            source = site.guest()
+            source.send(*(wire.publish(5, "in/1", b'{"t": x' + os.urandom(size // 2).hex().encode(), 1, 1 + n) for n in range(burst)))
+            site.wait(dead=total, queued_messages=0)
+
+        def is_the_rest(kept):
+            return kept == total - value(site.running, "skeinmq_messages_dropped_total", reason="queue_bytes") <= bound // size
+        site.wait(dead_letters=is_the_rest)
 
 
 def test_a_check_skips_only_what_needs_an_absent_file(tmp_path):

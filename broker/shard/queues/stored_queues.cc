@@ -59,7 +59,7 @@ bool StoredQueues::DropOldest(Session* session, session::Room bound) {
   // What the message costs only the store knows; the sum is exact again once the queue was read.
   const uint64_t cost = session->OldestStoredCost();
   if (stored.cursor.next() == stored.oldest) stored.cursor.Seek(stored.oldest + 1);
-  ++stored.oldest;
+  journal_.queues().Omit(session->key, stored.oldest++);
   session::RecordBody record = session::DroppedOldest{stored.oldest, 1, cost};
   // That record would also remove the jobs that a declared queue has lent.
   if (session->of_queue()) record = session::Completed{stored.oldest - 1, cost};
