@@ -221,3 +221,20 @@ test("a tenant is added, shows its rate quota and hits, and is changed, disabled
   assert.deepEqual([(await cluster.ask("tenants?prefix=north")).tenants, (await cluster.ask("users?tenant=north")).users], [[], []]);
   await visit.close();
 });
+
+test("the form of a tenant's user names what a save takes away", async () => {
+  for (const role of ["saw", "lathe"]) await put(`roles/${role}`, { rules: [] });
+  const rules = ["up/#", "job/#"].map((topic) => ({ allow: ["publish"], topics: [topic] }));
+  await cluster.ask("users", { name: "saw-1", tenant: "acme", roles: ["saw", "lathe"], rules, superuser: true });
+  const visit = await open("#/users/acme:saw-1?tenant=acme");
+  await press(visit, "Edit");
+  const form = visit.page.getByRole("dialog", { name: "Edit acme:saw-1" });
+  const text = await form.getByLabel("Own rules").inputValue();
+  assert.equal(await form.getByRole("status").count(), 0);
+  await form.getByLabel("Roles, in order").fill("lathe");
+  await form.getByLabel("Own rules").fill(text.replace(/- .*up\/#/, "# $&"));
+  await form.getByLabel("Superuser").uncheck();
+  await visit.text(/replaces:\s+• the rights of a superuser\s+• the role saw\s+• the rule \{allow: \[publish\], topics: \["up\/#"\]\}$/);
+  await visit.pictures("user-loss");
+  await visit.close();
+});

@@ -5,7 +5,7 @@ import { useAllowed } from "../lib/caller";
 import { plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { hashOf } from "../lib/route";
-import { rulesOfText, rulesText } from "../lib/rules";
+import { rulesOfText, rulesText, ruleText } from "../lib/rules";
 import { useTenant } from "../lib/tenant_scope";
 import type { Changed, Role, Secret, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
@@ -92,6 +92,18 @@ function WithoutRole() {
   return <p class="notice notice-warn">Without a role or a rule, this configuration lets the user use any topic.</p>;
 }
 
+// Only the node reads YAML, so a rule whose line was edited counts as replaced.
+function Removals({ user, roles, rules, superuser }: { user: User; roles: string[]; rules: string; superuser: boolean }) {
+  const lines = new Set(rules.split("\n").map((line) => line.trim()));
+  const removed = [
+    ...(user.superuser && !superuser ? ["the rights of a superuser"] : []),
+    ...user.roles.filter((role) => !roles.includes(role)).map((role) => `the role ${role}`),
+    ...user.rules.map(ruleText).filter((rule) => !lines.has(`- ${rule}`)).map((rule) => `the rule ${rule}`),
+  ];
+  if (removed.length === 0) return null;
+  return <div class="notice notice-warn" role="status">{["Saving removes or replaces:", ...removed].join("\n• ")}</div>;
+}
+
 // user: to be changed; none: a new one.
 export function UserForm({ user, close, done, generated }: { user?: User; close: () => void } & Changing) {
   const [opened] = useState(user); // the revision that the operator saw
@@ -103,9 +115,9 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
   const [rules, setRules] = useState(rulesText(user?.rules ?? []));
   const [superuser, setSuperuser] = useState(user?.superuser ?? false);
   const [note, setNote] = useState(user?.note ?? "");
+  // The name of a role may have a comma: what was not edited is not split again.
+  const names = roles === opened?.roles.join(", ") ? opened.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
   const submit = async () => {
-    // The name of a role may have a comma: what was not edited is not split again.
-    const names = roles === opened?.roles.join(", ") ? opened.roles : roles.split(",").map((each) => each.trim()).filter(Boolean);
     const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note };
     const answer = opened
       ? await ask<Changed>(pathOf(name), { method: "PATCH", body: fields, revision: opened.revision })
@@ -135,6 +147,7 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
       <TextArea id="rules" label="Own rules, asked first (optional)" value={rules} onInput={setRules} />
       <Field id="note" label="Note" value={note} onInput={setNote} />
       <Check label="Superuser: no rule is asked" checked={superuser} onInput={setSuperuser} />
+      {opened && <Removals user={opened} roles={names} rules={rules} superuser={superuser} />}
       {!superuser && roles.trim() === "" && rules.trim() === "" && <WithoutRole />}
     </FormDialog>
   );
