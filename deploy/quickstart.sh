@@ -65,7 +65,7 @@ while [[ $# -gt 0 ]]; do
   esac
   case $option in
     --port)
-      [[ $value =~ ^[0-9]{1,5}$ && $value -ge 1 && $value -le 65535 ]] ||
+      [[ $value =~ ^[1-9][0-9]{0,4}$ && $value -le 65535 ]] ||
         fail "--port: got '$value'; allowed: integer 1..65535"
       first_port=$value
       ;;
