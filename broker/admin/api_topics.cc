@@ -64,7 +64,8 @@ absl::StatusOr<std::string> WatchedFilterOf(const Request& request) {
   if (filter.starts_with("$share/") ||
       routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk)
     return absl::InvalidArgumentError(
-        "filter: a topic filter without $share/ is needed, such as plant/+/temp");
+        "filter: a topic filter without $share/ is needed, such as plant/+/temp; + must be a whole "
+        "level, and # the whole last level");
   return filter;
 }
 

@@ -1,5 +1,6 @@
 // `skeinmqctl contexts`; see contexts.h.
 #include <CLI/CLI.hpp>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -105,6 +106,14 @@ int CommitContexts(AskedNode& node, const std::string& done,
   return changed.ok() ? node.Print("{\"saved\":true}\n", done) : RefuseContext(node, changed);
 }
 
+void WarnOfVariables(AskedNode& node) {
+  for (const char* variable : {"SKEINMQCTL_SERVER", "SKEINMQCTL_CONTEXT", "SKEINMQCTL_TENANT"}) {
+    if (std::getenv(variable) != nullptr)
+      node.err << "warning: a variable overrides the current context; run `unset " << variable
+               << "`\n";
+  }
+}
+
 int UseNoContext(AskedNode& node) {
   return CommitContexts(node, "no context is current", [](SavedContexts* saved) {
     saved->current.clear();
@@ -129,6 +138,7 @@ void AddContextCommands(CLI::App* app, NodeCommands* commands) {
       ->add_option("NAME", *name, "Of the context");
   const auto add = [&](const char* verb, const char* help, auto change, const char* done) {
     CLI::App* const command = commands->Add(group, verb, help, [=](AskedNode& node) {
+      if (change == UseContext) WarnOfVariables(node);
       return CommitContexts(node, "context " + auth::Quoted(*name) + done,
                             [&](SavedContexts* saved) { return change(*flags, *name, saved); });
     });

@@ -62,6 +62,14 @@ def test_flags_come_before_variables_and_variables_before_the_context(node, monk
     assert [shown(*each)["tenant"] for each in flags] == ["globex", "zeta", None, "acme"]
 
 
+@pytest.mark.parametrize("variable", ["SKEINMQCTL_SERVER", "SKEINMQCTL_CONTEXT", "SKEINMQCTL_TENANT"])
+def test_use_names_a_variable_that_overrides_the_context(node, monkeypatch, variable):
+    skeinmqctl("contexts", "add", "prod", *node.flags)
+    assert skeinmqctl("contexts", "use", "prod").stderr == ""
+    monkeypatch.setenv(variable, "other")
+    assert f"unset {variable}" in skeinmqctl("contexts", "use", "prod").stderr
+
+
 def test_variables_alone(node, monkeypatch):
     for name in ("SKEINMQ_TENANT", "SKEINMQ_CONTEXT", "SKEINMQCTL_PORT", "SKEINMQCTL_SERVER_SERVICE_HOST"):
         monkeypatch.setenv(name, "of the broker, or of Kubernetes")

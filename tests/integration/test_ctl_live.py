@@ -239,7 +239,7 @@ def test_a_tenants_queues(acme):
 
 
 @pytest.mark.parametrize(("typed", "code", "said"), [
-    ("subscribe a/#/b", 3, "a topic filter"), ("subscribe $queue/jobs", 2, "takes no jobs"), ("subscribe $skeinmq/#", 3, "broker's own"),
+    ("subscribe a/#/b", 3, "last level"), ("subscribe $queue/jobs", 2, "takes no jobs"), ("subscribe $skeinmq/#", 3, "broker's own"),
     ("subscribe quiet --count 1 --seconds 1", 1, "0 of 1 messages"), ("publish cmd --wait --qos 0", 2, "--qos 1 or 2"),
     ("publish t --tenant acne", 3, "no tenant 'acne'"), ("retained delete # --tenant ", 2, "is empty"),
     ("subscribe $SYS/# --tenant acme", 2, "no topics that begin"), ("roles delete meter --tenant acme", 2, "cannot be limited"),
