@@ -7,6 +7,7 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/shard/clients/edge_permits.h"
+#include "broker/shard/clients/last_input.h"
 
 namespace skein::shard::clients {
 
@@ -39,13 +40,6 @@ void ForgetRouted(Bypass* bypass) {
   if (!bypass->routed.empty() && !bypass->blocked.follows_routed)
     bypass->kept.Consume(bypass->kept.size() - bypass->blocked.bytes);
   bypass->routed.clear();
-}
-
-bool WithdrawsWill(const mqtt::Frame& frame, mqtt::ProtocolVersion version) {
-  mqtt::Disconnect packet;
-  return frame.type == PacketType::kDisconnect &&
-         !mqtt::DecodeDisconnect(frame, version, &packet) &&
-         packet.reason == mqtt::ReasonCode::kSuccess;
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Looks into the input that a connection has left unhandled at its end. Thread: pure.
+// Finds a DISCONNECT in a client's input that is not handled yet. Thread: pure.
 #pragma once
 
 #include <string_view>
@@ -7,17 +7,21 @@
 
 namespace skein::shard::clients {
 
-// Returns true if the packets lead up to a DISCONNECT 0x00, which discards the will
-// [MQTT-3.1.2-10].
+// Only DISCONNECT 0x00 does [MQTT-3.1.2-10].
+inline bool WithdrawsWill(const mqtt::Frame& frame, mqtt::ProtocolVersion version) {
+  mqtt::Disconnect packet;
+  return frame.type == mqtt::PacketType::kDisconnect &&
+         !mqtt::DecodeDisconnect(frame, version, &packet) &&
+         packet.reason == mqtt::ReasonCode::kSuccess;
+}
+
+// Returns true if the first DISCONNECT among the packets withdraws the will.
 inline bool HasNormalDisconnect(std::string_view packets, mqtt::ProtocolVersion version) {
   for (;;) {
     const mqtt::FrameResult next = mqtt::NextFrame(packets, mqtt::kMaxPacketBytes, version);
     if (next.status != mqtt::FrameStatus::kComplete) return false;
     packets.remove_prefix(next.frame.size);
-    if (next.frame.type != mqtt::PacketType::kDisconnect) continue;
-    mqtt::Disconnect packet;
-    return !mqtt::DecodeDisconnect(next.frame, version, &packet) &&
-           packet.reason == mqtt::ReasonCode::kSuccess;
+    if (next.frame.type == mqtt::PacketType::kDisconnect) return WithdrawsWill(next.frame, version);
   }
 }
 

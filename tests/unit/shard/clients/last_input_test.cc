@@ -68,6 +68,7 @@ TEST(LastInputTest, ADisconnectBehindThrottledPacketsWithdrawsTheWill) {
     for (int i = 0; i < 30; ++i)
       test.Play("d> publish - nobody x");
     test.node().Feed(kDevice, Disconnect());
+    test.node().Settle();  // the owner has the bytes
     test.Play(reset ? "d drops"
                     : "n> connect at=1 id=@d1 keep expiry=100\n d< disconnect 0x8e\n d< closed\n"
                       "n< connack present");
