@@ -306,8 +306,8 @@ void PublishHandler::RefuseForNow(Connection& connection, Session& session) {
   promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess);
 }
 
-inline mqtt::MessagePtr PublishHandler::MakeMessage(const Connection& connection,
-                                                    const Session& session) {
+[[gnu::always_inline]] inline mqtt::MessagePtr PublishHandler::MakeMessage(
+    const Connection& connection, const Session& session) {
   mqtt::Message::Init init = intake_.InitOf(publish_);
   init.from_broker = connection.internal;
   init.publisher = session.token() | tracing_.serial();
