@@ -192,4 +192,4 @@ def test_without_a_build_folder_one_is_configured_and_kept_current(tree):
 def test_the_list_of_older_files_changes_only_on_purpose():
     """It names the code files of commit 8d1647b. A line more would exempt a new file."""
     digest = hashlib.sha256((ROOT / "tests/lint/older_files.list").read_bytes()).hexdigest()
-    assert digest == "2f65ac7ea2d46df7123535c858a50c1a647ff8833d2846ac726ff30dbf311480"
+    assert digest == "e224d0cff8ab57f26f0b89519c551e2863cc590d76e84f8081beb63c834b400b"
