@@ -14,7 +14,8 @@ from fresh_clone import PATIENCE, ROOT, FreshClone
 from network import why_not
 from support.broker import wait_until
 
-pytestmark = [pytest.mark.release, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
+# A sanitizer's build has no skeinmq-bench.
+pytestmark = [pytest.mark.release, pytest.mark.as_released, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
 
 DEMO = "deploy/quickstart.sh --demo"
 RUNNING = "Ctrl-C stops the demo"

@@ -125,6 +125,7 @@ def test_a_refusal_shows_what_the_token_held(staff, claims, status, said):
     assert code == status and said in answer["error"]
 
 
+@pytest.mark.as_released  # a sanitizer's build has no dashboard
 def test_the_page_may_ask_only_plain_origins_of_the_provider(staff):
     with urllib.request.urlopen(staff.node.admin_url() + "/tools/mq", timeout=DEADLINE) as page:
         assert page.url.endswith("/tools/mq/dashboard/")

@@ -134,7 +134,8 @@ def test_a_node_that_missed_the_revocation_and_starts_alone_lets_nobody_in(tmp_p
             wait_until(lambda: BAD_PASSWORD in answers, 2 * DEADLINE, "c has caught up")
         assert 0 not in answers
         for address in cluster.devices.values():
-            wait_until(lambda address=address: answer_to(address, "kept", kept) == 0, DEADLINE, "the other user logs in")
+            with probing(address, "kept", kept) as answers:  # a node that was evicted while it started begins anew, and closes its port
+                wait_until(lambda: 0 in answers, DEADLINE, "the other user logs in")
             assert answer_to(address, "revoked", revoked) == BAD_PASSWORD
 
 

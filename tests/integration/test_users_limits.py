@@ -9,6 +9,7 @@ import pytest
 from admin_client import ask
 from admin_document import api
 from builtin_users import NOT_AUTHORIZED, OWN_TOPICS, answer_to, ctl, log_in, may_publish, start_node
+from support.broker import sanitized
 from support.metrics import value
 
 pytestmark = pytest.mark.release
@@ -56,7 +57,7 @@ def test_a_body_beyond_a_limit_is_refused_before_the_work(node, case):
     before = peak_bytes(node)
     status, answer = ask(node, f"/api/v1/{path}", method, body)
     assert status == 400 and words in answer["error"]
-    assert peak_bytes(node) - before < 64 * MIB
+    assert sanitized() or peak_bytes(node) - before < 64 * MIB  # a sanitizer keeps freed memory
 
 
 @pytest.mark.parametrize("condition", [
@@ -110,6 +111,7 @@ def test_an_import_beyond_a_limit_writes_nothing_and_its_dry_run_says_so(tmp_pat
         assert api(running, "/api/v1/users")["total"] == 0
 
 
+@pytest.mark.as_released
 def test_rules_take_memory_once_however_many_clients_have_them(tmp_path):
     many = [{"allow": ["subscribe"], "topics": [f"site/{number}/status/#"]} for number in range(1000)]
     with start_node(tmp_path) as running, contextlib.ExitStack() as clients:
