@@ -11,7 +11,7 @@ from connectors import Site
 from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from secure import HASH
-from support.broker import free_port, program, wait_until
+from support.broker import external_address, free_port, program, sanitized, wait_until
 
 pytestmark = pytest.mark.release
 
@@ -224,6 +224,8 @@ def test_a_live_message_has_its_publisher_and_properties(fleet, qos):
     assert message["properties"] == {"content_type": "text/plain", "user_properties": [["unit", "bar"]]}
 
 
+# Peers wait 2 s for a node. With ThreadSanitizer, it needs most of that time to list a thousand problems.
+@pytest.mark.only_if(external_address() or not sanitized(b"tsan"))
 def test_a_noisy_device_hides_no_other(fleet):
     fleet.refuse("a", "quiet")
     for number in range(2_400):  # more than the event logs of two shards hold

@@ -41,7 +41,7 @@ def start_pair(start_broker, arguments_of_b, arguments_of_a=()):
             for node, more in (("a", arguments_of_a), ("b", arguments_of_b))]
     for node in pair:
         wait_ready(node)
-        wait_value(node, "skeinmq_peer_up", 1, DEADLINE)
+        wait_value(node, "skeinmq_peer_up", 1, 5 * DEADLINE)  # b may have to read 100,000 bans first
     return pair
 
 
