@@ -7,6 +7,7 @@
 
 #include <rocksdb/snapshot.h>
 
+#include "storage/rocksdb/database.h"
 #include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/partition_copy.h"
 #include "storage/rocksdb/payload_store.h"

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/shard/clients/event_tag.h"
+#include "broker/shard/kernel/state.h"
 #include "broker/shard/node/peer_links.h"
 #include "cluster/link/route_queues.h"
 #include "cluster/wire/records.h"
