@@ -28,6 +28,8 @@ JOINED_FOLDERS = {"broker": "core", "cmd/skeinmqd": "core", "cmd/skeinmqctl": "c
 SLOW_CHECKS = ("clang-analyzer-*", "bugprone-assert-side-effect", "bugprone-infinite-loop", "bugprone-multiple-statement-macro",
                "bugprone-reserved-identifier", "bugprone-sizeof-expression", "bugprone-stringview-nullptr",
                "bugprone-suspicious-semicolon", "bugprone-suspicious-string-compare", "bugprone-undelegated-constructor")
+# The steps that the analyzer may take from one function. With its default of 225,000 the largest unit takes about an hour.
+ANALYZER_BUDGET = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]
 COMPILE_ERROR = "[clang-diagnostic-error]"
 FINDING = re.compile(r"^(?=(?:\S.*:\d+:\d+: )?(?:warning|error): )", re.M)
 INCLUDED = re.compile(r"^\.+ (.*)\n", re.M)  # what -H prints
@@ -92,7 +94,8 @@ def lint(paths: list[pathlib.Path], build: pathlib.Path | None, analyzer: bool) 
     started = time.time()
     known = {path: command for path in paths if (command := command_for(path, commands))}
     findings = [f"{path}: is in no target of {build or 'the build'}: add it to a CMakeLists.txt" for path in paths if path not in known]
-    options = ["--quiet", f"--config-file={CONFIG}", "--header-filter=.*", *([] if analyzer else [f"--checks=-{',-'.join(SLOW_CHECKS)}"])]
+    options = ["--quiet", f"--config-file={CONFIG}", "--header-filter=.*"]
+    options += ANALYZER_BUDGET if analyzer else [f"--checks=-{',-'.join(SLOW_CHECKS)}"]
     units = sorted(split(known, lambda path: joined_name(path, known[path])), key=len, reverse=True)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for found in pool.map(lambda unit: lint_unit(unit, options, version, started), units):
