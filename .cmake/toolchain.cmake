@@ -140,6 +140,14 @@ target_link_options(${unoptimised} INTERFACE $<TARGET_OBJECTS:skein_strings>)
 set_property(TARGET ${unoptimised} PROPERTY INTERFACE_LINK_DEPENDS "${CMAKE_CURRENT_LIST_DIR}/strings.cc")
 add_dependencies(${unoptimised} skein_strings)
 
+# See c11_threads.cc. Every build has the target, so that lint knows the source.
+add_library(skein_c11_threads OBJECT EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/c11_threads.cc")
+if(SKEIN_SANITIZE MATCHES "thread")
+  target_link_options(skein_flags INTERFACE $<TARGET_OBJECTS:skein_c11_threads>)
+  set_property(TARGET skein_flags APPEND PROPERTY INTERFACE_LINK_DEPENDS "${CMAKE_CURRENT_LIST_DIR}/c11_threads.cc")
+  add_dependencies(skein_flags skein_c11_threads)
+endif()
+
 # What is not released is linked by mold, in a quarter of the time.
 find_program(SKEIN_MOLD mold)
 if(SKEIN_MOLD AND NOT CMAKE_CROSSCOMPILING)
@@ -152,9 +160,9 @@ endif()
 # At -Og g++ 14 cannot inline what xxHash wants always inlined.
 set(SKEIN_COLD_FLAGS $<${as_released}:-Og> -DXXH_NO_INLINE_HINTS=1)
 
-# For the code in which the simulator and the shard's tests spend their time, which a merge runs under AddressSanitizer.
-if(SKEIN_SANITIZE MATCHES "address")
-  set(SKEIN_SIMULATED_FLAGS -O1)
+# For the code in which tests under a sanitizer spend their time: what runs for each message, the simulator and the shard harness.
+if(SKEIN_SANITIZE)
+  set(SKEIN_HOT_FLAGS -O1)
 endif()
 
 if(SKEIN_FUZZ)

@@ -8,7 +8,7 @@
 math(EXPR compilers "${SKEIN_MEMORY_MIB} / 3072")
 set_property(GLOBAL APPEND PROPERTY JOB_POOLS skein_units=${compilers})
 set(CMAKE_JOB_POOL_COMPILE skein_units)
-set_target_properties(skein_strings PROPERTIES JOB_POOL_COMPILE skein_units)
+set_target_properties(skein_strings skein_c11_threads PROPERTIES JOB_POOL_COMPILE skein_units)
 
 add_library(skein_product INTERFACE)
 target_include_directories(skein_product INTERFACE "${PROJECT_SOURCE_DIR}")
@@ -24,8 +24,8 @@ function(skein_unit name)
 endfunction()
 
 # With its default budget g++ stops inlining small functions of the message path in so large a source (tests/bench/instructions.py).
-skein_unit(core ${SKEIN_SIMULATED_FLAGS} $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=80>)
-skein_unit(adapters)
+skein_unit(core ${SKEIN_HOT_FLAGS} $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=80>)
+skein_unit(adapters ${SKEIN_HOT_FLAGS})
 # The cold units come last: of an inline function that several units have, the linker keeps the first copy.
 skein_unit(core_cold ${SKEIN_COLD_FLAGS})
 skein_unit(adapters_cold ${SKEIN_COLD_FLAGS})

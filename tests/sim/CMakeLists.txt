@@ -3,7 +3,7 @@ skein_library(sim_world
     commands.cc fault.cc machine_links.cc relay_races.cc tenancy.cc visitors.cc catalog_cluster.cc catalog_run.cc world_options.cc
     power_cut.cc
   PUBLIC_DEPS skein::cluster_coordinator skein::connectors_core skein_shard_harness skein_test_support)
-target_compile_options(skein_sim_world PRIVATE ${SKEIN_SIMULATED_FLAGS})
+target_compile_options(skein_sim_world PRIVATE ${SKEIN_HOT_FLAGS})
 
 add_executable(skein_sim main.cc)
 target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
