@@ -4,7 +4,7 @@ if(SKEIN_JOIN_LIBRARIES)
   include("${CMAKE_CURRENT_LIST_DIR}/units.cmake")
 endif()
 
-# Joined builds read the headers that nearly every test includes once. The `dev` build sees to it that no source lives on them.
+# Joined builds read the headers that nearly every test includes once. tests/lint/alone.py sees to it that no source lives on them.
 # Not with clang: its precompiled header holds the path of the tree, so ccache could serve no test to a second clone.
 if(SKEIN_JOIN_LIBRARIES AND SKEIN_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   file(CONFIGURE OUTPUT skein_test_headers.cc CONTENT "")

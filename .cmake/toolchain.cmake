@@ -28,7 +28,9 @@ if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS 3584)
     "itself instead, which takes several times as long.")
   set(SKEIN_JOIN_LIBRARIES OFF)
 endif()
-set(CMAKE_UNITY_BUILD ${SKEIN_JOIN_LIBRARIES})
+if(SKEIN_JOIN_LIBRARIES)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 # With huge pages for their heap compilers take a tenth less time.

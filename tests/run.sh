@@ -29,7 +29,7 @@ left_out=()
 named=60
 merge_lanes=(quick integration cluster tsan asan)
 nightly_lanes=(nightly queues long-1 long-2 faults overload upgrades kubernetes
-  asan-marked asan-rest-1 asan-rest-2 tsan-marked tsan-rest-1 tsan-rest-2 analysis dev)
+  asan-marked asan-rest-1 asan-rest-2 tsan-marked tsan-rest-1 tsan-rest-2 analysis includes links)
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
@@ -192,6 +192,14 @@ test_lint() { # PYTEST-ARGUMENTS...
   step "lint: self-test" "$results/lint.xml" run_pytest release "$results/lint.xml" tests/lint "$@"
 }
 
+test_includes() {
+  if ! has_linters; then
+    left_out+=("tests/lint/alone.py, which needs the compiler of Debian 12's linters")
+    return
+  fi
+  step "each file compiles by itself" - "$python" "$root/tests/lint/alone.py" --build "$root/build/release"
+}
+
 check_conformance_page() {
   step "docs/reference/conformance.md is up to date" - "$python" "$root/tests/conformance/report.py" --check \
     "$results/release-conformance.xml"
@@ -346,7 +354,7 @@ run_nightly_lane() {
   local preset=release
   [[ $lane != asan-* ]] || preset=asan-ubsan
   [[ $lane != tsan-* ]] || preset=tsan
-  [[ $lane != dev ]] || preset=dev
+  [[ $lane != links ]] || preset=links
   test_build "$preset"
   case $lane in
     nightly)
@@ -385,7 +393,8 @@ run_nightly_lane() {
       step "sample module" - "$root/tests/sample/run.sh"
       finish_lint
       ;;
-    dev) ;; # the build is the test: only there each source is compiled by itself, and each library links no more than it names
+    includes) test_includes ;;
+    links) ;; # the build is the test: each library links no more than it names
   esac
 }
 

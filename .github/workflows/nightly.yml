@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         name: [nightly, queues, long-1, long-2, faults, overload, upgrades, kubernetes,
-               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, analysis, dev]
+               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, analysis, includes, links]
         include:
           - { name: simulator, arguments: --sim 3600 }
           - { name: fuzzers, arguments: --fuzz 600 }  # 600 s for each fuzz target

@@ -48,11 +48,11 @@ class Tree:
         if name.endswith(".cc"):
             self.sources[f"{self.root}/{name}"] = f"c++ -I{self.root} -std=c++20 -o CMakeFiles/{target}.dir/x.o -c {name}"
 
-    def lint(self, *arguments, build=("--build", "build/given"), path=os.environ["PATH"]):
+    def lint(self, *arguments, build=("--build", "build/given"), path=os.environ["PATH"], script="lint.py"):
         self.write("tests/lint/older_files.list", "\n".join(self.older))
         commands = [{"file": file, "command": command} for file, command in self.sources.items()]
         self.write("build/given/compile_commands.json", json.dumps(commands))
-        command = [sys.executable, "tests/lint/lint.py", *build, *arguments]
+        command = [sys.executable, f"tests/lint/{script}", *build, *arguments]
         environment = {**os.environ, "PATH": path, "XDG_CACHE_HOME": str(self.root.parent / "cache")}
         done = subprocess.run(command, cwd=self.root, env=environment, capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
@@ -177,6 +177,22 @@ def test_the_analyzer_runs_with_all_only(tree):
     tree.add("broker/new.cc", "int Read() {\n  int* none = nullptr;\n  return *none;\n}\n")
     tree.passes()
     assert "clang-analyzer-core.NullDereference" in tree.fails("--all")
+
+
+@pytest.mark.parametrize("faulty", ["broker/part3.cc", "broker/part3.h"])
+def test_a_file_cannot_live_on_the_includes_of_its_neighbours(tree, faulty):
+    tree.write("broker/common.h", '#pragma once\n#include "broker/base.h"\n')
+    tree.write("broker/base.h", "#pragma once\n")
+    tree.write("broker/thing.h", "#pragma once\nstruct Thing {};\n")
+    lacking = '#include "broker/common.h"\nThing Make();\n'
+    whole = '#include "broker/thing.h"\n' + lacking
+    for number in range(10):
+        tree.write(f"broker/part{number}.h", whole)
+        tree.add(f"broker/part{number}.cc", f'{whole}#include "broker/part{number}.h"\n')
+    tree.passes(script="alone.py")
+    tree.write(faulty, lacking)
+    output = tree.fails(script="alone.py")
+    assert f"{faulty} does not compile by itself" in output and "of which 1 do not" in output
 
 
 def test_without_a_build_folder_one_is_configured_and_kept_current(tree):
