@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/access/auth/access_rules.h"
+#include "broker/access/auth/principal.h"
 
 namespace skein::auth {
 
