@@ -430,14 +430,9 @@ def test_a_client_is_shown_where_it_connected_and_where_it_left_last(cluster, no
         cluster.join("c", client_id, lasting=True)
     rows = api(node, "/api/v1/clients", prefix=name)["clients"]
     assert {row["listener"] for row in rows} == {f"tcp://127.0.0.1:{cluster.nodes['c'].port}"}, "not the listener of its owner"
-
-    def leave(edge):
-        cluster.join(edge, f"{name}-roams").drop()
-        return api(node, f"/api/v1/clients/{name}-roams", status=404)["last_seen"]
-
-    # Departures are ordered by the nodes' clocks, which differ if the machine's clock was set between their starts.
     for edge in ("a", "c", "b", "a"):
-        wait_until(lambda edge=edge: leave(edge)["node"] == edge, DEADLINE, edge)
+        cluster.join(edge, f"{name}-roams").drop()
+        wait_until(lambda edge=edge: api(node, f"/api/v1/clients/{name}-roams", status=404)["last_seen"]["node"] == edge, DEADLINE, edge)
 
 
 def test_the_caller_and_the_last_day(node):
