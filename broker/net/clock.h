@@ -8,15 +8,27 @@
 // clock: see docs/troubleshooting.md about a clock that is set late.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 
+#include "absl/functional/function_ref.h"
 #include "broker/base/types.h"
 
 namespace skein::net {
 
 class Clock {
  public:
-  Clock() : wall_start_(Wall()) {}
+  Clock() : Clock([] { return Wall(); }) {}
+  // If the thread is interrupted between reading the two clocks, their offset comes out too small,
+  // and Now() would lag for good. So the largest of several readings counts.
+  explicit Clock(absl::FunctionRef<TimeMs()> wall) {
+    constexpr int kReadings = 3;
+    for (int i = 0; i < kReadings; ++i) {
+      const int64_t wall_micros = wall() * 1'000;
+      offset_micros_ = std::max(offset_micros_, wall_micros - SteadyMicros());
+    }
+  }
 
   // Milliseconds since 1970. May jump.
   static TimeMs Wall() {
@@ -24,20 +36,17 @@ class Clock {
     return std::chrono::duration_cast<std::chrono::milliseconds>(since).count();
   }
 
-  TimeMs Now() const {
-    const auto elapsed = std::chrono::steady_clock::now() - steady_start_;
-    return wall_start_ + std::chrono::duration_cast<std::chrono::milliseconds>(elapsed).count();
-  }
+  TimeMs Now() const { return NowMicros() / 1'000; }
   // The same in microseconds.
-  int64_t NowMicros() const {
-    const auto elapsed = std::chrono::steady_clock::now() - steady_start_;
-    return wall_start_ * 1'000 +
-           std::chrono::duration_cast<std::chrono::microseconds>(elapsed).count();
-  }
+  int64_t NowMicros() const { return SteadyMicros() + offset_micros_; }
 
  private:
-  const TimeMs wall_start_;
-  const std::chrono::steady_clock::time_point steady_start_ = std::chrono::steady_clock::now();
+  static int64_t SteadyMicros() {
+    const auto since = std::chrono::steady_clock::now().time_since_epoch();
+    return std::chrono::duration_cast<std::chrono::microseconds>(since).count();
+  }
+
+  int64_t offset_micros_ = INT64_MIN;
 };
 
 }  // namespace skein::net

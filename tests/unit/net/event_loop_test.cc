@@ -250,6 +250,16 @@ TEST(EventLoopTest, SignalsDoNotEndAWait) {
   ::sigaction(SIGUSR1, &before, nullptr);
 }
 
+TEST(ClockTest, DoesNotLagBecauseItsThreadWasInterruptedAtTheStart) {
+  constexpr TimeMs kInterruptionMs = 60'000;
+  for (int interrupted = 0; interrupted < 3; ++interrupted) {
+    int reading = 0;
+    const Clock clock(
+        [&] { return Clock::Wall() - (reading++ == interrupted ? kInterruptionMs : 0); });
+    EXPECT_LT(Clock::Wall() - clock.Now(), kInterruptionMs / 2) << interrupted;
+  }
+}
+
 TEST(ClockTest, NeverGoesBack) {
   const Clock clock;
   TimeMs last = clock.Now();
