@@ -12,8 +12,7 @@ namespace {
 // Otherwise a name such as `payload` may be the alias of anything.
 bool ReadsMessagesDirectly(Tokens tokens) {
   for (size_t i = 1; i < tokens.size(); ++i) {
-    if (tokens[i] == "(" && IsAmong(tokens[i - 1], {"as", "materialized", "from", "join"}))
-      return false;
+    if (BeginsDerivedTable(tokens, i)) return false;
   }
   return HasAny(tokens, {"messages"}) || !IsAmong(TokenAt(tokens, 0), {"select"});
 }
@@ -39,7 +38,13 @@ std::string NormalName(std::string_view name) {
   return absl::AsciiStrToLower(AsAbsl(name));
 }
 
-// The first operand of a column in a SELECT's list.
+}  // namespace
+
+bool BeginsDerivedTable(Tokens tokens, size_t at) {
+  return tokens[at] == "(" &&
+         IsAmong(TokenAt(tokens, at - 1), {"as", "materialized", "from", "join"});
+}
+
 Tokens SelectedOperand(Tokens column) {
   while (IsAmong(TokenAt(column, 0), {"select", "distinct", "all"}))
     column = column.subspan(1);
@@ -48,7 +53,6 @@ Tokens SelectedOperand(Tokens column) {
   return collated ? column : operand;
 }
 
-// The operands of which a term returns one unchanged.
 std::vector<Tokens> ChoicesOf(Tokens term) {
   std::vector<Tokens> choices;
   if (term[0] == "(") {
@@ -64,8 +68,6 @@ std::vector<Tokens> ChoicesOf(Tokens term) {
   }
   return choices;
 }
-
-}  // namespace
 
 OperandTypes::OperandTypes(Tokens statement)
     : reads_messages_directly_(ReadsMessagesDirectly(statement)) {

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/rules/sql_tokens.h"
 
@@ -20,8 +21,18 @@ enum class SqlType : char {
   kField,  // the type that the value has in the JSON: from ->>, json_extract() or json_each()
 };
 
+// Returns true if that token opens a subquery of FROM or WITH.
+bool BeginsDerivedTable(Tokens tokens, size_t at);
+// The first operand of a column in a SELECT's list.
+Tokens SelectedOperand(Tokens column);
+// The operands of which a term returns one unchanged.
+std::vector<Tokens> ChoicesOf(Tokens term);
+
 class OperandTypes {
  public:
+  // A field is followed through so many aliases, and through so many calls or parentheses.
+  static constexpr int kDeepest = 8;
+
   explicit OperandTypes(Tokens statement);
 
   SqlType Of(Tokens operand) const;
@@ -31,9 +42,6 @@ class OperandTypes {
   }
 
  private:
-  // A field is followed through so many aliases, and through so many calls or parentheses.
-  static constexpr int kDeepest = 8;
-
   void ReadAliases(Tokens statement);
   void AddAlias(std::string_view name, Tokens operand);
   bool IsField(Tokens operand, int depth = 0) const;

@@ -117,11 +117,21 @@ class SqlRewriter {
 
   void GuardValue(Tokens value) {
     if (IsAmong(value[0], {"distinct", "all"})) value = value.subspan(1);
-    if (marks_elements_ && IsElement(value)) {
+    if (marks_elements_) MarkElements(value);
+    if (has_bytes_ && !HasAny(value, {"order"})) Wrap("skein_value(", value);
+  }
+
+  void MarkElements(Tokens value, int depth = 0) {
+    if (value.empty() || depth > OperandTypes::kDeepest) return;
+    if (IsElement(value)) {
       const std::string table(value.front().begin(), value.back().begin());
       Wrap("iif(" + table + "atom IS NULL, json(" + table + "value), ", value);
+    } else if (FirstTerm(value).size() == value.size()) {
+      if (IsAmong(value[0], {"cast"}) && value.size() > 2)
+        MarkElements(FirstOperand(value.subspan(2)), depth + 1);
+      for (const Tokens choice : ChoicesOf(value))
+        MarkElements(choice, depth + 1);
     }
-    if (has_bytes_ && !HasAny(value, {"order"})) Wrap("skein_value(", value);
   }
 
   // SQLite 3.40 does not edit within a value that the same call has set. It also returns a new

@@ -10,6 +10,7 @@
 #include "broker/rules/portable_functions.h"
 #include "broker/rules/sql_text.h"
 #include "broker/rules/sql_tokens.h"
+#include "broker/rules/version_doubts.h"
 
 namespace skein::rules {
 namespace {
@@ -46,9 +47,6 @@ SqlDoubt DoubtOfCall(std::string_view name, const std::vector<Tokens>& arguments
       return "true and false become 1 and 0 in JSON; write json('true') or json('false')";
     if (role == JsonRole::kPath && !IsPortablePath(LiteralOf(arguments[i]).value_or("$")))
       return kJsonPathHelp;
-    if (IsAmong(name, {"group_concat", "json_group_array", "json_group_object"}) &&
-        HasAny(arguments[i], {"order"}) && !HasAny(arguments[i], {"select"}))
-      return "SQLite before 3.44 refuses ORDER BY in an aggregate; sort in a subquery";
   }
   if (arguments.size() != 1) return nullptr;
   if (IsAmong(name, {"number", "text", "as_number", "as_text"}) &&
@@ -119,6 +117,8 @@ std::vector<std::string> SqlWarnings(std::string_view sql) {
   const OperandTypes types(tokens);
   for (size_t i = 0; i < tokens.size(); ++i)
     warn(tokens[i], DoubtOfToken(tokens, i, types));
+  for (const VersionDoubt& doubt : VersionDoubts(tokens, types))
+    warn(doubt.token, doubt.text);
   for (const std::string_view comment : comments) {
     if (HidesClause(comment, sql))
       warn(comment,

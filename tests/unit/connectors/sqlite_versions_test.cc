@@ -65,6 +65,12 @@ constexpr auto kMeanings = std::to_array<std::pair<const char*, const char*>>({
     {"json_set('{}', '$', 'a')", R"~("a")~"},
     {"(SELECT json_group_array(value) FROM json_each(payload, '$.l'))", R"~([1,2.5,{"z":true}])~"},
     {"(SELECT json_object('v', e.value) FROM json_each('[[1]]') e)", R"~({"v":[1]})~"},
+    {"(SELECT json_array(coalesce(value, 1), (e.value)) FROM json_each('[[1]]') e)", "[[1],[1]]"},
+    {"(SELECT json_array(CASE WHEN n THEN value END) FROM json_each('[[1]]'))", "[[1]]"},
+    {"(SELECT json_array(json_array(max(value))) FROM json_each('[[1]]'))", "[[[1]]]"},
+    {"(SELECT json_array(CAST(value AS TEXT)) FROM json_each('[[1]]'))", "[[1]]"},
+    {"json_array((SELECT value FROM json_each('[[1]]')))", "[[1]]"},
+    {"(SELECT json_array(value || '', value->>0) FROM json_each('[[1]]'))", R"~(["[1]",1])~"},
     {"(SELECT json_array(value) FROM (SELECT 1 value))", "[1]"},
     {"(SELECT sum(value) = 0.6 FROM json_each('[0.1,0.2,0.3]'))", "1"},
     {"(SELECT avg(value) FROM json_each('[1e100,3,-1e100,null]'))", "1.0"},
@@ -96,6 +102,31 @@ TEST(SqliteVersions, AStatementHasOneMeaning) {
     const auto rows = query.Run({{"a", {}, kPayloadOfMeanings}});
     EXPECT_EQ(rows.ok() ? rows->at(0).payload.value_or("") : "ERROR", wanted) << rows.status();
   }
+}
+
+TEST(SqliteVersions, WhatStillDiffersGetsAWarning) {
+  for (const char* condition :
+       {"payload->>'lat' = 59.74634", "-59.74634 <> as_number('lat')",
+        "as_number('lat') IN (1.5, 59.74634)", "(SELECT id FROM json_each(payload))",
+        "(SELECT e.ID FROM json_each(payload) AS e)", "(SELECT rowid FROM (SELECT 1))",
+        "(SELECT json_array(v) FROM (SELECT value AS v FROM json_each(payload)))",
+        "(WITH e AS (SELECT * FROM json_each(payload)) SELECT json_array(value) FROM e)"}) {
+    EXPECT_THAT(Query(Query::Kind::kCondition, condition).Warnings(),
+                testing::ElementsAre(testing::HasSubstr("version of SQLite")))
+        << condition;
+  }
+}
+
+TEST(SqliteVersions, WhatMeansTheSameGetsNoWarning) {
+  for (const char* condition :
+       {"as_number('t') = 21.0625", "as_number('lat') > 59.74634",
+        "abs(as_number('lat') - 59.74634) < 0.000001",
+        "(SELECT messages.id FROM json_each(payload))", "EXISTS (SELECT * FROM json_each(payload))",
+        "(SELECT json_array(v) FROM (SELECT atom AS v FROM json_each(payload)))",
+        "(SELECT json_array(json(v)) FROM (SELECT value AS v FROM json_each(payload)))",
+        "(SELECT json_array(value) FROM json_each(payload))"})
+    EXPECT_THAT(Query(Query::Kind::kCondition, condition).Warnings(), testing::IsEmpty())
+        << condition;
 }
 
 TEST(SqliteVersions, WhatCannotBeRewrittenRunsWithAWarning) {
