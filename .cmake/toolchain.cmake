@@ -157,6 +157,15 @@ if(SKEIN_MOLD AND NOT CMAKE_CROSSCOMPILING)
   add_link_options($<$<NOT:${as_released}>:-fuse-ld=mold>)
 endif()
 
+# Of a template that several objects have, the linker keeps the first copy. A test's own copy is not optimised, and would slow the product
+# down by up to a half. Call this in a folder whose programs all have skein_test_flags: only mold takes libraries before their users.
+macro(skein_link_tests_last)
+  if(SKEIN_MOLD AND NOT CMAKE_CROSSCOMPILING)
+    string(REPLACE "<OBJECTS>" "" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
+    string(APPEND CMAKE_CXX_LINK_EXECUTABLE " <OBJECTS>")
+  endif()
+endmacro()
+
 # For code that does not run for each message, such as configuration and the admin API. It compiles in half the time.
 # It must not use a header that was precompiled at another level: g++ 12 would silently take that level.
 # At -Og g++ 14 cannot inline what xxHash wants always inlined.

@@ -1,3 +1,4 @@
+skein_link_tests_last()
 skein_subdirectories(base net access shard server storage admin skeinmqd)
 if(SKEIN_PURE_TESTS)
   skein_subdirectories(mqtt routing session connectors cluster)
