@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import math
 import pathlib
 import re
 import select
@@ -15,7 +16,7 @@ from admin_document import api
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING, Node
-from support.broker import free_port, program, sanitized, wait_until
+from support.broker import free_port, program, wait_until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 TOPICS = 7
@@ -133,8 +134,7 @@ class Numbers(Device):
     def __init__(self, addresses, root, window=200):
         super().__init__(addresses, f"numbers-{root}")
         self.root, self.window, self.count, self.open, self.due, self.publishing = root, window, 0, {}, time.monotonic(), True
-        # A connector under a sanitizer forwards fewer, so its backlog would multiply while a test waits for the previous one.
-        self.interval = 0.005 if sanitized() else 0.001
+        self.limit = math.inf  # it pauses at this count
 
     def packet(self, packet_id, dup):
         if (number := self.open[packet_id]) is None:
@@ -146,10 +146,10 @@ class Numbers(Device):
 
     def turn(self, client):
         self.due = max(self.due, time.monotonic() - 0.5)
-        while self.publishing and len(self.open) < self.window and self.due < time.monotonic():
+        while self.publishing and self.count < self.limit and len(self.open) < self.window and self.due < time.monotonic():
             packet_id = self.count % 60_000 + 1
             self.open[packet_id] = self.count + 1
-            self.count, self.due = self.count + 1, self.due + self.interval
+            self.count, self.due = self.count + 1, self.due + 0.001
             client.send(self.packet(packet_id, False))
 
     def on_packet(self, client, packet):

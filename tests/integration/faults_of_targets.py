@@ -5,6 +5,7 @@ messages more. The tests run in a network of their own, where packets can be dro
 """
 
 import contextlib
+import math
 import os
 import signal
 
@@ -79,10 +80,14 @@ def suffer(faults, *streams):
         streams[0][0].progress(300)
         with fault:
             streams[0][0].progress(MESSAGES)
+        for source, *_ in streams:  # or a slow connector's backlog would multiply while the test waits for it
+            source.limit = source.count + 2_000
         for index, (source, read, duplicates) in enumerate(streams):
             count = source.count
             now = judge(lambda: [number for number in read() if number <= count], count, seen[index] + duplicates)
             print(f"{name}, stream {index}: {count} so far, {now - seen[index]} duplicates")
             seen[index] = now
+        for source, *_ in streams:
+            source.limit = math.inf
     for (source, read, duplicates), before in zip(streams, seen):
         judge(read, source.finish(), before + duplicates)

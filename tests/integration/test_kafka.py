@@ -1,6 +1,7 @@
 """To and from a real Kafka broker, which kafka/setup.sh fetches."""
 
 import contextlib
+import math
 import threading
 import time
 
@@ -250,13 +251,13 @@ class Records(threading.Thread):
 
     def __init__(self, kafka, topic, got=None):
         super().__init__(daemon=True)
-        self.got = got
+        self.got, self.limit = got, math.inf
         self.producer, self.topic, self.count, self.over = kafka.producer(), topic, 0, threading.Event()
         self.start()
 
     def run(self):
         while not self.over.wait(0.02):
-            if self.got is not None and self.count > len(self.got) + 2_000:
+            if self.count >= self.limit or (self.got is not None and self.count > len(self.got) + 2_000):
                 continue
             for self.count in range(self.count + 1, self.count + 21):
                 self.producer.produce(self.topic, b"%d" % self.count, key=b"%d" % (self.count % TOPICS))

@@ -33,7 +33,7 @@ def wait_ready(node):
     wait_until(lambda: ask(node, "/readyz")[0] == 200, DEADLINE, "the node is ready")
 
 
-def start_pair(start_broker, arguments_of_b, arguments_of_a=()):
+def start_pair(start_broker, arguments_of_b, arguments_of_a=(), seconds=DEADLINE):
     ports = {"a": free_port(), "b": free_port()}
     peers = ",".join(f"{node}=127.0.0.1:{port}" for node, port in ports.items())
     pair = [start_broker(shards=1, wait=False, arguments=["--node-id", node, "--cluster-listen", f"127.0.0.1:{ports[node]}",
@@ -41,7 +41,7 @@ def start_pair(start_broker, arguments_of_b, arguments_of_a=()):
             for node, more in (("a", arguments_of_a), ("b", arguments_of_b))]
     for node in pair:
         wait_ready(node)
-        wait_value(node, "skeinmq_peer_up", 1, 5 * DEADLINE)  # b may have to read 100,000 bans first
+        wait_value(node, "skeinmq_peer_up", 1, seconds)
     return pair
 
 
@@ -71,7 +71,7 @@ def test_an_admin_request_says_who(start_broker, tmp_path):
 @pytest.mark.slow
 def test_a_ban_that_is_not_kept_says_who(start_broker, tmp_path):
     (tmp_path / "config").write_text("bans:\n" + "".join(f"- client_id: c{number}\n" for number in range(MAX_BANS)))
-    roomy, full = start_pair(start_broker, ["--config", str(tmp_path / "config")])
+    roomy, full = start_pair(start_broker, ["--config", str(tmp_path / "config")], seconds=5 * DEADLINE)
     assert ask(roomy, "/api/v1/bans", "POST", '{"client_id": "thief"}')[0] == 201
     line = wait_lines(full, "ban.not_kept")[0]
     assert line["who"] == line["banned"] == "thief"

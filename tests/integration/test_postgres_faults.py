@@ -21,10 +21,6 @@ class SoManyNumbers(Numbers):
         super().__init__(addresses, "t")
         self.total, self.lead, self.limit = total, lead, 0
 
-    def turn(self, client):
-        self.window = min(200, len(self.open) + self.limit - self.count)
-        super().turn(client)
-
     def reach(self, count):
         self.limit = min(count + self.lead, self.total)
         wait_until(lambda: self.count >= count, 3 * DEADLINE + (count - self.count) / 100, f"{count} are published")
