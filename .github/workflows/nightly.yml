@@ -37,6 +37,10 @@ jobs:
           fetch-depth: 0  # tests/helm/mixed_versions.sh builds a release
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.name == 'nightly' || matrix.name == 'kubernetes'
+        with:
+          init-shell: none
       # The step's own limit leaves time to save the results of a run that hangs.
       - run: tests/run.sh ${{ matrix.arguments || format('--lane {0}', matrix.name) }}
         timeout-minutes: 180
