@@ -2,6 +2,7 @@
 // others.
 #include <array>
 #include <iostream>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -18,7 +19,9 @@ constexpr const char* kPayloadOfMeanings =
     R"~({"a":{"b":1},"a.b":2,"40001":3,"x y":4,"l":[1,2.50,{"z":true}],"m\/s")~"
     R"~(:5,"":6,"in":"{a:1}","ok":"{\"\\u0061\":7}","k":"a.b"})~";
 
-constexpr auto kMeanings = std::to_array<std::pair<const char*, const char*>>({
+using Meaning = std::pair<const char*, const char*>;
+
+constexpr auto kMeanings = std::to_array<Meaning>({
     {"payload->>'a.b'", "2"},
     {"payload->'a.b'", "2"},
     {"payload->>'$.a.b'", "1"},
@@ -63,15 +66,6 @@ constexpr auto kMeanings = std::to_array<std::pair<const char*, const char*>>({
     {"json_array(payload->'a', hex(x'01'))", R"~([{"b":1},"01"])~"},
     {"json_set('{}', '$.a', json('{}'), '$.a.b', 1, '$.c', 2)", R"~({"a":{"b":1},"c":2})~"},
     {"json_set('{}', '$', 'a')", R"~("a")~"},
-    {"(SELECT json_group_array(value) FROM json_each(payload, '$.l'))", R"~([1,2.5,{"z":true}])~"},
-    {"(SELECT json_object('v', e.value) FROM json_each('[[1]]') e)", R"~({"v":[1]})~"},
-    {"(SELECT json_array(coalesce(value, 1), (e.value)) FROM json_each('[[1]]') e)", "[[1],[1]]"},
-    {"(SELECT json_array(CASE WHEN n THEN value END) FROM json_each('[[1]]'))", "[[1]]"},
-    {"(SELECT json_array(json_array(max(value))) FROM json_each('[[1]]'))", "[[[1]]]"},
-    {"(SELECT json_array(CAST(value AS TEXT)) FROM json_each('[[1]]'))", "[[1]]"},
-    {"json_array((SELECT value FROM json_each('[[1]]')))", "[[1]]"},
-    {"(SELECT json_array(value || '', value->>0) FROM json_each('[[1]]'))", R"~(["[1]",1])~"},
-    {"(SELECT json_array(value) FROM (SELECT 1 value))", "[1]"},
     {"(SELECT sum(value) = 0.6 FROM json_each('[0.1,0.2,0.3]'))", "1"},
     {"(SELECT avg(value) FROM json_each('[1e100,3,-1e100,null]'))", "1.0"},
     {"(SELECT json_array(sum(value), total(value), avg(value)) FROM json_each('[]'))",
@@ -91,9 +85,21 @@ constexpr auto kMeanings = std::to_array<std::pair<const char*, const char*>>({
     {"unixepoch()", "ERROR"},
 });
 
-TEST(SqliteVersions, AStatementHasOneMeaning) {
-  std::cout << kMeanings.size() << " statements with SQLite " << sqlite3_libversion() << "\n";
-  for (const auto& [expression, wanted] : kMeanings) {
+constexpr auto kMeaningsOfElements = std::to_array<Meaning>({
+    {"(SELECT json_group_array(value) FROM json_each(payload, '$.l'))", R"~([1,2.5,{"z":true}])~"},
+    {"(SELECT json_object('v', e.value) FROM json_each('[[1]]') e)", R"~({"v":[1]})~"},
+    {"(SELECT json_array(coalesce(value, 1), (e.value)) FROM json_each('[[1]]') e)", "[[1],[1]]"},
+    {"(SELECT json_array(CASE WHEN n THEN value END) FROM json_each('[[1]]'))", "[[1]]"},
+    {"(SELECT json_array(json_array(max(value))) FROM json_each('[[1]]'))", "[[[1]]]"},
+    {"(SELECT json_array(CAST(value AS TEXT)) FROM json_each('[[1]]'))", "[[1]]"},
+    {"json_array((SELECT value FROM json_each('[[1]]')))", "[[1]]"},
+    {"(SELECT json_array(value || '', value->>0) FROM json_each('[[1]]'))", R"~(["[1]",1])~"},
+    {"(SELECT json_array(value) FROM (SELECT 1 value))", "[1]"},
+});
+
+void ExpectMeanings(std::span<const Meaning> meanings) {
+  std::cout << meanings.size() << " statements with SQLite " << sqlite3_libversion() << "\n";
+  for (const auto& [expression, wanted] : meanings) {
     SCOPED_TRACE(expression);
     Query query(Query::Kind::kSelect, std::string("SELECT coalesce(") + expression +
                                           ", 'NULL') AS payload FROM messages");
@@ -102,6 +108,14 @@ TEST(SqliteVersions, AStatementHasOneMeaning) {
     const auto rows = query.Run({{"a", {}, kPayloadOfMeanings}});
     EXPECT_EQ(rows.ok() ? rows->at(0).payload.value_or("") : "ERROR", wanted) << rows.status();
   }
+}
+
+TEST(SqliteVersions, AStatementHasOneMeaning) {
+  ExpectMeanings(kMeanings);
+}
+
+TEST(SqliteVersions, AnObjectFromJsonEachStaysJson) {
+  ExpectMeanings(kMeaningsOfElements);
 }
 
 TEST(SqliteVersions, WhatStillDiffersGetsAWarning) {
