@@ -1,6 +1,7 @@
 #include "broker/rules/operand_types.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -17,14 +18,30 @@ bool ReadsMessagesDirectly(Tokens tokens) {
   return HasAny(tokens, {"messages"}) || !IsAmong(TokenAt(tokens, 0), {"select"});
 }
 
+// A comparison gives 0 or 1.
+bool IsNumericOperator(std::string_view token) {
+  return IsArithmetic(token) ||
+         IsAmong(token, {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "is", "in", "not", "like",
+                         "glob", "between", "and", "or"});
+}
+
+// The first operand, with the operator behind it if that decides about the type.
+Tokens HeadOfExpression(Tokens tokens) {
+  const size_t size = FirstOperand(tokens).size();
+  const std::string_view next = TokenAt(tokens, size);
+  return tokens.first(IsNumericOperator(next) || IsAmong(next, {"collate"}) ? size + 1 : size);
+}
+
 SqlType TypeOfOperation(Tokens operand) {
   if (operand.size() > 1 && (IsArithmetic(operand.front()) || IsArithmetic(operand.back())))
     return SqlType::kNumber;
+  if (IsNumericOperator(TokenAt(operand, FirstOperand(operand).size()))) return SqlType::kNumber;
   const std::string_view operation = OperationOf(operand);
-  if (IsNumberToken(ColumnOf(operand)) || IsAmong(ColumnOf(operand), {"true", "false"}) ||
+  if (TakesNumbers(operation) || IsNumberToken(ColumnOf(operand)) ||
+      IsAmong(ColumnOf(operand), {"true", "false"}) ||
       IsAmong(operation,
-              {"number", "as_number", "abs", "round", "length", "parse_time", "unixepoch", "int_be",
-               "int_le", "uint_be", "uint_le", "float_be", "float_le"}))
+              {"number", "as_number", "count", "instr", "json_array_length", "length", "parse_time",
+               "unixepoch", "int_be", "int_le", "uint_be", "uint_le", "float_be", "float_le"}))
     return SqlType::kNumber;
   const bool text =
       LiteralOf(operand) || IsAmong(operation, {"||", "->", "text", "as_text", "level", "property",
@@ -40,30 +57,46 @@ std::string NormalName(std::string_view name) {
 
 }  // namespace
 
+bool TakesNumbers(std::string_view function) {
+  return IsAmong(function,
+                 {"abs",   "acos",  "asin", "atan",  "atan2", "avg", "ceil",  "cos",   "degrees",
+                  "exp",   "floor", "ln",   "log10", "log2",  "mod", "pow",   "power", "radians",
+                  "round", "sign",  "sin",  "sqrt",  "sum",   "tan", "total", "trunc"});
+}
+
 bool BeginsDerivedTable(Tokens tokens, size_t at) {
-  return tokens[at] == "(" &&
-         IsAmong(TokenAt(tokens, at - 1), {"as", "materialized", "from", "join"});
+  if (tokens[at] != "(") return false;
+  if (TokenAt(tokens, at - 1) != ",")
+    return IsAmong(TokenAt(tokens, at - 1), {"as", "materialized", "from", "join"});
+  if (!IsAmong(TokenAt(tokens, at + 1), {"select", "with", "values"})) return false;
+  for (int depth = 0; depth <= 0 && at-- > 0;) {
+    depth += DepthChange(tokens[at]);
+    if (depth == 0 && IsAmong(tokens[at], {"select", "from", "by"}))
+      return IsAmong(tokens[at], {"from"});
+  }
+  return false;
 }
 
 Tokens SelectedOperand(Tokens column) {
   while (IsAmong(TokenAt(column, 0), {"select", "distinct", "all"}))
     column = column.subspan(1);
-  const Tokens operand = FirstOperand(column);
-  const bool collated = IsAmong(TokenAt(column, operand.size()), {"collate"});
-  return collated ? column : operand;
+  return HeadOfExpression(column);
 }
 
 std::vector<Tokens> ChoicesOf(Tokens term) {
   std::vector<Tokens> choices;
+  if (term.empty() || FirstTerm(term).size() != term.size()) return choices;
   if (term[0] == "(") {
     choices = ArgumentsOf(term);
     if (!choices.empty() && IsAmong(term[1], {"select"})) return {SelectedOperand(choices[0])};
     if (choices.size() > 1) return {};  // a row value
   } else if (IsAmong(term[0], {"coalesce", "ifnull", "nullif", "iif", "min", "max"})) {
     choices = ArgumentsOf(term.subspan(1));
+    if (IsAmong(term[0], {"iif"}) && !choices.empty()) choices.erase(choices.begin());
   } else if (IsAmong(term[0], {"case"})) {
     for (size_t i = 1; i < term.size(); i += FirstTerm(term.subspan(i)).size()) {
-      if (IsAmong(term[i], {"then", "else"})) choices.push_back(FirstOperand(term.subspan(i + 1)));
+      if (IsAmong(term[i], {"then", "else"}))
+        choices.push_back(HeadOfExpression(term.subspan(i + 1)));
     }
   }
   return choices;
@@ -73,53 +106,84 @@ OperandTypes::OperandTypes(Tokens statement)
     : reads_messages_directly_(ReadsMessagesDirectly(statement)) {
   // An outer query stands in front of the subquery whose aliases it uses.
   for (int pass = 0; pass < kDeepest; ++pass) {
-    const size_t known = fields_.size();
-    ReadAliases(statement);
-    if (fields_.size() == known) break;
+    const size_t known = fields_.size() + elements_.size();
+    const AliasTypes types = ReadAliases(statement);
+    if (std::exchange(aliases_, types) == types && fields_.size() + elements_.size() == known)
+      break;
   }
 }
 
-void OperandTypes::ReadAliases(Tokens statement) {
+OperandTypes::AliasTypes OperandTypes::ReadAliases(Tokens statement) {
+  AliasTypes types;
+  // A column of that name would hide the alias.
+  for (const char* column : {"payload", "topic", "time", "retain", "id", "key", "type", "path"})
+    types[column] = SqlType::kUnknown;
+  const auto add = [&](std::string_view name, Tokens operand, SqlType type) {
+    AddAlias(name, operand);
+    if (SqlType& known = types.try_emplace(NormalName(name), type).first->second; known != type)
+      known = SqlType::kUnknown;
+  };
   for (size_t i = 1; i + 1 < statement.size(); ++i) {
     const bool as = IsAmong(statement[i], {"as"});
-    const bool without_as = EndsOperand(statement[i - 1]) && statement[i] != ")" &&
-                            IsAmong(statement[i + 1], {",", ")", "from"});
+    const bool without_as = EndsOperand(statement[i - 1]) && !IsAmong(statement[i - 1], {"as"}) &&
+                            statement[i] != ")" && IsAmong(statement[i + 1], {",", ")", "from"});
     if (!as && !without_as) continue;
     const bool collated = IsAmong(TokenAt(statement, i - 2), {"collate"});
     const Tokens operand = collated ? statement.subspan(i - 2, 2) : LastOperand(statement.first(i));
+    if (operand.size() == i) continue;  // no SELECT stands before it
     if (statement[i + 1] != "(") {
-      AddAlias(statement[as ? i + 1 : i], operand);
+      const bool computed = IsNumericOperator(TokenAt(statement, i - operand.size() - 1));
+      add(statement[as ? i + 1 : i], operand, computed ? SqlType::kNumber : Of(operand));
       continue;
     }
-    // WITH name(a, b) AS (SELECT x, y ...)
+    // WITH name(a, b) AS (SELECT x, y ...), or AS (VALUES (x, y) ...)
+    const size_t list = IsAmong(TokenAt(statement, i + 2), {"values"}) ? i + 3 : i + 1;
     const std::vector<Tokens> names = ArgumentsOf(operand.subspan(1));
-    const std::vector<Tokens> columns = ArgumentsOf(statement.subspan(i + 1));
+    const std::vector<Tokens> columns = ArgumentsOf(statement.subspan(list));
     for (size_t n = 0; n < std::min(names.size(), columns.size()); ++n)
-      AddAlias(names[n][0], SelectedOperand(columns[n]));
+      add(names[n][0], SelectedOperand(columns[n]), Of(SelectedOperand(columns[n])));
   }
+  return types;
 }
 
 void OperandTypes::AddAlias(std::string_view name, Tokens operand) {
   if (HasAny(operand, {"cast", "collate"})) declared_.insert(NormalName(name));
-  if (IsField(operand)) fields_.insert(NormalName(name));
+  if (Of(operand) == SqlType::kField) fields_.insert(NormalName(name));
+  if (IsElement(operand)) elements_.insert(NormalName(name));
 }
 
-bool OperandTypes::IsField(Tokens operand, int depth) const {
-  if (operand.empty() || depth > kDeepest) return false;
-  if (const std::string name = NormalName(ColumnOf(operand)); !name.empty())
-    return fields_.contains(name) && !declared_.contains(name);
-  if (IsAmong(OperationOf(operand), {"->>", "json_extract"})) return true;
-  return FirstTerm(operand).size() == operand.size() &&
-         std::ranges::any_of(ChoicesOf(operand),
-                             [&](Tokens choice) { return IsField(choice, depth + 1); });
+bool OperandTypes::IsElement(Tokens operand, int depth) const {
+  return elements_.contains(NormalName(ColumnOf(operand))) ||
+         (depth < kDeepest && std::ranges::any_of(ChoicesOf(operand), [&](Tokens choice) {
+            return IsElement(choice, depth + 1);
+          }));
 }
 
-SqlType OperandTypes::Of(Tokens operand) const {
+SqlType OperandTypes::OfName(const std::string& name) const {
+  if (declared_.contains(name)) return SqlType::kUnknown;
+  if (fields_.contains(name)) return SqlType::kField;
+  const auto alias = aliases_.find(name);
+  return alias == aliases_.end() ? SqlType::kUnknown : alias->second;
+}
+
+SqlType OperandTypes::OfChoices(Tokens term, int depth) const {
+  std::set<SqlType> types;
+  for (const Tokens choice : ChoicesOf(term)) {
+    if (!IsAmong(ColumnOf(choice), {"null"})) types.insert(Of(choice, depth + 1));
+  }
+  if (types.contains(SqlType::kField)) return SqlType::kField;
+  return types.size() == 1 ? *types.begin() : SqlType::kUnknown;
+}
+
+SqlType OperandTypes::Of(Tokens operand, int depth) const {
+  if (operand.empty() || depth > kDeepest) return SqlType::kUnknown;
   const std::string_view column = MessageColumnOf(operand);
   if (IsAmong(column, {"payload", "topic", "client_id", "username", "time"})) return SqlType::kText;
   if (IsAmong(column, {"time_ms", "payload_size", "retain"})) return SqlType::kNumber;
-  const SqlType type = TypeOfOperation(operand);
-  return type == SqlType::kUnknown && IsField(operand) ? SqlType::kField : type;
+  if (const SqlType type = TypeOfOperation(operand); type != SqlType::kUnknown) return type;
+  if (!ColumnOf(operand).empty()) return OfName(NormalName(ColumnOf(operand)));
+  if (IsAmong(OperationOf(operand), {"->>", "json_extract"})) return SqlType::kField;
+  return OfChoices(operand, depth);
 }
 
 }  // namespace skein::rules

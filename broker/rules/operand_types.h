@@ -5,6 +5,7 @@
 // Thread: pure. The tokens must outlive the object.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,6 +22,7 @@ enum class SqlType : char {
   kField,  // the type that the value has in the JSON: from ->>, json_extract() or json_each()
 };
 
+bool TakesNumbers(std::string_view function);
 // Returns true if that token opens a subquery of FROM or WITH.
 bool BeginsDerivedTable(Tokens tokens, size_t at);
 // The first operand of a column in a SELECT's list.
@@ -35,19 +37,26 @@ class OperandTypes {
 
   explicit OperandTypes(Tokens statement);
 
-  SqlType Of(Tokens operand) const;
+  SqlType Of(Tokens operand, int depth = 0) const;
+  // Returns true if the operand can be the unchanged `value` of json_each().
+  bool IsElement(Tokens operand, int depth = 0) const;
   // Like ColumnOf(), but empty if the name may be an alias instead of a column of `messages`.
   std::string_view MessageColumnOf(Tokens operand) const {
     return reads_messages_directly_ ? ColumnOf(operand) : "";
   }
 
  private:
-  void ReadAliases(Tokens statement);
+  using AliasTypes = std::map<std::string, SqlType>;
+
+  AliasTypes ReadAliases(Tokens statement);
   void AddAlias(std::string_view name, Tokens operand);
-  bool IsField(Tokens operand, int depth = 0) const;
+  SqlType OfName(const std::string& name) const;
+  SqlType OfChoices(Tokens term, int depth) const;
 
   const bool reads_messages_directly_;
   std::set<std::string> fields_ = {"value", "atom"};
+  std::set<std::string> elements_ = {"value"};
+  AliasTypes aliases_;  // kUnknown for a name with several types
   // Aliases with a CAST or COLLATE. A function around them would change how they are compared.
   std::set<std::string> declared_;
 };

@@ -17,13 +17,6 @@ std::string SqlLiteral(std::string_view text) {
   return "'" + absl::StrReplaceAll(AsAbsl(text), {{"'", "''"}}) + "'";
 }
 
-bool TakesNumbers(std::string_view function) {
-  return IsAmong(function,
-                 {"abs",   "acos",  "asin", "atan",  "atan2", "avg", "ceil",  "cos",   "degrees",
-                  "exp",   "floor", "ln",   "log10", "log2",  "mod", "pow",   "power", "radians",
-                  "round", "sign",  "sin",  "sqrt",  "sum",   "tan", "total", "trunc"});
-}
-
 class SqlRewriter {
  public:
   SqlRewriter(std::string_view sql, bool marks_elements)
@@ -66,7 +59,7 @@ class SqlRewriter {
     if (!inner.empty()) wraps_.push_back({std::move(before), inner, std::move(after)});
   }
   bool IsElement(Tokens operand) const {
-    return !value_is_alias_ && IsAmong(ColumnOf(operand), {"value"});
+    return (operand.size() > 1 || !value_is_alias_) && IsAmong(ColumnOf(operand), {"value"});
   }
 
   void Visit(size_t at) {
@@ -179,12 +172,31 @@ class SqlRewriter {
     const std::string_view before = TokenAt(tokens_, at - 1);
     if (IsAmong(before, {"between"})) within_between_ = true;
     if (IsAmong(before, {"and"}) && std::exchange(within_between_, false)) return;
-    if (!IsAmong(before, {"", "where", "and", "or", "not"}) ||
-        IsAmong(TokenAt(tokens_, at - 2), {"is"}))
-      return;
+    if (IsAmong(before, {"case"})) cases_have_conditions_.push_back(IsAmong(tokens_[at], {"when"}));
+    if (IsAmong(before, {"end"}) && !cases_have_conditions_.empty())
+      cases_have_conditions_.pop_back();
     const Tokens operand = FirstOperand(Tokens(tokens_).subspan(at));
-    if (IsAmong(TokenAt(tokens_, at + operand.size()), {"", ")", "and", "or", "then"}))
-      Watch(operand, FieldUse::kAsNumber);
+    const size_t end = at + operand.size();
+    const std::string_view after = TokenAt(tokens_, end);
+    const bool begins = BeginsCondition(at) || (before == "(" && IsAmong(after, {"and", "or"}));
+    const bool ends = EndsExpression(after) || IsAmong(after, {"and", "or"}) || TestsTruth(end);
+    if (begins && ends) Watch(operand, FieldUse::kAsNumber);
+  }
+
+  bool BeginsCondition(size_t at) const {
+    const std::string_view before = TokenAt(tokens_, at - 1);
+    const std::string_view earlier = TokenAt(tokens_, at - 2);
+    if (IsAmong(before, {"when"}))
+      return !cases_have_conditions_.empty() && cases_have_conditions_.back();
+    if (before == "(") return IsAmong(earlier, {"iif"});
+    return IsAmong(before, {"", "where", "having", "on", "and", "or", "not"}) &&
+           !IsAmong(earlier, {"is"});
+  }
+
+  bool TestsTruth(size_t at) const {
+    const size_t value = IsAmong(TokenAt(tokens_, at + 1), {"not"}) ? at + 2 : at + 1;
+    return IsAmong(TokenAt(tokens_, at), {"is"}) &&
+           IsAmong(TokenAt(tokens_, value), {"true", "false"});
   }
 
   void Watch(Tokens operand, FieldUse use) {
@@ -204,7 +216,8 @@ class SqlRewriter {
   const bool marks_elements_;
   bool has_bytes_ = false;
   bool value_is_alias_ = false;
-  bool within_between_ = false;  // its AND is still to come
+  bool within_between_ = false;              // its AND is still to come
+  std::vector<bool> cases_have_conditions_;  // of each open CASE; otherwise its WHENs have values
 };
 
 }  // namespace

@@ -13,8 +13,9 @@ namespace skein::rules {
 // The second argument of skein_watch(), which notes a field whose type does not fit its use.
 enum class FieldUse : char { kComparedWithNumber, kComparedWithText, kAsNumber };
 
-// marks_elements: marks the objects and lists of json_each() as JSON, which SQLite 3.45.1 does not.
-// The result is then invalid if `value` is a column of another table.
+// marks_elements: marks the objects and lists of json_each() as JSON. SQLite 3.45.1 does not do
+// that, and all versions lose the mark in groups and windows. The result is then invalid if `value`
+// is a column of another table.
 std::string PortableSql(std::string_view sql, bool marks_elements);
 
 }  // namespace skein::rules

@@ -18,6 +18,7 @@
 #include "broker/rules/portable_functions.h"
 #include "broker/rules/portable_sql.h"
 #include "broker/rules/sql_text.h"
+#include "broker/rules/sql_tokens.h"
 #include "broker/rules/sql_warnings.h"
 
 namespace skein::rules {
@@ -100,7 +101,8 @@ absl::Status Query::Open() {
 absl::Status Query::Prepare(Kind kind, std::string_view sql) {
   RETURN_IF_ERROR(CheckSqlText(sql));
   RETURN_IF_ERROR(Open());
-  const bool forgets_json = absl::StartsWith(sqlite3_libversion(), "3.45.");
+  const bool forgets_json =
+      absl::StartsWith(sqlite3_libversion(), "3.45.") || HasAny(Tokenize(sql), {"group", "over"});
   if ((forgets_json && Compile(kind, PortableSql(sql, /*marks_elements=*/true)).ok()) ||
       Compile(kind, PortableSql(sql, /*marks_elements=*/false)).ok())
     return absl::OkStatus();
@@ -201,7 +203,9 @@ absl::Status Query::ReadValue(int column, Row* row) {
   const std::string& name = columns_[column];
   const int type = sqlite3_column_type(statement_, column);
   if (type == SQLITE_NULL && name != "content_type")
-    return absl::InvalidArgumentError("the result's " + name + " is NULL");
+    return absl::InvalidArgumentError(
+        "the result's " + name + " is NULL" +
+        (notes().mistyped.empty() ? "" : ": " + notes().mistyped.front()));
   const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(statement_, column));
   const std::string_view value =
       bytes == nullptr ? "" : std::string_view(bytes, sqlite3_column_bytes(statement_, column));

@@ -106,6 +106,11 @@ bool EndsOperand(std::string_view token) {
   return token == ")" || token.ends_with('\'') || IsNumberToken(token) || NamesFunction(token);
 }
 
+bool EndsExpression(std::string_view token) {
+  return IsAmong(token, {"", ")", ",", ";", "as", "from", "where", "group", "having", "order",
+                         "limit", "union", "intersect", "except", "when", "then", "else", "end"});
+}
+
 bool IsNumberToken(std::string_view token) {
   if (token.starts_with('.')) token.remove_prefix(1);
   return !token.empty() && absl::ascii_isdigit(token[0]);
@@ -192,10 +197,13 @@ std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at) {
   const bool list = IsAmong(tokens[at], {"in"}) && TokenAt(tokens, at + 1) == "(";
   const bool when = IsAmong(tokens[at], {"when"}) && !IsAmong(TokenAt(tokens, at - 1), {"case"});
   if (!list && !when &&
-      !IsAmong(tokens[at], {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between"}))
+      !IsAmong(tokens[at], {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between", "is"}))
     return std::nullopt;
   const size_t end = IsAmong(TokenAt(tokens, at - 1), {"not"}) ? at - 1 : at;
-  const size_t begin = list ? at + 2 : at + 1;
+  const bool is = IsAmong(tokens[at], {"is"});
+  const size_t begin = list || (is && IsAmong(TokenAt(tokens, at + 1), {"not"})) ? at + 2 : at + 1;
+  if (is && IsAmong(TokenAt(tokens, begin), {"null", "true", "false", "distinct"}))
+    return std::nullopt;
   SqlComparison found{LastOperand(tokens.first(end)), FirstOperand(tokens.subspan(begin))};
   const size_t before = end - found.left.size() - 1;
   if (found.left.empty() || found.right.empty() ||

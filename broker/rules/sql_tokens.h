@@ -31,6 +31,8 @@ int DepthChange(std::string_view token);
 bool IsArithmetic(std::string_view token);
 // Returns true if a - or * behind the token has two operands.
 bool EndsOperand(std::string_view token);
+// Returns true if no expression goes on with the token.
+bool EndsExpression(std::string_view token);
 bool IsNumberToken(std::string_view token);
 // Returns the text if the tokens are one 'literal'.
 std::optional<std::string> LiteralOf(Tokens tokens);

@@ -37,7 +37,9 @@ bool IsLongFraction(Tokens operand) {
 bool EqualsLongFraction(Tokens tokens, size_t at) {
   if (IsAmong(tokens[at], {"in"}))
     return std::ranges::any_of(ArgumentsOf(tokens.subspan(at + 1)), IsLongFraction);
-  if (!IsAmong(tokens[at], {"=", "==", "<>", "!=", "when"})) return false;
+  if (IsAmong(tokens[at], {"when"}))
+    return IsAmong(TokenAt(tokens, at + 2), {"then"}) && IsLongFraction(tokens.subspan(at + 1, 1));
+  if (!IsAmong(tokens[at], {"=", "==", "<>", "!=", "is"})) return false;
   const std::optional<SqlComparison> both = ComparisonAt(tokens, at);
   return both && (IsLongFraction(both->left) || IsLongFraction(both->right));
 }
@@ -57,7 +59,7 @@ bool ReadsIdOfElements(Tokens tokens, size_t at) {
   const std::string alias(TokenAt(tokens, IsAmong(TokenAt(tokens, end), {"as"}) ? end + 1 : end));
   const Tokens scope = ScopeAround(tokens, at);
   for (size_t i = 2; i < scope.size(); ++i) {
-    if (!IsAmong(scope[i], {"id"}) || IsAmong(scope[i - 1], {"as"})) continue;
+    if (!IsAmong(scope[i], {"id"}) || EndsOperand(scope[i - 1])) continue;  // or an alias
     if (scope[i - 1] == "." ? IsAmong(scope[i - 2], {"json_each", alias.c_str()})
                             : !HasAny(scope, {"messages"}))
       return true;
@@ -92,8 +94,7 @@ std::vector<VersionDoubt> VersionDoubts(Tokens tokens, const OperandTypes& types
     for (size_t i = 0; i < arguments.size(); ++i) {
       if (SortsInAggregate(token, arguments[i])) doubts.push_back({token, kSortedAggregateDoubt});
       if (passes_elements_on && RoleOfArgument(token, i) == JsonRole::kValue &&
-          !IsAmong(ColumnOf(arguments[i]), {"", "atom"}) &&
-          types.Of(arguments[i]) == SqlType::kField)
+          types.IsElement(arguments[i]))
         doubts.push_back({arguments[i][0], kPassedElementDoubt});
     }
   }

@@ -1,7 +1,7 @@
 skein_link_tests_last()
 skein_subdirectories(base net access shard server storage admin skeinmqd)
 if(SKEIN_PURE_TESTS)
-  skein_subdirectories(mqtt routing session connectors cluster)
+  skein_subdirectories(mqtt routing session rules connectors cluster)
 endif()
 if(SKEIN_BENCH)
   skein_subdirectories(bench)

@@ -174,6 +174,7 @@ TEST(RuleSql, BadAndCostlyMessagesAreErrors) {
            {field, std::string(5'000, '['), "nested"},
            {field, std::string(65'537, ' '), "allowed: 65536"},
            {field, "{}", "payload is NULL"},
+           {"SELECT number('t') AS payload", R"({"t":"1"})", "is NULL: the field 't' is a JSON"},
            {"SELECT number() AS qos", "2", "neither 0 nor 1"},
            {"SELECT 'a/' || text() AS topic", "b/c", "outside publish_to"},
            {"SELECT 'a/' || text() AS topic", "#", "wildcard"},

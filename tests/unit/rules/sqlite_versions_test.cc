@@ -92,6 +92,11 @@ constexpr auto kMeaningsOfElements = std::to_array<Meaning>({
     {"(SELECT json_array(CASE WHEN n THEN value END) FROM json_each('[[1]]'))", "[[1]]"},
     {"(SELECT json_array(json_array(max(value))) FROM json_each('[[1]]'))", "[[[1]]]"},
     {"(SELECT json_array(CAST(value AS TEXT)) FROM json_each('[[1]]'))", "[[1]]"},
+    {"(SELECT json_group_array(value) FROM json_each('[[1]]') GROUP BY value->>0)", "[[1]]"},
+    {"(SELECT json_array(coalesce(value, 0)) FROM json_each('[[1]]') GROUP BY key)", "[[1]]"},
+    {"(SELECT json_group_array(value) OVER () FROM json_each('[[1]]'))", "[[1]]"},
+    {"(SELECT json_array(e.value) FROM (SELECT '[[1]]' AS value) m, json_each(m.value) e)",
+     "[[1]]"},
     {"json_array((SELECT value FROM json_each('[[1]]')))", "[[1]]"},
     {"(SELECT json_array(value || '', value->>0) FROM json_each('[[1]]'))", R"~(["[1]",1])~"},
     {"(SELECT json_array(value) FROM (SELECT 1 value))", "[1]"},
@@ -123,6 +128,9 @@ TEST(SqliteVersions, WhatStillDiffersGetsAWarning) {
        {"payload->>'lat' = 59.74634", "-59.74634 <> as_number('lat')",
         "as_number('lat') IN (1.5, 59.74634)", "(SELECT id FROM json_each(payload))",
         "(SELECT e.ID FROM json_each(payload) AS e)", "(SELECT rowid FROM (SELECT 1))",
+        "as_number('lat') IS NOT 59.74634",
+        "CASE as_number('lat') WHEN 1 THEN 1 WHEN 59.74634 THEN 2 END",
+        "(SELECT json_array(ifnull(v, 0)) FROM messages, (SELECT value v FROM json_each('[]')))",
         "(SELECT json_array(v) FROM (SELECT value AS v FROM json_each(payload)))",
         "(WITH e AS (SELECT * FROM json_each(payload)) SELECT json_array(value) FROM e)"}) {
     EXPECT_THAT(Query(Query::Kind::kCondition, condition).Warnings(),
@@ -133,8 +141,9 @@ TEST(SqliteVersions, WhatStillDiffersGetsAWarning) {
 
 TEST(SqliteVersions, WhatMeansTheSameGetsNoWarning) {
   for (const char* condition :
-       {"as_number('t') = 21.0625", "as_number('lat') > 59.74634",
-        "abs(as_number('lat') - 59.74634) < 0.000001",
+       {"as_number('t') = 21.0625", "(SELECT value->>'a' id FROM json_each(payload))",
+        "(SELECT json_array(a) FROM (SELECT value, value->>'a' a FROM json_each(payload)))",
+        "as_number('lat') > 59.74634", "abs(as_number('lat') - 59.74634) < 0.000001",
         "(SELECT messages.id FROM json_each(payload))", "EXISTS (SELECT * FROM json_each(payload))",
         "(SELECT json_array(v) FROM (SELECT atom AS v FROM json_each(payload)))",
         "(SELECT json_array(json(v)) FROM (SELECT value AS v FROM json_each(payload)))",
