@@ -40,6 +40,13 @@ TEST(Agreement, NamesTheEntryAndTheNodes) {
               testing::ElementsAre("checks[t]: b c | a | d", "presence.events: a b c | d"));
 }
 
+TEST(Agreement, ANodeWithLowerRetainedLimitsWouldLackMessages) {
+  EXPECT_THAT(
+      DifferencesOfFiles({"{}", "limits: {max_retained_messages: 9, max_retained_bytes: 9}"}),
+      testing::ElementsAre("limits.max_retained_bytes: a | b",
+                           "limits.max_retained_messages: a | b"));
+}
+
 TEST(Agreement, OrderSecretsPathsAndSettingsOfOneNodeDoNotCount) {
   EXPECT_THAT(
       DifferencesOfFiles(
