@@ -306,6 +306,9 @@ void HintQueue::DropExpired(Queue* queue) {
     if (receipts::WantsReceipt(env_.options.receipt_filters, *queue->page.front().message)) return;
     const session::StoredDelivery& entry = queue->page.front();
     env_.stats.Drop(DropReason::kExpired);
+    if (tracing_.on()) [[unlikely]]
+      tracing_.NoteStep(trace::Step::kDropped, *entry.message,
+                        {.why = DropText(DropReason::kExpired)});
     Finish(queue, entry.sequence, entry.message->cost());
     queue->page.pop_front();
   }

@@ -318,13 +318,15 @@ TEST(TraceTest, WhatWaitsForANodeIsInTheOutbox) {
   Steps steps(&t.node(), "t");
   t.Play(R"(
     p> publish 1 t m q1
+    p> publish 2 t brief q1 expiry=14
     wait 15000
     p< puback 1
+    p< puback 2
   )");
   EXPECT_THAT(steps.Next(), IsSupersetOf({"held", "outbox"}));
   t.node().Revive(1);
   t.node().Settle();
-  EXPECT_THAT(steps.Next(), IsSupersetOf({"forwarded"}));
+  EXPECT_THAT(steps.Next(), IsSupersetOf({"forwarded", "dropped"}));
 }
 
 }  // namespace
