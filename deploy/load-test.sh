@@ -89,4 +89,6 @@ logs=$("${kubectl[@]}" logs -l "job-name=$job" --tail=-1 --ignore-errors) || tru
 last_start=$(of_pods "{$ended.startedAt}" | sort | tail -n 1)
 first_end=$(of_pods "{$ended.finishedAt}" | sort -r | tail -n 1)
 [[ $last_start < $first_end ]] || fail "nothing was lost, but the pods did not all run at the same time; the cluster needs room for $pods"
-echo "PASSED: $devices devices, and nothing acknowledged was lost"
+verdict="PASSED: $devices devices, and nothing acknowledged was lost"
+if warned=$(grep -c '^WARNING: ' <<<"$logs"); then verdict+=", but $warned of $pods pods did not send their whole load"; fi
+echo "$verdict"

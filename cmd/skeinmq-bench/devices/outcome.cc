@@ -27,6 +27,19 @@ nlohmann::ordered_json FlowJson(const Flow& flow) {
           {"latency_us", LatencyJson(flow.latency)}};
 }
 
+// deploy/load-test.sh counts these lines.
+std::string WarningAboutLoad(const Outcome& outcome) {
+  const uint64_t skipped = outcome.telemetry.skipped + outcome.commands.skipped;
+  const uint64_t due = skipped + outcome.telemetry.totals.sent + outcome.commands.totals.sent;
+  if (due == 0) return "WARNING: no message was due, so the run says nothing about messages\n";
+  const uint64_t percent = 100 * skipped / due;
+  if (percent == 0) return "";
+  return absl::StrFormat(
+      "WARNING: %u %% of the messages were skipped; without a storm or a fault, the rate is too "
+      "high\n",
+      percent);
+}
+
 }  // namespace
 
 std::string ToTable(const Options& options, const Outcome& outcome) {
@@ -44,6 +57,7 @@ std::string ToTable(const Options& options, const Outcome& outcome) {
   for (const auto& [problem, times] : outcome.problems)
     absl::StrAppendFormat(&out, "problem           %u times: %s\n", times, problem);
   absl::StrAppendFormat(&out, "generator CPU     %.1f s\n", outcome.generator_cpu_seconds);
+  out += WarningAboutLoad(outcome);
   for (const std::string& failure : outcome.failures)
     out += "FAILED: " + failure + "\n";
   if (outcome.clean()) out += "Nothing acknowledged was lost.\n";

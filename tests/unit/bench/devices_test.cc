@@ -6,6 +6,7 @@
 
 #include "cmd/skeinmq-bench/devices/books.h"
 #include "cmd/skeinmq-bench/devices/names.h"
+#include "cmd/skeinmq-bench/devices/outcome.h"
 
 namespace skein::bench::devices {
 namespace {
@@ -87,6 +88,19 @@ TEST(DeviceNames, TheNamingPlacesTheClientId) {
   EXPECT_EQ(names.DeviceFilters(7).back(), "f/cmd/id-7/#");
   options.devices.naming = Naming::kSerial;
   EXPECT_EQ(names.DeviceFilters(0).back(), "f/9e3779b97f4a7c15/cmd/#");
+}
+
+TEST(Verdict, WarnsIfMuchOfTheLoadWasNotSent) {
+  Outcome outcome;
+  const auto says = [&](const char* text) {
+    return ToTable({}, outcome).find(text) != std::string::npos;
+  };
+  EXPECT_TRUE(says("WARNING: no message was due"));
+  outcome.telemetry.totals.sent = 100;
+  outcome.telemetry.skipped = 1;
+  EXPECT_FALSE(says("WARNING"));
+  outcome.commands.skipped = 299;
+  EXPECT_TRUE(says("WARNING: 75 % of the messages were skipped"));
 }
 
 }  // namespace
