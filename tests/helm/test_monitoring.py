@@ -102,6 +102,7 @@ CASES = {
                                       "skeinmq_retained_deletions_limit_bytes{%s}": "100x60"} for up in ("1x60", "0x60")), 10),
     "RetainedNearLimit": filling("skeinmq_retained_messages{%s}", "skeinmq_retained_messages_limit{%s}"),
     "RouteMemory": filling("skeinmq_route_table_bytes{%s}", "skeinmq_client_memory_limit_bytes{%s}", 40, 60),
+    "ClientMemoryNearLimit": filling("skeinmq_client_memory_bytes{%s}", "skeinmq_client_memory_limit_bytes{%s}"),
     "FdNearLimit": ({"process_open_fds{%s}": "700x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60",
                      'process_open_fds{job="other",instance="x"}': "999x60", 'process_max_fds{job="other",instance="x"}': "1000x60"},
                     {"process_open_fds{%s}": "900x60", "process_max_fds{%s}": "1000x60", "skeinmq_build_info{%s}": "1x60"}, 30),
@@ -151,17 +152,19 @@ def test_promtool_takes_the_rules():
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
-    tests = []
+    rules = [rule for group in yaml.safe_load(RULES.read_text())["groups"] for rule in group["rules"]]
     for name, (well, ill, minutes) in CASES.items():
+        tests = []
         for series, samples in ((well, []), (ill, [{"labels": "{}", "value": 1}])):
             tests.append({
                 "interval": "1m",
                 "input_series": [{"series": key.replace("%s", WHO), "values": values} for key, values in series.items()],
                 "promql_expr_test": [{"expr": f'count(ALERTS{{alertname="SkeinMQ{name}",alertstate="firing"}})',
                                       "eval_time": f"{minutes}m", "exp_samples": samples}]})
-    path = tmp_path / "test.yaml"
-    path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": tests}))
-    done = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, timeout=300, check=False)
+        own = [rule for rule in rules if rule.get("alert") in (None, f"SkeinMQ{name}")]  # or each case would evaluate all alerts
+        (tmp_path / name).write_text(yaml.safe_dump({"groups": [{"name": name, "rules": own}]}))
+        (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump({"rule_files": [name], "evaluation_interval": "1m", "tests": tests}))
+    done = subprocess.run(["promtool", "test", "rules", *tmp_path.glob("*.yaml")], capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 

@@ -292,6 +292,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
           runbook_url: docs/monitoring.md#skeinmqfdnearlimit
+      - alert: SkeinMQClientMemoryNearLimit
+        expr: skeinmq_client_memory_bytes / skeinmq_client_memory_limit_bytes > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its memory for clients and routes"
+          runbook_url: docs/monitoring.md#skeinmqclientmemorynearlimit
       - alert: SkeinMQClientMemory
         expr: skeinmq_client_memory_bytes > skeinmq_client_memory_limit_bytes
         for: 2m
