@@ -13,6 +13,7 @@ from arguments import count, output_file, positive
 
 MIB, GIB, MILLION = 2**20, 2**30, 1_000_000
 PARTITIONS = 256
+MAX_NODES = 512
 BASE_BYTES = 64 * MIB
 MOVES_BYTES = 140 * MIB  # the store's cache and write buffers, once the node has taken part in moves
 ROUTE_BYTES = 27  # in each copy of the table
@@ -43,7 +44,8 @@ class Fleet:
     def limits(self, nodes: int, memory: float) -> dict[str, float]:
         """The number of devices at which each default limit is reached."""
         limits = {"limits.max_client_memory": self.most_in_memory(nodes, memory),
-                  "limits.max_sessions": 10 * MILLION * nodes,
+                  "limits.max_sessions": 10 * MILLION * min(nodes, PARTITIONS),
+                  "limits.max_subscriptions": 50 * MILLION * min(nodes, PARTITIONS) / self.filters,
                   "limits.max_users, if each device is a built-in user": max(2 * MILLION, memory / 1024),
                   "the chart's startup probe": STARTUP_PROBE_SECONDS / START_SECONDS_A_ROUTE / self.filters}
         if self.connection != "offline":
@@ -70,6 +72,8 @@ def main() -> None:
     parser.add_argument("--shards", type=count, default=2)
     parser.add_argument("--svg", type=output_file, help="draw the capacity of 1 to 30 nodes into this file")
     options = parser.parse_args()
+    if options.nodes > MAX_NODES:
+        parser.error(f"--nodes: a cluster has at most {MAX_NODES}")
     fleet = Fleet(options.connection, options.filters, options.status, options.shards)
     survivors = max(1, options.nodes - 1)
     for nodes in sorted({options.nodes, survivors}, reverse=True):
@@ -77,8 +81,11 @@ def main() -> None:
         print(f"The fullest of {nodes} nodes uses {new / MIB:,.0f} MiB, and up to {(new + MOVES_BYTES) / MIB:,.0f} MiB after moves.")
     print(f"A starting node needs {options.devices * options.filters * START_SECONDS_A_ROUTE:,.0f} s for the routes.")
     print(f"Limits of {survivors} nodes:")
-    for name, devices in sorted(fleet.limits(survivors, options.gib * GIB).items(), key=lambda limit: limit[1]):
-        print(f"{devices / MILLION:8.1f} million devices: {name}")
+    limits = sorted(fleet.limits(survivors, options.gib * GIB).items(), key=lambda limit: limit[1])
+    for name, devices in limits:
+        print(f"{devices:15,.0f} devices: {name}")
+    exceeded = "; ".join(name for name, devices in limits if devices < options.devices)
+    print(f"The fleet does not fit: it exceeds {exceeded}." if exceeded else "The fleet fits.")
     if options.svg:
         draw(options.svg, options.gib)
 
