@@ -50,7 +50,7 @@ absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& re
   call.key_file = server.key_file;
   for (const char* const here : {"//127.0.0.1", "//localhost", "//[::1]"})
     call.direct |= server.url.find(here) != std::string::npos;
-  call.total_ms = kAskSeconds * 1'000;
+  call.total_ms = request.seconds * 1'000;
   absl::StatusOr<HttpAnswer> answer = net::HttpSession().Perform(call);
   if (answer.ok()) return answer;
   const char* const hint = absl::IsNotFound(answer.status())

@@ -4,6 +4,7 @@
 // line on `err`, and an exit code.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <iosfwd>
 #include <nlohmann/json_fwd.hpp>
@@ -45,11 +46,12 @@ struct HttpRequest {
   std::vector<std::pair<std::string, std::string>> query = {};
   std::string body = {};
   std::string if_match = {};
+  int64_t seconds = kAskSeconds;
 };
 
 using HttpAnswer = net::HttpReply;
 
-// One request over HTTP or HTTPS, within kAskSeconds. A status that the node answers with is no
+// One request over HTTP or HTTPS, within its seconds. A status that the node answers with is no
 // error here.
 absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& request);
 

@@ -317,7 +317,11 @@ int ClusterWait(AskedNode& node, uint32_t timeout_seconds) {
   const auto deadline = Clock::now() + std::chrono::seconds(timeout_seconds);
   auto tell_at = Clock::now();
   for (std::string told;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    const auto answer = AskServer(node.server, {"GET", "/api/v1/cluster"});
+    constexpr int64_t kLeastSeconds = 5;  // the node itself may wait for a silent peer
+    const int64_t left = std::chrono::ceil<std::chrono::seconds>(deadline - Clock::now()).count();
+    const auto answer =
+        AskServer(node.server, {.path = "/api/v1/cluster",
+                                .seconds = std::clamp<int64_t>(left, kLeastSeconds, kAskSeconds)});
     std::string why(answer.status().message());
     if (!answer.ok() && !absl::IsUnavailable(answer.status())) return node.Fail(why);
     if (answer.ok()) {

@@ -3,6 +3,7 @@
 import json
 import signal
 import socket
+import time
 
 import pytest
 from admin_client import ask, control
@@ -50,3 +51,10 @@ def test_it_says_why_it_cannot_ask(tmp_path):
         server = "--server", f"http://127.0.0.1:{closed.getsockname()[1]}"
         assert "has not settled within 1 s: cannot ask" in control("wait", "--timeout", "1", *server, code=1)
         assert "cannot be read" in control("wait", "--token-file", str(tmp_path / "none"), *server, code=1)
+
+
+def test_a_frozen_node_does_not_outlast_the_timeout():
+    began = time.monotonic()
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        said = control("wait", "--timeout", "1", "--server", f"http://127.0.0.1:{frozen.getsockname()[1]}", code=1)
+    assert "has not settled within 1 s" in said and time.monotonic() - began < 20, "other requests wait 20 s"
