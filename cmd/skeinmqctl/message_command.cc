@@ -324,6 +324,21 @@ void AddMessageOptions(CLI::App* command, PublishOptions* options) {
             "Add a User Property; repeatable");
 }
 
+// add(name, help, run) adds a command that sets line->subject.
+void AddDeadLetterVerbs(const auto& add, const std::shared_ptr<MessageLine>& line) {
+  static constexpr ConnectorOrder kOrders[] = {
+      {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
+      {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
+  add("dead", "Show its oldest dead letters",
+      [line](AskedNode& node) { return ShowDeadLetters(node, line->subject, line->peeked); })
+      ->add_option("--limit", line->peeked, "Show at most N rows (default: 20)")
+      ->type_name("N")
+      ->check(CLI::Range(1, 1'000));
+  for (const ConnectorOrder& order : kOrders)
+    add(order.command, order.help,
+        [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });
+}
+
 }  // namespace
 
 void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
@@ -369,9 +384,7 @@ void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
       {"resume", "Go on after a pause", "POST", "/resume", "resumed"},
       {"skip", "Turn the message that it is stuck on into a dead letter", "POST", "/skip",
        "skipping; see its dead letters"},
-      {"copy", "Copy a bridge's retained messages again", "POST", "/copy", "copying"},
-      {"replay", "Send its dead letters again", "POST", "/dead/replay", "replaying $0"},
-      {"drop", "Delete its dead letters", "DELETE", "/dead", "dropping $0"}};
+      {"copy", "Copy a bridge's retained messages again", "POST", "/copy", "copying"}};
   const auto line = std::make_shared<MessageLine>();
   CLI::App* const connectors =
       AddGroup(app, "connectors", "Bridges, webhooks, Kafka and databases");
@@ -383,11 +396,6 @@ void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
   };
   add("show", "Show one connector",
       [line](AskedNode& node) { return ShowConnector(node, line->subject); });
-  add("dead", "Show its oldest dead letters",
-      [line](AskedNode& node) { return ShowDeadLetters(node, line->subject, line->peeked); })
-      ->add_option("--limit", line->peeked, "Show at most N rows (default: 20)")
-      ->type_name("N")
-      ->check(CLI::Range(1, 1'000));
   const auto trial = std::make_shared<TrialOptions>();
   CLI::App* const try_it =
       add("try", "Run its SQL on one message and roll back, or show the body of a webhook",
@@ -400,20 +408,24 @@ void AddConnectorCommands(CLI::App* app, NodeCommands* commands) {
   for (const ConnectorOrder& order : kOrders)
     add(order.command, order.help,
         [line, order](AskedNode& node) { return OrderConnector(node, line->subject, order); });
+  AddDeadLetterVerbs(add, line);
   AddDefinitionVerbs(connectors, commands, "connectors", {"delete"});
 }
 
 void AddRuleCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const rules = AddGroup(app, "rules", "Rules and checks in SQL; `apply` creates them");
   commands->Add(rules, "list", "Show all rules; `definitions list` has the checks", ListRules);
-  const auto name = std::make_shared<std::string>();
-  commands
-      ->Add(rules, "show", "Show one rule with its SQL",
-            [name](AskedNode& node) {
-              return FindRule(node, *name) ? ShowConnector(node, *name) : node.code;
-            })
-      ->add_option("NAME", *name, "Its name")
-      ->required();
+  const auto line = std::make_shared<MessageLine>();
+  const auto add = [&](const char* name, const char* help, const auto& run) {
+    CLI::App* const verb = commands->Add(rules, name, help, [line, run](AskedNode& node) {
+      return FindRule(node, line->subject) ? run(node) : node.code;
+    });
+    verb->add_option("NAME", line->subject, "Its name")->required();
+    return verb;
+  };
+  add("show", "Show one rule with its SQL",
+      [line](AskedNode& node) { return ShowConnector(node, line->subject); });
+  AddDeadLetterVerbs(add, line);
   AddDefinitionVerbs(rules, commands, "connectors", {"pause", "resume", "delete"}, FindRule);
   const auto trial = std::make_shared<SqlTrialOptions>();
   CLI::App* const command =

@@ -125,6 +125,9 @@ int PublishAndWait(AskedNode& node, nlohmann::json body, uint32_t seconds) {
   if (!published) return node.code;
   if (TextOf(*published, "no_subscriber") != "yes")
     return AwaitReceipts(node, &live, body, *std::move(awaited), seconds);
+  if (body["retain"] == true)
+    node.err
+        << "skeinmqctl: note: the message is retained for later subscribers, unless it is empty\n";
   PrintReceipt(node, {{"outcome", "no_subscriber"}, {"topic", body["topic"]}});
   return kExitProblem;
 }

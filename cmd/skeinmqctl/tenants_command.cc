@@ -55,8 +55,14 @@ int SetTenant(AskedNode& node, const TenantOptions& tenant, bool create) {
     }
     body[quota.name] = *value;
   }
-  if (!create) return PatchTenant(node, tenant.name, body, " set");
   const std::string what = "tenant " + auth::Quoted(tenant.name);
+  if (!create) {
+    const bool is_new = LacksTenant(node, tenant.name);
+    const int code = PatchTenant(node, tenant.name, body, " set");
+    if (is_new && code == kExitOk)
+      node.err << "skeinmqctl: note: " << what << " did not exist, and is added\n";
+    return code;
+  }
   const auto answer = node.Create(TenantPath(tenant.name), JsonText(body), what);
   return answer ? ReportChange(node, *answer, what + " added") : node.code;
 }
@@ -145,6 +151,11 @@ int RevokeTenantToken(AskedNode& node, const TenantOptions& tenant) {
 }
 
 }  // namespace
+
+bool LacksTenant(const AskedNode& node, const std::string& name) {
+  const auto answer = AskServer(node.server, {"GET", TenantPath(name)});
+  return answer.ok() && answer->status == 404;
+}
 
 std::string TenantPath(const std::string& name) {
   return "/api/v1/tenants/" + EscapeSegment(name);

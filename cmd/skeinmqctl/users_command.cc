@@ -113,6 +113,9 @@ int DeleteUser(AskedNode& node, const std::string& name) {
 }
 
 int ListUsers(AskedNode& node, ListOptions list) {
+  if (const std::string name = node.tenant.name.value_or("");
+      !name.empty() && LacksTenant(node, name))
+    node.err << "skeinmqctl: note: there is no tenant " << auth::Quoted(name) << "\n";
   if (node.tenant) list.query.emplace_back("tenant", *node.tenant.name);
   return ShowList(node, "/api/v1/users", "users", list,
                   {{"USER", "name"},

@@ -63,6 +63,8 @@ CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user);
 int RotatePassword(AskedNode& node, const UserOptions& user);
 
 std::string TenantPath(const std::string& name);
+// Returns false also if the node does not tell, as to a token that cannot read tenants.
+bool LacksTenant(const AskedNode& node, const std::string& name);
 // Creates the tenant if it does not exist. False: the node's `code` is set.
 bool ProvideTenant(AskedNode& node, const std::string& name);
 

@@ -243,7 +243,8 @@ def test_a_tenants_queues(acme):
     ("subscribe quiet --count 1 --seconds 1", 1, "0 of 1 messages"), ("publish cmd --wait --qos 0", 2, "--qos 1 or 2"),
     ("publish t --tenant acne", 3, "no tenant 'acne'"), ("retained delete # --tenant ", 2, "is empty"),
     ("subscribe $SYS/# --tenant acme", 2, "no topics that begin"), ("roles delete meter --tenant acme", 2, "cannot be limited"),
-    ("bans add --address 192.0.2.1 --tenant acme", 2, "all tenants")])
+    ("bans add --address 192.0.2.1 --tenant acme", 2, "all tenants"), ("users list --tenant acne", 0, "no tenant 'acne'"),
+    ("tenants set acmee --note x", 0, "did not exist, and is added"), ("publish cmd/kept --message x --wait --retain", 1, "is retained")])
 def test_wrong_input(node, typed, code, said):
     assert said in ctl(node, *typed.split(" "), code=code).stderr
 

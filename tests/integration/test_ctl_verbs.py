@@ -109,7 +109,8 @@ def test_list_show_and_delete(node):
     assert "AS topic\n  FROM messages" in ctl(node, "rules", "show", "one").stdout
     assert "from: job" in ctl(node, "definitions", "show", "queues", "jobs").stdout
     assert "queues waiting jobs" in ctl(node, "queue", "jobs", code=3).stderr
-    for typed in ("subscriptions list", "events list", "config show", "retained get sub", "rules pause one", "queues resume jobs"):
+    for typed in ("subscriptions list", "events list", "config show", "retained get sub", "rules dead one", "rules replay one",
+                  "rules pause one", "queues resume jobs"):
         ctl(node, *typed.split())
     for kind, name in (("rules", "one"), ("connectors", "two"), ("queues", "jobs"), ("retained", "sub")):
         assert name in ctl(node, kind, "list").stdout and name in ctl(node, kind, "show", name).stdout
