@@ -46,7 +46,8 @@ def test_it_shows_what_it_promises_and_leaves_no_process(clone: FreshClone, node
     assert "sensor-7" in problems and "sensor-13" in problems
 
     demo.interrupt()
-    assert demo.shell.returncode == 0 and clone.processes() == [str(second.shell.pid)]
+    assert demo.shell.returncode == 0
+    wait_until(lambda: clone.processes() == [str(second.shell.pid)], PATIENCE, "the nodes and the filters of their logs have ended")
     assert os.listdir(clone.home / ".local/state") == ["skeinmq-demo"]
 
 

@@ -29,7 +29,7 @@ def test_the_commands_that_the_quickstart_prints_for_three_nodes():
         tutorial.check(second, publish + subscribe, ["hello"])
         assert len(re.findall(r"^node-\d +active +\w+ +8[56] ", tutorial.paste(second, status), re.M)) == 3
         first.interrupt()
-        assert clone.processes() == [str(second.shell.pid)]
+        wait_until(lambda: clone.processes() == [str(second.shell.pid)], PATIENCE, "the nodes and the filters of their logs have ended")
 
 
 def test_getting_started():

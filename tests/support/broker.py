@@ -298,7 +298,8 @@ class Broker:
         log, code = self.log(), self.process and self.process.returncode
         self._remove_folder()
         if (code in CRASHES and code != self.expected_exit) or SANITIZER.search(log):
-            raise BrokerError(f"the broker had failed before it was killed, exit code {code}\n{log[-8000:]}")
+            report = SANITIZER.search(log)  # its first lines are the ones that matter
+            raise BrokerError(f"the broker had failed before it was killed, exit code {code}\n{log[report.start() if report else -8000:]}")
 
     def _remove_folder(self):
         if self.folder and not os.environ.get("KEEP_BROKER_FOLDER"):
