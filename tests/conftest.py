@@ -13,7 +13,7 @@ FOLDER_TO_REMOVE = pytest.StashKey()
 
 def pytest_addoption(parser):
     parser.addoption("--sample", type=int, default=1, metavar="N", help="run the first selected test of each file, and every Nth after it")
-    parser.addoption("--half", type=int, choices=(1, 2), help="run every other selected file, beginning with the first or the second")
+    parser.addoption("--part", default="1/1", metavar="K/N", help="run every Nth selected file, beginning with the Kth")
 
 
 def pytest_configure(config):
@@ -27,8 +27,8 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         if all(mark.args[0] for mark in item.iter_markers("only_if")):
             by_file[item.path].append(item)
-    half = config.getoption("half")
-    files = sorted(by_file)[half - 1::2] if half else by_file
+    part, parts = map(int, config.getoption("part").split("/"))
+    files = sorted(by_file)[part - 1::parts]
     kept = {item for file in files for item in by_file[file][::config.getoption("sample")]}
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
     items[:] = [item for item in items if item in kept]

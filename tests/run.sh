@@ -28,8 +28,8 @@ failures=()
 left_out=()
 named=60
 merge_lanes=(quick integration cluster tsan asan)
-nightly_lanes=(nightly queues long-1 long-2 faults overload upgrades kubernetes
-  asan-marked asan-rest-1 asan-rest-2 tsan-marked tsan-rest-1 tsan-rest-2 analysis includes links)
+nightly_lanes=(nightly queues long-{1..4} faults-{1..2} overload upgrades kubernetes
+  asan-marked asan-rest-{1..2} tsan-marked tsan-rest-{1..4} analysis includes links)
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
@@ -350,6 +350,9 @@ run_merge_lane() {
   esac
 }
 
+# For long-3 of four such lanes: 3/4.
+part_of_lane() { echo "${lane##*-}/$(printf '%s\n' "${nightly_lanes[@]}" | grep -c "^${lane%-*}-[0-9]")"; }
+
 run_nightly_lane() {
   local preset=release
   [[ $lane != asan-* ]] || preset=asan-ubsan
@@ -368,8 +371,8 @@ run_nightly_lane() {
       step "load generator" "$results/bench.xml" run_ctest release "$results/bench.xml" -L integration
       ;;
     queues) test_queues_at_full_size ;;
-    long-[12]) MARKS=long test_integration release --half "${lane#*-}" -n "$((jobs + 1))" --dist load -o timeout=1800 ;;
-    faults) MARKS="not release" test_cluster release -n "$jobs" -k "not saturation" ;;
+    long-*) MARKS=long test_integration release --part "$(part_of_lane)" -n "$((jobs + 1))" --dist load -o timeout=1800 ;;
+    faults-*) MARKS="not release" test_cluster release --part "$(part_of_lane)" -n "$jobs" -k "not saturation" ;;
     overload)
       test_cluster release -k saturation
       test_hostile release 1
@@ -386,7 +389,7 @@ run_nightly_lane() {
       test_conformance tsan
       MARKS="tsan and not long" test_integration tsan
       ;;
-    [at]san-rest-[12]) MARKS="not ${lane%%-*} and not long" test_integration "$preset" --half "${lane##*-}" ;;
+    [at]san-rest-*) MARKS="not ${lane%%-*} and not long" test_integration "$preset" --part "$(part_of_lane)" ;;
     analysis)
       start_lint --all
       test_lint -k slow

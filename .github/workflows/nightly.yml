@@ -18,8 +18,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        name: [nightly, queues, long-1, long-2, faults, overload, upgrades, kubernetes,
-               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, analysis, includes, links]
+        name: [nightly, queues, long-1, long-2, long-3, long-4, faults-1, faults-2, overload, upgrades, kubernetes,
+               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, tsan-rest-3, tsan-rest-4,
+               analysis, includes, links]
         include:
           - { name: simulator, arguments: --sim 3600 }
           - { name: fuzzers, arguments: --fuzz 600 }  # 600 s for each fuzz target

@@ -58,13 +58,13 @@ def suite(tmp_path):
     return tmp_path
 
 
-def test_the_halves_have_every_test_and_a_sample_has_every_file(suite):
+def test_the_parts_have_every_test_and_a_sample_has_every_file(suite):
     def selected(*options):
         return set(re.findall(r"test_(\w)\.py::test_it\[(\d)]", run(*PYTEST, "--collect-only", "-q", suite, *options).stdout))
 
     for name in "abc":
         (suite / f"test_{name}.py").write_text("import pytest\n@pytest.mark.parametrize('n', range(3))\ndef test_it(n): pass\n")
-    assert sorted([*selected("--half=1"), *selected("--half=2")]) == list(itertools.product("abc", "012"))
+    assert sorted([*selected("--part=1/2"), *selected("--part=2/2")]) == list(itertools.product("abc", "012"))
     assert selected("--sample=2") == set(itertools.product("abc", "02"))
 
 
