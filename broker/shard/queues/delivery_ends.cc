@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "broker/base/check.h"
+
 namespace skein::shard::queues {
 
 using session::Session;
@@ -31,6 +33,7 @@ using session::Session;
     // Cancelling the message's own record would release its publisher's PUBACK before the receipt
     // or the dead letter is durable.
     if (ended.finished.sequence == 0) return;
+    SKEIN_CHECK(ended.session != nullptr);
     journal_.RecordFinished(*ended.session,
                             {ended.finished.sequence, session::kNoLsn, ended.finished.cost});
   } else if (ended.session != nullptr) {
@@ -101,7 +104,8 @@ using session::Session;
 }
 
 void DeliveryEnds::Trace(const Ended& ended, const Fate& fate) {
-  if (fate.answer != nullptr && ended.message != nullptr) return TraceAnswer(ended, *fate.answer);
+  if (fate.answer != nullptr && ended.session != nullptr && ended.message != nullptr)
+    return TraceAnswer(ended, *fate.answer);
   if (fate.kind == Fate::Kind::kDelivered || fate.kind == Fate::Kind::kPassedOn) return;
   std::string why = fate.kind == Fate::Kind::kDeadLetter ? "it becomes a dead letter: " : "";
   why += fate.why.empty() ? DropText(fate.reason) : fate.why;

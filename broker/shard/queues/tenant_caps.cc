@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/access/auth/topic_rules.h"
+#include "broker/base/check.h"
 
 namespace skein::shard::queues {
 
@@ -63,8 +64,11 @@ void TenantCaps::Cap(Session* session, uint32_t seat, uint64_t bytes) {
   const bool whole =
       session->tenant != 0 || (session->Bounds(env_.limits).refuses &&
                                !portions_.ServesOthers(*session, *env_.tenants[seat].tenant));
-  uint64_t& cap = whole ? session->notes().tenant_cap
-                        : session->portions()->Find(static_cast<SeatNumber>(seat))->tenant_cap;
+  session::TenantPortions* const portions = session->portions();
+  auto* const portion =
+      portions == nullptr ? nullptr : portions->Find(static_cast<SeatNumber>(seat));
+  SKEIN_CHECK(whole || portion != nullptr);
+  uint64_t& cap = whole ? session->notes().tenant_cap : portion->tenant_cap;
   if (cap <= bytes) return;
   if (std::exchange(cap, bytes) == UINT64_MAX) {
     Capped& capped = capped_[seat];

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/base/check.h"
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/groups/workers.h"
 
@@ -289,6 +290,7 @@ void QuotaEnforcer::EvictSome(const Holdings& node, uint64_t most) {
 uint64_t QuotaEnforcer::Cut(const Queue& queue, uint64_t excess) {
   Session* const session = queue.ended != 0 ? nullptr : sessions_.Find(queue.session);
   if (queue.ended == 0 && (session == nullptr || !session->has_queued())) return 0;
+  SKEIN_CHECK(session != nullptr || queue.portion == 0) << "an ended session has no portions";
   uint64_t bytes = session == nullptr ? queue.bytes : session->held_bytes();
   if (queue.portion != 0)
     bytes = Portions::HeldBy(*session, queue.portion)[Portions::Measure::kBytes];
@@ -329,9 +331,14 @@ void QuotaEnforcer::Cap(Session& session, session::SeatNumber portion, uint64_t 
   session::TenantPortions* const portions = session.portions();
   if (session.notes().cap == UINT64_MAX && (portions == nullptr || !portions->any_cap))
     capped_.push_back({session.slot(), session.token()});
-  if (portion != 0) portions->any_cap = true;
-  uint64_t& cap = portion != 0 ? portions->Find(portion)->cap : session.notes().cap;
-  cap = std::min(cap, bytes);
+  uint64_t* cap = &session.notes().cap;
+  if (portion != 0) {
+    auto* const found = portions == nullptr ? nullptr : portions->Find(portion);
+    SKEIN_CHECK(found != nullptr);
+    portions->any_cap = true;
+    cap = &found->cap;
+  }
+  *cap = std::min(*cap, bytes);
   capped_at_ = env_.now;
   quota_.Review(session);
 }
