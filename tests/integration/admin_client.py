@@ -18,7 +18,7 @@ def ask(broker, path, method="GET", body=None, token=None, headers=()):
     for name, value in dict(headers).items():
         request.add_header(name, value)
     try:
-        with urllib.request.urlopen(request, timeout=30) as answer:
+        with urllib.request.urlopen(request, timeout=120) as answer:  # a large body takes a busy sanitizer over 30 s
             return answer.status, json.loads(answer.read())
     except urllib.error.HTTPError as refused:
         return refused.code, json.loads(refused.read())
