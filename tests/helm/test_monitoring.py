@@ -152,7 +152,7 @@ def test_promtool_takes_the_rules():
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
-    rules = [rule for group in yaml.safe_load(RULES.read_text())["groups"] for rule in group["rules"]]
+    all_rules = rules()
     for name, (well, ill, minutes) in CASES.items():
         tests = []
         for series, samples in ((well, []), (ill, [{"labels": "{}", "value": 1}])):
@@ -161,7 +161,7 @@ def test_each_fires_when_it_should_and_not_before(tmp_path):
                 "input_series": [{"series": key.replace("%s", WHO), "values": values} for key, values in series.items()],
                 "promql_expr_test": [{"expr": f'count(ALERTS{{alertname="SkeinMQ{name}",alertstate="firing"}})',
                                       "eval_time": f"{minutes}m", "exp_samples": samples}]})
-        own = [rule for rule in rules if rule.get("alert") in (None, f"SkeinMQ{name}")]  # or each case would evaluate all alerts
+        own = [rule for rule in all_rules if rule.get("alert") in (None, f"SkeinMQ{name}")]  # or each case would evaluate all alerts
         (tmp_path / name).write_text(yaml.safe_dump({"groups": [{"name": name, "rules": own}]}))
         (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump({"rule_files": [name], "evaluation_interval": "1m", "tests": tests}))
     done = subprocess.run(["promtool", "test", "rules", *tmp_path.glob("*.yaml")], capture_output=True, text=True, timeout=300, check=False)
