@@ -225,7 +225,7 @@ void Admission::Wait(Arrival* arrival, TimeMs until, bool for_answers) {
   waiting_.push_back({{connection.slot, connection.generation},
                       arrival->partition,
                       until,
-                      connection.claim,
+                      claims_.IdOf(connection),
                       arrival->connect.clean_start,
                       for_answers});
   next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);

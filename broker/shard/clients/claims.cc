@@ -34,11 +34,11 @@ void Claims::TellUnheard(PartitionId partition) {
     Tell(partition, std::move(release));
 }
 
-void Claims::Open(Connection& connection, ClientClaim claim) {
+void Claims::Open(const Connection& connection, ClientClaim claim) {
   const PartitionId partition = claim.partition;
-  connection.claim = claim.id = std::exchange(next_, next_ + 2);
+  ids_[connection] = claim.id = std::exchange(next_, next_ + 2);
   Tell(partition, claim);
-  Of(partition).open[connection.claim] = {std::move(claim),
+  Of(partition).open[IdOf(connection)] = {std::move(claim),
                                           {connection.slot, connection.generation}};
 }
 
@@ -196,7 +196,7 @@ void Claims::CheckEverything() const {
       const Connection* const connection =
           connections_.Find(held.connection.slot, held.connection.generation);
       const auto is_it = [claim = id](const Ended& each) { return each.release.id == claim; };
-      SKEIN_CHECK((connection != nullptr && connection->claim == id) ||
+      SKEIN_CHECK((connection != nullptr && IdOf(*connection) == id) ||
                   absl::c_any_of(ending_, is_it))
           << "the claim of " << held.claim.client_id << " has outlived its connection";
     }

@@ -14,6 +14,7 @@
 
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/clients/wills.h"
+#include "broker/shard/kernel/per_connection.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/sender.h"
 
@@ -30,8 +31,10 @@ class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, Conne
 
   Claims(Uses uses, publish::Sender* sender, publish::AckTracker* tracker, Wills* wills);
 
-  // Gives the claim its id, which Connection::claim has from now on.
-  void Open(Connection& connection, ClientClaim claim);
+  // Gives the claim its id.
+  void Open(const Connection& connection, ClientClaim claim);
+  // Returns 0 unless the connection is that of a transient client in a cluster.
+  ClaimId IdOf(const Connection& connection) const { return ids_.Of(connection); }
   // The client gets its CONNACK.
   void Serve(session::PartitionId partition, ClaimId id) {
     Of(partition).open.at(id).claim.served = true;
@@ -100,6 +103,7 @@ class Claims final : public Module, private Uses<Env, ClusterMap, Postbox, Conne
   Wills& wills_;
   const ClaimId first_;
   ClaimId next_;
+  PerConnection<ClaimId> ids_;
   std::vector<Part> parts_;
   std::vector<Ended> ending_;  // they wait for their publications
   uint64_t unanswered_bytes_ = 0;

@@ -344,7 +344,7 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
                             "re-authentication as another user");
   }
   session.principal = permissions_.MakePrincipal(connection, session.client_id(), decision.grant);
-  connection.expires_at = decision.grant.expires_at;
+  access_.logins().SetExpiry(connection, decision.grant.expires_at);
   lifecycle_.ScheduleTimer(connection);
   connection.allowed_publish.reset();
   access_.Judge(session);

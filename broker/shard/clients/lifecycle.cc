@@ -66,8 +66,9 @@ Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate*
 }
 
 TimeMs Lifecycle::CredentialsDue(const Connection& connection) const {
-  if (connection.expires_at == kNever) return kNever;
-  const TimeMs left = connection.expires_at - env_.WallNow();
+  const TimeMs expires_at = logins().Of(connection).expires_at;
+  if (expires_at == kNever) return kNever;
+  const TimeMs left = expires_at - env_.WallNow();
   return env_.now + std::clamp<TimeMs>(left, 0, kCredentialsLookMs);
 }
 
@@ -204,7 +205,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
                                      grant.account.id, history_.Arrive(connection, session)},
                   gate);
   journal_.RecordPacketId(*session, gate);
-  if (connection.claim == 0) wills_.Persist(*session);
+  if (claims_.IdOf(connection) == 0) wills_.Persist(*session);
 
   connection.session = session->slot();
   connection.state = Connection::State::kConnecting;
@@ -219,7 +220,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   connection.maximum_packet_size = terms.maximum_packet_size;
   connection.topic_alias_maximum_out = terms.topic_alias_maximum;
   connection.problem_information = terms.problem_information;
-  connection.expires_at = grant.expires_at;
+  logins().Begin(connection, grant);
   connection.anonymous = grant.proof == auth::kAnonymousProof;
   if (connection.auth != nullptr && connection.auth->method.empty()) connection.auth.reset();
   ScheduleTimer(connection);
@@ -229,8 +230,8 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
 std::optional<mqtt::Error> Lifecycle::WhyNotNow(const Connection& connection,
                                                 const mqtt::Connect& connect,
                                                 const auth::Grant& grant) {
-  if (const auto found =
-          access_.CheckLogin(connection, grant.client_id, grant.user_name, grant.proof))
+  if (const auto found = access_.CheckLogin(connection, grant.client_id, grant.user_name,
+                                            grant.proof, grant.watched.get()))
     return mqtt::Error{ReasonCode::kNotAuthorized, found->why};
   if (const auto found = access_.CheckAccount(connection, grant))
     return mqtt::Error{found->reason, found->why};
@@ -244,7 +245,6 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   const session::ConnectGrant terms = session::JudgeConnect(connect, env_.limits);
   const auth::Grant& grant = decision.grant;
   const std::string& client_id = grant.client_id;
-  connection.watched = grant.watched;
   if (const auto error = WhyNotNow(connection, connect, grant)) {
     RefuseConnect(connection, error->code, error->rule, client_id, grant.user_name);
     return false;
@@ -293,7 +293,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   env_.Log(LogLevel::kDebug, "client.connected",
            {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
   if (!env_.options.auto_subscribe.empty()) auto_subscribe_(connection, grant, &gate);
-  if (connection.claim == 0)
+  if (claims_.IdOf(connection) == 0)
     presence_.Connected({session->key.partition, client_id}, session->user_name(),
                         OriginOf(*this, connection), present);
   routes_.OnPresence(*session);
@@ -313,6 +313,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
                        std::string_view detail) {
   if (connection.session == kNoSession) return;
   history_.Depart(connection, why, detail);
+  logins().End(connection);
   env_.stats.disconnects.Add(why);
   env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
@@ -322,14 +323,14 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
     session.principal->answers->KeepOnly(permissions_.StandingQuestionsOf(session));
   failures_.OnConnectionEnd(connection, &session, why, detail);
   if (connection.edge) permits_.Recall(session.client_id());
-  if (connection.claim == 0)
+  if (claims_.IdOf(connection) == 0)
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   if (!want_will && session.will != nullptr) {
     session.will.reset();
     connection.linger_until = session::kMaxLsn;  // until the id's owner has forgotten it
   }
   claims_.End(
-      session.key.partition, connection.claim, wills_.TakeAllowed(&session),
+      session.key.partition, claims_.IdOf(connection), wills_.TakeAllowed(&session),
       connection.held == nullptr ? std::vector<PublicationId>() : connection.held->Publications(),
       why);
 }

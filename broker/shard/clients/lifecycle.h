@@ -70,6 +70,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   // When the connection is looked at next: keep alive, or its credentials run out.
   void ScheduleTimer(Connection& connection);
   TimeMs CredentialsDue(const Connection& connection) const;
+  LoginTerms& logins() const { return access_.logins(); }
 
   // Refuses a CONNECT with a CONNACK, then closes. client_id, user_name: if they are known. The
   // client is told the reason, or another one (`told`); the rule is for the log, for a stranger
@@ -106,7 +107,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
 
   // The session is here because its client is, not because this shard owns the client id.
   bool IsAtEdge(const session::Session& session) const {
-    return session.connected() && connections_[session.connection].claim != 0;
+    return session.connected() && claims_.IdOf(connections_[session.connection]) != 0;
   }
   // The session that this shard has as the owner of the client id; null: there is none.
   session::Session* FindOwned(std::string_view client_id);

@@ -26,8 +26,8 @@ ClientOrigin OriginOf(Uses<Env, ConnectionTable> uses, const Connection& connect
           std::string(uses.connections_.ListenerName(connection)), uses.env_.options.node_name};
 }
 
-Presence::Presence(Uses uses, Wills* wills, ClientEntries* entries)
-    : Uses(uses), wills_(*wills), entries_(*entries) {
+Presence::Presence(Uses uses, Wills* wills, const Claims* claims, ClientEntries* entries)
+    : Uses(uses), wills_(*wills), claims_(*claims), entries_(*entries) {
   // By the clock, too: a node without a disk has nothing else.
   if (env_.options.presence)
     journal_.SkipKeyNumbers(std::max(kFirstEventNumber, FirstKeyNumber(env_.now)));
@@ -210,7 +210,7 @@ void Presence::OnRedefined(const Definitions& before) {
   sessions_.ForEach([this](const session::Session& session) {
     if (!session.connected() || !session.of_client()) return;
     const Connection& connection = connections_[session.connection];
-    if (connection.claim != 0) return;
+    if (claims_.IdOf(connection) != 0) return;
     Adopt({session.key.partition, session.client_id()}, session.user_name(),
           OriginOf(*this, connection));
   });

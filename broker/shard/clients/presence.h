@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/shard/clients/claims.h"
 #include "broker/shard/clients/wills.h"
 #include "broker/shard/kernel/services.h"
 
@@ -34,7 +35,7 @@ class Presence final
     ClaimId claim = 0;  // 0: the owner serves the connection
   };
 
-  Presence(Uses uses, Wills* wills, ClientEntries* entries);
+  Presence(Uses uses, Wills* wills, const Claims* claims, ClientEntries* entries);
 
   // Saying the same of a claim again changes nothing.
   void Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
@@ -102,6 +103,7 @@ class Presence final
               const nlohmann::ordered_json& details);
 
   Wills& wills_;
+  const Claims& claims_;
   ClientEntries& entries_;
   PerPartition<std::map<std::string, Online>> online_{partitions_};
   PerPartition<Reserved> reserved_{partitions_};

@@ -95,7 +95,7 @@ void RelayedClients::OnCredit(ShardAddress from, const RelayCredit& credit) {
   if (connection == nullptr) return;
   if (!TransportOf(*connection).AddCredit(credit.bytes))
     return env_.ports.refuse_peer(from, "credit beyond the window");
-  if (credit.expires_at != 0) connection->expires_at = credit.expires_at;
+  if (credit.expires_at != 0) lifecycle_.logins().SetExpiry(*connection, credit.expires_at);
   connections_.MarkDirty(*connection);
 }
 

@@ -35,12 +35,13 @@ std::string ResumingConnect(const Connection& connection, const session::Session
 }
 
 std::unique_ptr<auth::Decision> ResumingLogin(const Connection& connection,
+                                              const LoginTerms::Term& term,
                                               const session::Session& session) {
   auto login = std::make_unique<auth::Decision>(auth::Decision::Allow());
   login->grant.client_id = session.client_id();
   login->grant.tenant = session.tenant_name();
-  login->grant.expires_at = connection.expires_at;
-  login->grant.watched = connection.watched;
+  login->grant.expires_at = term.expires_at;
+  login->grant.watched = term.watched;
   login->grant.asks_about_topics = session.asks_about_topics;
   if (const auth::Principal* const client = session.principal.get()) {
     login->grant.user_name = client->user_name;
@@ -83,7 +84,7 @@ bool Resumption::Suspend(session::Session& session) {
   if (!MayFollow(session) || !IsQuiet(connection, session)) return false;
   connections_.Move(connection, connection.edge ? connection.edge : cluster_.self(),
                     ResumingConnect(connection, session) + connection.partial,
-                    ResumingLogin(connection, session));
+                    ResumingLogin(connection, lifecycle_.logins().Of(connection), session));
   lifecycle_.Detach(connection, EndReason::kDraining, /*want_will=*/true);
   connection.session = kNoSession;
   session.rules_unknown = true;  // as after loading it, so Awaits() holds if the partition stays

@@ -47,8 +47,8 @@ void Timers::OnConnectionTimer(Connection& connection) {
     case Connection::State::kConnecting:
     case Connection::State::kServing: {
       if (backlogs_.EndLate(connection)) return;
-      if (connection.watched != nullptr) connection.expires_at = connection.watched->expires_at;
-      if (connection.expires_at <= env_.WallNow()) {
+      lifecycle_.logins().Renew(connection);
+      if (lifecycle_.logins().Of(connection).expires_at <= env_.WallNow()) {
         return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
                                 "the credentials have expired");
       }

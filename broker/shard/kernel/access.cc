@@ -91,7 +91,8 @@ void Access::CheckClient(const Session& session) {
   const Connection& connection = connections_[session.connection];
   const Principal& client = Of(session);
   const uint64_t proof = connection.anonymous ? auth::kAnonymousProof : client.proof;
-  if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof))
+  if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof,
+                                    logins_.Of(connection).watched.get()))
     unwelcome_.push_back(*found);
   if (const char* const why = env_.tenants.WhyVoid(client, connection.connected_at))
     unwelcome_.push_back(
@@ -100,10 +101,10 @@ void Access::CheckClient(const Session& session) {
 
 std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection,
                                                     std::string_view client_id,
-                                                    std::string_view user_name,
-                                                    uint64_t proof) const {
+                                                    std::string_view user_name, uint64_t proof,
+                                                    const auth::WatchedLogin* watched) const {
   const SlotAndGeneration who{connection.slot, connection.generation};
-  if (connection.watched != nullptr && connection.watched->revoked)
+  if (watched != nullptr && watched->revoked)
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked};
   if (env_.IsOutdated(connection.listener, user_name, proof))
     return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized,

@@ -21,6 +21,7 @@
 
 #include "broker/access/auth/access_rules.h"
 #include "broker/access/auth/topic_rules.h"
+#include "broker/shard/kernel/login_terms.h"
 #include "broker/shard/kernel/services.h"
 
 namespace skein::shard::clients {
@@ -103,9 +104,11 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
   // Logs that a message which has waited for the session may not be given to it any more.
   void NoteWithheld(const session::Session& session, const session::Delivery& delivery);
 
+  LoginTerms& logins() { return logins_; }
   // Nothing: no reload, ban or tie has overtaken this login.
   std::optional<Unwelcome> CheckLogin(const Connection& connection, std::string_view client_id,
-                                      std::string_view user_name, uint64_t proof) const;
+                                      std::string_view user_name, uint64_t proof,
+                                      const auth::WatchedLogin* watched) const;
   // The same for a change of its built-in user, if it has one.
   std::optional<Unwelcome> CheckAccount(const Connection& connection,
                                         const auth::Grant& grant) const;
@@ -143,6 +146,7 @@ class Access : private Uses<Env, Journal, ConnectionTable, SessionTable, Subscri
 
   const OnRelayedJudged on_relayed_judged_;
   const OnAnswersUsed on_answers_used_;
+  LoginTerms logins_;
   // A pass over all sessions is finished before the next begins, or constant changes would keep the
   // last slots from ever being looked at.
   SessionSlot recheck_next_ = 0;  // 0: no pass is under way

@@ -45,14 +45,6 @@ struct AuthState {
   bool reauthenticating = false;
 };
 
-// What a TopicAuthority has replied about a connection's client.
-struct AnsweredTopic {
-  ConnectionSlot slot = 0;
-  uint32_t generation = 0;
-  auth::TopicQuestion question;
-  auth::TopicReply reply;
-};
-
 // What this client was allowed to publish to last.
 struct AllowedPublish {
   std::string topic;
@@ -98,9 +90,7 @@ struct Connection {
   Traffic traffic;
   TimerEntry timer;
   TimeMs last_activity = 0;
-  TimeMs expires_at = kNever;  // its credentials do
   TimeMs connected_at = 0;     // when its CONNECT was accepted
-  ClaimId claim = 0;           // of a transient client in a cluster
   std::string partial;         // an incomplete packet
   TimeMs part_until = kNever;  // when that has to be whole
   // The same while it counts: a client whose packets wait for the broker's own sake is not late.
@@ -108,7 +98,6 @@ struct Connection {
   std::unique_ptr<HeldReplies> held;
   std::unique_ptr<TopicAliases> aliases;
   std::unique_ptr<AuthState> auth;
-  std::shared_ptr<const auth::WatchedLogin> watched;
   std::unique_ptr<AllowedPublish> allowed_publish;
 
   // Lingering: the client may see the end of its connection when this record is durable.

@@ -65,6 +65,14 @@ struct CommonPorts {
   std::function<bool()> awaits_definitions;
 };
 
+// What a TopicAuthority has replied about a connection's client.
+struct AnsweredTopic {
+  ConnectionSlot slot = 0;
+  uint32_t generation = 0;
+  auth::TopicQuestion question;
+  auth::TopicReply reply;
+};
+
 struct Ports : CommonPorts {
   session::SessionStore* store = nullptr;
   clients::Sockets* sockets = nullptr;

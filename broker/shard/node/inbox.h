@@ -20,7 +20,7 @@
 #include "broker/access/auth/authenticator.h"
 #include "broker/base/mutex.h"
 #include "broker/net/event_loop.h"
-#include "broker/shard/kernel/connection.h"
+#include "broker/shard/kernel/env.h"
 #include "broker/shard/topology/definitions.h"
 #include "broker/shard/topology/peers.h"
 #include "broker/shard/topology/sys_topics.h"

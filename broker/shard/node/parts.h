@@ -201,7 +201,8 @@ class Parts {
   clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
   clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
                         &feed_, &entries_, &edge_permits_};
-  clients::Presence presence_{uses_, &wills_, &entries_};
+  clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
+  clients::Presence presence_{uses_, &wills_, &claims_, &entries_};
   routes::RouteReplica routes_{uses_, &owners_};
   groups::JobTaker taker_{uses_, &owners_, &ended_, &deliverer_};
   groups::OrderedMoves ordered_{uses_, &owners_, &taker_, &ended_, &deliverer_, &paused_, &routes_};
@@ -217,7 +218,6 @@ class Parts {
                                      if (worker.asks_about_topics) questions_.RenewStanding(worker);
                                      deliverer_.Pump(worker);
                                    }};
-  clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Lifecycle lifecycle_{
       uses_,
       &access_,

@@ -51,7 +51,7 @@ TEST(ClaimInvariantsDeathTest, AClaimHasNoConnection) {
   transcript.Play(Script("c> connect at=0 id=@c1\n c< connack"));
   Node& node = transcript.node();
   node.CheckInvariants();
-  EXPECT_DEATH((node.core(0).state().connections[0].claim = 0, node.CheckInvariants()),
+  EXPECT_DEATH((++node.core(0).state().connections[0].generation, node.CheckInvariants()),
                "has outlived its connection");
 }
 
