@@ -1,7 +1,8 @@
 #include "broker/rules/version_doubts.h"
 
 #include <algorithm>
-#include <optional>
+#include <cmath>
+#include <cstdlib>
 #include <string>
 
 namespace skein::rules {
@@ -9,9 +10,10 @@ namespace {
 
 constexpr const char* kSortedAggregateDoubt =
     "SQLite before 3.44 refuses ORDER BY in an aggregate; sort in a subquery";
-constexpr const char* kLongFractionDoubt =
-    "whether a number equals a fraction with over four decimals depends on the version of SQLite; "
-    "write abs(a - b) < 0.000001";
+constexpr const char* kFractionDoubt =
+    "the last bit of this fraction depends on the version of SQLite, and decides about a value "
+    "that "
+    "equals it; use a bound that no device sends, such as one with a further digit";
 constexpr const char* kInternalNumberDoubt =
     "`rowid` and the `id` of json_each() depend on the version of SQLite; write `key` for an "
     "element's position, or messages.id";
@@ -24,24 +26,21 @@ bool SortsInAggregate(std::string_view function, Tokens argument) {
          HasAny(argument, {"order"}) && !HasAny(argument, {"select"});
 }
 
-// All versions round a fraction with up to four decimals correctly.
-bool IsLongFraction(Tokens operand) {
+// SQLite 3.45 and 3.46 scale a fraction as a long double, and then round it again. That can give
+// the wrong double only if the fraction is almost halfway between two.
+bool MayBeMisrounded(std::string_view token) {
   constexpr size_t kExactDecimals = 4;
-  if (TokenAt(operand, 0) == "-") operand = operand.subspan(1);
-  if (operand.size() != 1 || !IsNumberToken(operand[0])) return false;
-  const size_t point = operand[0].find('.');
-  return point != std::string_view::npos &&
-         operand[0].find_last_not_of('0') - point > kExactDecimals;
-}
-
-bool EqualsLongFraction(Tokens tokens, size_t at) {
-  if (IsAmong(tokens[at], {"in"}))
-    return std::ranges::any_of(ArgumentsOf(tokens.subspan(at + 1)), IsLongFraction);
-  if (IsAmong(tokens[at], {"when"}))
-    return IsAmong(TokenAt(tokens, at + 2), {"then"}) && IsLongFraction(tokens.subspan(at + 1, 1));
-  if (!IsAmong(tokens[at], {"=", "==", "<>", "!=", "is"})) return false;
-  const std::optional<SqlComparison> both = ComparisonAt(tokens, at);
-  return both && (IsLongFraction(both->left) || IsLongFraction(both->right));
+  constexpr long double kAlmostHalf = 0.5L - 1.0L / 128;
+  if (!IsNumberToken(token) || token.find_first_of("xX") != std::string_view::npos) return false;
+  std::string text(token);
+  std::erase(text, '_');
+  const size_t point = std::min(text.find('.'), text.size() - 1);
+  const bool has_exponent = text.find_first_of("eE") != std::string::npos;
+  if (!has_exponent && text.size() - 1 - point <= kExactDecimals) return false;
+  const long double precise = std::strtold(text.c_str(), nullptr);
+  const double nearest = std::strtod(text.c_str(), nullptr);
+  const double other = std::nexttoward(nearest, precise);
+  return std::abs(precise - nearest) > kAlmostHalf * std::abs(other - nearest);
 }
 
 // The innermost parenthesis around that token, or else all tokens.
@@ -67,9 +66,10 @@ bool ReadsIdOfElements(Tokens tokens, size_t at) {
   return false;
 }
 
-bool PassesElementsOn(Tokens tokens) {
-  const auto is_element = [](Tokens column) {
-    return IsAmong(ColumnOf(SelectedOperand(column)), {"value", "*"});
+bool PassesElementsOn(Tokens tokens, const OperandTypes& types) {
+  const auto is_element = [&types](Tokens column) {
+    const Tokens operand = SelectedOperand(column);
+    return ColumnOf(operand) == "*" || types.IsElement(operand);
   };
   for (size_t i = 0; i < tokens.size(); ++i) {
     if (!BeginsDerivedTable(tokens, i)) continue;
@@ -84,10 +84,10 @@ bool PassesElementsOn(Tokens tokens) {
 
 std::vector<VersionDoubt> VersionDoubts(Tokens tokens, const OperandTypes& types) {
   std::vector<VersionDoubt> doubts;
-  const bool passes_elements_on = PassesElementsOn(tokens);
+  const bool passes_elements_on = PassesElementsOn(tokens, types);
   for (size_t at = 0; at < tokens.size(); ++at) {
     const std::string_view token = tokens[at];
-    if (EqualsLongFraction(tokens, at)) doubts.push_back({token, kLongFractionDoubt});
+    if (MayBeMisrounded(token)) doubts.push_back({token, kFractionDoubt});
     if (IsAmong(token, {"rowid", "_rowid_"}) || ReadsIdOfElements(tokens, at))
       doubts.push_back({token, kInternalNumberDoubt});
     const std::vector<Tokens> arguments = ArgumentsOf(tokens.subspan(at + 1));

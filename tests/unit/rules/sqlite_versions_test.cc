@@ -1,6 +1,7 @@
 // What a statement means with every version of SQLite. tests/sqlite_versions.sh runs it with
 // others.
 #include <array>
+#include <cstdint>
 #include <iostream>
 #include <span>
 #include <string>
@@ -11,6 +12,7 @@
 #include <sqlite3.h>
 
 #include "broker/rules/query.h"
+#include "broker/rules/sql_warnings.h"
 
 namespace skein::rules {
 namespace {
@@ -128,7 +130,9 @@ TEST(SqliteVersions, WhatStillDiffersGetsAWarning) {
        {"payload->>'lat' = 59.74634", "-59.74634 <> as_number('lat')",
         "as_number('lat') IN (1.5, 59.74634)", "(SELECT id FROM json_each(payload))",
         "(SELECT e.ID FROM json_each(payload) AS e)", "(SELECT rowid FROM (SELECT 1))",
-        "as_number('lat') IS NOT 59.74634",
+        "as_number('lat') IS NOT 59.74634", "as_number('lat') >= 59.74634",
+        "as_number('lat') BETWEEN 1 AND 5974.634e-2",
+        "(SELECT json_array(v) FROM (SELECT coalesce(value, 0) v FROM json_each(payload)))",
         "CASE as_number('lat') WHEN 1 THEN 1 WHEN 59.74634 THEN 2 END",
         "(SELECT json_array(ifnull(v, 0)) FROM messages, (SELECT value v FROM json_each('[]')))",
         "(SELECT json_array(v) FROM (SELECT value AS v FROM json_each(payload)))",
@@ -143,13 +147,31 @@ TEST(SqliteVersions, WhatMeansTheSameGetsNoWarning) {
   for (const char* condition :
        {"as_number('t') = 21.0625", "(SELECT value->>'a' id FROM json_each(payload))",
         "(SELECT json_array(a) FROM (SELECT value, value->>'a' a FROM json_each(payload)))",
-        "as_number('lat') > 59.74634", "abs(as_number('lat') - 59.74634) < 0.000001",
+        "as_number('lat') > 59.74635", "abs(as_number('lat') - 59.74635) < 0.000001",
         "(SELECT messages.id FROM json_each(payload))", "EXISTS (SELECT * FROM json_each(payload))",
         "(SELECT json_array(v) FROM (SELECT atom AS v FROM json_each(payload)))",
         "(SELECT json_array(json(v)) FROM (SELECT value AS v FROM json_each(payload)))",
         "(SELECT json_array(value) FROM json_each(payload))"})
     EXPECT_THAT(Query(Query::Kind::kCondition, condition).Warnings(), testing::IsEmpty())
         << condition;
+}
+
+// Each reader of numbers gets a value exactly on the bound.
+TEST(SqliteVersions, AFractionIsReadExactlyOrGetsAWarning) {
+  constexpr int kFractions = 20'000;
+  Query on_bound(Query::Kind::kCondition,
+                 "as_number() = payload->>'$' AND as_number() = CAST(payload AS REAL)");
+  int warned = 0;
+  for (int64_t i = 1; i <= kFractions; ++i) {
+    const std::string decimals = std::to_string(i * 2'654'435'761'123 % 999'999'999'989);
+    const std::string fraction = std::to_string(i % 180) + "." + decimals.substr(0, 3 + i % 10);
+    if (SqlWarnings("as_number() >= " + fraction).empty()) {
+      EXPECT_EQ(on_bound.Run({{"a", {}, fraction}})->size(), 1U) << fraction;
+    } else {
+      ++warned;
+    }
+  }
+  EXPECT_LT(warned, kFractions / 50);
 }
 
 TEST(SqliteVersions, WhatCannotBeRewrittenRunsWithAWarning) {
