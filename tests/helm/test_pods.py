@@ -25,6 +25,9 @@ def world(tmp_path_factory):
     made = Kubernetes(tmp_path_factory.mktemp("kubernetes"), render("--set", "minReadySeconds=0"))
     try:
         with made.clients.entered():
+            made.scale(BROKER)
+            made.wait_ready(BROKER, DEADLINE)
+            Cluster(made).wait_shared(3)
             yield made
     finally:
         made.stop()
@@ -54,9 +57,6 @@ def test_with_etcd_pods_are_ready_when_it_is_there_and_not_before(tmp_path):
 
 
 def test_three_pods_are_all_and_none_warns_of_its_configuration(world, cluster):
-    world.scale(BROKER)
-    world.wait_ready(BROKER, DEADLINE)
-    cluster.wait_shared(3)
     assert cluster.status()["coordinator"] == "kubernetes"
     assert not any("config.warning" in pod.log_path.read_text() for pod in world.members(BROKER)), world.report()
 
