@@ -1,5 +1,6 @@
 """What all suites share: patient timers, bounds on clusters and on the files that tests leave, and the selection of tests."""
 
+import argparse
 import collections
 import os
 import shutil
@@ -11,9 +12,16 @@ from support.cluster_slots import ClusterSlots
 FOLDER_TO_REMOVE = pytest.StashKey()
 
 
+def part_and_parts(text):
+    part, parts = map(int, text.split("/"))
+    if not 1 <= part <= parts:
+        raise argparse.ArgumentTypeError(f"got {text}; allowed: K/N with K from 1 to N")
+    return part, parts
+
+
 def pytest_addoption(parser):
     parser.addoption("--sample", type=int, default=1, metavar="N", help="run the first selected test of each file, and every Nth after it")
-    parser.addoption("--part", default="1/1", metavar="K/N", help="run every Nth selected file, beginning with the Kth")
+    parser.addoption("--part", type=part_and_parts, default=(1, 1), metavar="K/N", help="run every Nth selected file, beginning with the Kth")
 
 
 def pytest_configure(config):
@@ -27,7 +35,7 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         if all(mark.args[0] for mark in item.iter_markers("only_if")):
             by_file[item.path].append(item)
-    part, parts = map(int, config.getoption("part").split("/"))
+    part, parts = config.getoption("part")
     files = sorted(by_file)[part - 1::parts]
     kept = {item for file in files for item in by_file[file][::config.getoption("sample")]}
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
@@ -44,9 +52,10 @@ def pytest_runtest_setup(item):
 
 @pytest.fixture(scope="session", autouse=True)
 def cluster_slots(tmp_path_factory):
-    """A core bears two clusters, which mostly wait, or one that runs under a sanitizer."""
+    """A core bears two clusters, which mostly wait, or one under AddressSanitizer. One under ThreadSanitizer needs two cores."""
     if "PYTEST_XDIST_WORKER" in os.environ and "SKEINMQD" in os.environ:
-        count = len(os.sched_getaffinity(0)) * (1 if sanitized() else 2)
+        cores = len(os.sched_getaffinity(0))
+        count = max(1, cores // 2) if sanitized(b"tsan") else cores * (1 if sanitized() else 2)
         Broker.cluster_slots = ClusterSlots(tmp_path_factory.getbasetemp().parent, count)
 
 

@@ -7,7 +7,7 @@ from admin_document import api
 from builtin_users import answer_to, arguments_for, log_in
 from databases import Schema
 from mqtt_client import DEADLINE
-from support.broker import Broker, free_port, wait_until
+from support.broker import Broker, free_port
 from support.metrics import wait_value
 
 QUERY = "SELECT password_hash, salt FROM devices WHERE name = ${username}"
@@ -59,7 +59,7 @@ class LoginNode(contextlib.ExitStack):
         return api(self.running, f"/api/v1/authentication/fleet/{action}", "POST", body, status=status)
 
     def wait_log(self, text):
-        wait_until(lambda: text in self.running.log(), DEADLINE, f"the log says {text!r}")
+        self.running.wait_log(text)
 
     def wait_figure(self, name, wanted):
         wait_value(self.running, f"skeinmq_recheck_{name}", wanted, DEADLINE)
