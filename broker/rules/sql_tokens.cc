@@ -14,6 +14,13 @@ bool IsWordByte(unsigned char c) {
   return absl::ascii_isalnum(c) || c == '_';
 }
 
+// The decimal point, or the sign of an exponent.
+bool ContinuesNumber(std::string_view number, size_t at) {
+  if (number[at] != '-' && number[at] != '+') return number[at] == '.';
+  return absl::ascii_tolower(number[at - 1]) == 'e' &&
+         !absl::StartsWithIgnoreCase(AsAbsl(number), "0x");
+}
+
 // A token is a comment, a quoted text, a word, a number, an operator, or one other byte.
 size_t TokenSize(std::string_view rest) {
   const auto through = [rest](std::string_view closing, size_t from) {
@@ -34,7 +41,7 @@ size_t TokenSize(std::string_view rest) {
     return size;
   }
   const bool number = IsNumberToken(rest);
-  while (size < rest.size() && (IsWordByte(rest[size]) || (number && rest[size] == '.')))
+  while (size < rest.size() && (IsWordByte(rest[size]) || (number && ContinuesNumber(rest, size))))
     ++size;
   return std::max<size_t>(size, 1);
 }
