@@ -21,7 +21,7 @@ def part_and_parts(text):
 
 def pytest_addoption(parser):
     parser.addoption("--sample", type=int, default=1, metavar="N", help="run the first selected test of each file, and every Nth after it")
-    parser.addoption("--part", type=part_and_parts, default=(1, 1), metavar="K/N", help="run every Nth selected file, beginning with the Kth")
+    parser.addoption("--part", type=part_and_parts, default=(1, 1), metavar="K/N", help="run every Nth selected file, from the Kth on")
 
 
 def pytest_configure(config):
