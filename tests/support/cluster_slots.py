@@ -2,6 +2,7 @@
 
 import fcntl
 import os
+import signal
 import threading
 import time
 
@@ -18,12 +19,14 @@ class ClusterSlots:
         with self.guard:
             if self.held is not None:
                 return
+            timeout = signal.setitimer(signal.ITIMER_REAL, 0)  # pytest-timeout's; the tests that hold the slots have their own
             fcntl.flock(self.queue, fcntl.LOCK_EX)  # so that a worker that waits is not overtaken by one that has just released
             try:
                 while not self.try_acquire():
                     time.sleep(0.05)
             finally:
                 fcntl.flock(self.queue, fcntl.LOCK_UN)
+                signal.setitimer(signal.ITIMER_REAL, *timeout)
 
     def try_acquire(self):
         for slot in self.slots:
