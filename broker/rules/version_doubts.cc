@@ -12,8 +12,7 @@ constexpr const char* kSortedAggregateDoubt =
     "SQLite before 3.44 refuses ORDER BY in an aggregate; sort in a subquery";
 constexpr const char* kFractionDoubt =
     "the last bit of this fraction depends on the version of SQLite, and decides about a value "
-    "that "
-    "equals it; use a bound that no device sends, such as one with a further digit";
+    "that equals it; use a bound that no device sends, such as one with a further digit";
 constexpr const char* kInternalNumberDoubt =
     "`rowid` and the `id` of json_each() depend on the version of SQLite; write `key` for an "
     "element's position, or messages.id";
