@@ -51,6 +51,14 @@ Tokens ScopeAround(Tokens tokens, size_t at) {
   return tokens;
 }
 
+// As in abs(x - 59.74634) < 0.000001, where the tolerance absorbs the last bit.
+bool IsComparedWithTolerance(Tokens tokens, size_t at) {
+  const Tokens scope = ScopeAround(tokens, at);
+  const auto begin = static_cast<size_t>(scope.data() - tokens.data());
+  return begin > 0 && IsAmong(tokens[begin - 1], {"abs"}) &&
+         IsAmong(TokenAt(tokens, begin + scope.size()), {"<", "<="});
+}
+
 bool ReadsIdOfElements(Tokens tokens, size_t at) {
   if (!IsAmong(tokens[at], {"json_each"})) return false;
   const size_t end = at + FirstTerm(tokens.subspan(at)).size();
@@ -86,7 +94,8 @@ std::vector<VersionDoubt> VersionDoubts(Tokens tokens, const OperandTypes& types
   const bool passes_elements_on = PassesElementsOn(tokens, types);
   for (size_t at = 0; at < tokens.size(); ++at) {
     const std::string_view token = tokens[at];
-    if (MayBeMisrounded(token)) doubts.push_back({token, kFractionDoubt});
+    if (MayBeMisrounded(token) && !IsComparedWithTolerance(tokens, at))
+      doubts.push_back({token, kFractionDoubt});
     if (IsAmong(token, {"rowid", "_rowid_"}) || ReadsIdOfElements(tokens, at))
       doubts.push_back({token, kInternalNumberDoubt});
     const std::vector<Tokens> arguments = ArgumentsOf(tokens.subspan(at + 1));

@@ -131,7 +131,7 @@ TEST(SqliteVersions, WhatStillDiffersGetsAWarning) {
         "as_number('lat') IN (1.5, 59.74634)", "(SELECT id FROM json_each(payload))",
         "(SELECT e.ID FROM json_each(payload) AS e)", "(SELECT rowid FROM (SELECT 1))",
         "as_number('lat') IS NOT 59.74634", "as_number('lat') >= 59.74634",
-        "as_number('lat') BETWEEN 1 AND 5974.634e-2",
+        "as_number('lat') BETWEEN 1 AND 5974.634e-2", "abs(as_number('lat') - 59.74634) <> 0",
         "(SELECT json_array(v) FROM (SELECT coalesce(value, 0) v FROM json_each(payload)))",
         "CASE as_number('lat') WHEN 1 THEN 1 WHEN 59.74634 THEN 2 END",
         "(SELECT json_array(ifnull(v, 0)) FROM messages, (SELECT value v FROM json_each('[]')))",
@@ -147,7 +147,7 @@ TEST(SqliteVersions, WhatMeansTheSameGetsNoWarning) {
   for (const char* condition :
        {"as_number('t') = 21.0625", "(SELECT value->>'a' id FROM json_each(payload))",
         "(SELECT json_array(a) FROM (SELECT value, value->>'a' a FROM json_each(payload)))",
-        "as_number('lat') > 59.74635", "abs(as_number('lat') - 59.74635) < 0.000001",
+        "as_number('lat') > 59.74635", "abs(as_number('lat') - 59.74634) < 0.000001",
         "(SELECT messages.id FROM json_each(payload))", "EXISTS (SELECT * FROM json_each(payload))",
         "(SELECT json_array(v) FROM (SELECT atom AS v FROM json_each(payload)))",
         "(SELECT json_array(json(v)) FROM (SELECT value AS v FROM json_each(payload)))",
