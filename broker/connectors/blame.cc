@@ -6,6 +6,7 @@ namespace skein::connectors {
 
 Blame::Blame(const Spec& spec, const std::vector<mqtt::SubscribeEntry>& subscriptions)
     : makes_dead_letters_(spec.max_refusals > 0),
+      window_(spec.window),
       refusals_(spec.max_refusals),
       refused_topics_(subscriptions, spec.window) {}
 
@@ -29,9 +30,12 @@ bool Blame::HasEvidence(const Delivery& delivery) const {
 
 bool Blame::Convicts(Suspect* suspect, const Result& error, size_t held, TimeMs now) {
   const Delivery& first = suspect->waiting.front();
-  CountFailure(first, error, now);
+  const bool counted = suspect->deferral != Suspect::Deferral::kNone && !streak_.topics.empty();
+  if (!counted) CountFailure(first, error, now);
   // While held messages fill the window, no evidence can arrive.
   const bool one_device_blocks = makes_dead_letters_ && refused_topics_.CrowdOutOthers(held);
+  if (!one_device_blocks && Defers(suspect, error, held, now)) return false;
+  suspect->deferral = Suspect::Deferral::kNone;
   if (!error.ambiguous) {
     suspect->trouble = refusals_.Judge(first, error);
     return suspect->trouble.verdict == Verdict::kRefused || one_device_blocks;
@@ -42,6 +46,58 @@ bool Blame::Convicts(Suspect* suspect, const Result& error, size_t held, TimeMs 
       std::min(suspect->failures_with_evidence + 1, kTriesIfOverloaded);
   suspect->backoff.Fail(now);
   return HasFailedEnough(*suspect);
+}
+
+// Puts off the dead letters that max_refusals allows, until it is known whether more would follow.
+bool Blame::Defers(Suspect* suspect, const Result& error, size_t held, TimeMs now) {
+  const Delivery& first = suspect->waiting.front();
+  if (!error.vague || first.singled_out || first.replayed) return false;
+  if (!makes_dead_letters_ || refusals_.any()) return false;
+  if (suspect->deferral == Suspect::Deferral::kNone) CountDeferred(suspect, now);
+  if (suspect->deferral == Suspect::Deferral::kInterrupted)
+    suspect->deferral = Suspect::Deferral::kOpen;
+  if (streak_.deferred > refusals_.most()) {
+    // If the target has never worked, a few devices may well send nothing but bad messages.
+    if (last_taken_request_ > 0 || streak_.topics.size() == kManyTopics) {
+      suspect->trouble = Refusals::TooMany(error);
+      return true;
+    }
+  } else if (held >= window_ && !suspect->HasUntried()) {
+    return false;  // good messages may wait outside the window
+  }
+  suspect->trouble = {Verdict::kLater, error.why};
+  return !IsDeferralOver(now);
+}
+
+void Blame::CountDeferred(Suspect* suspect, TimeMs now) {
+  streak_.deferred_at = now;
+  suspect->deferral = ++streak_.deferred <= refusals_.most() ? Suspect::Deferral::kOpen
+                                                             : Suspect::Deferral::kClosed;
+}
+
+bool Blame::IsDeferralOver(TimeMs now) const {
+  return now - std::max(streak_.since, streak_.deferred_at) >= kDeferralMs ||
+         now - streak_.since >= kLongestDeferralMs;
+}
+
+bool Blame::IsUrgent(const Suspect& suspect, TimeMs now) const {
+  if (suspect.deferral == Suspect::Deferral::kNone) return false;
+  if (suspect.deferral == Suspect::Deferral::kOpen && suspect.HasUntried()) return true;
+  return suspect.trouble.verdict == Verdict::kLater && IsDeferralOver(now);
+}
+
+void Blame::OnOvertakeFailed(Suspect* suspect, const Result& error, TimeMs now) {
+  if (suspect->deferral != Suspect::Deferral::kNone) {
+    suspect->deferral = Suspect::Deferral::kInterrupted;
+    if (error.verdict != Verdict::kRefused) return;
+    CountDeferred(suspect, now);
+  }
+  if (MayBeCausedByMessage(error)) suspect->failures.push_back(error.why);
+}
+
+void Blame::OnSkipped() {
+  refusals_.Reset();
+  streak_.deferred = 0;
 }
 
 bool Blame::ConvictsNamed(const Delivery& delivery, const Result& error, TimeMs now) {
@@ -76,11 +132,11 @@ bool Blame::OnlyOneDeviceFails(const Result& error, TimeMs now) const {
 }
 
 bool Blame::GrantOvertake(const Suspect& suspect, TimeMs now) {
+  if (!suspect.HasUntried()) return false;
+  if (suspect.deferral == Suspect::Deferral::kOpen) return true;
   // An overload can end at any moment, so a later message that passes would prove nothing.
   if (!suspect.trouble.ambiguous || suspect.trouble.verdict == Verdict::kLater) return false;
-  if (!makes_dead_letters_ || suspect.failed == suspect.waiting.size() ||
-      HasEvidence(suspect.waiting.front()))
-    return false;
+  if (!makes_dead_letters_ || HasEvidence(suspect.waiting.front())) return false;
   if (streak_.topics.empty() || now - streak_.since < kPatienceMs ||
       streak_.overtakes == kMaxOvertakes)
     return false;

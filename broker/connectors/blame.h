@@ -21,9 +21,20 @@ namespace skein::connectors {
 
 // A topic whose messages are sent one at a time, because one of them has failed alone.
 struct Suspect {
-  std::deque<Delivery> waiting;  // never empty; includes the message that is being sent
-  Result trouble;                // why the first message is held; ok: it has not failed yet
-  size_t failed = 0;             // so many of the first messages have failed alone
+  // Whether its failed messages are dead letters that Blame has put off.
+  enum class Deferral : uint8_t {
+    kNone,
+    kOpen,         // the next message may overtake them
+    kInterrupted,  // that message got another error, and tries again after the backoff
+    kClosed,       // the last of them exceeded max_refusals
+  };
+
+  bool HasUntried() const { return failures.size() < waiting.size(); }
+
+  std::deque<Delivery> waiting;       // never empty; includes the message that is being sent
+  Result trouble;                     // why the first message is held; ok: it has not failed yet
+  std::vector<std::string> failures;  // the causes, of the first messages that have failed alone
+  Deferral deferral = Deferral::kNone;
   int failures_with_evidence = 0;
   Backoff backoff;  // between those failures
 };
@@ -43,6 +54,10 @@ class Blame {
   static constexpr TimeMs kPatienceMs = 2'000;
   static constexpr TimeMs kPatienceIfOverloadedMs = 30'000;
   static constexpr int kMaxOvertakes = 32;  // between two messages that the target takes
+  // Vague refusals without evidence become dead letters kDeferralMs after the newest of them, but
+  // at most kLongestDeferralMs after the first.
+  static constexpr TimeMs kDeferralMs = 5'000;
+  static constexpr TimeMs kLongestDeferralMs = 30'000;
 
   Blame(const Spec& spec, const std::vector<mqtt::SubscribeEntry>& subscriptions);
 
@@ -63,7 +78,10 @@ class Blame {
   // Returns true if the suspect's next untried message may be sent ahead of those that have failed,
   // because no other topic gives evidence.
   bool GrantOvertake(const Suspect& suspect, TimeMs now);
-  void OnSkipped() { refusals_.Reset(); }
+  void OnOvertakeFailed(Suspect* suspect, const Result& error, TimeMs now);
+  // True if a deferred suspect must not wait for its backoff.
+  bool IsUrgent(const Suspect& suspect, TimeMs now) const;
+  void OnSkipped();
 
   bool TakesNothing(TimeMs now) const;
   // What the connector reports for the target, and for a suspect.
@@ -78,13 +96,19 @@ class Blame {
     TimeMs since = 0;
     Result error;
     int overtakes = 0;
+    uint64_t deferred = 0;  // messages
+    TimeMs deferred_at = 0;
   };
 
+  bool Defers(Suspect* suspect, const Result& error, size_t held, TimeMs now);
+  void CountDeferred(Suspect* suspect, TimeMs now);
+  bool IsDeferralOver(TimeMs now) const;
   void CountFailure(const Delivery& delivery, const Result& error, TimeMs now);
   bool HasFailedEnough(const Suspect& suspect) const;
   bool OnlyOneDeviceFails(const Result& error, TimeMs now) const;
 
   const bool makes_dead_letters_;
+  const size_t window_;
   Refusals refusals_;
   RefusedTopics refused_topics_;
   Streak streak_;

@@ -46,6 +46,7 @@ struct Result {
   bool ambiguous = false;  // kLater or kBadTarget, but a message may be the cause: see Blame
   bool no_effect = false;  // kDone, but nothing was written, so the target may still be broken
   bool named = false;      // kRefused, and the answer names this very message
+  bool vague = false;      // kRefused, but some targets give this answer in an outage, too
 
   bool ok() const { return verdict == Verdict::kDone; }
 };

@@ -12,7 +12,8 @@ namespace {
 void PopFirst(Suspect* suspect) {
   suspect->waiting.pop_front();
   suspect->trouble = {};
-  if (suspect->failed > 0) --suspect->failed;
+  if (!suspect->failures.empty()) suspect->failures.erase(suspect->failures.begin());
+  if (suspect->failures.empty()) suspect->deferral = Suspect::Deferral::kNone;
 }
 
 }  // namespace
@@ -120,7 +121,7 @@ void Sink::ProbeNextSuspect(Lane* lane, TimeMs now) {
 }
 
 bool Sink::IsDue(const Lane& lane, const Suspect& suspect, TimeMs now) const {
-  if (suspect.trouble.ok()) return true;
+  if (suspect.trouble.ok() || blame_.IsUrgent(suspect, now)) return true;
   const bool evidence = blame_.HasEvidence(suspect.waiting.front());
   return (evidence ? suspect.backoff : lane.suspects_backoff).Over(now);
 }
@@ -265,15 +266,19 @@ void Sink::OnFirstFailed(Lane* lane, Suspects::iterator suspect, const Result& e
   }
   local_.tally().Add(Outcome::kRetried);
   if (lane->suspects_backoff.Over(now)) lane->suspects_backoff.Fail(now);
-  suspect->second.failed = std::max<size_t>(suspect->second.failed, 1);
+  if (suspect->second.failures.empty()) suspect->second.failures.emplace_back();
+  suspect->second.failures.front() = error.why;
   TryOvertake(lane, suspect, now);
 }
 
 // Only directly after a failure: a target that was repaired meanwhile would take any message.
 void Sink::TryOvertake(Lane* lane, Suspects::iterator suspect, TimeMs now) {
-  if (!sending_ || now < paused_until_ || !blame_.GrantOvertake(suspect->second, now)) return;
-  const size_t index = suspect->second.failed;
-  if (!suspect->second.waiting[index].message->expired(now)) Probe(lane, suspect, index, now);
+  if (!sending_ || now < paused_until_) return;
+  std::deque<Delivery>& waiting = suspect->second.waiting;
+  const size_t index = suspect->second.failures.size();
+  while (index < waiting.size() && FinishIfExpired(waiting[index], now))
+    waiting.erase(waiting.begin() + static_cast<ptrdiff_t>(index));
+  if (blame_.GrantOvertake(suspect->second, now)) Probe(lane, suspect, index, now);
 }
 
 // Messages that were overtaken become dead letters without another try, which would break order.
@@ -283,12 +288,11 @@ void Sink::OnOvertakeResult(Lane* lane, Suspects::iterator suspect, const Result
   const auto sent = held.waiting.begin() + static_cast<ptrdiff_t>(lane->probed_index);
   if (Settle(*lane, *sent, result, now)) {
     held.waiting.erase(sent);
-  } else if (MayBeCausedByMessage(result)) {
-    ++held.failed;
+  } else {
+    blame_.OnOvertakeFailed(&held, result, now);
   }
   if (result.ok() && !result.no_effect) {
-    const std::string why = held.trouble.why;
-    for (size_t left = held.failed; left > 0; --left)
+    for (const std::string& why : std::exchange(held.failures, {}))
       BuryFirst(lane, suspect, why);
   } else if (lane->skipping) {
     BuryFirst(lane, suspect, kSkipped);

@@ -52,10 +52,15 @@ class Refusals {
   Result Judge(const Delivery& delivery, Result refused) {
     if (delivery.replayed || (delivery.singled_out && most_ > 0) || in_a_row_++ < most_)
       return refused;
+    return TooMany(refused);
+  }
+  static Result TooMany(const Result& refused) {
     return {Verdict::kBadTarget,
             "more than max_refusals messages in a row are refused: " + refused.why};
   }
   void Reset() { in_a_row_ = 0; }
+  bool any() const { return in_a_row_ > 0; }
+  uint32_t most() const { return most_; }
 
  private:
   const uint32_t most_;

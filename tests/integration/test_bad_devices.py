@@ -53,17 +53,18 @@ def test_a_device_that_fills_the_window_holds_up_no_other(tmp_path, web, fields)
 
 
 @pytest.mark.nightly
-def test_a_server_that_refuses_every_device_makes_no_more_dead_letters(tmp_path, web):
+@pytest.mark.parametrize(("status", "dead"), [(400, 0), (422, 20)])
+def test_a_server_that_refuses_every_device_makes_no_more_dead_letters(tmp_path, web, status, dead):
     with Site(tmp_path, hook(web, concurrency=1)) as site:
         publish(site, GOOD)
         site.wait(sent=len(GOOD))
-        web.answer = lambda request: 400
+        web.answer = lambda request: status
         publish(site, GOOD * 10)
-        wait_until(lambda: sum(len(json.loads(each.body)) == 1 for each in web.requests if each.status == 400) > 20 + len(GOOD),
+        wait_until(lambda: sum(len(json.loads(each.body)) == 1 for each in web.requests if each.status == status) > 20 + len(GOOD),
                    DEADLINE, "each topic was tried alone")
-        site.wait(state="failing", dead_letters=20)
+        site.wait(state="failing", dead_letters=dead)
         web.answer = lambda request: 200
-        site.wait(state="running", dead_letters=20, sent=11 * len(GOOD) - 20)
+        site.wait(state="running", dead_letters=dead, sent=11 * len(GOOD) - dead)
 
 
 def test_a_message_that_the_server_fails_on_holds_up_its_own_topic_only(tmp_path, web):

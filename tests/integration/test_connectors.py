@@ -142,6 +142,30 @@ def test_if_all_is_refused_it_is_the_target(tmp_path, web):
         assert payloads(web) == list(range(7, 20))
 
 
+@pytest.mark.parametrize("form", ["json", "raw"])
+def test_an_outage_with_400_makes_no_dead_letters(tmp_path, web, form):
+    with Site(tmp_path, {**HOOK, "url": web.url, "format": form}) as site:
+        publish(site, 0)
+        site.wait(sent=1)
+        web.answer = lambda request: 400
+        publish(site, *range(1, 50))
+        site.wait(state="failing", dead_letters=0, queued_messages=49)
+        web.answer = lambda request: 200
+        site.wait(state="running", sent=50, dead_letters=0)
+
+
+def test_each_overtaken_message_keeps_its_own_reason(tmp_path, web):
+    def quote(request):
+        request.answer_body = request.body
+        return 200 if request.body == b"good" else 400
+    web.answer = quote
+    with Site(tmp_path, {**HOOK, "url": web.url, "format": "raw"}) as site:
+        publish(site, "one", "two", "good")
+        site.wait(sent=1, dead_letters=2)
+        letters = api(site.running, "/api/v1/connectors/h/dead")["messages"]
+        assert [each["reason"] for each in letters] == ["HTTP 400: one", "HTTP 400: two"]
+
+
 def test_its_queue_has_a_limit_of_its_own_and_the_largest_message_can_be_a_dead_letter(tmp_path, web):
     web.answer = lambda request: 503
     limits = {"max_queued_messages": 2, "max_connector_queued_bytes": "20KiB", "max_packet_size": 1024}

@@ -265,6 +265,8 @@ std::vector<Result> HttpTarget::Send(const Batch& batch) {
   const bool points = spec_.format == Format::kLines && payload_.is_line_protocol();
   if (points && result.verdict == Verdict::kRefused)
     result = JudgeRefusedPoints(request, *reply, &results);
+  // Many handlers answer 400 to any exception, such as that of a database that is down.
+  result.vague = !points && reply.ok() && reply->status == 400;
   const bool refused = result.verdict == Verdict::kRefused ||
                        (result.verdict == Verdict::kBadTarget && result.ambiguous);
   if (refused && points) result = CompareWithEmptyRequest(std::move(result));

@@ -21,6 +21,9 @@ namespace {
 Result BadData() {
   return {Verdict::kRefused, "22P02"};
 }
+Result BadRequest() {
+  return {.verdict = Verdict::kRefused, .why = "HTTP 400", .vague = true};
+}
 Result Named() {
   return {.verdict = Verdict::kRefused, .why = "invalid column type", .named = true};
 }
@@ -144,10 +147,11 @@ class SinkTest : public testing::Test {
 class SinkErrorTest : public SinkTest, public testing::WithParamInterface<int> {
  protected:
   static Result Error() {
-    return std::vector{BadData(), UnknownError(), ServerError()}[static_cast<size_t>(GetParam())];
+    return std::vector{BadData(), UnknownError(), ServerError(),
+                       BadRequest()}[static_cast<size_t>(GetParam())];
   }
 };
-INSTANTIATE_TEST_SUITE_P(AnyCode, SinkErrorTest, testing::Range(0, 3));
+INSTANTIATE_TEST_SUITE_P(AnyCode, SinkErrorTest, testing::Range(0, 4));
 
 TEST_P(SinkErrorTest, OneBadMessageHoldsUpNoOther) {
   FailBad(Error());
@@ -398,6 +402,96 @@ TEST_F(PartialWriteSinkTest, WithMaxRefusalsZeroANamedMessageWaits) {
   PublishFleet(100);
   RunFor(60'000);
   EXPECT_EQ(Summary(), "100 sent, 0 dead, failing");
+}
+
+// A webhook whose server answers 400 to a bad message, and in an outage. The parameter counts the
+// devices.
+class VagueSinkTest : public SinkTest, public testing::WithParamInterface<int> {
+ protected:
+  VagueSinkTest() {
+    spec_.max_refusals = Spec().max_refusals;
+    spec_.batch = Spec().batch;
+    spec_.concurrency = Spec().concurrency;
+  }
+
+  void PublishEach(TimeMs interval, int count, const char* payload = "good") {
+    for (int i = 0; i < count; ++i) {
+      Publish(std::to_string(i % GetParam()), payload);
+      RunFor(interval);
+    }
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Devices, VagueSinkTest, testing::Values(1, 3, 50));
+
+TEST_P(VagueSinkTest, AShortOutageMakesNoDeadLetter) {
+  AnswerAll(BadRequest());
+  PublishFleet(200, GetParam());
+  RunFor(4'000);
+  AnswerAll({});
+  RunFor(15'000);
+  EXPECT_EQ(Summary(), "200 sent, 0 dead, running");
+}
+
+TEST_P(VagueSinkTest, ALongOutageMakesNoDeadLetter) {
+  PublishEach(1'000, 1);
+  AnswerAll(BadRequest());
+  PublishEach(1'000, 600);
+  EXPECT_EQ(Summary(), "1 sent, 0 dead, failing");
+  EXPECT_LT(target_.requests, 1'000U) << "each lane backs off";
+  AnswerAll({});
+  RunFor(15'000);
+  EXPECT_EQ(Summary(), "601 sent, 0 dead, running");
+}
+
+TEST_P(VagueSinkTest, BadMessagesThatNothingFollowsBecomeDeadLetters) {
+  FailBad(BadRequest());
+  PublishEach(50, 1);
+  PublishEach(50, 20, "bad");
+  RunFor(Blame::kDeferralMs + 500);
+  EXPECT_EQ(Summary(), "1 sent, 20 dead, running");
+}
+
+TEST_P(VagueSinkTest, AGoodMessageDoesNotWaitForTheDeferral) {
+  FailBad(BadRequest());
+  PublishEach(1'000, 20, "bad");
+  PublishEach(20, 1);
+  EXPECT_EQ(Sent(), 1U);
+  RunFor(200);
+  EXPECT_EQ(Summary(), "1 sent, 20 dead, running");
+}
+
+TEST_P(VagueSinkTest, ASmallWindowDoesNotWaitForTheDeferral) {
+  spec_.window = 4;
+  FailBad(BadRequest());
+  PublishFleet(10, GetParam(), "bad");
+  PublishEach(500, 1);
+  EXPECT_EQ(Summary(), "1 sent, 10 dead, running");
+}
+
+TEST_P(VagueSinkTest, ADeviceThatRecoversEndsASupposedOutage) {
+  FailBad(BadRequest());
+  PublishEach(100, 1);
+  Publish("odd", "bad");
+  RunFor(100);
+  PublishEach(100, 100, "bad");
+  EXPECT_EQ(Summary(), "1 sent, 0 dead, failing");
+  Publish("odd", "good");
+  RunFor(2'000);
+  EXPECT_EQ(Summary(), "2 sent, 101 dead, running");
+}
+
+TEST_P(VagueSinkTest, AnOverloadBehindABadMessageMakesNoFurtherDeadLetter) {
+  FailBad(BadRequest());
+  PublishEach(100, 1, "bad");
+  target_.answer = [](const Batch& batch) {
+    return HasPayload(batch, "bad") ? BadRequest() : ServerError();
+  };
+  Publish("0", "good", 5);
+  RunFor(2'000);
+  EXPECT_LT(target_.requests, 20U);
+  FailBad(BadRequest());
+  RunFor(15'000);
+  EXPECT_EQ(Summary(), "5 sent, 1 dead, running");
 }
 
 }  // namespace
