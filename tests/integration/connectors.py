@@ -12,11 +12,12 @@ import time
 
 import mqtt_wire as wire
 import yaml
+from admin_client import ask
 from admin_document import api
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING, Node
-from support.broker import free_port, program, wait_until
+from support.broker import free_port, program, sanitized, wait_until
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 TOPICS = 7
@@ -243,7 +244,10 @@ def letters(site):
 def in_one_batch(site):
     site.control("connectors", "pause", site.connectors[0]["name"])
     yield
-    site.control("connectors", "resume", site.connectors[0]["name"])
+    # An order is answered after 1.5 s at the latest. A sanitizer can take longer to confirm it behind a full window.
+    status, answer = ask(site.running, f"/api/v1/connectors/{site.connectors[0]['name']}/resume", "POST")
+    assert status == 200 or (sanitized() and "look at its state" in answer["error"]), answer
+    site.wait(state=lambda state: state != "paused")
 
 
 def run_program(tmp_path, flag, *connectors):
