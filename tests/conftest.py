@@ -21,7 +21,8 @@ def part_and_parts(text):
 
 def pytest_addoption(parser):
     parser.addoption("--sample", type=int, default=1, metavar="N", help="run the first selected test of each file, and every Nth after it")
-    parser.addoption("--part", type=part_and_parts, default=(1, 1), metavar="K/N", help="run every Nth selected test, from the Kth on")
+    parser.addoption("--part", type=part_and_parts, default=(1, 1), metavar="K/N", help="run every Nth selected file, from the Kth on")
+    parser.addoption("--split-files", action="store_true", help="--part counts tests; none may depend on an earlier test of its file")
 
 
 def pytest_configure(config):
@@ -36,8 +37,10 @@ def pytest_collection_modifyitems(config, items):
         if all(mark.args[0] for mark in item.iter_markers("only_if")):
             by_file[item.path].append(item)
     part, parts = config.getoption("part")
-    sample = [item for file in sorted(by_file) for item in by_file[file][::config.getoption("sample")]]
-    kept = set(sample[part - 1::parts])
+    groups = [by_file[file][::config.getoption("sample")] for file in sorted(by_file)]
+    if config.getoption("split_files"):
+        groups = [[item] for group in groups for item in group]
+    kept = {item for group in groups[part - 1::parts] for item in group}
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
     items[:] = [item for item in items if item in kept]
 

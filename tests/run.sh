@@ -29,7 +29,7 @@ left_out=()
 named=60
 merge_lanes=(quick integration cluster tsan asan)
 nightly_lanes=(nightly queues long-{1..4} faults-{1..2} overload upgrades kubernetes
-  asan-marked asan-rest-{1..2} tsan-marked tsan-rest-{1..4} analysis includes links)
+  asan-marked asan-rest-{1..2} tsan-marked tsan-rest-{1..6} analysis includes links)
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
@@ -371,8 +371,8 @@ run_nightly_lane() {
       step "load generator" "$results/bench.xml" run_ctest release "$results/bench.xml" -L integration
       ;;
     queues) test_queues_at_full_size ;;
-    long-*) MARKS=long test_integration release --part "$(part_of_lane)" -n "$((jobs + 1))" --dist load -o timeout=1800 ;;
-    faults-*) MARKS="not release" test_cluster release --part "$(part_of_lane)" -n "$jobs" -k "not saturation" ;;
+    long-*) MARKS=long test_integration release --part "$(part_of_lane)" --split-files -n "$((jobs + 1))" --dist load -o timeout=1800 ;;
+    faults-*) MARKS="not release" test_cluster release --part "$(part_of_lane)" --split-files -n "$jobs" -k "not saturation" ;;
     overload)
       test_cluster release -k saturation
       test_hostile release 1

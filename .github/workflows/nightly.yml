@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         name: [nightly, queues, long-1, long-2, long-3, long-4, faults-1, faults-2, overload, upgrades, kubernetes,
-               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, tsan-rest-3, tsan-rest-4,
+               asan-marked, asan-rest-1, asan-rest-2, tsan-marked, tsan-rest-1, tsan-rest-2, tsan-rest-3, tsan-rest-4, tsan-rest-5, tsan-rest-6,
                analysis, includes, links]
         include:
           - { name: simulator, arguments: --sim 3600 }

@@ -64,8 +64,9 @@ def test_the_parts_have_every_test_and_a_sample_has_every_file(suite):
 
     for name in "abc":
         (suite / f"test_{name}.py").write_text("import pytest\n@pytest.mark.parametrize('n', range(3))\ndef test_it(n): pass\n")
-    assert sorted([*selected("--part=1/2"), *selected("--part=2/2")]) == list(itertools.product("abc", "012"))
-    assert len(selected("--part=1/2")) == 5
+    for options, in_first in (([], 6), (["--split-files"], 5)):
+        first, second = (selected(f"--part={part}/2", *options) for part in (1, 2))
+        assert len(first) == in_first and sorted([*first, *second]) == list(itertools.product("abc", "012"))
     assert "K from 1 to N" in run(*PYTEST, suite, "--part=3/2").stderr
     assert selected("--sample=2") == set(itertools.product("abc", "02"))
 
