@@ -13,5 +13,7 @@ target_link_libraries(skeinmqd_power_cut PRIVATE skein_power_cut skein::skeinmqd
 
 # A disk and an event loop that hang, for tests of what a node says then.
 add_library(skein_hang MODULE hang.cc)
-target_link_libraries(skein_hang PRIVATE skein_flags dl)
+target_link_libraries(skein_hang PRIVATE dl) # skein_flags would link instrumented objects
+target_compile_options(skein_hang PRIVATE $<TARGET_PROPERTY:skein_flags,INTERFACE_COMPILE_OPTIONS>)
 target_compile_options(skein_hang PRIVATE -fno-sanitize=all) # it is called before a sanitizer has started
+target_link_options(skein_hang PRIVATE -fno-sanitize=all)
