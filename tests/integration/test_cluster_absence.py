@@ -103,6 +103,8 @@ def test_a_week_later_what_was_deleted_is_gone_and_the_rest_is_there(make, kind,
     wait_until(lambda: ask(cluster.nodes["a"], "/readyz")[0] == 200, 2 * DEADLINE, "a is ready")
     wait_until(lambda: Scrape(cluster.nodes["a"])("skeinmq_retained_messages") == 2, DEADLINE, "a has swept")
     cluster.start("b")
+    if kind == "etcd":
+        cluster.wait_balanced()  # if its old lease ends while it starts, b restarts itself
     for name in "ba":
         wait_until(lambda name=name: retained(cluster, name) == {"r/kept", "r/only-on-a"}, DEADLINE, f"{name} retains what it should")
 
