@@ -327,6 +327,18 @@ session::PartitionId PublishHandler::WillPartitionOf(const Session& session,
                    : kNoPartition;
 }
 
+[[gnu::always_inline]] inline void PublishHandler::Acknowledge(Connection& connection,
+                                                               const Gate& gate,
+                                                               const mqtt::MessagePtr& message,
+                                                               ReasonCode reason) {
+  if (tracing_.on()) [[unlikely]] {
+    promises_.AckTracedPublish(connection, gate, message, publish_.packet_id, reason);
+  } else {
+    promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, reason);
+  }
+  env_.timing.at_hand = false;
+}
+
 void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
@@ -379,10 +391,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
       journal_.Record(session, session::InboundReleased{publish_.packet_id}, &gate);
     }
   }
-  if (tracing_.on()) [[unlikely]]
-    TraceAnswer(session, *message, gate, reason);
-  promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, reason);
-  env_.timing.at_hand = false;
+  Acknowledge(connection, gate, message, reason);
 }
 
 // On the only shard of a node it never leaves: what it leads to is in one commit with it.
@@ -412,10 +421,7 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
     publication.publisher = {session.slot(), session.token()};
     publication.packet_id = publish_.packet_id;
   }
-  if (tracing_.on()) [[unlikely]]
-    TraceAnswer(session, *delayed.message, gate, ReasonCode::kSuccess);
-  promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess);
-  env_.timing.at_hand = false;
+  Acknowledge(connection, gate, delayed.message, ReasonCode::kSuccess);
 }
 
 void PublishHandler::ReleaseDelayed(session::Lsn durable) {
@@ -466,16 +472,6 @@ void PublishHandler::OnPubrel(Connection& connection, const mqtt::Ack& ack) {
   const bool tell = !known && connection.v5();
   promises_.Ack(connection, gate, PacketType::kPubcomp, ack.packet_id,
                 tell ? ReasonCode::kPacketIdentifierNotFound : ReasonCode::kSuccess);
-}
-
-void PublishHandler::TraceAnswer(const Session& session, const mqtt::Message& message,
-                                 const Gate& gate, ReasonCode reason) {
-  std::string why(mqtt::ReasonCodeName(gate.refused ? ReasonCode::kQuotaExceeded : reason));
-  if (gate.publication != kNoPublication)
-    why += ", confirmed by subscribers, other shards or nodes";
-  if (gate.lsn != session::kNoLsn) why += ", synced to disk";
-  tracing_.NoteStep(trace::Step::kAnswered, message,
-                    {.client = session.client_id(), .why = why, .packet_id = publish_.packet_id});
 }
 
 }  // namespace skein::shard::publish

@@ -103,7 +103,7 @@ class PublishHandler final : public Module,
   bool IsHalfDelivered(DedupId dedup) const {
     return dedup.repeated && !cluster_.MayPromise(env_.now);
   }
-  void TraceAnswer(const session::Session& session, const mqtt::Message& message, const Gate& gate,
+  void Acknowledge(Connection& connection, const Gate& gate, const mqtt::MessagePtr& message,
                    mqtt::ReasonCode reason);
 
   clients::Access& access_;

@@ -16,6 +16,7 @@
 #include "broker/base/ring.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/constants.h"
+#include "broker/mqtt/message.h"
 #include "broker/shard/topology/mail.h"
 
 namespace skein::shard {
@@ -47,7 +48,9 @@ class HeldReplies {
     // behind that one, and says the same.
     bool repeats = false;
     bool connack = false;
-    int64_t since = 0;  // when that PUBLISH came, microseconds; 0: it is not timed
+    bool awaited_others = false;  // its gate had a publication; known only if `traced` is set
+    int64_t since = 0;            // when that PUBLISH came, microseconds; 0: it is not timed
+    mqtt::MessagePtr traced;      // what it acknowledges, if a trace was on when that came
     std::string bytes;
   };
 
@@ -104,6 +107,7 @@ class HeldReplies {
   bool empty() const { return replies_.empty(); }
   size_t size() const { return replies_.size(); }
   Reply& front() { return replies_.front(); }
+  Reply& back() { return replies_[replies_.size() - 1]; }
   void PopFront() {
     if (replies_.front().repeats) --repeats_;
     replies_.pop_front();

@@ -81,6 +81,31 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
   Hold(connection, gate, std::move(reply));
 }
 
+void Promises::AckTracedPublish(Connection& connection, const Gate& gate, mqtt::MessagePtr message,
+                                PacketId id, mqtt::ReasonCode reason) {
+  const bool held = MustHold(connection, gate);
+  AckPublish(connection, gate, message->qos(), id, reason);
+  HeldReplies::Reply sent{.gate = gate, .publish_id = id, .reason = reason};
+  HeldReplies::Reply& reply = held ? connection.held->back() : sent;
+  reply.awaited_others = gate.publication != kNoPublication;
+  reply.traced = std::move(message);
+  if (!held) TraceAnswer(connection, sent);
+}
+
+void Promises::TraceAnswer(const Connection& connection, const HeldReplies::Reply& reply) {
+  if (!tracing_.on() || connection.session == kNoSession) return;
+  const mqtt::ReasonCode reason =
+      reply.gate.refused ? mqtt::ReasonCode::kQuotaExceeded : reply.reason;
+  std::string why(mqtt::ReasonCodeName(reason));
+  if (!mqtt::IsError(reason)) {
+    if (reply.awaited_others) why += ", confirmed by subscribers, other shards or nodes";
+    if (reply.gate.lsn != session::kNoLsn) why += ", synced to disk";
+  }
+  const std::string_view client = sessions_[connection.session].client_id();
+  tracing_.NoteStep(trace::Step::kAnswered, *reply.traced,
+                    {.client = client, .why = why, .packet_id = reply.publish_id});
+}
+
 void Promises::RememberRefusal(session::Session& session, PacketId id) {
   session::Inbound& inbound = session.inbound();
   for (const PacketId forgotten : inbound.MakeRoomForRefusal())
@@ -141,6 +166,8 @@ void Promises::Release(Connection& connection) {
       if (reply.connack) BeginServing(connection);
       continue;
     }
+    if (reply.traced) [[unlikely]]
+      TraceAnswer(connection, reply);
     if (reply.gate.refused) {
       if (reply.qos == Qos::kExactlyOnce && !reply.repeats) held.RefuseRepeated(reply.publish_id);
       RefusePublish(connection, reply.qos, reply.publish_id);

@@ -20,8 +20,9 @@
 
 namespace skein::shard::publish {
 
-class Promises final : public Module,
-                       private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable> {
+class Promises final
+    : public Module,
+      private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTable, Tracing> {
  public:
   Promises(Uses uses, Sender* sender, Deliverer* deliverer, AckTracker* tracker)
       : Uses(uses), sender_(*sender), deliverer_(*deliverer), tracker_(*tracker) {
@@ -35,6 +36,9 @@ class Promises final : public Module,
   // repeats: see HeldReplies::Reply.
   void AckPublish(Connection& connection, const Gate& gate, Qos qos, PacketId id,
                   mqtt::ReasonCode reason, bool repeats = false);
+  // The same while a trace is on, which gets the step `answered` when the answer leaves.
+  void AckTracedPublish(Connection& connection, const Gate& gate, mqtt::MessagePtr message,
+                        PacketId id, mqtt::ReasonCode reason);
   // Returns the ordinal by which HeldReplies knows it, 0 if it left at once.
   uint64_t Reply(Connection& connection, const Gate& gate, std::string_view packet);
   // The connection begins to serve when its CONNACK leaves.
@@ -76,6 +80,7 @@ class Promises final : public Module,
   void Release(Connection& connection);
   void RememberRefusal(session::Session& session, PacketId id);
   void RefusePublish(Connection& connection, Qos qos, PacketId id);
+  void TraceAnswer(const Connection& connection, const HeldReplies::Reply& reply);
 
   Sender& sender_;
   Deliverer& deliverer_;

@@ -9,9 +9,11 @@
 namespace skein::shard {
 namespace {
 
+using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsSupersetOf;
+using testing::Not;
 
 // What the trace has and was not asked for yet: "STEP CLIENT", without a client where there is
 // none.
@@ -116,6 +118,28 @@ TEST(TraceTest, NobodyWantsIt) {
   EXPECT_THAT(steps.Next(),
               ElementsAre("received p", "allowed p", "retained", "no_route", "answered p"));
   EXPECT_THAT(steps.Why(trace::Step::kAnswered), HasSubstr("matching"));
+}
+
+TEST(TraceTest, APublisherIsAnsweredWhenItsPubackLeaves) {
+  Transcript t;
+  Begin(&t);
+  t.Play(R"(
+    d> connect id=d keep expiry=100
+    d< connack
+    d> subscribe 1 t q1
+    d< suback 1 0x01
+    d drops
+    hold disk
+  )");
+  t.node().Trace("p", "");
+  Steps steps(&t.node(), "p");
+  t.Play("p> publish 1 t m q1\n p> publish 2 unwanted m q1");
+  EXPECT_THAT(steps.Next(), Not(Contains("answered p")));
+  t.Play("release disk\n p< puback 1\n p< puback 2 0x10");
+  ASSERT_THAT(steps.Next(), ElementsAre("answered p", "answered p"));
+  EXPECT_EQ(steps.event(0).packet_id, 1);
+  EXPECT_THAT(steps.event(0).why, HasSubstr("synced to disk"));
+  EXPECT_THAT(steps.event(1).why, HasSubstr("matching"));
 }
 
 TEST(TraceTest, AccessRulesAreNamed) {
