@@ -57,7 +57,7 @@ class FreshClone:
 
     def terminal(self, **variables: str) -> Terminal:
         # A test run in the background would pass on that it ignores Ctrl-C.
-        launcher = [*self.machine.launcher, "env", "--default-signal=INT"]
+        launcher = [*self.machine.launcher, "env", "--default-signal=INT,HUP"]
         self.terminals.append(Terminal(self.folder, {**self.environment, **variables}, launcher))
         return self.terminals[-1]
 
