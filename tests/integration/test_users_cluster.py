@@ -133,9 +133,9 @@ def test_a_node_that_missed_the_revocation_and_starts_alone_lets_nobody_in(tmp_p
                 cluster.start(name)
             wait_until(lambda: BAD_PASSWORD in answers, 2 * DEADLINE, "c has caught up")
         assert 0 not in answers
+        cluster.wait_balanced()  # a node that was evicted while it started begins anew, and closes its port
         for address in cluster.devices.values():
-            with probing(address, "kept", kept) as answers:  # a node that was evicted while it started begins anew, and closes its port
-                wait_until(lambda: 0 in answers, DEADLINE, "the other user logs in")
+            wait_until(lambda address=address: answer_to(address, "kept", kept) == 0, DEADLINE, "the other user logs in")
             assert answer_to(address, "revoked", revoked) == BAD_PASSWORD
 
 
