@@ -56,6 +56,7 @@ Json WorkQueueJson(const std::string& name, const inspect::WorkQueueFigures& que
   json["workers"] = if_declared(queue.workers);
   for (size_t i = 0; i < queue.outcomes.size(); ++i)
     json[std::string(shard::kJobOutcomeNames[i]) + "_total"] = if_declared(queue.outcomes[i]);
+  json["paused"] = queue.settings ? Json(queue.settings->paused) : Json();
   json["settings"] = queue.settings ? QueueSettingsJson(*queue.settings) : Json();
   return json;
 }

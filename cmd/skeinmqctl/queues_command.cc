@@ -55,16 +55,18 @@ int ListWorkQueues(AskedNode& node) {
                    {"RUNNING", "running"},
                    {"DEAD", "dead_letters"},
                    {"DONE", "done_total"},
-                   {"OLDEST", "waiting_since"}});
+                   {"OLDEST", "waiting_since"},
+                   {"PAUSED", "paused"}});
 }
 
 int ShowWorkQueue(AskedNode& node, const QueueLine& line) {
   return node.Show(line.Request("GET", ""), [&](const Json& queue) {
     if (!queue.contains("settings") || !queue.contains("worker_list")) return false;
-    PrintFields(queue, node.out);
+    const Json shown = node.tenant.Shown(queue);
+    PrintFields(shown, node.out);
     node.out << "\n";
-    if (queue["settings"].is_object()) {
-      PrintFields(queue["settings"], node.out);
+    if (shown["settings"].is_object()) {
+      PrintFields(shown["settings"], node.out);
     } else {
       node.out << "The queue is no longer declared.\n";
     }
@@ -77,7 +79,7 @@ int ShowWorkQueue(AskedNode& node, const QueueLine& line) {
                   {"ASSIGNED", "assigned"},
                   {"USER", "username"},
                   {"ADDRESS", "address"}},
-                 node.tenant.Shown(queue["worker_list"]), node.out);
+                 shown["worker_list"], node.out);
     }
     TellSilent(queue, node.err);
     return true;

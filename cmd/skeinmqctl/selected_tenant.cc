@@ -68,9 +68,10 @@ nlohmann::json SelectedTenant::Shown(nlohmann::json json) const {
       value = Shown(std::move(value));
     } else if (const auto text = value.get<std::string>(); key == "client_id") {
       value = tenants::OwnClientId(*name, text);
-    } else if (key == "topic" || key == "last_topic" || key == "filter") {
+    } else if (key == "topic" || key == "last_topic" || key == "filter" || key == "worker_filter" ||
+               key == "from") {
       value = OwnFilter(topic_prefix, text);
-    } else if (key == "share") {
+    } else if (key == "share" || (key == "name" && json.contains("worker_filter"))) {
       value = tenants::OwnGroupName(text);
     }
   }

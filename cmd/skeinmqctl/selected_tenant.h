@@ -27,7 +27,7 @@ struct SelectedTenant {
   // worker_filter: "$share/NAME/FROM" of a declared queue.
   bool HasQueue(const std::string& worker_filter) const;
 
-  // Returns a row, or rows, with the client ids, topics and filters that a device sees.
+  // Returns a row, or rows, with the client ids, topics, filters and queues that a device sees.
   nlohmann::json Shown(nlohmann::json json) const;
 
   std::optional<std::string> name;

@@ -43,7 +43,7 @@ shard::ConnectorReport ReportOf(const connectors::Status& status) {
   // One that has just come to this node has not said so yet.
   const State state = status.state == State::kElsewhere ? State::kStarting : status.state;
   return {std::string(connectors::kStateNames[static_cast<size_t>(state)]),
-          state != State::kRunning, stuck ? status.error : ""};
+          state != State::kRunning, stuck ? status.error : "", status.untried};
 }
 
 }  // namespace

@@ -123,6 +123,19 @@ test("a queue leads to the worker that gets no job because of QoS 0", async () =
   await visit.close();
 });
 
+test("a paused queue says so, and so does its worker's page", async () => {
+  const document = JSON.stringify({ queues: [{ name: "kiln", from: "kiln/+" }] });
+  assert.ok((await broker.ask("definition-changes", "POST", JSON.stringify({ document }))).ok);
+  await counted("kiln", { workers: 0 });
+  await (await joined("stoker")).subscribeAsync("$share/kiln/kiln/+", { qos: 1 });
+  assert.ok((await broker.ask("definitions/queues/kiln/pause", "POST")).ok);
+  const visit = await signedIn("#/queues/kiln");
+  await visit.page.getByText("paused", { exact: true }).waitFor();
+  await visit.page.getByRole("link", { name: "stoker" }).click();
+  await visit.text("the queue is paused");
+  await visit.close();
+});
+
 test("a queue is no client and no subscriber, and a broker without tenants has no selector", async () => {
   const queues = Array.from({ length: 110 }, (_, number) => ({ name: `hall-${number}`, from: `hall/${number}` }));
   assert.ok((await broker.ask("definition-changes", "POST", JSON.stringify({ document: JSON.stringify({ queues }) }))).ok);

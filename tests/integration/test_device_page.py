@@ -178,5 +178,7 @@ def test_a_webhook_is_untried_until_its_first_message(tmp_path):
     with WebServer() as web, Site(tmp_path, {"name": "h", "type": "http", "url": web.url, "from": ["t"]}) as site:
         site.wait(state="running", untried=True)
         assert "running (untried)" in site.control("connectors", "list")
+        wait_until(lambda: "target is untried" in site.control("explain", "t"), DEADLINE, "explain says so, too")
         site.control("publish", "t")
         site.wait(state="running", untried=False, sent=1)
+        wait_until(lambda: "untried" not in site.control("explain", "t"), DEADLINE, "explain knows of the first message")

@@ -116,3 +116,21 @@ def test_a_tenants_workers_are_told_the_filter_as_they_write_it(tmp_path):
         problems = starving(node)
         assert set(problems) == {"$tenant/acme:typo", "$tenant/acme:whole"}
         assert all(f"subscribe to {right}" in text for text in [*problems.values(), *logged(node, "queue.alias")])
+        assert "subscription to '$share/print/jobs'" in problems["$tenant/acme:typo"]
+        for command in (["queues"], ["queues", "list"], ["queues", "show", "print"]):
+            assert "tenants/acme" not in ctl(node, "--tenant", "acme", *command).stdout
+        assert ctl(node, "--tenant", "acme", "queues", "list").stdout.splitlines()[1].startswith("print ")
+
+
+def test_a_paused_queue_is_named_wherever_its_workers_are_shown(tmp_path):
+    with start_node(tmp_path, config_of()) as node:
+        ctl(node, "apply", "-f", "-", given="queues: [{name: jobs, from: fleet/+/job}]")
+        (worker := back_end(node, "worker")).subscribe("$share/jobs/fleet/+/job", qos=1)
+        for verb, paused, fate in (("pause", True, "queue"), ("resume", False, "deliver")):
+            ctl(node, "queues", verb, "jobs")
+            wait_until(lambda paused=paused: api(node, "/api/v1/queues/jobs")["paused"] == paused, DEADLINE, f"paused is {paused}")
+            assert ctl(node, "queues", "list").stdout.split()[-1] == ("yes" if paused else "no")
+            assert ("the queue is paused" in starving(node).get("worker", "")) == paused
+            assert ("the queue is paused" in ctl(node, "explain", "fleet/7/job").stdout) == paused
+            assert fates(node, "fleet/7/job")["worker"] == fate
+        worker.close()

@@ -1,7 +1,9 @@
 #include "broker/shard/groups/queue_advice.h"
 
 #include "broker/routing/topic.h"
+#include "broker/shard/groups/queue_names.h"
 #include "broker/shard/kernel/group_names.h"
+#include "broker/shard/kernel/mount.h"
 
 namespace skein::shard::groups {
 namespace {
@@ -27,8 +29,8 @@ std::string AdviceOnMissed(std::string_view prefix, const DeclaredQueue& queue) 
 }  // namespace
 
 std::string FilterToJoin(std::string_view prefix, std::string_view group) {
-  if (prefix.empty()) return std::string(group);
   const routing::ParsedFilter parsed = routing::ParseFilter(group);
+  if (prefix.empty() || !tenants::IsInside(prefix, parsed.topic_filter)) return std::string(group);
   return std::string("$share/")
       .append(tenants::OwnGroupName(parsed.share_name))
       .append("/")
@@ -61,6 +63,12 @@ std::string AdviceOnFrom(const Env& env, const SubscriptionTable& subscriptions,
   if (queue == nullptr || member.subscriptions.contains(subscriptions.Find(queue->Group())))
     return {};
   return AdviceOnMissed(prefix, *queue);
+}
+
+std::string AdviceOnPause(const Env& env, std::string_view group) {
+  const DeclaredQueue* const queue = FindByGroup(env.options, group);
+  if (queue == nullptr || !queue->paused) return {};
+  return "the queue is paused: its jobs wait for `skeinmqctl queues resume " + queue->name + "`";
 }
 
 }  // namespace skein::shard::groups

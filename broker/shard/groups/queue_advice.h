@@ -12,7 +12,7 @@
 
 namespace skein::shard::groups {
 
-// Returns the filter with which a client joins the group. The group must be one of its tenant.
+// Returns the filter with which a client joins the group.
 std::string FilterToJoin(std::string_view prefix, std::string_view group);
 
 // Returns the same for the clients of the tenant that owns a queue's group; empty: no tenant owns
@@ -26,5 +26,8 @@ std::string AdviceOnFrom(const Env& env, std::string_view prefix, std::string_vi
 // The same for a member. A worker of the queue may use the name for other groups, too.
 std::string AdviceOnFrom(const Env& env, const SubscriptionTable& subscriptions,
                          const session::Session& member, std::string_view group);
+
+// Returns advice if the group is that of a paused queue; else nothing.
+std::string AdviceOnPause(const Env& env, std::string_view group);
 
 }  // namespace skein::shard::groups

@@ -84,14 +84,16 @@ std::vector<Incident> StarvationOf(const ShardState& state, const Session& sessi
     std::string why = groups::AdviceOnFrom(state.env, state.subscriptions, session, group.text());
     if (why.empty() && !groups::IsWorker(state.subscriptions.At(handle)))
       why = workers->WhyQos0Starves(group);
+    if (why.empty() && session.of_client()) why = groups::AdviceOnPause(state.env, group.text());
     if (why.empty()) continue;
     Incident incident{.kind = ProblemKind::kStarving,
                       .count = 1,
                       .since = session.connected_at,
                       .at = state.env.now};
     incident.event.topic = group.text().substr(0, EventLog::kTextBytes);
-    incident.event.reason =
-        absl::StrCat("subscription to '", incident.event.topic, "' gets no jobs (", why, ")");
+    const std::string own = groups::FilterToJoin(state.env.tenants.PrefixOf(session), group.text());
+    incident.event.reason = absl::StrCat("subscription to '", own.substr(0, EventLog::kTextBytes),
+                                         "' gets no jobs (", why, ")");
     incidents.push_back(std::move(incident));
     if (incidents.size() == IncidentLog::kSubjects) break;
   }

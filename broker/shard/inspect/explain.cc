@@ -235,9 +235,10 @@ void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& me
   const Session& session = state.sessions[member.session];
   groups::Workers workers(state.services);
   const bool stored = workers.IsStored(group);
+  const std::string paused = groups::AdviceOnPause(state.env, group.text());
   if (session.of_queue()) {
-    row->why = "the declared queue keeps it if no worker has room; workers subscribe to ";
-    row->why += group.text();
+    row->why = paused.empty() ? "the declared queue keeps it if no worker has room" : paused;
+    row->why.append("; workers subscribe to ").append(group.text());
     const std::string in_tenant = groups::FilterInTenant(state.env, group.text());
     if (!in_tenant.empty()) row->why += ", or inside the tenant to " + in_tenant;
   } else if (session.connected() && workers.IsDeserted(group, state.env.now)) {
@@ -246,6 +247,9 @@ void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& me
     row->would = Would::kDrop;
     row->why = workers.WhyQos0Starves(group);
     if (row->why.empty()) row->why = "offline: the job waits for a member with QoS 1 or 2";
+  } else if (!paused.empty()) {
+    row->would = Would::kQueue;
+    row->why = paused;
   } else if (session.lagging && !IsHash(state.env.options.shares.Of(group.share_name()))) {
     row->why = "the member lags: members with room come first, and take the jobs that wait for it";
   } else if (stored && !session.recorded()) {
@@ -271,6 +275,7 @@ void Explain::JudgeConnector(const ShardState& state, const Session& queue, Expl
     row->why = trouble + "; messages waiting: " + std::to_string(held_by(queue));
   } else if (row->would == Would::kDeliver) {
     row->why = "the connector passes it on to its target";
+    if (report != nullptr && report->untried) row->why += "; the target is untried";
   }
   if (row->dead_letters > 0) row->why += "; dead letters: " + std::to_string(row->dead_letters);
 }

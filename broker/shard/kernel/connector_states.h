@@ -21,6 +21,7 @@ struct ConnectorReport {
   std::string state;        // as the admin API names it
   bool holds_back = false;  // messages do not reach the target now
   std::string error = {};   // the reason, if one is known
+  bool untried = false;     // only a message can show whether the target works
   bool operator==(const ConnectorReport&) const = default;
 };
 

@@ -17,7 +17,7 @@ struct ForeignPrefix {
 };
 
 inline constexpr auto kForeignPrefixes = std::to_array<ForeignPrefix>({
-    {"$delayed/", "there is no delayed publish"},
+    {"$delayed/", "use a rule with a `delay`"},
     {"$exclusive/", "use $share/ with the strategy sticky"},
     {"$oshare/", "use $share/ with the strategy hash_client"},
     {"$local/", "use $share/ with the strategy local_first"},

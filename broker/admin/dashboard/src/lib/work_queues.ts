@@ -29,6 +29,7 @@ export interface WorkQueue {
   done_total: number | null;
   retried_total: number | null;
   dead_total: number | null;
+  paused: boolean | null;
   settings: QueueSettings | null;
 }
 

@@ -48,6 +48,7 @@ function ratesOf(samples: Sample[], name: string, total: Total): (number | null)
 function State({ queue }: { queue: WorkQueue }) {
   if (!queue.settings) return <Pill tone="warn">not declared</Pill>;
   if (!queue.owner) return <Pill tone="bad">unavailable</Pill>;
+  if (queue.paused) return <Pill tone="warn">paused</Pill>;
   if (!queue.waiting && !queue.assigned && !queue.running) return <Pill tone="plain">idle</Pill>;
   return queue.workers ? <Pill tone="good">working</Pill> : <Pill tone="bad">no workers</Pill>;
 }
