@@ -29,6 +29,8 @@ std::string UrlOf(const std::string& server, const HttpRequest& request) {
 }  // namespace
 
 absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& request) {
+  if (request.method != "GET" && !server.why_read_only.empty())
+    return absl::FailedPreconditionError(server.why_read_only);
   // Nobody else is shown it unasked.
   if (server.token.empty() && server.token_file.empty() && server.url == kLocalNode &&
       access(kPackageToken, R_OK) == 0)
@@ -69,6 +71,11 @@ int AskedNode::Fail(const std::string& why, ExitCode how) {
   return code = ctl::Fail(why, err, how);
 }
 
+int AskedNode::Fail(const absl::Status& unsent) {
+  return Fail(std::string(unsent.message()),
+              absl::IsFailedPrecondition(unsent) ? kExitUsage : kExitProblem);
+}
+
 int AskedNode::Refuse(const HttpAnswer& answer) {
   const auto body = nlohmann::json::parse(answer.body, nullptr, false);
   std::string why = "status " + std::to_string(answer.status);
@@ -78,6 +85,9 @@ int AskedNode::Refuse(const HttpAnswer& answer) {
     const char* const otherwise = server.token.empty() ? "--token-file" : "SKEINMQCTL_TOKEN";
     why += " (" + (server.token_file.empty() ? otherwise : server.token_file) + ")";
   }
+  if (answer.status == 404 &&
+      server.url.find("/dashboard", server.url.find("//") + 2) != std::string::npos)
+    why += "; give the node's address without /dashboard/";
   const bool refused = answer.status >= 400 && answer.status < 500;
   return Fail(server.url + ": " + why, refused ? kExitRefused : kExitProblem);
 }
@@ -89,7 +99,7 @@ int AskedNode::NotUnderstood() {
 std::optional<HttpAnswer> AskedNode::Ask(const HttpRequest& request) {
   absl::StatusOr<HttpAnswer> answer = AskServer(server, request);
   if (!answer.ok()) {
-    Fail(std::string(answer.status().message()));
+    Fail(answer.status());
     return std::nullopt;
   }
   if (json) answer->body = EscapeControlsInJson(answer->body);  // it may be printed as it is

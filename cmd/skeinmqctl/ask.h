@@ -38,6 +38,8 @@ struct ServerOptions {
   // PEM, with https. ca_file: empty: what the system trusts. cert_file, key_file: both or none.
   std::string ca_file, cert_file, key_file;
   std::string token = {};  // instead of token_file
+  // Not empty: only GET is sent, and any other request fails with this text as FailedPrecondition.
+  std::string why_read_only = {};
 };
 
 struct HttpRequest {
@@ -83,6 +85,7 @@ struct AskedNode {
 
   // These tell what went wrong and return `code`.
   int Fail(const std::string& why, ExitCode how = kExitProblem);
+  int Fail(const absl::Status& unsent);  // an error of AskServer()
   int Refuse(const HttpAnswer& answer);  // a status other than 2xx
   int NotUnderstood();
 

@@ -308,8 +308,9 @@ int TrySql(AskedNode& node, const SqlTrialOptions& trial) {
   return answer->value("error", OrderedJson()).is_null() ? kExitOk : kExitProblem;
 }
 
-void AddMessageOptions(CLI::App* command, PublishOptions* options) {
-  auto* const message = command->add_option("--message", options->message, "The payload");
+void AddMessageOptions(CLI::App* command, PublishOptions* options,
+                       const char* payload_names = "-m,--message") {
+  auto* const message = command->add_option(payload_names, options->message, "The payload");
   message->type_name("TEXT");
   AddOption(command, "--file", "FILE", &options->file,
             "The payload is in this file; -: standard input")
@@ -368,7 +369,7 @@ void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const publish = commands->Add(app, "publish", "Publish a message",
                                           [line](AskedNode& node) { return Publish(node, *line); });
   publish->add_option("TOPIC", line->publish.topic, "Its topic")->required();
-  AddMessageOptions(publish, &line->publish);
+  AddMessageOptions(publish, &line->publish, "PAYLOAD,-m,--message");
   commands->SetScope(publish, Scope::kTenant)->alias("pub");
   publish->add_flag("--wait", line->wait,
                     "Print its receipts; exit code 0 if all say `acknowledged`");

@@ -17,6 +17,7 @@ int SelectTenant(AskedNode& node, const std::string& name, Scope scope) {
   if (scope == Scope::kCluster) {
     node.Note("this command is for the whole cluster, not only for the tenant " +
               auth::Quoted(name));
+    node.server.why_read_only = "nothing is changed; add --no-tenant to act on the whole cluster";
     return kExitOk;
   }
   node.tenant.name = name;

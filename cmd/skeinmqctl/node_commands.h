@@ -23,7 +23,7 @@ namespace skein::ctl {
 
 // What a command does with the selected tenant.
 enum class Scope : uint8_t {
-  kCluster,  // refuses --tenant, and says that it ignores the tenant of a context
+  kCluster,  // refuses --tenant; with the tenant of a context it only reads, and says so
   kTenant,   // works inside the tenant, which must exist
   kUsers,    // needs only the tenant's name, so it works with a token that cannot read tenants
   kAsGiven,  // passes even an empty name to the node, as earlier releases did

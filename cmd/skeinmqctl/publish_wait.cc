@@ -33,11 +33,12 @@ std::string ReceiverName(const SelectedTenant& tenant, const nlohmann::json& row
 }
 
 // Returns an error if the message would have receivers, but its outcome would stay unknown.
-absl::StatusOr<Awaited> AwaitedAmong(const SelectedTenant& tenant,
+absl::StatusOr<Awaited> AwaitedAmong(const SelectedTenant& tenant, const std::string& topic,
                                      const nlohmann::json& receivers) {
   Awaited awaited;
   std::string obstacle =
-      "the topic has no receipts; name it under `receipts` in a file for `skeinmqctl apply`";
+      "the topic '" + topic +
+      "' has no receipts; name it under `receipts` in a file for `skeinmqctl apply`";
   for (const nlohmann::json& row : receivers) {
     const std::string why = RawTextOf(row, "why");
     if (RawTextOf(row, "client_id").empty())
@@ -63,7 +64,7 @@ std::optional<Awaited> FindAwaited(AskedNode& node, const nlohmann::json& body) 
   const nlohmann::json explanation(*answer);
   const nlohmann::json* const receivers = ListOf(explanation, "receivers");
   if (receivers == nullptr) return node.NotUnderstood(), std::nullopt;
-  absl::StatusOr<Awaited> awaited = AwaitedAmong(node.tenant, *receivers);
+  absl::StatusOr<Awaited> awaited = AwaitedAmong(node.tenant, RawTextOf(body, "topic"), *receivers);
   if (TextOf(explanation, "truncated") == "yes")
     awaited =
         absl::OutOfRangeError(absl::StrCat("more than ", kMostAwaited, " subscriptions match"));

@@ -143,7 +143,7 @@ int EditRole(AskedNode& node, const UserOptions& role, bool grant) {
     }
     const auto answer =
         AskServer(node.server, {"PUT", path, {}, JsonText(*body), TextOf(*before, "revision")});
-    if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+    if (!answer.ok()) return node.Fail(answer.status());
     if (answer->status == 412 && attempt < kRoleEditAttempts) continue;
     if (answer->status / 100 != 2) return node.Refuse(*answer);
     const users::Json after = users::Json::parse(answer->body, nullptr, false);

@@ -30,7 +30,7 @@ using Json = nlohmann::json;
 // How each node has taken it. A 409 says that some have not.
 int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<Column>& columns) {
   const absl::StatusOr<HttpAnswer> answer = AskServer(node.server, request);
-  if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+  if (!answer.ok()) return node.Fail(answer.status());
   const Json json = Json::parse(answer->body, nullptr, false);
   const bool told = json.is_object() && json.contains("nodes");
   if (!told || (answer->status != 200 && answer->status != 409)) return node.Refuse(*answer);

@@ -84,7 +84,7 @@ int DeleteTenant(AskedNode& node, const std::string& name) {
   std::string told;
   for (bool again = false; std::chrono::steady_clock::now() < until; again = true) {
     const auto answer = AskServer(node.server, {"DELETE", TenantPath(name)});
-    if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+    if (!answer.ok()) return node.Fail(answer.status());
     const auto json = nlohmann::json::parse(answer->body, nullptr, false);
     if (TextOf(json, "waits_for") == "-" && answer->status != 503) {
       if (answer->status >= 300 && !(again && answer->status == 404)) return node.Refuse(*answer);
@@ -162,8 +162,7 @@ std::string TenantPath(const std::string& name) {
 }
 
 bool ProvideTenant(AskedNode& node, const std::string& name) {
-  const auto known = AskServer(node.server, {"GET", TenantPath(name)});
-  if (!known.ok() || known->status != 404) return true;
+  if (!LacksTenant(node, name)) return true;
   if (!node.Ask({"PATCH", TenantPath(name), {}, "{}"})) return false;
   node.err << "skeinmqctl: note: tenant " << auth::Quoted(name) << " created, without quotas\n";
   return true;

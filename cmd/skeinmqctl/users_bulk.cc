@@ -341,6 +341,11 @@ int ImportUsers(AskedNode& node, BulkOptions options) {
 int GenerateUsers(AskedNode& node, BulkOptions options) {
   UserList& list = options.list;
   if (!PutIntoTenant(node, &list.settings)) return node.code;
+  if (node.tenant && LacksTenant(node, *node.tenant.name)) {
+    return node.Fail("there is no tenant " + auth::Quoted(*node.tenant.name) +
+                         "; create it with `skeinmqctl tenants add`",
+                     kExitRefused);
+  }
   if (node.json) node.Note("the passwords are CSV, also with --json");
   if (list.file.empty() && list.count == 0) return node.Fail("give --count or --names", kExitUsage);
   list.settings.passwords = users::ImportSettings::Passwords::kGenerated;

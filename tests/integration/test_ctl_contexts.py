@@ -62,6 +62,22 @@ def test_flags_come_before_variables_and_variables_before_the_context(node, monk
     assert [shown(*each)["tenant"] for each in flags] == ["globex", "zeta", None, "acme"]
 
 
+@pytest.mark.parametrize("command", ["tenants add zeta", "tenants delete acme", "roles grant kept --publish a", "apply -f -", "reload"])
+def test_the_tenant_of_a_variable_lets_no_command_change_the_whole_cluster(node, monkeypatch, command):
+    def state():
+        return [skeinmqctl(*node.flags, kind, "list", "--no-tenant").stdout for kind in ("tenants", "roles", "definitions")]
+
+    monkeypatch.setenv("SKEINMQCTL_TENANT", "acme")
+    skeinmqctl(*node.flags, "roles", "set", "kept", "--no-rules", "--no-tenant")
+    before = state()
+    assert "add --no-tenant" in skeinmqctl(*node.flags, *command.split(), given="queues: [{name: q, from: q}]", code=2).stderr
+    assert state() == before
+
+
+def test_the_address_of_the_dashboard_is_corrected(node):
+    assert "without /dashboard/" in skeinmqctl("--server", node.admin_url() + "/dashboard/", "tenants", "list", code=3).stderr
+
+
 @pytest.mark.parametrize("variable", ["SKEINMQCTL_SERVER", "SKEINMQCTL_CONTEXT", "SKEINMQCTL_TENANT"])
 def test_use_names_a_variable_that_overrides_the_context(node, monkeypatch, variable):
     skeinmqctl("contexts", "add", "prod", *node.flags)

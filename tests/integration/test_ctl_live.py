@@ -134,7 +134,7 @@ def test_wait_says_why_no_receipt_comes(cluster, node):
     assert ctl(node, "publish", "cmd/nobody", "--wait", code=1).stdout == "no_subscriber\n"
     cluster.leave_session("b", "asleep", "+/asleep")
     assert "from client asleep within 1 s" in ctl(node, "publish", "cmd/asleep", "--wait", "--timeout", 1, code=1).stderr
-    assert "the topic has no receipts" in ctl(node, "publish", "plain/asleep", "--wait", code=3).stderr
+    assert "the topic 'plain/asleep' has no receipts" in ctl(node, "publish", "plain/asleep", "--wait", code=3).stderr
     assert api(node, "/api/v1/clients/asleep/queue")["total"] == 1
     cluster.join("c", "clean").subscribe("cmd/clean", qos=1)
     assert "durable session" in ctl(node, "publish", "cmd/clean", "--wait", code=3).stderr
@@ -231,7 +231,7 @@ def test_the_key_rules_points_to_connectors(node):
 
 
 def test_a_tenants_queues(acme):
-    assert column(acme("queues list")) == ["tenant.print"] and column(acme("queues")) == ["$queue/tenant.print"]
+    assert column(acme("queues list")) == ["print"] and column(acme("queues")) == ["$queue/tenant.print"]
     acme("publish job")
     acme("withdraw $queue/print " + column(acme("queues waiting print"), -1)[0])
     for typed in ("queues purge scan", "queues delete tenant.scan", "queue $queue/scan/dead"):

@@ -121,6 +121,14 @@ def test_list_show_and_delete(node):
         ctl(node, "bans", verb, flag, "eve")
 
 
+@pytest.mark.parametrize("words", [["a b"], ["-m", "a b"], ["--message", "a b"]])
+def test_publish_takes_the_payload_as_nats_and_mosquitto_do(node, words):
+    ctl(node, "publish", "forms", *words, "--retain")
+    assert ctl(node, "retained", "show", "forms").stdout.strip() == "a b"
+    ctl(node, "retained", "delete", "forms")
+    ctl(node, "publish", "forms", *words, "more", code=2)
+
+
 def test_each_command_belongs_to_a_task():
     text = skeinmqctl("--help").stdout
     assert len(re.findall("^Commands to ", text, re.M)) > 4 and "Subcommands:" not in text

@@ -47,6 +47,13 @@ def test_generated_and_imported_users_go_into_the_named_tenant(node):
     assert api(node, "/api/v1/users/acme:eve")["tenant"] == "acme"
 
 
+@pytest.mark.parametrize("command", ["add ann", "generate --count 1"])
+def test_a_mistyped_tenant_is_not_created(node, command):
+    done = ctl(node, "users", *command.split(), "--tenant", "amce", code=3)
+    assert "no tenant 'amce'" in done.stderr and not done.stdout
+    api(node, "/api/v1/tenants/amce", status=404)
+
+
 @pytest.mark.parametrize("command", ["add ann --file", "generate --count 1 --tenant"])
 def test_an_unset_shell_variable_adds_no_user(node, command):
     assert "the value is empty" in ctl(node, "users", *command.split(), "", code=2).stderr

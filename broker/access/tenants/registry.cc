@@ -225,7 +225,7 @@ std::optional<mqtt::Error> Registry::Judge(std::string_view tenant, std::string_
     case State::kDeleting:
       return NotAuthorized("the tenant is being deleted");
     case State::kUnknown:
-      if (current) return NotAuthorized("there is no such tenant; see `skeinmqctl tenants set`");
+      if (current) return NotAuthorized("there is no such tenant; see `skeinmqctl tenants add`");
       return mqtt::Error{mqtt::ReasonCode::kServerUnavailable, kNotCaughtUp};
   }
   return std::nullopt;
@@ -267,7 +267,7 @@ absl::Status Registry::CheckUser(std::string_view user_name, std::string_view te
   }
   if (!spec) {
     return absl::InvalidArgumentError(absl::StrCat("tenant: there is no tenant '", named,
-                                                   "'; create it with `skeinmqctl tenants set`"));
+                                                   "'; create it with `skeinmqctl tenants add`"));
   }
   if (spec->deleting) return absl::FailedPreconditionError("tenant: it is being deleted");
   return absl::OkStatus();

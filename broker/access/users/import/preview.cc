@@ -61,7 +61,7 @@ void CheckImportTenants(const Preview& cluster, Import* import, Remarks* remarks
     } else if (!tenants::IsName(name)) {
       import->Refuse(line, missing + "; allowed for a new one: " + tenants::kNameAllowed);
     } else if (!cluster.creates_tenants) {
-      import->Refuse(line, missing + "; create it with `skeinmqctl tenants set`");
+      import->Refuse(line, missing + "; create it with `skeinmqctl tenants add`");
     }
   }
 }
