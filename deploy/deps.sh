@@ -83,13 +83,13 @@ packages_of() {
     demo) echo mosquitto-clients ;;
     tutorial) echo etcd-server mosquitto-clients openssl postgresql ;;
     quick)
-      echo ccache git mold patch $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
+      echo ccache git mold patch procps $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
       echo libmbedtls-dev # for a client of the integration tests, which lint reads too
       [[ $system != debian-12 ]] || echo clang-format-14 clang-tidy-14 shellcheck mypy python3-typeshed python3-venv
       ;;
     test)
       packages_of quick
-      echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml procps curl \
+      echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml curl \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
         prometheus dpkg-dev file systemd python3-confluent-kafka python3-psycopg2 $databases
       test_tools

@@ -104,13 +104,12 @@ build() { # PRESET [TARGET...]
   configure "$preset" && cmake --build "$root/build/$preset" -j "$jobs" ${1+--target "$@"}
 }
 
-# Most tests wait more than they compute: what they leave of the processors compiles for the next ones, a preset after the
-# other. test_build waits for its own.
-compile_ahead() { # PRESET [TARGET...]
+# Process tests leave the processors idle while they wait. That time goes to the work of later lanes, one job after the other.
+start_ahead() { # NAME COMMAND...
   (
     chrt --idle -p 0 "$BASHPID"
     while kill -0 "$last_ahead" 2>/dev/null; do sleep 1; done
-    configure "$1" && exec ninja -C "$root/build/$1" -j "$jobs" "${@:2}"
+    "${@:2}"
   ) >"$root/build/$1-ahead.log" 2>&1 &
   last_ahead=$!
   ahead[$1]=$!
@@ -123,8 +122,18 @@ promote() { # PID
   for child in $(pgrep -P "$1"); do promote "$child"; done
 }
 
+end_with_descendants() { # PID...
+  local pid children
+  for pid in "$@"; do
+    mapfile -t children < <(pgrep -P "$pid")
+    kill "$pid" 2>/dev/null
+    end_with_descendants "${children[@]}"
+  done
+}
+
 await() { # NAME
   local code=0
+  promote "${ahead[$1]}"
   wait "${ahead[$1]}" || code=$?
   unset "ahead[$1]"
   cat "$root/build/$1-ahead.log"
@@ -132,7 +141,7 @@ await() { # NAME
 }
 last_ahead=
 declare -A ahead=()
-trap '((${#ahead[@]} == 0)) || kill "${ahead[@]}" 2>/dev/null' EXIT
+trap 'end_with_descendants "${ahead[@]}"' EXIT
 
 # ThreadSanitizer of this age does not know the address layout of newer kernels: no randomisation for it.
 plainly() {
@@ -157,10 +166,7 @@ run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
 }
 
 finish_build() { # PRESET [TARGET...]
-  if [[ -n ${ahead[$1]-} ]]; then
-    promote "${ahead[$1]}"
-    await "$1" >/dev/null
-  fi
+  [[ -z ${ahead[$1]-} ]] || await "$1" >/dev/null
   build "$@"
 }
 
@@ -173,6 +179,18 @@ test_build() { # PRESET [TARGET...]
 # The tests that need nothing but the build.
 test_units() { # PRESET CTEST-ARGUMENTS...
   step "$1: unit" "$results/$1-unit.xml" run_ctest "$1" "$results/$1-unit.xml" "${@:2}"
+}
+
+start_manual_clock_units() {
+  mkdir -p "$results/ahead"
+  start_ahead manual-clock run_ctest asan-ubsan "$results/ahead/asan-ubsan-manual-clock.xml" -L manual_clock
+}
+
+finish_manual_clock_units() {
+  local code=0
+  await manual-clock || code=$?
+  rm -rf "$results/asan-ubsan-manual-clock"
+  mv "$results"/ahead/* "$results" && return "$code"
 }
 
 # New files only. It reads the release build's compile commands and generated headers.
@@ -343,9 +361,11 @@ run_merge_lane() {
       ;;
     asan)
       test_build asan-ubsan
-      test_units asan-ubsan -LE tidy
+      [[ -n ${ahead[manual-clock]-} ]] || start_manual_clock_units
       test_conformance asan-ubsan
       MARKS="asan and not (slow or long or nightly or servers)" test_integration asan-ubsan --sample 25
+      step "asan-ubsan: unit, with a manual clock" "$results/asan-ubsan-manual-clock.xml" finish_manual_clock_units
+      test_units asan-ubsan -LE "tidy|manual_clock"
       ;;
   esac
 }
@@ -401,7 +421,7 @@ run_nightly_lane() {
   esac
 }
 
-# On one machine the sanitizers' builds are compiled while the lanes before them wait.
+# On one machine the sanitizers' builds and the simulator under AddressSanitizer run while the lanes before them wait.
 run_lanes() {
   for lane in "${lanes[@]}"; do
     local began=$SECONDS passed_before=$passed failed_before=$failed
@@ -409,8 +429,9 @@ run_lanes() {
       test_build release
       "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
       fetching=$!
-      compile_ahead tsan "${programs[@]}"
-      compile_ahead asan-ubsan
+      start_ahead tsan build tsan "${programs[@]}"
+      start_ahead asan-ubsan build asan-ubsan
+      start_manual_clock_units
     fi
     if [[ " ${merge_lanes[*]} " == *" $lane "* ]]; then run_merge_lane; else run_nightly_lane; fi
     times+=("$(printf '%5d s  = lane %s: %d passed and %d failed' $((SECONDS - began)) "$lane" \
