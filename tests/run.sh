@@ -33,6 +33,8 @@ nightly_lanes=(nightly queues long-{1..4} faults-{1..2} overload upgrades kubern
 all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
+# shellcheck source=tests/support/ahead.sh
+source "$root/tests/support/ahead.sh" "$root/build"
 
 say() { printf '\n==> %s\n' "$*"; }
 
@@ -103,45 +105,6 @@ build() { # PRESET [TARGET...]
   shift
   configure "$preset" && cmake --build "$root/build/$preset" -j "$jobs" ${1+--target "$@"}
 }
-
-# Process tests leave the processors idle while they wait. That time goes to the work of later lanes, one job after the other.
-start_ahead() { # NAME COMMAND...
-  (
-    chrt --idle -p 0 "$BASHPID"
-    while kill -0 "$last_ahead" 2>/dev/null; do sleep 1; done
-    "${@:2}"
-  ) >"$root/build/$1-ahead.log" 2>&1 &
-  last_ahead=$!
-  ahead[$1]=$!
-}
-
-# Ends the idle priority of a process and its descendants: on a busy machine they would never finish.
-promote() { # PID
-  local child
-  chrt --all-tasks --other -p 0 "$1" 2>/dev/null
-  for child in $(pgrep -P "$1"); do promote "$child"; done
-}
-
-end_with_descendants() { # PID...
-  local pid children
-  for pid in "$@"; do
-    mapfile -t children < <(pgrep -P "$pid")
-    kill "$pid" 2>/dev/null
-    end_with_descendants "${children[@]}"
-  done
-}
-
-await() { # NAME
-  local code=0
-  promote "${ahead[$1]}"
-  wait "${ahead[$1]}" || code=$?
-  unset "ahead[$1]"
-  cat "$root/build/$1-ahead.log"
-  return "$code"
-}
-last_ahead=
-declare -A ahead=()
-trap 'end_with_descendants "${ahead[@]}"' EXIT
 
 # ThreadSanitizer of this age does not know the address layout of newer kernels: no randomisation for it.
 plainly() {

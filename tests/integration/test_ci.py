@@ -9,7 +9,7 @@ import sys
 
 import pytest
 import yaml
-from support.broker import free_port, program
+from support.broker import free_port, program, wait_until
 from support.cluster_slots import ClusterSlots
 from support.terminal import blocks, chapter
 
@@ -30,8 +30,8 @@ def test_ci_begins_with_the_test_command_of_the_readme():
 
 
 def test_the_test_command_of_the_readme_installs_no_server_or_browser(tmp_path):
-    for folder in ("tests", "deploy"):
-        (tmp_path / folder).mkdir()
+    (tmp_path / "deploy").mkdir()
+    shutil.copytree(ROOT / "tests/support", tmp_path / "tests/support")
     shutil.copy(ROOT / "tests/run.sh", tmp_path / "tests")
     (tmp_path / "deploy/deps.sh").write_text(f'#!/bin/sh\nshift\n"{ROOT}/deploy/deps.sh" list "$@"\nexit 1\n')
     (tmp_path / "deploy/deps.sh").chmod(0o755)
@@ -48,6 +48,18 @@ def test_the_workflows_have_a_job_for_each_lane():
     assert refused.returncode == 2, refused
     of_merge, nightly = (names.split() for names in refused.stderr.partition("allowed: ")[2].split("; nightly: "))
     assert (matrix_of("ci.yml")["lane"], matrix_of("nightly.yml")["name"]) == (of_merge, nightly)
+
+
+def test_a_job_ahead_keeps_its_exit_code_and_ends_with_the_run(tmp_path):
+    done = run("bash", "-c", f"""set -u; cd {tmp_path}; source {ROOT}/tests/support/ahead.sh .; mkfifo started
+        chrt() {{ :; }}  # at idle priority the jobs would starve beside the other tests
+        start_ahead first bash -c 'echo said; exit 7'
+        start_ahead second bash -c 'sleep 600 & echo $! >started; wait'
+        await first; echo $?
+        promote "${{ahead[second]}}"; cat started""")
+    said, code, sleeper = done.stdout.split()
+    assert (said, code) == ("said", "7")
+    wait_until(lambda: run("ps", "-o", "stat=", sleeper).stdout[:1] in ("", "Z"), 60, "the job's descendant has ended")
 
 
 @pytest.fixture
