@@ -59,7 +59,7 @@ function(skein_test name)
   set(most_seconds 1500)
   if(ARG_MANUAL_CLOCK)
     add_test(NAME ${name} COMMAND prlimit --cpu=${most_seconds} $<TARGET_FILE:${name}>)
-    set_tests_properties(${name} PROPERTIES LABELS "unit;manual_clock")
+    set_tests_properties(${name} PROPERTIES LABELS "unit;manual_clock" TIMEOUT 5400) # a deadlock uses no processor time
   else()
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT ${most_seconds})
