@@ -40,14 +40,12 @@ function(skein_library name)
   add_library(skein::${name} ALIAS skein_${name})
 endfunction()
 
-# skein_test(name [MANUAL_CLOCK] SOURCES a_test.cc ... [DEPS lib ...])
+# skein_test(name SOURCES a_test.cc ... [DEPS lib ...])
 #
 # GoogleTest executable, and a ctest case with the label `unit` that runs all of it: a process for each TEST would take three
 # times as long. With GTEST_OUTPUT=xml:FOLDER/ it says what became of each (tests/run.sh).
-# MANUAL_CLOCK: no test of it depends on real time, so it may run at idle priority. It gets the label `manual_clock`, and its limit counts
-# processor time.
 function(skein_test name)
-  cmake_parse_arguments(ARG "MANUAL_CLOCK" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
   if(ARG_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "skein_test(${name}): unexpected '${ARG_UNPARSED_ARGUMENTS}'")
   endif()
@@ -56,14 +54,8 @@ function(skein_test name)
   if(TARGET skein_test_headers)
     target_precompile_headers(${name} REUSE_FROM skein_test_headers)
   endif()
-  set(most_seconds 1500)
-  if(ARG_MANUAL_CLOCK)
-    add_test(NAME ${name} COMMAND prlimit --cpu=${most_seconds} $<TARGET_FILE:${name}>)
-    set_tests_properties(${name} PROPERTIES LABELS "unit;manual_clock" TIMEOUT 5400) # a deadlock uses no processor time
-  else()
-    add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT ${most_seconds})
-  endif()
+  add_test(NAME ${name} COMMAND ${name})
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 1500)
 endfunction()
 
 # skein_fuzzer(name SOURCES a_fuzzer.cc ... [DEPS lib ...] [CORPUS folder ...])

@@ -144,18 +144,6 @@ test_units() { # PRESET CTEST-ARGUMENTS...
   step "$1: unit" "$results/$1-unit.xml" run_ctest "$1" "$results/$1-unit.xml" "${@:2}"
 }
 
-start_manual_clock_units() {
-  mkdir -p "$results/ahead"
-  start_ahead manual-clock run_ctest asan-ubsan "$results/ahead/asan-ubsan-manual-clock.xml" -L manual_clock
-}
-
-finish_manual_clock_units() {
-  local code=0
-  await manual-clock || code=$?
-  rm -rf "$results/asan-ubsan-manual-clock"
-  mv "$results"/ahead/* "$results" && return "$code"
-}
-
 # New files only. It reads the release build's compile commands and generated headers.
 start_lint() { # LINT-ARGUMENTS...
   has_linters || return 0
@@ -324,11 +312,9 @@ run_merge_lane() {
       ;;
     asan)
       test_build asan-ubsan
-      [[ -n ${ahead[manual-clock]-} ]] || start_manual_clock_units
+      test_units asan-ubsan -LE tidy
       test_conformance asan-ubsan
       MARKS="asan and not (slow or long or nightly or servers)" test_integration asan-ubsan --sample 25
-      step "asan-ubsan: unit, with a manual clock" "$results/asan-ubsan-manual-clock.xml" finish_manual_clock_units
-      test_units asan-ubsan -LE "tidy|manual_clock"
       ;;
   esac
 }
@@ -384,7 +370,7 @@ run_nightly_lane() {
   esac
 }
 
-# On one machine the sanitizers' builds and the simulator under AddressSanitizer run while the lanes before them wait.
+# On one machine the sanitizers' builds are compiled while the lanes before them wait.
 run_lanes() {
   for lane in "${lanes[@]}"; do
     local began=$SECONDS passed_before=$passed failed_before=$failed
@@ -394,7 +380,6 @@ run_lanes() {
       fetching=$!
       start_ahead tsan build tsan "${programs[@]}"
       start_ahead asan-ubsan build asan-ubsan
-      start_manual_clock_units
     fi
     if [[ " ${merge_lanes[*]} " == *" $lane "* ]]; then run_merge_lane; else run_nightly_lane; fi
     times+=("$(printf '%5d s  = lane %s: %d passed and %d failed' $((SECONDS - began)) "$lane" \

@@ -11,6 +11,6 @@ add_executable(skein_sim main.cc)
 target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 
 # Two programs, so that they run side by side.
-skein_test(sim_test MANUAL_CLOCK SOURCES sim_test.cc DEPS skein_sim_world)
-skein_test(sim_scenes_test MANUAL_CLOCK SOURCES bridge_test.cc catalog_test.cc outage_test.cc power_cut_test.cc DEPS skein_sim_world)
+skein_test(sim_test SOURCES sim_test.cc DEPS skein_sim_world)
+skein_test(sim_scenes_test SOURCES bridge_test.cc catalog_test.cc outage_test.cc power_cut_test.cc DEPS skein_sim_world)
 set_tests_properties(sim_test sim_scenes_test PROPERTIES COST 100) # ctest begins with those that take longest

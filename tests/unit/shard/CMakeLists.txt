@@ -11,7 +11,7 @@ skein_library(shard_harness
 target_compile_options(skein_shard_harness PRIVATE ${SKEIN_HOT_FLAGS})
 
 # The tests of the shard's subjects share the harness, so they are compiled as one program.
-skein_test(shard_test MANUAL_CLOCK
+skein_test(shard_test
   SOURCES
     queue_scene.cc transcript.cc
     topology/partition_test.cc
