@@ -178,7 +178,7 @@ void PrintCommands(const Json& client, std::ostream& out) {
 
 int ShowClient(AskedNode& node, const std::string& client_id) {
   const auto answer = AskServer(node.server, {"GET", PathOf(client_id)});
-  if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+  if (!answer.ok()) return node.Fail(answer.status());
   const Json client = node.tenant.Shown(Json::parse(answer->body, nullptr, false));
   if (answer->status != 200) {
     PrintProblems(client, node.err);  // of a client without a session
@@ -223,7 +223,7 @@ int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
   for (const OrderedJson& client : (*json)["clients"]) {
     const auto answer =
         AskServer(node.server, {"DELETE", PathOf(client.value("client_id", ""), "/session")});
-    if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+    if (!answer.ok()) return node.Fail(answer.status());
     if (answer->status == kGoneMeanwhile) continue;
     if (answer->status / 100 != 2) return node.Refuse(*answer);
     ++deleted;

@@ -301,7 +301,7 @@ int ClusterRoutes(AskedNode& node, const RoutesOptions& which) {
 // kExitProblem: it is not ready; `out` says what is missing.
 int ClusterReady(AskedNode& node) {
   const auto answer = AskServer(node.server, {"GET", "/readyz"});
-  if (!answer.ok()) return node.Fail(std::string(answer.status().message()));
+  if (!answer.ok()) return node.Fail(answer.status());
   if (answer->status != 200 && answer->status != 503) return node.Refuse(*answer);
   if (node.json) {
     node.out << answer->body;

@@ -18,7 +18,7 @@ std::optional<nlohmann::json> LiveMessages::Poll() {
   const auto answer = AskServer(
       node_.server, {"GET", "/api/v1/messages", {{"filter", filter_}, {"after", after_}}});
   if (!answer.ok()) {
-    node_.Fail(std::string(answer.status().message()));
+    node_.Fail(answer.status());
   } else if (answer->status == 404) {
     node_.Fail(
         "this node's release cannot follow messages; ask a node that is upgraded (--server)");
