@@ -217,7 +217,7 @@ bool PublishHandler::AcceptRepeated(Connection& connection, Session& session) {
   if (session.recorded())
     gate.lsn = journal_.last();  // the record of the first one, or a later one
   promises_.AckPublish(connection, gate, Qos::kExactlyOnce, publish_.packet_id,
-                       ReasonCode::kSuccess, repeats);
+                       ReasonCode::kSuccess, /*traced=*/nullptr, repeats);
   return false;
 }
 
@@ -327,18 +327,6 @@ session::PartitionId PublishHandler::WillPartitionOf(const Session& session,
                    : kNoPartition;
 }
 
-[[gnu::always_inline]] inline void PublishHandler::Acknowledge(Connection& connection,
-                                                               const Gate& gate,
-                                                               const mqtt::MessagePtr& message,
-                                                               ReasonCode reason) {
-  if (tracing_.on()) [[unlikely]] {
-    promises_.AckTracedPublish(connection, gate, message, publish_.packet_id, reason);
-  } else {
-    promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, reason);
-  }
-  env_.timing.at_hand = false;
-}
-
 void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
@@ -391,7 +379,9 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
       journal_.Record(session, session::InboundReleased{publish_.packet_id}, &gate);
     }
   }
-  Acknowledge(connection, gate, message, reason);
+  promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, reason,
+                       tracing_.on() ? &message : nullptr);
+  env_.timing.at_hand = false;
 }
 
 // On the only shard of a node it never leaves: what it leads to is in one commit with it.
@@ -421,7 +411,9 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
     publication.publisher = {session.slot(), session.token()};
     publication.packet_id = publish_.packet_id;
   }
-  Acknowledge(connection, gate, delayed.message, ReasonCode::kSuccess);
+  promises_.AckPublish(connection, gate, publish_.qos, publish_.packet_id, ReasonCode::kSuccess,
+                       tracing_.on() ? &delayed.message : nullptr);
+  env_.timing.at_hand = false;
 }
 
 void PublishHandler::ReleaseDelayed(session::Lsn durable) {

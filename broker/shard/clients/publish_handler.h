@@ -103,8 +103,6 @@ class PublishHandler final : public Module,
   bool IsHalfDelivered(DedupId dedup) const {
     return dedup.repeated && !cluster_.MayPromise(env_.now);
   }
-  void Acknowledge(Connection& connection, const Gate& gate, const mqtt::MessagePtr& message,
-                   mqtt::ReasonCode reason);
 
   clients::Access& access_;
   PublishIntake& intake_;

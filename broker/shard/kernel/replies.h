@@ -107,7 +107,6 @@ class HeldReplies {
   bool empty() const { return replies_.empty(); }
   size_t size() const { return replies_.size(); }
   Reply& front() { return replies_.front(); }
-  Reply& back() { return replies_[replies_.size() - 1]; }
   void PopFront() {
     if (replies_.front().repeats) --repeats_;
     replies_.pop_front();

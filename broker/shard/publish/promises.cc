@@ -65,8 +65,11 @@ void Promises::Ack(Connection& connection, const Gate& gate, mqtt::PacketType ty
 }
 
 void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, PacketId id,
-                          mqtt::ReasonCode reason, bool repeats) {
+                          mqtt::ReasonCode reason, const mqtt::MessagePtr* traced, bool repeats) {
   if (!MustHold(connection, gate)) {
+    if (traced != nullptr) [[unlikely]]
+      TraceAnswer(connection,
+                  {.gate = gate, .publish_id = id, .reason = reason, .traced = *traced});
     if (gate.refused) return RefusePublish(connection, qos, id);
     if (env_.timing.at_hand) env_.timing.book.Note(static_cast<uint8_t>(qos), env_.now_micros);
     return sender_.SendAck(connection, TypeOf(qos), id, reason);
@@ -78,22 +81,16 @@ void Promises::AckPublish(Connection& connection, const Gate& gate, Qos qos, Pac
   reply.reason = reason;
   reply.repeats = repeats;
   if (env_.timing.at_hand) reply.since = env_.now_micros;
+  if (traced != nullptr) [[unlikely]] {
+    reply.awaited_others = gate.publication != kNoPublication;
+    reply.traced = *traced;
+  }
   Hold(connection, gate, std::move(reply));
-}
-
-void Promises::AckTracedPublish(Connection& connection, const Gate& gate, mqtt::MessagePtr message,
-                                PacketId id, mqtt::ReasonCode reason) {
-  const bool held = MustHold(connection, gate);
-  AckPublish(connection, gate, message->qos(), id, reason);
-  HeldReplies::Reply sent{.gate = gate, .publish_id = id, .reason = reason};
-  HeldReplies::Reply& reply = held ? connection.held->back() : sent;
-  reply.awaited_others = gate.publication != kNoPublication;
-  reply.traced = std::move(message);
-  if (!held) TraceAnswer(connection, sent);
 }
 
 void Promises::TraceAnswer(const Connection& connection, const HeldReplies::Reply& reply) {
   if (!tracing_.on() || connection.session == kNoSession) return;
+  if (reply.gate.refused && !connection.hears_refusals()) return;  // it is disconnected instead
   const mqtt::ReasonCode reason =
       reply.gate.refused ? mqtt::ReasonCode::kQuotaExceeded : reply.reason;
   std::string why(mqtt::ReasonCodeName(reason));

@@ -33,12 +33,11 @@ class Promises final
            mqtt::ReasonCode reason);
   // PUBACK or PUBREC for a message that was delivered; a refusal if gate.refused is set by the time
   // it may leave: the reason code 0x97, or, where there are none, the end of the connection.
+  // traced: the message, if a trace is on; it gets the step `answered` when the answer leaves.
   // repeats: see HeldReplies::Reply.
   void AckPublish(Connection& connection, const Gate& gate, Qos qos, PacketId id,
-                  mqtt::ReasonCode reason, bool repeats = false);
-  // The same while a trace is on, which gets the step `answered` when the answer leaves.
-  void AckTracedPublish(Connection& connection, const Gate& gate, mqtt::MessagePtr message,
-                        PacketId id, mqtt::ReasonCode reason);
+                  mqtt::ReasonCode reason, const mqtt::MessagePtr* traced = nullptr,
+                  bool repeats = false);
   // Returns the ordinal by which HeldReplies knows it, 0 if it left at once.
   uint64_t Reply(Connection& connection, const Gate& gate, std::string_view packet);
   // The connection begins to serve when its CONNACK leaves.

@@ -142,6 +142,30 @@ TEST(TraceTest, APublisherIsAnsweredWhenItsPubackLeaves) {
   EXPECT_THAT(steps.event(1).why, HasSubstr("matching"));
 }
 
+// MQTT 3 has no reason codes, so a refusal ends the connection.
+TEST(TraceTest, APublisherThatIsDisconnectedForARefusalIsNotAnswered) {
+  Transcript t({.nodes = 3});
+  t.Play(Script(R"(
+    s> connect id=@s1 keep expiry=1000 at=1
+    s< connack
+    s> subscribe 1 t q1
+    s< suback 1 0x01
+    old> connect v311 id=@o0 at=0
+    old< connack
+    new> connect id=@n0 at=0
+    new< connack
+  )"));
+  t.node().core(0).state().cluster.SetStarved(t.node().PartitionOf(IdOf(1, "s")), true);
+  t.node().Trace("", "t");
+  Steps steps(&t.node(), "t");
+  t.Play("new> publish 1 t m q1\n new< puback 1 0x97");
+  EXPECT_THAT(steps.Next(), Contains("answered " + IdOf(0, "n")));
+  EXPECT_THAT(steps.Why(trace::Step::kAnswered), HasSubstr("uota"));
+  t.Play("old> publish 1 t m q1\n old< closed");
+  const std::string old = IdOf(0, "o");
+  EXPECT_THAT(steps.Next(), ElementsAre("received " + old, "allowed " + old, "dropped"));
+}
+
 TEST(TraceTest, AccessRulesAreNamed) {
   Transcript t;
   Begin(&t);
