@@ -8,6 +8,7 @@ from admin_document import api
 from builtin_users import ctl, start_node
 from connectors import DOCS
 from declared_queues import Site, jobs
+from definitions import wait_for_catalog
 from mqtt_client import DEADLINE
 from persistence import LASTING
 from support.broker import wait_until
@@ -134,3 +135,20 @@ def test_a_paused_queue_is_named_wherever_its_workers_are_shown(tmp_path):
             assert ("the queue is paused" in ctl(node, "explain", "fleet/7/job").stdout) == paused
             assert fates(node, "fleet/7/job")["worker"] == fate
         worker.close()
+
+
+def test_every_node_says_that_a_queue_is_paused_and_its_jobs_wait_through_a_restart(tmp_path):
+    with Site(tmp_path, "etcd") as site:
+        wait_for_catalog(site.restart("{}").node())
+        ctl(site.node(), "apply", "-f", "-", given="queues: [{name: jobs, from: fleet/+/job}]")
+        ctl(site.node(), "queues", "pause", "jobs")
+        site.publish("fleet/7/job", range(6))
+        worker = site.restart("{}").worker("$share/jobs/fleet/+/job", client_id="worker")
+        for node in site.nodes.values():
+            wait_until(lambda node=node: "the queue is paused" in starving(node).get("worker", ""), DEADLINE, "the worker is told why")
+            assert "the queue is paused" in ctl(node, "explain", "fleet/7/job").stdout
+            queue = api(node, "/api/v1/queues/jobs")
+            assert (queue["paused"], queue["waiting"]) == (True, 6)
+        worker.barrier()
+        ctl(site.node(), "queues", "resume", "jobs")
+        assert jobs(worker, 6) == list(range(6))
