@@ -85,7 +85,8 @@ int AskedNode::Refuse(const HttpAnswer& answer) {
     const char* const otherwise = server.token.empty() ? "--token-file" : "SKEINMQCTL_TOKEN";
     why += " (" + (server.token_file.empty() ? otherwise : server.token_file) + ")";
   }
-  if (answer.status == 404 &&
+  // A node that is built without the dashboard asks for a token first.
+  if ((answer.status == 404 || answer.status == 401) &&
       server.url.find("/dashboard", server.url.find("//") + 2) != std::string::npos)
     why += "; give the node's address without /dashboard/";
   const bool refused = answer.status >= 400 && answer.status < 500;
