@@ -159,7 +159,7 @@ def check_delivery(history, subscriptions, item, times):
 
 def may_bring(subscription, message, item):
     """Whether the message can have come by this subscription."""
-    if message.acked is not None and message.acked < subscription.asked:
+    if message.acked is not None and message.acked < subscription.asked and not message.in_outbox:
         return False
     if subscription.left is None:
         return True

@@ -24,6 +24,7 @@ class Publish:
     acked: int | None = None
     unordered: bool = False
     leg: int = 0  # order is promised among the messages of one leg
+    in_outbox: bool = False  # acknowledged during an outage: it is matched with the subscriptions when its partition is served again
 
 
 @dataclass

@@ -45,6 +45,11 @@ class Story:
         self.history.publishes["p", self.number].unordered = True
         return self
 
+    def in_outbox(self):
+        """The message sent last was acknowledged while all copies of a partition were offline."""
+        self.history.publishes["p", self.number].in_outbox = True
+        return self
+
     def keep(self, topic="r/a", acked=True, deletes=False):
         return self.send(1, topic, acked, retain=True, deletes=deletes)
 
@@ -89,6 +94,7 @@ GOOD = {
     "subscribed again": Story().subscribe().unsubscribe().subscribe().send().come(1),
     "sent before UNSUBACK, came after": Story().subscribe().send().unsubscribe().come(1),
     "replaced, did not come": Story().subscribe().send().replace().subscribe(),
+    "replaced, in an outbox meanwhile": Story().subscribe().send().in_outbox().replace().subscribe().come(1),
     "replaced, under way meanwhile": Story().subscribe().send(acked=False).replace().subscribe().come(1),
     "repeated after a later one that was subscribed": Story().send(acked=False).subscribe().send().come(2, 1),
     "repeated to the new session after a later one": Story().subscribe().send(acked=False).replace().subscribe().send().come(2, 1),
@@ -136,6 +142,8 @@ BAD = {
     "after UNSUBACK": (Story().subscribe().unsubscribe().send().come(1), ["unsubscribed"]),
     "before the clean start": (Story().subscribe().send().replace().subscribe().come(1), ["unsubscribed"]),
     "after the clean start": (Story().subscribe().replace().send().come(1), ["unsubscribed"]),
+    "after UNSUBACK, by an outbox": (Story().subscribe().unsubscribe().send().in_outbox().come(1), ["unsubscribed"]),
+    "by an outbox, not subscribed again": (Story().subscribe().send().in_outbox().replace().come(1), ["unsubscribed"]),
     "before SUBSCRIBE": (Story().send().subscribe().come(1), ["unsubscribed"]),
     "both members got it": (Story().subscribe("$share/g").send().come(1, 1, session="$share/g"), ["duplicate"]),
     "no member got it": (Story().subscribe("$share/g").send(), ["lost"]),
