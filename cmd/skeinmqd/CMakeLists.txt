@@ -6,6 +6,7 @@ skein_library(skeinmqd_flags UNIT core
 skein_library(skeinmqd_run UNIT core
   COLD_SOURCES admin_door.cc admin_node.cc broker_options.cc connector_set.cc node_metrics.cc reload.cc run.cc stores.cc sys_publisher.cc
     check.cc definition_ports.cc
+  PUBLIC_DEPS skein::session
   DEPS
     absl::time nlohmann_json::nlohmann_json skein::admin skein::admin_backend skein::admin_dashboard skein::auth skein::cluster_control
     skein::cluster_coordinator skein::broker_upgrade skein::cluster_version skein::commit skein::config skein::connectors skein::metrics

@@ -1,5 +1,5 @@
 #include "cmd/skeinmqd/run.h"
 
 int main(int argc, char** argv) {
-  return skein::RunSkeinmqd(argc, argv, nullptr);
+  return skein::RunSkeinmqd(argc, argv);
 }

@@ -104,7 +104,7 @@ class Node {
   Exit Guard();
   Exit Join();
   Exit OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system);
-  Exit Serve();
+  Exit Serve(const StoreLayers& layers);
 
   void WaitAndStop();
 
@@ -117,7 +117,7 @@ class Node {
     log_.Log(LogLevel::kError, event, {{"error", status}});
     return code;
   }
-  shard::BrokerPorts Ports();
+  shard::BrokerPorts Ports(const StoreLayers& layers);
   absl::Status Start();
   void StopWhatWakesShards();
   void TellListeners();
@@ -230,9 +230,12 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   return ExitCode::kExitOk;
 }
 
-shard::BrokerPorts Node::Ports() {
+shard::BrokerPorts Node::Ports(const StoreLayers& layers) {
   shard::BrokerPorts ports;
   stores_.Connect(&ports);
+  ports.make_store = [make = ports.make_store, wrap = layers.wrap](ShardId shard, auto wake) {
+    return wrap(make(shard, std::move(wake)));
+  };
   ports.sys = &sys_topics_;
   ports.authenticator = security_.authenticator();
   bans_.Load(ports.retained, net::Clock().Now(), cluster::ConvertOldBans);
@@ -271,7 +274,7 @@ absl::Status Node::Start() {
   return started;
 }
 
-Node::Exit Node::Serve() {
+Node::Exit Node::Serve(const StoreLayers& layers) {
   const uint64_t client_memory = broker_options_.limits.max_client_memory;
   client_memory_ = std::make_unique<process::ClientMemory>(
       client_memory, [this] { return stores_.memory() + users::BytesOf(catalog_.table()); },
@@ -283,7 +286,7 @@ Node::Exit Node::Serve() {
       {{"cores", uint64_t{process::CpuLimit()}}, {"shards", uint64_t{broker_options_.shards}}});
   broker_options_.has_all_queues =
       options_.config.data_dir.empty() || versions_.current() < kDefinitionsVersion;
-  broker_ = std::make_unique<shard::Broker>(broker_options_, Ports());
+  broker_ = std::make_unique<shard::Broker>(broker_options_, Ports(layers));
   std::shared_ptr<void> hold = broker_->HoldListeners();
   if (const absl::Status started = Start(); !started.ok()) {
     StopWhatWakesShards();
@@ -422,8 +425,7 @@ void Node::StopWhatWakesShards() {
   stores_.Stop();
 }
 
-int RunNode(const Options& options, const sigset_t& signals,
-            std::shared_ptr<rocksdb::FileSystem> file_system) {
+int RunNode(const Options& options, const sigset_t& signals, const StoreLayers& layers) {
   const auto logger =
       config::MakeLogger(options.config.log_level, options.config.log_format, STDERR_FILENO);
   logger->Log(LogLevel::kInfo, "broker.starting",
@@ -443,8 +445,8 @@ int RunNode(const Options& options, const sigset_t& signals,
   if (const auto exit = node.Open()) return *exit;
   if (const auto exit = node.Guard()) return *exit;
   if (const auto exit = node.Join()) return *exit;
-  if (const auto exit = node.OpenStores(std::move(file_system))) return *exit;
-  if (const auto exit = node.Serve()) return *exit;
+  if (const auto exit = node.OpenStores(layers.file_system)) return *exit;
+  if (const auto exit = node.Serve(layers)) return *exit;
   node.WaitAndStop();
   logger->Log(LogLevel::kInfo, "broker.stopped");
   return ExitCode::kExitOk;
@@ -452,7 +454,7 @@ int RunNode(const Options& options, const sigset_t& signals,
 
 }  // namespace
 
-int RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file_system) {
+int RunSkeinmqd(int argc, char** argv, const StoreLayers& layers) {
   // Debian's Abseil checks the order of all locks, gRPC's too, under one lock for the process.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   connectors::RemoveLibpqVariables();
@@ -469,7 +471,7 @@ int RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file
             .status();
     if (!sound.ok()) config::UseLastGood(std::string(sound.message()), &options);
   }
-  return RunNode(options, signals, std::move(file_system));
+  return RunNode(options, signals, layers);
 }
 
 }  // namespace skein

@@ -1,7 +1,10 @@
 // The whole of skeinmqd, but for main().
 #pragma once
 
+#include <functional>
 #include <memory>
+
+#include "broker/session/store.h"
 
 namespace rocksdb {
 class FileSystem;
@@ -9,8 +12,16 @@ class FileSystem;
 
 namespace skein {
 
+// What a program can put below and above the store. skeinmqd itself sets neither.
+struct StoreLayers {
+  using StorePtr = std::unique_ptr<session::SessionStore>;
+
+  std::shared_ptr<rocksdb::FileSystem> file_system;  // null: the operating system's
+  // Returns what a shard uses in place of its store.
+  std::function<StorePtr(StorePtr)> wrap = std::identity();
+};
+
 // Reads the command line and runs the broker until SIGTERM or SIGINT. Returns the exit code.
-// file_system: what the store writes to; null is the operating system's.
-int RunSkeinmqd(int argc, char** argv, std::shared_ptr<rocksdb::FileSystem> file_system);
+int RunSkeinmqd(int argc, char** argv, const StoreLayers& layers = {});
 
 }  // namespace skein

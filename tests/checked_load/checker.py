@@ -148,7 +148,7 @@ def check_delivery(history, subscriptions, item, times):
         return "strange", f"no subscription; {describe(message)}"
     if item.qos not in {min(message.qos, entry.qos) for entry in fitting}:
         return "strange", f"came with QoS {item.qos}; {describe(message)}"
-    if not any(may_bring(entry, message, item) for entry in fitting):
+    if not any(may_bring(history, entry, message, item) for entry in fitting):
         return "unsubscribed", describe(message)
     key = item.publisher, item.sequence
     if item.qos != 1 and times[key] > 1:
@@ -157,9 +157,10 @@ def check_delivery(history, subscriptions, item, times):
     return None
 
 
-def may_bring(subscription, message, item):
-    """Whether the message can have come by this subscription."""
-    if message.acked is not None and message.acked < subscription.asked and not message.in_outbox:
+def may_bring(history, subscription, message, item):
+    """Whether the message can have come by this subscription. A message in an outbox is matched only when it leaves the outbox."""
+    in_outbox = (subscription.session, message.publisher, message.sequence) in history.in_outbox
+    if message.acked is not None and message.acked < subscription.asked and not in_outbox:
         return False
     if subscription.left is None:
         return True
@@ -173,17 +174,20 @@ def check_order(history):
     for session, deliveries in history.deliveries.items():
         if session.startswith(SHARED):
             continue
-        seen, last = set(), {}
+        seen, newest, newest_of_leg = set(), Counter(), Counter()
         for item in deliveries:
             key = item.publisher, item.sequence
             if key in seen or item.qos == 0 or not subscribed_before(history.publishes.get(key), sessions[session], item.at):
                 continue
             seen.add(key)
-            stream = item.publisher, item.topic, history.publishes[key].leg
-            if item.sequence < last.get(stream, 0):
+            stream = item.publisher, item.topic
+            leg = stream, history.publishes[key].leg
+            last = newest_of_leg[leg] if (session, *key) in history.in_outbox else newest[stream]
+            if item.sequence < last:
                 found.append(Violation("order", f"{session}: {item.publisher} {item.sequence} to {item.topic} "
-                                                f"came after {last[stream]}, at {item.at}"))
-            last[stream] = max(item.sequence, last.get(stream, 0))
+                                                f"came after {last}, at {item.at}"))
+            newest[stream] = max(item.sequence, newest[stream])
+            newest_of_leg[leg] = max(item.sequence, newest_of_leg[leg])
     return found
 
 

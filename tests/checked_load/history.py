@@ -23,8 +23,7 @@ class Publish:
     sent: int = 0
     acked: int | None = None
     unordered: bool = False
-    leg: int = 0  # order is promised among the messages of one leg
-    in_outbox: bool = False  # acknowledged during an outage: it is matched with the subscriptions when its partition is served again
+    leg: int = 0  # while it waits in an outbox, only messages of a later leg may overtake it
 
 
 @dataclass
@@ -89,6 +88,7 @@ class History:
     wills: dict = field(default_factory=dict)  # (client, number) -> Will
     firings: dict = field(default_factory=dict)  # watching session -> [Firing]
     problems: list = field(default_factory=list)  # (kind, text): what a client itself saw to be wrong
+    in_outbox: set = field(default_factory=set)  # (session, publisher, sequence): the message entered an outbox for that session
     progress: int = 0
     _ticks: itertools.count = field(default_factory=lambda: itertools.count(1))
 

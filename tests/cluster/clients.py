@@ -140,7 +140,6 @@ class ClusterPublisher(ClusterClient, Publisher):
             return False
         if message is not None:
             self.items.pop(message.sequence, None)
-            message.in_outbox |= self.world.outage  # docs/guarantees.md: a later subscriber can get it
         return super().finish(packet, qos)
 
     def again(self, message):

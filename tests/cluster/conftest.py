@@ -38,12 +38,12 @@ class Lives:
     def __init__(self, settings=None, can_hang=False):
         self.life, self.settings, self.can_hang = None, settings, can_hang
 
-    def suffer(self, *chosen, excused=()):
-        """A round with these faults; there must be no violation but of the kinds `excused`."""
+    def suffer(self, *chosen):
+        """A round with these faults; there must be no violation."""
         if self.life is None:
             self.life = Life(SEED, settings=self.settings, can_hang=self.can_hang)
         life = self.life
-        violations = life.violations = [each for each in life.violations or life.round(*chosen) if each.kind not in excused]
+        violations = life.violations or life.round(*chosen)
         if violations:
             self.life = None
             life.close()

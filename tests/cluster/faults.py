@@ -6,9 +6,9 @@ Seconds are how long it lasts, and no wait for anything: a fault is over when it
 import asyncio
 
 
-def fault(text, body):
-    """Gives a fault its name, which is printed with a violation."""
-    body.__doc__ = text
+def fault(text, body, machines=1):
+    """Gives a fault its name, which is printed with a violation. `machines`: how many it takes out of service at the same time."""
+    body.__doc__, body.machines = text, machines
     return body
 
 
@@ -46,7 +46,7 @@ def partition(names, seconds, one_way=False, from_etcd=False):
         finally:
             await world.outside(lambda: [at.accept(sender) for at, sender in cuts])
     how = "one way" if one_way else "both ways"
-    return fault(f"partition of {'+'.join(names)}{' and from etcd' if from_etcd else ''}, {how}, for {seconds:.1f} s", body)
+    return fault(f"partition of {'+'.join(names)}{' and from etcd' if from_etcd else ''}, {how}, for {seconds:.1f} s", body, len(names))
 
 
 def loss(name, percent, seconds, delay_ms=0):
@@ -94,7 +94,6 @@ def lose_machine(name):
 def power_cut(names, away=0.0, late=()):
     """All at the same moment. Those in `late` come back when the others serve everybody again."""
     async def body(world):
-        world.outage = len(names) > 1
         for name in names:
             world.broker.suspend(name)
         for name in names:
@@ -104,7 +103,7 @@ def power_cut(names, away=0.0, late=()):
             if name in late:
                 await world.answered()
             await world.outside(lambda name=name: world.broker.start(name))
-    return fault(f"{'+'.join(names)} lose power for {away:.1f} s{''.join(f', {name} for longer' for name in late)}", body)
+    return fault(f"{'+'.join(names)} lose power for {away:.1f} s{''.join(f', {name} for longer' for name in late)}", body, len(names))
 
 
 def kill_without_etcd(name):

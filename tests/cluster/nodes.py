@@ -9,6 +9,7 @@ import time
 from crash.brokers import SETTINGS, power_cut_program
 from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
+from outbox_record import read_outbox_record
 from support.broker import BrokerError, hang, wait_until
 
 PORT = 1883
@@ -64,6 +65,7 @@ class Nodes(EtcdCluster):
     def __init__(self, folder, network, names, members=3, settings=None, can_hang=False):
         self.network, self.settings, self.can_hang = network, settings or {}, can_hang
         self.balanced_to = []  # the nodes that clients are sent to, as by a load balancer; none: all
+        self.outbox_record = folder / "outbox.txt"
         self.hosts = {name: network.add(name) for name in names}
         self.clients = network.add("clients")
         etcds = [network.add(f"etcd{number}") for number in range(members)]
@@ -77,7 +79,7 @@ class Nodes(EtcdCluster):
         host = self.hosts[name]
         return {"host": host.address, "port": PORT, "launcher": host.launcher,
                 "binary": power_cut_program("SKEINMQD_POWER_CUT", "skeinmqd_power_cut"),
-                "environment": {"POWER_CUT_JOURNAL": str(self.folder / f"{name}.journal"),
+                "environment": {"POWER_CUT_JOURNAL": str(self.folder / f"{name}.journal"), "OUTBOX_RECORD": str(self.outbox_record),
                                 **(hang(self.hang_folder(name)) if self.can_hang else {})}}
 
     def hang_folder(self, name):
@@ -131,6 +133,9 @@ class Nodes(EtcdCluster):
 
     def alive(self):
         return all(node.running() for node in list(self.nodes.values()))
+
+    def in_outbox(self):
+        return read_outbox_record(self.outbox_record)
 
     def status(self, name):
         with self.hosts[name].entered():

@@ -14,12 +14,12 @@ def wait_evicted(nodes, name):
     wait_until(lambda: nodes.state()["nodes"][name]["state"] == "away", DEADLINE, f"{name} is evicted")
 
 
-def steps(text, *all_steps):
+def steps(text, *all_steps, machines=1):
     """Each step is a function of the nodes, or None: every publisher is answered."""
     async def body(world):
         for step in all_steps:
             await (world.answered() if step is None else world.outside(lambda step=step: step(world.broker)))
-    return fault(text, body)
+    return fault(text, body, machines)
 
 
 def damage(name, repair):
@@ -78,7 +78,7 @@ def restart_beside_a_full_disk(name, full):
             nodes.drain(name)
             nodes.start(name)
             nodes.wait_active(name)
-    return steps(f"the disk of {full} is full, and {name} is restarted", harm)
+    return steps(f"the disk of {full} is full, and {name} is restarted", harm, machines=2)
 
 
 def start_all(names):
@@ -101,7 +101,7 @@ def kill_together(names):
     def evicted(nodes):
         for name in names:
             wait_evicted(nodes, name)
-    return steps(f"{'+'.join(names)} are killed, and start together", kill_all(names), evicted, start_all(names))
+    return steps(f"{'+'.join(names)} are killed, and start together", kill_all(names), evicted, start_all(names), machines=len(names))
 
 
 def stop_all_start_two(last, others, in_turn):
@@ -115,7 +115,8 @@ def stop_all_start_two(last, others, in_turn):
         await world.outside(lambda: start_all(others)(nodes))
         await world.outside(lambda: [nodes.wait_active(name) for name in others])
         await world.outside(lambda: nodes.start(last))
-    return fault(f"all are stopped {'in turn' if in_turn else 'at once'}, and {last} starts when the others are active", body)
+    text = f"all are stopped {'in turn' if in_turn else 'at once'}, and {last} starts when the others are active"
+    return fault(text, body, machines=len(others) + 1)
 
 
 def kill_all_and_revert(name, others):
@@ -124,4 +125,4 @@ def kill_all_and_revert(name, others):
         kill_all(others)(nodes)
         put_back(nodes, name)
     return steps(f"all are killed, and {name} starts with them on an old snapshot", photograph(name), None, None, harm,
-                 start_all([name, *others]))
+                 start_all([name, *others]), machines=len(others) + 1)

@@ -52,10 +52,10 @@ def lives():
     made.close()
 
 
-def suffer_alone(fault, settings=None, excused=()):
+def suffer_alone(fault, settings=None):
     """On a cluster of its own: a node that was out several times in a row waits long before it returns."""
     with contextlib.closing(Lives(DEFAULTS | (settings or {}), can_hang=True)) as alone:
-        alone.suffer(fault, excused=excused)
+        alone.suffer(fault)
 
 
 def reasons(world):
@@ -178,6 +178,7 @@ def test_three_copies(text, harm, offline):
     stores.restart_beside_a_full_disk(PEERS[0], VICTIM),
     stores.kill_together(PEERS),
     stores.stop_all_start_two(VICTIM, PEERS, in_turn=False),
+    stores.stop_all_start_two(VICTIM, PEERS, in_turn=True),
     stores.kill_all_and_revert(VICTIM, PEERS),
 ], ids=lambda fault: fault.__doc__)
 def test_stores_and_restarts(fault):
@@ -187,11 +188,6 @@ def test_stores_and_restarts(fault):
 @pytest.mark.parametrize(("rate", "down_seconds"), [("100mbit", 0), ("10mbit", 12)])
 def test_a_rolling_restart_over_slow_links(rate, down_seconds):
     suffer_alone(lasting(rolling_over_slow_links(rate, down_seconds), f"a rolling restart at {rate}", 0, None))
-
-
-def test_all_stop_in_turn_and_the_last_starts_late():
-    """Its partitions are offline meanwhile, and what waits for them in an outbox can be overtaken (docs/guarantees.md)."""
-    suffer_alone(stores.stop_all_start_two(VICTIM, PEERS, in_turn=True), excused=("order",))
 
 
 @pytest.mark.timeout(1200)

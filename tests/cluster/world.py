@@ -34,7 +34,7 @@ class ClusterWorld(World):
     def __init__(self, nodes, rng, options):
         super().__init__(nodes, rng, options)
         self.calm = True  # nothing is wrong, and nothing was that has not healed
-        self.outage = False  # the fault has taken all copies of some partitions offline
+        self.outage = False  # the fault is of several machines, so it can take all copies of a partition offline
         self.formers = set()
         self.faults = []  # what was done, for whoever reads a violation
         self.up.set()
@@ -77,14 +77,16 @@ class ClusterWorld(World):
 
     async def round(self, faults):
         """Faults are functions of the world. Returns the violations."""
+        drained = True
         try:
             await self.play(faults)
         except Stuck as stuck:
             self.history.problem("stuck", str(stuck))
         except AssertionError as error:
             self.history.problem("broker", str(error))
-            return judge(self.history, drained=False)
-        return judge(self.history)
+            drained = False
+        self.history.in_outbox = self.broker.in_outbox()
+        return judge(self.history, drained)
 
     async def play(self, faults):
         self.draining.clear()
@@ -124,7 +126,7 @@ class ClusterWorld(World):
                 writer.pump()
 
     async def suffer(self, fault):
-        self.calm = False
+        self.calm, self.outage = False, fault.machines > 1
         self.faults.append(f"{self.history.tick()}: {fault.__doc__.splitlines()[0]}")
         await fault(self)
         await self.outside(self.broker.wait_balanced)

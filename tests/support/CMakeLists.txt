@@ -8,8 +8,8 @@ target_include_directories(skein_power_cut PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(skein_power_cut PUBLIC RocksDB::rocksdb-shared PRIVATE skein_flags)
 add_executable(power_cut_apply power_cut_tool.cc)
 target_link_libraries(power_cut_apply PRIVATE skein_power_cut skein_flags)
-add_executable(skeinmqd_power_cut skeinmqd_power_cut.cc)
-target_link_libraries(skeinmqd_power_cut PRIVATE skein_power_cut skein::skeinmqd_run skein_flags)
+add_executable(skeinmqd_power_cut outbox_recorder.cc skeinmqd_power_cut.cc)
+target_link_libraries(skeinmqd_power_cut PRIVATE absl::strings skein_power_cut skein::shard_core skein::skeinmqd_run skein_flags)
 
 # A disk and an event loop that hang, for tests of what a node says then.
 add_library(skein_hang MODULE hang.cc)

@@ -14,7 +14,7 @@ class Story:
 
     def __init__(self):
         self.history = History()
-        self.number = 0
+        self.number = self.leg = 0
         self.subscriptions = {}
 
     def subscribe(self, session="s", filter_="t/#", qos=2):
@@ -36,6 +36,7 @@ class Story:
     def send(self, qos=2, topic="t/a", acked=True, publisher="p", **fields):
         self.number += 1
         message = self.history.sent(publisher, self.number, topic, qos, **fields)
+        message.leg = self.leg
         if acked:
             self.history.acked(message)
         return self
@@ -45,9 +46,14 @@ class Story:
         self.history.publishes["p", self.number].unordered = True
         return self
 
-    def in_outbox(self):
-        """The message sent last was acknowledged while all copies of a partition were offline."""
-        self.history.publishes["p", self.number].in_outbox = True
+    def in_outbox(self, session="s"):
+        """The message sent last entered an outbox for the session."""
+        self.history.in_outbox.add((session, "p", self.number))
+        return self
+
+    def reconnect(self):
+        """The publisher does so during an outage."""
+        self.leg += 1
         return self
 
     def keep(self, topic="r/a", acked=True, deletes=False):
@@ -99,6 +105,7 @@ GOOD = {
     "repeated after a later one that was subscribed": Story().send(acked=False).subscribe().send().come(2, 1),
     "repeated to the new session after a later one": Story().subscribe().send(acked=False).replace().subscribe().send().come(2, 1),
     "sent again where no order is promised": Story().subscribe().send().overtaken().send().come(2, 1),
+    "overtaken in an outbox after a reconnect": Story().subscribe().send().in_outbox().reconnect().send().come(2, 1),
     "members overtake each other": Story().subscribe("$share/g").send().send().come(2, 1, session="$share/g"),
     "publishers interleave": Story().subscribe().send().send(publisher="q").come(2, publisher="q").come(1),
     "topics interleave": Story().subscribe().send().send(topic="t/b").come(2, topic="t/b").come(1),
@@ -132,6 +139,10 @@ BAD = {
     "out of order across QoS": (Story().subscribe().send(qos=1).send(qos=2).come(2).come(1, qos=1), ["order"]),
     "out of order in the new session": (Story().subscribe().replace().subscribe().send().send().come(2, 1), ["order"]),
     "out of order among those whose place counts": (Story().subscribe().send().overtaken().send().send().come(1, 3, 2), ["order"]),
+    "overtaken after a reconnect, in no outbox": (Story().subscribe().send().reconnect().send().come(2, 1), ["order"]),
+    "overtaken in an outbox without a reconnect": (Story().subscribe().send().in_outbox().send().come(2, 1), ["order"]),
+    "overtaken by one from an outbox": (Story().subscribe().send().reconnect().send().in_outbox().come(2, 1), ["order"]),
+    "overtaken, in another session's outbox": (Story().subscribe().send().in_outbox("u").reconnect().send().come(2, 1), ["order"]),
     "one of three out of order": (Story().subscribe().send().send().send().come(1, 3, 2), ["order"]),
     "never sent": (Story().subscribe().come(7), ["strange"]),
     "another topic": (Story().subscribe().send().come(1, topic="t/b"), ["strange"]),
@@ -144,6 +155,8 @@ BAD = {
     "after the clean start": (Story().subscribe().replace().send().come(1), ["unsubscribed"]),
     "after UNSUBACK, by an outbox": (Story().subscribe().unsubscribe().send().in_outbox().come(1), ["unsubscribed"]),
     "by an outbox, not subscribed again": (Story().subscribe().send().in_outbox().replace().come(1), ["unsubscribed"]),
+    "before SUBSCRIBE, in another session's outbox": (Story().send().in_outbox("u").subscribe().come(1), ["unsubscribed"]),
+    "before SUBSCRIBE, beside one in an outbox": (Story().send().in_outbox().send().subscribe().come(1, 2), ["unsubscribed"]),
     "before SUBSCRIBE": (Story().send().subscribe().come(1), ["unsubscribed"]),
     "both members got it": (Story().subscribe("$share/g").send().come(1, 1, session="$share/g"), ["duplicate"]),
     "no member got it": (Story().subscribe("$share/g").send(), ["lost"]),
