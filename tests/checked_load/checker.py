@@ -151,7 +151,8 @@ def check_delivery(history, subscriptions, item, times):
     if not any(may_bring(history, entry, message, item) for entry in fitting):
         return "unsubscribed", describe(message)
     key = item.publisher, item.sequence
-    if item.qos != 1 and times[key] > 1:
+    job_in_doubt = item.qos == 2 and fitting[0].session.startswith(SHARED) and message.sent < history.double_fault_ended
+    if item.qos != 1 and times[key] > 1 and not job_in_doubt:
         count, times[key] = times[key], 1  # told once
         return "duplicate", f"came {count} times with QoS {item.qos}; {describe(message)}"
     return None

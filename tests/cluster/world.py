@@ -9,7 +9,7 @@ import asyncio
 import time
 
 import clients
-from checked_load.checker import SHARED, check, check_retained
+from checked_load.checker import check, check_retained
 from crash import plan
 from crash.world import Stuck, World
 
@@ -21,11 +21,8 @@ LOOK_SECONDS = 0.5
 
 def judge(history, drained=True):
     """All violations of what is promised today. Not drained: a subscription whose SUBACK has not come is not in the books, what came by it
-    is. A QoS 2 message to a shared group that is sent again because a node went away may be given to another member than the first
-    time: who it was is known to that node alone."""
-    return [each for each in check(history, drained)
-            if (drained or each.kind not in ("strange", "unsubscribed"))
-            and not (each.kind == "duplicate" and each.text.startswith(SHARED))]
+    is."""
+    return [each for each in check(history, drained) if drained or each.kind not in ("strange", "unsubscribed")]
 
 
 class ClusterWorld(World):
@@ -131,6 +128,8 @@ class ClusterWorld(World):
         await fault(self)
         await self.outside(self.broker.wait_balanced)
         await self.answered()
+        if self.outage:
+            self.history.double_fault_ended = self.history.tick()
         self.calm, self.outage = True, False
         for host in self.broker.hosts.values():
             host.dropped = False

@@ -56,6 +56,10 @@ class Story:
         self.leg += 1
         return self
 
+    def double_fault(self):
+        self.history.double_fault_ended = self.history.tick()
+        return self
+
     def keep(self, topic="r/a", acked=True, deletes=False):
         return self.send(1, topic, acked, retain=True, deletes=deletes)
 
@@ -106,6 +110,7 @@ GOOD = {
     "repeated to the new session after a later one": Story().subscribe().send(acked=False).replace().subscribe().send().come(2, 1),
     "sent again where no order is promised": Story().subscribe().send().overtaken().send().come(2, 1),
     "overtaken in an outbox after a reconnect": Story().subscribe().send().in_outbox().reconnect().send().come(2, 1),
+    "both members got it in a double fault": Story().subscribe("$share/g").send().double_fault().come(1, 1, session="$share/g"),
     "members overtake each other": Story().subscribe("$share/g").send().send().come(2, 1, session="$share/g"),
     "publishers interleave": Story().subscribe().send().send(publisher="q").come(2, publisher="q").come(1),
     "topics interleave": Story().subscribe().send().send(topic="t/b").come(2, topic="t/b").come(1),
@@ -159,6 +164,9 @@ BAD = {
     "before SUBSCRIBE, beside one in an outbox": (Story().send().in_outbox().send().subscribe().come(1, 2), ["unsubscribed"]),
     "before SUBSCRIBE": (Story().send().subscribe().come(1), ["unsubscribed"]),
     "both members got it": (Story().subscribe("$share/g").send().come(1, 1, session="$share/g"), ["duplicate"]),
+    "both got a job sent after a double fault": (
+        Story().subscribe("$share/g").double_fault().send().come(1, 1, session="$share/g"), ["duplicate"]),
+    "a session got it twice in a double fault": (Story().subscribe().send().double_fault().come(1, 1), ["duplicate"]),
     "no member got it": (Story().subscribe("$share/g").send(), ["lost"]),
     "retained is gone": (Story().keep().probe(), ["retained"]),
     "retained is old": (Story().keep().keep().probe(1), ["retained"]),
