@@ -129,12 +129,19 @@ def check_deliveries(history):
     found = []
     sessions = by_session(history)
     for session, deliveries in history.deliveries.items():
-        times = Counter((item.publisher, item.sequence) for item in deliveries)
+        times = Counter((item.publisher, item.sequence) for item in deliveries if not may_be_repeated_job(history, session, item))
         for item in deliveries:
             violation = check_delivery(history, sessions[session], item, times)
             if violation:
                 found.append(Violation(violation[0], f"{session}: {item.publisher} {item.sequence}, {violation[1]}"))
     return found
+
+
+def may_be_repeated_job(history, session, item):
+    """A QoS 2 job that is unconfirmed during a double fault can reach a second member of its group."""
+    message = history.publishes.get((item.publisher, item.sequence))
+    return session.startswith(SHARED) and item.qos == 2 and message is not None and any(
+        message.sent < ended and began < item.at for began, ended in history.double_faults)
 
 
 def check_delivery(history, subscriptions, item, times):
@@ -151,8 +158,7 @@ def check_delivery(history, subscriptions, item, times):
     if not any(may_bring(history, entry, message, item) for entry in fitting):
         return "unsubscribed", describe(message)
     key = item.publisher, item.sequence
-    job_in_doubt = item.qos == 2 and fitting[0].session.startswith(SHARED) and message.sent < history.double_fault_ended
-    if item.qos != 1 and times[key] > 1 and not job_in_doubt:
+    if item.qos != 1 and times[key] > 1:
         count, times[key] = times[key], 1  # told once
         return "duplicate", f"came {count} times with QoS {item.qos}; {describe(message)}"
     return None

@@ -89,7 +89,7 @@ class History:
     firings: dict = field(default_factory=dict)  # watching session -> [Firing]
     problems: list = field(default_factory=list)  # (kind, text): what a client itself saw to be wrong
     in_outbox: set = field(default_factory=set)  # (session, publisher, sequence): the message entered an outbox for that session
-    double_fault_ended: int = 0  # a QoS 2 job that was sent before this may reach two members of its group
+    double_faults: list = field(default_factory=list)  # (began, ended) of each fault of several machines
     progress: int = 0
     _ticks: itertools.count = field(default_factory=lambda: itertools.count(1))
 

@@ -151,7 +151,7 @@ class ClusterPublisher(ClusterClient, Publisher):
         if not self.world.calm:
             for message, _ in self.open.values():
                 message.unordered = True
-        if self.world.outage:  # docs/guarantees.md, "Order": its earlier messages may wait in another node's outbox
+        if self.world.double_fault:  # docs/guarantees.md, "Order": its earlier messages may wait in another node's outbox
             self.leg += 1
         super().on_resumed(packet)
 

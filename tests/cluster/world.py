@@ -31,7 +31,7 @@ class ClusterWorld(World):
     def __init__(self, nodes, rng, options):
         super().__init__(nodes, rng, options)
         self.calm = True  # nothing is wrong, and nothing was that has not healed
-        self.outage = False  # the fault is of several machines, so it can take all copies of a partition offline
+        self.double_fault = False  # the fault is of several machines, so it can take all copies of a partition offline
         self.formers = set()
         self.faults = []  # what was done, for whoever reads a violation
         self.up.set()
@@ -123,14 +123,15 @@ class ClusterWorld(World):
                 writer.pump()
 
     async def suffer(self, fault):
-        self.calm, self.outage = False, fault.machines > 1
-        self.faults.append(f"{self.history.tick()}: {fault.__doc__.splitlines()[0]}")
+        self.calm, self.double_fault = False, fault.machines > 1
+        began = self.history.tick()
+        self.faults.append(f"{began}: {fault.__doc__.splitlines()[0]}")
         await fault(self)
         await self.outside(self.broker.wait_balanced)
         await self.answered()
-        if self.outage:
-            self.history.double_fault_ended = self.history.tick()
-        self.calm, self.outage = True, False
+        if self.double_fault:
+            self.history.double_faults.append((began, self.history.tick()))
+        self.calm, self.double_fault = True, False
         for host in self.broker.hosts.values():
             host.dropped = False
 

@@ -105,6 +105,10 @@ def write_history(folder, history, violations):
         for session, deliveries in history.deliveries.items():
             for delivery in deliveries:
                 print(session, delivery, file=out)
+        for entry in sorted(history.in_outbox):
+            print("in an outbox:", *entry, file=out)
+        for began, ended in history.double_faults:
+            print("double fault:", began, "to", ended, file=out)
         for will in history.wills.values():
             print(will, file=out)
         for session, firings in history.firings.items():

@@ -52,12 +52,12 @@ class Story:
         return self
 
     def reconnect(self):
-        """The publisher does so during an outage."""
+        """The publisher does so during a double fault."""
         self.leg += 1
         return self
 
     def double_fault(self):
-        self.history.double_fault_ended = self.history.tick()
+        self.history.double_faults.append((self.history.tick(), self.history.tick()))
         return self
 
     def keep(self, topic="r/a", acked=True, deletes=False):
@@ -166,6 +166,8 @@ BAD = {
     "both members got it": (Story().subscribe("$share/g").send().come(1, 1, session="$share/g"), ["duplicate"]),
     "both got a job sent after a double fault": (
         Story().subscribe("$share/g").double_fault().send().come(1, 1, session="$share/g"), ["duplicate"]),
+    "both got it before a double fault": (
+        Story().subscribe("$share/g").send().come(1, 1, session="$share/g").double_fault(), ["duplicate"]),
     "a session got it twice in a double fault": (Story().subscribe().send().double_fault().come(1, 1), ["duplicate"]),
     "no member got it": (Story().subscribe("$share/g").send(), ["lost"]),
     "retained is gone": (Story().keep().probe(), ["retained"]),
