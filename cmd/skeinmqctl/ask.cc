@@ -7,6 +7,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "broker/admin/token.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
@@ -81,6 +82,8 @@ int AskedNode::Refuse(const HttpAnswer& answer) {
   std::string why = "status " + std::to_string(answer.status);
   if (body.is_object() && body.contains("error") && body["error"].is_string())
     why = body["error"].get<std::string>();
+  if (tenant && absl::StrReplaceAll({{"client '" + tenant.IdPrefix(), "client '"}}, &why) > 0)
+    why = absl::StrCat("tenant '", *tenant.name, "': ", why);
   if (answer.status == 401) {
     const char* const otherwise = server.token.empty() ? "--token-file" : "SKEINMQCTL_TOKEN";
     why += " (" + (server.token_file.empty() ? otherwise : server.token_file) + ")";

@@ -17,6 +17,7 @@
 #include "cmd/skeinmqctl/ask.h"
 #include "cmd/skeinmqctl/differences.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
@@ -449,7 +450,7 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
           [line](AskedNode& node) { return ClusterWait(node, line->timeout_seconds); });
   AddOption(wait, "--timeout", "SECONDS", &line->timeout_seconds,
             "Fail after so long (default: 300); 0: ask once")
-      ->check(CLI::Range(0, 86'400));
+      ->transform(AsSeconds(0, 86'400));
   add("partitions", "Show the node that owns each partition of the client ids",
       Showing("GET", "/api/v1/partitions", PrintPartitions));
   add("copies", "Show which nodes have each partition, and how far their logs go",
@@ -480,7 +481,7 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
   for (CLI::App* const each : {drain, rebalance})
     AddOption(each, "--wait", "SECONDS", &line->wait_seconds,
               "Wait until it is done, at most so long")
-        ->check(CLI::Range(1, 86'400));
+        ->transform(AsSeconds(1, 86'400));
   CLI::App* const leave =
       add("leave", "Drain the node, remove it from the cluster permanently, and end it",
           [line](AskedNode& node) { return ClusterLeave(node, line->leave); });
@@ -492,7 +493,7 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
   lose->needs(dead);
   AddOption(leave, "--wait", "SECONDS", &line->leave.wait_seconds,
             "Wait until the node has ended, at most so long")
-      ->check(CLI::Range(1, 86'400))
+      ->transform(AsSeconds(1, 86'400))
       ->excludes(dead);
 }
 

@@ -7,6 +7,7 @@
 #include "cmd/commit.h"
 #include "cmd/skeinmqctl/completion.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/usage.h"
 
 namespace skein::ctl {
@@ -63,7 +64,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
   int seconds = 0;
   CLI::App* const delay = app.add_subcommand(
       "sleep", "Wait; for a preStop hook, since the image has no other programs");
-  delay->add_option("SECONDS", seconds, "How long")->required()->check(CLI::Range(0, 86'400));
+  delay->add_option("SECONDS", seconds, "How long")->required()->transform(AsSeconds(0, 86'400));
   DescribeUsage(&app);
   try {
     app.parse(argc, argv);

@@ -16,6 +16,7 @@
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/rule_trials.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
@@ -319,8 +320,8 @@ void AddMessageOptions(CLI::App* command, PublishOptions* options,
       ->check(CLI::Range(0, 2));
   command->add_flag("--retain", options->retain, "Retain it");
   AddOption(command, "--content-type", "TEXT", &options->content_type, "Its Content Type");
-  AddOption(command, "--expiry", "SECONDS", &options->expiry_seconds,
-            "Its Message Expiry Interval");
+  AddOption(command, "--expiry", "SECONDS", &options->expiry_seconds, "Its Message Expiry Interval")
+      ->transform(AsSeconds());
   AddOption(command, "--user-property", "NAME=VALUE", &options->user_properties,
             "Add a User Property; repeatable");
 }
@@ -375,7 +376,7 @@ void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
                     "Print its receipts; exit code 0 if all say `acknowledged`");
   AddOption(publish, "--timeout", "SECONDS", &line->timeout_seconds,
             "Fail after so long (default: 30)")
-      ->check(CLI::Range(1, 86'400))
+      ->transform(AsSeconds(1, 86'400))
       ->needs("--wait");
 }
 
@@ -443,7 +444,8 @@ void AddRuleCommands(CLI::App* app, NodeCommands* commands) {
   AddOption(command, kUserFlag, "NAME", &trial->user_name, "User name of its publisher");
   AddOption(command, "--live", "FILTER", &trial->live, "Wait for a message on these topics")
       ->excludes("--message", "--file");
-  AddOption(command, "--seconds", "N", &trial->seconds, "How long --live waits (default: 60)");
+  AddOption(command, "--seconds", "N", &trial->seconds, "How long --live waits (default: 60)")
+      ->transform(AsSeconds());
 }
 
 }  // namespace skein::ctl

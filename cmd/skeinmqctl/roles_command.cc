@@ -83,22 +83,35 @@ int AddRole(AskedNode& node, const RoleLine& line) {
   return answer ? ReportChange(node, *answer, what + " added") : node.code;
 }
 
-int PreviewRole(AskedNode& node, const std::string& path, const users::Json& body) {
+int PreviewNewRole(AskedNode& node, const std::string& name) {
+  if (const absl::Status valid = users::Check(users::Role{name}); !valid.ok())
+    return node.Fail(std::string(valid.message()), kExitUsage);
+  // A wrong address is answered with 404, too.
+  if (!node.AskJson({"GET", "/api/v1/roles", {{"limit", "1"}}})) return node.code;
+  return node.Print(JsonLine({{"users", 0}, {"lost", users::Json::array()}}),
+                    "dry run: role " + auth::Quoted(name) + " would be added");
+}
+
+int PreviewRole(AskedNode& node, const std::string& name, const users::Json& body) {
   std::vector<auth::Rule> rules;
   if (const absl::Status read = ReadRulesOf(body, &rules); !read.ok())
     return node.Fail(std::string(read.message()), kExitUsage);
-  const auto before = node.AskJson({"GET", path});
-  if (!before) return node.code;
-  const std::vector<std::string> lost = RightsLostByRole(*before, body);
-  return node.Print(JsonLine({{"users", before->value("users", users::Json())}, {"lost", lost}}),
-                    "dry run: " + RoleLossText(*before, "would lose", lost));
+  const auto answer = AskServer(node.server, {"GET", RolePath(name)});
+  if (!answer.ok()) return node.Fail(answer.status());
+  if (answer->status == 404) return PreviewNewRole(node, name);
+  if (answer->status != 200) return node.Refuse(*answer);
+  const users::Json before = users::Json::parse(answer->body, nullptr, false);
+  if (!before.is_object()) return node.NotUnderstood();
+  const std::vector<std::string> lost = RightsLostByRole(before, body);
+  return node.Print(JsonLine({{"users", before.value("users", users::Json())}, {"lost", lost}}),
+                    "dry run: " + RoleLossText(before, "would lose", lost));
 }
 
 int SetRole(AskedNode& node, const RoleLine& line) {
   const std::optional<users::Json> body = BodyOfRole(node, line.role);
   if (!body) return node.code;
   const std::string path = RolePath(line.role.name);
-  if (line.dry_run) return PreviewRole(node, path, *body);
+  if (line.dry_run) return PreviewRole(node, line.role.name, *body);
   const auto before = node.Peek(path);
   const auto answer = node.AskJson({"PUT", path, {}, JsonText(*body)});
   if (!answer) return node.code;
@@ -210,8 +223,7 @@ void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
     AddRuleFlags(command, &line->role.rules);
     command->add_option("--note", line->role.note, "For people");
   }
-  set->add_flag("--dry-run", line->dry_run,
-                "Show what an existing role would lose, and change nothing");
+  set->add_flag("--dry-run", line->dry_run, "Show what the role would lose, and change nothing");
   for (const bool grant : {true, false}) {
     CLI::App* const command = add(grant ? "grant" : "revoke",
                                   grant ? "Add rights to a role, and keep its others"

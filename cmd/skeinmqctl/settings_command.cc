@@ -7,6 +7,7 @@
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/differences.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
@@ -212,7 +213,8 @@ void AddBanCommands(CLI::App* app, NodeCommands* commands) {
     who->require_option(1);
   }
   auto* const seconds =
-      add->add_option("--seconds", ban->seconds, "For so long (default: permanently)");
+      add->add_option("--seconds", ban->seconds, "For so long (default: permanently)")
+          ->transform(AsSeconds());
   seconds->type_name("N");
   AddOption(add, "--until", "TIME", &ban->until, "Until then, as 2027-01-31T12:00:00Z")
       ->excludes(seconds);

@@ -9,6 +9,7 @@
 #include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
@@ -74,7 +75,7 @@ void AddSubscribeCommand(CLI::App* app, NodeCommands* commands) {
       ->check(CLI::Range(1, 1'000'000'000));
   AddOption(command, "--seconds,--timeout", "SECONDS", &options->seconds,
             "End after so long; exit code 1 if --count is not reached")
-      ->check(CLI::Range(1, 31'536'000));
+      ->transform(AsSeconds(1, 31'536'000));
   command->add_flag("--raw", options->raw, "Print only each payload and a line feed")
       ->excludes("--json");
 }

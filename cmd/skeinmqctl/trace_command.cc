@@ -17,6 +17,7 @@
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/rule_trials.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 #include "cmd/skeinmqctl/users_command.h"
@@ -283,7 +284,7 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
   AddOption(how, "--topic", "FILTER", &trace->topic, "Messages with topics that match")
       ->excludes(client);
   how->add_option("--seconds", trace->seconds, "End after so long (default: 60; at most 3600)")
-      ->check(CLI::Range(1, 3'600));
+      ->transform(AsSeconds(1, 3'600));
 }
 
 }  // namespace skein::ctl

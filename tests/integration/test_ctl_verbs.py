@@ -1,8 +1,10 @@
 """skeinmqctl's verbs: the same for each kind of object, and none takes a right away without saying so."""
 
 import concurrent.futures
+import datetime
 import json
 import re
+import time
 
 import pytest
 from admin_client import ask
@@ -132,3 +134,31 @@ def test_publish_takes_the_payload_as_nats_and_mosquitto_do(node, words):
 def test_each_command_belongs_to_a_task():
     text = skeinmqctl("--help").stdout
     assert len(re.findall("^Commands to ", text, re.M)) > 4 and "Subcommands:" not in text
+
+
+def test_a_dry_run_of_a_new_role_adds_nothing(node):
+    assert "role 'unborn' would be added" in set_rules(node, "unborn", "{allow: all}", "--dry-run").stdout
+    assert json.loads(set_rules(node, "unborn", "{allow: all}", "--dry-run", "--json").stdout) == {"users": 0, "lost": []}
+    ctl(node, "roles", "show", "unborn", code=3)
+    assert "name" in ctl(node, "roles", "set", "un\tborn", "--no-rules", "--dry-run", code=2).stderr
+    skeinmqctl("--server", node.admin_url() + "/other", "roles", "set", "unborn", "--no-rules", "--dry-run", code=3)
+
+
+@pytest.mark.parametrize("command", ["clients show", "clients kick", "clients delete", "queue"])
+def test_a_refusal_names_a_client_as_its_tenant_does(node, command):
+    ctl(node, "tenants", "set", "acme")
+    assert "tenant 'acme': there is no client 'pump'" in ctl(node, "--tenant", "acme", *command.split(), "pump", code=3).stderr
+
+
+def test_seconds_can_have_a_unit(node):
+    ctl(node, "cluster", "wait", "--timeout", "5m")
+    ctl(node, "publish", "timed", "x", "--retain", "--expiry", "1h30m")
+    expires_at = json.loads(ctl(node, "retained", "show", "timed", "--json").stdout)["expires_at"]
+    assert 4800 < datetime.datetime.fromisoformat(expires_at).timestamp() - time.time() < 5460
+    ctl(node, "retained", "delete", "timed")
+
+
+@pytest.mark.parametrize("value", ["soon", "500ms", "25h", "86401", "-1m", "inf"])
+def test_wrong_seconds_are_explained(value):
+    said = skeinmqctl("cluster", "wait", f"--timeout={value}", code=2).stderr
+    assert f"got '{value}'; allowed: 0 to 86400 whole seconds" in said
