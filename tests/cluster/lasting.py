@@ -5,6 +5,7 @@ clients waited is printed and not asserted: the simulator judges that (tests/sim
 """
 
 import asyncio
+import concurrent.futures
 import contextlib
 import itertools
 import json
@@ -40,8 +41,13 @@ def ask(nodes, name, path):
         return 0, {}
 
 
+def ask_all(nodes, path):
+    """The answers by node. A flapping fault may kill or start a node meanwhile."""
+    return {name: ask(nodes, name, path) for name in list(nodes.nodes)}
+
+
 def ready(nodes):
-    return [name for name in list(nodes.nodes) if ask(nodes, name, "/readyz")[0] == 200]
+    return [name for name, (code, _) in ask_all(nodes, "/readyz").items() if code == 200]
 
 
 def subscribes(nodes, preferred):
@@ -114,7 +120,7 @@ def lasting(harm, text, at_least, offline):
                     raise Stuck(f"not served while the fault lasts: {waiting}")
                 await asyncio.sleep(0.1)
             during = await world.outside(nodes.state)
-            world.status = await world.outside(lambda: {name: ask(nodes, name, "/api/v1/cluster")[1] for name in nodes.nodes})
+            world.status = await world.outside(lambda: {name: view for name, (_, view) in ask_all(nodes, "/api/v1/cluster").items()})
         finally:
             for watch in watches:
                 watch.cancel()
@@ -295,13 +301,13 @@ def flapping(inner, bad_seconds, good_seconds):
                 with inner(nodes):
                     healed.wait(bad_seconds)
                 healed.wait(good_seconds)
-        thread = threading.Thread(target=flap)
-        thread.start()
-        try:
-            yield
-        finally:
-            healed.set()
-            thread.join()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            flaps = pool.submit(flap)
+            try:
+                yield
+            finally:
+                healed.set()
+        flaps.result()
     return harm
 
 

@@ -137,7 +137,7 @@ class ClusterWorld(World):
 
     def split(self):
         """Whether the fault can have kept two running nodes from reaching each other."""
-        return any(host.dropped for host in self.broker.hosts.values())
+        return any(host.dropped for host in list(self.broker.hosts.values()))  # another thread may add a host
 
     async def answered(self):
         """Every publisher is answered again."""
