@@ -5,7 +5,7 @@ skein_library(skeinmqctl_run
     node_commands.cc passwd_command.cc queues_command.cc settings_command.cc table.cc terminal_text.cc
     top_command.cc trace_command.cc usage.cc verify_command.cc
     definitions_command.cc differences.cc
-    contexts.cc contexts_command.cc live_messages.cc publish_wait.cc roles_command.cc selected_tenant.cc subscribe_command.cc
+    contexts.cc contexts_command.cc live_messages.cc publish_wait.cc roles_command.cc seconds.cc selected_tenant.cc subscribe_command.cc
     password_prompt.cc rule_trials.cc tenants_command.cc user_lists.cc users_bulk.cc users_command.cc users_rotation.cc
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::str_format absl::strings skein::admin skein::auth
