@@ -1,5 +1,6 @@
 """A cluster of real processes, each on a host of its own: etcd's members, nodes, and one host for all clients."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -9,6 +10,7 @@ import time
 from crash.brokers import SETTINGS, power_cut_program
 from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
+from network import Network
 from outbox_record import read_outbox_record
 from support.broker import BrokerError, hang, wait_until
 
@@ -72,6 +74,18 @@ class Nodes(EtcdCluster):
         self.etcd_hosts = etcds
         with self.clients.entered():
             super().__init__(folder, names, etcd=Members(folder, etcds), copies=self.settings.get("cluster.copies", 2))
+
+    @classmethod
+    @contextlib.contextmanager
+    def on_own_network(cls, folder, names, **options):
+        """A cluster without load. Inside the block, the calling thread is on the clients' host."""
+        with contextlib.ExitStack() as stack:
+            network = Network()
+            stack.callback(network.remove)
+            nodes = cls(folder, network, names, **options)
+            stack.callback(nodes.stop)
+            stack.enter_context(nodes.clients.entered())
+            yield nodes
 
     def where(self, name):
         if name not in self.hosts:

@@ -5,7 +5,6 @@ import contextlib
 import pytest
 from admin_client import ask
 from checked_load.payload import make_payload
-from network import Network
 from nodes import Nodes
 from stores import wait_evicted
 
@@ -13,12 +12,7 @@ from stores import wait_evicted
 @pytest.fixture
 def nodes(tmp_path):
     """With one copy, a partition is offline as soon as its node is."""
-    with contextlib.ExitStack() as stack:
-        network = Network()
-        stack.callback(network.remove)
-        made = Nodes(tmp_path, network, "abc", members=1, settings={"cluster.copies": 1, "limits.hold_ms": 2000})
-        stack.callback(made.stop)
-        stack.enter_context(made.clients.entered())
+    with Nodes.on_own_network(tmp_path, "abc", members=1, settings={"cluster.copies": 1, "limits.hold_ms": 2000}) as made:
         yield made
 
 

@@ -11,7 +11,6 @@ import pytest
 from admin_client import ask, status_of
 from builtin_users import BAD_PASSWORD, UNAVAILABLE, answer_to, arguments_for, log_in, wait_for_users
 from mqtt_client import DEADLINE
-from network import Network
 from nodes import Nodes
 from support.broker import wait_until
 
@@ -49,17 +48,9 @@ class UserNodes(Nodes):
 
 @pytest.fixture
 def nodes(tmp_path):
-    network = Network()
-    try:
-        made = UserNodes(tmp_path, network, "abc", members=1, settings={"cluster.replace_after": "1h"})
-        try:
-            with made.clients.entered():
-                wait_for_users(made.nodes["a"], TOKEN)
-                yield made
-        finally:
-            made.stop()
-    finally:
-        network.remove()
+    with UserNodes.on_own_network(tmp_path, "abc", members=1, settings={"cluster.replace_after": "1h"}) as made:
+        wait_for_users(made.nodes["a"], TOKEN)
+        yield made
 
 
 @pytest.mark.parametrize("fault", [pytest.param("REJECT --reject-with tcp-reset", marks=pytest.mark.release), "DROP", "pause"],
