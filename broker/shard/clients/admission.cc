@@ -120,9 +120,10 @@ void Admission::Refuse(const Arrival& arrival, ReasonCode reason, const char* wh
 // --- transient clients ---
 
 void Admission::Claim(Arrival* arrival) {
-  if (arrival->connect.will.has_value() && claims_.full())
-    return Refuse(*arrival, ReasonCode::kServerBusy, "too many wills wait to be published");
   const auth::Grant& grant = arrival->login.grant;
+  if (arrival->connect.will.has_value() &&
+      !claims_.MayTakeWill(tenants::HolderOf(grant.client_id, grant.user_name)))
+    return Refuse(*arrival, ReasonCode::kServerBusy, "too many wills wait to be published");
   claims_.Open(arrival->connection,
                {arrival->partition, 0, grant.client_id, grant.user_name, env_.now,
                 lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),

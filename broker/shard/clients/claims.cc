@@ -77,9 +77,9 @@ void Claims::OnMail(ShardAddress /*from*/, const ClientClaim& claim) {
   }
   for (auto& [id, ended] : Of(claim.partition).unanswered) {
     if (!is_overtaken(ended.claim)) continue;
-    unanswered_bytes_ -= CostOf(ended.release);
+    unanswered_.Subtract(PayerOf(ended.claim), CostOf(ended.release));
     ended.release.will = {};
-    unanswered_bytes_ += CostOf(ended.release);
+    unanswered_.Add(PayerOf(ended.claim), CostOf(ended.release));
   }
 }
 
@@ -167,8 +167,14 @@ void Claims::Release(Ended ended) {
   if (!ended.release.answer) return;
   ended.release.late = true;  // if it has to be said again
   ended.claim = std::move(claim);
-  unanswered_bytes_ += CostOf(ended.release);
+  unanswered_.Add(PayerOf(ended.claim), CostOf(ended.release));
   part.unanswered[id] = std::move(ended);
+}
+
+bool Claims::MayTakeWill(std::string_view holder) {
+  constexpr uint64_t kBound = kMostUnansweredBytes;
+  return unanswered_.total() < kBound || (unanswered_.total() < kBound + ReserveOf(kBound) &&
+                                          unanswered_.Spares(KeyOfUser(holder), kBound));
 }
 
 bool Claims::idle() const {
@@ -181,7 +187,7 @@ bool Claims::idle() const {
 void Claims::OnReleased(const ClaimAnswer& answer) {
   const auto ended = Of(answer.partition).unanswered.extract(answer.id);
   if (ended.empty()) return;
-  unanswered_bytes_ -= CostOf(ended.mapped().release);
+  unanswered_.Subtract(PayerOf(ended.mapped().claim), CostOf(ended.mapped().release));
   const SlotAndGeneration slot = ended.mapped().connection;
   if (Connection* const connection = connections_.Find(slot.slot, slot.generation)) {
     connection->linger_until = session::kNoLsn;
@@ -214,14 +220,15 @@ void Claims::ExpireUnanswered() {
     if (Of(id).unanswered.empty() || cluster_.IsServed(id)) continue;
     std::erase_if(Of(id).unanswered, [this](const auto& each) {
       const bool expired = env_.now - each.second.release.ended_at >= env_.limits.hold_ms;
-      if (expired) GiveUp(each.second.release);
+      if (expired) GiveUp(each.second);
       return expired;
     });
   }
 }
 
-void Claims::GiveUp(const ClientRelease& release) {
-  unanswered_bytes_ -= CostOf(release);
+void Claims::GiveUp(const Ended& ended) {
+  const ClientRelease& release = ended.release;
+  unanswered_.Subtract(PayerOf(ended.claim), CostOf(release));
   if (release.will)
     wills_.PublishWithoutOwner({{}, release.will, release.id, release.ended_at, /*late=*/true});
 }
@@ -244,7 +251,7 @@ void Claims::CheckEverything() const {
           << "the claim of " << held.claim.client_id << " has outlived its connection";
     }
   }
-  SKEIN_CHECK(bytes == unanswered_bytes_ && unheard == unheard_);
+  SKEIN_CHECK(bytes == unanswered_.total() && unheard == unheard_);
 }
 
 }  // namespace skein::shard::clients

@@ -52,8 +52,8 @@ class Claims final : public Module,
   // Returns the open connection that the answer decides about; null: there is none.
   Connection* OnAnswer(ShardAddress from, const ClaimAnswer& answer);
 
-  // Too many wills wait for their owners: no more should be taken.
-  bool full() const { return unanswered_bytes_ >= kMostUnansweredBytes; }
+  // Returns false if too many wills wait for their owners. Light holders have a reserve.
+  bool MayTakeWill(std::string_view holder);
   // No end of a connection waits for an owner that is up.
   bool idle() const;
 
@@ -99,6 +99,9 @@ class Claims final : public Module,
   static uint64_t CostOf(const ClientRelease& release) {
     return 1024 + (release.will ? release.will->cost() : 0);
   }
+  static UserKey PayerOf(const ClientClaim& claim) {
+    return KeyOfUser(tenants::HolderOf(claim.client_id, claim.user_name));
+  }
   void AnswerRollCalls();
   void ReleaseEnded();
   void Release(Ended ended);
@@ -107,7 +110,7 @@ class Claims final : public Module,
   // here.
   void OnDisconnectTooLate(const Ended& ended);
   void ExpireUnanswered();
-  void GiveUp(const ClientRelease& release);
+  void GiveUp(const Ended& ended);
 
   publish::Sender& sender_;
   publish::AckTracker& tracker_;
@@ -117,7 +120,7 @@ class Claims final : public Module,
   PerConnection<ClaimId> ids_;
   std::vector<Part> parts_;
   std::vector<Ended> ending_;  // they wait for their publications
-  uint64_t unanswered_bytes_ = 0;
+  UserLedger unanswered_;      // in bytes
   size_t unheard_ = 0;
   uint64_t seen_version_ = 0;
   TimeMs expire_at_ = 0;

@@ -15,9 +15,9 @@ constexpr TimeMs kPartsOfTime = 20;
 
 }  // namespace
 
-bool UserScale::IsCrowded() const {
-  return sessions_.size() > quota_.CrowdedAt(env_.limits.max_sessions) ||
-         subscriptions_.size() > quota_.CrowdedAt(env_.limits.max_subscriptions);
+int UserScale::CountCrowded() const {
+  return (sessions_.size() > quota_.CrowdedAt(env_.limits.max_sessions) ? 1 : 0) +
+         (subscriptions_.size() > quota_.CrowdedAt(env_.limits.max_subscriptions) ? 1 : 0);
 }
 
 uint64_t UserScale::MemoryOf(const session::Session& session) const {
@@ -37,10 +37,10 @@ uint64_t UserScale::MemoryOf(const session::Session& session) const {
 }
 
 TimeMs UserScale::DueAt(TimeMs takes_ms) const {
-  const bool crowded = IsCrowded();
-  if (quota_.heavy(Resource::kMemory).awaits_weighing() || (crowded && !was_crowded_))
+  const int crowded = CountCrowded();
+  if (quota_.heavy(Resource::kMemory).awaits_weighing() || crowded > crowded_)
     return weighed_at_ + takes_ms;
-  if (quota_.pressure == Pressure::kNone && !crowded) return kNever;
+  if (quota_.pressure == Pressure::kNone && crowded == 0) return kNever;
   return weighed_at_ + kEveryMs + (kPartsOfTime * takes_ms);
 }
 
@@ -59,7 +59,7 @@ void UserScale::Judge(const Holdings& node) {
         std::pair(Resource::kSubscriptions, limits.max_subscriptions)})
     quota_.heavy(resource).Set(node.of(resource), bound, env_.now);
   weighed_at_ = env_.now;
-  was_crowded_ = IsCrowded();
+  crowded_ = CountCrowded();
 }
 
 }  // namespace skein::shard::queues

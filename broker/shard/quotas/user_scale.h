@@ -30,12 +30,13 @@ class UserScale : private Uses<Env, ConnectionTable, SessionTable, SubscriptionT
   void Judge(const Holdings& node);
 
  private:
-  bool IsCrowded() const;
+  // Returns how many of the bounds of sessions and subscriptions are near.
+  int CountCrowded() const;
   uint64_t MemoryOf(const session::Session& session) const;
 
   const WeighRest rest_;
   TimeMs weighed_at_ = 0;
-  bool was_crowded_ = false;
+  int crowded_ = 0;  // at the last weighing
 };
 
 }  // namespace skein::shard::queues

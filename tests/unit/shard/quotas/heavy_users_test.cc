@@ -5,6 +5,7 @@
 #include <string>
 
 #include "tests/support/client_packets.h"
+#include "tests/unit/shard/held_mail.h"
 #include "tests/unit/shard/queue_scene.h"
 
 namespace skein::shard::queues {
@@ -303,7 +304,6 @@ TEST_F(HeavyUserTest, OthersHaveAReserveOfSessionsAndSubscriptions) {
     ASSERT_EQ(Login("hog", "h" + std::to_string(i)), 0);
   for (int i = 0; i < 31; ++i)
     ASSERT_EQ(Subscribe("f" + std::to_string(i)), 1);
-  node().Advance(UserScale::kEveryMs);
   EXPECT_EQ(Subscribe("more"), kOverQuota);
   EXPECT_EQ(Login("hog", "another"), kOverQuota);
   for (int i = 0; i < 4; ++i) {
@@ -323,6 +323,33 @@ TEST_F(HeavyUserTest, AUserWhoHoldsMuchButLessHasTheReserveToo) {
   node().Advance(UserScale::kEveryMs);
   EXPECT_EQ(Login("hog", "another"), kOverQuota);
   EXPECT_EQ(Login("good", "device"), 0);
+}
+
+// Node 1 owns all client ids, and hears of no connection's end.
+TEST(WaitingWillsTest, AUserWhoFillsTheirMemoryKeepsOnlyItsOwnClientsOut) {
+  Node node({.nodes = 2, .partitions = 2});
+  HeldMail unanswered(&node);
+  unanswered.HoldFor<ClientRelease>(1);
+  int number = 0;
+  const auto come_and_go = [&](const std::string& user) {
+    testing_support::ConnectOptions options{.user_name = user};
+    while (options.client_id.empty() || node.PartitionOf(options.client_id) != 1)
+      options.client_id = "c" + std::to_string(++number);
+    options.will = {.topic = "state", .payload = std::string(60'000, 'x')};
+    const int link = node.Open(0);
+    node.Feed(link, testing_support::EncodeConnect(options));
+    node.Settle();
+    const bool served = !node.link(link).closed();
+    node.Drop(link);
+    node.Settle();
+    return served;
+  };
+  uint64_t bytes = 0;
+  while (bytes <= clients::Claims::kMostUnansweredBytes && come_and_go("hog"))
+    bytes += 60'000;
+  EXPECT_NEAR(static_cast<double>(bytes) / clients::Claims::kMostUnansweredBytes, 0.98, 0.02);
+  EXPECT_TRUE(come_and_go("good"));
+  EXPECT_FALSE(come_and_go("hog"));
 }
 
 TEST(TallyTest, AHeavyUserIsFoundAmongAMillionLightOnes) {
