@@ -173,6 +173,19 @@ def test_a_user_that_leaves_its_password_file_leaves_no_will(tmp_path):
         assert wills_at(running.address) == {"kept"}
 
 
+def test_a_changed_password_in_a_file_ends_a_delayed_will_from_before_a_restart(tmp_path):
+    config, passwords = with_file(tmp_path, "changed", "kept")
+    with start_node(tmp_path, config, chain="file") as first:
+        for user, password in passwords.items():
+            log_in(first.devices, user, password, user, lasting=True, will=will_of(user)).close()
+    with start_node(tmp_path, config, chain="file") as second:
+        skeinmqctl("passwd", tmp_path / "users.txt", "changed", "--generate")
+        ctl(second, "reload")
+        for user in passwords:
+            end_session(second, user)
+        assert wait_until(lambda: wills_at(second.address), DEADLINE, "the last will") == {"kept"}
+
+
 def connect_where(cluster, user, owned_by_a, **fields):
     """At node a, with a client id that this node owns, or not. Returns the id and the client."""
     for number in itertools.count():

@@ -90,6 +90,15 @@ bool PasswordFile::IsRemoved(std::string_view user_name, bool) {
   return !users_.contains(user_name);
 }
 
+std::vector<std::string_view> PasswordFile::ListRevokedBy(const PasswordFile& next) const {
+  std::vector<std::string_view> names;
+  for (const auto& [name, hash] : users_) {
+    const auto found = next.users_.find(name);
+    if (found == next.users_.end() || found->second != hash) names.push_back(name);
+  }
+  return names;
+}
+
 Decision PasswordFile::Begin(const ConnectRequest& request, const Done& done,
                              std::unique_ptr<Exchange>*) {
   if (!request.method.empty() || request.user_name.value_or("").empty()) return Decision::Ignore();

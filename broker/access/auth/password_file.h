@@ -46,6 +46,8 @@ class PasswordFile final : public Authenticator {
   bool IsRemoved(std::string_view user_name, bool listed) override;
 
   size_t size() const { return users_.size(); }
+  // Returns the users whom `next` lacks, or has with another hash.
+  std::vector<std::string_view> ListRevokedBy(const PasswordFile& next) const;
 
  private:
   PasswordFile(const PasswordFileOptions& options, WorkerPool* pool, PasswordMemory* memory)

@@ -10,10 +10,15 @@ void RevokedKeys::OnReload(const std::string& listener, std::string_view tenant,
                            const PresharedKeys* before, const PresharedKeys* after, TimeMs now) {
   if (before == nullptr || before == after) return;
   for (const auto& [identity, key] : *before) {
-    if (after != nullptr && after->contains(identity) && after->at(identity) == key) continue;
-    const MutexLock lock(mutex_);
-    by_user_.emplace(tenants::WholeUserName(tenant, identity), Revocation{listener, now});
+    if (after == nullptr || !after->contains(identity) || after->at(identity) != key)
+      Add(listener, tenant, identity, now);
   }
+}
+
+void RevokedKeys::Add(const std::string& listener, std::string_view tenant, std::string_view name,
+                      TimeMs now) {
+  const MutexLock lock(mutex_);
+  by_user_.emplace(tenants::WholeUserName(tenant, name), Revocation{listener, now});
 }
 
 void RevokedKeys::ForgetOld(TimeMs now) {

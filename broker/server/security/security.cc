@@ -422,12 +422,26 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   doors_ = std::move(loaded.doors);
 }
 
+const auth::PasswordFile* Security::FindPasswordFile(const Authenticators& all,
+                                                     const std::string& name) {
+  const auto found = all.find(name);
+  return found == all.end() ? nullptr
+                            : dynamic_cast<const auth::PasswordFile*>(found->second.get());
+}
+
 void Security::NoteRevokedKeys(const config::Config& config, const Loaded& loaded) {
   for (size_t i = 0; i < loaded.doors.size(); ++i) {
     const config::Listener& listener = config.listeners[i];
     if (const std::shared_ptr<const Door> before = DoorOf(i)) {
       revoked_keys_->OnReload(listener.name, listener.tenant, before->preshared_keys.get(),
                               loaded.doors[i]->preshared_keys.get(), clocks_.wall());
+    }
+    for (const std::string& name : listener.authentication) {
+      const auth::PasswordFile* const before = FindPasswordFile(authenticators_, name);
+      const auth::PasswordFile* const after = FindPasswordFile(loaded.authenticators, name);
+      if (before == nullptr || after == nullptr) continue;
+      for (const std::string_view user : before->ListRevokedBy(*after))
+        revoked_keys_->Add(listener.name, listener.tenant, user, clocks_.wall());
     }
   }
 }

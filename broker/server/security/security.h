@@ -121,6 +121,8 @@ class Security final : public shard::clients::ConnectionFilter {
 
   Loaded Read(const config::Config& config);
   void Install(const config::Config& config, Loaded loaded);
+  static const auth::PasswordFile* FindPasswordFile(const Authenticators& all,
+                                                    const std::string& name);
   void NoteRevokedKeys(const config::Config& config, const Loaded& loaded);
   bool ListsCertificate(uint16_t listener, uint64_t revocation_id);
   // The listener's revocation lists and pre-shared keys act also when its own certificates cannot
