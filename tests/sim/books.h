@@ -61,6 +61,7 @@ struct SessionBook {
   std::map<std::tuple<int, std::string, int>, int> last_number;
   std::map<int, int> last_connection;          // by publisher: the newest that it has heard from
   std::map<std::string, std::string> picture;  // the last payload of each retained topic
+  std::map<std::string, TimeMs> pictured_at;   // when it came
 };
 
 struct WillBook {
@@ -72,6 +73,7 @@ struct WillBook {
   bool served = false;       // the client has read its CONNACK
   bool sent_away = false;    // the broker has ended the connection
   bool overtaken = false;    // the next connection was served without waiting for the will
+  bool awaited = false;      // a later connection has waited for it, so none can overtake it
   int publisher = 0;         // as in Publication
   int connection = 0;
 };
@@ -108,7 +110,7 @@ class Books {
   void NoteWillsUnserved() { wills_unserved_ = Next(); }
   // The jobs of this topic have an ordered queue, and its workers finish them as they read them.
   void SetOrderedJobs(const std::string& topic) { ordered_topic_ = topic; }
-  void NoteDeath() { last_death_ = Next(); }
+  void NoteDeath(TimeMs now) { deaths_.push_back({Next(), now}); }
   // A node has died, or its network has failed.
   void NoteFailure() { failures_.push_back(Next()); }
   int64_t FailuresSince(Event event) const {
@@ -119,6 +121,8 @@ class Books {
   size_t AddWill(WillBook will);
   // The publisher's connection has had its CONNACK although older ones may not have ended.
   void OvertakeWills(int publisher, int connection);
+  // The owner has granted the connection, after all that the older ones have left.
+  void NoteWillsAwaited(int publisher, int connection);
   WillBook& will(size_t index) { return wills_[index]; }
 
   // The publisher connects again.
@@ -146,6 +150,11 @@ class Books {
   size_t received() const { return received_; }
 
  private:
+  struct Death {
+    Event event = 0;
+    TimeMs at = 0;
+  };
+
   void JudgeWillOrder(const SessionBook& book, const std::string& payload);
   void JudgeJobOrder(const Publication& job, const std::string& who);
   bool MayLackCorrection(const SessionBook& book, const std::string& topic,
@@ -154,7 +163,7 @@ class Books {
   Event event_ = 0;
   size_t received_ = 0;
   bool outbox_used_ = false;
-  Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
+  std::vector<Death> deaths_;  // of nodes: the will of a transient client may not have left it
   Event last_fault_ = 0;
   std::vector<Event> failures_;
   Event wills_unserved_ = 0;

@@ -241,6 +241,7 @@ void Client::WatchOwner() {
   const bool impatient = node_.now() - connect_sent_at_ >= shard::clients::kClaimPatienceMs;
   if (durable_ || (linked && !impatient)) return;
   books_.OvertakeWills(number_, connections_);
+  ungranted_ = connections_;
 }
 
 void Client::OnConnack(const ServerPacket& packet) {
@@ -248,6 +249,11 @@ void Client::OnConnack(const ServerPacket& packet) {
   accepted_ = true;
   const Event event = books_.Next();
   books_.DropHeldWills(number_);
+  // The owner may not have heard yet of an older connection that was served without it.
+  if (ungranted_ < connections_) {
+    books_.OvertakeWills(number_, ungranted_ + 1);
+    books_.NoteWillsAwaited(number_, connections_);
+  }
   if (will_) {
     books_.will(*will_).accepted = event;
     books_.will(*will_).served = true;
@@ -313,6 +319,7 @@ void Client::OnPublish(const ServerPacket& packet) {
   books_.session(*session_).hinted = durable_ && HadHints(&node_, node_.PartitionOf(id_));
   if (Matches(kRetainedFilter, packet.topic)) {
     books_.session(*session_).picture[packet.topic] = payload;
+    books_.session(*session_).pictured_at[packet.topic] = node_.now();
     if (payload.empty()) return;
   }
   if (!packet.retain) books_.Received(*session_, packet.topic, payload, packet.qos);

@@ -111,6 +111,7 @@ class Client {
   std::optional<size_t> session_;  // in the books
   std::optional<size_t> will_;
   int connections_ = 0;
+  int ungranted_ = 0;  // the last of them that may have been served without its owner
   TimeMs connect_sent_at_ = 0;
   int numbers_ = 0;
   size_t acknowledged_ = 0;
