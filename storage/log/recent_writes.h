@@ -5,6 +5,7 @@
 // the oldest write is forgotten.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <string>
@@ -34,16 +35,22 @@ class RecentWrites {
     if (!writes_.empty() && write.IsLongBefore(writes_.back())) return;
     bytes_ += write.bytes();
     writes_.push_back(std::move(write));
-    for (; bytes_ > kMostBytes || writes_.front().IsLongBefore(writes_.back()); writes_.pop_front())
+    for (; bytes_ > kMostBytes || writes_.front().IsLongBefore(writes_.back());
+         writes_.pop_front()) {
       bytes_ -= writes_.front().bytes();
+      forgotten_until_ = std::max(forgotten_until_, writes_.front().at);
+    }
   }
 
   // In the order in which they were added.
   const std::deque<Write>& writes() const { return writes_; }
+  // The time of the newest write that is not among them any more.
+  TimeMs forgotten_until() const { return forgotten_until_; }
 
  private:
   std::deque<Write> writes_;
   size_t bytes_ = 0;
+  TimeMs forgotten_until_ = 0;
 };
 
 }  // namespace skein::storage

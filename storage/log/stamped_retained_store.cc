@@ -60,17 +60,18 @@ TimeMs StampedRetainedStore::WrittenAt(std::string_view topic) const {
   return StampOf(key).time;
 }
 
-std::map<std::string, Qos> StampedRetainedStore::WrittenSince(TimeMs since) const {
-  std::deque<RecentWrites::Write> writes;
+StampedRetainedStore::Written StampedRetainedStore::WrittenSince(TimeMs since) const {
+  RecentWrites recent;
   {
     MutexLock lock(mutex_);
-    writes = recent_.writes();
+    recent = recent_;
   }
-  std::map<std::string, Qos> last;
-  for (const RecentWrites::Write& write : writes) {
-    if (write.at >= since) last[routing::DecodeRetainedKey(write.key)] = write.qos;
+  Written written{.whole = recent.forgotten_until() < since};
+  for (const RecentWrites::Write& write : recent.writes()) {
+    if (write.at >= since)
+      written.topics[routing::DecodeRetainedKey(write.key)] = {write.at, write.qos};
   }
-  return last;
+  return written;
 }
 
 TimeMs StampedRetainedStore::RemovedBy(std::string_view topic) const {

@@ -27,7 +27,7 @@ class StampedRetainedStore : public shard::RetainedStore {
   void RememberExpired() override;
   bool Holds(const mqtt::Message& message) const override;
   TimeMs WrittenAt(std::string_view topic) const override;
-  std::map<std::string, Qos> WrittenSince(TimeMs since) const override;
+  Written WrittenSince(TimeMs since) const override;
   TimeMs RemovedBy(std::string_view topic) const override;
   std::unique_ptr<shard::RetainedReader> OpenRemovals() const override;
   shard::RetainedDigest Digest(TimeMs now) override;

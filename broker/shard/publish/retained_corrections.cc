@@ -39,9 +39,12 @@ void RetainedCorrections::ReviewCutOff() {
     return served || !cluster_.IsMine(partition);
   });
   if (connected_at.empty()) return;
-  const RetainedStore& store = *env_.ports.retained;
+  const RetainedStore::Written written =
+      env_.ports.retained->WrittenSince(env_.now - RetainedStore::kRecentMs);
+  if (!written.whole) outdated_.WarnOfForgotten("recent writes");
   routing::SubscriptionTable::Matches matches;
-  for (const auto& [topic, qos] : store.WrittenSince(env_.now - RetainedStore::kRecentMs)) {
+  for (const auto& [topic, write] : written.topics) {
+    const auto [written_at, qos] = write;
     subscriptions_.Match(topic, &matches);
     for (const routing::Subscribers* const subscribers : matches.plain) {
       for (const routing::Subscriber& subscriber : *subscribers) {
@@ -49,8 +52,7 @@ void RetainedCorrections::ReviewCutOff() {
         if (std::min(qos, subscriber.qos()) != Qos::kAtMostOnce || subscriber.no_local()) continue;
         const session::Session& session = sessions_[subscriber.session];
         const auto since = connected_at.find(session.token());
-        if (since != connected_at.end() &&
-            since->second <= store.WrittenAt(topic) + OutdatedTopics::kQuietMs)
+        if (since != connected_at.end() && since->second <= written_at + OutdatedTopics::kQuietMs)
           outdated_.OnAway(topic, session);
       }
     }

@@ -100,14 +100,23 @@ bool OutdatedTopics::IsAway(const session::Session& session) const {
 
 void OutdatedTopics::OnAway(std::string_view topic, const session::Session& session) {
   if (!session.connected()) return Park(topic, session);
-  if (entries_.size() < kMostForQos0 || entries_.contains(topic))
-    Postpone(topic).away.emplace(session.key.partition, session.token());
+  if (entries_.size() >= kMostForQos0 && !entries_.contains(topic))
+    return WarnOfForgotten("topics that wait for a correction");
+  Postpone(topic).away.emplace(session.key.partition, session.token());
+}
+
+void OutdatedTopics::WarnOfForgotten(std::string_view list) {
+  constexpr TimeMs kPauseMs = 60'000;
+  if (env_.now < warn_from_) return;
+  warn_from_ = env_.now + kPauseMs;
+  env_.Log(LogLevel::kWarn, "retained.corrections_forgotten", {{"full", list}});
 }
 
 void OutdatedTopics::Park(std::string_view topic, const session::Session& session) {
   constexpr size_t kOverheadBytes = 200;  // of a session's first topic
   const size_t bytes = topic.size() + kOverheadBytes;
-  if (parked_bytes_ + bytes > kMostParkedBytes) return;
+  if (parked_bytes_ + bytes > kMostParkedBytes)
+    return WarnOfForgotten("topics of offline subscribers");
   Parked& parked =
       parked_.try_emplace({session.key.partition, session.token()}, Parked{env_.now + kAwayMs})
           .first->second;

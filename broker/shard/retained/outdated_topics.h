@@ -99,6 +99,9 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   using CutOff = std::map<Sessions::value_type, TimeMs>;
   CutOff& cut_off() { return cut_off_; }
 
+  // A bound is reached, so a subscriber can keep an outdated value.
+  void WarnOfForgotten(std::string_view list);
+
   // Returns the topics that the partition's sessions would be corrected for, if all were due now.
   std::set<std::string> ListOwedTo(session::PartitionId partition) const;
 
@@ -131,6 +134,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   std::map<Sessions::value_type, Parked> parked_;
   size_t parked_bytes_ = 0;
   TimeMs sweep_at_ = 0;
+  TimeMs warn_from_ = 0;
 };
 
 }  // namespace skein::shard::retained

@@ -17,21 +17,26 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
     return;
   }
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
-  if (Merge(change.message, change.repair) && missed)
-    ReportMissed(change.message, IsLost(*change.message));
+  if (!Merge(change.message, change.repair) || !missed) return;
+  ReportMissed(change.message, IsLost(*change.message));
+  ReportToNextOwners(change.message->topic());
 }
 
 void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup) {
   if (!dedup.repeated || env_.ports.retained->Holds(*message)) return;
   ReportMissed(message, /*lost=*/false);
+  ReportToNextOwners(message->topic());
+}
+
+// Between two owners, no node takes a partition for its own.
+void RetainedFeed::ReportToNextOwners(std::string_view topic) {
   if (env_.ports.placement == nullptr) return;
-  // Between two owners, each of them may take a partition for the other's.
-  PartitionSet moving;
+  PartitionSet unserved;
   for (const routing::Destination to : matches_.destinations) {
-    if (ClusterMap::IsPartition(to) && cluster_.IsMoving(ClusterMap::PartitionOf(to)))
-      moving.Add(ClusterMap::PartitionOf(to));
+    if (ClusterMap::IsPartition(to) && !cluster_.IsSaidToBeServed(ClusterMap::PartitionOf(to)))
+      unserved.Add(ClusterMap::PartitionOf(to));
   }
-  NoteSkipped(message->topic(), moving);
+  NoteSkipped(topic, unserved);
 }
 
 void RetainedFeed::ReportMissed(const mqtt::MessagePtr& message, bool lost) {
@@ -69,7 +74,9 @@ void RetainedFeed::NoteMissed(std::string_view topic, bool lost) {
 
 void RetainedFeed::NoteSkipped(std::string_view topic, const PartitionSet& partitions) {
   partitions.ForEach([&](session::PartitionId partition) {
-    if (skipped_.size() < OutdatedTopics::kMostForQos0) skipped_.emplace(partition, topic);
+    if (skipped_.size() >= OutdatedTopics::kMostForQos0)
+      return outdated_.WarnOfForgotten("topics of partitions that are not served");
+    skipped_.emplace(partition, topic);
     seen_version_ = 0;
   });
 }

@@ -84,6 +84,8 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   // Tells the shards of this node that have subscribers.
   void ReportMissed(const mqtt::MessagePtr& message, bool lost);
+  // Call after that. Tells the owners to come of the partitions that have subscribers.
+  void ReportToNextOwners(std::string_view topic);
   void NoteMissed(std::string_view topic, bool lost);
 
   OutdatedTopics& outdated_;

@@ -5,20 +5,11 @@
 #include <thread>
 
 #include "broker/shard/kernel/memory_watch.h"
+#include "tests/unit/shard/event_names.h"
 #include "tests/unit/shard/transcript.h"
 
 namespace skein::shard::clients {
 namespace {
-
-class Lines : public Logger {
- public:
-  std::vector<std::string> events;
-
- protected:
-  void Write(LogLevel, std::string_view event, std::initializer_list<LogField>) override {
-    events.emplace_back(event);
-  }
-};
 
 TEST(QueueBytesTest, WhatIsNotAcknowledgedCounts) {
   NodeOptions options;
@@ -269,7 +260,7 @@ TEST(PressureTest, OnlyThoseAreEndedThatMuchWaitsFor) {
 }
 
 TEST(MemoryWatchTest, EachPartAboveTheLimitHasItsAction) {
-  Lines log;
+  EventNames log;
   MemoryFigure figure;
   MemoryWatch watch;
   EXPECT_FALSE(watch.Look(1)) << "nobody measures";
@@ -304,7 +295,7 @@ TEST(MemoryWatchTest, EachPartAboveTheLimitHasItsAction) {
 }
 
 TEST(MemoryWatchTest, NoShardWorksWithAStaleFigureWhileAMeasurementIsStalled) {
-  Lines log;
+  EventNames log;
   std::promise<void> stalled;
   std::promise<void> overtaken;
   bool first = true;

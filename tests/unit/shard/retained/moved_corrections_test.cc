@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "tests/unit/shard/event_names.h"
 #include "tests/unit/shard/held_mail.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
@@ -127,6 +128,97 @@ TEST_F(MovedCorrectionsTest, ASubscriberThatADrainHasDisconnectedGetsTheQos0Valu
     wait 1000
     wait 5000
   )");
+}
+
+// The old owner has sealed the partition, and has told the next one what it was owed by then.
+TEST_F(MovedCorrectionsTest, WhatTheOldOwnerLearnsDuringTheMoveReachesTheSubscriber) {
+  Subscribe();
+  Play("wait 5000");
+  node().table_runs = false;
+  Play("give @d2 1\nwait 10");
+  const mqtt::MessagePtr missed = mqtt::Message::Make(
+      {.topic = "c/1", .payload = "new", .retain = true, .received_at = node().now()});
+  node().Bring(0, 1, RetainedChange{.message = missed, .announced = true});
+  node().Bring(0, 2, RetainedChange{.message = missed, .repair = true});
+  node().Settle();
+  node().table_runs = true;
+  Play("wait 10\nwait 1000\nd< publish c/1 new retain\nwait 5000");
+  EXPECT_EQ(owner(), 1);
+}
+
+// The subscriber has had the message, so its repetition only replaces a later value in the store.
+TEST_F(MovedCorrectionsTest, ARepeatedPublishThatIsRetainedDuringTheMoveReachesTheSubscriber) {
+  Subscribe();
+  Play("wait 5000");
+  HeldMail unheard(&node());
+  unheard.Hold([](ShardId from, ShardId, const Mail& mail) {
+    return from == 1 && std::holds_alternative<RowChange>(mail);
+  });
+  Play("give @d2 1\nwait 10");
+  ForwardedPublish repeated{.dedup = {7, /*repeated=*/true}, .retained_at = node().now()};
+  repeated.message = mqtt::Message::Make(
+      {.topic = "c/1", .payload = "again", .retain = true, .received_at = node().now()});
+  node().Bring(0, 1, RetainedChange{.message = repeated.message, .announced = true});
+  node().Bring(0, 2, std::move(repeated));
+  node().Settle();
+  unheard.Deliver();
+  Play("wait 10\nwait 1000\nd< publish c/1 again retain\nwait 5000");
+}
+
+// The failed node has retained the value for one peer only, and its session has not had it.
+TEST(LostCorrectionsTest, WhatANodeLearnsBeforeTheFailoverReachesTheSubscriber) {
+  Transcript transcript({.nodes = 3, .copies = 3});
+  transcript.Play(Script(R"(
+    d> connect id=@d2 keep expiry=100 at=2
+    d< connack
+    d> subscribe 1 c/1 q1
+    d< suback 1 0x01
+    wait 5000
+  )"));
+  Node& node = transcript.node();
+  node.table_runs = false;
+  transcript.Play("crash 2\nd< closed");
+  const mqtt::MessagePtr missed = mqtt::Message::Make({.topic = "c/1",
+                                                       .payload = "new",
+                                                       .qos = Qos::kAtLeastOnce,
+                                                       .retain = true,
+                                                       .received_at = node.now()});
+  node.Bring(1, 0, RetainedChange{.message = missed, .announced = true});
+  node.Bring(0, 1, RetainedChange{.message = missed, .repair = true});
+  node.Settle();
+  node.table_runs = true;
+  transcript.Play(Script(R"(
+    wait 10
+    wait 1000
+    wait 5000
+    d> connect id=@d2 keep expiry=100 at=0
+    d< connack present
+    d< publish c/1 new q1 #20001 retain
+  )"));
+}
+
+TEST(LostCorrectionsTest, TheLogSaysThatMissedValuesAreForgotten) {
+  EventNames log;
+  Transcript transcript({.nodes = 3, .copies = 3, .log = &log});
+  transcript.Play(Script(R"(
+    p> connect id=@p0 keepalive=0 at=0
+    p< connack
+    d> connect id=@d2 keep expiry=9000 at=1
+    d< connack
+    d> subscribe 1 #
+    d< suback 1 0x00
+    crash 1
+    d< closed
+    wait 1000
+  )"));
+  constexpr size_t kTopicBytes = 4'000;
+  size_t bytes = 0;
+  for (; bytes <= OutdatedTopics::kMostParkedBytes && !log.Has("retained.corrections_forgotten");
+       bytes += kTopicBytes)
+    transcript.Play("p> publish - " + std::string(kTopicBytes, 't') + std::to_string(bytes) +
+                    " value retain");
+  EXPECT_TRUE(log.Has("retained.corrections_forgotten"));
+  EXPECT_GT(bytes, OutdatedTopics::kMostParkedBytes * 9 / 10);
 }
 
 // The failed node has the session, or only relays its client.

@@ -30,6 +30,7 @@ TEST(RecentWritesTest, TheOldestWriteGivesWayAtTheBound) {
   for (const char name : {'a', 'b', 'c'})
     recent.Add({.at = 1'000, .key = std::string(RecentWrites::kMostBytes / 3, name)});
   EXPECT_EQ(KeysOf(recent), "bc");
+  EXPECT_EQ(recent.forgotten_until(), 1'000);
 }
 
 }  // namespace
