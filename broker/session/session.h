@@ -30,7 +30,6 @@
 #include "broker/session/store.h"
 
 namespace skein::auth {
-struct WatchedLogin;
 struct Principal;
 }  // namespace skein::auth
 
@@ -49,7 +48,8 @@ struct Will {
   // Of the connection that has left a delayed will. None of these is stored.
   uint16_t listener = 0;
   std::vector<uint64_t> revocation_ids = {};  // see CertificateIdentity
-  std::shared_ptr<const auth::WatchedLogin> login = {};
+  uint64_t login = 0;                         // 0: no shard watches its login, see WillLogins
+  uint16_t login_shard = 0;
 };
 
 // The part of a durable session's queue that is in the store only. While the session is offline

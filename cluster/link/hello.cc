@@ -68,6 +68,7 @@ v1::Hello OwnHello(const PeerNetOptions& options, uint64_t process) {
   hello.set_route_stream(true);
   hello.set_paced_join(true);
   hello.set_qos1_permits(true);
+  hello.set_returns_jobs(true);
   hello.set_retained_syncs(options.syncs);
   hello.set_zone(options.site.zone);
   hello.set_machine(options.site.machine);

@@ -202,6 +202,7 @@ void LinkLoop::OnHello(Stream* stream, StreamState* state, const v1::Hello& hell
   state->paced_join = hello.paced_join();
   state->qos1_permits = hello.qos1_permits();
   state->retained_syncs = hello.retained_syncs() && options_.syncs;
+  state->returns_jobs = hello.returns_jobs();
   state->site = {hello.zone(), hello.machine()};
   state->heartbeat.emplace(&options_, &table_, peer.member.number, hello);
   state->sockets.emplace(&options_, hello, state->ours);
@@ -325,6 +326,7 @@ void LinkLoop::SetUp(StreamState* state) {
   event.paced_join = state->paced_join;
   event.qos1_permits = state->qos1_permits;
   event.retained_syncs = state->retained_syncs;
+  event.returns_jobs = state->returns_jobs;
   event.site = state->site;
   event.same_process =
       std::exchange(peer.process, state->process) == state->process && peer.process != 0;

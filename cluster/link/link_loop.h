@@ -101,6 +101,7 @@ class LinkLoop {
     bool paced_join = false;
     bool qos1_permits = false;
     bool retained_syncs = false;
+    bool returns_jobs = false;
     shard::Site site;
     std::optional<LinkSockets> sockets;
     std::optional<Heartbeat> heartbeat;

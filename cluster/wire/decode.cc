@@ -192,6 +192,11 @@ bool DecodePermit(const v1::RelayPermit& in, Mail* mail) {
   return IsOrigin({in.client_id(), in.user_name()}) && IsName(in.topic());
 }
 
+bool DecodeWillWatch(const v1::WillWatch& in, shard::WillWatch* will) {
+  *will = {in.login(), in.client_id(), in.given_at(), in.delay_seconds()};
+  return IsOrigin({in.client_id(), {}});
+}
+
 bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions, TimeMs now,
                  Mail* mail) {
   switch (letter->kind_case()) {
@@ -202,6 +207,10 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       *mail = shard::RetainedOwed{owed.partition(), owed.topic()};
       return IsTopic(owed.topic());
     }
+    case v1::Letter::kWillWatch:
+      return DecodeWillWatch(letter->will_watch(), &mail->emplace<shard::WillWatch>());
+    case v1::Letter::kWillRevoked:
+      return DecodeWillWatch(letter->will_revoked(), &mail->emplace<shard::WillRevoked>().will);
     case v1::Letter::kRetainedSync:
       *mail = shard::RetainedSync{letter->retained_sync()};
       return true;

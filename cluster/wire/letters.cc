@@ -42,6 +42,10 @@ struct Encoder {
     letter.mutable_retained_owed()->set_partition(owed.partition);
     letter.mutable_retained_owed()->set_topic(std::move(owed.topic));
   }
+  void operator()(shard::WillWatch& will) const { Put(will, letter.mutable_will_watch()); }
+  void operator()(shard::WillRevoked& revoked) const {
+    Put(revoked.will, letter.mutable_will_revoked());
+  }
   void operator()(shard::RetainedSync& sync) const { letter.set_retained_sync(sync.round); }
   void operator()(shard::RetainedSynced& synced) const {
     letter.mutable_retained_synced()->set_round(synced.round);
@@ -190,6 +194,12 @@ struct Encoder {
     out->set_data(login.data);
     out->set_resume_hops(login.resume_hops);
     out->set_resume_will(login.resume_will);
+  }
+  static void Put(const shard::WillWatch& will, v1::WillWatch* out) {
+    out->set_login(will.login);
+    out->set_client_id(will.client_id);
+    out->set_given_at(will.given_at);
+    out->set_delay_seconds(will.delay_seconds);
   }
   static void Put(const CertificateIdentity& identity, v1::Certificate* out) {
     out->set_common_name(identity.common_name);

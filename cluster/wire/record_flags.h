@@ -26,6 +26,8 @@ inline constexpr uint32_t kOriginFollows = uint32_t{1} << 31;
 // In the number of the shards that a group's message has tried (cluster version 3).
 inline constexpr uint32_t kSearchedFollows = uint32_t{1} << 31;
 inline constexpr uint32_t kConcluded = uint32_t{1} << 30;
+inline constexpr uint32_t kQueueFollows = uint32_t{1}
+                                          << 29;  // needs `returns_jobs`; there is no trail
 
 // Of an answer and of what is said of a relay.
 inline constexpr uint8_t kRefused = 1;

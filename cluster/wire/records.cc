@@ -67,7 +67,12 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
   writer->PutText(message.topic());
 }
 
-void PutTrail(const shard::GroupTrail* trail, Writer* writer) {
+void PutTrail(const ForwardedPublish& publish, Writer* writer) {
+  if (publish.scope.queue != shard::kNoPartition) {
+    writer->Put(kQueueFollows);
+    return writer->Put(static_cast<uint8_t>(publish.scope.queue));
+  }
+  const shard::GroupTrail* const trail = publish.trail.get();
   if (trail == nullptr) return writer->Put(uint32_t{0});
   writer->Put(static_cast<uint32_t>(trail->tried.size()) | (trail->concluded ? kConcluded : 0) |
               (trail->searched.empty() ? 0 : kSearchedFollows));
@@ -106,7 +111,7 @@ struct RecordEncoder {
       writer.Put(static_cast<uint32_t>(publish.groups.size()));
       for (const std::string& group : publish.groups)
         writer.PutText(group);
-      PutTrail(publish.trail.get(), &writer);
+      PutTrail(publish, &writer);
     }
     if ((flags & kRetained) != 0) writer.Put(publish.retained_at);
     if (age > 0) return writer.Put(static_cast<uint8_t>(age));
@@ -262,6 +267,11 @@ bool TakeGroups(Reader* reader, uint32_t partitions, ForwardedPublish* publish) 
   }
   const auto head = reader->Take<uint32_t>();
   if (head == 0) return reader->ok();
+  if (head == kQueueFollows) {
+    publish->scope.queue = reader->Take<uint8_t>();
+    return reader->ok() && publish->scope.queue < partitions && publish->groups.size() == 1 &&
+           publish->scope.empty();
+  }
   publish->trail = std::make_unique<shard::GroupTrail>();
   publish->trail->concluded = (head & kConcluded) != 0;
   for (uint32_t left = head & ~(kConcluded | kSearchedFollows); left > 0; --left) {

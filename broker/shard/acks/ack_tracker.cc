@@ -31,12 +31,12 @@ void AckTracker::Erase(PublicationId number) {
   publications_.Erase(number);
 }
 
-AnswerToken AckTracker::AddPart(PublicationId number, ShardAddress to,
-                                const PartitionSet& partitions,
+AnswerToken AckTracker::AddPart(PublicationId number, ShardAddress to, const DeliveryScope& scope,
                                 const std::vector<std::string>& groups) {
   Publication& publication = At(number);
   ++publication.open;
-  partitions.ForEach([this](session::PartitionId id) { cluster_.CountSent(id); });
+  scope.partitions.ForEach([this](session::PartitionId id) { cluster_.CountSent(id); });
+  if (scope.queue != kNoPartition) cluster_.CountSent(scope.queue);
   // Those that have answered make room.
   const auto answered = std::find_if(publication.parts.begin(), publication.parts.end(),
                                      [](const Part& each) { return !each.at && !each.abandoned; });
@@ -45,20 +45,14 @@ AnswerToken AckTracker::AddPart(PublicationId number, ShardAddress to,
   Part& part = publication.parts[index];
   part.at = to;
   part.sent_at = cluster_.moves();
-  part.partitions = partitions;
+  part.partitions = scope.partitions;
+  part.queue = scope.queue;
   if (!groups.empty() || !part.groups.empty()) part.groups = groups;
   return TokenOf(number, index + 1);
 }
 
-void AckTracker::AddQueue(AnswerToken part, session::PartitionId partition) {
-  const auto token = static_cast<uint64_t>(part);
-  At(PublicationId{token / kParts}).parts[(token % kParts) - 1].queues.push_back(partition);
-  cluster_.CountSent(partition);
-}
-
 void AckTracker::Close(Part* part) {
-  for (; !part->queues.empty(); part->queues.pop_back())
-    cluster_.CountAnswered(part->queues.back(), part->sent_at);
+  if (part->queue != kNoPartition) cluster_.CountAnswered(part->queue, part->sent_at);
   part->partitions.ForEach(
       [&](session::PartitionId id) { cluster_.CountAnswered(id, part->sent_at); });
   part->at = ShardAddress();
@@ -112,17 +106,21 @@ void AckTracker::OnPartDone(ShardAddress from, const PublishDone& done) {
   const size_t index = static_cast<uint64_t>(done.token) % kParts;
   Publication* const publication = Find(number);
   if (publication == nullptr) return;
-  if (index > 0) {
-    if (index > publication->parts.size()) return;
-    Part& part = publication->parts[index - 1];
-    if (part.at != from) return;  // it was taken back when the link broke
-    Close(&part);
+  if (index > publication->parts.size()) return;
+  Part* const part = index == 0 ? nullptr : &publication->parts[index - 1];
+  if (part != nullptr) {
+    if (part->at != from) return;  // it was taken back when the link broke
+    Close(part);
   }
   done.unserved.ForEach([this](session::PartitionId id) { cluster_.NoteStopped(id); });
   const bool again = publication->stored && !done.unserved.empty();
   if (!again && !done.unserved.empty()) {
-    HoldQueue::Entry& entry = Hold(number);
-    done.unserved.ForEach([&](session::PartitionId id) { hold_.Add(&entry, id); });
+    if (part != nullptr && part->queue != kNoPartition) {
+      HoldJob(number, *part);
+    } else {
+      HoldQueue::Entry& entry = Hold(number);
+      done.unserved.ForEach([&](session::PartitionId id) { hold_.Add(&entry, id); });
+    }
   }
   Answered(number, done.refused || again);
 }
@@ -231,7 +229,7 @@ void AckTracker::CheckInvariants() const {
         counts[id].settling += part.sent_at < cluster_.partition(id).moved_at ? 1 : 0;
       };
       part.partitions.ForEach(count);
-      std::ranges::for_each(part.queues, count);
+      if (part.queue != kNoPartition) count(part.queue);
     }
     SKEIN_CHECK(publication.open > 0 && publication.open >= unanswered)
         << static_cast<uint64_t>(number);

@@ -36,7 +36,7 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
     uint64_t sent_at = 0;  // ClusterMap::moves() then
     PartitionSet partitions;
     std::vector<std::string> groups;
-    std::vector<session::PartitionId> queues;  // see AddQueue()
+    session::PartitionId queue = kNoPartition;  // see DeliveryScope
     // Its link broke. The answer may still come on the next one, so its token is not used again.
     bool abandoned = false;
   };
@@ -102,11 +102,8 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
 
   // Another shard is about to be sent a part: returns the token that it answers with, which is the
   // publication's number and which of its parts (0: the opener's).
-  AnswerToken AddPart(PublicationId number, ShardAddress to, const PartitionSet& partitions,
+  AnswerToken AddPart(PublicationId number, ShardAddress to, const DeliveryScope& scope,
                       const std::vector<std::string>& groups);
-  // The part has a job for an ordered queue in that partition. If the partition moves, later
-  // messages wait for the part's answer, as they do for its own partitions.
-  void AddQueue(AnswerToken part, session::PartitionId partition);
   // One of the answers is there.
   void Answered(PublicationId number, bool refused);
   // What is held of it, counted as one answer more to come. Holds until the next call.
@@ -123,6 +120,12 @@ class AckTracker final : public Module, private Uses<Env, ClusterMap, Journal, P
   }
   // What a shard says of its part. What it did not serve is held.
   void OnMail(ShardAddress from, PublishDone done);
+
+  // Holds the part's job again, behind this shard's earlier ones for its ordered queue.
+  void HoldJob(PublicationId number, const Part& part) {
+    hold_.Add(&Hold(number),
+              {.partition = part.queue, .text = part.groups.front(), .in_order = true});
+  }
 
   // A peer is gone: what its shards had not answered, in the order of the publications. Each is
   // closed as a part; the caller sees to what was in it, and then calls Answered().

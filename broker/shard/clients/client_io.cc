@@ -182,6 +182,7 @@ Peer ClientIo::PeerOf(const Connection& connection) const {
   if (!connection.edge || transport == nullptr) return peer;
   const auto& relay = static_cast<const RelayTransport&>(*transport);
   peer.edge_listener = relay.listener();
+  peer.relay = relay.relay();
   if (relay.last_routed.number == connection.traffic.messages_in)
     peer.routed_topic = relay.last_routed.topic;
   return peer;

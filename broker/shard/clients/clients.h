@@ -26,11 +26,12 @@ class Clients final : public Module,
   static constexpr size_t kRecheckSlice = 500;
 
   Clients(Uses uses, PacketReader* reader, Lifecycle* lifecycle, publish::Deliverer* deliverer,
-          Backlogs* backlogs, EdgeRouter* router, EdgePermits* permits, Dismissals* dismissals)
+          Backlogs* backlogs, EdgeRouter* router, EdgePermits* permits, Dismissals* dismissals,
+          WillLogins* will_logins)
       : Uses(uses),
         shedder_(uses),
         io_(uses, reader, lifecycle, deliverer, backlogs),
-        relays_(uses, router),
+        relays_(uses, router, will_logins),
         relayed_(uses, lifecycle, &io_, &shedder_, permits, dismissals) {}
 
   LoadShedder& shedder() { return shedder_; }

@@ -181,6 +181,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   session->asks_about_topics = connection.asks_about_topics = grant.asks_about_topics;
   manager_.CountForUser(session);
   session->access_epoch = permissions_.epoch();
+  if (session->will != nullptr) wills_.logins().OnWillEnd(*session->will);
   if (!connection.resumes) session->will.reset();
   std::optional<session::WillRecord> will;
   if (const session::Will* const kept = session->will.get())
@@ -194,8 +195,10 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
     session->will = std::make_unique<session::Will>(
         session::Will{will->message, will->delay_seconds, will->trusted});
   }
-  if (will && will->delay_seconds > 0)
-    access_.NoteCredentials(connection, grant, session->will.get());
+  if (will && will->delay_seconds > 0 && session->durable()) {
+    access_.NoteCertificate(connection, session->will.get());
+    wills_.logins().OnConnected(connection, grant, session);
+  }
   journal_.Record(*session,
                   session::Connected{grant.client_id, terms.expiry_seconds, session->version,
                                      std::move(will), std::string(session->user_name()),
@@ -312,6 +315,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   if (connection.session == kNoSession) return;
   history_.Depart(connection, why, detail);
   logins().End(connection);
+  wills_.logins().OnDisconnected(connection);
   env_.stats.disconnects.Add(why);
   env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);

@@ -195,6 +195,7 @@ struct Relay {
   ClientSide client_side = ClientSide::kConnected;
   OwnerSide owner_side = OwnerSide::kServing;
   Input input = Input::kOpen;
+  bool answered = false;  // the owner has sent bytes for the client
   bool read_armed = true;
   bool write_armed = false;
 };

@@ -66,8 +66,10 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
           env_.ports.authenticator->AuthenticatorOf(open.listener, relay.user_name, relay.proof);
     }
     relay.watched = std::move(open.login->grant.watched);
-    if (relay.watched != nullptr)
+    if (relay.watched != nullptr) {
       relay.expires_at = open.login->grant.expires_at = relay.watched->expires_at;
+      will_logins_.OnRelayBegin(relay.id, relay.watched);
+    }
   }
   const uint64_t opening = open.unread.size();
   relay.sent = opening;
@@ -248,6 +250,7 @@ void Relays::Close(Relay* relay, bool tell) {
 
 void Relays::Free(Relay* relay) {
   env_.stats.relays.Add(-1);
+  will_logins_.OnRelayEnd(relay->id, relay->answered);
   const auto slot = relay->slot();
   relays_[slot].reset();
   free_.push_back(slot);
@@ -322,6 +325,7 @@ void Relays::OnData(ShardAddress from, const RelayData& data) {
   if (relay == nullptr || relay->left()) return;
   if (relay->out.size() - relay->inserted + data.bytes.size() > kRelayWindow)
     return env_.ports.refuse_peer(from, "bytes for a client without credit");
+  relay->answered = true;
   router_.OnOutput(relay, data.bytes);
   Serve(relay);
 }

@@ -16,15 +16,17 @@
 #include "broker/shard/clients/listeners.h"
 #include "broker/shard/clients/relay.h"
 #include "broker/shard/clients/sockets.h"
+#include "broker/shard/clients/will_logins.h"
 #include "broker/shard/kernel/services.h"
 
 namespace skein::shard::clients {
 
 class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
  public:
-  Relays(Uses uses, EdgeRouter* router)
+  Relays(Uses uses, EdgeRouter* router, WillLogins* will_logins)
       : Uses(uses),
         router_(*router),
+        will_logins_(*will_logins),
         sockets_(*env_.ports.sockets),
         listeners_(*env_.ports.listeners) {}
 
@@ -96,6 +98,7 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   void Free(Relay* relay);
 
   EdgeRouter& router_;
+  WillLogins& will_logins_;
   Sockets& sockets_;
   Listeners& listeners_;
   EdgeRouter::RelayTable relays_;

@@ -49,7 +49,8 @@ void RestorePacketId(const Env& env, const session::SessionImage& image, Session
 
 void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_waits_until) {
   session.connection = Session::kOffline;
-  if (!want_will) session.will.reset();
+  if (!want_will && session.will != nullptr)
+    wills_.logins().OnWillEnd(*std::exchange(session.will, nullptr));
   if (!session.durable()) return End(session, {});
   retained::NoteUnloaded(session);
   NoteIfCutOff(session);

@@ -64,6 +64,7 @@ bool Wills::IsBeyondBound(std::string_view topic) {
 mqtt::MessagePtr Wills::TakeAllowed(session::Session* session) {
   const std::unique_ptr<session::Will> will = std::move(session->will);
   if (will == nullptr) return {};
+  logins_.OnWillEnd(*will);
   const mqtt::Message& given = *will->message;
   const size_t prefix = std::min(env_.tenants.PrefixOf(*session).size(), given.topic().size());
   const bool allowed = !IsBeyondBound(given.topic().substr(prefix)) &&

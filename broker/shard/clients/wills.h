@@ -20,6 +20,7 @@
 #include "broker/mqtt/packets.h"
 #include "broker/shard/clients/edge_permits.h"
 #include "broker/shard/clients/persisted_wills.h"
+#include "broker/shard/clients/will_logins.h"
 #include "broker/shard/kernel/access.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/dispatcher.h"
@@ -54,7 +55,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   };
 
   Wills(Uses uses, Access* access, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
-        retained::RetainedFeed* feed, ClientEntries* entries, EdgePermits* permits)
+        retained::RetainedFeed* feed, ClientEntries* entries, EdgePermits* permits,
+        WillLogins* logins)
       : Uses(uses),
         access_(*access),
         dispatcher_(*dispatcher),
@@ -62,6 +64,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
         feed_(*feed),
         entries_(*entries),
         permits_(*permits),
+        logins_(*logins),
         persisted_(uses, entries) {}
 
   // The session's will is due, if it has one; it has none afterwards.
@@ -108,6 +111,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   // The record of the last will that waits for the copies.
   session::Lsn last_kept() const { return last_kept_; }
   PersistedWills& persisted() { return persisted_; }
+  WillLogins& logins() { return logins_; }
 
   // True, and counted: the topic of a will is beyond a bound.
   bool IsBeyondBound(std::string_view topic);
@@ -167,6 +171,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   retained::RetainedFeed& feed_;
   ClientEntries& entries_;
   EdgePermits& permits_;
+  WillLogins& logins_;
   PersistedWills persisted_;
   session::Lsn last_kept_ = {};
   bool begun_ = false;

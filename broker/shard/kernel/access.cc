@@ -243,9 +243,7 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
   return CheckPublish(Of(session), WillActions(retain), topic, connection);
 }
 
-void Access::NoteCredentials(const Connection& connection, const auth::Grant& grant,
-                             session::Will* will) const {
-  will->login = grant.watched;
+void Access::NoteCertificate(const Connection& connection, session::Will* will) const {
   const CertificateIdentity* const certificate = connections_.peer(connection).certificate;
   if (certificate == nullptr) return;
   will->listener = connection.listener;
@@ -267,7 +265,6 @@ const char* Access::WhyRevoked(const Session& session) const {
 
 const char* Access::WhyVoid(const Session& session, const session::Will& will) const {
   if (const char* const why = WhyRevoked(session)) return why;
-  if (will.login != nullptr && will.login->revoked) return auth::kLoginRevoked;
   for (const uint64_t id : will.revocation_ids) {
     if (env_.ports.authenticator->IsCertificateRevoked(will.listener, id))
       return "the certificate has been revoked";
@@ -297,9 +294,13 @@ bool Access::HasLostKey(const Session& session) const {
 }
 
 void Access::DropRevokedWill(Session& session) {
-  const char* const why = HasLostKey(session) ? "the pre-shared key has been removed or changed"
-                                              : WhyVoid(session, *session.will);
-  if (why == nullptr) return;
+  const char* const why = HasLostKey(session)
+                              ? "the key or the password has been removed or changed"
+                              : WhyVoid(session, *session.will);
+  if (why != nullptr) DropWillFor(session, why);
+}
+
+void Access::DropWillFor(Session& session, const char* why) {
   RefuseWill(Of(session), *session.will->message, why);
   DropWill(session);
 }

@@ -26,6 +26,7 @@ struct Peer {
   // A relayed client's listener at its edge. Lives as long as the connection.
   std::string_view edge_listener = {};
   std::string_view routed_topic = {};  // of its last PUBLISH, if the edge has reported that
+  uint64_t relay = 0;                  // its id at the edge
   std::string_view psk_identity = {};  // empty: none, or relayed. Lives as long as the connection.
 };
 

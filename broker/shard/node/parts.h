@@ -95,7 +95,7 @@ class Parts {
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
-        closes_, own_mail_, questions_, admission_, reader_,
+        closes_, will_logins_, own_mail_, questions_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
         tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_letters_, full_queues_,
         clients_, drain_);
@@ -221,8 +221,9 @@ class Parts {
   groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
-  clients::Wills wills_{uses_,  &access_,  &dispatcher_,  &tracker_,
-                        &feed_, &entries_, &edge_permits_};
+  clients::WillLogins will_logins_{uses_, &access_};
+  clients::Wills wills_{uses_,  &access_,  &dispatcher_,   &tracker_,
+                        &feed_, &entries_, &edge_permits_, &will_logins_};
   clients::HeldWills held_wills_{uses_, &wills_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Presence presence_{uses_, &wills_, &claims_, &entries_};
@@ -316,8 +317,8 @@ class Parts {
   partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
                                            &handover_, &lifecycle_, &catalog_,   &modules_};
   clients::EdgeRouter edge_router_{uses_, &intake_, &dispatcher_, &reader_, &rates_};
-  clients::Clients clients_{uses_,      &reader_,      &lifecycle_,    &deliverer_,
-                            &backlogs_, &edge_router_, &edge_permits_, &dismissals_};
+  clients::Clients clients_{uses_,         &reader_,       &lifecycle_,  &deliverer_,  &backlogs_,
+                            &edge_router_, &edge_permits_, &dismissals_, &will_logins_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};
   clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
   clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};

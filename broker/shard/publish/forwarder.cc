@@ -48,13 +48,12 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
     mail.message = message;
     mail.dedup = dedup;
     if (trail != nullptr) mail.trail = std::make_unique<GroupTrail>(std::move(*trail));
-    if (number != kNoPublication) {
-      mail.token = tracker_.AddPart(number, part.to, part.scope.partitions, part.groups);
-      for (const PartitionId partition : part.queues)
-        tracker_.AddQueue(mail.token, partition);
-    }
+    if (number != kNoPublication)
+      mail.token = tracker_.AddPart(number, part.to, part.scope, part.groups);
     mail.scope = part.scope;
     mail.scope.resumed = cluster_.Resume(part.scope.partitions);
+    if (part.scope.queue != kNoPartition) [[unlikely]]
+      AskToReturnJob(part.to, &mail);
     if (!part.groups.empty()) mail.groups = part.groups;
     mail.retained_at = part.retained_at;
   };
@@ -65,6 +64,17 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
   ForwardedPublish mail;
   fill(mail);
   OnMail(part.to, std::move(mail));
+}
+
+// Without that, the receiver passes the job on, and later ones can overtake it.
+[[gnu::noinline]] void Forwarder::AskToReturnJob(ShardAddress to, ForwardedPublish* mail) {
+  if (mail->token == kNoToken || !cluster_.other(to).returns_jobs) {
+    mail->scope.queue = kNoPartition;
+    return;
+  }
+  PartitionSet queue;
+  queue.Add(mail->scope.queue);
+  mail->scope.resumed = cluster_.Resume(queue);
 }
 
 void Forwarder::Send(const Plan& plan, const mqtt::MessagePtr& message, const DedupId& dedup,
@@ -117,11 +127,7 @@ bool Forwarder::SendToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
     if (!dedup.repeated) to = search_.Choose(GroupDedupId(dedup.id, group), *route, trail, *to);
   }
   const PartitionId partition = ClusterMap::PartitionOf(*to);
-  // Earlier jobs that this shard passes on to an ordered queue may still be held.
-  const bool follows = number != kNoPublication && ClusterMap::IsPartition(*to) &&
-                       cluster_.partition(partition).held > 0 && !cluster_.IsHere(partition) &&
-                       groups::IsOrderedQueue(env_, group);
-  if (search_.Answers(*to) && !follows) {
+  if (search_.Answers(*to)) {
     SendGroupPart(cluster_.ShardOf(*to), group, message, dedup, number, std::move(trail));
   } else if (number != kNoPublication && (planner_.WaitsFor(partition, *message) ||
                                           IsJob(env_.options.queues, group, *message))) {
@@ -162,12 +168,15 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
 PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) {
   PartitionSet unserved;
   PartitionSet& partitions = mail->scope.partitions;
-  if (partitions.empty()) return unserved;
+  const PartitionId queue = mail->scope.queue;
+  if (partitions.empty() && queue == kNoPartition) return unserved;
   PartitionSet& stopped = cluster_.other(from).stopped;
   mail->scope.resumed.ForEach([&](PartitionId partition) { stopped.Remove(partition); });
-  partitions.ForEach([&](PartitionId partition) {
+  const auto check = [&](PartitionId partition) {
     if (!cluster_.IsServedHere(partition) || stopped.Has(partition)) unserved.Add(partition);
-  });
+  };
+  queue == kNoPartition ? partitions.ForEach(check) : check(queue);
+  if (queue != kNoPartition && !unserved.empty()) mail->groups.clear();
   unserved.ForEach([&](PartitionId partition) {
     partitions.Remove(partition);
     if (mail->token != kNoToken) stopped.Add(partition);
@@ -246,9 +255,12 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
         HoldQueue::Entry& entry = tracker_.Hold(number);
         part.partitions.ForEach([&](PartitionId partition) { hold_.Add(&entry, partition); });
       }
-      // Somebody else of each group gets it.
-      for (const std::string& group : part.groups)
-        SendToGroup(message, dedup, number, group, {});
+      if (part.queue != kNoPartition) {
+        tracker_.HoldJob(number, part);
+      } else {  // somebody else of each group gets it
+        for (const std::string& group : part.groups)
+          SendToGroup(message, dedup, number, group, {});
+      }
     }
     if (!stored) doubtful_.AddIfInDoubt(number);
     tracker_.Answered(number, stored);

@@ -101,6 +101,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   }
   void SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
                 PublicationId number, GroupTrail* trail = nullptr);
+  void AskToReturnJob(ShardAddress to, ForwardedPublish* mail);
   // Takes out of its scope what this shard does not serve, or not before something that comes
   // again.
   PartitionSet TakeUnserved(ShardAddress from, ForwardedPublish* mail);

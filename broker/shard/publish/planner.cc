@@ -13,8 +13,9 @@ using session::PartitionId;
 
 Planner::Part& Planner::PartFor(ShardAddress to) {
   if (to == cluster_.self()) return plan_.here;
-  const auto found = std::find_if(plan_.parts.begin(), plan_.parts.end(),
-                                  [to](const Part& part) { return part.to == to; });
+  const auto found = std::find_if(plan_.parts.begin(), plan_.parts.end(), [to](const Part& part) {
+    return part.to == to && part.scope.queue == kNoPartition;
+  });
   if (found != plan_.parts.end()) return *found;
   Part& part = plan_.parts.emplace_back();
   part.to = to;
@@ -86,9 +87,9 @@ void Planner::PlanPartition(PartitionId partition, const mqtt::Message& message)
 }
 
 void Planner::PlanQueue(PartitionId partition, std::string_view group) {
-  Part& part = PartFor(cluster_.OwnerShard(partition));
-  part.groups.emplace_back(group);
-  part.queues.push_back(partition);
+  const ShardAddress owner = cluster_.OwnerShard(partition);
+  if (owner == cluster_.self()) return plan_.here.groups.push_back(std::string(group));
+  plan_.parts.push_back({owner, {.queue = partition}, {std::string(group)}});
 }
 
 void Planner::PlanGroup(const routing::RouteTable::SharedRoute& route,

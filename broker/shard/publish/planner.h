@@ -38,9 +38,8 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
     ShardAddress to;
     DeliveryScope scope;
     std::vector<std::string> groups;
-    TimeMs retained_at = 0;                         // see ForwardedPublish
-    bool awaited = true;                            // false: a node that starts only retains it
-    std::vector<session::PartitionId> queues = {};  // see AckTracker::AddQueue()
+    TimeMs retained_at = 0;  // see ForwardedPublish
+    bool awaited = true;     // false: a node that starts only retains it
   };
   struct Plan {
     std::vector<Part> parts;  // of other shards
@@ -61,7 +60,6 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
       here.scope.all = here.scope.transient = false;
       here.scope.partitions.Clear();
       here.groups.clear();
-      here.queues.clear();
       all_here = true;
       held.Clear();
       held_groups.clear();
@@ -101,7 +99,8 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   // --- for a plan that the caller makes itself
   Plan& plan() { return plan_; }
   Part& PartFor(ShardAddress to);
-  // Plans a job for the ordered queue in that partition.
+  // Plans a job for the ordered queue in that partition. Another shard gets it as a part of its
+  // own.
   void PlanQueue(session::PartitionId partition, std::string_view group);
   // True if the message is held while the partition is not served.
   bool WaitsFor(session::PartitionId partition, const mqtt::Message& message) const {

@@ -40,6 +40,7 @@ struct LinkUp {
   bool paced_join = false;              // the peer speaks the protocol of docs/adr/0054
   bool qos1_permits = false;            // as an edge, the peer routes only QoS 1 (docs/adr/0044)
   bool retained_syncs = false;          // both ends speak that of docs/adr/0058
+  bool returns_jobs = false;            // the peer knows DeliveryScope::queue
   Site site = {};
 };
 

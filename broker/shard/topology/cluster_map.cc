@@ -19,7 +19,7 @@ ClusterMap::ClusterMap(const ShardOptions& options, Partitions* own)
   table_.resize(ShardAddress(node_, shards_).index());
   for (ShardId shard = 0; shard < shards_; ++shard) {
     Other& other = table_[ShardAddress(node_, shard).index()];
-    other.up = other.routes_known = true;
+    other.up = other.routes_known = other.returns_jobs = true;
   }
   for (PartitionId id = 0; id < partitions_.size(); ++id)
     partitions_[id].row = options.table[id];
@@ -103,6 +103,11 @@ void ClusterMap::SetRetainedSyncs(NodeNumber node, Site site) {
   for (ShardId shard = 0; shard < ShardsOf(node); ++shard)
     other({node, shard}).retained_syncs = true;
   sites_[node] = std::move(site);
+}
+
+void ClusterMap::SetReturnsJobs(NodeNumber node) {
+  for (ShardId shard = 0; shard < ShardsOf(node); ++shard)
+    other({node, shard}).returns_jobs = true;
 }
 
 bool ClusterMap::IsInSync(PartitionId id, NodeNumber node) const {

@@ -59,6 +59,7 @@ class ClusterMap {
     bool paced_join = false;      // see LinkUp
     bool qos1_permits = false;    // see LinkUp
     bool retained_syncs = false;  // see LinkUp
+    bool returns_jobs = false;    // see LinkUp
     bool skipped = false;         // its node starts, and no acknowledgement waits for it
     bool routes_known = false;    // all that it had when its link came up
     bool resyncing = false;       // it tells its routes again
@@ -96,6 +97,8 @@ class ClusterMap {
   void SetRetainedSyncs(NodeNumber node, Site site);
   // Needs this node or such a peer.
   const Site& SiteOf(NodeNumber node) const { return sites_.at(node); }
+  // For a peer that is up, and whose link has LinkUp::returns_jobs.
+  void SetReturnsJobs(NodeNumber node);
   // See routes::Enlistment: this shard skips a peer, or no longer; and no peer skips this node.
   void SetSkipped(NodeNumber node, bool skipped);
   void SetEnlisted() { enlisted_ = true; }

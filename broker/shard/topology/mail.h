@@ -168,6 +168,9 @@ struct DedupId {
 struct DeliveryScope {
   bool all = false;  // for all that match: nobody names partitions where none can move
   bool transient = false;
+  // The only group is an ordered queue in this partition. A receiver that does not serve it returns
+  // the job as `unserved`, and does not pass it on. Needs LinkUp::returns_jobs.
+  session::PartitionId queue = kNoPartition;
   PartitionSet partitions;  // durable sessions of these
   // Of these the receiver has not served some publishes; the sender knows it, and sends all of them
   // again from here on. Until then the receiver takes nothing for them, so that order holds.
@@ -459,19 +462,30 @@ struct RelayTraffic {
   std::string last_topic = {};  // empty: that of the last permit
 };
 
+// To the shard that has a client's socket: this will of the login can wait so long. See WillLogins.
+struct WillWatch {
+  uint64_t login = 0;
+  std::string client_id = {};
+  TimeMs given_at = 0;         // by the clock of the session's owner; it names the will
+  uint32_t delay_seconds = 0;  // 0: the will has ended
+};
+// Back to the session's present owner, which answers that the will has ended.
+struct WillRevoked {
+  WillWatch will;
+};
+
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.
 struct CatalogMail {
   std::string bytes;
 };
 
-using Mail =
-    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
-                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
-                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
-                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
-                 RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
-                 PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
-                 RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
-                 LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport>;
+using Mail = std::variant<
+    std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset, RouteReady,
+    RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange, RetainedDigestMail,
+    RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer,
+    ClientClaim, ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker, GroupOffer,
+    GroupAnswer, PayloadWanted, PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace,
+    RouteEnlistment, RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
+    LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport, WillWatch, WillRevoked>;
 
 }  // namespace skein::shard

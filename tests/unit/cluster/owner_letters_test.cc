@@ -1,6 +1,7 @@
 // What the next owner of a partition is told, as bytes and back.
 #include <gtest/gtest.h>
 
+#include <tuple>
 #include <variant>
 
 #include "cluster/wire/letters.h"
@@ -32,6 +33,20 @@ TEST(OwnerLettersTest, TheReleaseOfAClaimThatWasNeverGranted) {
       shard::ClientRelease{.id = 3, .client_id = "c", .ended_at = 8, .connected_at = 7};
   ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
   EXPECT_EQ(std::get<shard::ClientRelease>(mail).connected_at, 7);
+}
+
+TEST(OwnerLettersTest, AWillAndItsRevocationKeepTheirFields) {
+  const shard::WillWatch will{uint64_t{1} << 63, "c", 1'000, 60};
+  const auto expect_same = [&will](const shard::WillWatch& got) {
+    EXPECT_EQ(std::tie(got.login, got.client_id, got.given_at, got.delay_seconds),
+              std::tie(will.login, will.client_id, will.given_at, will.delay_seconds));
+  };
+  shard::Mail mail = will;
+  ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
+  expect_same(std::get<shard::WillWatch>(mail));
+  mail = shard::WillRevoked{will};
+  ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
+  expect_same(std::get<shard::WillRevoked>(mail).will);
 }
 
 }  // namespace

@@ -35,5 +35,26 @@ TEST(TrailTest, KeepsItsBytesAndNamesOnlyPartitionsThatExist) {
   EXPECT_TRUE(trail.concluded && trail.searched.Has(7));
 }
 
+TEST(TrailTest, AJobNamesThePartitionOfItsOrderedQueue) {
+  const auto round_trip = [](std::vector<std::string> groups, uint32_t partitions) {
+    shard::Mail mail = shard::ForwardedPublish{.message = mqtt::Message::Make({.topic = "t"}),
+                                               .scope = {.queue = 7},
+                                               .groups = std::move(groups)};
+    std::string bytes;
+    EncodeRecord(&mail, 0, 0, nullptr, &bytes);
+    EXPECT_NE(bytes.find("$share/g/t\0\0\0\x20\x07"sv), std::string::npos);
+    ShardId to = 0;
+    std::string why;
+    shard::SharedMessages shared;
+    const shard::Decoded decoded =
+        DecodeRecord(bytes.substr(sizeof(uint32_t)), 1, partitions, 0, &shared, &to, &mail, &why);
+    return decoded == shard::Decoded::kOk ? std::get<shard::ForwardedPublish>(mail).scope.queue
+                                          : shard::kNoPartition;
+  };
+  EXPECT_EQ(round_trip({"$share/g/t"}, 8), 7U);
+  EXPECT_EQ(round_trip({"$share/g/t"}, 7), shard::kNoPartition);
+  EXPECT_EQ(round_trip({"$share/h/t", "$share/g/t"}, 8), shard::kNoPartition);
+}
+
 }  // namespace
 }  // namespace skein::cluster

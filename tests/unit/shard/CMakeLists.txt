@@ -30,12 +30,12 @@ skein_test(shard_test
     publish/retained_quorum_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/upgrade_qos0_test.cc
     publish/late_mail_test.cc publish/work_test.cc
     jobs/job_failures_test.cc jobs/job_puller_test.cc jobs/lanes_test.cc jobs/ordered_queue_test.cc jobs/shared_backlog_test.cc
-    jobs/job_isolation_test.cc jobs/work_queue_test.cc
+    jobs/job_isolation_test.cc jobs/ordered_arrival_test.cc jobs/work_queue_test.cc
     clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/crossing_test.cc
     clients/declared_queues_test.cc clients/edge_permits_test.cc clients/edge_qos0_test.cc clients/edge_router_test.cc clients/edge_test.cc
     clients/last_input_test.cc clients/listeners_test.cc clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc
     clients/rate_test.cc clients/recheck_test.cc clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
-    clients/held_wills_test.cc clients/late_wills_test.cc
+    clients/held_wills_test.cc clients/late_wills_test.cc clients/will_logins_test.cc
     quotas/connector_quota_test.cc quotas/heavy_users_test.cc quotas/queue_quota_test.cc quotas/queue_refusal_test.cc
     quotas/full_dead_letters_test.cc quotas/more_room_test.cc quotas/shared_queue_test.cc
     partition/catch_up_test.cc partition/failover_test.cc partition/gentle_move_test.cc partition/move_test.cc

@@ -55,6 +55,8 @@ auth::Decision ScriptedAuthenticator::Begin(const auth::ConnectRequest& request,
     grant.rules = token_rules;
     grant.expires_at = token_expires_at;
   }
+  if (user == "watched")
+    grant.watched = watched.emplace_back(std::make_shared<auth::WatchedLogin>());
   if (user.starts_with("for-")) grant.client_id = user.substr(4);
   return auth::Decision::Allow(std::move(grant));
 }

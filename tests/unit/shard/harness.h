@@ -88,7 +88,8 @@ class ScriptedAuthenticator final : public auth::Authenticator {
   std::vector<Done> answers;  // of those that asked for time
   std::shared_ptr<const auth::AccessRules> token_rules;
   TimeMs token_expires_at = kNever;
-  std::string removed_user;  // since the last reload
+  std::vector<std::shared_ptr<auth::WatchedLogin>> watched;  // of the user "watched", in turn
+  std::string removed_user;                                  // since the last reload
 };
 
 class Node : private Placement {

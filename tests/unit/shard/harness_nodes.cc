@@ -20,6 +20,7 @@ void Node::Join(NodeNumber a, NodeNumber b, bool same_processes) {
                     .paced_join = current,
                     .qos1_permits = current,
                     .retained_syncs = current,
+                    .returns_jobs = current,
                     .site = SiteOf(peer)});
     if (!options_.placement) Tell(at, EvictionChanged{.node = peer, .evicted = false});
   }

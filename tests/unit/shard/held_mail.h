@@ -18,6 +18,12 @@ class HeldMail {
  public:
   using Filter = std::function<bool(ShardId from, ShardId to, const Mail& mail)>;
 
+  struct Letter {
+    ShardId from = 0;
+    ShardId to = 0;
+    Mail mail;
+  };
+
   explicit HeldMail(Node* node) : node_(*node) {}
 
   void Hold(Filter filter) {
@@ -36,26 +42,19 @@ class HeldMail {
   }
   size_t size() const { return letters_.size(); }
 
-  // Both stop holding. They fail the test if nothing was held, because it has missed its race.
+  // These stop holding. They fail the test if nothing was held, because it has missed its race.
   void Deliver() {
-    for (Letter& letter : TakeAll())
+    for (Letter& letter : Take())
       node_.Bring(letter.from, letter.to, std::move(letter.mail));
   }
-  void Lose() { TakeAll(); }
-
- private:
-  struct Letter {
-    ShardId from = 0;
-    ShardId to = 0;
-    Mail mail;
-  };
-
-  std::vector<Letter> TakeAll() {
+  void Lose() { Take(); }
+  std::vector<Letter> Take() {
     node_.on_mail = nullptr;
     EXPECT_FALSE(letters_.empty()) << "no mail was held";
     return std::exchange(letters_, {});
   }
 
+ private:
   Node& node_;
   std::vector<Letter> letters_;
 };

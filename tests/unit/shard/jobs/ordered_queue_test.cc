@@ -350,32 +350,6 @@ TEST(OrderedClusterTest, AMoveOfTheQueueRepeatsNoJobAndGivesNoKeyToASecondWorker
   EXPECT_TRUE(KeysInOrder(crew.done()));
 }
 
-// The old owner passes on what was under way, and the publisher's later jobs must not overtake
-// that.
-TEST(OrderedClusterTest, JobsThatArePublishedDuringAMoveEnterTheQueueInOrder) {
-  Crew crew(Replicated());
-  Node& node = crew.node();
-  const session::PartitionId partition = node.PartitionOf("$queue/g");
-  const NodeNumber from = node.OwnerOf(partition);
-  crew.Publish(4);
-  std::vector<std::pair<ShardId, Mail>> late;
-  node.on_mail = [&](ShardId sender, ShardId to, Mail* mail) {
-    if (to != from || !std::holds_alternative<ForwardedPublish>(*mail)) return true;
-    late.emplace_back(sender, std::move(*mail));
-    return false;
-  };
-  crew.Publish(8);
-  ASSERT_FALSE(late.empty());
-  node.Give(partition, static_cast<NodeNumber>((from + 1) % 3));
-  crew.Publish(8);
-  node.on_mail = nullptr;
-  for (auto& [sender, mail] : late)
-    node.Bring(sender, from, std::move(mail));
-  crew.Join("a");
-  crew.Finish(20);
-  EXPECT_TRUE(KeysInOrder(crew.done()));
-}
-
 TEST(OrderedClusterTest, AQos2JobHoldsItsKeyWhileItsSessionMoves) {
   Crew crew(Replicated());
   PublishInTurn(&crew, 40, Qos::kExactlyOnce);

@@ -1,0 +1,65 @@
+// Ends a delayed will when a web server or a database revokes the login that gave it.
+//
+// Purpose: only the node that has had the client's socket can repeat the login's question
+// (docs/adr/0049). So its shard keeps the login while the will waits, wherever the session is by
+// then, and reports a revocation until the session's owner has answered. Thread: confined to the
+// shard. Limits: one entry for each such login of a relay or a delayed will; kSlice of them a turn.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+
+#include "broker/shard/kernel/access.h"
+#include "broker/shard/kernel/services.h"
+
+namespace skein::shard::clients {
+
+class WillLogins final
+    : public Module,
+      private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable, Permissions> {
+ public:
+  static constexpr size_t kSlice = 1'000;
+  // Between two passes over the entries, unless the node revokes a login.
+  static constexpr TimeMs kPassMs = 10'000;
+  // A login is kept so much longer than its will's delay, which a failover can start late.
+  static constexpr TimeMs kMarginMs = 30'000;
+
+  WillLogins(Uses uses, Access* access) : Uses(uses), access_(*access) {}
+
+  // --- where the socket is. relay: its id.
+  void OnRelayBegin(uint64_t relay, std::shared_ptr<const auth::WatchedLogin> login);
+  // answered: the owner has written to the client, so it has named the will if there is one.
+  void OnRelayEnd(uint64_t relay, bool answered);
+  void OnMail(ShardAddress from, WillWatch will);
+
+  // --- where the session is
+  // The durable session has a delayed will of this connection.
+  void OnConnected(const Connection& connection, const auth::Grant& grant,
+                   session::Session* session);
+  void OnDisconnected(const Connection& connection);
+  // Call before a will is published or discarded.
+  void OnWillEnd(const session::Will& will);
+  void OnMail(ShardAddress from, const WillRevoked& revoked);
+
+  bool OnTurn() override { return !entries_.empty() && ReviewSome(); }
+  TimeMs NextWake() const override { return entries_.empty() ? kNever : pass_at_; }
+
+ private:
+  struct Entry {
+    std::shared_ptr<const auth::WatchedLogin> login;
+    WillWatch will = {};
+    TimeMs ended_at = kNever;  // of its connection
+  };
+
+  bool ReviewSome();
+  void ReportIfRevoked(const Entry& entry);
+
+  Access& access_;
+  std::map<uint64_t, Entry> entries_;  // by WillWatch::login
+  uint64_t next_ = 0;                  // of the pass; 0: none is under way
+  uint32_t seen_epoch_ = 0;            // Permissions::epoch(), which a revocation changes
+  TimeMs pass_at_ = 0;
+};
+
+}  // namespace skein::shard::clients
