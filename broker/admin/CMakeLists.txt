@@ -11,15 +11,33 @@ const std::string_view kOpenApi = R"SKEIN(@OPENAPI_TEXT@)SKEIN";
 
 skein_library(admin UNIT core
   COLD_SOURCES
-    answers.cc api.cc api_clients.cc api_connectors.cc api_copies.cc api_messages.cc api_settings.cc api_traces.cc gate.cc gather.cc gzip.cc
-    http_connection.cc http_server.cc http_text.cc publish_body.cc render.cc route_listing.cc router.cc static_files.cc
-    subscription_json.cc token.cc token_claims.cc
-    api_backups.cc api_rotations.cc api_user_import.cc api_users.cc user_batch.cc user_writer.cc
-    api_problems.cc api_rules.cc api_status.cc api_tenants.cc api_topics.cc oidc.cc problem_json.cc settling.cc
-    api_queues.cc queue_survey.cc
-    cluster_survey.cc rebalance_plan.cc rebalancer.cc
-    api_tenant_tokens.cc request_turns.cc slow_disks.cc token_files.cc
-    api_definitions.cc definition_rollout.cc differences.cc
+    answers.cc api.cc gather.cc router.cc
+    # http
+    http/http_server.cc http/http_connection.cc http/http_text.cc http/gzip.cc http/static_files.cc http/request_turns.cc
+    # sign_in
+    sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc
+    # cluster
+    cluster/cluster_survey.cc cluster/settling.cc cluster/slow_disks.cc cluster/rebalance_plan.cc cluster/rebalancer.cc
+    cluster/api_status.cc cluster/api_copies.cc cluster/route_listing.cc cluster/render.cc cluster/differences.cc
+    # clients
+    clients/api_clients.cc clients/api_problems.cc clients/problem_json.cc clients/subscription_json.cc
+    # messages
+    messages/api_messages.cc messages/api_topics.cc messages/publish_body.cc
+    # traces
+    traces/api_traces.cc
+    # queues
+    queues/api_queues.cc queues/queue_survey.cc
+    # connectors
+    connectors/api_connectors.cc connectors/api_rules.cc
+    # definitions
+    definitions/api_definitions.cc definitions/definition_rollout.cc
+    # settings
+    settings/api_settings.cc settings/api_backups.cc
+    # users
+    users/api_users.cc users/api_rotations.cc users/api_user_import.cc users/user_batch.cc users/user_writer.cc
+    # tenants
+    tenants/api_tenants.cc tenants/api_tenant_tokens.cc
+    # generated
     "${CMAKE_CURRENT_BINARY_DIR}/openapi.cc"
   PUBLIC_DEPS skein::auth skein::base skein::catalog skein::mqtt skein::net skein::routing skein::shard_core skein::users
     absl::status absl::statusor

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/admin/http.h"
+#include "broker/admin/http/http.h"
 #include "broker/base/typed_text.h"
 #include "broker/base/types.h"
 

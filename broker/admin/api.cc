@@ -10,10 +10,10 @@
 #include "broker/access/tenants/tokens.h"
 #include "broker/access/users/directory.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/cluster/render.h"
+#include "broker/admin/cluster/route_listing.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/openapi.h"
-#include "broker/admin/render.h"
-#include "broker/admin/route_listing.h"
 #include "broker/base/status.h"
 
 namespace skein::admin {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/http.h"
+#include "broker/admin/http/http.h"
 
 namespace skein::admin {
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/admin/node.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/peers.h"
 #include "broker/server/config/config.h"
 #include "broker/shard/node/broker.h"

@@ -24,7 +24,7 @@
 
 #include "absl/status/status.h"
 #include "broker/access/tenants/names.h"
-#include "broker/admin/http.h"
+#include "broker/admin/http/http.h"
 #include "broker/base/cluster_version.h"
 #include "broker/base/counter.h"
 #include "broker/base/log.h"

@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "broker/admin/http.h"
+#include "broker/admin/http/http.h"
 #include "cluster/link/stream.h"
 
 namespace skein::cluster {

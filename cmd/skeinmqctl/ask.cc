@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "broker/admin/token.h"
+#include "broker/admin/sign_in/token.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {

@@ -14,7 +14,7 @@
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/auth/yaml_document.h"
 #include "broker/access/tenants/names.h"
-#include "broker/admin/token.h"
+#include "broker/admin/sign_in/token.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
 #include "broker/base/write_file.h"

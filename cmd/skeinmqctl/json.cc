@@ -3,7 +3,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "broker/admin/subscription_json.h"
+#include "broker/admin/clients/subscription_json.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/terminal_text.h"

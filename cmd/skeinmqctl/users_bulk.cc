@@ -23,7 +23,7 @@
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/users/import/preview.h"
 #include "broker/access/users/user_json.h"
-#include "broker/admin/user_batch.h"
+#include "broker/admin/users/user_batch.h"
 #include "broker/base/json_text.h"
 #include "broker/base/write_file.h"
 #include "cmd/skeinmqctl/ask.h"

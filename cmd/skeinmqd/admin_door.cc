@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/access/tenants/deletions.h"
 #include "broker/admin/dashboard/dashboard.h"
-#include "broker/admin/token.h"
+#include "broker/admin/sign_in/token.h"
 #include "broker/server/config/listener_url.h"
 #include "broker/server/config/tenancy.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/admin/definition_rollout.h"
+#include "broker/admin/definitions/definition_rollout.h"
 #include "broker/server/process/process_limits.h"
 #include "cmd/skeinmqd/broker_options.h"
 

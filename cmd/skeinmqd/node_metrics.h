@@ -11,7 +11,7 @@
 #include <string>
 
 #include "absl/base/thread_annotations.h"
-#include "broker/admin/http_server.h"
+#include "broker/admin/http/http_server.h"
 #include "broker/admin/metrics/sheet.h"
 #include "broker/base/mutex.h"
 #include "broker/server/config/agreement.h"

@@ -9,12 +9,12 @@
 #include <string_view>
 
 #include "broker/admin/answers.h"
-#include "broker/admin/gzip.h"
-#include "broker/admin/http_text.h"
-#include "broker/admin/publish_body.h"
+#include "broker/admin/http/gzip.h"
+#include "broker/admin/http/http_text.h"
+#include "broker/admin/http/static_files.h"
+#include "broker/admin/messages/publish_body.h"
 #include "broker/admin/router.h"
-#include "broker/admin/static_files.h"
-#include "broker/admin/token.h"
+#include "broker/admin/sign_in/token.h"
 #include "broker/base/address_range.h"
 #include "broker/base/check.h"
 #include "broker/mqtt/codec.h"

@@ -13,7 +13,7 @@
 #include "broker/access/users/import/read.h"
 #include "broker/access/users/user_json.h"
 #include "broker/admin/answers.h"
-#include "broker/admin/user_batch.h"
+#include "broker/admin/users/user_batch.h"
 #include "broker/base/check.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"

@@ -47,7 +47,7 @@ PORTS = below("broker", ("base", "mqtt", "routing", "session", "access/catalog",
                          "shard/replication", "shard/topology/retained_digest.h", "shard/topology/retained_store.h"))
 # What cluster/ speaks: mail between shards, and the port it comes through; operators' questions.
 MAIL = (*below("broker/shard/topology", ("mail.h", "peers.h", "route_stream.h", "cluster_event.h", "site.h")),
-        "broker/admin/http.h", "broker/access/auth/claim_rules.h")
+        "broker/admin/http/http.h", "broker/access/auth/claim_rules.h")
 # A shard knows neither connectors, which are its clients, nor the table of users.
 BELOW_SHARDS = below("broker", ("base", "mqtt", "net", "routing", "session", "rules", "access/auth", "access/catalog", "access/tenants"))
 FOR_CONNECTORS = below("broker", ("base", "mqtt", "rules", "routing/topic.h", "access/auth/topic_rules.h", "session/connector_ids.h"))

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "broker/admin/node.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/hash.h"
 #include "broker/base/json_reader.h"

@@ -8,7 +8,7 @@
 
 #include "broker/access/tenants/purged.h"
 #include "broker/admin/backend/broker_source.h"
-#include "broker/admin/clients.h"
+#include "broker/admin/clients/clients.h"
 
 namespace skein::admin {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "broker/admin/settings.h"
+#include "broker/admin/settings/settings.h"
 #include "broker/base/mutex.h"
 #include "broker/server/config/config.h"
 #include "broker/server/config/loader.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/admin/backend/broker_source.h"
-#include "broker/admin/messages.h"
+#include "broker/admin/messages/messages.h"
 
 namespace skein::admin {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "broker/admin/node.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/base/counter.h"
 #include "broker/base/mutex.h"
 

@@ -10,7 +10,7 @@
 
 #include "broker/admin/backend/ban_book.h"
 #include "broker/admin/backend/config_board.h"
-#include "broker/admin/settings.h"
+#include "broker/admin/settings/settings.h"
 #include "broker/base/mutex.h"
 
 namespace skein::admin {

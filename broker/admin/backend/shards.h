@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/node.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/base/status.h"
 #include "broker/shard/node/broker.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "broker/admin/backend/broker_source.h"
-#include "broker/admin/traces.h"
+#include "broker/admin/traces/traces.h"
 #include "broker/base/mutex.h"
 #include "broker/shard/node/broker.h"
 #include "broker/shard/trace/topic_watches.h"

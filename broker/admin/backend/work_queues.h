@@ -5,7 +5,7 @@
 #pragma once
 
 #include "broker/admin/backend/broker_source.h"
-#include "broker/admin/work_queues.h"
+#include "broker/admin/queues/work_queues.h"
 
 namespace skein::admin {
 

@@ -6,7 +6,7 @@
 
 #include <span>
 
-#include "broker/admin/static_files.h"
+#include "broker/admin/http/static_files.h"
 
 namespace skein::admin {
 

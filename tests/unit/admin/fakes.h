@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/clients.h"
-#include "broker/admin/messages.h"
-#include "broker/admin/node.h"
+#include "broker/admin/clients/clients.h"
+#include "broker/admin/cluster/node.h"
+#include "broker/admin/messages/messages.h"
 #include "broker/admin/peers.h"
-#include "broker/admin/settings.h"
-#include "broker/admin/traces.h"
+#include "broker/admin/settings/settings.h"
+#include "broker/admin/traces/traces.h"
 
 namespace skein::admin {
 

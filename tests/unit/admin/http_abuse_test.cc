@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/http_server.h"
+#include "broker/admin/http/http_server.h"
 #include "tests/unit/admin/http_client.h"
 
 namespace skein::admin {

@@ -1,5 +1,5 @@
 // The listener over real sockets: what it bounds, and that it ends.
-#include "broker/admin/http_server.h"
+#include "broker/admin/http/http_server.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

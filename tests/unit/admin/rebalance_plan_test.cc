@@ -1,5 +1,5 @@
 // RebalancePlan against a model of clients behind different load balancers.
-#include "broker/admin/rebalance_plan.h"
+#include "broker/admin/cluster/rebalance_plan.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <functional>
 #include <random>
 
-#include "broker/admin/rebalancer.h"
+#include "broker/admin/cluster/rebalancer.h"
 
 namespace skein::admin {
 namespace {

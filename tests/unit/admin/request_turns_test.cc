@@ -1,4 +1,4 @@
-#include "broker/admin/request_turns.h"
+#include "broker/admin/http/request_turns.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "broker/admin/settling.h"
+#include "broker/admin/cluster/settling.h"
 
 #include "gmock/gmock.h"
 

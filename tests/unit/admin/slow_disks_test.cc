@@ -1,5 +1,5 @@
 // Which disks the cluster's status calls slow.
-#include "broker/admin/slow_disks.h"
+#include "broker/admin/cluster/slow_disks.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Files for browsers: how they may be kept, what a browser is told about them, and what is not one.
-#include "broker/admin/static_files.h"
+#include "broker/admin/http/static_files.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "broker/admin/token_files.h"
+#include "broker/admin/sign_in/token_files.h"
 
 #include <gtest/gtest.h>
 

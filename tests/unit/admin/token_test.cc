@@ -1,4 +1,4 @@
-#include "broker/admin/token.h"
+#include "broker/admin/sign_in/token.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/http.h"
+#include "broker/admin/http/http.h"
 #include "tests/support/temp_folder.h"
 
 namespace skein::admin {

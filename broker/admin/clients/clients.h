@@ -1,0 +1,83 @@
+// The port to this node's clients.
+//
+// Purpose: what operators see of clients and do with them, as values. The API puts the nodes' parts
+// together. Owner: cmd/ implements it over the shards' questions. Thread: any of the API's. Errors:
+// NotFound: no such client here; Unavailable: not now.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "broker/access/auth/password_use.h"
+#include "broker/admin/cluster/node.h"
+#include "broker/session/store.h"
+#include "broker/shard/inspect/client_scan.h"
+#include "broker/shard/inspect/evidence_scan.h"
+#include "broker/shard/kernel/event_log.h"
+
+namespace skein::admin {
+
+struct ClientDetail {
+  inspect::ClientRow row;
+  inspect::SubscriptionList subscriptions;  // the first of them
+};
+
+// A client that has no session any more.
+struct DepartedClient {
+  std::string user_name;
+  session::LastSeen last_seen;
+};
+
+struct ClientQueue {
+  std::vector<session::StoredDelivery> messages;  // the first of them
+  uint64_t total = 0;                             // in flight or waiting
+  session::SessionKey key = {};
+  TimeMs delay_ms = 0;  // of a rule
+};
+
+struct EventQuery {
+  std::optional<uint64_t> after;  // this event; none: the newest are wanted
+  std::optional<shard::EventKind> kind;
+  std::optional<std::string> client_id;
+  std::optional<std::string> user_name;
+  size_t limit = 100;
+  std::optional<std::string> tenant = {};
+};
+
+struct Events {
+  std::vector<shard::ClientEvent> events;  // by number
+  uint64_t last = 0;                       // what to ask after the next time
+};
+
+class Clients {
+ public:
+  virtual ~Clients() = default;
+
+  virtual absl::StatusOr<inspect::ClientList> List(const inspect::ClientQuery& query) = 0;
+  virtual absl::StatusOr<ClientDetail> Find(const std::string& client_id) = 0;
+  // NotFound: this node does not remember it.
+  virtual absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) = 0;
+  // after: only messages with a greater sequence.
+  virtual absl::StatusOr<ClientQueue> Queue(const std::string& client_id, size_t limit,
+                                            uint64_t after) = 0;
+  virtual absl::StatusOr<inspect::SubscriptionList> Subscriptions(
+      const inspect::SubscriptionQuery& query) = 0;
+  virtual absl::StatusOr<Events> EventsOf(const EventQuery& query) = 0;
+  virtual absl::StatusOr<inspect::ClientIds> Suspects(const inspect::SuspectQuery& query) = 0;
+  virtual absl::StatusOr<inspect::EvidenceByClient> EvidenceOn(
+      const inspect::ClientIds& client_ids) = 0;
+  // NotFound: it is not connected, or its session is not here.
+  virtual absl::Status Kick(const std::string& client_id) = 0;
+  // Returns when it is gone for good.
+  virtual absl::Status EndSession(const std::string& client_id) = 0;
+  // Returns when the message is gone permanently. FailedPrecondition: it does not wait any more.
+  virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
+                                bool force) = 0;
+  // Adds this node's sessions to the passwords that *uses names.
+  virtual absl::Status CountPasswords(auth::PasswordUses* uses) = 0;
+};
+
+}  // namespace skein::admin

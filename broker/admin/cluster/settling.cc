@@ -1,0 +1,63 @@
+#include "broker/admin/cluster/settling.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+
+namespace skein::admin {
+namespace {
+
+bool SharesView(const ClusterStatus& status, const PeerProgress& peer) {
+  const auto agrees = [&peer](const ClusterMember& member) {
+    const auto found = peer.partitions.find(member.node);
+    return member.retired || (found != peer.partitions.end() && found->second == member.partitions);
+  };
+  return peer.state_version.value_or(status.state_version) == status.state_version &&
+         peer.cluster_version == status.cluster_version.current &&
+         peer.at_risk == status.redundancy.at_risk && absl::c_all_of(status.members, agrees);
+}
+
+}  // namespace
+
+std::vector<std::string> WhyUnsettled(const ClusterStatus& status, bool ready) {
+  std::vector<std::string> reasons;
+  if (!ready && status.state != "drained") reasons.push_back(status.node + " is not ready");
+  if (!status.coordinator_error.empty())
+    reasons.push_back("the coordinator is unavailable: " + status.coordinator_error);
+  for (const ClusterMember& member : status.members) {
+    if (member.retired) continue;
+    if (member.state != "active") {
+      reasons.push_back(absl::StrCat(member.node, " is ", member.state));
+    } else if (!member.linked) {
+      reasons.push_back(absl::StrCat(status.node, " has no link to ", member.node));
+    }
+  }
+  const auto add = [&reasons](size_t count, const char* what) {
+    if (count > 0) reasons.push_back(absl::StrCat("partitions ", what, ": ", count));
+  };
+  add(status.redundancy.offline, "offline");
+  add(status.redundancy.below_min, "below cluster.min_copies");
+  add(status.to_move, "to move");
+  add(status.to_copy, "with a copy to make or drop");
+  return reasons;
+}
+
+std::vector<std::string> WhyPeersUnsettled(const ClusterStatus& status,
+                                           const std::map<std::string, PeerProgress>& peers) {
+  std::vector<std::string> reasons;
+  for (const ClusterMember& member : status.members) {
+    if (member.self || member.retired) continue;
+    const auto peer = peers.find(member.node);
+    if (peer == peers.end()) {
+      reasons.push_back(member.node + " does not answer");
+    } else if (!peer->second.ready) {
+      reasons.push_back(member.node + " is not ready");
+    } else if (!peer->second.unsettled.empty()) {
+      reasons.push_back(absl::StrCat(member.node, " says: ", peer->second.unsettled.front()));
+    } else if (!SharesView(status, peer->second)) {
+      reasons.push_back(member.node + " has another view of the cluster");
+    }
+  }
+  return reasons;
+}
+
+}  // namespace skein::admin

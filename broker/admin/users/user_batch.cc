@@ -1,0 +1,166 @@
+#include "broker/admin/users/user_batch.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/access/auth/rule_text.h"
+#include "broker/access/users/user_json.h"
+#include "broker/base/status.h"
+
+namespace skein::admin {
+
+absl::Status UserBatch::ReadItem(const Json& json, Warn warn, Item* item) {
+  if (item->verb == Verb::kDisable || item->verb == Verb::kDelete) {
+    if (!json.is_string()) return absl::InvalidArgumentError("the name of a user is expected");
+    item->name = json.get<std::string>();
+    return absl::OkStatus();
+  }
+  if (item->verb == Verb::kPutRole) {
+    users::Role role;
+    absl::Status read = users::ReadRole(json, {"name"}, &role);
+    *item = {
+        item->verb, role.name, users::Encode(role), {}, absl::StrCat("rules=", role.rules.size())};
+    return read;
+  }
+  users::User user;
+  RETURN_IF_ERROR(users::ReadUser(json, {"name"}, &user));
+  if (!json.contains("password_hashes")) {
+    std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
+    if (!made.has_value()) return absl::UnavailableError("there are no random numbers");
+    user.passwords = {made->hash};
+    item->generated = made->password;
+  }
+  item->value = users::Encode(user);
+  item->rights = DescribeRights(user);
+  item->warning = warn(user);
+  item->superuser = user.superuser;
+  item->name = std::move(user.name);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<UserBatch> UserBatch::Read(const Json& body, Warn warn) {
+  constexpr std::array<const char*, 4> kLists = {"roles", "users", "disable", "delete"};  // by Verb
+  constexpr std::array<const char*, 3> kWays = {"fail", "keep", "replace"};  // by Existing
+  RETURN_IF_ERROR(users::CheckFields(body, {"roles", "users", "disable", "delete", "existing"}));
+  UserBatch batch;
+  if (const auto way = body.find("existing"); way != body.end()) {
+    const auto* const found = std::find(kWays.begin(), kWays.end(), *way);
+    if (found == kWays.end()) return absl::InvalidArgumentError("existing: fail, keep or replace");
+    batch.existing_ = static_cast<Existing>(found - kWays.begin());
+  }
+  std::set<std::pair<bool, std::string>> seen;
+  std::map<std::string, std::string> tied;  // users by client id
+  size_t bytes = 0;
+  for (size_t verb = 0; verb < kLists.size(); ++verb) {
+    const auto list = body.find(kLists[verb]);
+    if (list == body.end()) continue;
+    if (!list->is_array() || batch.items_.size() + list->size() > kMaxChanges) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          kLists[verb], ": allowed: a list; all lists together have at most ", kMaxChanges));
+    }
+    for (size_t i = 0; i < list->size(); ++i) {
+      Item& item = batch.items_.emplace_back(Item{static_cast<Verb>(verb), {}});
+      absl::Status read = ReadItem((*list)[i], warn, &item);
+      if (read.ok() && !seen.emplace(item.verb == Verb::kPutRole, item.name).second)
+        read = absl::InvalidArgumentError(auth::Quoted(item.name) + " is given twice");
+      const std::string id(item.verb == Verb::kPutUser ? users::TiedIdOf(item.value) : "");
+      if (read.ok() && !id.empty() && !tied.emplace(id, item.name).second)
+        read = absl::InvalidArgumentError(users::SecondTieText(id, tied[id]));
+      // Aliases in rules can make a batch larger than its body.
+      if (bytes += item.value.size(); bytes > catalog::kMaxBatchBytes) {
+        read = absl::InvalidArgumentError(
+            absl::StrCat("the batch has more than ", catalog::kMaxBatchBytes, " bytes; split it"));
+      }
+      if (!read.ok())
+        return absl::Status(read.code(), absl::StrCat(kLists[verb], "[", i, "]: ", read.message()));
+    }
+  }
+  return batch;
+}
+
+void UserBatch::PlanRevocation(const Item& item, const catalog::Entry& entry,
+                               UserWriter::Plan* plan) {
+  std::optional<std::string> value;
+  if (item.verb == Verb::kDisable) {
+    users::User user = users::DecodeUser(entry.key, entry.value).value_or(users::User{item.name});
+    user.disabled = true;
+    value = users::Encode(user);
+  }
+  plan->notes.push_back({value ? "user.disable" : "user.delete", item.name});
+  plan->batch.changes.push_back({EntryKind::kUser, item.name, std::move(value), entry.revision});
+}
+
+// Users with the same rights share an audit line, so that an import of a million does not push
+// everything else out of the log. The line names each of its users. A superuser has a line of its
+// own.
+void UserBatch::NoteAdded(const std::vector<const Item*>& added, UserWriter::Plan* plan) {
+  constexpr size_t kLoggedBytes = 256;  // of a value
+  for (size_t first = 0, end = 0; first < added.size(); first = end) {
+    const Item& item = *added[first];
+    std::string others;
+    for (++end; end < added.size() && !item.superuser && added[end]->rights == item.rights &&
+                others.size() + added[end]->name.size() < kLoggedBytes;
+         ++end)
+      absl::StrAppend(&others, others.empty() ? "" : ",", added[end]->name);
+    plan->notes.push_back(
+        {"user.add_many", item.name,
+         absl::StrCat("count=", end - first, " ", item.rights, " last=", added[end - 1]->name),
+         std::move(others)});
+  }
+}
+
+absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan,
+                             Json* answer) const {
+  std::map<std::string_view, uint64_t> counts = {{"added", 0},    {"replaced", 0}, {"kept", 0},
+                                                 {"disabled", 0}, {"deleted", 0},  {"missing", 0}};
+  Json passwords = Json::array();
+  std::vector<const Item*> added;
+  std::map<std::string, uint64_t> warned;
+  plan->batch.revokes = true;
+  for (const Item& item : items_) {
+    const bool role = item.verb == Verb::kPutRole;
+    const catalog::Kind kind = role ? EntryKind::kRole : EntryKind::kUser;
+    const std::optional<catalog::Entry> entry = table.Find(kind, item.name);
+    if (item.verb == Verb::kDisable || item.verb == Verb::kDelete) {
+      ++counts[!entry ? "missing" : item.verb == Verb::kDelete ? "deleted" : "disabled"];
+      // The catalog's owner checks that the user is missing: this node's table may be behind.
+      entry ? PlanRevocation(item, *entry, plan)
+            : plan->batch.changes.push_back({kind, item.name, std::nullopt, catalog::kAbsent});
+      continue;
+    }
+    if (entry.has_value() && existing_ == Existing::kFail) {
+      return absl::AlreadyExistsError(absl::StrCat(role ? "the role " : "the user ",
+                                                   auth::Quoted(item.name),
+                                                   " exists already; nothing has changed"));
+    }
+    const bool keep = entry.has_value() && existing_ == Existing::kKeep;
+    if (!role) ++counts[keep ? "kept" : entry ? "replaced" : "added"];
+    if (keep) continue;
+    plan->batch.revokes = false;
+    plan->batch.changes.push_back(
+        {kind, item.name, item.value, entry ? entry->revision : catalog::kAbsent});
+    if (!item.warning.empty()) ++warned[item.warning];
+    if (!item.generated.empty())
+      passwords.push_back({{"name", item.name}, {"password", item.generated}});
+    if (role || entry.has_value()) {
+      plan->notes.push_back({role ? "role.set" : "user.replace", item.name, item.rights});
+    } else {
+      added.push_back(&item);
+    }
+  }
+  NoteAdded(added, plan);
+  for (const auto& [warning, users] : warned)
+    (*answer)["warnings"].push_back(absl::StrCat(users, " of these users: ", warning));
+  for (const auto& [name, count] : counts)
+    (*answer)[std::string(name)] = count;
+  (*answer)["passwords"] = std::move(passwords);
+  return absl::OkStatus();
+}
+
+}  // namespace skein::admin
