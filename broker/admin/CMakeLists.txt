@@ -11,7 +11,8 @@ const std::string_view kOpenApi = R"SKEIN(@OPENAPI_TEXT@)SKEIN";
 
 skein_library(admin UNIT core
   COLD_SOURCES
-    answers.cc api.cc gather.cc router.cc
+    answers.cc api.cc gather.cc nodes.cc router.cc
+    operations/codec.cc operations/openapi.cc operations/operation.cc
     # http
     http/http_server.cc http/http_connection.cc http/http_text.cc http/gzip.cc http/static_files.cc http/request_turns.cc
     # sign_in
@@ -20,7 +21,7 @@ skein_library(admin UNIT core
     cluster/cluster_survey.cc cluster/settling.cc cluster/slow_disks.cc cluster/rebalance_plan.cc cluster/rebalancer.cc
     cluster/api_status.cc cluster/api_copies.cc cluster/route_listing.cc cluster/render.cc cluster/differences.cc
     # clients
-    clients/api_clients.cc clients/api_problems.cc clients/problem_json.cc clients/subscription_json.cc
+    clients/api_clients.cc clients/api_problems.cc clients/problem_json.cc clients/subscription_json.cc clients/subscriptions.cc
     # messages
     messages/api_messages.cc messages/api_topics.cc messages/publish_body.cc
     # traces

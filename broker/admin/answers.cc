@@ -27,7 +27,7 @@ Response Ok(const Json& json, int status) {
 }
 
 Response Fail(int status, const std::string& why) {
-  return Ok({{"error", why}}, status);
+  return {status, ops::Encode(ops::Error{why})};
 }
 
 Response Fail(const absl::Status& status) {
@@ -51,10 +51,8 @@ Response ResponseOf(Reply reply) {
 }
 
 std::string ErrorOf(const Response& response) {
-  const Json json = Json::parse(response.body, nullptr, false);
-  if (json.is_object() && json.contains("error") && json["error"].is_string())
-    return json["error"].get<std::string>();
-  return absl::StrCat("status ", response.status);
+  const absl::StatusOr<ops::Error> error = ops::Decode<ops::Error>(response.body);
+  return error.ok() ? error->error : absl::StrCat("status ", response.status);
 }
 
 std::optional<std::string> ParameterOf(const Request& request, const char* name) {
@@ -91,12 +89,15 @@ std::string CursorOf(std::string_view place) {
   return absl::WebSafeBase64Escape(AsAbsl(place));
 }
 
-absl::StatusOr<std::string> PlaceOf(const Request& request) {
-  const auto cursor = ParameterOf(request, "cursor");
+absl::StatusOr<std::string> PlaceOf(const std::string& cursor) {
   std::string place;
-  if (cursor && !absl::WebSafeBase64Unescape(*cursor, &place))
+  if (!absl::WebSafeBase64Unescape(cursor, &place))
     return absl::InvalidArgumentError("cursor: not one of this API's");
   return place;
+}
+
+absl::StatusOr<std::string> PlaceOf(const Request& request) {
+  return PlaceOf(ParameterOf(request, "cursor").value_or(""));
 }
 
 absl::StatusOr<std::map<std::string, uint64_t>> AfterOf(const Request& request) {

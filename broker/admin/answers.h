@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/admin/http/http.h"
+#include "broker/admin/operations/common.h"
 #include "broker/base/typed_text.h"
 #include "broker/base/types.h"
 
@@ -23,8 +24,8 @@ namespace skein::admin {
 
 using Json = nlohmann::ordered_json;
 
-inline constexpr size_t kDefaultRows = 100;
-inline constexpr size_t kMostRows = 1'000;
+using ops::kDefaultRows;
+using ops::kMostRows;
 inline constexpr size_t kShownPayload = 1'024;  // bytes of a payload that an answer has
 
 // Bytes that are no UTF-8 are replaced.
@@ -61,6 +62,7 @@ absl::StatusOr<Json> BodyOf(const Request& request);
 
 // Where a list goes on, as text that means nothing to others, and back.
 std::string CursorOf(std::string_view place);
+absl::StatusOr<std::string> PlaceOf(const std::string& cursor);
 absl::StatusOr<std::string> PlaceOf(const Request& request);
 
 // "after" of a list that goes on: the last number of each node, as the answer before had it in its

@@ -14,6 +14,7 @@
 #include "broker/admin/cluster/route_listing.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/openapi.h"
+#include "broker/admin/operations/openapi.h"
 #include "broker/base/status.h"
 
 namespace skein::admin {
@@ -125,7 +126,8 @@ Reply Forget(const ApiOptions& api, const Request& request, const std::string& n
 Api::Api(ApiOptions options)
     : options_(std::move(options)),
       gate_(options_.gate, options_.log, options_.users),
-      users_{options_, {options_.users, options_.on_disk, options_.log}, gate_} {
+      users_{options_, {options_.users, options_.on_disk, options_.log}, gate_},
+      router_(&options_) {
   AddRoutes();
   AddClientRoutes(options_, &router_);
   AddConnectorRoutes(options_, &router_);
@@ -173,13 +175,23 @@ void Api::AddRoutes() {
                }});
 }
 
+std::string Api::OpenApiDocument() {
+  NullLogger log;
+  const Api api({.log = &log});
+  std::vector<ops::Signature> operations;
+  for (const Route& route : api.router_.routes()) {
+    if (route.operation) operations.push_back(*route.operation);
+  }
+  return ops::OpenApiDocument(operations);
+}
+
 Response Api::Handle(const Request& request) {
   Verdict verdict = Judge(request);
   return verdict.answer ? *std::move(verdict.answer) : verdict.handle(request);
 }
 
 Verdict Api::Judge(const Request& head) {
-  Router::Found found = router_.Find(head.method, head.path);
+  Router::Found found = router_.Find(head.method, head.path, head.from_node);
   Caller caller{head.who, Role::kAdmin};  // another node has asked about its caller
   std::optional<Response> answer = Refuse(head, found, &caller);
   if (!answer && found.route->at_once) answer = found.route->handle(head, found.values);
@@ -285,7 +297,8 @@ Reply Api::WhoAmI(const Request& request) {
   ASSIGN_OR_RETURN(const Caller caller, gate_.Admit(request));
   Json allowed = Json::array();
   for (const Route& route : router_.routes()) {
-    if (caller.MayAsk(route)) allowed.push_back(route.method + " " + route.path);
+    if (!route.between_nodes && caller.MayAsk(route))
+      allowed.push_back(route.method + " " + route.path);
   }
   return Ok({{"name", caller.who},
              {"role", caller.role == Role::kOpen ? "users" : NameOf(caller.role)},

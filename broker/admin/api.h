@@ -50,7 +50,7 @@ enum class MetricsAccess : uint8_t {
 };
 
 struct ApiOptions {
-  GateOptions gate;
+  GateOptions gate = {};
   Node* node = nullptr;
   Clients* clients = nullptr;
   Messages* messages = nullptr;
@@ -115,6 +115,9 @@ class Api {
 
   // The whole request at a time: Judge(), and what it says is to come.
   Response Handle(const Request& request);
+
+  // The text of docs/openapi.json.
+  static std::string OpenApiDocument();
 
   Gate& gate() { return gate_; }
   const Router& router() const { return router_; }

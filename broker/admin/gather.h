@@ -15,6 +15,7 @@
 
 namespace skein::admin {
 
+inline constexpr int kUsualPatienceMs = 2'000;
 // For a request to the other nodes whose answers only add to what is known.
 inline constexpr int kShortPatienceMs = 750;
 // For a request that takes longer than a look.

@@ -1,16 +1,13 @@
 #include "broker/admin/router.h"
 
-#include <array>
-
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "broker/admin/api.h"
 #include "broker/base/typed_text.h"
 
 namespace skein::admin {
 namespace {
-
-constexpr std::array<std::string_view, 4> kRoleNames = {"open", "read", "operate", "admin"};
 
 // A {name} takes one segment that is not empty.
 bool Matches(std::string_view pattern, std::string_view path, Values* values) {
@@ -35,15 +32,31 @@ bool Matches(std::string_view pattern, std::string_view path, Values* values) {
 
 }  // namespace
 
-std::string_view NameOf(Role role) {
-  return kRoleNames[static_cast<size_t>(role)];
+void Router::AddRoute(const ops::Signature& operation, Handle handle) {
+  const ops::Endpoint& endpoint = operation.endpoint;
+  std::vector<std::string> query;
+  for (const ops::Field& field : operation.parameters.fields) {
+    if (!endpoint.HasInPath(field)) query.emplace_back(field.name);
+  }
+  routes_.push_back({std::string(endpoint.method), std::string(endpoint.path), endpoint.role,
+                     std::move(query), std::move(handle), endpoint.at_once, endpoint.for_users,
+                     endpoint.for_tenants, endpoint.writes_catalog, endpoint.between_nodes,
+                     operation});
 }
 
-Router::Found Router::Find(std::string_view method, std::string_view path) const {
+Peers* Router::peers() const {
+  return api_.peers;
+}
+
+Router::Found Router::Find(std::string_view method, std::string_view path, bool from_node) const {
   Found found;
   Values values;
   for (const Route& route : routes_) {
     if (!Matches(route.path, path, &values)) continue;
+    if (route.between_nodes) {
+      if (from_node && route.method == method) return {&route, values, route.method};
+      continue;
+    }
     const bool head = method == "HEAD" && route.method == "GET";
     if (route.method == method || head) {
       found.route = &route;

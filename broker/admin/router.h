@@ -6,19 +6,17 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "broker/admin/answers.h"
+#include "broker/admin/nodes.h"
 
 namespace skein::admin {
 
-// Who may ask. Each may what the one before it may.
-enum class Role : uint8_t { kOpen, kRead, kOperate, kAdmin };
-
-std::string_view NameOf(Role role);
+using ops::Role;
 
 // What stands for the {names} of a path, decoded, in their order.
 using Values = std::vector<std::string>;
@@ -33,18 +31,52 @@ struct Route {
   bool for_users = false;  // a token with `users: true` may ask, whatever its role
   bool for_tenants = false;     // a tenant's token may ask; the handler keeps to Request::tenant
   bool writes_catalog = false;  // it waits for its caller's turn, see RequestTurns
+  bool between_nodes = false;
+  std::optional<ops::Signature> operation = {};
 };
 
 class Router {
  public:
+  // `api` outlives the router.
+  explicit Router(const ApiOptions* api) : api_(*api) {}
+
+  // handle(*context, call) returns a Result of the operation's Answer. It may be a method.
+  template <class Op>
+  void Add(auto* context, auto handle) {
+    AddRoute<Op>([this, context, handle](const Call<Op>& call) {
+      Response mine = ResponseTo<Op>(std::invoke(handle, *context, call));
+      constexpr bool kFirst = std::is_same_v<typename Op::Nodes, ops::FirstThatHasIt>;
+      return kFirst ? FirstOf(call.request, peers(), mine) : mine;
+    });
+  }
+
+  // For an operation with PartsOf. part(*context, call) answers other nodes. An operator's answer
+  // comes from merge(*context, call, parts), unless this node refuses its own part with a 4xx. A
+  // `merge` without the third parameter gathers the parts itself.
+  template <class Op>
+  void Add(auto* context, auto part, auto merge) {
+    AddRoute<Op>([this, context, part, merge](const Call<Op>& call) {
+      using Part = Result<typename Op::Nodes::Part>;
+      if (call.request.from_node)
+        return Part(std::invoke(part, *context, call)).ToResponse(Op::endpoint().success());
+      if constexpr (std::is_invocable_v<decltype(merge), decltype(*context), const Call<Op>&>) {
+        return ResponseTo<Op>(std::invoke(merge, *context, call));
+      } else {
+        const Part mine = std::invoke(part, *context, call);
+        if (mine.status() >= 400 && mine.status() < 500) return mine.ToResponse();
+        return ResponseTo<Op>(std::invoke(merge, *context, call, GatherParts(api_, call, mine)));
+      }
+    });
+  }
+
   void Add(Route route) { routes_.push_back(std::move(route)); }
   // `handle` is a method of `api`, or takes it first. It may take what stands for the {name} of the
   // path, and returns a Response or a Reply.
-  template <typename Api, typename Handle>
+  template <typename Api, typename Handler>
   void Add(const char* method, const char* path, Role role, std::vector<std::string> parameters,
-           Api* api, Handle handle, bool at_once = false) {
+           Api* api, Handler handle, bool at_once = false) {
     const auto call = [api, handle](const Request& request, const Values& values) {
-      if constexpr (std::is_invocable_v<Handle, Api&, Request>) {
+      if constexpr (std::is_invocable_v<Handler, Api&, Request>) {
         return ResponseOf(std::invoke(handle, *api, request));
       } else {
         return ResponseOf(std::invoke(handle, *api, request, values[0]));
@@ -60,9 +92,29 @@ class Router {
     std::string allow;  // the methods of the path, with commas; empty: there is no such path
   };
   // path: as it was sent, with its percent signs.
-  Found Find(std::string_view method, std::string_view path) const;
+  Found Find(std::string_view method, std::string_view path, bool from_node = false) const;
 
  private:
+  using Handle = std::function<Response(const Request&, const Values&)>;
+
+  template <class Op>
+  static Response ResponseTo(const Result<typename Op::Answer>& result) {
+    return result.ToResponse(Op::endpoint().success());
+  }
+  template <class Op>
+  void AddRoute(auto serve) {
+    AddRoute(ops::SignatureOf<Op>(), [serve](const Request& request, const Values& values) {
+      Call<Op> call{request};
+      const ops::Signature operation = ops::SignatureOf<Op>();
+      absl::Status status = ops::ReadParameters(operation, request, values, &call.parameters);
+      if (status.ok()) status = ops::ReadBody(operation, request, &call.body);
+      return status.ok() ? serve(call) : Fail(status);
+    });
+  }
+  void AddRoute(const ops::Signature& operation, Handle handle);
+  Peers* peers() const;
+
+  const ApiOptions& api_;
   std::vector<Route> routes_;
 };
 

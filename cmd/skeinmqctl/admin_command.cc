@@ -7,8 +7,10 @@
 #include <ostream>
 #include <thread>
 
+#include "broker/admin/operations/clients.h"
 #include "broker/shard/kernel/incident_log.h"
 #include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 #include "cmd/skeinmqctl/waiting_messages.h"
 
@@ -30,24 +32,22 @@ using OrderedJson = nlohmann::ordered_json;
 
 constexpr size_t kMostRowsAPage = 1'000;
 
-const std::vector<Column> kClientColumns = {{"CLIENT", "client_id"},
-                                            {"NODE", "node"},
-                                            {"OWNER", "owner"},
-                                            {"CONNECTED", "connected"},
-                                            {"VERSION", "protocol_version"},
-                                            {"USER", "username"},
-                                            {"ADDRESS", "address"},
-                                            {"SUBSCRIPTIONS", "subscriptions"},
-                                            {"QUEUED", "queued_messages"},
-                                            {"INFLIGHT", "inflight"},
-                                            {"LAST-SEEN", "last_seen.at"},
-                                            {"LEFT", "last_seen.reason"},
-                                            {"IN", "messages_in"},
-                                            {"OUT", "messages_out"}};
-const std::vector<Column> kSubscriptionColumns = {
-    {"CLIENT", "client_id"}, {"NODE", "node"}, {"QOS", "qos"}, {"FILTER", "filter"}};
+const std::vector<JsonColumn> kClientColumns = {{"CLIENT", "client_id"},
+                                                {"NODE", "node"},
+                                                {"OWNER", "owner"},
+                                                {"CONNECTED", "connected"},
+                                                {"VERSION", "protocol_version"},
+                                                {"USER", "username"},
+                                                {"ADDRESS", "address"},
+                                                {"SUBSCRIPTIONS", "subscriptions"},
+                                                {"QUEUED", "queued_messages"},
+                                                {"INFLIGHT", "inflight"},
+                                                {"LAST-SEEN", "last_seen.at"},
+                                                {"LEFT", "last_seen.reason"},
+                                                {"IN", "messages_in"},
+                                                {"OUT", "messages_out"}};
 // What explains most comes first: terminals are narrow.
-const std::vector<Column> kEventColumns = {
+const std::vector<JsonColumn> kEventColumns = {
     {"TIME", "time"}, {"EVENT", "kind"},        {"CLIENT", "client_id"}, {"REASON", "reason"},
     {"NODE", "node"}, {"LISTENER", "listener"}, {"ADDRESS", "address"},  {"USER", "username"}};
 
@@ -68,7 +68,7 @@ void KeepRows(const RowFilter& keep, OrderedJson* rows) {
 }
 
 int PrintList(AskedNode& node, const OrderedJson& json, const char* list,
-              const std::vector<Column>& columns) {
+              const std::vector<JsonColumn>& columns) {
   if (node.json) {
     node.out << JsonLine(json);
     return kExitOk;
@@ -202,7 +202,7 @@ int ShowClient(AskedNode& node, const std::string& client_id) {
 }
 
 int KickClient(AskedNode& node, const std::string& client_id) {
-  return Do(node, {"DELETE", PathOf(client_id, "/connection")}, "disconnected");
+  return node.Do<ops::DisconnectClient>({{client_id}}, "disconnected");
 }
 
 int DeleteClient(AskedNode& node, const std::string& client_id) {
@@ -343,17 +343,38 @@ void AddWaitingMessageCommands(CLI::App* app, NodeCommands* commands) {
   line->waiting.AddToWithdrawal(withdraw);
 }
 
-void AddSubscriptionsAndEvents(CLI::App* app, NodeCommands* commands) {
+struct SubscriptionsLine {
+  ops::ListSubscriptions::Parameters query;
+  RowLimit limit;
+};
+
+int ListSubscriptions(AskedNode& node, const SubscriptionsLine& line) {
+  using Row = ops::ClientSubscription;
+  ops::ListSubscriptions::Parameters query = line.query;
+  query.tenant = node.tenant.name;
+  if (query.client_id) query.client_id = node.tenant.ClientId(*query.client_id);
+  if (query.filter) query.filter = node.tenant.Topic(*query.filter);
+  return ShowPages<ops::ListSubscriptions>(node, query, &ops::Subscriptions::subscriptions,
+                                           line.limit,
+                                           {{"CLIENT", &Row::client_id},
+                                            {"NODE", &Row::node},
+                                            {"QOS", &Row::qos},
+                                            {"FILTER", &Row::filter}});
+}
+
+void AddSubscriptionsCommand(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<SubscriptionsLine>();
+  CLI::App* const command =
+      commands->Add(app, "subscriptions", "Show subscriptions with their clients",
+                    [line](AskedNode& node) { return ListSubscriptions(node, *line); });
+  AllowVerb(commands->SetScope(command, Scope::kTenant), "list");
+  AddOption(command, "--filter", "FILTER", &line->query.filter, "Only this very filter");
+  AddOption(command, kClientFlag, "ID", &line->query.client_id, "Only this client's");
+  line->limit.AddTo(command);
+}
+
+void AddEventsCommand(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<ClientLine>();
-  CLI::App* const subscriptions = commands->Add(
-      app, "subscriptions", "Show subscriptions with their clients", [line](AskedNode& node) {
-        return ShowList(node, "/api/v1/subscriptions", "subscriptions",
-                        InTenant(node.tenant, line->list), kSubscriptionColumns);
-      });
-  AllowVerb(commands->SetScope(subscriptions, Scope::kTenant), "list");
-  line->list.AddQuery(subscriptions, "--filter", "filter", "FILTER", "Only this very filter");
-  line->list.AddQuery(subscriptions, kClientFlag, "client_id", "ID", "Only this client's");
-  line->list.AddRows(subscriptions);
   CLI::App* const events =
       commands->Add(app, "events", "Show connects, disconnects, refused logins, denials and drops",
                     [line](AskedNode& node) { return ShowEvents(node, line->list, line->follow); });
@@ -389,14 +410,14 @@ void TellSilent(const Json& json, std::ostream& err) {
 }
 
 int ShowList(AskedNode& node, const char* path, const char* list, const ListOptions& wanted,
-             const std::vector<Column>& columns) {
+             const std::vector<JsonColumn>& columns) {
   const auto json = AskPages(node, path, list, wanted);
   if (!json) return node.code;
   return PrintList(node, *json, list, columns);
 }
 
 int ShowRows(AskedNode& node, const char* path, const char* list, const RowFilter& keep,
-             const std::vector<Column>& columns) {
+             const std::vector<JsonColumn>& columns) {
   auto json = node.AskJson({"GET", path});
   if (!json) return node.code;
   if (!(*json)[list].is_array()) return node.NotUnderstood();
@@ -435,7 +456,8 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
       ->required();
   AddQueueCommands(app, commands);
   AddWaitingMessageCommands(app, commands);
-  AddSubscriptionsAndEvents(app, commands);
+  AddSubscriptionsCommand(app, commands);
+  AddEventsCommand(app, commands);
 }
 
 }  // namespace skein::ctl

@@ -37,10 +37,10 @@ struct ListOptions {
 void TellSilent(const nlohmann::json& json, std::ostream& err);
 // Asks for the pages of a list, and prints them.
 int ShowList(AskedNode& node, const char* path, const char* list, const ListOptions& wanted,
-             const std::vector<Column>& columns);
+             const std::vector<JsonColumn>& columns);
 // The same for a list without pages.
 int ShowRows(AskedNode& node, const char* path, const char* list, const RowFilter& keep,
-             const std::vector<Column>& columns);
+             const std::vector<JsonColumn>& columns);
 // What has no more to say than that it is done.
 int Do(AskedNode& node, const HttpRequest& request, const std::string& done);
 

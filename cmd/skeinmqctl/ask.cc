@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <cctype>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
@@ -29,6 +28,19 @@ std::string UrlOf(const std::string& server, const HttpRequest& request) {
 
 }  // namespace
 
+absl::StatusOr<HttpAnswer> AskOverHttp(const net::HttpCall& call) {
+  return net::HttpSession().Perform(call);
+}
+
+HttpRequest HttpRequestOf(admin::Request request, std::string if_match, int64_t seconds) {
+  return {std::move(request.method),
+          std::move(request.path),
+          {request.query.begin(), request.query.end()},
+          std::move(request.body),
+          std::move(if_match),
+          seconds};
+}
+
 absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& request) {
   if (request.method != "GET" && !server.why_read_only.empty())
     return absl::FailedPreconditionError(server.why_read_only);
@@ -54,7 +66,7 @@ absl::StatusOr<HttpAnswer> AskServer(ServerOptions server, const HttpRequest& re
   for (const char* const here : {"//127.0.0.1", "//localhost", "//[::1]"})
     call.direct |= server.url.find(here) != std::string::npos;
   call.total_ms = request.seconds * 1'000;
-  absl::StatusOr<HttpAnswer> answer = net::HttpSession().Perform(call);
+  absl::StatusOr<HttpAnswer> answer = server.transport(call);
   if (answer.ok()) return answer;
   const char* const hint = absl::IsNotFound(answer.status())
                                ? "; is skeinmqd running there, with admin.listen on that address?"
@@ -78,10 +90,8 @@ int AskedNode::Fail(const absl::Status& unsent) {
 }
 
 int AskedNode::Refuse(const HttpAnswer& answer) {
-  const auto body = nlohmann::json::parse(answer.body, nullptr, false);
-  std::string why = "status " + std::to_string(answer.status);
-  if (body.is_object() && body.contains("error") && body["error"].is_string())
-    why = body["error"].get<std::string>();
+  const absl::StatusOr<ops::Error> body = ops::Decode<ops::Error>(answer.body);
+  std::string why = body.ok() ? body->error : "status " + std::to_string(answer.status);
   if (tenant && absl::StrReplaceAll({{"client '" + tenant.IdPrefix(), "client '"}}, &why) > 0)
     why = absl::StrCat("tenant '", *tenant.name, "': ", why);
   if (answer.status == 401) {
@@ -98,6 +108,16 @@ int AskedNode::Refuse(const HttpAnswer& answer) {
 
 int AskedNode::NotUnderstood() {
   return Fail(server.url + ": the answer is not understood; is this a SkeinMQ node?");
+}
+
+int AskedNode::NotUnderstood(const absl::Status& why) {
+  return Fail(absl::StrCat(server.url, ": the answer is not understood; is this a SkeinMQ node? (",
+                           why.message(), ")"));
+}
+
+void AskedNode::TellSilent(const std::vector<std::string>& nodes) const {
+  for (const std::string& node : nodes)
+    ctl::Fail("node " + node + " does not answer: its part is missing here", err);
 }
 
 std::optional<HttpAnswer> AskedNode::Ask(const HttpRequest& request) {
@@ -169,20 +189,6 @@ int AskedNode::Show(const HttpRequest& request,
   }
   const auto body = nlohmann::json::parse(answer->body, nullptr, false);
   return body.is_object() && print(body) ? kExitOk : NotUnderstood();
-}
-
-std::string EscapeSegment(std::string_view text) {
-  constexpr char kDigits[] = "0123456789ABCDEF";
-  std::string escaped;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (std::isalnum(byte) != 0 || c == '-' || c == '_') {
-      escaped += c;
-    } else {
-      escaped += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return escaped;
 }
 
 }  // namespace skein::ctl

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/admin/operations/common.h"
 #include "broker/net/http_session.h"
 #include "cmd/skeinmqctl/selected_tenant.h"
 
@@ -31,6 +32,12 @@ inline constexpr const char* kLocalNode = "http://127.0.0.1:9883";
 // The Debian package makes it.
 inline constexpr const char* kPackageToken = "/etc/skeinmq/admin-token";
 
+using HttpAnswer = net::HttpReply;
+
+// Carries a request to a node. A status that the node answers with is no error.
+using Transport = std::function<absl::StatusOr<HttpAnswer>(const net::HttpCall& call)>;
+absl::StatusOr<HttpAnswer> AskOverHttp(const net::HttpCall& call);
+
 struct ServerOptions {
   std::string url = kLocalNode;
   // Empty: kPackageToken to the node of this machine, if there is one that may be read; else none.
@@ -40,6 +47,7 @@ struct ServerOptions {
   std::string token = {};  // instead of token_file
   // Not empty: only GET is sent, and any other request fails with this text as FailedPrecondition.
   std::string why_read_only = {};
+  Transport transport = AskOverHttp;
 };
 
 struct HttpRequest {
@@ -51,7 +59,26 @@ struct HttpRequest {
   int64_t seconds = kAskSeconds;
 };
 
-using HttpAnswer = net::HttpReply;
+HttpRequest HttpRequestOf(admin::Request request, std::string if_match, int64_t seconds);
+
+// A request for the operation Op.
+template <class Op>
+struct Question {
+  typename Op::Parameters parameters = {};
+  typename Op::Body body = {};
+  std::string if_match = {};
+  int64_t seconds = kAskSeconds;
+
+  HttpRequest ToHttp() const {
+    return HttpRequestOf(ops::RequestOf<Op>(parameters, body), if_match, seconds);
+  }
+};
+
+// A node's answer, and what it was read from.
+template <class T>
+struct Answered : T {
+  HttpAnswer http;
+};
 
 // One request over HTTP or HTTPS, within its seconds. A status that the node answers with is no
 // error here.
@@ -69,6 +96,44 @@ struct AskedNode {
   SelectedTenant tenant = {};
 
   // Nothing: it went wrong. `err` was told why, and `code` is set.
+  template <class Op>
+  std::optional<Answered<typename Op::Answer>> Ask(const Question<Op>& question = {}) {
+    std::optional<HttpAnswer> answer = Ask(question.ToHttp());
+    if (!answer) return std::nullopt;
+    auto value = ops::Decode<typename Op::Answer>(answer->body);
+    if (value.ok()) return {{*std::move(value), *std::move(answer)}};
+    NotUnderstood(value.status());
+    return std::nullopt;
+  }
+  // For a command that handles refusals itself. Nothing is told.
+  template <class Op>
+  absl::StatusOr<HttpAnswer> Try(const Question<Op>& question = {}) const {
+    return AskServer(server, question.ToHttp());
+  }
+  // For an answer that the command can do without. A failure is not told.
+  template <class Op>
+  std::optional<typename Op::Answer> Peek(const Question<Op>& question = {}) const {
+    const absl::StatusOr<HttpAnswer> answer = Try(question);
+    if (!answer.ok() || answer->status != 200) return std::nullopt;
+    auto value = ops::Decode<typename Op::Answer>(answer->body);
+    return value.ok() ? std::optional(*std::move(value)) : std::nullopt;
+  }
+  // Asks, and prints the answer: as it is if `json`, else by print(answer). Returns the exit code.
+  template <class Op>
+  int Show(const Question<Op>& question, auto print) {
+    const auto answer = Ask(question);
+    if (!answer) return code;
+    if (json) return Print(answer->http.body, {});
+    print(static_cast<const typename Op::Answer&>(*answer));
+    return kExitOk;
+  }
+  // The same for an operation that has no more to say than the line `done`.
+  template <class Op>
+  int Do(const Question<Op>& question, const std::string& done) {
+    const auto answer = Ask(question);
+    return answer ? Print(answer->http.body, done) : code;
+  }
+
   std::optional<HttpAnswer> Ask(const HttpRequest& request);
   std::optional<nlohmann::ordered_json> AskJson(const HttpRequest& request);
   // PUT, unless the path exists. what: "role 'sensor'".
@@ -82,12 +147,14 @@ struct AskedNode {
 
   void Warn(const std::string& text) const;
   void Note(const std::string& text) const;
+  void TellSilent(const std::vector<std::string>& nodes) const;
 
   // These tell what went wrong and return `code`.
   int Fail(const std::string& why, ExitCode how = kExitProblem);
   int Fail(const absl::Status& unsent);  // an error of AskServer()
   int Refuse(const HttpAnswer& answer);  // a status other than 2xx
   int NotUnderstood();
+  int NotUnderstood(const absl::Status& why);
 
   // Prints `answer` if `json`, else the line `text`. Returns kExitOk.
   int Print(const std::string& answer, const std::string& text);
@@ -98,7 +165,6 @@ struct AskedNode {
            const std::function<bool(const nlohmann::json& answer)>& print);
 };
 
-// One segment of a path: a client id may have a slash in it.
-std::string EscapeSegment(std::string_view text);
+using ops::EscapeSegment;
 
 }  // namespace skein::ctl

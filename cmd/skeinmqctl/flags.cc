@@ -47,7 +47,8 @@ void Declare(CLI::App* app, NodeCommands* commands) {
 
 }  // namespace
 
-int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err) {
+int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err,
+        const Transport& transport) {
   bool version = false;
   CLI::App app("skeinmqctl, the operator's command line of SkeinMQ", "skeinmqctl");
   app.add_flag("--version", version, "Print the version and exit");
@@ -77,7 +78,7 @@ int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err)
     out << "skeinmqctl " << SKEIN_VERSION << " (commit " << Commit() << ")\n";
     return kExitOk;
   }
-  if (const std::optional<int> code = node.Run(out, err)) return *code;
+  if (const std::optional<int> code = node.Run(transport, out, err)) return *code;
   if (completion->parsed()) {
     PrintCompletion(app, shell, out);
     return kExitOk;

@@ -5,9 +5,12 @@
 
 #include <iosfwd>
 
+#include "cmd/skeinmqctl/ask.h"
+
 namespace skein::ctl {
 
 // Runs the command; returns the exit code of the process.
-int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err);
+int Run(int argc, const char* const* argv, std::ostream& out, std::ostream& err,
+        const Transport& transport = AskOverHttp);
 
 }  // namespace skein::ctl

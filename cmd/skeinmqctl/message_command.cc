@@ -67,7 +67,7 @@ struct MessageLine {
   uint32_t timeout_seconds = 30;
 };
 
-const std::vector<Column> kRetainedColumns = {
+const std::vector<JsonColumn> kRetainedColumns = {
     {"STORED", "stored_at"}, {"QOS", "qos"}, {"BYTES", "payload_bytes"}, {"TOPIC", "topic"}};
 
 // The payload as it is, as far as the node gives it.
@@ -156,15 +156,15 @@ std::string ConnectorPath(const std::string& name, const char* rest = "") {
 int ListConnectors(AskedNode& node) {
   return node.Show({"GET", "/api/v1/connectors"}, [&](const Json& answer) {
     if (!answer.contains("connectors")) return false;
-    std::vector<Column> columns = {{"NAME", "name"},
-                                   {"TYPE", "type"},
-                                   {"NODE", "node"},
-                                   {"STATE", "state"},
-                                   {"SENT", "sent"},
-                                   {"RECEIVED", "received"},
-                                   {"QUEUED", "queued_messages"},
-                                   {"DEAD", "dead_letters"},
-                                   {"ERROR", "last_error"}};
+    std::vector<JsonColumn> columns = {{"NAME", "name"},
+                                       {"TYPE", "type"},
+                                       {"NODE", "node"},
+                                       {"STATE", "state"},
+                                       {"SENT", "sent"},
+                                       {"RECEIVED", "received"},
+                                       {"QUEUED", "queued_messages"},
+                                       {"DEAD", "dead_letters"},
+                                       {"ERROR", "last_error"}};
     Json rows = answer["connectors"];
     bool any_database = false;
     for (Json& row : rows) {

@@ -37,11 +37,9 @@ int SelectTenant(AskedNode& node, const std::string& name, Scope scope) {
 
 void NodeCommands::AddServerOptions(CLI::App* sub) {
   constexpr char kGroup[] = "Options that most commands have";
-  // CLI11 would read an empty value into an optional as no value.
   const auto add = [&](const std::string& flag, const char* type, std::optional<std::string>* value,
                        const char* help) {
-    const auto set = [value](const std::string& text) { *value = text; };
-    sub->add_option_function<std::string>(flag, set, help)->type_name(type)->group(kGroup);
+    AddOption(sub, flag.c_str(), type, value, help)->group(kGroup);
   };
   add("--context", "NAME", &flags_.context,
       "A saved context; SKEINMQCTL_ variables are then ignored");
@@ -65,7 +63,7 @@ Scope NodeCommands::ScopeOf(const CLI::App* command) const {
   return scopes_.contains(command) ? scopes_.at(command) : ScopeOf(command->get_parent());
 }
 
-int NodeCommands::Prepare(Scope scope, AskedNode& node) const {
+int NodeCommands::Prepare(Scope scope, const Transport& transport, AskedNode& node) const {
   if (flags_.given.tenant && flags_.no_tenant)
     return node.Fail("give either --tenant or --no-tenant", kExitUsage);
   if (flags_.given.tenant && (scope == Scope::kCluster || scope == Scope::kLocal))
@@ -74,6 +72,7 @@ int NodeCommands::Prepare(Scope scope, AskedNode& node) const {
   const absl::StatusOr<ResolvedContext> context = ResolveContext(flags_);
   if (!context.ok()) return node.Fail(std::string(context.status().message()), kExitUsage);
   node.server = context->ToServer();
+  node.server.transport = transport;
   return context->values.tenant ? SelectTenant(node, *context->values.tenant, scope) : kExitOk;
 }
 
@@ -84,14 +83,21 @@ CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Co
   return sub;
 }
 
-std::optional<int> NodeCommands::Run(std::ostream& out, std::ostream& err) const {
+std::optional<int> NodeCommands::Run(const Transport& transport, std::ostream& out,
+                                     std::ostream& err) const {
   for (const auto& [app, command] : commands_) {
     const auto is_command = [](const CLI::App* below) { return !below->get_name().empty(); };
     if (!app->parsed() || std::ranges::any_of(app->get_subcommands(), is_command)) continue;
     AskedNode node{{}, flags_.json, out, err};
-    return Prepare(ScopeOf(app), node) == kExitOk ? command(node) : node.code;
+    return Prepare(ScopeOf(app), transport, node) == kExitOk ? command(node) : node.code;
   }
   return std::nullopt;
+}
+
+CLI::Option* AddOption(CLI::App* command, const char* flag, const char* type,
+                       std::optional<std::string>* value, const char* help) {
+  const auto set = [value](const std::string& text) { *value = text; };
+  return command->add_option_function<std::string>(flag, set, help)->type_name(type);
 }
 
 void AddDataDir(CLI::App* command, std::string* data_dir) {

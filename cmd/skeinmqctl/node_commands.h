@@ -51,14 +51,14 @@ class NodeCommands {
   const CommonFlags& flags() const { return flags_; }
 
   // The exit code; nothing if the command line names another command.
-  std::optional<int> Run(std::ostream& out, std::ostream& err) const;
+  std::optional<int> Run(const Transport& transport, std::ostream& out, std::ostream& err) const;
 
  private:
   // They may stand before the command, too.
   void AddServerOptions(CLI::App* sub);
   Scope ScopeOf(const CLI::App* command) const;
   // Gives the node its server and its tenant. Returns an exit code.
-  int Prepare(Scope scope, AskedNode& node) const;
+  int Prepare(Scope scope, const Transport& transport, AskedNode& node) const;
 
   CommonFlags flags_;
   std::map<const CLI::App*, Scope> scopes_;
@@ -70,6 +70,9 @@ CLI::Option* AddOption(auto* command, const char* flag, const char* type, auto* 
                        const char* help) {
   return command->add_option(flag, *value, help)->type_name(type)->allow_extra_args(false);
 }
+// CLI11 would read an empty value into an optional as no value.
+CLI::Option* AddOption(CLI::App* command, const char* flag, const char* type,
+                       std::optional<std::string>* value, const char* help);
 void AddDataDir(CLI::App* command, std::string* data_dir);
 // Lets a command that needs no verb take the usual one: `events list`.
 void AllowVerb(CLI::App* command, const char* verb);

@@ -102,7 +102,7 @@ std::string CountedAs(const Json& answer, const char* field, const char* noun) {
 }
 
 int ShowJobs(AskedNode& node, const HttpRequest& request, const char* noun,
-             const std::vector<Column>& columns) {
+             const std::vector<JsonColumn>& columns) {
   return node.Show(request, [&](const Json& jobs) {
     if (!jobs.contains("messages")) return false;
     PrintTable(columns, node.tenant.Shown(jobs["messages"]), node.out);

@@ -61,6 +61,13 @@ bool SelectedTenant::HasQueue(const std::string& worker_filter) const {
   return parsed && parsed->share_name.starts_with(tenants::kGroupPrefix);
 }
 
+std::string SelectedTenant::OwnName(ops::Holds holds, const std::string& whole) const {
+  if (topic_prefix.empty() || holds == ops::Holds::kOther) return whole;
+  if (holds == ops::Holds::kTopic) return OwnFilter(topic_prefix, whole);
+  return std::string(holds == ops::Holds::kGroup ? tenants::OwnGroupName(whole)
+                                                 : tenants::OwnClientId(*name, whole));
+}
+
 nlohmann::json SelectedTenant::Shown(nlohmann::json json) const {
   if (topic_prefix.empty() || !json.is_structured()) return json;
   for (const auto& [key, value] : json.items()) {

@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "broker/admin/operations/codec.h"
+
 namespace skein::ctl {
 
 struct SelectedTenant {
@@ -26,6 +28,15 @@ struct SelectedTenant {
   std::string Filter(const std::string& own) const;
   // worker_filter: "$share/NAME/FROM" of a declared queue.
   bool HasQueue(const std::string& worker_filter) const;
+
+  // Returns a declared value with the client ids, topics, filters and queues that a device sees.
+  template <class T>
+  T InOwnNames(T value) const {
+    ops::VisitTexts(ops::TypeOf<T>(), &value,
+                    [this](ops::Holds holds, std::string* text) { *text = OwnName(holds, *text); });
+    return value;
+  }
+  std::string OwnName(ops::Holds holds, const std::string& whole) const;
 
   // Returns a row, or rows, with the client ids, topics, filters and queues that a device sees.
   nlohmann::json Shown(nlohmann::json json) const;

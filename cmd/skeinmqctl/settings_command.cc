@@ -29,7 +29,7 @@ struct SettingsLine {
 using Json = nlohmann::json;
 
 // How each node has taken it. A 409 says that some have not.
-int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<Column>& columns) {
+int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<JsonColumn>& columns) {
   const absl::StatusOr<HttpAnswer> answer = AskServer(node.server, request);
   if (!answer.ok()) return node.Fail(answer.status());
   const Json json = Json::parse(answer->body, nullptr, false);
@@ -79,7 +79,7 @@ int LogLevelOf(AskedNode& node, const std::string& level) {
   return ShowNodes(node, request, {{"NODE", "node"}, {"LEVEL", "level"}});
 }
 
-const std::vector<Column> kBanColumns = {
+const std::vector<JsonColumn> kBanColumns = {
     {"CLIENT", "client_id"}, {"USER", "user_name"}, {"ADDRESS", "address"}, {"UNTIL", "until"},
     {"SOURCE", "source"},    {"NODE", "node"},      {"NOTE", "note"}};
 

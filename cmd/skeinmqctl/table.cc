@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
@@ -22,6 +23,23 @@ void PrintRows(const std::vector<TextRow>& rows, std::ostream& out) {
     }
     out << "\n";
   }
+}
+
+std::string CellOf(const ops::Any& value) {
+  const ops::Json& json = value.json();
+  if (json.is_null()) return "-";
+  if (json.is_string()) return EscapeControls(json.get<std::string>());
+  if (json.is_boolean()) return json.get<bool>() ? "yes" : "no";
+  return EscapeControlsInJson(JsonText(nlohmann::json(json)));
+}
+
+std::vector<TextRow> FieldRows(const ops::Any& object) {
+  std::vector<TextRow> rows;
+  for (const auto& [name, value] : object.json().items()) {
+    if (!value.is_structured()) rows.push_back({name, CellOf(ops::Any(value))});
+  }
+  std::ranges::sort(rows);
+  return rows;
 }
 
 std::string TextOf(const nlohmann::json& row, const std::string& key) {
@@ -44,14 +62,15 @@ const nlohmann::json* ListOf(const nlohmann::json& json, const char* key) {
   return objects ? &list : nullptr;
 }
 
-void PrintTable(const std::vector<Column>& columns, const nlohmann::json& rows, std::ostream& out) {
+void PrintTable(const std::vector<JsonColumn>& columns, const nlohmann::json& rows,
+                std::ostream& out) {
   std::vector<TextRow> texts(1);
-  for (const Column& column : columns)
+  for (const JsonColumn& column : columns)
     texts[0].push_back(column.title);
   for (const nlohmann::json& row : rows) {
     if (!row.is_object()) continue;
     TextRow& text = texts.emplace_back();
-    for (const Column& column : columns)
+    for (const JsonColumn& column : columns)
       text.push_back(TextOf(row, column.key));
   }
   PrintRows(texts, out);

@@ -34,9 +34,9 @@ int ShowWaiting(AskedNode& node, const std::string& client_id, const WaitingOpti
   return node.Show(request, [&](const nlohmann::json& queue) {
     if (!queue.contains("messages")) return false;
     const nlohmann::json& rows = queue["messages"];
-    std::vector<Column> columns = {{"RECEIVED", "received_at"}, {"QOS", "qos"},
-                                   {"PACKET", "packet_id"},     {"BYTES", "payload_bytes"},
-                                   {"TOPIC", "topic"},          {"ID", "id"}};
+    std::vector<JsonColumn> columns = {{"RECEIVED", "received_at"}, {"QOS", "qos"},
+                                       {"PACKET", "packet_id"},     {"BYTES", "payload_bytes"},
+                                       {"TOPIC", "topic"},          {"ID", "id"}};
     if (!rows.empty() && TextOf(rows.front(), "due_at") != "-")
       columns.insert(columns.begin() + 1, {"DUE", "due_at"});
     PrintTable(columns, node.tenant.Shown(rows), node.out);

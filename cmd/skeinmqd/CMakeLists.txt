@@ -1,7 +1,7 @@
 skein_library(skeinmqd_flags UNIT core
   COLD_SOURCES flags.cc
   PUBLIC_DEPS skein::config
-  DEPS absl::strings skein::commit CLI11::CLI11)
+  DEPS absl::strings skein::admin skein::commit CLI11::CLI11)
 
 skein_library(skeinmqd_run UNIT core
   COLD_SOURCES admin_door.cc admin_node.cc broker_options.cc connector_set.cc node_metrics.cc reload.cc run.cc stores.cc sys_publisher.cc

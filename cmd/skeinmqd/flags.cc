@@ -5,6 +5,7 @@
 #include <ostream>
 
 #include "absl/strings/str_join.h"
+#include "broker/admin/api.h"
 #include "broker/server/config/keys.h"
 #include "broker/server/config/values.h"
 #include "cmd/commit.h"
@@ -31,6 +32,7 @@ struct CommandLine {
   bool skip_absent_files = false;
   bool print_config = false;
   bool print_keys = false;
+  bool print_openapi = false;
   bool version = false;
   bool repair = false;
 };
@@ -84,6 +86,8 @@ void Declare(CLI::App& app, CommandLine* line) {
       ->needs(check);
   app.add_flag("--print-config", line->print_config, "Print the resulting configuration and exit");
   app.add_flag("--print-keys", line->print_keys, "Print all keys as a Markdown table and exit");
+  app.add_flag("--print-openapi", line->print_openapi,
+               "Print the OpenAPI document of the admin API and exit");
   app.add_flag("--repair", line->repair,
                "Give up what is damaged in the data directory, write it to a file there, and exit");
   app.add_flag("--version", line->version, "Print the version and exit");
@@ -169,6 +173,10 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
   }
   if (line.version) {
     out << "skeinmqd " << Version() << " (commit " << Commit() << ")\n";
+    return kExitOk;
+  }
+  if (line.print_openapi) {
+    out << admin::Api::OpenApiDocument();
     return kExitOk;
   }
   if (line.print_keys) {

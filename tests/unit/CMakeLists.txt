@@ -1,5 +1,5 @@
 skein_link_tests_last()
-skein_subdirectories(base net access shard server storage admin skeinmqd)
+skein_subdirectories(base net access shard server storage admin skeinmqctl skeinmqd)
 if(SKEIN_PURE_TESTS)
   skein_subdirectories(mqtt routing session rules connectors cluster)
 endif()

@@ -13,6 +13,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/clients/problem_json.h"
 #include "broker/admin/clients/subscription_json.h"
+#include "broker/admin/clients/subscriptions.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/queues/queue_survey.h"
@@ -119,10 +120,6 @@ Json Merge(Parts* parts, const char* list, size_t limit, Place place) {
 
 std::string ClientPlace(const Json& row) {
   return StringOf(row, "client_id");
-}
-
-std::string SubscriptionPlace(const Json& row) {
-  return StringOf(row, "client_id") + '\0' + StringOf(row, "filter");
 }
 
 absl::StatusOr<inspect::ClientQuery> ClientQueryOf(const Request& request,
@@ -280,42 +277,6 @@ Reply AskConnectorQueue(const ApiOptions& api, const Request& request, const std
   return answer.status == 404 ? Fail(404, "there is no connector '" + name + "'") : answer;
 }
 
-Reply MySubscriptions(const ApiOptions& api, const Request& request) {
-  inspect::SubscriptionQuery query;
-  query.client_id = ParameterOf(request, "client_id");
-  query.filter = ParameterOf(request, "filter");
-  ASSIGN_OR_RETURN(query.limit, LimitOf(request));
-  ASSIGN_OR_RETURN(const auto place, PlaceOf(request));
-  const size_t end = place.find('\0');
-  if (end != place.npos) query.after = {place.substr(0, end), place.substr(end + 1)};
-  // The rows are sorted by client id, so those of a tenant follow each other.
-  const std::optional<std::string> tenant = ParameterOf(request, "tenant");
-  const std::string prefix = tenant ? tenants::IdPrefixOf(*tenant) : "";
-  if (query.after.first < prefix) query.after = {prefix, ""};
-  ASSIGN_OR_RETURN(auto list, api.clients->Subscriptions(query));
-  const auto outside = [&](const auto& row) { return !row.client_id.starts_with(prefix); };
-  if (std::erase_if(list.rows, outside) > 0) list.more = false;
-  Json json;
-  json["subscriptions"] = Json::array();
-  for (const inspect::SubscriptionRow& row : list.rows) {
-    Json each;
-    each["client_id"] = row.client_id;
-    each["node"] = api.node->name();
-    each.update(SubscriptionRow(row.filter, row.options));
-    json["subscriptions"].push_back(std::move(each));
-  }
-  json["more"] = list.more;
-  return Ok(json);
-}
-
-Response ListSubscriptions(const ApiOptions& api, const Request& request) {
-  const Response mine = ResponseOf(MySubscriptions(api, request));
-  if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
-  AddRefusals(&parts);
-  return Ok(Merge(&parts, "subscriptions", LimitOf(request).value(), SubscriptionPlace));
-}
-
 Reply MyEvents(const ApiOptions& api, const Request& request) {
   EventQuery query;
   ASSIGN_OR_RETURN(query.limit, LimitOf(request));
@@ -377,9 +338,10 @@ Response ListEvents(const ApiOptions& api, const Request& request) {
   return Ok(json);
 }
 
-Response KickClient(const ApiOptions& api, const Request& request, const std::string& client_id) {
-  const absl::Status status = api.clients->Kick(client_id);
-  return FirstOf(request, api.peers, status.ok() ? Ok({{"disconnected", true}}) : Fail(status));
+Result<ops::Disconnected> DisconnectClient(const ApiOptions& api,
+                                           const Call<ops::DisconnectClient>& call) {
+  RETURN_IF_ERROR(api.clients->Kick(call.parameters.client_id));
+  return ops::Disconnected{true};
 }
 
 Response EndSession(const ApiOptions& api, const Request& request, const std::string& client_id) {
@@ -403,11 +365,9 @@ void AddClientRoutes(const ApiOptions& api, Router* router) {
               AskConnectorQueue<ShowQueue>);
   router->Add("DELETE", "/api/v1/connectors/{name}/queue", Role::kOperate, {"id", "force"}, &api,
               AskConnectorQueue<WithdrawMessage>);
-  router->Add("DELETE", "/api/v1/clients/{client_id}/connection", Role::kOperate, {}, &api,
-              KickClient);
   router->Add("DELETE", "/api/v1/clients/{client_id}/session", Role::kAdmin, {}, &api, EndSession);
-  router->Add("GET", "/api/v1/subscriptions", Role::kRead,
-              {"filter", "client_id", "limit", "cursor", "tenant"}, &api, ListSubscriptions);
+  router->Add<ops::DisconnectClient>(&api, DisconnectClient);
+  AddSubscriptionRoutes(api, router);
   router->Add("GET", "/api/v1/events", Role::kRead,
               {"after", "kind", "client_id", "username", "limit", "tenant"}, &api, ListEvents);
 }

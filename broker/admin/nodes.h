@@ -1,0 +1,131 @@
+// Asks the other nodes for their parts of an operation's answer.
+//
+// Purpose: the questions between nodes use the operations' own declarations. Thread: any of the
+// API's. Errors: a node is silent if it does not answer, fails with 401, 403 or 5xx, or succeeds
+// with an answer that lacks a declared field. Its other refusals are answers.
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/call.h"
+#include "broker/admin/gather.h"
+#include "broker/admin/peers.h"
+
+namespace skein::admin {
+
+struct ApiOptions;
+
+// What a node answers when another node asks it.
+template <class Op>
+struct PartOfOperation {
+  using Type = typename Op::Answer;
+};
+template <class Op>
+requires requires {
+  typename Op::Nodes::Part;
+}
+struct PartOfOperation<Op> {
+  using Type = typename Op::Nodes::Part;
+};
+template <class Op>
+using PartOf = typename PartOfOperation<Op>::Type;
+
+template <class T>
+struct NodeAnswer {
+  std::string node;
+  Response response;
+  std::optional<T> value;  // it is empty only after a refusal
+};
+
+template <class T>
+struct NodeAnswers {
+  std::vector<NodeAnswer<T>> answers;
+  std::vector<std::string> silent;
+
+  explicit NodeAnswers(PeerAnswers given) : silent(std::move(given.silent)) {
+    for (PeerAnswer& each : given.answers) {
+      const int status = each.response.status;
+      absl::StatusOr<T> value = ops::Decode<T>(each.response.body);
+      if (status >= 500 || status == 401 || status == 403 || (status < 400 && !value.ok())) {
+        silent.push_back(each.node);
+        continue;
+      }
+      answers.push_back({each.node, std::move(each.response), std::nullopt});
+      if (value.ok()) answers.back().value = *std::move(value);
+    }
+  }
+
+  // An older release refuses a parameter that it does not know. 404 is no refusal.
+  void CountRefusalsAsSilent() {
+    AddSilent([](int status) { return status >= 400 && status != 404; });
+  }
+  // The same with 404, which an older release answers for a route that it lacks.
+  void CountFailuresAsSilent() {
+    AddSilent([](int status) { return status != 200; });
+  }
+
+  // Moves the rows of all nodes out, in the order of the nodes.
+  template <class Row, class Owner>
+  std::vector<Row> TakeRows(std::vector<Row> Owner::*list) {
+    std::vector<Row> rows;
+    for (NodeAnswer<T>& each : answers) {
+      if (each.value) std::ranges::move(*each.value.*list, std::back_inserter(rows));
+    }
+    return rows;
+  }
+
+ private:
+  void AddSilent(bool (*counts)(int status)) {
+    for (const NodeAnswer<T>& each : answers) {
+      if (counts(each.response.status)) silent.push_back(each.node);
+    }
+  }
+};
+
+template <class Op>
+using PartsFor = NodeAnswers<PartOf<Op>>;
+
+// Returns this node's answer first, and then those of the others to the same request.
+PeerAnswers AddAnswersOfOthers(const ApiOptions& api, Request request, Response mine,
+                               int patience_ms);
+
+template <class Op>
+PartsFor<Op> GatherParts(const ApiOptions& api, const Call<Op>& call,
+                         const Result<PartOf<Op>>& mine, int patience_ms = kUsualPatienceMs) {
+  return PartsFor<Op>(AddAnswersOfOthers(api, call.request, mine.ToResponse(), patience_ms));
+}
+
+// How AskNodes() asks.
+struct Asking {
+  std::string who = {};   // the operator, for the other nodes' logs
+  std::string node = {};  // empty: all others
+  int patience_ms = kUsualPatienceMs;
+};
+// peers: null if there are no other nodes.
+PeerAnswers AskPeers(Peers* peers, Request request, const Asking& asking);
+
+template <class Op>
+PartsFor<Op> AskNodes(Peers* peers, const Asking& asking,
+                      const typename Op::Parameters& parameters = {},
+                      const typename Op::Body& body = {}) {
+  return PartsFor<Op>(AskPeers(peers, ops::RequestOf<Op>(parameters, body), asking));
+}
+
+// Cuts the nodes' rows to the first `limit` by `place`. Returns the cursor of the next page.
+// more: some node has more rows than it has given.
+template <class Row, class Place>
+ops::Nullable<std::string> CutPage(std::vector<Row>* rows, size_t limit, bool more, Place place) {
+  std::ranges::stable_sort(*rows, {}, place);
+  more |= rows->size() > limit;
+  rows->resize(std::min(rows->size(), limit));
+  if (!more || rows->empty()) return {};
+  return CursorOf(std::invoke(place, rows->back()));
+}
+
+}  // namespace skein::admin
