@@ -10,6 +10,7 @@
 #include "broker/access/tenants/tokens.h"
 #include "broker/access/users/directory.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/cluster/route_listing.h"
 #include "broker/admin/gather.h"
@@ -74,7 +75,7 @@ Reply ShowOverview(const ApiOptions& api, const Request& request) {
   const Response mine =
       status.ok() ? Ok(OverviewJson(*overview, *cluster, history.value_or(false))) : Fail(status);
   if (request.from_node) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node_name(), mine);
   Json json;
   json["time"] = absl::ToUnixMillis(absl::Now());
   json["nodes"] = RowsOf(&parts, "nodes");
@@ -83,9 +84,9 @@ Reply ShowOverview(const ApiOptions& api, const Request& request) {
 }
 
 Response ShowHistory(const ApiOptions& api, const Request& request) {
-  Response mine = Ok(HistoryJson(api.node->name(), api.node->Minutes()));
+  Response mine = Ok(HistoryJson(api.node_name(), api.node->Minutes()));
   if (request.from_node) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node_name(), mine);
   return Ok({{"nodes", RowsOf(&parts, "nodes")}, {"silent_nodes", parts.silent}});
 }
 
@@ -122,6 +123,10 @@ Reply Forget(const ApiOptions& api, const Request& request, const std::string& n
 }
 
 }  // namespace
+
+const std::string& ApiOptions::node_name() const {
+  return node->name();
+}
 
 Api::Api(ApiOptions options)
     : options_(std::move(options)),

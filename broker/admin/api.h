@@ -14,15 +14,10 @@
 #include <string>
 
 #include "broker/access/tenants/purged.h"
-#include "broker/admin/clients/clients.h"
-#include "broker/admin/cluster/node.h"
 #include "broker/admin/http/http.h"
-#include "broker/admin/messages/messages.h"
 #include "broker/admin/peers.h"
 #include "broker/admin/router.h"
-#include "broker/admin/settings/settings.h"
 #include "broker/admin/sign_in/gate.h"
-#include "broker/admin/traces/traces.h"
 #include "broker/admin/users/user_writer.h"
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
@@ -39,7 +34,13 @@ class Directory;
 
 namespace skein::admin {
 
+class Clients;
+class Messages;
+class Node;
 class Rebalancer;
+class Settings;
+class StoredMessages;
+class Traces;
 class WorkQueues;
 
 // Who may read the metrics. Api::ShowMetrics() says who sees the tenants in them.
@@ -50,6 +51,8 @@ enum class MetricsAccess : uint8_t {
 };
 
 struct ApiOptions {
+  const std::string& node_name() const;
+
   GateOptions gate = {};
   Node* node = nullptr;
   Clients* clients = nullptr;
@@ -72,6 +75,7 @@ struct ApiOptions {
   const definitions::Keeper* definitions = nullptr;           // likewise; null: there are none
   // See config::WarningsOfRemains().
   std::function<std::vector<std::string>(const std::string& tenant)> remains_of_tenant = {};
+  StoredMessages* stored = nullptr;
 };
 
 // The requests about built-in users also share these. Without `users`, each of them answers 409.

@@ -51,7 +51,7 @@ Response OnAll(const ApiOptions& api, const Request& request, const Response& mi
     return mine;
   Request patient = request;
   patient.patience_ms = kLongPatienceMs;
-  const Parts parts = Gather(patient, api.peers, api.node->name(), mine);
+  const Parts parts = Gather(patient, api.peers, api.node_name(), mine);
   return mine.status == 200 ? AnswerOfNodes(parts)
                             : AnswerOfNodes(parts, {{"error", kNotAllNodes}});
 }

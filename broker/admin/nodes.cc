@@ -8,7 +8,7 @@ PeerAnswers AddAnswersOfOthers(const ApiOptions& api, Request request, Response 
                                int patience_ms) {
   request.patience_ms = patience_ms;
   PeerAnswers all = api.peers == nullptr ? PeerAnswers() : api.peers->Ask(request);
-  all.answers.insert(all.answers.begin(), {api.node->name(), std::move(mine)});
+  all.answers.insert(all.answers.begin(), {api.node_name(), std::move(mine)});
   return all;
 }
 

@@ -11,9 +11,11 @@
 #include "broker/access/tenants/names.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/clients/clients.h"
 #include "broker/admin/clients/problem_json.h"
 #include "broker/admin/clients/subscription_json.h"
 #include "broker/admin/clients/subscriptions.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/queues/queue_survey.h"
@@ -188,7 +190,7 @@ Reply MyClients(const ApiOptions& api, const Request& request) {
 Response ListClients(const ApiOptions& api, const Request& request) {
   const Response mine = ResponseOf(MyClients(api, request));
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node_name(), mine);
   AddRefusals(&parts);
   const auto limit = LimitOf(request);
   const auto named = ChoiceOf<inspect::ClientOrder>(request, "order", inspect::kClientOrderNames);
@@ -229,7 +231,7 @@ Response FindClient(const ApiOptions& api, const Request& request, const std::st
   if (request.from_node || (mine.status != 200 && mine.status != 404)) return mine;
   Request told = request;
   if (mine.status == 200) told.patience_ms = kShortPatienceMs;
-  Parts parts = Gather(told, api.peers, api.node->name(), mine);
+  Parts parts = Gather(told, api.peers, api.node_name(), mine);
   AddRefusals(&parts);
   const Json diagnosis = TakeDiagnosis(&parts, client_id);
   for (const Part& part : parts.parts) {
@@ -282,8 +284,7 @@ Reply MyEvents(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(query.limit, LimitOf(request));
   ASSIGN_OR_RETURN(const auto after, AfterOf(request));
   // A node that was not there before begins at its beginning.
-  if (!after.empty())
-    query.after = after.contains(api.node->name()) ? after.at(api.node->name()) : 0;
+  if (!after.empty()) query.after = after.contains(api.node_name()) ? after.at(api.node_name()) : 0;
   ASSIGN_OR_RETURN(query.kind, ChoiceOf<shard::EventKind>(request, "kind", shard::kEventNames));
   query.client_id = ParameterOf(request, "client_id");
   query.user_name = ParameterOf(request, "username");
@@ -295,7 +296,7 @@ Reply MyEvents(const ApiOptions& api, const Request& request) {
     Json each;
     each["id"] = event.number;
     each["time"] = TimeOf(event.time);
-    each["node"] = api.node->name();
+    each["node"] = api.node_name();
     each["kind"] = shard::kEventNames[static_cast<size_t>(event.kind)];
     each["client_id"] = OrNull(event.client_id);
     each["username"] = OrNull(event.user_name);
@@ -313,7 +314,7 @@ Reply MyEvents(const ApiOptions& api, const Request& request) {
 Response ListEvents(const ApiOptions& api, const Request& request) {
   const Response mine = ResponseOf(MyEvents(api, request));
   if (request.from_node || (mine.status != 200 && mine.status < 500)) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node_name(), mine);
   AddRefusals(&parts);
   // A silent node goes on where it was.
   std::map<std::string, uint64_t> last = *AfterOf(request);

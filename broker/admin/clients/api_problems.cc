@@ -14,6 +14,7 @@
 #include "absl/algorithm/container.h"
 #include "broker/access/tenants/names.h"
 #include "broker/admin/api.h"
+#include "broker/admin/clients/clients.h"
 #include "broker/admin/clients/problem_json.h"
 #include "broker/admin/gather.h"
 #include "broker/base/status.h"
@@ -117,7 +118,7 @@ Reply MyEvidence(const ApiOptions& api, const Request& request) {
 Parts GatherEvidence(const ApiOptions& api, Request request, const inspect::ClientIds& suspects) {
   if (suspects.empty()) return {};
   request.body = TextOf({{"suspects", suspects}});
-  return Gather(request, api.peers, api.node->name(), ResponseOf(MyEvidence(api, request)));
+  return Gather(request, api.peers, api.node_name(), ResponseOf(MyEvidence(api, request)));
 }
 
 Reply MyPartOfProblems(const ApiOptions& api, const Request& request,
@@ -144,7 +145,7 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
     told.query.erase("search");
     told.query.emplace("search", query.search);
   }
-  const Parts named = Gather(told, api.peers, api.node->name(), MySuspects(api, query));
+  const Parts named = Gather(told, api.peers, api.node_name(), MySuspects(api, query));
   std::vector<inspect::ClientIds> lists;
   const std::set<uint32_t> hashes = CollectSuspects(named, &lists);
   if (!named.silent.empty()) told.patience_ms = kShortPatienceMs;
@@ -153,7 +154,7 @@ Reply ListProblems(const ApiOptions& api, const Request& request) {
     const Json body = {{"hashes", hashes}};
     told.body = TextOf(body);
     const Parts found =
-        Gather(told, api.peers, api.node->name(), MySuspectsByHash(api, query, body));
+        Gather(told, api.peers, api.node_name(), MySuspectsByHash(api, query, body));
     CollectSuspects(found, &lists);
     AddUnanswered(found, &silent);
   }

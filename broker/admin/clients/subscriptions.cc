@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/access/tenants/names.h"
+#include "broker/admin/clients/clients.h"
 #include "broker/routing/topic.h"
 
 namespace skein::admin {
@@ -27,7 +28,7 @@ Result<ops::ListSubscriptions::Part> ListOwnSubscriptions(
   ops::ListSubscriptions::Part part{.more = list.more};
   for (const inspect::SubscriptionRow& row : list.rows)
     part.subscriptions.push_back(
-        {SubscriptionOf(row.filter, row.options), row.client_id, api.node->name()});
+        {SubscriptionOf(row.filter, row.options), row.client_id, api.node_name()});
   return part;
 }
 

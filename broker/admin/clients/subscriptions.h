@@ -5,6 +5,7 @@
 
 #include "broker/admin/api.h"
 #include "broker/admin/operations/clients.h"
+#include "broker/routing/subscription_table.h"
 
 namespace skein::admin {
 

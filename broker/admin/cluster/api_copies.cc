@@ -10,6 +10,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/api.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/gather.h"
 #include "broker/base/status.h"
@@ -78,7 +79,7 @@ Reply OwnLogs(const ApiOptions& api) {
   Json rows = Json::array();
   for (const LocalLog& log : logs)
     rows.push_back(
-        {{"node", api.node->name()}, {"partition", log.partition}, {"sequence", log.sequence}});
+        {{"node", api.node_name()}, {"partition", log.partition}, {"sequence", log.sequence}});
   return Ok({{"logs", std::move(rows)}});
 }
 
@@ -90,7 +91,7 @@ absl::StatusOr<Survey> TakeSurvey(const ApiOptions& api, Request request) {
   request.method = "GET";
   request.path = kCopiesPath;
   request.body.clear();
-  Parts parts = Gather(request, api.peers, api.node->name(), ResponseOf(OwnLogs(api)));
+  Parts parts = Gather(request, api.peers, api.node_name(), ResponseOf(OwnLogs(api)));
   Survey survey{*cluster, *table, parts.silent};
   for (Json& row : RowsOf(&parts, "logs")) {
     if (row.is_object() && row["node"].is_string() && row["partition"].is_number_unsigned() &&

@@ -6,9 +6,11 @@
 
 #include "broker/admin/api.h"
 #include "broker/admin/cluster/cluster_survey.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/rebalancer.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/settings/settings.h"
 #include "broker/base/status.h"
 
 namespace skein::admin {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/gather.h"
 
 namespace skein::admin {

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/gather.h"
 #include "broker/base/status.h"
@@ -56,9 +57,9 @@ Reply ShowRoutes(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(const auto own, api.node->Routes(query));
   Request patient = request;
   patient.patience_ms = kLongPatienceMs;
-  Parts parts = Gather(patient, api.peers, api.node->name(), {200, RenderRoutes(own, cluster), {}});
+  Parts parts = Gather(patient, api.peers, api.node_name(), {200, RenderRoutes(own, cluster), {}});
   AddRefusals(&parts);
-  parts.parts.push_back({api.node->name(), 200, std::make_shared<Json>(Json::parse(known_json))});
+  parts.parts.push_back({api.node_name(), 200, std::make_shared<Json>(Json::parse(known_json))});
   return MergeRouteLists(&parts, query.limit, cluster);
 }
 

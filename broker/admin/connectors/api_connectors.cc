@@ -6,6 +6,7 @@
 
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/clients/clients.h"
 #include "broker/admin/connectors/api_rules.h"
 #include "broker/admin/gather.h"
 #include "broker/base/base64.h"
@@ -85,9 +86,9 @@ Response ListConnectors(const ApiOptions& api, const Request& request) {
   Json json = {{"connectors", Json::array()}};
   for (const connectors::Status& status :
        api.connectors ? api.connectors->List() : std::vector<connectors::Status>())
-    json["connectors"].push_back(ConnectorJson(status, api.node->name()));
+    json["connectors"].push_back(ConnectorJson(status, api.node_name()));
   if (request.from_node) return Ok(json);
-  Parts parts = Gather(request, api.peers, api.node->name(), Ok(json));
+  Parts parts = Gather(request, api.peers, api.node_name(), Ok(json));
   std::map<Json, Json> by_name;
   for (Json& row : RowsOf(&parts, "connectors")) {
     if (Json& known = by_name[row["name"]]; known.is_null() || !row["node"].is_null())

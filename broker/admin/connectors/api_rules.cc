@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/messages/publish_body.h"
+#include "broker/admin/traces/traces.h"
 #include "broker/base/base64.h"
 #include "broker/base/status.h"
 #include "broker/connectors/rule.h"

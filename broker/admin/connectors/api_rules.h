@@ -3,8 +3,11 @@
 
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/shard/inspect/explain.h"
 
 namespace skein::admin {
+
+namespace inspect = shard::inspect;
 
 // Reads the body of a trial: the fields of a publish, `client_id` and `user_name`.
 absl::StatusOr<mqtt::MessagePtr> ReadTrialMessage(Json body);

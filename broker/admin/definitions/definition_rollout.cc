@@ -8,6 +8,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "broker/access/users/directory.h"
+#include "broker/admin/clients/clients.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/server/definitions/keeper.h"
 #include "broker/server/definitions/merge.h"
 #include "broker/session/connector_ids.h"
@@ -56,7 +58,7 @@ absl::StatusOr<uint64_t> CountMessages(const ApiOptions& api, const std::string&
   const std::string segment = absl::StrReplaceAll(client_id, {{"/", "%2F"}});
   Request request = RequestToNodes("GET", "/api/v1/clients/" + segment + "/queue", kLongPatienceMs);
   request.query.emplace("limit", "1");
-  Parts parts = Gather(request, api.peers, api.node->name(), Fail(here.status()));
+  Parts parts = Gather(request, api.peers, api.node_name(), Fail(here.status()));
   for (const Part& part : parts.parts) {
     if (part.status == 200) return CountOf(*part.json, "total");
   }
@@ -100,7 +102,7 @@ bool EndSessionsEverywhere(const ApiOptions& api, const Entry& entry) {
   const Request request =
       RequestToNodes("DELETE", absl::StrCat(kDefinitionsPath, "/", entry.key()), kLongPatienceMs);
   const Parts parts =
-      Gather(request, api.peers, api.node->name(), EndSessionsHere(api, entry.key()));
+      Gather(request, api.peers, api.node_name(), EndSessionsHere(api, entry.key()));
   return SilentMembers(api, parts).empty() && all_served();
 }
 
@@ -121,7 +123,7 @@ Response ProgressOfNode(const ApiOptions& api) {
 
 Parts GatherProgress(const ApiOptions& api) {
   return Gather(RequestToNodes("GET", kDefinitionsPath, kShortPatienceMs), api.peers,
-                api.node->name(), ProgressOfNode(api));
+                api.node_name(), ProgressOfNode(api));
 }
 
 Lagging AwaitRollout(const ApiOptions& api, catalog::Revision revision,

@@ -8,6 +8,7 @@
 #include "broker/access/auth/topic_rules.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/messages/messages.h"
 #include "broker/admin/messages/publish_body.h"
 #include "broker/base/base64.h"
 #include "broker/base/status.h"

@@ -11,6 +11,7 @@
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/traces/traces.h"
 #include "broker/base/base64.h"
 #include "broker/base/status.h"
 #include "broker/mqtt/client_codec.h"
@@ -78,7 +79,7 @@ Response WatchHere(const ApiOptions& api, const std::string& filter, uint64_t af
   if (!changes.ok()) return RefuseWatch(changes.status());
   Json topics = Json::array();
   for (const trace::WatchedTopic& topic : changes->topics)
-    topics.push_back(WatchedTopicJson(topic, api.node->name()));
+    topics.push_back(WatchedTopicJson(topic, api.node_name()));
   return Ok(
       {{"topics", std::move(topics)}, {"last", changes->last}, {"evicted", changes->evicted}});
 }
@@ -86,9 +87,9 @@ Response WatchHere(const ApiOptions& api, const std::string& filter, uint64_t af
 Reply WatchTopics(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(const std::string filter, WatchedFilterOf(request));
   ASSIGN_OR_RETURN(auto after, AfterOf(request));
-  Response mine = WatchHere(api, filter, after[api.node->name()]);
+  Response mine = WatchHere(api, filter, after[api.node_name()]);
   if (request.from_node || mine.status != 200) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node_name(), mine);
   uint64_t evicted = 0;
   for (const Part& part : parts.parts) {
     if (part.status != 200) {
@@ -106,7 +107,7 @@ Reply WatchTopics(const ApiOptions& api, const Request& request) {
 
 Response FollowHere(const ApiOptions& api, const std::string& filter,
                     const std::map<std::string, uint64_t>& after) {
-  const std::string node = api.node->name();
+  const std::string node = api.node_name();
   const absl::StatusOr<trace::FeedPage> page = api.traces->ReadFeed(
       filter, after.contains(node) ? std::optional(after.at(node)) : std::nullopt);
   if (!page.ok()) return RefuseWatch(page.status());
@@ -128,7 +129,7 @@ Reply FollowMessages(const ApiOptions& api, const Request& request) {
   ASSIGN_OR_RETURN(auto after, AfterOf(request));
   Response mine = FollowHere(api, filter, after);
   if (request.from_node || mine.status != 200) return mine;
-  Parts parts = Gather(request, api.peers, api.node->name(), mine);
+  Parts parts = Gather(request, api.peers, api.node_name(), mine);
   AddFailures(&parts);
   const bool begun = !after.empty();
   uint64_t lost = 0;

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "broker/admin/api.h"
+#include "broker/admin/clients/clients.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/gather.h"
 #include "broker/admin/queues/queue_survey.h"
 #include "broker/base/base64.h"
@@ -180,7 +182,7 @@ Reply ListJobs(const ApiOptions& api, const Request& request, const std::string&
   const char* const count = kCounts[static_cast<size_t>(kList)];
   if (kList != JobList::kRunning && queue[count].is_null()) return QueueNotServed(api, queue);
   Parts parts =
-      Gather(request, api.peers, api.node->name(), ResponseOf(JobsOfNode(api, name, kList, limit)));
+      Gather(request, api.peers, api.node_name(), ResponseOf(JobsOfNode(api, name, kList, limit)));
   std::vector<Json> jobs = RowsOf(&parts, "messages");
   AddFailures(&parts);
   for (const Part& part : parts.parts) {
@@ -215,7 +217,7 @@ Response PurgeWorkersOfNode(const ApiOptions& api, const std::string& name) {
 // Returns the nodes that have not begun to.
 std::vector<std::string> PurgeWorkers(const ApiOptions& api, const Request& request,
                                       const std::string& name) {
-  Parts parts = Gather(request, api.peers, api.node->name(), PurgeWorkersOfNode(api, name));
+  Parts parts = Gather(request, api.peers, api.node_name(), PurgeWorkersOfNode(api, name));
   AddFailures(&parts);
   return parts.silent;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/render.h"
 #include "broker/admin/gather.h"
 #include "broker/base/status.h"
@@ -166,7 +167,7 @@ Reply QueuesOfNode(const ApiOptions& api, const std::string& name) {
       {"queues", Json::array()}, {"worker_list", Json::array()}, {"hold_ups", Json::array()}};
   for (const auto& [each, queue] : report.queues) {
     if (name.empty() || each == name)
-      json["queues"].push_back(WorkQueueJson(each, queue, api.node->name()));
+      json["queues"].push_back(WorkQueueJson(each, queue, api.node_name()));
   }
   for (size_t i = 0; i < std::min(report.workers.size(), kMostRows); ++i)
     json["worker_list"].push_back(QueueWorkerJson(report.workers[i], cluster));
@@ -176,7 +177,7 @@ Reply QueuesOfNode(const ApiOptions& api, const std::string& name) {
 }
 
 Json SurveyQueues(const ApiOptions& api, const Request& asked) {
-  Parts parts = Gather(asked, api.peers, api.node->name(), ResponseOf(QueuesOfNode(api, "")));
+  Parts parts = Gather(asked, api.peers, api.node_name(), ResponseOf(QueuesOfNode(api, "")));
   Json json = {{"queues", Json::array()}};
   for (auto& [name, queue] : QueuesByName(api, asked, &parts))
     json["queues"].push_back(std::move(queue));
@@ -188,7 +189,7 @@ absl::StatusOr<Json> SurveyQueue(const ApiOptions& api, const Request& asked,
                                  const std::string& name) {
   const Request show = RequestAbout(asked, "GET", "/api/v1/queues/{}", name);
   const Reply mine = QueuesOfNode(api, name);
-  Parts parts = Gather(show, api.peers, api.node->name(), ResponseOf(mine));
+  Parts parts = Gather(show, api.peers, api.node_name(), ResponseOf(mine));
   Json json = QueuesByName(api, asked, &parts)[name];
   if (json.is_null()) {
     if (!mine.ok()) return mine.status();

@@ -12,6 +12,8 @@
 
 namespace skein::admin {
 
+namespace inspect = shard::inspect;
+
 // The report is empty if the API has no port to the queues.
 absl::StatusOr<inspect::WorkQueueReport> ReportOnQueues(const ApiOptions& api,
                                                         const inspect::WorkQueueQuery& query);

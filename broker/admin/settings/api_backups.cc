@@ -15,7 +15,9 @@
 #include "absl/strings/str_join.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/settings/settings.h"
 #include "broker/base/random.h"
 #include "broker/base/status.h"
 #include "broker/base/typed_text.h"
@@ -125,7 +127,7 @@ class ClusterBackup {
     question.patience_ms = slow ? kLongPatienceMs : kBackupPauseMs;
     // The others need not pause for a backup that has failed here.
     const bool needless = step == BackupStep::kPause && mine.status != 200;
-    return Gather(question, needless ? nullptr : api_.peers, api_.node->name(), mine);
+    return Gather(question, needless ? nullptr : api_.peers, api_.node_name(), mine);
   }
   Parts RunOnAll(BackupStep step) const {
     return AskOthers(step, RunBackupStep(api_, step, order_));
@@ -136,7 +138,7 @@ class ClusterBackup {
   Response RunApart(const Parts& prepared) const {
     Request question = request_;
     question.patience_ms = kLongPatienceMs;
-    Parts parts = Gather(question, api_.peers, api_.node->name(), BackUpAlone(api_, order_));
+    Parts parts = Gather(question, api_.peers, api_.node_name(), BackUpAlone(api_, order_));
     for (const std::string& node : prepared.silent) {
       if (!absl::c_linear_search(parts.silent, node)) parts.silent.push_back(node);
     }
@@ -171,12 +173,12 @@ Reply MakeBackup(const ApiOptions& api, const Request& request) {
 }
 
 Reply ReadBackup(const ApiOptions& api, const Request& request, const std::string& name) {
-  const std::string node = ParameterOf(request, "node").value_or(api.node->name());
+  const std::string node = ParameterOf(request, "node").value_or(api.node_name());
   uint64_t offset = 0;
   if (!absl::SimpleAtoi(ParameterOf(request, "offset").value_or("0"), &offset))
     return Fail(400, "offset: a number of bytes");
   Response response;
-  if (node == api.node->name()) {
+  if (node == api.node_name()) {
     ASSIGN_OR_RETURN(response.body, api.settings->ReadBackup(
                                         name, ParameterOf(request, "file").value_or(""), offset));
   } else {

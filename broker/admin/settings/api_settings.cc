@@ -16,6 +16,7 @@
 #include "broker/admin/api.h"
 #include "broker/admin/cluster/differences.h"
 #include "broker/admin/gather.h"
+#include "broker/admin/settings/settings.h"
 #include "broker/base/json_text.h"
 #include "broker/base/status.h"
 #include "broker/base/time_text.h"
@@ -94,8 +95,8 @@ Reply ListBans(const ApiOptions& api, const Request& request) {
   Json mine;
   mine["bans"] = Json::array();
   for (const auth::Ban& ban : bans)
-    mine["bans"].push_back(BanJson(ban, api.node->name()));
-  Parts parts = Gather(request, api.peers, api.node->name(), Ok(mine));
+    mine["bans"].push_back(BanJson(ban, api.node_name()));
+  Parts parts = Gather(request, api.peers, api.node_name(), Ok(mine));
   if (request.from_node) return Ok(mine);
   // What all nodes have is told once.
   std::set<std::string> seen;
@@ -141,7 +142,7 @@ Reply AddBan(const ApiOptions& api, const Request& request) {
   const absl::Status status = api.settings->AddBan(ban);
   AuditBan(api, request, "ban.add", ban, status);
   if (!status.ok()) return status;
-  return Ok(BanJson(ban, api.node->name()), 201);
+  return Ok(BanJson(ban, api.node_name()), 201);
 }
 
 Response RemoveBan(const ApiOptions& api, const Request& request) {
@@ -154,10 +155,10 @@ Response RemoveBan(const ApiOptions& api, const Request& request) {
 }
 
 Response ShowConfig(const ApiOptions& api, const Request& request) {
-  const std::string node = ParameterOf(request, "node").value_or(api.node->name());
-  if (node != api.node->name() && !request.from_node) return AskOther(api, request, node);
+  const std::string node = ParameterOf(request, "node").value_or(api.node_name());
+  if (node != api.node_name() && !request.from_node) return AskOther(api, request, node);
   Json json;
-  json["node"] = api.node->name();
+  json["node"] = api.node_name();
   json["values"] = Json::array();
   for (const ConfigValue& value : api.settings->Config())
     json["values"].push_back(
@@ -234,7 +235,7 @@ Reply RecheckLogins(const ApiOptions& api, const Request& request, const std::st
   ASSIGN_OR_RETURN(const Json body, LoginNamesIn(request, {"user_name"}));
   if (api.logins == nullptr) return Fail(404, "there are no authenticators");
   ASSIGN_OR_RETURN(const size_t own, api.logins->Recheck(name, StringOf(body, "user_name")));
-  Parts parts = Gather(request, api.peers, api.node->name(), Ok({{"connections", own}}));
+  Parts parts = Gather(request, api.peers, api.node_name(), Ok({{"connections", own}}));
   AddRefusals(&parts);
   uint64_t connections = 0;
   for (const Part& part : parts.parts)

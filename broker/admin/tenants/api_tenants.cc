@@ -42,7 +42,7 @@ Json TenantJson(const TenantRow& row) {
 
 // Returns {"tenants": [...], "silent_nodes": [...]}, with the figures of the other nodes added.
 Json WithAllNodes(UserApi& api, const Request& request, std::vector<TenantRow> rows) {
-  Parts others = Gather(request, api.peers, api.node->name(), Ok(Json::object()));
+  Parts others = Gather(request, api.peers, api.node_name(), Ok(Json::object()));
   AddRefusals(&others);
   const auto name_of = [](const TenantRow& row) -> const std::string& { return row.spec.name; };
   for (const Json& other : RowsOf(&others, "tenants")) {
@@ -177,7 +177,7 @@ Reply PurgeHere(UserApi& api, const std::string& name) {
 // Returns what the deletion still waits for, or null. A node without partitions may be silent: it
 // has no session, and hears of the removed retained messages when it is back.
 const char* PurgeEverywhere(UserApi& api, const Request& request, const std::string& name) {
-  const Parts all = Gather(request, api.peers, api.node->name(), ResponseOf(PurgeHere(api, name)));
+  const Parts all = Gather(request, api.peers, api.node_name(), ResponseOf(PurgeHere(api, name)));
   std::set<Json> covered;
   uint64_t partitions = 1;
   for (const Part& part : all.parts) {
@@ -227,7 +227,7 @@ Reply DeleteTenant(UserApi& api, const Request& request, const std::string& name
 
 void AddTenantRoutes(UserApi& api, Router* router) {
   constexpr char kOne[] = "/api/v1/tenants/{name}";
-  Router own;
+  Router own(&api);
   own.Add("GET", "/api/v1/tenants", Role::kRead, {"prefix", "limit", "cursor"}, &api, ListTenants);
   own.Add("GET", kOne, Role::kRead, {}, &api, ShowTenant);
   own.Add("PUT", kOne, Role::kAdmin, {}, &api, SetTenant);

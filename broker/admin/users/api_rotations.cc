@@ -17,6 +17,7 @@
 #include "broker/access/users/field_reader.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/clients/clients.h"
 #include "broker/base/status.h"
 
 namespace skein::admin {

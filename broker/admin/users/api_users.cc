@@ -18,6 +18,7 @@
 #include "broker/access/users/user_json.h"
 #include "broker/admin/answers.h"
 #include "broker/admin/api.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/users/user_batch.h"
 #include "broker/base/status.h"
 
@@ -383,7 +384,7 @@ Reply ExportUsers(UserApi& api, const Request& request) {
 }  // namespace
 
 void AddUserRoutes(UserApi& api, Router* router) {
-  Router own;
+  Router own(&api);
   own.Add("GET", "/api/v1/users", Role::kRead,
           {"prefix", "role", "client_id_prefix", "tenant", "limit", "cursor"}, &api, ListUsers);
   own.Add("POST", "/api/v1/users", Role::kAdmin, {}, &api, AddUser);

@@ -432,7 +432,8 @@ TEST_F(ApiTest, PropertiesOfAPublishAreAsOnTheWire) {
 }
 
 TEST(RouterTest, TakesPathsApart) {
-  Router router;
+  const ApiOptions options;
+  Router router(&options);
   const auto none = [](const Request&, const Values&) { return Response(); };
   router.Add({"GET", "/a/{id}", Role::kRead, {}, none});
   router.Add({"DELETE", "/a/{id}/b", Role::kRead, {}, none});

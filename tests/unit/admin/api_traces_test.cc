@@ -35,7 +35,7 @@ class ApiTracesTest : public testing::Test {
   FakePeers peers_;
   FakeClients clients_;
   const ApiOptions api_{.node = &node_, .clients = &clients_, .traces = &traces_, .peers = &peers_};
-  Router router_;
+  Router router_{&api_};
   Request request_;
 };
 

@@ -1,11 +1,5 @@
+file(GLOB_RECURSE TEMPORARY_GLOB CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cc)
+list(FILTER TEMPORARY_GLOB EXCLUDE REGEX "^none")
 skein_test(skeinmqctl_test
-  SOURCES
-    fake_node.cc
-    # clients
-    clients_test.cc
-    # cluster
-    # messages
-    # queues
-    # settings
-    # users
+  SOURCES ${TEMPORARY_GLOB}
   DEPS skein::skeinmqctl_run)

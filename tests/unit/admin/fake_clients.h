@@ -1,0 +1,56 @@
+// The clients of a node, as a test wants them. Thread: the test's.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/admin/clients/clients.h"
+
+namespace skein::admin {
+
+class FakeClients final : public Clients {
+ public:
+  absl::StatusOr<shard::inspect::ClientList> List(
+      const shard::inspect::ClientQuery& query) override {
+    asked = query;
+    return list;
+  }
+  absl::StatusOr<ClientDetail> Find(const std::string&) override { return answer; }
+  absl::StatusOr<DepartedClient> FindDeparted(const std::string&) override { return departed; }
+  absl::Status CountPasswords(auth::PasswordUses*) override { return answer; }
+  absl::StatusOr<ClientQueue> Queue(const std::string&, size_t, uint64_t) override {
+    return answer;
+  }
+  absl::StatusOr<shard::inspect::SubscriptionList> Subscriptions(
+      const shard::inspect::SubscriptionQuery&) override {
+    return shard::inspect::SubscriptionList();
+  }
+  absl::StatusOr<Events> EventsOf(const EventQuery& query) override {
+    events_asked = query;
+    return Events{{}, 7};
+  }
+  absl::StatusOr<shard::inspect::ClientIds> Suspects(const shard::inspect::SuspectQuery&) override {
+    return shard::inspect::ClientIds();
+  }
+  absl::StatusOr<shard::inspect::EvidenceByClient> EvidenceOn(
+      const shard::inspect::ClientIds&) override {
+    return shard::inspect::EvidenceByClient();
+  }
+  absl::Status Kick(const std::string& client_id) override {
+    kicked = client_id;
+    return answer;
+  }
+  absl::Status EndSession(const std::string&) override { return answer; }
+  absl::Status Withdraw(const std::string&, const std::string&, bool) override { return answer; }
+
+  shard::inspect::ClientList list;
+  absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");
+  absl::Status answer = absl::NotFoundError("there is none");
+  std::optional<shard::inspect::ClientQuery> asked;
+  std::optional<EventQuery> events_asked;
+  std::string kicked;
+};
+
+}  // namespace skein::admin
