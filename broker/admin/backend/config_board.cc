@@ -10,8 +10,9 @@
 #include "broker/server/config/problems.h"
 
 namespace skein::admin {
-std::vector<ConfigValue> ValuesOf(const config::Config& config, const config::Origins& origins) {
-  std::vector<ConfigValue> values;
+std::vector<ops::ConfigValue> ValuesOf(const config::Config& config,
+                                       const config::Origins& origins) {
+  std::vector<ops::ConfigValue> values;
   for (const config::Key& key : config::Keys()) {
     const std::string name(key.name);
     const auto origin = origins.find(name);

@@ -11,15 +11,17 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "broker/admin/settings/settings.h"
+#include "broker/admin/operations/settings.h"
 #include "broker/base/mutex.h"
+#include "broker/server/config/agreement.h"
 #include "broker/server/config/config.h"
 #include "broker/server/config/loader.h"
 
 namespace skein::admin {
 
 // Each key with its value; lists of maps as a key a field, `listeners[0].url`.
-std::vector<ConfigValue> ValuesOf(const config::Config& config, const config::Origins& origins);
+std::vector<ops::ConfigValue> ValuesOf(const config::Config& config,
+                                       const config::Origins& origins);
 
 class ConfigBoard {
  public:
@@ -29,12 +31,12 @@ class ConfigBoard {
   bool TakeAsked();
   void Answer(const absl::Status& status);
 
-  std::vector<ConfigValue> Values() const { return values_.Get(); }
+  std::vector<ops::ConfigValue> Values() const { return values_.Get(); }
   config::Digests Digests() const { return digests_.Get(); }
   absl::Status Reload();
 
  private:
-  Guarded<std::vector<ConfigValue>> values_;
+  Guarded<std::vector<ops::ConfigValue>> values_;
   Guarded<config::Digests> digests_;
   std::mutex mutex_;
   std::condition_variable answered_;

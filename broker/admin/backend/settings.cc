@@ -53,7 +53,7 @@ absl::Status AdminSettings::RemoveBan(auth::BanKind kind, const std::string& who
   return absl::OkStatus();
 }
 
-absl::StatusOr<BackupResult> AdminSettings::Backup(BackupStep step, const BackupOrder& order) {
+absl::StatusOr<ops::BackupCopy> AdminSettings::Backup(BackupStep step, const BackupOrder& order) {
   const Parts now = parts_.Get();
   if (step == BackupStep::kPrepare && config_.backup_directory.empty() && !order.temporary)
     return absl::FailedPreconditionError("backup.directory is not set: backups are off");
@@ -76,7 +76,7 @@ absl::StatusOr<BackupResult> AdminSettings::Backup(BackupStep step, const Backup
       now.backup->Abort(order.id);
       break;
   }
-  return BackupResult();
+  return ops::BackupCopy();
 }
 
 absl::Status AdminSettings::PrepareBackup(const BackupOrder& order, BackupStore* store) {
@@ -91,17 +91,17 @@ absl::Status AdminSettings::PrepareBackup(const BackupOrder& order, BackupStore*
   return store->Prepare(order.id, config_.data_dir + kTemporaryBackups + order.name);
 }
 
-absl::StatusOr<BackupResult> AdminSettings::FinishBackup(uint64_t id, BackupStore* store) {
+absl::StatusOr<ops::BackupCopy> AdminSettings::FinishBackup(uint64_t id, BackupStore* store) {
   ASSIGN_OR_RETURN(const BackupStore::Copy copy, store->Finish(id));
-  BackupResult result{copy.path, copy.bytes};
-  if (!result.path.starts_with(config_.data_dir + kTemporaryBackups)) return result;
+  ops::BackupCopy result{true, copy.path, copy.bytes, ops::Map<uint64_t>()};
+  if (!copy.path.starts_with(config_.data_dir + kTemporaryBackups)) return result;
   std::error_code error;
-  for (std::filesystem::recursive_directory_iterator each(result.path, error), end;
+  for (std::filesystem::recursive_directory_iterator each(copy.path, error), end;
        !error && each != end; each.increment(error)) {
     if (each->is_regular_file(error))
-      result.files[each->path().lexically_relative(result.path)] = each->file_size(error);
+      (*result.files)[each->path().lexically_relative(copy.path)] = each->file_size(error);
   }
-  if (error) return absl::UnavailableError(absl::StrCat(result.path, ": ", error.message()));
+  if (error) return absl::UnavailableError(absl::StrCat(copy.path, ": ", error.message()));
   return result;
 }
 

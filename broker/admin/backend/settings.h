@@ -31,19 +31,19 @@ class AdminSettings final : public Settings {
   absl::StatusOr<std::vector<auth::Ban>> Bans() override;
   absl::Status AddBan(const auth::Ban& ban) override;
   absl::Status RemoveBan(auth::BanKind kind, const std::string& who) override;
-  std::vector<ConfigValue> Config() override { return board_.Values(); }
+  std::vector<ops::ConfigValue> Config() override { return board_.Values(); }
   config::Digests Digests() override { return board_.Digests(); }
   absl::Status Reload() override { return board_.Reload(); }
   LogLevel log_level() override { return log_.level(); }
   void set_log_level(LogLevel level) override { log_.set_level(level); }
-  absl::StatusOr<BackupResult> Backup(BackupStep step, const BackupOrder& order) override;
+  absl::StatusOr<ops::BackupCopy> Backup(BackupStep step, const BackupOrder& order) override;
   absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
                                          uint64_t offset) override;
   absl::Status RemoveBackup(const std::string& name) override;
 
  private:
   absl::Status PrepareBackup(const BackupOrder& order, BackupStore* store);
-  absl::StatusOr<BackupResult> FinishBackup(uint64_t id, BackupStore* store);
+  absl::StatusOr<ops::BackupCopy> FinishBackup(uint64_t id, BackupStore* store);
 
   const config::Config& config_;
   ConfigBoard& board_;

@@ -5,24 +5,18 @@
 // Unavailable: not now.
 #pragma once
 
-#include <map>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/access/auth/bans.h"
+#include "broker/admin/operations/backups.h"
 #include "broker/base/backup_store.h"
 #include "broker/base/log.h"
 #include "broker/server/config/agreement.h"
 
 namespace skein::admin {
-
-struct ConfigValue {
-  std::string key;
-  std::string value;   // "***" for what nobody should see
-  std::string source;  // default, or as config::Origins has it
-};
 
 inline constexpr size_t kBackupPiece = 1 << 20;
 
@@ -35,12 +29,6 @@ struct BackupOrder {
   bool temporary = false;
 };
 
-struct BackupResult {
-  std::string path;
-  uint64_t bytes = 0;
-  std::map<std::string, uint64_t> files = {};  // of a temporary one, with their sizes
-};
-
 class Settings {
  public:
   virtual ~Settings() = default;
@@ -51,7 +39,7 @@ class Settings {
   // NotFound: there is none. FailedPrecondition: it comes from the configuration.
   virtual absl::Status RemoveBan(auth::BanKind kind, const std::string& who) = 0;
 
-  virtual std::vector<ConfigValue> Config() = 0;
+  virtual std::vector<ops::ConfigValue> Config() = 0;
   // Of the settings that must be the same on all nodes.
   virtual config::Digests Digests() { return {}; }
   // As SIGHUP does. FailedPrecondition: the new one is refused, and why.
@@ -59,7 +47,7 @@ class Settings {
   virtual LogLevel log_level() = 0;
   virtual void set_log_level(LogLevel level) = 0;
   // Only BackupStep::kFinish has a result.
-  virtual absl::StatusOr<BackupResult> Backup(BackupStep step, const BackupOrder& order) = 0;
+  virtual absl::StatusOr<ops::BackupCopy> Backup(BackupStep step, const BackupOrder& order) = 0;
   // Of a temporary backup: at most kBackupPiece bytes of a file; and its end.
   virtual absl::StatusOr<std::string> ReadBackup(const std::string& name, const std::string& file,
                                                  uint64_t offset) = 0;

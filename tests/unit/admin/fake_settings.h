@@ -20,12 +20,13 @@ class FakeSettings final : public Settings {
   absl::Status RemoveBan(auth::BanKind, const std::string&) override {
     return absl::NotFoundError("there is no ban");
   }
-  std::vector<ConfigValue> Config() override { return {{"shards", "2", "default"}}; }
+  std::vector<ops::ConfigValue> Config() override { return {{"shards", "2", "default"}}; }
+  config::Digests Digests() override { return digests; }
   absl::Status Reload() override { return reload; }
   LogLevel log_level() override { return level; }
   void set_log_level(LogLevel to) override { level = to; }
-  absl::StatusOr<BackupResult> Backup(BackupStep, const BackupOrder&) override {
-    return BackupResult{"/b", 1};
+  absl::StatusOr<ops::BackupCopy> Backup(BackupStep, const BackupOrder&) override {
+    return ops::BackupCopy{true, "/b", 1};
   }
   absl::StatusOr<std::string> ReadBackup(const std::string&, const std::string&,
                                          uint64_t) override {
@@ -34,6 +35,7 @@ class FakeSettings final : public Settings {
   absl::Status RemoveBackup(const std::string&) override { return absl::OkStatus(); }
 
   std::vector<auth::Ban> bans;
+  config::Digests digests;
   absl::Status reload;
   LogLevel level = LogLevel::kInfo;
 };
