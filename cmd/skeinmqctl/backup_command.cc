@@ -1,4 +1,4 @@
-// `skeinmqctl backup --to` and `skeinmqctl restore`.
+// `skeinmqctl backup` and `skeinmqctl restore`.
 //
 // Purpose: a backup in an Archive is NAME/NODE/ for each node, a data directory, and then
 // NAME/manifest.json with the checksum of each file: without that it is incomplete. Thread: called
@@ -16,13 +16,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/admin/operations/backups.h"
 #include "broker/base/hash.h"
+#include "broker/base/json_text.h"
 #include "broker/base/random.h"
 #include "broker/base/status.h"
 #include "broker/server/config/cluster_peers.h"
-#include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/archive.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/outcomes.h"
 #include "storage/rocksdb/verify.h"
 
 namespace skein::ctl {
@@ -79,29 +81,37 @@ absl::Status Retry(absl::Duration patience, const std::function<absl::Status()>&
   return status;
 }
 
-// Copies a temporary backup of all nodes to an archive. Throws json::exception for an answer that
-// is not understood.
+absl::Status StrangeBackupAnswer() {
+  return absl::InternalError("the answer is not understood");
+}
+
+// Returns the table of partitions in a node's kClusterFile.
+absl::StatusOr<std::string> TableInClusterFile(const std::string& file) {
+  try {
+    return Json::parse(Json::parse(file).value("state", "")).value("rows", "");
+  } catch (const Json::exception&) {
+    return StrangeBackupAnswer();
+  }
+}
+
+// Copies a temporary backup of all nodes to an archive.
 class BackupCopier {
  public:
-  BackupCopier(const ServerOptions& server, Archive* archive, std::ostream* err)
-      : server_(server), archive_(*archive), err_(*err) {}
-  ~BackupCopier() { AskServer(server_, {"DELETE", "/api/v1/backup/" + name_}).IgnoreError(); }
+  BackupCopier(const AskedNode& node, Archive* archive) : node_(node), archive_(*archive) {}
+  ~BackupCopier() { node_.Try<ops::DeleteBackup>({{name_}}).IgnoreError(); }
 
   // Returns the bytes of each node.
   absl::StatusOr<std::map<std::string, uint64_t>> Run() {
-    absl::StatusOr<std::vector<Json>> nodes;
-    if (!Retry(kPatienceWithNodes, [&] { return (nodes = Make()).status(); }).ok())
-      return nodes.status();
+    absl::StatusOr<ops::Backup> backup;
+    RETURN_IF_ERROR(Retry(kPatienceWithNodes, [&] { return (backup = Make()).status(); }));
     std::map<std::string, uint64_t> sizes;
     Manifest manifest;
-    for (const Json& made : *nodes) {
-      const std::string node = made.at("node");
-      for (const auto& file : made.at("files").get<std::map<std::string, uint64_t>>()) {
-        const absl::Status status = Retry(archive_.patience(), [&] {
-          return Copy(node, file.first, file.second, &manifest[node]);
-        });
-        if (!status.ok()) return status;
-        sizes[node] += file.second;
+    for (const ops::NodeBackup& made : backup->nodes) {
+      for (const auto& file : *made.files) {
+        RETURN_IF_ERROR(Retry(archive_.patience(), [&] {
+          return Copy(made.node, file.first, file.second, &manifest[made.node]);
+        }));
+        sizes[made.node] += file.second;
       }
     }
     const std::string text = Json{{"format", 1}, {"xxh64", manifest}}.dump(1) + "\n";
@@ -113,43 +123,43 @@ class BackupCopier {
   }
 
  private:
-  absl::StatusOr<std::string> Ask(const HttpRequest& request) {
-    ASSIGN_OR_RETURN(HttpAnswer answer, AskServer(server_, request));
+  template <class Op>
+  absl::StatusOr<std::string> Ask(const Question<Op>& question) {
+    ASSIGN_OR_RETURN(HttpAnswer answer, node_.Try(question));
     if (answer.status == 200) return std::move(answer.body);
-    const Json json = Json::parse(answer.body, nullptr, false);
-    if (!json.is_object()) return absl::UnavailableError(absl::StrCat("status ", answer.status));
-    std::string why = json.value("error", "");
-    for (const Json& node : json.value("nodes", Json::array())) {
-      if (node.at("error").is_string())
-        why += "; " + node.value("node", "") + ": " + node.value("error", "");
+    const absl::StatusOr<ops::Error> error = ops::Decode<ops::Error>(answer.body);
+    std::string why = error.ok() ? error->error : absl::StrCat("status ", answer.status);
+    const ops::Backup backup = ops::Decode<ops::Backup>(answer.body).value_or(ops::Backup());
+    for (const ops::NodeBackup& each : backup.nodes) {
+      if (each.error) why += "; " + each.node + ": " + *each.error;
     }
     return absl::UnavailableError(why);
   }
 
   absl::StatusOr<std::string> Fetch(const std::string& node, const std::string& file, uint64_t at) {
-    return Ask({"GET",
-                "/api/v1/backup/" + name_,
-                {{"node", node}, {"file", file}, {"offset", std::to_string(at)}}});
+    return Ask<ops::ReadBackup>({{name_, node, file, at}});
   }
 
-  absl::StatusOr<std::vector<Json>> Make() {
-    ASSIGN_OR_RETURN(
-        const auto answer,
-        Ask({"POST", "/api/v1/backup", {}, Json{{"name", name_}, {"temporary", true}}.dump()}));
-    const Json made = Json::parse(answer);
-    if (!made.at("silent_nodes").empty())
-      return absl::UnavailableError("nodes do not answer: " + made.at("silent_nodes").dump());
+  // Each node of the result has `files`.
+  absl::StatusOr<ops::Backup> Make() {
+    ASSIGN_OR_RETURN(const std::string answer,
+                     Ask<ops::CreateBackup>({.body = {.name = name_, .temporary = true}}));
+    absl::StatusOr<ops::Backup> made = ops::Decode<ops::Backup>(answer);
+    if (!made.ok()) return StrangeBackupAnswer();
+    if (!made->silent_nodes.empty())
+      return absl::UnavailableError("nodes do not answer: " + CellOf(made->silent_nodes));
     // A restore believes one node's table of who has what.
     std::set<std::string> tables;
-    for (const Json& node : made.at("nodes")) {
-      if (!node.at("files").contains(kClusterFile)) continue;
-      ASSIGN_OR_RETURN(const auto file, Fetch(node.at("node"), kClusterFile, 0));
-      tables.insert(Json::parse(Json::parse(file).value("state", "")).value("rows", ""));
+    for (const ops::NodeBackup& each : made->nodes) {
+      if (!each.files) return StrangeBackupAnswer();
+      if (!each.files->contains(kClusterFile)) continue;
+      ASSIGN_OR_RETURN(const std::string file, Fetch(each.node, kClusterFile, 0));
+      ASSIGN_OR_RETURN(const std::string table, TableInClusterFile(file));
+      tables.insert(table);
     }
     if (tables.size() > 1) return absl::UnavailableError("partitions are moving; try again");
-    if (made.contains("warning"))
-      err_ << "skeinmqctl: warning: " << made.value("warning", "") << "\n";
-    return made.at("nodes").get<std::vector<Json>>();
+    if (made->warning) node_.Warn(*made->warning);
+    return made;
   }
 
   absl::Status Copy(const std::string& node, const std::string& file, uint64_t bytes,
@@ -173,9 +183,8 @@ class BackupCopier {
     return status;
   }
 
-  const ServerOptions& server_;
+  const AskedNode& node_;
   Archive& archive_;
-  std::ostream& err_;
   // On the nodes. No two runs share it: the earlier one fails instead of mixing files.
   const std::string name_ = std::to_string(absl::GetCurrentTimeNanos());
 };
@@ -274,10 +283,23 @@ absl::Status RestoreNode(const RestoreOptions& options) {
   return absl::OkStatus();
 }
 
+int BackUpOnNodes(AskedNode& node, const std::string& name) {
+  using Row = ops::NodeBackup;
+  return ShowOutcomes<ops::CreateBackup>(node, {.body = {name}},
+                                         {{"NODE", &Row::node},
+                                          {"DONE", &Row::done},
+                                          {"BYTES", &Row::bytes},
+                                          {"PATH", &Row::path},
+                                          {"ERROR", &Row::error}},
+                                         [&node](const ops::Backup& backup) {
+                                           if (backup.warning) node.Warn(*backup.warning);
+                                         });
+}
+
 int MakeBackup(AskedNode& node, BackupOptions options) {
   if (options.name.empty())
     options.name = absl::FormatTime(kTimeAsName, absl::Now(), absl::UTCTimeZone());
-  if (options.to.empty()) return Backup(node, options.name);
+  if (options.to.empty()) return BackUpOnNodes(node, options.name);
   if (!config::IsBackupName(options.name))
     return node.Fail("NAME: 1 to 64 of letters, digits, '-', '_' and '.', no '.' first",
                      kExitUsage);
@@ -293,20 +315,16 @@ int MakeBackup(AskedNode& node, BackupOptions options) {
   if (!absl::IsNotFound(found) && !absl::IsPermissionDenied(found))
     return node.Fail(absl::StrCat("no backup: cannot find out whether ", place,
                                   " is there already: ", found.message()));
-  try {
-    const auto sizes = BackupCopier(node.server, archive->get(), &node.err).Run();
-    if (!sizes.ok()) return node.Fail(absl::StrCat("no backup: ", sizes.status().message()));
-    const absl::Status sound =
-        place.starts_with("s3://") ? absl::OkStatus() : CheckTables(place, *sizes);
-    if (!sound.ok()) return node.Fail(std::string(sound.message()));
-    std::string text;
-    for (const auto& [name, bytes] : *sizes)
-      absl::StrAppend(&text, name, ": ", bytes, " bytes\n");
-    node.out << (node.json ? Json{{"backup", place}, {"bytes", *sizes}}.dump() : text + place)
-             << "\n";
-  } catch (const Json::exception&) {
-    return node.NotUnderstood();
-  }
+  const auto sizes = BackupCopier(node, archive->get()).Run();
+  if (sizes.status() == StrangeBackupAnswer()) return node.NotUnderstood();
+  if (!sizes.ok()) return node.Fail(absl::StrCat("no backup: ", sizes.status().message()));
+  const absl::Status sound =
+      place.starts_with("s3://") ? absl::OkStatus() : CheckTables(place, *sizes);
+  if (!sound.ok()) return node.Fail(std::string(sound.message()));
+  std::string text;
+  for (const auto& [name, bytes] : *sizes)
+    absl::StrAppend(&text, name, ": ", bytes, " bytes\n");
+  node.Print(JsonText(Json{{"backup", place}, {"bytes", *sizes}}) + "\n", text + place);
   const absl::Status pruned = options.keep > 0 ? Prune(options.to, options.keep) : absl::OkStatus();
   return pruned.ok() ? kExitOk : node.Fail(std::string(pruned.message()));
 }

@@ -34,15 +34,15 @@ int ListContexts(AskedNode& node) {
   const absl::StatusOr<SavedContexts> saved = ReadContexts();
   if (!saved.ok()) return RefuseContext(node, saved.status());
   auto rows = nlohmann::ordered_json::array();
-  for (const auto& [name, context] : saved->by_name)
-    rows.emplace_back(ContextJson(name, context))["current"] = name == saved->current;
-  if (node.json) {
-    node.out << JsonLine({{"contexts", rows}});
-  } else {
-    PrintTable(
-        {{"CONTEXT", "name"}, {"CURRENT", "current"}, {"TENANT", "tenant"}, {"SERVER", "server"}},
-        nlohmann::json(rows), node.out);
+  std::vector<TextRow> table = {{"CONTEXT", "CURRENT", "TENANT", "SERVER"}};
+  for (const auto& [name, context] : saved->by_name) {
+    const bool current = name == saved->current;
+    rows.emplace_back(ContextJson(name, context))["current"] = current;
+    table.push_back({CellOf(ops::OrNull(name)), CellOf(current), CellOf(context.tenant),
+                     CellOf(context.server)});
   }
+  if (node.json) return node.Print(JsonLine({{"contexts", rows}}), {});
+  PrintRows(table, node.out);
   return kExitOk;
 }
 
@@ -53,11 +53,8 @@ int ShowContext(AskedNode& node, CommonFlags flags, const std::string& name) {
   nlohmann::ordered_json json = ContextJson(resolved->name, resolved->values);
   json["server"] = resolved->ToServer().url;
   if (!resolved->token.empty()) json["token"] = "from SKEINMQCTL_TOKEN";
-  if (node.json) {
-    node.out << JsonLine(json);
-  } else {
-    PrintFields(nlohmann::json(json), node.out);
-  }
+  if (node.json) return node.Print(JsonLine(json), {});
+  PrintRows(FieldRows(ops::Any(json)), node.out);
   return kExitOk;
 }
 

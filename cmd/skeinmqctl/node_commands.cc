@@ -2,11 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/tenants/names.h"
-#include "cmd/skeinmqctl/table.h"
+#include "broker/admin/operations/tenants.h"
 #include "cmd/skeinmqctl/users_command.h"
 
 namespace skein::ctl {
@@ -27,9 +26,9 @@ int SelectTenant(AskedNode& node, const std::string& name, Scope scope) {
     return node.Fail("tenant " + auth::Quoted(name) + ": allowed: " + tenants::kPathAllowed,
                      kExitUsage);
   if (scope == Scope::kUsers) return kExitOk;
-  const auto tenant = node.AskJson({"GET", TenantPath(name)});
+  const auto tenant = node.Ask<ops::GetTenant>({{name}});
   if (!tenant) return node.code;
-  node.tenant.topic_prefix = RawTextOf(*tenant, "topic_prefix");
+  node.tenant.topic_prefix = tenant->topic_prefix;
   return node.tenant.topic_prefix.empty() ? node.NotUnderstood() : kExitOk;
 }
 

@@ -1,17 +1,51 @@
-// Commands about bans, logins, settings and backups; see admin_command.h.
+// Commands about bans, logins and settings. Thread: called from main.
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "broker/base/json_text.h"
+#include "broker/admin/operations/settings.h"
 #include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/differences.h"
-#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/lists.h"
+#include "cmd/skeinmqctl/outcomes.h"
 #include "cmd/skeinmqctl/seconds.h"
-#include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 namespace {
+
+struct SettingsLine {
+  std::string subject;  // a node or a level
+  bool changed = false;
+  bool once = false;
+};
+
+// of: a node; empty: the one that is asked. changed: without what has its default.
+int ShowConfig(AskedNode& node, const std::string& of, bool changed) {
+  using Row = ops::ConfigValue;
+  return node.Show<ops::GetConfig>({{ops::UnlessEmpty(of)}}, [&](ops::Config config) {
+    if (changed)
+      std::erase_if(config.values, [](const Row& row) { return row.source == "default"; });
+    PrintTable(config.values,
+               {{"KEY", &Row::key}, {"SOURCE", &Row::source}, {"VALUE", &Row::value}}, node.out);
+  });
+}
+
+int ReloadConfig(AskedNode& node) {
+  using Row = ops::ReloadedNode;
+  return ShowOutcomes<ops::ReloadConfig>(
+      node, {}, {{"NODE", &Row::node}, {"RELOADED", &Row::reloaded}, {"ERROR", &Row::error}},
+      [&node](const ops::Reloaded& answer) {
+        PrintDifferingSettings(answer.differing_settings, "skeinmqctl: warning: ", node.err);
+      });
+}
+
+// level: empty: show it.
+int LogLevelOf(AskedNode& node, const std::string& level) {
+  using Row = ops::NodeLogLevel;
+  const Columns<Row> columns = {{"NODE", &Row::node}, {"LEVEL", &Row::level}};
+  return level.empty() ? ShowOutcomes<ops::GetLogLevel>(node, {}, columns)
+                       : ShowOutcomes<ops::PutLogLevel>(node, {.body = {level}}, columns);
+}
 
 struct BanOptions {
   std::string client_id, user_name, address;
@@ -20,145 +54,68 @@ struct BanOptions {
   std::string note;
 };
 
-struct SettingsLine {
-  std::string subject;  // a node or a level
-  bool changed = false;
-  bool once = false;
-};
-
-using Json = nlohmann::json;
-
-// How each node has taken it. A 409 says that some have not.
-int ShowNodes(AskedNode& node, const HttpRequest& request, const std::vector<JsonColumn>& columns) {
-  const absl::StatusOr<HttpAnswer> answer = AskServer(node.server, request);
-  if (!answer.ok()) return node.Fail(answer.status());
-  const Json json = Json::parse(answer->body, nullptr, false);
-  const bool told = json.is_object() && json.contains("nodes");
-  if (!told || (answer->status != 200 && answer->status != 409)) return node.Refuse(*answer);
-  if (node.json) {
-    node.out << answer->body;
-  } else {
-    PrintTable(columns, json["nodes"], node.out);
-  }
-  if (json.contains("warning"))
-    node.err << "skeinmqctl: warning: " << TextOf(json, "warning") << "\n";
-  PrintDifferingSettings(json, "skeinmqctl: warning: ", node.err);
-  const bool silent = json.contains("silent_nodes") && !json["silent_nodes"].empty();
-  if (silent) node.err << "skeinmqctl: silent: " << json["silent_nodes"].dump() << "\n";
-  if (answer->status != 200) return node.Refuse(*answer);
-  return silent ? kExitProblem : kExitOk;
-}
-
-// of: a node; empty: the one that is asked. changed: without what has its default.
-int ShowConfig(AskedNode& node, const std::string& of, bool changed) {
-  HttpRequest request{"GET", "/api/v1/config"};
-  if (!of.empty()) request.query.emplace_back("node", of);
-  return node.Show(request, [&](const Json& answer) {
-    if (!answer.contains("values") || !answer["values"].is_array()) return false;
-    Json rows = Json::array();
-    for (const Json& row : answer["values"]) {
-      if (!changed || TextOf(row, "source") != "default") rows.push_back(row);
-    }
-    PrintTable({{"KEY", "key"}, {"SOURCE", "source"}, {"VALUE", "value"}}, rows, node.out);
-    return true;
-  });
-}
-
-int ReloadConfig(AskedNode& node) {
-  return ShowNodes(node, {"POST", "/api/v1/config/reload"},
-                   {{"NODE", "node"}, {"RELOADED", "reloaded"}, {"ERROR", "error"}});
-}
-
-// level: empty: show it.
-int LogLevelOf(AskedNode& node, const std::string& level) {
-  HttpRequest request{"GET", "/api/v1/log-level"};
-  if (!level.empty()) {
-    request.method = "PUT";
-    request.body = Json{{"level", level}}.dump();
-  }
-  return ShowNodes(node, request, {{"NODE", "node"}, {"LEVEL", "level"}});
-}
-
-const std::vector<JsonColumn> kBanColumns = {
-    {"CLIENT", "client_id"}, {"USER", "user_name"}, {"ADDRESS", "address"}, {"UNTIL", "until"},
-    {"SOURCE", "source"},    {"NODE", "node"},      {"NOTE", "note"}};
-
 int ListBans(AskedNode& node) {
-  const auto keep = [&node](const Json& ban) {
-    return RawTextOf(ban, "client_id").starts_with(node.tenant.IdPrefix()) ||
-           RawTextOf(ban, "user_name").starts_with(node.tenant.UserPrefix());
-  };
-  return ShowRows(node, "/api/v1/bans", "bans", keep, kBanColumns);
+  using Row = ops::Ban;
+  auto answer = node.Ask<ops::ListBans>();
+  if (!answer) return node.code;
+  std::erase_if(answer->bans, [&node](const Row& ban) {
+    return !ban.client_id.value_or("").starts_with(node.tenant.IdPrefix()) &&
+           !ban.user_name.value_or("").starts_with(node.tenant.UserPrefix());
+  });
+  return PrintList<ops::Bans>(node, *answer, &ops::Bans::bans,
+                              {{"CLIENT", &Row::client_id},
+                               {"USER", &Row::user_name},
+                               {"ADDRESS", &Row::address},
+                               {"UNTIL", &Row::until},
+                               {"SOURCE", &Row::source},
+                               {"NODE", &Row::node},
+                               {"NOTE", &Row::note}});
 }
 
-int ChangeBan(AskedNode& node, BanOptions ban, int (*change)(AskedNode&, const BanOptions&)) {
+int ChangeBan(AskedNode& node, const BanOptions& ban, bool add) {
   if (node.tenant && !ban.address.empty())
     return node.Fail("the ban of an address holds for all tenants; see --no-tenant", kExitUsage);
-  ban.client_id = node.tenant.ClientId(ban.client_id);
-  ban.user_name = node.tenant.UserName(ban.user_name);
-  return change(node, ban);
-}
-
-int AddBan(AskedNode& node, const BanOptions& ban) {
-  nlohmann::ordered_json body;
-  if (!ban.client_id.empty()) body["client_id"] = ban.client_id;
-  if (!ban.user_name.empty()) body["user_name"] = ban.user_name;
-  if (!ban.address.empty()) body["address"] = ban.address;
-  if (ban.seconds) body["seconds"] = *ban.seconds;
-  if (!ban.until.empty()) body["until"] = ban.until;
-  if (!ban.note.empty()) body["note"] = ban.note;
-  return Do(node, {"POST", "/api/v1/bans", {}, JsonLine(body)}, "banned");
-}
-
-int RemoveBan(AskedNode& node, const BanOptions& ban) {
-  HttpRequest request{"DELETE", "/api/v1/bans"};
-  if (!ban.client_id.empty()) request.query.emplace_back("client_id", ban.client_id);
-  if (!ban.user_name.empty()) request.query.emplace_back("user_name", ban.user_name);
-  if (!ban.address.empty()) request.query.emplace_back("address", ban.address);
-  return Do(node, request, "no longer banned");
+  const ops::BanTarget target{ops::OrNull(node.tenant.ClientId(ban.client_id)),
+                              ops::OrNull(node.tenant.UserName(ban.user_name)),
+                              ops::OrNull(ban.address)};
+  if (!add) return node.Do<ops::DeleteBan>({target}, "no longer banned");
+  ops::NewBan body{target, ban.seconds, {}, ban.note};
+  if (!ban.until.empty()) body.until.emplace(ban.until);
+  return node.Do<ops::CreateBan>({.body = body}, "banned");
 }
 
 struct AuthLine {
-  std::string user_name, client_id, common_name, tenant;
+  std::string user_name, client_id, common_name;
   std::string authenticator = "*";
 };
 
-HttpRequest AuthRequest(const AuthLine& line, const char* action) {
-  nlohmann::json body = {{"user_name", line.user_name}};
-  if (!line.client_id.empty()) body["client_id"] = line.client_id;
-  if (!line.common_name.empty()) body["cert_common_name"] = line.common_name;
-  if (!line.tenant.empty()) body["tenant"] = line.tenant;
-  const std::string path = "/api/v1/authentication/" + EscapeSegment(line.authenticator) + action;
-  return {"POST", path, {}, JsonText(body)};
-}
-
-int TryAuthenticator(AskedNode& node, AuthLine line) {
-  line.tenant = node.tenant.name.value_or("");  // of the listener
-  const std::optional<HttpAnswer> answer = node.Ask(AuthRequest(line, "/try"));
+int TryAuthenticator(AskedNode& node, const AuthLine& line) {
+  const auto answer = node.Ask<ops::TryAuthenticator>(
+      {{line.authenticator},
+       {line.user_name, line.client_id, ops::UnlessEmpty(line.common_name),
+        node.tenant.name.value_or("")}});
   if (!answer) return node.code;
-  nlohmann::json trial = nlohmann::json::parse(answer->body, nullptr, false);
-  if (!trial.contains("warnings")) return node.NotUnderstood();
   if (node.json) {
-    node.out << answer->body;
+    node.out << answer->http.body;
   } else {
-    PrintFields(trial, node.out);
-    if (trial["rules"].is_structured()) node.out << "rules: " << TextOf(trial, "rules") << "\n";
+    PrintFieldsOf<ops::LoginTrial>(*answer, node.out);
+    if (answer->rules && answer->rules->json().is_structured())
+      node.out << "rules: " << CellOf(answer->rules) << "\n";
   }
-  for (const nlohmann::json& warning : trial["warnings"])
-    node.err << "skeinmqctl: warning: " << TextOf({{"text", warning}}, "text") << "\n";
-  return trial["refusal"].is_null() ? kExitOk : kExitProblem;
+  for (const std::string& warning : answer->warnings)
+    node.Warn(CellOf(warning));
+  return answer->refusal ? kExitProblem : kExitOk;
 }
 
-int RecheckConnections(AskedNode& node, AuthLine line) {
+int RecheckConnections(AskedNode& node, const AuthLine& line) {
   if (node.tenant && line.user_name.empty())
     return node.Fail("inside a tenant, give a USER; or see --no-tenant", kExitUsage);
-  line.user_name = node.tenant.UserName(line.user_name);
-  const auto answer = node.AskJson(AuthRequest(line, "/recheck"));
+  const auto answer =
+      node.Ask<ops::RecheckLogins>({{line.authenticator}, {node.tenant.UserName(line.user_name)}});
   if (!answer) return node.code;
-  if (!answer->contains("silent_nodes")) return node.NotUnderstood();
-  node.Print(JsonText(*answer) + "\n", "connections to recheck: " + TextOf(*answer, "connections"));
-  if ((*answer)["silent_nodes"].empty()) return kExitOk;
-  return node.Fail("these nodes did not answer: " + TextOf(*answer, "silent_nodes"));
+  node.Print(answer->http.body, "connections to recheck: " + CellOf(answer->connections));
+  if (answer->silent_nodes.empty()) return kExitOk;
+  return node.Fail("these nodes did not answer: " + CellOf(answer->silent_nodes));
 }
 
 }  // namespace
@@ -182,17 +139,6 @@ void AddAuthCommands(CLI::App* app, NodeCommands* commands) {
   AddOption(recheck, "--authenticator", "NAME", &line->authenticator, "Only this one's");
 }
 
-int Backup(AskedNode& node, const std::string& name) {
-  HttpRequest request{"POST", "/api/v1/backup"};
-  request.body = JsonText(Json{{"name", name}});
-  return ShowNodes(node, request,
-                   {{"NODE", "node"},
-                    {"DONE", "done"},
-                    {"BYTES", "bytes"},
-                    {"PATH", "path"},
-                    {"ERROR", "error"}});
-}
-
 void AddBanCommands(CLI::App* app, NodeCommands* commands) {
   const auto ban = std::make_shared<BanOptions>();
   CLI::App* const bans = AddGroup(app, "bans", "Clients, users and addresses that may not connect");
@@ -200,9 +146,9 @@ void AddBanCommands(CLI::App* app, NodeCommands* commands) {
   commands->Add(bans, "list", "Show all bans", ListBans);
   CLI::App* const add =
       commands->Add(bans, "add", "Ban a client id, a user or an address on all nodes",
-                    [ban](AskedNode& node) { return ChangeBan(node, *ban, AddBan); });
+                    [ban](AskedNode& node) { return ChangeBan(node, *ban, /*add=*/true); });
   CLI::App* const remove = commands->Add(bans, "delete", "Lift a ban", [ban](AskedNode& node) {
-    return ChangeBan(node, *ban, RemoveBan);
+    return ChangeBan(node, *ban, /*add=*/false);
   });
   remove->alias("remove");
   for (CLI::App* const command : {add, remove}) {

@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
 
 #include "broker/access/auth/rule_text.h"
-#include "broker/access/tenants/spec.h"
-#include "broker/base/json_text.h"
+#include "broker/admin/operations/tenants.h"
 #include "broker/server/config/values.h"
-#include "cmd/skeinmqctl/admin_command.h"
-#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 
 namespace skein::ctl {
@@ -25,6 +22,8 @@ struct TenantOptions {
   std::array<std::optional<std::string>, tenants::kQuotas.size()> quotas;
   std::optional<std::string> note;
   std::string token_id;
+  std::string prefix;
+  RowLimit limit;
 };
 
 std::string FlagOfQuota(const tenants::QuotaField& quota) {
@@ -33,23 +32,32 @@ std::string FlagOfQuota(const tenants::QuotaField& quota) {
   return flag;
 }
 
-void PrintTenantWarnings(AskedNode& node, const nlohmann::json& answer) {
-  if (!answer.is_object()) return;
-  for (const nlohmann::json& warning : answer.value("warnings", nlohmann::json::array()))
-    node.Warn(warning.is_string() ? warning.get<std::string>() : "");
+void PrintTenantWarnings(AskedNode& node, const std::optional<ops::Texts>& warnings) {
+  for (const std::string& warning : warnings.value_or(ops::Texts()))
+    node.Warn(warning);
 }
 
-int PatchTenant(AskedNode& node, const std::string& name, const nlohmann::ordered_json& body,
+int PatchTenant(AskedNode& node, const std::string& name, const ops::TenantFields& fields,
                 const char* done) {
-  const auto answer = node.AskJson({"PATCH", TenantPath(name), {}, JsonText(body)});
-  if (answer) PrintTenantWarnings(node, nlohmann::json(*answer));
-  if (!answer || AwaitAllNodes(node, *answer) != kExitOk) return node.code;
-  return node.Print(JsonLine(*answer), "tenant " + auth::Quoted(name) + done);
+  const auto answer = node.Ask<ops::UpdateTenant>({{name}, fields});
+  if (answer) PrintTenantWarnings(node, answer->warnings);
+  if (!answer || AwaitAllNodes(node, answer->silent_nodes) != kExitOk) return node.code;
+  return node.Print(answer->http.body, "tenant " + auth::Quoted(name) + done);
+}
+
+int AddTenant(AskedNode& node, const std::string& name, const ops::TenantFields& fields) {
+  const std::string what = "tenant " + auth::Quoted(name);
+  if (node.Peek<ops::GetTenant>({{name}}))
+    return node.Fail("the " + what + " exists already", kExitRefused);
+  const auto answer = node.Ask<ops::PutTenant>({{name}, fields, /*if_match=*/"0"});
+  if (!answer) return node.code;
+  return ReportChange(node, {answer->http, answer->silent_nodes, answer->warnings},
+                      what + " added");
 }
 
 int SetTenant(AskedNode& node, const TenantOptions& tenant, bool create) {
-  auto body = nlohmann::ordered_json::object();
-  if (tenant.note) body["note"] = *tenant.note;
+  ops::TenantFields fields;
+  if (tenant.note) fields.note.emplace(*tenant.note);
   for (size_t i = 0; i < tenant.quotas.size(); ++i) {
     if (!tenant.quotas[i]) continue;
     const tenants::QuotaField& quota = tenants::kQuotas[i];
@@ -60,132 +68,119 @@ int SetTenant(AskedNode& node, const TenantOptions& tenant, bool create) {
           FlagOfQuota(quota) + ": allowed: " + config::DescribeNumber(unit, {0, quota.most}),
           kExitUsage);
     }
-    body[quota.name] = *value;
+    fields.*ops::kQuotaFields[i] = *value;
   }
-  const std::string what = "tenant " + auth::Quoted(tenant.name);
-  if (!create) {
-    const bool is_new = LacksTenant(node, tenant.name);
-    const int code = PatchTenant(node, tenant.name, body, " set");
-    if (is_new && code == kExitOk)
-      node.err << "skeinmqctl: note: " << what << " did not exist, and is added\n";
-    return code;
-  }
-  const auto answer = node.Create(TenantPath(tenant.name), JsonText(body), what);
-  return answer ? ReportChange(node, *answer, what + " added") : node.code;
+  if (create) return AddTenant(node, tenant.name, fields);
+  const bool is_new = LacksTenant(node, tenant.name);
+  const int code = PatchTenant(node, tenant.name, fields, " set");
+  if (is_new && code == kExitOk)
+    node.Note("tenant " + auth::Quoted(tenant.name) + " did not exist, and is added");
+  return code;
 }
 
 int SwitchTenant(AskedNode& node, const std::string& name, bool disabled) {
-  if (!node.Ask({"GET", TenantPath(name)})) return node.code;  // PATCH would create it
-  return PatchTenant(node, name, {{"disabled", disabled}}, disabled ? " disabled" : " enabled");
+  if (!node.Ask<ops::GetTenant>({{name}})) return node.code;  // PATCH would create it
+  return PatchTenant(node, name, {.disabled = disabled}, disabled ? " disabled" : " enabled");
 }
 
 int TellTenantDeleted(AskedNode& node, const std::string& name) {
-  const auto known = AskServer(node.server, {"GET", TenantPath(name)});
-  if (known.ok() && known->status == 200)
-    node.err << "skeinmqctl: note: its data is removed, but the configuration still names it\n";
-  return node.Print("{\"deleted\":true}\n", "tenant " + auth::Quoted(name) + " deleted");
+  if (node.Peek<ops::GetTenant>({{name}}))
+    node.Note("its data is removed, but the configuration still names it");
+  return node.Print(ops::Encode(ops::DeletedTenant{.deleted = true}),
+                    "tenant " + auth::Quoted(name) + " deleted");
 }
 
 int DeleteTenant(AskedNode& node, const std::string& name) {
   const auto until = std::chrono::steady_clock::now() + kDeletePatience;
   std::string told;
   for (bool again = false; std::chrono::steady_clock::now() < until; again = true) {
-    const auto answer = AskServer(node.server, {"DELETE", TenantPath(name)});
+    const auto answer = node.Try<ops::DeleteTenant>({{name}});
     if (!answer.ok()) return node.Fail(answer.status());
-    const auto json = nlohmann::json::parse(answer->body, nullptr, false);
-    if (TextOf(json, "waits_for") == "-" && answer->status != 503) {
+    const auto progress =
+        ops::Decode<ops::DeletedTenant>(answer->body).value_or(ops::DeletedTenant());
+    if (!progress.waits_for && answer->status != 503) {
       if (answer->status >= 300 && !(again && answer->status == 404)) return node.Refuse(*answer);
-      PrintTenantWarnings(node, json);
+      PrintTenantWarnings(node, progress.warnings);
       return TellTenantDeleted(node, name);
     }
-    const std::string why = TextOf(json, answer->status == 503 ? "error" : "waits_for");
+    const absl::StatusOr<ops::Error> error = ops::Decode<ops::Error>(answer->body);
+    const std::string why = CellOf(error.ok() ? error->error : progress.waits_for);
     if (std::exchange(told, why) != why) node.err << "skeinmqctl: waiting: " << why << "\n";
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return node.Fail("the deletion is not finished; run this command again");
 }
 
-int ListTenants(AskedNode& node, const ListOptions& list) {
-  return ShowList(node, "/api/v1/tenants", "tenants", list,
-                  {{"TENANT", "name"},
-                   {"STATE", "state"},
-                   {"CONNECTIONS", "connections"},
-                   {"SESSIONS", "sessions"},
-                   {"QUEUED", "queued_bytes"},
-                   {"RETAINED", "retained_bytes"},
-                   {"DROPPED", "messages_dropped"},
-                   {"NOTE", "note"}});
+int ListTenants(AskedNode& node, const TenantOptions& options) {
+  using Row = ops::Tenant;
+  return ShowPages<ops::ListTenants>(node, {.prefix = options.prefix}, &ops::Tenants::tenants,
+                                     options.limit,
+                                     {{"TENANT", &Row::name},
+                                      {"STATE", &Row::state},
+                                      {"CONNECTIONS", &Row::connections},
+                                      {"SESSIONS", &Row::sessions},
+                                      {"QUEUED", &Row::queued_bytes},
+                                      {"RETAINED", &Row::retained_bytes},
+                                      {"DROPPED", &Row::messages_dropped},
+                                      {"NOTE", &Row::note}});
 }
 
 int ShowTenant(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", TenantPath(name)}, [&node](const nlohmann::json& tenant) {
-    PrintFields(tenant, node.out);
-    TellSilent(tenant, node.err);
-    return tenant.contains("state");
+  return node.Show<ops::GetTenant>({{name}}, [&node](const ops::ShownTenant& tenant) {
+    PrintFieldsOf(tenant, node.out);
+    node.TellSilent(tenant.silent_nodes);
   });
 }
 
 // The token is all that goes to `out`, so that a script can take it.
 int AddTenantToken(AskedNode& node, const TenantOptions& tenant) {
-  const nlohmann::ordered_json body = {{"note", tenant.note.value_or("")}};
-  const auto answer =
-      node.AskJson({"POST", TenantPath(tenant.name) + "/tokens", {}, JsonText(body)});
-  if (!answer) return node.code;
-  const nlohmann::json made(*answer);
-  if (!made.contains("token")) return node.NotUnderstood();
-  node.Print(JsonLine(*answer), TextOf(made, "token"));
-  node.err << "skeinmqctl: note: the token has the id " << TextOf(made, "id")
-           << ", and cannot be shown again\n";
-  PrintTenantWarnings(node, made);
-  return AwaitAllNodes(node, *answer);
+  const auto made = node.Ask<ops::CreateTenantToken>({{tenant.name}, {tenant.note.value_or("")}});
+  if (!made) return node.code;
+  node.Print(made->http.body, CellOf(made->token));
+  node.Note("the token has the id " + made->id + ", and cannot be shown again");
+  PrintTenantWarnings(node, made->warnings);
+  return AwaitAllNodes(node, made->silent_nodes);
 }
 
 int ListTenantTokens(AskedNode& node, const std::string& name) {
-  return node.Show({"GET", TenantPath(name) + "/tokens"}, [&node](const nlohmann::json& json) {
-    if (!json.contains("tokens")) return false;
-    PrintTable({{"ID", "id"}, {"CREATED", "created_at"}, {"NOTE", "note"}}, json["tokens"],
+  using Row = ops::TenantToken;
+  return node.Show<ops::ListTenantTokens>({{name}}, [&node](const ops::TenantTokens& list) {
+    PrintTable(list.tokens, {{"ID", &Row::id}, {"CREATED", &Row::created_at}, {"NOTE", &Row::note}},
                node.out);
-    return true;
   });
 }
 
 int RevokeTenantToken(AskedNode& node, const TenantOptions& tenant) {
-  const auto answer = node.AskJson(
-      {"DELETE", TenantPath(tenant.name) + "/tokens/" + EscapeSegment(tenant.token_id)});
-  if (!answer || AwaitAllNodes(node, *answer) != kExitOk) return node.code;
-  return node.Print(JsonLine(*answer), "token " + tenant.token_id + " revoked");
+  const auto answer = node.Ask<ops::DeleteTenantToken>({{{tenant.name}, tenant.token_id}});
+  if (!answer || AwaitAllNodes(node, answer->silent_nodes) != kExitOk) return node.code;
+  return node.Print(answer->http.body, "token " + tenant.token_id + " revoked");
 }
 
 }  // namespace
 
 bool LacksTenant(const AskedNode& node, const std::string& name) {
-  const auto answer = AskServer(node.server, {"GET", TenantPath(name)});
+  const auto answer = node.Try<ops::GetTenant>({{name}});
   return answer.ok() && answer->status == 404;
-}
-
-std::string TenantPath(const std::string& name) {
-  return "/api/v1/tenants/" + EscapeSegment(name);
 }
 
 bool ProvideTenant(AskedNode& node, const std::string& name) {
   if (!LacksTenant(node, name)) return true;
-  const auto answer = node.AskJson({"PATCH", TenantPath(name), {}, "{}"});
+  const auto answer = node.Ask<ops::UpdateTenant>({{name}});
   if (!answer) return false;
-  PrintTenantWarnings(node, nlohmann::json(*answer));
-  node.err << "skeinmqctl: note: tenant " << auth::Quoted(name) << " created, without quotas\n";
+  PrintTenantWarnings(node, answer->warnings);
+  node.Note("tenant " + auth::Quoted(name) + " created, without quotas");
   return true;
 }
 
 void AddTenantCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const group =
       AddGroup(app, "tenants", "Customers with their own topics, client ids and users");
-  const auto list = std::make_shared<ListOptions>();
+  const auto tenant = std::make_shared<TenantOptions>();
   CLI::App* const listing =
       commands->Add(group, "list", "Show tenants, and what they use on all nodes",
-                    [list](AskedNode& node) { return ListTenants(node, *list); });
-  list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
-  list->AddRows(listing);
-  const auto tenant = std::make_shared<TenantOptions>();
+                    [tenant](AskedNode& node) { return ListTenants(node, *tenant); });
+  AddOption(listing, "--prefix", "TEXT", &tenant->prefix, "Only names that begin with it");
+  tenant->limit.AddTo(listing);
   const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
     CLI::App* const sub = commands->Add(group, name, help, command);
     sub->add_option("TENANT", tenant->name, "Its name")->required();
