@@ -12,8 +12,8 @@
 
 #include "broker/access/users/import/read.h"
 #include "broker/access/users/user_json.h"
-#include "broker/admin/answers.h"
 #include "broker/admin/users/user_batch.h"
+#include "broker/admin/users/user_values.h"
 #include "broker/base/check.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/typed_text.h"
@@ -52,32 +52,45 @@ void FuzzImport(uint8_t reader, const std::string& bytes) {
     SKEIN_CHECK(Check(role).ok());
 }
 
-void FuzzBatch(const Json& body) {
+void FuzzBatch(const ops::UserChanges& body) {
   const auto batch = admin::UserBatch::Read(body, [](const User&) { return std::string(); });
   admin::UserWriter::Plan plan;
-  Json answer;
+  ops::UserChangesDone answer;
   if (!batch.ok() || !batch->Plan({}, &plan, &answer).ok()) return;
   for (const catalog::Change& change : plan.batch.changes) {
     if (change.kind == EntryKind::kUser && change.value) CheckStoredUser(change.key, *change.value);
   }
 }
 
+void FuzzUser(const ops::NewUser& body) {
+  User user{.name = body.name, .tenant = body.tenant.value_or("")};
+  if (!admin::ApplyFields(body, &user).ok()) return;
+  CheckStoredUser(user.name, Encode(user));
+}
+
+void FuzzRole(const ops::RoleFields& body) {
+  Role role{"r"};
+  if (!admin::ApplyFields(body, &role).ok()) return;
+  Role again;
+  SKEIN_CHECK(ReadRole(ops::ToAny(admin::ExportOf(role)).json(), {"name"}, &again).ok());
+  SKEIN_CHECK(again.rules.size() == role.rules.size());
+}
+
+template <class Op>
+void FuzzBodyOf(const std::string& bytes, void (*fuzz)(const typename Op::Body&)) {
+  admin::Request request;
+  request.body = bytes;
+  if (typename Op::Body body; ops::ReadBody(ops::SignatureOf<Op>(), request, &body).ok())
+    fuzz(body);
+}
+
 void FuzzBody(uint8_t reader, const std::string& bytes) {
   if (const absl::StatusOr<nlohmann::json> json = ReadJson(bytes); json.ok()) {
     SKEIN_CHECK(*json == nlohmann::json::parse(bytes, nullptr, false));
   }
-  admin::Request request;
-  request.body = bytes;
-  const absl::StatusOr<Json> body = admin::BodyOf(request);
-  if (!body.ok()) return;
-  if (reader == kBatch) return FuzzBatch(*body);
-  if (User user; reader == kUser && ReadUser(*body, {"name"}, &user).ok())
-    CheckStoredUser(user.name, Encode(user));
-  if (Role role{"r"}; reader == kRole && ReadRole(*body, {}, &role).ok()) {
-    Role again;
-    SKEIN_CHECK(ReadRole(RoleJson(role), {"name"}, &again).ok());
-    SKEIN_CHECK(again.rules.size() == role.rules.size());
-  }
+  if (reader == kBatch) FuzzBodyOf<ops::ChangeUsers>(bytes, FuzzBatch);
+  if (reader == kUser) FuzzBodyOf<ops::CreateUser>(bytes, FuzzUser);
+  if (reader == kRole) FuzzBodyOf<ops::PutRole>(bytes, FuzzRole);
 }
 
 }  // namespace

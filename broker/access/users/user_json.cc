@@ -11,6 +11,7 @@
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/auth/rules_file.h"
 #include "broker/access/users/field_reader.h"
+#include "broker/base/status.h"
 
 namespace skein::users {
 namespace {
@@ -49,41 +50,6 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
   return fields.status();
 }
 
-void ReadRulesField(FieldReader* fields, std::vector<auth::Rule>* rules) {
-  const Json* const given = fields->Find("rules");
-  if (given == nullptr) return;
-  rules->clear();
-  if (given->is_string()) {
-    auto parsed = auth::ParseRuleList("rules", given->get<std::string>());
-    fields->Update(parsed.status());
-    if (parsed.ok()) *rules = *std::move(parsed);
-    return;
-  }
-  if (!given->is_array())
-    return fields->Refuse("rules", "allowed: a list of rules, or YAML as a text");
-  if (given->size() > kMaxRules)
-    return fields->Refuse("rules",
-                          absl::StrCat("there are ", given->size(), "; allowed: ", kMaxRules));
-  for (const Json& item : *given) {
-    const absl::Status read = ReadJsonRule(item, &rules->emplace_back());
-    if (read.ok()) continue;
-    return fields->Update(
-        absl::InvalidArgumentError(absl::StrCat("rule ", rules->size(), ": ", read.message())));
-  }
-}
-
-Json ActionsJson(uint8_t actions) {
-  Json words = Json::array();
-  if ((actions & auth::kAllActions) == auth::kAllActions) {
-    words.push_back("all");
-    actions &= auth::kReceive;
-  }
-  for (size_t bit = 0; bit < std::size(auth::kActionWords); ++bit) {
-    if ((actions & (1u << bit)) != 0) words.push_back(auth::kActionWords[bit]);
-  }
-  return words;
-}
-
 }  // namespace
 
 absl::Status CheckFields(const Json& json, const std::vector<std::string_view>& known) {
@@ -97,61 +63,34 @@ absl::Status CheckFields(const Json& json, const std::vector<std::string_view>& 
   return absl::OkStatus();
 }
 
-Json RulesJson(const std::vector<auth::Rule>& rules) {
-  Json list = Json::array();
-  for (const auth::Rule& rule : rules) {
-    Json json;
-    json[rule.allow ? "allow" : "deny"] = ActionsJson(rule.actions);
-    if (!rule.filters.empty()) json["topics"] = rule.filters;
-    if (!rule.groups.empty()) json["groups"] = rule.groups;
-    if (rule.literal) json["literal"] = true;
-    if (rule.wildcards_only) json["wildcards_only"] = true;
-    if (!rule.users.empty()) json["users"] = rule.users;
-    if (!rule.client_ids.empty()) json["clients"] = rule.client_ids;
-    if (!rule.addresses.empty()) json["from"] = rule.addresses;
-    list.push_back(std::move(json));
+absl::Status ReadRules(const Json& given, std::vector<auth::Rule>* rules) {
+  rules->clear();
+  if (given.is_string()) {
+    ASSIGN_OR_RETURN(*rules, auth::ParseRuleList("rules", given.get<std::string>()));
+    return absl::OkStatus();
   }
-  return list;
+  if (!given.is_array())
+    return absl::InvalidArgumentError("rules: allowed: a list of rules, or YAML as a text");
+  if (given.size() > kMaxRules) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("rules: there are ", given.size(), "; allowed: ", kMaxRules));
+  }
+  for (const Json& item : given) {
+    if (const absl::Status read = ReadJsonRule(item, &rules->emplace_back()); !read.ok())
+      return absl::InvalidArgumentError(absl::StrCat("rule ", rules->size(), ": ", read.message()));
+  }
+  return absl::OkStatus();
 }
 
-Json UserJson(const User& user) {
-  Json json;
-  json["name"] = user.name;
-  if (!user.tenant.empty()) json["tenant"] = user.tenant;
-  json["client_id"] = user.client_id.empty() ? Json() : Json(user.client_id);
-  json["roles"] = user.roles;
-  json["rules"] = RulesJson(user.rules);
-  json["superuser"] = user.superuser;
-  json["disabled"] = user.disabled;
-  json["note"] = user.note;
-  json["passwords"] = Json::array();
-  for (const auth::PasswordHash& hash : user.passwords)
-    json["passwords"].push_back(auth::NameOf(hash.kind()));
-  return json;
-}
-
-Json ExportJson(const User& user) {
-  Json json;
-  json["name"] = user.name;
-  if (!user.tenant.empty()) json["tenant"] = user.tenant;
-  Json& hashes = json["password_hashes"] = Json::array();
-  for (const auth::PasswordHash& hash : user.passwords)
-    hashes.push_back(hash.ToText());
-  if (!user.client_id.empty()) json["client_id"] = user.client_id;
-  if (!user.roles.empty()) json["roles"] = user.roles;
-  if (!user.rules.empty()) json["rules"] = RulesJson(user.rules);
-  if (user.superuser) json["superuser"] = true;
-  if (user.disabled) json["disabled"] = true;
-  if (!user.note.empty()) json["note"] = user.note;
-  return json;
-}
-
-Json RoleJson(const Role& role) {
-  Json json;
-  json["name"] = role.name;
-  json["rules"] = RulesJson(role.rules);
-  json["note"] = role.note;
-  return json;
+absl::Status ReadHashes(const std::vector<std::string>& texts, User* user) {
+  user->passwords.clear();
+  for (const std::string& text : texts) {
+    std::optional<auth::PasswordHash> hash = auth::PasswordHash::Parse(text);
+    if (!hash.has_value())
+      return absl::InvalidArgumentError(absl::StrCat("password_hashes: ", auth::kNoKnownHash));
+    user->passwords.push_back(*std::move(hash));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> others,
@@ -166,24 +105,16 @@ absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> 
   fields.Read("client_id", &user->client_id);
   fields.Read("tenant", &user->tenant);
   if (json.contains("tenant") && user->tenant.empty())
-    fields.Refuse("tenant", "is empty; leave it out for a user who is outside all tenants");
+    fields.Update(absl::InvalidArgumentError(kEmptyTenant));
   AddTenant(user);
   fields.Read("roles", &user->roles);
-  ReadRulesField(&fields, &user->rules);
+  if (json.contains("rules")) fields.Update(ReadRules(json["rules"], &user->rules));
   fields.Read("superuser", &user->superuser);
   fields.Read("disabled", &user->disabled);
   fields.Read("note", &user->note);
   std::vector<std::string> hashes;
   fields.Read("password_hashes", &hashes);
-  if (json.contains("password_hashes")) user->passwords.clear();
-  for (const std::string& text : hashes) {
-    std::optional<auth::PasswordHash> hash = auth::PasswordHash::Parse(text);
-    if (hash.has_value()) {
-      user->passwords.push_back(*std::move(hash));
-    } else {
-      fields.Refuse("password_hashes", auth::kNoKnownHash);
-    }
-  }
+  if (json.contains("password_hashes")) fields.Update(ReadHashes(hashes, user));
   return fields.status().ok() ? Check(*user, json.contains("rules")) : fields.status();
 }
 
@@ -195,7 +126,7 @@ absl::Status ReadRole(const Json& json, std::initializer_list<std::string_view> 
   FieldReader fields(json);
   if (!json.contains("rules")) fields.Refuse("rules", "is missing; [] allows nothing");
   fields.Read("name", &role->name);
-  ReadRulesField(&fields, &role->rules);
+  if (json.contains("rules")) fields.Update(ReadRules(json["rules"], &role->rules));
   fields.Read("note", &role->note);
   return fields.status().ok() ? Check(*role) : fields.status();
 }

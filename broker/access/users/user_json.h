@@ -1,4 +1,4 @@
-// Users, roles and their rules as JSON: in the admin API, in an export and in an import.
+// Reads users, roles and their rules from JSON: of the admin API, of an export and of an import.
 //
 // Purpose: one form for all three; docs/users.md describes it. A rule is written as in a YAML rule
 // file, and `rules` may also be the text of such a file. Thread: pure. Errors: INVALID_ARGUMENT
@@ -7,6 +7,7 @@
 
 #include <initializer_list>
 #include <nlohmann/json_fwd.hpp>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -17,12 +18,12 @@ namespace skein::users {
 
 using Json = nlohmann::ordered_json;
 
-Json RulesJson(const std::vector<auth::Rule>& rules);
-// For callers with read access: shows the kinds of the password hashes, but not the hashes.
-Json UserJson(const User& user);
-// With the hashes, and without fields that have their default: what ReadUser() takes.
-Json ExportJson(const User& user);
-Json RoleJson(const Role& role);
+inline constexpr char kEmptyTenant[] =
+    "tenant: is empty; leave it out for a user who is outside all tenants";
+
+// These replace the rules or the hashes. Check() judges the result.
+absl::Status ReadRules(const Json& given, std::vector<auth::Rule>* rules);
+absl::Status ReadHashes(const std::vector<std::string>& texts, User* user);
 
 // Sets the fields that `json` has, and checks the result. `others`: fields that the caller reads.
 absl::Status ReadUser(const Json& json, std::initializer_list<std::string_view> others, User* user);

@@ -1,6 +1,5 @@
 #include "broker/admin/users/user_batch.h"
 
-#include <algorithm>
 #include <array>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -15,7 +14,7 @@
 
 namespace skein::admin {
 
-absl::Status UserBatch::ReadItem(const Json& json, Warn warn, Item* item) {
+absl::Status UserBatch::ReadItem(const ops::Json& json, Warn warn, Item* item) {
   if (item->verb == Verb::kDisable || item->verb == Verb::kDelete) {
     if (!json.is_string()) return absl::InvalidArgumentError("the name of a user is expected");
     item->name = json.get<std::string>();
@@ -44,29 +43,25 @@ absl::Status UserBatch::ReadItem(const Json& json, Warn warn, Item* item) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<UserBatch> UserBatch::Read(const Json& body, Warn warn) {
-  constexpr std::array<const char*, 4> kLists = {"roles", "users", "disable", "delete"};  // by Verb
-  constexpr std::array<const char*, 3> kWays = {"fail", "keep", "replace"};  // by Existing
-  RETURN_IF_ERROR(users::CheckFields(body, {"roles", "users", "disable", "delete", "existing"}));
+absl::StatusOr<UserBatch> UserBatch::Read(const ops::UserChanges& body, Warn warn) {
+  // These are the body's first fields, in the order of Verb.
+  const std::array lists = {&body.roles, &body.users, &body.disable, &body.erase};
   UserBatch batch;
-  if (const auto way = body.find("existing"); way != body.end()) {
-    const auto* const found = std::find(kWays.begin(), kWays.end(), *way);
-    if (found == kWays.end()) return absl::InvalidArgumentError("existing: fail, keep or replace");
-    batch.existing_ = static_cast<Existing>(found - kWays.begin());
-  }
+  batch.existing_ = body.existing;
   std::set<std::pair<bool, std::string>> seen;
   std::map<std::string, std::string> tied;  // users by client id
   size_t bytes = 0;
-  for (size_t verb = 0; verb < kLists.size(); ++verb) {
-    const auto list = body.find(kLists[verb]);
-    if (list == body.end()) continue;
-    if (!list->is_array() || batch.items_.size() + list->size() > kMaxChanges) {
+  for (size_t verb = 0; verb < lists.size(); ++verb) {
+    if (!lists[verb]->has_value()) continue;
+    const ops::Json& list = (*lists[verb])->json();
+    const std::string field(ops::TypeOf<ops::UserChanges>().fields[verb].name);
+    if (!list.is_array() || batch.items_.size() + list.size() > ops::kMostUserChanges) {
       return absl::InvalidArgumentError(absl::StrCat(
-          kLists[verb], ": allowed: a list; all lists together have at most ", kMaxChanges));
+          field, ": allowed: a list; all lists together have at most ", ops::kMostUserChanges));
     }
-    for (size_t i = 0; i < list->size(); ++i) {
+    for (size_t i = 0; i < list.size(); ++i) {
       Item& item = batch.items_.emplace_back(Item{static_cast<Verb>(verb), {}});
-      absl::Status read = ReadItem((*list)[i], warn, &item);
+      absl::Status read = ReadItem(list[i], warn, &item);
       if (read.ok() && !seen.emplace(item.verb == Verb::kPutRole, item.name).second)
         read = absl::InvalidArgumentError(auth::Quoted(item.name) + " is given twice");
       const std::string id(item.verb == Verb::kPutUser ? users::TiedIdOf(item.value) : "");
@@ -78,7 +73,7 @@ absl::StatusOr<UserBatch> UserBatch::Read(const Json& body, Warn warn) {
             absl::StrCat("the batch has more than ", catalog::kMaxBatchBytes, " bytes; split it"));
       }
       if (!read.ok())
-        return absl::Status(read.code(), absl::StrCat(kLists[verb], "[", i, "]: ", read.message()));
+        return absl::Status(read.code(), absl::StrCat(field, "[", i, "]: ", read.message()));
     }
   }
   return batch;
@@ -116,10 +111,7 @@ void UserBatch::NoteAdded(const std::vector<const Item*>& added, UserWriter::Pla
 }
 
 absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan,
-                             Json* answer) const {
-  std::map<std::string_view, uint64_t> counts = {{"added", 0},    {"replaced", 0}, {"kept", 0},
-                                                 {"disabled", 0}, {"deleted", 0},  {"missing", 0}};
-  Json passwords = Json::array();
+                             ops::UserChangesDone* done) const {
   std::vector<const Item*> added;
   std::map<std::string, uint64_t> warned;
   plan->batch.revokes = true;
@@ -128,26 +120,25 @@ absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan
     const catalog::Kind kind = role ? EntryKind::kRole : EntryKind::kUser;
     const std::optional<catalog::Entry> entry = table.Find(kind, item.name);
     if (item.verb == Verb::kDisable || item.verb == Verb::kDelete) {
-      ++counts[!entry ? "missing" : item.verb == Verb::kDelete ? "deleted" : "disabled"];
+      ++(!entry ? done->missing : item.verb == Verb::kDelete ? done->deleted : done->disabled);
       // The catalog's owner checks that the user is missing: this node's table may be behind.
       entry ? PlanRevocation(item, *entry, plan)
             : plan->batch.changes.push_back({kind, item.name, std::nullopt, catalog::kAbsent});
       continue;
     }
-    if (entry.has_value() && existing_ == Existing::kFail) {
+    if (entry.has_value() && existing_ == ops::kFailIfExisting) {
       return absl::AlreadyExistsError(absl::StrCat(role ? "the role " : "the user ",
                                                    auth::Quoted(item.name),
                                                    " exists already; nothing has changed"));
     }
-    const bool keep = entry.has_value() && existing_ == Existing::kKeep;
-    if (!role) ++counts[keep ? "kept" : entry ? "replaced" : "added"];
+    const bool keep = entry.has_value() && existing_ == ops::kKeepExisting;
+    if (!role) ++(keep ? done->kept : entry ? done->replaced : done->added);
     if (keep) continue;
     plan->batch.revokes = false;
     plan->batch.changes.push_back(
         {kind, item.name, item.value, entry ? entry->revision : catalog::kAbsent});
     if (!item.warning.empty()) ++warned[item.warning];
-    if (!item.generated.empty())
-      passwords.push_back({{"name", item.name}, {"password", item.generated}});
+    if (!item.generated.empty()) done->passwords.push_back({item.name, item.generated});
     if (role || entry.has_value()) {
       plan->notes.push_back({role ? "role.set" : "user.replace", item.name, item.rights});
     } else {
@@ -155,11 +146,9 @@ absl::Status UserBatch::Plan(const catalog::Table& table, UserWriter::Plan* plan
     }
   }
   NoteAdded(added, plan);
+  if (!warned.empty()) done->warnings.emplace();
   for (const auto& [warning, users] : warned)
-    (*answer)["warnings"].push_back(absl::StrCat(users, " of these users: ", warning));
-  for (const auto& [name, count] : counts)
-    (*answer)[std::string(name)] = count;
-  (*answer)["passwords"] = std::move(passwords);
+    done->warnings->push_back(absl::StrCat(users, " of these users: ", warning));
   return absl::OkStatus();
 }
 

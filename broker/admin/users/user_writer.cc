@@ -1,8 +1,5 @@
 #include "broker/admin/users/user_writer.h"
 
-#include <nlohmann/json.hpp>
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/access/auth/account.h"
@@ -69,14 +66,7 @@ bool MayCreate(const Request& request, const absl::Status& missing) {
   return wanted.empty() || (absl::IsNotFound(missing) && (wanted == "0" || wanted == "\"0\""));
 }
 
-Response OkWithRevision(Json json, catalog::Revision revision, int status) {
-  json["revision"] = revision;
-  Response response = Ok(json, status);
-  response.headers.emplace_back("ETag", absl::StrCat("\"", revision, "\""));
-  return response;
-}
-
-Response UserWriter::Write(const Request& request, const Planner& planner) {
+Result<ops::StoredChange> UserWriter::Commit(const Request& request, const Planner& planner) {
   if (!on_disk_)
     return Fail(409, "definitions, tenants and built-in users need a data directory; set data_dir");
   catalog::Catalog& entries = users_->catalog();
@@ -85,8 +75,7 @@ Response UserWriter::Write(const Request& request, const Planner& planner) {
     const bool current = entries.WaitFor(needed);
     const catalog::Table table = entries.table();
     Plan plan;
-    Json answer = Json::object();
-    absl::Status planned = planner(table, &plan, &answer);
+    absl::Status planned = planner(table, &plan);
     if (planned.ok() && !request.tenant.empty())
       planned = CheckTenant(request.tenant, table, plan.batch);
     // An outdated table may be wrong about whether a name exists, so its error is not reported.
@@ -100,7 +89,7 @@ Response UserWriter::Write(const Request& request, const Planner& planner) {
     }
     if (!planned.ok()) return RefuseChange(planned);
     const catalog::Outcome outcome = entries.SubmitAndWait(users::WithNeededVersion(plan.batch));
-    if (outcome.result != CommitResult::kConflict) return Answer(request, plan, outcome, &answer);
+    if (outcome.result != CommitResult::kConflict) return Report(request, plan, outcome);
     if (!current) break;
     needed = table.revision() + 1;
   }
@@ -120,8 +109,8 @@ absl::Status UserWriter::CheckTenant(const std::string& tenant, const catalog::T
   return share;
 }
 
-Response UserWriter::Answer(const Request& request, const Plan& plan,
-                            const catalog::Outcome& outcome, Json* answer) {
+Result<ops::StoredChange> UserWriter::Report(const Request& request, const Plan& plan,
+                                             const catalog::Outcome& outcome) {
   if (outcome.committed() || outcome.result == CommitResult::kUnknown) {
     for (const Note& note : plan.notes) {
       log_->Log(LogLevel::kAudit, "users.changed",
@@ -136,9 +125,8 @@ Response UserWriter::Answer(const Request& request, const Plan& plan,
     }
   }
   if (outcome.committed()) {
-    (*answer)["silent_nodes"] = outcome.silent_nodes;
-    return OkWithRevision(std::move(*answer), outcome.revision,
-                          outcome.result == CommitResult::kApplied ? plan.status : 202);
+    return {{outcome.silent_nodes, outcome.revision},
+            outcome.result == CommitResult::kApplied ? plan.status : 202};
   }
   std::string why(outcome.status.message());
   if (outcome.result == CommitResult::kNotEnabled) return Fail(409, why);

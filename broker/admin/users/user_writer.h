@@ -1,4 +1,4 @@
-// Commits the admin API's changes of users and roles, and builds the HTTP responses.
+// Commits the admin API's changes of users and roles, and gives their HTTP statuses.
 //
 // Purpose: what all those routes share: reading the table before a change, the retry when another
 // writer came between, the status for each outcome, and the audit line. Owner: UserApi. Thread:
@@ -9,13 +9,14 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/access/catalog/catalog.h"
 #include "broker/access/users/user.h"
-#include "broker/admin/answers.h"
-#include "broker/admin/http/http.h"
+#include "broker/admin/call.h"
+#include "broker/admin/operations/roles.h"
 #include "broker/base/log.h"
 
 namespace skein::users {
@@ -23,6 +24,15 @@ class Directory;
 }  // namespace skein::users
 
 namespace skein::admin {
+
+// A successful result that carries the revision in its field and as its ETag.
+template <class Answer>
+Result<Answer> WithRevision(Answer answer, catalog::Revision revision, int status = 200) {
+  answer.revision = revision;
+  Result<Answer> result(std::move(answer), status);
+  result.AddHeader("ETag", '"' + std::to_string(revision) + '"');
+  return result;
+}
 
 class UserWriter {
  public:
@@ -40,22 +50,34 @@ class UserWriter {
     std::vector<Note> notes;
     int status = 200;  // the HTTP status if all nodes have applied the batch
   };
-  // Plans a change against one table. Fills *plan, and puts the response's fields other than the
-  // revision into *answer. After a conflict the writer calls the planner again with a newer table.
-  // The errors ALREADY_EXISTS and RESOURCE_EXHAUSTED become status 409, and ABORTED becomes 412.
-  using Planner = std::function<absl::Status(const catalog::Table&, Plan* plan, Json* answer)>;
+  // Plans a change against one table. After a conflict the writer calls the planner again with a
+  // newer table. The errors ALREADY_EXISTS and RESOURCE_EXHAUSTED become status 409, and ABORTED
+  // becomes 412.
+  using Planner = std::function<absl::Status(const catalog::Table&, Plan* plan)>;
 
   // on_disk: the node has a data directory.
   UserWriter(users::Directory* users, bool on_disk, Logger* log)
       : users_(users), on_disk_(on_disk), log_(log) {}
 
-  Response Write(const Request& request, const Planner& planner);
+  Result<ops::StoredChange> Commit(const Request& request, const Planner& planner);
+  // planner(table, plan, answer) also fills the Answer, but for `revision` and `silent_nodes`.
+  template <class Answer>
+  Result<Answer> Change(const Request& request, auto planner) {
+    Answer answer;
+    const auto stored = Commit(request, [&](const catalog::Table& table, Plan* plan) {
+      answer = Answer();
+      return planner(table, plan, &answer);
+    });
+    if (!stored.has_value()) return stored.ToResponse();
+    answer.silent_nodes = stored->silent_nodes;
+    return WithRevision(std::move(answer), stored->revision, stored.status());
+  }
 
  private:
   absl::Status CheckTenant(const std::string& tenant, const catalog::Table& table,
                            const catalog::Batch& batch);
-  Response Answer(const Request& request, const Plan& plan, const catalog::Outcome& outcome,
-                  Json* answer);
+  Result<ops::StoredChange> Report(const Request& request, const Plan& plan,
+                                   const catalog::Outcome& outcome);
 
   users::Directory* const users_;
   const bool on_disk_;
@@ -74,8 +96,6 @@ absl::StatusOr<catalog::Entry> EntryToChange(const Request& request, const catal
                                              catalog::Kind kind, const std::string& name);
 // missing: the error of EntryToChange(). "If-Match: 0" asks for an entry that does not exist.
 bool MayCreate(const Request& request, const absl::Status& missing);
-// A successful response that carries the revision in the field "revision" and as its ETag.
-Response OkWithRevision(Json json, catalog::Revision revision, int status = 200);
 // "there is no user 'NAME'".
 absl::Status NoSuchEntry(catalog::Kind kind, const std::string& name);
 

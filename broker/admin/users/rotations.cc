@@ -11,19 +11,15 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "broker/access/users/directory.h"
-#include "broker/access/users/field_reader.h"
-#include "broker/admin/answers.h"
-#include "broker/admin/api.h"
 #include "broker/admin/clients/clients.h"
+#include "broker/admin/operations/users_bulk.h"
+#include "broker/admin/users/routes.h"
 #include "broker/base/status.h"
 
 namespace skein::admin {
 namespace {
-
-constexpr char kRotationsPath[] = "/api/v1/user-rotations";
 
 using users::PasswordInUse;
 
@@ -43,20 +39,20 @@ struct PasswordSurvey {
   std::vector<std::string> silent_nodes;
 };
 
-// Question and answer are both a list of [user, digest, sessions, client id, time of login].
-Json PasswordUsesJson(const auth::PasswordUses& uses) {
-  Json rows = Json::array();
+// The body and the answer of ops::CountPasswordUses.
+ops::Any PasswordUseRows(const auth::PasswordUses& uses) {
+  ops::Json rows = ops::Json::array();
   for (const auto& [password, use] : uses)
-    rows.push_back(
-        Json::array({password.first, password.second, use.sessions, use.client_id, use.login_at}));
-  return rows;
+    rows.push_back(ops::Json::array(
+        {password.first, password.second, use.sessions, use.client_id, use.login_at}));
+  return ops::Any(std::move(rows));
 }
 
 // Returns false if the text is no such list.
 bool MergePasswordUses(const std::string& text, auth::PasswordUses* uses) {
-  const Json rows = Json::parse(text, nullptr, false);
+  const ops::Json rows = ops::Json::parse(text, nullptr, false);
   if (!rows.is_array()) return false;
-  for (const Json& row : rows) {
+  for (const ops::Json& row : rows) {
     if (!row.is_array() || row.size() < 5 || !row[0].is_string() || !row[1].is_number_unsigned() ||
         !row[2].is_number_unsigned() || !row[3].is_string() || !row[4].is_number_integer())
       return false;
@@ -70,24 +66,25 @@ bool MergePasswordUses(const std::string& text, auth::PasswordUses* uses) {
 struct RotationQuery {
   std::string role = {};  // empty: any
   std::string prefix = {};
-  std::string from = {};
+  std::string cursor = {};
   size_t limit = kMostRows;
   bool only_open = true;  // only users with two passwords
 };
 
 struct RotationPage {
   std::vector<users::User> users;
-  std::string next;  // a cursor; empty on the last page
+  ops::Nullable<std::string> next;
 };
 
 // A page fits into one batch of the catalog.
 absl::StatusOr<RotationPage> FindRotationPage(const catalog::Table& table,
                                               const RotationQuery& query) {
+  ASSIGN_OR_RETURN(const std::string from, PlaceOf(query.cursor));
   if (!query.role.empty() && !table.Find(EntryKind::kRole, query.role))
     return NoSuchEntry(EntryKind::kRole, query.role);
   RotationPage page;
   size_t bytes = 0;
-  table.Scan(EntryKind::kUser, query.prefix, query.from, [&](const catalog::Entry& entry) {
+  table.Scan(EntryKind::kUser, query.prefix, from, [&](const catalog::Entry& entry) {
     if (entry.value.find(query.role) == entry.value.npos) return true;  // saves decoding
     std::optional<users::User> user = users::DecodeUser(entry.key, entry.value);
     if (!user || (query.only_open && user->passwords.size() != users::kMaxPasswords)) return true;
@@ -103,65 +100,38 @@ absl::StatusOr<RotationPage> FindRotationPage(const catalog::Table& table,
   return page;
 }
 
-Json RotationRow(const users::User& user, const PasswordSurvey& survey) {
-  constexpr const char* kWords[] = {"unknown", "old", "new"};  // by PasswordInUse
+ops::OpenRotation RotationRow(const users::User& user, const PasswordSurvey& survey) {
   const auth::PasswordUse old_use = survey.UseOf(user, kOldPassword);
   const auth::PasswordUse new_use = survey.UseOf(user, kNewPassword);
   const PasswordInUse in_use = users::JudgeRotation(old_use, new_use, survey.silent_nodes.empty());
-  return {{"name", user.name},
-          {"uses", kWords[static_cast<size_t>(in_use)]},
-          {"old_sessions", old_use.sessions},
-          {"new_sessions", new_use.sessions},
-          {"old_client_id", OrNull(old_use.client_id)},
-          {"old_login_at", TimeOf(old_use.login_at)},
-          {"new_login_at", TimeOf(new_use.login_at)}};
-}
-
-struct RotationOrder {
-  RotationQuery query;
-  std::string action;
-  bool force = false;
-};
-
-absl::StatusOr<RotationOrder> ReadRotationOrder(const Request& request) {
-  ASSIGN_OR_RETURN(const Json body, BodyOf(request));
-  users::FieldReader fields(body);
-  fields.Update(users::CheckFields(body, {"role", "action", "force", "cursor", "prefix"}));
-  RotationOrder order;
-  fields.Read("role", &order.query.role);
-  if (order.query.role.empty()) fields.Refuse("role", "is missing");
-  fields.Read("prefix", &order.query.prefix);
-  fields.ReadWord("action", {"start", "finish", "cancel"}, &order.action);
-  if (order.action.empty()) fields.Refuse("action", "is missing");
-  order.query.only_open = order.action != "start";
-  fields.Read("force", &order.force);
-  if (order.force && order.action == "start") fields.Refuse("force", "goes with finish or cancel");
-  std::string cursor;
-  fields.Read("cursor", &cursor);
-  if (!absl::WebSafeBase64Unescape(cursor, &order.query.from))
-    fields.Refuse("cursor", "not one of this API's");
-  if (!fields.status().ok()) return fields.status();
-  return order;
+  return {.name = user.name,
+          .uses = std::string(ops::kPasswordsInUse[static_cast<size_t>(in_use)]),
+          .old_sessions = old_use.sessions,
+          .new_sessions = new_use.sessions,
+          .old_client_id = ops::OrNull(old_use.client_id),
+          .old_login_at = ops::TimeOrNull(old_use.login_at),
+          .new_login_at = ops::TimeOrNull(new_use.login_at)};
 }
 
 // Gives each user with one password a second one, and removes the other users from *changed.
-absl::Status StartRotations(std::vector<users::User>* changed, Json* passwords) {
+absl::Status StartRotations(std::vector<users::User>* changed,
+                            std::vector<ops::GeneratedPassword>* passwords) {
   std::erase_if(*changed, [](const users::User& user) { return user.passwords.size() != 1; });
   for (users::User& user : *changed) {
     std::optional<auth::GeneratedPassword> made = auth::GeneratePassword();
     if (!made.has_value()) return absl::UnavailableError("there are no random numbers");
     user.passwords.insert(user.passwords.begin(), made->hash);
-    passwords->push_back({{"name", user.name}, {"password", made->password}});
+    passwords->push_back({user.name, made->password});
   }
   return absl::OkStatus();
 }
 
 // Leaves each user one password. Unless forced, first removes from *changed the users whose devices
 // might be locked out by that.
-absl::Status EndRotations(const RotationOrder& order,
+absl::Status EndRotations(const ops::RoleRotation& order,
                           absl::FunctionRef<absl::StatusOr<PasswordSurvey>()> survey,
                           std::vector<users::User>* changed) {
-  const bool finish = order.action == "finish";
+  const bool finish = order.action == ops::kFinishRotation;
   if (!order.force) {
     ASSIGN_OR_RETURN(const PasswordSurvey result, survey());
     if (!result.silent_nodes.empty()) {
@@ -181,23 +151,23 @@ absl::Status EndRotations(const RotationOrder& order,
   return absl::OkStatus();
 }
 
-const char* AuditActionOf(const RotationOrder& order) {
-  if (order.action == "start") return "user.rotate";
-  return order.action == "finish" ? "user.finish_rotation" : "user.cancel_rotation";
+const char* AuditActionOf(const ops::RoleRotation& order) {
+  if (order.action == ops::kStartRotation) return "user.rotate";
+  return order.action == ops::kFinishRotation ? "user.finish_rotation" : "user.cancel_rotation";
 }
 
-absl::Status AddOwnPart(UserApi& api, auth::PasswordUses* uses) {
+absl::Status AddOwnPasswordUses(UserApi& api, auth::PasswordUses* uses) {
   for (auto& [password, use] : *uses)
     use.login_at = api.users->rotation_logins().LastLogin(password);
   return api.clients->CountPasswords(uses);
 }
 
-// Answers the GET of kRotationsPath that SurveyPasswords() sends from another node.
-Response AnswerNode(UserApi& api, const Request& request) {
+Result<ops::Any> CountPasswordUses(UserApi& api, const Call<ops::CountPasswordUses>& call) {
   auth::PasswordUses uses;
-  if (!MergePasswordUses(request.body, &uses)) return Fail(400, "a list of passwords is expected");
-  const absl::Status counted = AddOwnPart(api, &uses);
-  return counted.ok() ? Ok(PasswordUsesJson(uses)) : Fail(counted);
+  if (!MergePasswordUses(call.request.body, &uses))
+    return Fail(400, "a list of passwords is expected");
+  RETURN_IF_ERROR(AddOwnPasswordUses(api, &uses));
+  return PasswordUseRows(uses);
 }
 
 // Asks all nodes how these users' passwords are used; `who` is the operator, for their logs. The
@@ -211,14 +181,10 @@ absl::StatusOr<PasswordSurvey> SurveyPasswords(UserApi& api, const std::string& 
     for (const auth::PasswordHash& hash : user.passwords)
       result.uses.try_emplace(auth::PasswordKey(user.name, users::DigestOf(hash)));
   }
-  Request question;
-  question.method = "GET";
-  question.path = kRotationsPath;
-  question.body = TextOf(PasswordUsesJson(result.uses));
-  question.who = who;
-  RETURN_IF_ERROR(AddOwnPart(api, &result.uses));
-  if (api.peers == nullptr) return result;
-  PeerAnswers others = api.peers->Ask(question);
+  Request question = ops::RequestOf<ops::CountPasswordUses>();
+  question.body = ops::Encode(PasswordUseRows(result.uses));
+  RETURN_IF_ERROR(AddOwnPasswordUses(api, &result.uses));
+  PeerAnswers others = AskPeers(api.peers, std::move(question), {.who = who});
   result.silent_nodes = std::move(others.silent);
   for (const PeerAnswer& each : others.answers) {
     if (each.response.status != 200 || !MergePasswordUses(each.response.body, &result.uses))
@@ -227,54 +193,55 @@ absl::StatusOr<PasswordSurvey> SurveyPasswords(UserApi& api, const std::string& 
   return result;
 }
 
-Reply ListRotations(UserApi& api, const Request& request) {
-  if (request.from_node) return AnswerNode(api, request);
-  ASSIGN_OR_RETURN(const size_t limit, LimitOf(request, kMostRows));
-  ASSIGN_OR_RETURN(const std::string from, PlaceOf(request));
+Result<ops::Rotations> ListRotations(UserApi& api, const Call<ops::ListRotations>& call) {
+  const ops::ListRotations::Parameters& asked = call.parameters;
   if (!api.users->WaitUntilCurrent()) return Fail(503, auth::kUsersUnsure);
-  const RotationQuery query{ParameterOf(request, "role").value_or(""),
-                            ParameterOf(request, "prefix").value_or(""), from, limit};
+  const RotationQuery query{asked.role, asked.prefix, asked.cursor, asked.limit};
   ASSIGN_OR_RETURN(const auto page, FindRotationPage(api.users->catalog().table(), query));
-  ASSIGN_OR_RETURN(const PasswordSurvey survey, SurveyPasswords(api, request.who, page.users));
-  Json rows = Json::array();
+  ASSIGN_OR_RETURN(const PasswordSurvey survey, SurveyPasswords(api, call.request.who, page.users));
+  ops::Rotations answer;
   for (const users::User& user : page.users)
-    rows.push_back(RotationRow(user, survey));
-  return Ok({{"users", std::move(rows)},
-             {"next", OrNull(page.next)},
-             {"silent_nodes", survey.silent_nodes}});
+    answer.users.push_back(RotationRow(user, survey));
+  answer.next = page.next;
+  answer.silent_nodes = survey.silent_nodes;
+  return answer;
 }
 
-Reply ChangeRotations(UserApi& api, const Request& request) {
-  ASSIGN_OR_RETURN(const RotationOrder order, ReadRotationOrder(request));
-  const bool start = order.action == "start";
-  return api.writer.Write(
-      request, [&](const catalog::Table& table, UserWriter::Plan* plan, Json* answer) {
-        ASSIGN_OR_RETURN(const RotationPage page, FindRotationPage(table, order.query));
-        std::vector<users::User> changed = page.users;
-        Json passwords = Json::array();
-        const auto survey = [&] { return SurveyPasswords(api, request.who, changed); };
-        RETURN_IF_ERROR(start ? StartRotations(&changed, &passwords)
-                              : EndRotations(order, survey, &changed));
-        for (const users::User& user : changed) {
-          plan->batch.changes.push_back({EntryKind::kUser, user.name, users::Encode(user),
-                                         table.Find(EntryKind::kUser, user.name)->revision});
-          plan->notes.push_back({AuditActionOf(order), user.name, DescribeUser(user)});
-        }
-        plan->batch.revokes = !start;
-        *answer = {{"changed", changed.size()},
-                   {"skipped", page.users.size() - changed.size()},
-                   {"passwords", std::move(passwords)},
-                   {"next", OrNull(page.next)}};
-        return absl::OkStatus();
-      });
+Result<ops::RoleRotationDone> ChangeRotations(UserApi& api,
+                                              const Call<ops::ChangeRotations>& call) {
+  const ops::RoleRotation& order = call.body;
+  const bool start = order.action == ops::kStartRotation;
+  if (order.role.empty()) return Fail(400, "role: is missing");
+  if (order.force && start) return Fail(400, "force: goes with finish or cancel");
+  const RotationQuery query{order.role, order.prefix.value_or(""), order.cursor.value_or(""),
+                            kMostRows, /*only_open=*/!start};
+  const auto planner = [&](const catalog::Table& table, UserWriter::Plan* plan,
+                           ops::RoleRotationDone* done) {
+    ASSIGN_OR_RETURN(const RotationPage page, FindRotationPage(table, query));
+    std::vector<users::User> changed = page.users;
+    const auto survey = [&] { return SurveyPasswords(api, call.request.who, changed); };
+    RETURN_IF_ERROR(start ? StartRotations(&changed, &done->passwords)
+                          : EndRotations(order, survey, &changed));
+    for (const users::User& user : changed) {
+      plan->batch.changes.push_back({EntryKind::kUser, user.name, users::Encode(user),
+                                     table.Find(EntryKind::kUser, user.name)->revision});
+      plan->notes.push_back({AuditActionOf(order), user.name, DescribeUser(user)});
+    }
+    plan->batch.revokes = !start;
+    done->changed = changed.size();
+    done->skipped = page.users.size() - changed.size();
+    done->next = page.next;
+    return absl::OkStatus();
+  };
+  return api.writer.Change<ops::RoleRotationDone>(call.request, planner);
 }
 
 }  // namespace
 
-void AddRotationRoutes(UserApi& api, Router* router) {
-  router->Add("GET", kRotationsPath, Role::kRead, {"prefix", "role", "limit", "cursor"}, &api,
-              ListRotations);
-  router->Add("POST", kRotationsPath, Role::kAdmin, {}, &api, ChangeRotations);
+void AddUserRotationRoutes(UserApi& api, Router* router) {
+  AddUserRoute<ops::ListRotations>(api, router, ListRotations);
+  AddUserRoute<ops::CountPasswordUses>(api, router, CountPasswordUses);
+  AddUserRoute<ops::ChangeRotations>(api, router, ChangeRotations);
 }
 
 }  // namespace skein::admin
