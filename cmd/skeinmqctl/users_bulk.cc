@@ -9,10 +9,7 @@
 #include <chrono>
 #include <ctime>
 #include <fstream>
-#include <functional>
-#include <map>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <ostream>
 #include <string_view>
@@ -22,15 +19,11 @@
 #include "absl/strings/str_cat.h"
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/users/import/preview.h"
-#include "broker/access/users/user_json.h"
-#include "broker/admin/users/user_batch.h"
-#include "broker/base/json_text.h"
+#include "broker/admin/operations/tenants.h"
+#include "broker/admin/users/user_values.h"
 #include "broker/base/write_file.h"
-#include "cmd/skeinmqctl/ask.h"
-#include "cmd/skeinmqctl/json.h"
-#include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/password_prompt.h"
-#include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 
@@ -41,87 +34,75 @@ std::string CommonPrefix(std::string_view a, std::string_view b) {
   return {a.begin(), std::ranges::mismatch(a, b).in1};
 }
 
-// Each method that returns false has set the node's `code`.
-// Asks a node for the facts of users::Preview.
+// Asks a node for the facts of users::Preview. A method that returns false has set its `code`.
 class Previewer {
  public:
   Previewer(AskedNode& node, const users::Import& import) : node_(node), import_(import) {}
 
   std::optional<users::Preview> Run() {
-    const auto first = node_.AskJson({"GET", "/api/v1/users", {{"limit", "1"}}});
+    const auto first = node_.Ask<ops::ListUsers>({{{.limit = 1}}});
     if (!first) return std::nullopt;
-    preview_.total = first->value("total", uint64_t{0});
-    preview_.open_without_role = first->value("open_without_role", false);
-    preview_.has_tenants = first->value("has_tenants", false);
+    preview_.total = first->total;
+    preview_.open_without_role = first->open_without_role.value_or(false);
+    preview_.has_tenants = first->has_tenants.value_or(false);
     if (!FindRoles() || !FindTenants() || !FindExisting()) return std::nullopt;
     // A node of release 25255be reports no free room, and cannot list users by client id.
-    if (const auto room = first->find("room"); room != first->end()) {
+    if (const auto& room = first->room) {
       if (!FindTies()) return std::nullopt;
-      preview_.room = {room->value("users", UINT64_MAX), room->value("roles", UINT64_MAX),
-                       room->value("bytes", UINT64_MAX)};
+      preview_.room = {room->users, room->roles, room->bytes};
     }
     return std::move(preview_);
   }
 
  private:
-  // Calls visit(row) for each row of a list that has pages.
-  bool ForEachRow(const char* list, const char* parameter, const std::string& value,
-                  const std::function<void(const users::Json&)>& visit) {
-    for (users::Json next = ""; next.is_string();) {
-      const auto page = node_.AskJson(
-          {"GET",
-           absl::StrCat("/api/v1/", list),
-           {{parameter, value}, {"limit", "1000"}, {"cursor", next.get<std::string>()}}});
-      if (!page) return false;
-      if (!page->contains(list) || !page->contains("next")) return node_.NotUnderstood(), false;
-      for (const users::Json& row : (*page)[list]) {
-        if (row.is_object() && row.contains("name") && row["name"].is_string()) visit(row);
-      }
-      next = (*page)["next"];
-    }
-    return true;
+  // Calls visit(row) for each row of a list, without keeping its pages.
+  template <class Op>
+  bool ForEachRow(const typename Op::Parameters& query, auto list, auto visit) {
+    const auto keep = [&visit](const auto& row) { return visit(row), false; };
+    return AskPages<Op>(node_, query, list, {.all = true}, keep).has_value();
   }
 
   bool FindRoles() {
-    return ForEachRow("roles", "prefix", "", [&](const users::Json& role) {
-      const std::string name = role["name"];
-      const auto own = import_.roles().find(name);
-      const bool differs = own != import_.roles().end() && role.value("rules", users::Json()) !=
-                                                               users::RulesJson(own->second.rules);
-      preview_.roles[name] = {role.value("users", uint64_t{0}), differs};
+    return ForEachRow<ops::ListRoles>({}, &ops::Roles::roles, [&](const ops::UserRole& role) {
+      const auto own = import_.roles().find(role.name);
+      const bool differs =
+          own != import_.roles().end() &&
+          ops::Encode(role.rules) != ops::Encode(admin::DeclaredRules(own->second.rules));
+      preview_.roles[role.name] = {role.users, differs};
     });
   }
 
   bool FindTenants() {
     if (!preview_.has_tenants && import_.named_tenants().empty()) return true;
     // A token with `users: true` alone may neither list nor create tenants.
-    const auto probe = AskServer(node_.server, {"GET", "/api/v1/tenants", {{"limit", "1"}}});
+    const auto probe = node_.Try<ops::ListTenants>({{{.limit = 1}}});
     if (probe.ok() && probe->status == 403) return true;
     preview_.creates_tenants = true;
     preview_.tenants.emplace();
-    return ForEachRow("tenants", "prefix", "", [&](const users::Json& tenant) {
-      (*preview_.tenants)[tenant.value("name", "")] = {tenant.value("state", "") == "deleting"};
+    return ForEachRow<ops::ListTenants>({}, &ops::Tenants::tenants, [&](const ops::Tenant& tenant) {
+      (*preview_.tenants)[tenant.name] = {tenant.state == "deleting"};
     });
   }
 
   bool FindExisting() {
     const std::vector<users::ImportedUser>& all = import_.users();
     if (all.empty()) return true;
-    const std::string prefix = CommonPrefix(all.front().name, all.back().name);
-    return ForEachRow("users", "prefix", prefix, [&](const users::Json& user) {
-      if (import_.Find(user["name"]) != nullptr) preview_.existing.push_back(user["name"]);
+    const ops::ListUsers::Parameters query{{}, CommonPrefix(all.front().name, all.back().name)};
+    return ForEachRow<ops::ListUsers>(query, &ops::Users::users, [&](const ops::User& user) {
+      if (import_.Find(user.name) != nullptr) preview_.existing.push_back(user.name);
     });
   }
 
   bool FindTies() {
-    std::optional<std::string> prefix;
+    ops::ListUsers::Parameters query;
+    std::optional<std::string>& prefix = query.client_id_prefix;
     for (const users::ImportedUser& user : import_.users()) {
       const std::string_view id = users::TiedIdOf(user.value);
       if (!id.empty()) prefix = prefix ? CommonPrefix(*prefix, id) : std::string(id);
     }
     if (!prefix.has_value()) return true;
-    return ForEachRow("users", "client_id_prefix", *prefix, [&](const users::Json& holder) {
-      preview_.tied_users[holder.value("client_id", "")] = holder.value("name", "");
+    return ForEachRow<ops::ListUsers>(query, &ops::Users::users, [&](const ops::User& holder) {
+      preview_.tied_users[holder.client_id.value_or("")] = holder.name;
     });
   }
 
@@ -155,7 +136,25 @@ struct BulkOptions {
   std::string try_user;    // the user whose password, from standard input, is checked first
 };
 
-using BulkJson = nlohmann::ordered_json;
+// These two are printed with --json.
+struct ImportPlan {
+  SKEIN_OBJECT(ImportPlan);
+  SKEIN_FIELD(uint64_t, users);
+  SKEIN_FIELD(uint64_t, existing);
+  SKEIN_FIELD(uint64_t, roles);
+};
+struct ImportTotals {
+  SKEIN_OBJECT(ImportTotals);
+  SKEIN_FIELD(uint64_t, added);
+  SKEIN_FIELD(uint64_t, kept);
+  SKEIN_FIELD(uint64_t, replaced);
+};
+
+struct ExportedRoleLine : ops::ExportedRole {
+  SKEIN_OBJECT(ExportedRoleLine);
+  SKEIN_FIELD_OR(std::string, type, "role");
+  SKEIN_INHERIT(ops::ExportedRole);
+};
 
 bool TryPassword(AskedNode& node, const users::Import& import, const std::string& name) {
   const absl::StatusOr<std::string> password =
@@ -205,38 +204,42 @@ class BatchSender {
 
   BatchSender(AskedNode& node, bool overwrite) : node_(node), overwrite_(overwrite) {}
 
-  // list: "roles" or "users". False: the node's `code` is set.
-  bool Add(const char* list, const BulkJson& row) {
+  using List = std::optional<ops::Any> ops::UserChanges::*;
+
+  // False: the node's `code` is set.
+  bool Add(List list, ops::Any row) {
     if (list != list_ && !Flush()) return false;
     list_ = list;
-    rows_.append(count_++ == 0 ? "" : ",").append(JsonText(row));
-    return (count_ < admin::UserBatch::kMaxChanges && rows_.size() < kBatchBytes) || Flush();
+    bytes_ += ops::LineOf(row).size();
+    rows_.push_back(std::move(row));
+    return (rows_.size() < ops::kMostUserChanges && bytes_ < kBatchBytes) || Flush();
   }
 
   bool Flush() {
-    if (std::exchange(count_, 0) == 0) return true;
-    const std::optional<HttpAnswer> answer =
-        Send(absl::StrCat(R"({"existing":")", overwrite_ ? "replace" : "keep", R"(",")", list_,
-                          R"(":[)", std::exchange(rows_, {}), "]}"));
+    if (rows_.empty()) return true;
+    ops::UserChanges body{.existing = overwrite_ ? ops::kReplaceExisting : ops::kKeepExisting};
+    body.*list_ = ops::ToAny(std::exchange(rows_, {}));
+    bytes_ = 0;
+    const std::optional<HttpAnswer> answer = Send(body);
     if (!answer) return false;
-    last_ = BulkJson::parse(answer->body, nullptr, false);
-    if (!last_.is_object()) return node_.NotUnderstood(), false;
-    for (auto& [name, sum] : sums_)
-      sum += last_.value(name, uint64_t{0});
+    const auto done = ops::Decode<ops::UserChangesDone>(answer->body);
+    if (!done.ok()) return node_.NotUnderstood(done.status()), false;
+    sums_ = {sums_.added + done->added, sums_.kept + done->kept, sums_.replaced + done->replaced};
+    silent_nodes_ = done->silent_nodes;
     return true;
   }
 
   // Waits until the node has every change: a node that is catching up lists too few users.
-  bool AwaitCurrent() { return Send("{}").has_value(); }
+  bool AwaitCurrent() { return Send({}).has_value(); }
 
-  const std::map<std::string, uint64_t>& sums() const { return sums_; }
-  const BulkJson& last_answer() const { return last_; }
+  const ImportTotals& sums() const { return sums_; }
+  const ops::Texts& silent_nodes() const { return silent_nodes_; }  // of the last batch
   bool repeated() const { return repeated_; }
 
  private:
   // Repeating does no harm, since what exists is kept or replaced by the same.
-  std::optional<HttpAnswer> Send(const std::string& body) {
-    const HttpRequest request{"POST", "/api/v1/user-changes", {}, body};
+  std::optional<HttpAnswer> Send(const ops::UserChanges& body) {
+    const HttpRequest request = Question<ops::ChangeUsers>{.body = body}.ToHttp();
     for (const auto until = std::chrono::steady_clock::now() + kPatience;
          std::chrono::steady_clock::now() < until;
          std::this_thread::sleep_for(std::chrono::milliseconds(250))) {
@@ -251,12 +254,12 @@ class BatchSender {
 
   AskedNode& node_;
   const bool overwrite_;
-  std::string list_;
-  std::string rows_;
-  size_t count_ = 0;
+  List list_ = nullptr;
+  std::vector<ops::Any> rows_;
+  size_t bytes_ = 0;  // of rows_
   bool repeated_ = false;
-  BulkJson last_ = BulkJson::object();
-  std::map<std::string, uint64_t> sums_ = {{"added", 0}, {"kept", 0}, {"replaced", 0}};
+  ops::Texts silent_nodes_;
+  ImportTotals sums_;
 };
 
 // False: the node's `code` is set.
@@ -265,29 +268,24 @@ bool SendAll(AskedNode& node, const users::Import& import, BatchSender* sender) 
     if (!ProvideTenant(node, tenant)) return false;
   }
   for (const auto& [name, role] : import.roles()) {
-    if (!sender->Add("roles", users::RoleJson(role))) return false;
+    if (!sender->Add(&ops::UserChanges::roles, ops::ToAny(admin::ExportOf(role)))) return false;
   }
   Progress progress(import.users().size(), node.err);
   size_t done = 0;
   for (const users::ImportedUser& each : import.users()) {
     const std::optional<users::User> user = import.Complete(each);
     if (!user) return node.Fail("a password cannot be hashed"), false;
-    if (!sender->Add("users", users::ExportJson(*user))) return false;
+    if (!sender->Add(&ops::UserChanges::users, ops::ToAny(admin::ExportOf(*user)))) return false;
     progress.Reach(++done);
   }
   return sender->Flush();
 }
 
 int PrintDryRun(AskedNode& node, const users::Import& import, const users::Preview& preview) {
-  if (node.json) {
-    node.out << JsonLine({{"users", import.users().size()},
-                          {"existing", preview.existing.size()},
-                          {"roles", import.roles().size()}});
-  } else {
-    node.out << "dry run: " << import.users().size() << " users (" << preview.existing.size()
-             << " of them exist) and " << import.roles().size() << " roles; nothing was written\n";
-  }
-  return kExitOk;
+  const ImportPlan plan{import.users().size(), preview.existing.size(), import.roles().size()};
+  return node.Print(ops::Encode(plan), absl::StrCat("dry run: ", plan.users, " users (",
+                                                    plan.existing, " of them exist) and ",
+                                                    plan.roles, " roles; nothing was written"));
 }
 
 // False: the node's `code` is set.
@@ -325,17 +323,16 @@ int ImportUsers(AskedNode& node, BulkOptions options) {
   }
   if (options.dry_run) return PrintDryRun(node, *import, *preview);
   const bool sent = SendAll(node, *import, &sender);
-  const auto& sums = sender.sums();
+  const ImportTotals& sums = sender.sums();
   if (!sent) {
-    node.err << "skeinmqctl: the import broke off after "
-             << sums.at("added") + sums.at("kept") + sums.at("replaced")
+    node.err << "skeinmqctl: the import broke off after " << sums.added + sums.kept + sums.replaced
              << " users; the same command with --merge goes on\n";
     return node.code;
   }
-  node.Print(JsonLine(sums), absl::StrCat(sums.at("added"), " users added, ", sums.at("replaced"),
-                                          " replaced, ", sums.at("kept"), " kept as they were; ",
-                                          import->roles().size(), " roles"));
-  return AwaitAllNodes(node, sender.last_answer());
+  node.Print(ops::Encode(sums),
+             absl::StrCat(sums.added, " users added, ", sums.replaced, " replaced, ", sums.kept,
+                          " kept as they were; ", import->roles().size(), " roles"));
+  return AwaitAllNodes(node, sender.silent_nodes());
 }
 
 int GenerateUsers(AskedNode& node, BulkOptions options) {
@@ -360,7 +357,7 @@ int GenerateUsers(AskedNode& node, BulkOptions options) {
         kExitRefused);
   }
   // Fails now, and not after the passwords are out, if changes are not possible.
-  if (!node.Ask({"POST", "/api/v1/user-changes", {}, "{}"})) return node.code;
+  if (!node.Ask<ops::ChangeUsers>()) return node.code;
   if (!WriteSecrets(*import, list.output, node.out, node.err)) return kExitProblem;
   BatchSender sender(node, false);
   if (!SendAll(node, *import, &sender)) {
@@ -369,13 +366,13 @@ int GenerateUsers(AskedNode& node, BulkOptions options) {
            "with the passwords' file and the same roles and tenant adds the rest\n";
     return node.code;
   }
-  if (sender.sums().at("kept") > 0 && !sender.repeated()) {
-    return node.Fail(absl::StrCat(sender.sums().at("kept"),
+  if (sender.sums().kept > 0 && !sender.repeated()) {
+    return node.Fail(absl::StrCat(sender.sums().kept,
                                   " of these users were added by another "
                                   "request meanwhile, and have other passwords"));
   }
   node.err << import->users().size() << " users added; their passwords are shown only once\n";
-  return AwaitAllNodes(node, sender.last_answer());
+  return AwaitAllNodes(node, sender.silent_nodes());
 }
 
 // JSON Lines with the hashes. If `output` is empty, writes to node.out.
@@ -384,22 +381,21 @@ int ExportUsers(AskedNode& node, const std::string& output) {
     return node.Fail(output +
                      " has generated passwords, which exist nowhere else; name another file");
   const auto fill = [&](const ByteSink& sink) {
-    for (BulkJson next = ""; next.is_string();) {
-      auto page =
-          node.AskJson({"GET", "/api/v1/user-export", {{"cursor", next.get<std::string>()}}});
+    ops::ExportUsers::Parameters query;
+    do {
+      const auto page = node.Ask<ops::ExportUsers>({query});
       if (!page) return absl::CancelledError();
       std::string lines;
-      for (const BulkJson& role : (*page)["roles"]) {
-        BulkJson line = {{"type", "role"}};
-        if (role.is_object()) line.update(role);
-        if (!node.tenant) lines += JsonLine(line);  // roles belong to no tenant
+      for (const ops::ExportedRole& role : page->roles) {
+        if (!node.tenant) lines += ops::Encode(ExportedRoleLine{role});  // roles have no tenant
       }
-      for (const BulkJson& user : (*page)["users"]) {
-        if (!node.tenant || RawTextOf(user, "tenant") == node.tenant.name) lines += JsonLine(user);
+      for (const ops::ExportedUser& user : page->users) {
+        if (!node.tenant || user.tenant == node.tenant.name) lines += ops::Encode(user);
       }
-      if (!sink(lines)) return absl::UnavailableError("the export cannot be written");
-      next = (*page)["next"];
-    }
+      if (!sink(EscapeControlsInJson(lines)))
+        return absl::UnavailableError("the export cannot be written");
+      query.cursor = page->next.value_or("");
+    } while (!query.cursor.empty());
     return absl::OkStatus();
   };
   const absl::Status status =

@@ -1,6 +1,7 @@
 #include "cmd/skeinmqctl/users_command.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -11,27 +12,18 @@
 #include "absl/strings/str_cat.h"
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/auth/rules_file.h"
-#include "broker/access/users/user_json.h"
-#include "broker/base/json_text.h"
+#include "broker/admin/users/user_values.h"
 #include "broker/base/read_file.h"
-#include "cmd/skeinmqctl/admin_command.h"
-#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/password_prompt.h"
-#include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 namespace {
 
-using UserBody = nlohmann::ordered_json;
-
 constexpr std::chrono::seconds kSilencePatience(60);
 
-std::string UserPath(const AskedNode& node, const std::string& name) {
-  return "/api/v1/users/" + EscapeSegment(node.tenant.UserName(name));
-}
-
-// Adds "rules" if any are given. False: the node's `code` is set.
-bool AddRules(AskedNode& node, const RuleOptions& options, UserBody* body) {
+// Sets the rules if any are given. False: the node's `code` is set.
+bool AddRules(AskedNode& node, const RuleOptions& options, ops::UserFields* fields) {
   absl::StatusOr<std::vector<auth::Rule>> rules = std::vector<auth::Rule>();
   if (!options.file.empty()) {
     const auto text = ReadFile(options.file == "-" ? "/dev/stdin" : options.file);
@@ -52,79 +44,92 @@ bool AddRules(AskedNode& node, const RuleOptions& options, UserBody* body) {
     rule.filters = *filters;
   }
   NoteSubscribeRights(node, options.subscribe);
-  if (!rules->empty() || options.none) (*body)["rules"] = users::RulesJson(*rules);
+  if (!rules->empty() || options.none) fields->rules = ops::ToAny(admin::DeclaredRules(*rules));
   return true;
 }
 
-int SendChange(AskedNode& node, const char* method, const std::string& path, const UserBody& body,
-               const std::string& done) {
-  const bool replaces_rights =
-      std::string_view(method) == "PATCH" &&
-      (body.contains("roles") || body.contains("rules") || body.contains("superuser"));
-  const auto before = replaces_rights ? node.Peek(path) : std::nullopt;
-  const auto answer = node.AskJson({method, path, {}, body.is_null() ? "" : JsonText(body)});
-  if (!answer) return node.code;
-  if (before) WarnOfUsersLoss(node, *before, *answer);
-  // Taking its last role away can give a user more rights.
-  if (!answer->contains("warnings") && FollowsNodeRules(*answer) && !body.contains("disabled") &&
-      !path.ends_with("/rotate"))
+// Reads the password if --password-stdin is given. False: the node's `code` is set.
+bool AddPassword(AskedNode& node, const UserOptions& user, std::optional<std::string>* chosen) {
+  if (!user.password_stdin) return true;
+  absl::StatusOr<std::string> password = AskPassword(node.err);
+  if (password.ok() && ops::Decode<std::string>(ops::Encode(*password)) != password)
+    password = absl::InvalidArgumentError("the password is not UTF-8");
+  if (!password.ok()) return node.Fail(std::string(password.status().message())), false;
+  *chosen = *password;
+  return true;
+}
+
+// Taking its last role away can give a user more rights.
+void NoteNodeRules(AskedNode& node, const ops::User& user) {
+  if (!user.warnings && FollowsNodeRules(user))
     node.Note("the user has no role and no rule, so the node's rules decide");
-  return ReportChange(node, *answer, done);
 }
 
-bool PrintWithRules(const nlohmann::json& object, std::ostream& out) {
-  if (!object.contains("rules")) return false;
-  nlohmann::json fields = object;
-  for (const char* const list : {"roles", "passwords"}) {
-    if (fields.contains(list)) fields[list] = JsonText(object[list]);
-  }
-  PrintFields(fields, out);
-  // JSON is YAML, so these lines can go back in with --file.
-  if (!object["rules"].empty()) out << "\nrules:\n";
-  for (const nlohmann::json& rule : object["rules"])
-    out << "  - " << rule.dump(-1, ' ', /*ensure_ascii=*/true) << "\n";
-  return true;
+int ReportUser(AskedNode& node, const Answered<ops::User>& user, const std::string& name,
+               const char* done) {
+  return ReportChange(node, {user.http, user.silent_nodes, user.warnings, user.password},
+                      "user " + auth::Quoted(name) + done);
 }
 
 int AddUser(AskedNode& node, const UserOptions& user) {
-  std::optional<UserBody> body = BodyOfUser(node, user);
-  if (!body) return node.code;
+  const std::optional<ops::UserFields> fields = FieldsOfUser(node, user);
+  if (!fields) return node.code;
+  ops::NewUser body{*fields, user.name, {}, node.tenant.name};
+  if (!AddPassword(node, user, &body.password)) return node.code;
   // JSON would replace what is not UTF-8.
   if (const std::string flaw = users::FlawOfName(user.name); !flaw.empty())
     return node.Fail("the name " + auth::Quoted(user.name) + " " + flaw, kExitUsage);
-  (*body)["name"] = user.name;
-  if (node.tenant) (*body)["tenant"] = *node.tenant.name;
-  return SendChange(node, "POST", "/api/v1/users", *body,
-                    "user " + auth::Quoted(node.tenant.UserName(user.name)) + " added");
+  const auto added = node.Ask<ops::CreateUser>({.body = body});
+  if (!added) return node.code;
+  NoteNodeRules(node, *added);
+  return ReportUser(node, *added, node.tenant.UserName(user.name), " added");
+}
+
+int ShowUser(AskedNode& node, const std::string& name) {
+  return node.Show<ops::GetUser>({{node.tenant.UserName(name)}}, [&node](const ops::User& user) {
+    std::vector<TextRow> fields = FieldRows(ops::ToAny(user));
+    fields.push_back({"roles", CellOf(user.roles)});
+    fields.push_back({"passwords", CellOf(user.passwords)});
+    PrintWithRules(fields, user.rules, node.out);
+  });
 }
 
 int ChangeUser(AskedNode& node, const UserOptions& user) {
-  const std::optional<UserBody> body = BodyOfUser(node, user);
+  const std::optional<ops::UserFields> body = FieldsOfUser(node, user);
   if (!body) return node.code;
-  if (body->empty()) return node.Fail("nothing is to be changed; see --help", kExitUsage);
+  if (ops::ToAny(*body).json().empty())
+    return node.Fail("nothing is to be changed; see --help", kExitUsage);
+  const ops::OfEntry entry{node.tenant.UserName(user.name)};
+  const bool replaces_rights = body->roles || body->rules || body->superuser.has_value();
+  const auto before = replaces_rights ? node.Peek<ops::GetUser>({entry}) : std::nullopt;
+  const auto after = node.Ask<ops::UpdateUser>({entry, *body});
+  if (!after) return node.code;
+  if (before) WarnOfUsersLoss(node, *before, *after);
+  if (!user.disabled) NoteNodeRules(node, *after);
   const char* const done = !user.disabled ? " changed" : *user.disabled ? " disabled" : " enabled";
-  return SendChange(node, "PATCH", UserPath(node, user.name), *body,
-                    "user " + auth::Quoted(node.tenant.UserName(user.name)) + done);
+  return ReportUser(node, *after, entry.name, done);
 }
 
 int DeleteUser(AskedNode& node, const std::string& name) {
-  return SendChange(node, "DELETE", UserPath(node, name), nullptr,
-                    "user " + auth::Quoted(node.tenant.UserName(name)) + " deleted");
+  const auto deleted = node.Ask<ops::DeleteUser>({{name}});
+  if (!deleted) return node.code;
+  return ReportChange(node, {deleted->http, deleted->silent_nodes},
+                      "user " + auth::Quoted(name) + " deleted");
 }
 
-int ListUsers(AskedNode& node, ListOptions list) {
+int ListUsers(AskedNode& node, ops::ListUsers::Parameters query, RowLimit limit) {
   if (const std::string name = node.tenant.name.value_or("");
       !name.empty() && LacksTenant(node, name))
     node.err << "skeinmqctl: note: there is no tenant " << auth::Quoted(name) << "\n";
-  if (node.tenant) list.query.emplace_back("tenant", *node.tenant.name);
-  return ShowList(node, "/api/v1/users", "users", list,
-                  {{"USER", "name"},
-                   {"ROLES", "roles"},
-                   {"CLIENT", "client_id"},
-                   {"PASSWORDS", "passwords"},
-                   {"DISABLED", "disabled"},
-                   {"SUPERUSER", "superuser"},
-                   {"NOTE", "note"}});
+  query.tenant = node.tenant.name;
+  return ShowPages<ops::ListUsers>(node, query, &ops::Users::users, limit,
+                                   {{"USER", &ops::User::name},
+                                    {"ROLES", &ops::User::roles},
+                                    {"CLIENT", &ops::User::client_id},
+                                    {"PASSWORDS", &ops::User::passwords},
+                                    {"DISABLED", &ops::User::disabled},
+                                    {"SUPERUSER", &ops::User::superuser},
+                                    {"NOTE", &ops::User::note}});
 }
 
 CLI::Option* AddUserFlags(CLI::App* command, UserOptions* user) {
@@ -153,7 +158,7 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
   create->add_flag("--no-password", user->no_password, "It logs in by its certificate")
       ->excludes(AddPasswordFlag(create, user.get()));
   add("show", "Show a user and its own rules",
-      [user](AskedNode& node) { return ShowWithRules(node, UserPath(node, user->name)); });
+      [user](AskedNode& node) { return ShowUser(node, user->name); });
   CLI::App* const set = add("set", "Replace what is given of a user; connected clients follow",
                             [user](AskedNode& node) { return ChangeUser(node, *user); });
   set->add_flag("--no-roles", user->no_roles, "Remove all roles")
@@ -167,7 +172,7 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
         });
   }
   add("delete", "Disconnect a user and remove it; no client gets its sessions",
-      [user](AskedNode& node) { return DeleteUser(node, user->name); });
+      [user](AskedNode& node) { return DeleteUser(node, node.tenant.UserName(user->name)); });
 }
 
 }  // namespace
@@ -186,29 +191,26 @@ void NoteSubscribeRights(AskedNode& node, const std::vector<std::string>& filter
   }
 }
 
-std::optional<UserBody> BodyOfUser(AskedNode& node, const UserOptions& user) {
-  UserBody body = UserBody::object();
-  if (!user.roles.empty() || user.no_roles) body["roles"] = user.roles;
-  if (user.client_id) body["client_id"] = *user.client_id;
-  if (user.note) body["note"] = *user.note;
-  if (user.superuser) body["superuser"] = *user.superuser;
-  if (user.disabled) body["disabled"] = *user.disabled;
-  if (user.no_password) body["password_hashes"] = UserBody::array();
-  if (user.keep_old) body["keep_old"] = true;
-  if (user.finish) body["finish"] = true;
-  if (!AddRules(node, user.rules, &body)) return std::nullopt;
-  if (!user.password_stdin) return body;
-  absl::StatusOr<std::string> password = AskPassword(node.err);
-  if (password.ok() && UserBody::parse(JsonText(UserBody(*password))) != *password)
-    password = absl::InvalidArgumentError("the password is not UTF-8");
-  if (!password.ok()) return node.Fail(std::string(password.status().message())), std::nullopt;
-  body["password"] = *password;
-  return body;
+std::optional<ops::UserFields> FieldsOfUser(AskedNode& node, const UserOptions& user) {
+  ops::UserFields fields{.superuser = user.superuser, .disabled = user.disabled};
+  if (!user.roles.empty() || user.no_roles) fields.roles = user.roles;
+  if (user.client_id) fields.client_id.emplace(*user.client_id);
+  if (user.note) fields.note.emplace(*user.note);
+  if (user.no_password) fields.password_hashes.emplace();
+  if (!AddRules(node, user.rules, &fields)) return std::nullopt;
+  return fields;
 }
 
-int ShowWithRules(AskedNode& node, const std::string& path) {
-  return node.Show({"GET", path},
-                   [&](const nlohmann::json& entry) { return PrintWithRules(entry, node.out); });
+void PrintWithRules(std::vector<TextRow> fields, const std::vector<ops::Rule>& rules,
+                    std::ostream& out) {
+  std::ranges::sort(fields);
+  PrintRows(fields, out);
+  // JSON is YAML, so these lines can go back in with --file.
+  if (!rules.empty()) out << "\nrules:\n";
+  for (const ops::Rule& rule : rules) {
+    const nlohmann::json sorted(ops::ToAny(rule).json());
+    out << "  - " << sorted.dump(-1, ' ', /*ensure_ascii=*/true) << "\n";
+  }
 }
 
 void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
@@ -224,51 +226,49 @@ void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
       ->excludes(file, publish, subscribe);
 }
 
-bool FollowsNodeRules(const UserBody& user) {
-  return user.contains("roles") && user["roles"].empty() &&
-         user.value("rules", UserBody()).empty() && !user.value("superuser", false);
+bool FollowsNodeRules(const ops::User& user) {
+  return user.roles.empty() && user.rules.empty() && !user.superuser;
 }
 
-int ReportChange(AskedNode& node, const UserBody& answer, const std::string& done) {
-  const bool secret = answer.contains("password") && answer["password"].is_string();
-  if (node.json) node.out << JsonLine(answer);
-  if (!node.json && secret) node.out << answer["password"].get<std::string>() << std::endl;
-  for (const UserBody& warning : answer.value("warnings", UserBody::array()))
-    node.Warn(warning.is_string() ? warning.get<std::string>() : "");
-  const int code = AwaitAllNodes(node, answer);
+int ReportChange(AskedNode& node, const ChangeAnswer& answer, const std::string& done) {
+  const bool secret = answer.password.has_value();
+  if (node.json) node.out << EscapeControlsInJson(answer.http.body);
+  if (!node.json && secret) node.out << *answer.password << std::endl;
+  for (const std::string& warning : answer.warnings.value_or(ops::Texts()))
+    node.Warn(warning);
+  const int code = AwaitAllNodes(node, answer.silent_nodes.value_or(ops::Texts()));
   if (code == kExitOk && !node.json)
     (secret ? node.err : node.out)
         << done << (secret ? "; the password is shown only once\n" : "\n");
   return code;
 }
 
-int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer) {
-  UserBody silent = answer.value("silent_nodes", UserBody::array());
+int AwaitAllNodes(AskedNode& node, ops::Texts silent) {
   if (silent.empty()) return kExitOk;
-  node.err << "skeinmqctl: the change is stored; waiting for the nodes " << JsonText(silent)
-           << "\n";
+  node.err << "skeinmqctl: the change is stored; waiting for the nodes " << CellOf(silent) << "\n";
   for (const auto until = std::chrono::steady_clock::now() + kSilencePatience;
        std::chrono::steady_clock::now() < until;
        std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    const auto again = AskServer(node.server, {"POST", "/api/v1/user-changes", {}, "{}"});
+    const auto again = node.Try<ops::ChangeUsers>();
     if (again.ok() && again->status == 200) return kExitOk;
     if (!again.ok() || again->status != 202) continue;
-    const UserBody json = UserBody::parse(again->body, nullptr, false);
-    if (json.contains("silent_nodes")) silent = json["silent_nodes"];
+    if (const auto done = ops::Decode<ops::UserChangesDone>(again->body); done.ok())
+      silent = done->silent_nodes;
   }
-  return node.Fail(absl::StrCat("the change is stored, but the nodes ", JsonText(silent),
+  return node.Fail(absl::StrCat("the change is stored, but the nodes ", CellOf(silent),
                                 " have not confirmed it and may still go by the old users; see "
                                 "`skeinmqctl cluster status`"));
 }
 
 int RotatePassword(AskedNode& node, const UserOptions& user) {
-  const std::optional<UserBody> body = BodyOfUser(node, user);
-  if (!body) return node.code;
+  ops::Rotation body{.keep_old = user.keep_old, .finish = user.finish};
+  if (!AddPassword(node, user, &body.password)) return node.code;
   const char* const done = user.finish     ? " has only its newest password now"
                            : user.keep_old ? " has a new password, and the old one until --finish"
                                            : " has a new password";
-  return SendChange(node, "POST", UserPath(node, user.name) + "/rotate", *body,
-                    "user " + auth::Quoted(node.tenant.UserName(user.name)) + done);
+  const std::string name = node.tenant.UserName(user.name);
+  const auto rotated = node.Ask<ops::RotatePassword>({{name}, body});
+  return rotated ? ReportUser(node, *rotated, name, done) : node.code;
 }
 
 std::string RefuseEmptyValue(const std::string& value) {
@@ -282,15 +282,16 @@ CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user) {
 
 void AddUserCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const users = AddGroup(app, "users", "The built-in users of the cluster");
-  const auto list = std::make_shared<ListOptions>();
+  const auto query = std::make_shared<ops::ListUsers::Parameters>();
+  const auto limit = std::make_shared<RowLimit>();
   CLI::App* const listing =
       commands->Add(users, "list", "Show users, by name",
-                    [list](AskedNode& node) { return ListUsers(node, *list); });
-  list->AddQuery(listing, "--prefix", "prefix", "TEXT", "Only names that begin with it");
-  list->AddQuery(listing, "--role", "role", "TEXT", "Only users with this role");
+                    [query, limit](AskedNode& node) { return ListUsers(node, *query, *limit); });
+  AddOption(listing, "--prefix", "TEXT", &query->prefix, "Only names that begin with it");
+  AddOption(listing, "--role", "TEXT", &query->role, "Only users with this role");
   commands->SetScope(users, Scope::kUsers);
   commands->SetScope(listing, Scope::kAsGiven);
-  list->AddRows(listing);
+  limit->AddTo(listing);
   AddSingleUserCommands(users, commands);
   AddRotationCommands(users, commands);
   AddBulkUserCommands(users, commands);

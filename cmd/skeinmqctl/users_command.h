@@ -4,12 +4,13 @@
 // it. Thread: called once, at start. Errors: one line on `err`; kExitRefused when the node says no.
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "broker/admin/operations/users.h"
 #include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 
@@ -39,18 +40,25 @@ struct UserOptions {
 // What users and roles share.
 void AddRuleFlags(CLI::App* command, RuleOptions* rules);
 // The fields that the options give. Nothing: the node's `code` is set.
-std::optional<nlohmann::ordered_json> BodyOfUser(AskedNode& node, const UserOptions& user);
+std::optional<ops::UserFields> FieldsOfUser(AskedNode& node, const UserOptions& user);
 // Says where --subscribe allows more, or less, than it seems to.
 void NoteSubscribeRights(AskedNode& node, const std::vector<std::string>& filters);
-int ShowWithRules(AskedNode& node, const std::string& path);
+void PrintWithRules(std::vector<TextRow> fields, const std::vector<ops::Rule>& rules,
+                    std::ostream& out);
+
+// What the answer to a change of a user, a role or a tenant has to tell.
+struct ChangeAnswer {
+  const HttpAnswer& http;
+  std::optional<ops::Texts> silent_nodes;
+  std::optional<ops::Texts> warnings = {};
+  std::optional<std::string> password = {};
+};
 // Prints the answer to a change, and waits for all nodes. A generated password is all that goes to
 // `out`, so that a script can take it.
-int ReportChange(AskedNode& node, const nlohmann::ordered_json& answer, const std::string& done);
+int ReportChange(AskedNode& node, const ChangeAnswer& answer, const std::string& done);
 
-// These take users as the API shows them.
-bool FollowsNodeRules(const nlohmann::ordered_json& user);
-void WarnOfUsersLoss(AskedNode& node, const nlohmann::ordered_json& before,
-                     const nlohmann::ordered_json& after);
+bool FollowsNodeRules(const ops::User& user);
+void WarnOfUsersLoss(AskedNode& node, const ops::User& before, const ops::User& after);
 
 // The commands of `users` that change many users at a time.
 void AddRotationCommands(CLI::App* users, NodeCommands* commands);
@@ -62,14 +70,12 @@ std::string RefuseEmptyValue(const std::string& value);
 CLI::Option* AddPasswordFlag(CLI::App* command, UserOptions* user);
 int RotatePassword(AskedNode& node, const UserOptions& user);
 
-std::string TenantPath(const std::string& name);
 // Returns false also if the node does not tell, as to a token that cannot read tenants.
 bool LacksTenant(const AskedNode& node, const std::string& name);
 // Creates the tenant if it does not exist. False: the node's `code` is set.
 bool ProvideTenant(AskedNode& node, const std::string& name);
 
-// If the answer to a change names silent nodes, waits until they have applied the change. Returns
-// the exit code.
-int AwaitAllNodes(AskedNode& node, const nlohmann::ordered_json& answer);
+// Waits until the silent nodes of a change's answer have applied the change. Returns the exit code.
+int AwaitAllNodes(AskedNode& node, ops::Texts silent);
 
 }  // namespace skein::ctl

@@ -5,19 +5,16 @@
 #include <CLI/CLI.hpp>
 #include <filesystem>
 #include <fstream>
-#include <map>
+#include <iomanip>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/users/import/csv.h"
-#include "broker/base/json_text.h"
+#include "broker/admin/operations/users_bulk.h"
 #include "broker/base/write_file.h"
-#include "cmd/skeinmqctl/json.h"
-#include "cmd/skeinmqctl/node_commands.h"
-#include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/terminal_text.h"
 #include "cmd/skeinmqctl/user_lists.h"
 #include "cmd/skeinmqctl/users_command.h"
 
@@ -31,42 +28,47 @@ struct RotationOptions {
   std::string output;  // a new file for the passwords; empty: standard output
 };
 
-using RotationJson = nlohmann::ordered_json;
-
-constexpr char kRotationsRoute[] = "/api/v1/user-rotations";
-
+// This and PendingRotations are printed with --json.
 struct RotationTotals {
-  uint64_t changed = 0;
-  uint64_t skipped = 0;
+  SKEIN_OBJECT(RotationTotals);
+  SKEIN_FIELD(uint64_t, changed);
+  SKEIN_FIELD(uint64_t, skipped);
   size_t formulas = 0;
+};
+
+struct PendingRotations {
+  SKEIN_OBJECT(PendingRotations);
+  SKEIN_FIELD(ops::Map<uint64_t>, counts);
+  SKEIN_FIELD(std::vector<ops::OpenRotation>, users);
+  SKEIN_FIELD(ops::Texts, silent_nodes);
 };
 
 // Changes the role's users page by page, and waits for all nodes. New passwords go to `secrets`
 // before the next page is asked for. Returns the exit code.
 int RotatePages(AskedNode& node, const RotationOptions& options, std::ostream& secrets,
                 RotationTotals* totals) {
-  RotationJson body = {
-      {"role", options.role}, {"action", options.action}, {"force", options.force}};
-  if (node.tenant) body["prefix"] = node.tenant.UserPrefix();
+  ops::RoleRotation body{.role = options.role,
+                         .action = options.action,
+                         .force = options.force,
+                         .prefix = ops::OrNull(node.tenant.UserPrefix())};
   for (;;) {
-    auto page = node.AskJson({"POST", kRotationsRoute, {}, JsonText(body)});
+    const auto page = node.Ask<ops::ChangeRotations>({.body = body});
     if (!page) return node.code;
-    for (const RotationJson& row : (*page)["passwords"]) {
-      const std::string name = row.value("name", "");
-      secrets << users::CsvCell(name) << "," << row.value("password", "") << "\n";
-      if (users::MayBeFormula(name)) ++totals->formulas;
+    for (const ops::GeneratedPassword& row : page->passwords) {
+      secrets << users::CsvCell(row.name) << "," << row.password << "\n";
+      if (users::MayBeFormula(row.name)) ++totals->formulas;
     }
     if (!secrets.flush()) return node.Fail("the passwords cannot be written");
-    totals->changed += page->value("changed", uint64_t{0});
-    totals->skipped += page->value("skipped", uint64_t{0});
-    if (!(*page)["next"].is_string()) return AwaitAllNodes(node, *page);
-    body["cursor"] = (*page)["next"];
+    totals->changed += page->changed;
+    totals->skipped += page->skipped;
+    if (!page->next) return AwaitAllNodes(node, page->silent_nodes);
+    body.cursor = page->next;
   }
 }
 
 int StartRoleRotation(AskedNode& node, const RotationOptions& options) {
   // A wrong role or an older node must not leave an empty file behind.
-  if (!node.Ask({"GET", kRotationsRoute, {{"role", options.role}, {"limit", "1"}}}))
+  if (!node.Ask<ops::ListRotations>({{{.limit = 1}, /*prefix=*/"", options.role}}))
     return node.code;
   std::ofstream file;
   if (!options.output.empty()) {
@@ -93,12 +95,12 @@ int StartRoleRotation(AskedNode& node, const RotationOptions& options) {
 
 // Finishing or cancelling returns kExitProblem while rotations of the role stay open.
 int RotateRole(AskedNode& node, const RotationOptions& options) {
-  if (options.action == "start") return StartRoleRotation(node, options);
+  if (options.action == ops::kStartRotation) return StartRoleRotation(node, options);
   RotationTotals totals;
   const int code = RotatePages(node, options, node.out, &totals);
   if (code != kExitOk && totals.changed == 0) return code;
-  const char* const kept = options.action == "finish" ? "new" : "old";
-  node.Print(JsonLine({{"changed", totals.changed}, {"skipped", totals.skipped}}),
+  const char* const kept = options.action == ops::kFinishRotation ? "new" : "old";
+  node.Print(ops::Encode(totals),
              absl::StrCat(totals.changed, " users have only their ", kept, " password now"));
   if (code != kExitOk || totals.skipped == 0) return code;
   return node.Fail(absl::StrCat(
@@ -108,41 +110,38 @@ int RotateRole(AskedNode& node, const RotationOptions& options) {
 
 // Counts the open rotations, and lists the users that are not known to use their new password.
 int ListRotations(AskedNode& node, const RotationOptions& options) {
-  std::map<std::string, uint64_t> counts = {{"new", 0}, {"old", 0}, {"unknown", 0}};
-  RotationJson pending = RotationJson::array();
-  std::set<RotationJson> silent;
-  for (RotationJson next = ""; next.is_string();) {
-    auto page = node.AskJson({"GET",
-                              kRotationsRoute,
-                              {{"role", options.role},
-                               {"prefix", node.tenant.UserPrefix()},
-                               {"cursor", next.get<std::string>()}}});
+  using Row = ops::OpenRotation;
+  PendingRotations pending;
+  for (const std::string_view uses : ops::kPasswordsInUse)
+    pending.counts.emplace(uses, 0);
+  std::set<std::string> silent;
+  ops::ListRotations::Parameters query{{}, node.tenant.UserPrefix(), options.role};
+  do {
+    const auto page = node.Ask<ops::ListRotations>({query});
     if (!page) return node.code;
-    for (const RotationJson& row : (*page)["users"]) {
-      const std::string uses = row.value("uses", "unknown");
-      ++counts[uses];
-      if (uses != "new") pending.push_back(row);
+    for (const Row& row : page->users) {
+      ++pending.counts[row.uses];
+      if (row.uses != ops::kUsesNewPassword) pending.users.push_back(row);
     }
-    for (const RotationJson& name : (*page)["silent_nodes"])
-      silent.insert(name);
-    next = (*page)["next"];
+    silent.insert(page->silent_nodes.begin(), page->silent_nodes.end());
+    query.cursor = page->next.value_or("");
+  } while (!query.cursor.empty());
+  pending.silent_nodes.assign(silent.begin(), silent.end());
+  if (node.json) return node.Print(EscapeControlsInJson(ops::Encode(pending)), {});
+  if (!pending.users.empty()) {
+    PrintTable(pending.users,
+               {{"USER", &Row::name},
+                {"USES", &Row::uses},
+                {"OLD-SESSIONS", &Row::old_sessions},
+                {"OLD-CLIENT", &Row::old_client_id},
+                {"OLD-LOGIN", &Row::old_login_at}},
+               node.out);
   }
-  if (node.json) {
-    node.out << JsonLine({{"counts", counts}, {"users", pending}, {"silent_nodes", silent}});
-    return kExitOk;
-  }
-  if (!pending.empty()) {
-    PrintTable({{"USER", "name"},
-                {"USES", "uses"},
-                {"OLD-SESSIONS", "old_sessions"},
-                {"OLD-CLIENT", "old_client_id"},
-                {"OLD-LOGIN", "old_login_at"}},
-               nlohmann::json(pending), node.out);
-  }
-  node.out << "password in use: " << counts["new"] << " new, " << counts["old"] << " old, "
-           << counts["unknown"] << " unknown\n";
-  for (const RotationJson& name : silent)
-    node.err << "skeinmqctl: node " << JsonText(name)
+  node.out << "password in use: " << pending.counts[ops::kUsesNewPassword] << " new, "
+           << pending.counts[ops::kUsesOldPassword] << " old, "
+           << pending.counts[ops::kUsesUnknownPassword] << " unknown\n";
+  for (const std::string& name : silent)
+    node.err << "skeinmqctl: node " << std::quoted(name)
              << " does not answer, and its clients may use old passwords\n";
   return kExitOk;
 }
@@ -155,8 +154,8 @@ void AddRotationCommands(CLI::App* users, NodeCommands* commands) {
   const auto run = [user, many](AskedNode& node) {
     if (!user->name.empty()) return RotatePassword(node, *user);
     if (many->role.empty()) return node.Fail("give a USER or --role", kExitUsage);
-    if (user->keep_old) many->action = "start";
-    if (user->finish) many->action = "finish";
+    if (user->keep_old) many->action = ops::kStartRotation;
+    if (user->finish) many->action = ops::kFinishRotation;
     if (many->action.empty())
       return node.Fail("--role needs --keep-old, --finish or --cancel", kExitUsage);
     return RotateRole(node, *many);
@@ -176,7 +175,7 @@ void AddRotationCommands(CLI::App* users, NodeCommands* commands) {
           ->excludes(keep, chosen);
   rotate
       ->add_flag_callback(
-          "--cancel", [many] { many->action = "cancel"; },
+          "--cancel", [many] { many->action = ops::kCancelRotation; },
           "Revoke the new password of users that use only the old one")
       ->needs(role)
       ->excludes(keep, finish);
