@@ -14,7 +14,46 @@ constexpr const char* kFixedList =
     "the nodes are a fixed list (cluster.peers): a node can only hand its partitions over in "
     "a cluster with etcd or Kubernetes as its coordinator";
 
+// Sets what only a coordinator measures.
+void SetWithoutCoordinator(ops::Cluster* status) {
+  status->copies = 1;
+  status->min_copies = 1;
+  status->on_one_machine = 0;
+  status->state_version = 0;
+  status->to_move = 0;
+  status->to_copy = 0;
+}
+
+std::vector<ops::Member> MembersOf(const CoordinatorView& known) {
+  std::vector<ops::Member> members;
+  for (const auto& [name, node] : known.state.nodes) {
+    const bool live = node.status != NodeStatus::kAway;
+    const std::string address = node.store == 0 ? "" : node.address;  // it is awaited
+    members.push_back({name, node.number, address, live ? NameOf(node.status) : "offline"});
+    ops::Member& member = members.back();
+    member.zone = ops::UnlessEmpty(node.zone);
+    member.machine = ops::UnlessEmpty(node.machine);
+    if (absl::c_linear_search(known.node.counts.retired, node.number)) member.retired = true;
+    if (const auto why = known.node.reasons.find(node.number); why != known.node.reasons.end())
+      member.reason = ops::UnlessEmpty(why->second);
+  }
+  return members;
+}
+
 }  // namespace
+
+ops::Cluster StatusOfSingleNode(const config::Config& config, size_t partitions) {
+  ops::Cluster status{.coordinator = "none", .partitions = partitions};
+  SetWithoutCoordinator(&status);
+  status.members.push_back({.node = config.node_id,
+                            .state = "active",
+                            .zone = ops::UnlessEmpty(config.node_zone),
+                            .machine = ops::UnlessEmpty(config.node_machine),
+                            .self = true,
+                            .linked = true,
+                            .partitions = partitions});
+  return status;
+}
 
 ClusterAdmin::Phase ClusterAdmin::phase() const {
   if (parts_.coordinator == nullptr) return Phase::kMember;
@@ -34,8 +73,9 @@ std::string ClusterAdmin::NameOf(uint32_t number) const {
 
 ClusterView ClusterAdmin::ViewOfFixedList(const std::vector<shard::NodeNumber>& linked) const {
   ClusterView view;
-  admin::ClusterStatus& status = view.status;
+  ops::Cluster& status = view.status;
   status.coordinator = "fixed";
+  SetWithoutCoordinator(&status);
   const auto lives = [&](shard::NodeNumber node) {
     return node == parts_.self || absl::c_linear_search(linked, node);
   };
@@ -43,12 +83,12 @@ ClusterView ClusterAdmin::ViewOfFixedList(const std::vector<shard::NodeNumber>& 
     status.members.push_back(
         {member.node, member.number, member.address, lives(member.number) ? "active" : "offline"});
     if (member.number != parts_.self) continue;
-    status.members.back().zone = config_.node_zone;
-    status.members.back().machine = config_.node_machine;
+    status.members.back().zone = ops::UnlessEmpty(config_.node_zone);
+    status.members.back().machine = ops::UnlessEmpty(config_.node_machine);
   }
   for (const shard::PartitionRow& row : parts_.fixed_table) {
     view.table.push_back({row, {row.node}});
-    status.redundancy.offline += lives(row.node) ? 0 : 1;
+    status.offline += lives(row.node) ? 0 : 1;
   }
   return view;
 }
@@ -57,40 +97,30 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
   const CoordinatorView known = parts_.coordinator->View();
   ClusterView view{
       {}, {}, known.node.may_promise, known.lost, known.node.store_silent_ms, known.state_missing};
-  admin::ClusterStatus& status = view.status;
-  for (const auto& [name, node] : known.state.nodes) {
-    const bool live = node.status != NodeStatus::kAway;
-    const std::string address = node.store == 0 ? "" : node.address;  // it is awaited
-    status.members.push_back(
-        {name, node.number, address, live ? cluster::NameOf(node.status) : "offline"});
-    status.members.back().zone = node.zone;
-    status.members.back().machine = node.machine;
-    status.members.back().retired = absl::c_linear_search(known.node.counts.retired, node.number);
-    if (const auto why = known.node.reasons.find(node.number); why != known.node.reasons.end())
-      status.members.back().reason = why->second;
-  }
-  admin::Redundancy& redundancy = status.redundancy;
-  redundancy.copies = config_.cluster_copies;
-  redundancy.min_copies = config_.cluster_min_copies;
-  redundancy.causes = known.node.missing_copies;
-  redundancy.at_risk_since = known.node.counts.at_risk_since;
+  ops::Cluster& status = view.status;
+  status.members = MembersOf(known);
+  status.copies = config_.cluster_copies;
+  status.min_copies = config_.cluster_min_copies;
+  status.missing_copies = ops::UnlessEmpty(known.node.missing_copies);
+  status.at_risk_since = ops::TimeOrNull(known.node.counts.at_risk_since);
+  status.on_one_machine = 0;
   for (const RowEntry& entry : known.state.rows) {
     view.table.push_back({{entry.since, entry.row.owner}, {}});
     for (const replication::Copy& copy : entry.row.in_sync)
       view.table.back().copies.push_back(copy.node);
     const size_t living = known.state.LivingCopies(entry.row);
-    redundancy.at_risk += living < redundancy.copies ? 1 : 0;
-    redundancy.below_min += living > 0 && living < redundancy.min_copies ? 1 : 0;
-    redundancy.offline += living == 0 ? 1 : 0;
-    redundancy.on_one_machine += known.state.IsOnOneMachine(entry.row) ? 1 : 0;
+    status.at_risk += living < status.copies ? 1 : 0;
+    status.below_min += living > 0 && living < status.min_copies ? 1 : 0;
+    status.offline += living == 0 ? 1 : 0;
+    *status.on_one_machine += known.state.IsOnOneMachine(entry.row) ? 1 : 0;
   }
   status.coordinator = config_.coordinator();
-  status.coordinator_error = known.store_error;
-  status.needed_nodes = FindNeededNodes(known.state, {}).nodes;
+  status.coordinator_error = ops::OrNull(known.store_error);
+  status.needed_nodes = ops::UnlessEmpty(FindNeededNodes(known.state, {}).nodes);
   status.lease = known.node.counted;
-  status.not_ready = known.node.not_ready;
-  status.unfit = known.node.unfit;
-  status.clock_disputed = known.node.clock_disputed;
+  status.not_ready = ops::UnlessEmpty(known.node.not_ready);
+  status.unfit = ops::UnlessEmpty(known.node.unfit);
+  if (known.node.clock_disputed) status.clock_disputed = true;
   status.moving = known.node.counts.moving;
   status.state_version = known.state.version;
   status.to_move = known.node.counts.to_move;
@@ -102,7 +132,9 @@ ClusterView ClusterAdmin::View() const {
   const std::vector<shard::NodeNumber> linked = parts_.net->Linked();
   ClusterView view = parts_.coordinator == nullptr ? ViewOfFixedList(linked) : ViewOfCoordinator();
   view.status.partitions = view.table.size();
-  for (admin::ClusterMember& member : view.status.members) {
+  view.status.redundancy = {view.status.at_risk, view.status.below_min,
+                            *view.status.on_one_machine};
+  for (ops::Member& member : view.status.members) {
     member.self = member.node == config_.node_id;
     member.linked = member.self || absl::c_linear_search(linked, member.number);
     for (const admin::PlacedPartition& placed : view.table)

@@ -25,13 +25,22 @@
 namespace skein::cluster {
 
 struct ClusterView {
-  admin::ClusterStatus status;  // without this node's name, state and versions
+  struct Status : ops::Cluster {
+    // Copies of those fields, for the metrics.
+    struct {
+      size_t at_risk = 0, below_min = 0, on_one_machine = 0;
+    } redundancy;
+  };
+  Status status;  // without this node's name, state and versions
   std::vector<admin::PlacedPartition> table;
   bool may_promise = true;
   size_t lost = 0;             // partitions whose sessions this process has given up
   TimeMs silent_ms = 0;        // since the coordinator has answered
   bool state_missing = false;  // see CoordinatorView
 };
+
+// The same status for a node that has no cluster.
+ops::Cluster StatusOfSingleNode(const config::Config& config, size_t partitions);
 
 class ClusterAdmin {
  public:

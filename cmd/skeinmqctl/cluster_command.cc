@@ -6,16 +6,14 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_join.h"
-#include "cmd/skeinmqctl/admin_command.h"
-#include "cmd/skeinmqctl/ask.h"
-#include "cmd/skeinmqctl/differences.h"
+#include "broker/admin/operations/cluster.h"
+#include "broker/admin/operations/status.h"
+#include "cmd/skeinmqctl/cluster_status.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
@@ -24,295 +22,155 @@
 namespace skein::ctl {
 namespace {
 
-struct RoutesOptions {
-  std::string prefix;
-  std::string node;
-  std::optional<uint32_t> limit;
-};
-
 struct LeaveOptions {
   std::string dead_node;      // not the node that is asked, but that one, with its sessions
   uint32_t wait_seconds = 0;  // until the node answers no more, or so long; 0: not
 };
 
-using Json = nlohmann::json;
-// Prints an answer as tables. Returns false if it is no such answer.
-using Printer = bool (*)(const Json& answer, std::ostream& out, std::ostream& err);
-
-bool Is(const Json& json, const char* key) {
-  const auto found = json.find(key);
-  return found != json.end() && found->is_boolean() && found->get<bool>();
-}
-
-std::string JoinTexts(const Json& list, const char* between) {
-  return absl::StrJoin(list, between, [](std::string* out, const Json& each) {
-    out->append(each.is_string() ? each.get<std::string>() : "?");
-  });
-}
-
-// What an operator has to know, the worst first.
-void PrintRisks(const Json& json, std::ostream& out) {
-  const auto tell = [&](const char* key, const char* label, const std::string& text) {
-    const std::string value = TextOf(json, key);
-    if (value != "0" && value != "-") out << "\n" << label << value << text << "\n";
-  };
-  tell("not_ready", "NOT READY: ", ".");
-  tell("unfit", "UNFIT: this node stays only since the cluster cannot do without it: ", ".");
-  if (Is(json, "clock_disputed"))
-    out << "\nCLOCKS DISAGREE: no session or message expires on this node until they are "
-           "synchronized.\n";
-  for (const Json& member : json["members"]) {
-    if (member.contains("reason"))
-      out << "\n" << TextOf(member, "node") << " is offline: " << TextOf(member, "reason") << ".\n";
-  }
-  tell("offline", "OFFLINE: ",
-       " partitions have no copy on a living node, and their durable clients are refused.\n"
-       "Start the nodes that are offline" +
-           std::string(TextOf(json, "coordinator") == "fixed"
-                           ? "."
-                           : "; if their disks are lost: `skeinmqctl cluster recover`."));
-  if (json.contains("needed_nodes"))
-    out << "NEEDED: their copies are on " << JoinTexts(json["needed_nodes"], ", ") << ".\n";
-  tell("below_min", "REFUSING: ",
-       " partitions have fewer copies than cluster.min_copies (" + TextOf(json, "min_copies") +
-           "), and messages for them are refused.");
-  tell("at_risk", "AT RISK: ",
-       " partitions have had fewer than " + TextOf(json, "copies") + " copies since " +
-           TextOf(json, "at_risk_since") +
-           ".\nThe next failure may take their sessions offline; `skeinmqctl cluster copies` lists "
-           "them.");
-  if (json.contains("missing_copies"))
-    out << "WHY: " << JoinTexts(json["missing_copies"], ".\nWHY: ") << ".\n";
-  tell("on_one_machine", "ON ONE MACHINE: ",
-       " partitions have all their copies on one machine, and go offline with it.\n"
-       "Run the nodes on at least two machines, and set node.machine on all of them.");
-  tell("coordinator_error", "NO FAILOVER until the coordinator is back: ", "");
-  for (const Json& member : json["members"]) {
-    if (!Is(member, "slow_disk") || !member.value("sync_micros", Json()).is_number()) continue;
-    out << "\nSLOW DISK: " << TextOf(member, "node") << " takes "
-        << member.value("sync_micros", 0) / 1'000 << " ms a sync, much longer than its peers.\n";
-  }
-  PrintDifferingSettings(json, "\nSETTINGS DIFFER: ", out);
-}
-
-void PrintUnfinalized(const Json& json, std::ostream& out) {
-  const std::string waiting = JoinTexts(json.value("waiting_for_finalize", Json::array()), ", ");
-  if (waiting.empty()) return;
-  const std::string blocked = TextOf(json, "finalize_blocked");
-  out << "\nNOT FINALIZED: these wait for cluster version "
-      << TextOf(json, "newest_cluster_version") << ": " << waiting << ".\n"
-      << (blocked == "-" ? "`skeinmqctl cluster finalize` raises it; then there is no way back."
-                         : "It cannot be raised yet: " + blocked + ".")
-      << "\n";
-}
-
 // "a@17 b@offline": the nodes, each with the last frame of its log.
-std::string CopiesText(const Json& row, bool in_sync) {
-  std::string text;
-  for (const Json& copy : row.value("copies", Json::array())) {
-    if (!copy.is_object() || Is(copy, "in_sync") != in_sync) continue;
-    const std::string sequence = TextOf(copy, "sequence");
-    text += (text.empty() ? "" : " ") + TextOf(copy, "node") + "@" +
-            (sequence == "-" ? "offline" : sequence);
+std::string CopiesText(const ops::PartitionCopies& row, bool in_sync) {
+  ops::Texts texts;
+  for (const ops::PartitionCopy& copy : row.copies) {
+    if (copy.in_sync == in_sync)
+      texts.push_back(copy.node + "@" + (copy.sequence ? CellOf(copy.sequence) : "offline"));
   }
-  return text.empty() ? "-" : text;
+  return texts.empty() ? "-" : absl::StrJoin(texts, " ");
 }
 
-std::string UnsettledText(const Json& status) {
-  return JoinTexts(status.value("unsettled", Json::array()), "; ");
+Column<ops::PartitionCopies> CopiesColumn(const char* title, bool in_sync) {
+  return {title, [in_sync](const ops::PartitionCopies& row) { return CopiesText(row, in_sync); }};
 }
 
-std::string SettledText(const Json& status) {
-  if (!status.contains("settled")) return "not known to this node's release";
-  return Is(status, "settled") ? "yes" : "no: " + UnsettledText(status);
+int ClusterStatus(AskedNode& node) {
+  return node.Show<ops::GetCluster>(
+      {}, [&](const ops::Cluster& status) { PrintClusterStatus(status, node.out); });
 }
 
-std::string RebalanceText(const Json& status) {
-  if (!status.contains("rebalance")) return "not known to this node's release";
-  const Json& rebalance = status["rebalance"];
-  const std::string reason = TextOf(rebalance, "reason");
-  return TextOf(rebalance, "state") + (TextOf(rebalance, "mode") == "auto" ? " (auto)" : "") +
-         (reason.empty() || reason == "-" ? "" : ": " + reason);
-}
-
-bool PrintStatus(const Json& json, std::ostream& out, std::ostream& /*err*/) {
-  const Json* const members = ListOf(json, "members");
-  if (members == nullptr) return false;
-  std::string coordinator = TextOf(json, "coordinator");
-  if (coordinator == "etcd" || coordinator == "kubernetes")
-    coordinator += Is(json, "lease") ? ", connected" : ", NOT connected, or marked offline";
-  PrintRows({{"node", TextOf(json, "node")},
-             {"state", TextOf(json, "state") + (Is(json, "ready") ? ", ready" : ", not ready")},
-             {"cluster", TextOf(json, "cluster")},
-             {"coordinator", coordinator},
-             {"partitions", TextOf(json, "partitions") + ", " + TextOf(json, "moving") +
-                                " on the way from here to other nodes"},
-             {"copies", TextOf(json, "copies") + " a partition"},
-             {"version", TextOf(json, "version")},
-             {"formats", "cluster version " + TextOf(json, "cluster_version")},
-             {"settled", SettledText(json)},
-             {"rebalance", RebalanceText(json)}},
-            out);
-  out << "\n";
-  std::vector<TextRow> rows = {{"NODE", "STATE", "LINK", "PARTITIONS", "ADDRESS"}};
-  const auto any_has = [members](const char* key) {
-    return std::any_of(members->begin(), members->end(),
-                       [key](const Json& member) { return member.contains(key); });
+int ClusterPartitions(AskedNode& node) {
+  using Row = ops::PartitionOwner;
+  const auto copies = [](const Row& row) {
+    return absl::StrJoin(row.copies, " ",
+                         [](std::string* text, const auto& name) { *text += name.value_or("?"); });
   };
-  const bool zones = any_has("zone");
-  const bool machines = any_has("machine");
-  if (zones) rows.back().emplace_back("ZONE");
-  if (machines) rows.back().emplace_back("MACHINE");
-  rows.back().emplace_back("SOCKETS");
-  for (const Json& member : *members) {
-    rows.push_back({TextOf(member, "node"), TextOf(member, "state"),
-                    Is(member, "self")     ? "self"
-                    : Is(member, "linked") ? "up"
-                                           : "down",
-                    TextOf(member, "partitions"), TextOf(member, "address")});
-    if (zones) rows.back().push_back(TextOf(member, "zone"));
-    if (machines) rows.back().push_back(TextOf(member, "machine"));
-    rows.back().push_back(TextOf(member, "sockets"));
-  }
-  PrintRows(rows, out);
-  PrintRisks(json, out);
-  PrintUnfinalized(json, out);
-  return true;
+  const Columns<Row> columns = {{"PARTITION", &Row::partition},
+                                {"EPOCH", &Row::epoch},
+                                {"NODE", &Row::node},
+                                {"COPIES", copies}};
+  return node.Show<ops::ListPartitions>(
+      {}, [&](const ops::Partitions& answer) { PrintTable(answer.partitions, columns, node.out); });
 }
 
-bool PrintPartitions(const Json& json, std::ostream& out, std::ostream& /*err*/) {
-  const Json* const partitions = ListOf(json, "partitions");
-  if (partitions == nullptr) return false;
-  std::vector<TextRow> rows = {{"PARTITION", "EPOCH", "NODE", "COPIES"}};
-  for (const Json& row : *partitions) {
-    const std::string copies = JoinTexts(row.value("copies", Json::array()), " ");
-    rows.push_back({TextOf(row, "partition"), TextOf(row, "epoch"), TextOf(row, "node"), copies});
-  }
-  PrintRows(rows, out);
-  return true;
+int ClusterCopies(AskedNode& node) {
+  using Row = ops::PartitionCopies;
+  const Columns<Row> columns = {{"PARTITION", &Row::partition},
+                                {"STATE", &Row::state},
+                                {"OWNER", &Row::owner},
+                                CopiesColumn("IN SYNC", true),
+                                CopiesColumn("BEHIND", false)};
+  return node.Show<ops::ListCopies>(
+      {}, [&](const ops::Copies& answer) { PrintTable(answer.partitions, columns, node.out); });
 }
 
-bool PrintCopies(const Json& json, std::ostream& out, std::ostream& /*err*/) {
-  const Json* const partitions = ListOf(json, "partitions");
-  if (partitions == nullptr) return false;
-  std::vector<TextRow> rows = {{"PARTITION", "STATE", "OWNER", "IN SYNC", "BEHIND"}};
-  for (const Json& row : *partitions)
-    rows.push_back({TextOf(row, "partition"), TextOf(row, "state"), TextOf(row, "owner"),
-                    CopiesText(row, true), CopiesText(row, false)});
-  PrintRows(rows, out);
-  return true;
-}
-
-bool PrintRecovery(const Json& json, std::ostream& out, std::ostream& /*err*/) {
-  const Json* const partitions = ListOf(json, "partitions");
-  if (partitions == nullptr) return false;
-  if (Is(json, "state_restored")) out << "The coordinator has the cluster's state again.\n";
-  if (partitions->empty()) {
+void PrintRecovery(const ops::Recovery& recovery, std::ostream& out) {
+  using Row = ops::PartitionCopies;
+  if (recovery.state_restored) out << "The coordinator has the cluster's state again.\n";
+  if (recovery.partitions.empty()) {
     out << "No partition is offline.\n";
-    return true;
+    return;
   }
-  std::vector<TextRow> rows = {{"PARTITION", "IN SYNC", "OLDER COPIES", "NEW OWNER"}};
-  for (const Json& row : *partitions)
-    rows.push_back({TextOf(row, "partition"), CopiesText(row, true), CopiesText(row, false),
-                    TextOf(row, "new_owner")});
-  PrintRows(rows, out);
+  const Columns<Row> columns = {{"PARTITION", &Row::partition},
+                                CopiesColumn("IN SYNC", true),
+                                CopiesColumn("OLDER COPIES", false),
+                                {"NEW OWNER", &Row::new_owner}};
+  PrintTable(recovery.partitions, columns, out);
   out << "\n"
-      << partitions->size()
-      << (Is(json, "recovered")
+      << recovery.partitions.size()
+      << (recovery.recovered
               ? " partitions are served again.\n"
               : " partitions are offline. Nothing is lost if a node in sync comes back.\n"
                 "If none will: --lose-newer goes on from the older copies, or with no sessions "
                 "where there is none.\n");
-  return true;
-}
-
-bool PrintFinalized(const Json& json, std::ostream& out, std::ostream& /*err*/) {
-  if (!json.contains("cluster_version")) return false;
-  out << "the cluster version is " << TextOf(json, "cluster_version")
-      << (Is(json, "raised") ? " now\n" : " already\n");
-  return true;
-}
-
-bool PrintRoutes(const Json& json, std::ostream& out, std::ostream& err) {
-  const Json* const routes = ListOf(json, "routes");
-  if (routes == nullptr) return false;
-  PrintTable(
-      {{"NODE", "node"}, {"PARTITION", "partition"}, {"WEIGHT", "weight"}, {"FILTER", "filter"}},
-      *routes, out);
-  if (Is(json, "truncated"))
-    err << "skeinmqctl: there are more; see --limit, --prefix and --node\n";
-  TellSilent(json, err);
-  return true;
-}
-
-bool PrintReady(const Json& json, std::ostream& out) {
-  if (!json.is_object() || !json.contains("ready")) return false;
-  out << (Is(json, "ready") ? "ready" : "not ready:");
-  if (json.contains("waiting")) {
-    out << " " << TextOf(json, "waiting");
-  } else if (!Is(json, "ready")) {
-    if (!Is(json, "serving")) out << " no clients are served;";
-    if (!Is(json, "joined")) out << " it has not joined the other nodes;";
-    if (!Is(json, "lease")) out << " it cannot reach all nodes, and has no lease;";
-    if (Is(json, "draining")) out << " it drains;";
-  }
-  out << "\n";
-  return true;
-}
-
-int Show(AskedNode& node, const HttpRequest& request, Printer print) {
-  return node.Show(request, [&](const Json& answer) { return print(answer, node.out, node.err); });
-}
-
-// A command that is one request without parameters.
-NodeCommands::Command Showing(const char* method, const char* path, Printer print) {
-  return [=](AskedNode& node) { return Show(node, {method, path}, print); };
-}
-
-// Whether the node stops answering in that time.
-bool WaitForEnd(const ServerOptions& server, uint32_t wait_seconds) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(wait_seconds);
-  while (AskServer(server, {"GET", "/livez"}).ok()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(200));
-  }
-  return true;
 }
 
 // Without lose_newer nothing is given up; kExitProblem: partitions stay offline.
 int ClusterRecover(AskedNode& node, bool lose_newer) {
-  const auto answer =
-      node.Ask({"POST", "/api/v1/cluster/recover", {}, Json{{"lose_newer", lose_newer}}.dump()});
+  const auto answer = node.Ask<ops::RecoverCluster>({.body = {lose_newer}});
   if (!answer) return node.code;
-  Json json = Json::parse(answer->body, nullptr, false);
-  if (node.json) node.out << answer->body;
-  if (!json.is_object() || (!node.json && !PrintRecovery(json, node.out, node.err)))
-    return node.NotUnderstood();
-  return json["partitions"].empty() || json["recovered"] == true ? kExitOk : kExitProblem;
+  if (node.json) {
+    node.out << answer->http.body;
+  } else {
+    PrintRecovery(*answer, node.out);
+  }
+  return answer->partitions.empty() || answer->recovered ? kExitOk : kExitProblem;
 }
 
-int ClusterRoutes(AskedNode& node, const RoutesOptions& which) {
-  HttpRequest request{"GET", "/api/v1/routes"};
-  if (!which.prefix.empty()) request.query.emplace_back("prefix", which.prefix);
-  if (!which.node.empty()) request.query.emplace_back("node", which.node);
-  if (which.limit) request.query.emplace_back("limit", std::to_string(*which.limit));
-  return Show(node, request, &PrintRoutes);
+int ClusterFinalize(AskedNode& node) {
+  return node.Show<ops::FinalizeCluster>({}, [&](const ops::Finalized& answer) {
+    node.out << "the cluster version is " << answer.cluster_version
+             << (answer.raised ? " now\n" : " already\n");
+  });
+}
+
+int ClusterRoutes(AskedNode& node, ops::ListRoutes::Parameters which) {
+  if (which.node == "") which.node.reset();
+  using Row = ops::RouteEntry;
+  const Columns<Row> columns = {{"NODE", &Row::node},
+                                {"PARTITION", &Row::partition},
+                                {"WEIGHT", &Row::weight},
+                                {"FILTER", &Row::filter}};
+  return node.Show<ops::ListRoutes>({which}, [&](const ops::Routes& answer) {
+    PrintTable(answer.routes, columns, node.out);
+    if (answer.truncated) Fail("there are more; see --limit, --prefix and --node", node.err);
+    if (answer.silent_nodes) node.TellSilent(*answer.silent_nodes);
+  });
+}
+
+std::string ReadinessText(const ops::Readiness& readiness) {
+  std::string text = readiness.ready ? "ready" : "not ready:";
+  if (readiness.waiting) return text + " " + CellOf(readiness.waiting);
+  if (!readiness.serving) text += " no clients are served;";
+  if (!readiness.joined) text += " it has not joined the other nodes;";
+  if (!readiness.lease) text += " it cannot reach all nodes, and has no lease;";
+  if (readiness.draining) text += " it drains;";
+  return text;
 }
 
 // kExitProblem: it is not ready; `out` says what is missing.
 int ClusterReady(AskedNode& node) {
-  const auto answer = AskServer(node.server, {"GET", "/readyz"});
+  const auto answer = node.Try<ops::GetReadiness>();
   if (!answer.ok()) return node.Fail(answer.status());
   if (answer->status != 200 && answer->status != 503) return node.Refuse(*answer);
-  if (node.json) {
-    node.out << answer->body;
-  } else if (!PrintReady(Json::parse(answer->body, nullptr, false), node.out)) {
-    return node.NotUnderstood();
-  }
+  const auto readiness = ops::Decode<ops::Readiness>(answer->body);
+  if (!readiness.ok() && !node.json) return node.NotUnderstood();
+  node.Print(answer->body, readiness.ok() ? ReadinessText(*readiness) : "");
   return answer->status == 200 ? kExitOk : kExitProblem;
 }
 
-// A node that does not answer, or answers that it starts, is waited for too.
+// Returns the exit code of `cluster wait`, or nothing if it has to wait for *why. A node that does
+// not answer, or answers that it starts, is waited for too.
+std::optional<int> AskIfSettled(AskedNode& node, int64_t seconds, std::string* why) {
+  const auto answer = node.Try<ops::GetCluster>({.seconds = seconds});
+  if (!answer.ok()) {
+    *why = std::string(answer.status().message());
+    if (absl::IsUnavailable(answer.status())) return std::nullopt;
+    return node.Fail(*why);
+  }
+  if (answer->status == 503) {
+    const auto error = ops::Decode<ops::Error>(answer->body);
+    if (!error.ok()) return node.NotUnderstood();
+    *why = EscapeControls(error->error);
+    return std::nullopt;
+  }
+  if (answer->status != 200) return node.Refuse(*answer);
+  const auto status = ops::Decode<ops::Cluster>(answer->body);
+  if (!status.ok()) return node.NotUnderstood(status.status());
+  if (!status->settled.has_value())
+    return node.Fail("this node's release cannot tell; ask a node that is upgraded (--server)");
+  if (*status->settled) return node.Print(EscapeControlsInJson(answer->body), "settled");
+  *why = UnsettledText(*status);
+  return std::nullopt;
+}
+
 int ClusterWait(AskedNode& node, uint32_t timeout_seconds) {
   using Clock = std::chrono::steady_clock;
   const auto deadline = Clock::now() + std::chrono::seconds(timeout_seconds);
@@ -320,20 +178,10 @@ int ClusterWait(AskedNode& node, uint32_t timeout_seconds) {
   for (std::string told;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
     constexpr int64_t kLeastSeconds = 5;  // the node itself may wait for a silent peer
     const int64_t left = std::chrono::ceil<std::chrono::seconds>(deadline - Clock::now()).count();
-    const auto answer =
-        AskServer(node.server, {.path = "/api/v1/cluster",
-                                .seconds = std::clamp<int64_t>(left, kLeastSeconds, kAskSeconds)});
-    std::string why(answer.status().message());
-    if (!answer.ok() && !absl::IsUnavailable(answer.status())) return node.Fail(why);
-    if (answer.ok()) {
-      if (answer->status != 200 && answer->status != 503) return node.Refuse(*answer);
-      const Json status = Json::parse(answer->body, nullptr, false);
-      if (!status.is_object()) return node.NotUnderstood();
-      if (Is(status, "settled")) return node.Print(EscapeControlsInJson(answer->body), "settled");
-      if (answer->status == 200 && !status.contains("settled"))
-        return node.Fail("this node's release cannot tell; ask a node that is upgraded (--server)");
-      why = answer->status == 200 ? UnsettledText(status) : TextOf(status, "error");
-    }
+    std::string why;
+    const auto code =
+        AskIfSettled(node, std::clamp<int64_t>(left, kLeastSeconds, kAskSeconds), &why);
+    if (code) return *code;
     if (Clock::now() >= deadline) {
       return node.Fail("the cluster has not settled within " + std::to_string(timeout_seconds) +
                        " s: " + why);
@@ -346,67 +194,62 @@ int ClusterWait(AskedNode& node, uint32_t timeout_seconds) {
 
 // wait_seconds: until the last partition is gone and the clients were told, or so long; 0: not.
 int ClusterDrain(AskedNode& node, uint32_t wait_seconds) {
-  auto answer = node.Ask({"POST", "/api/v1/cluster/drain"});
-  if (!answer) return node.code;
+  if (wait_seconds == 0)
+    return node.Do<ops::DrainNode>({}, "draining; `skeinmqctl cluster status` shows how far it is");
+  if (!node.Ask<ops::DrainNode>()) return node.code;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(wait_seconds);
-  bool drained = false;
-  while (wait_seconds > 0 && !drained) {
-    answer = node.Ask({"GET", "/api/v1/cluster"});
-    if (!answer) return node.code;
-    drained = TextOf(Json::parse(answer->body, nullptr, false), "state") == "drained";
-    if (drained) break;
+  while (const auto status = node.Ask<ops::GetCluster>()) {
+    if (status->state == "drained") return node.Print(status->http.body, "drained");
     if (std::chrono::steady_clock::now() > deadline) {
       return node.Fail("the node has not handed over all of its partitions within " +
                        std::to_string(wait_seconds) + " s; it goes on");
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
   }
-  return node.Print(
-      answer->body,
-      drained ? "drained" : "draining; `skeinmqctl cluster status` shows how far it is");
+  return node.code;
 }
 
 int ClusterRebalance(AskedNode& node, uint32_t wait_seconds) {
-  auto answer = node.Ask({"POST", "/api/v1/cluster/rebalance"});
-  if (!answer) return node.code;
   if (wait_seconds == 0)
-    return node.Print(answer->body, "rebalancing; `skeinmqctl cluster status` shows how far it is");
+    return node.Do<ops::RebalanceCluster>(
+        {}, "rebalancing; `skeinmqctl cluster status` shows how far it is");
+  if (!node.Ask<ops::RebalanceCluster>()) return node.code;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(wait_seconds);
   while (std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
-    answer = node.Ask({"GET", "/api/v1/cluster"});
-    if (!answer) return node.code;
-    const Json status = Json::parse(answer->body, nullptr, false);
-    if (!status.contains("rebalance")) return node.NotUnderstood();
-    const std::string state = TextOf(status["rebalance"], "state");
-    const std::string reason = TextOf(status["rebalance"], "reason");
-    if (state == "stopped") return node.Fail("rebalancing has stopped: " + reason);
-    if (state != "idle") continue;
-    if (reason.empty() || reason == "-")
-      return node.Fail("the leading node has changed or restarted");
-    return node.Print(EscapeControlsInJson(answer->body), "done: " + reason);
+    const auto status = node.Ask<ops::GetCluster>();
+    if (!status) return node.code;
+    if (!status->rebalance) return node.NotUnderstood();
+    const std::string reason = EscapeControls(status->rebalance->reason);
+    if (status->rebalance->state == "stopped")
+      return node.Fail("rebalancing has stopped: " + reason);
+    if (status->rebalance->state != "idle") continue;
+    if (reason.empty()) return node.Fail("the leading node has changed or restarted");
+    return node.Print(status->http.body, "done: " + reason);
   }
   return node.Fail("not done within " + std::to_string(wait_seconds) + " s; rebalancing goes on");
 }
 
 int ClusterLeave(AskedNode& node, const LeaveOptions& how) {
-  HttpRequest request{"POST", "/api/v1/cluster/leave"};
   if (!how.dead_node.empty()) {
-    request.path = "/api/v1/cluster/nodes/" + how.dead_node + "/leave";
-    request.body = "{\"lose_sessions\": true}";
+    return node.Do<ops::RemoveNode>(
+        {{how.dead_node}, {.lose_sessions = true}},
+        "node '" + how.dead_node + "' does not belong to the cluster any more");
   }
-  const auto answer = node.Ask(request);
+  if (how.wait_seconds == 0)
+    return node.Do<ops::LeaveCluster>(
+        {}, "leaving; the process ends when its partitions are with the others");
+  const auto answer = node.Ask<ops::LeaveCluster>();
   if (!answer) return node.code;
-  if (how.wait_seconds > 0 && !WaitForEnd(node.server, how.wait_seconds)) {
-    return node.Fail("the node has not left within " + std::to_string(how.wait_seconds) +
-                     " s; it goes on trying");
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(how.wait_seconds);
+  while (node.Try<ops::GetLiveness>().ok()) {
+    if (std::chrono::steady_clock::now() > deadline) {
+      return node.Fail("the node has not left within " + std::to_string(how.wait_seconds) +
+                       " s; it goes on trying");
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
   }
-  if (!how.dead_node.empty())
-    return node.Print(answer->body,
-                      "node '" + how.dead_node + "' does not belong to the cluster any more");
-  if (how.wait_seconds > 0) return node.Print(answer->body, "left");
-  return node.Print(answer->body,
-                    "leaving; the process ends when its partitions are with the others");
+  return node.Print(answer->http.body, "left");
 }
 
 // As node.id: it becomes part of a URL. Empty: good.
@@ -419,7 +262,7 @@ std::string CheckNodeId(const std::string& text) {
 
 struct ClusterLine {
   std::string output = "table";
-  RoutesOptions routes;
+  ops::ListRoutes::Parameters routes;
   uint32_t wait_seconds = 0;
   uint32_t timeout_seconds = 300;
   LeaveOptions leave;
@@ -442,8 +285,7 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
         ->check(CLI::IsMember({"table", "json"}));
     return sub;
   };
-  add("status", "Show the members, and the state of this node",
-      Showing("GET", "/api/v1/cluster", PrintStatus));
+  add("status", "Show the members, and the state of this node", ClusterStatus);
   add("ready", "Say whether the node is ready for clients, also as the exit code", ClusterReady);
   CLI::App* const wait =
       add("wait", "Wait until all moves and copies are done, and every node knows it",
@@ -451,17 +293,15 @@ void AddClusterCommands(CLI::App* app, NodeCommands* commands) {
   AddOption(wait, "--timeout", "SECONDS", &line->timeout_seconds,
             "Fail after so long (default: 300); 0: ask once")
       ->transform(AsSeconds(0, 86'400));
-  add("partitions", "Show the node that owns each partition of the client ids",
-      Showing("GET", "/api/v1/partitions", PrintPartitions));
-  add("copies", "Show which nodes have each partition, and how far their logs go",
-      Showing("GET", "/api/v1/copies", PrintCopies));
+  add("partitions", "Show the node that owns each partition of the client ids", ClusterPartitions);
+  add("copies", "Show which nodes have each partition, and how far their logs go", ClusterCopies);
   add("recover", "Bring back offline partitions, or a state that the coordinator has lost",
       [line](AskedNode& node) { return ClusterRecover(node, line->lose_newer); })
       ->add_flag("--lose-newer", line->lose_newer,
                  "Yes, what only the offline nodes have is lost; without it this is only shown");
   add("finalize",
       "Raise the cluster version after an upgrade; the release before cannot run afterwards",
-      Showing("POST", "/api/v1/cluster/finalize", PrintFinalized));
+      ClusterFinalize);
   CLI::App* const routes =
       add("routes", "Show where messages go, by topic filter",
           [line](AskedNode& node) { return ClusterRoutes(node, line->routes); });

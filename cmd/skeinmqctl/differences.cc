@@ -1,13 +1,11 @@
 #include "cmd/skeinmqctl/differences.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <ostream>
 #include <vector>
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
@@ -30,20 +28,16 @@ void PrintLineDiff(const std::string& before, const std::string& after, std::ost
   add_until(now.end());
 }
 
-void PrintDifferingSettings(const nlohmann::json& answer, const char* prefix, std::ostream& out) {
-  const nlohmann::json* const differences = ListOf(answer, "differing_settings");
-  if (differences == nullptr) return;
-  const auto add_name = [](std::string* text, const nlohmann::json& node) {
-    *text += node.is_string() ? node.get<std::string>() : "?";
+void PrintDifferingSettings(const ops::DifferingSettings& settings, const char* prefix,
+                            std::ostream& out) {
+  if (!settings) return;
+  const auto add_group = [](std::string* text, const ops::Texts& nodes) {
+    *text += "(" + absl::StrJoin(nodes, ", ") + ")";
   };
-  const auto add_group = [&add_name](std::string* text, const nlohmann::json& nodes) {
-    *text += "(" + absl::StrJoin(nodes, ", ", add_name) + ")";
-  };
-  for (const nlohmann::json& each : *differences) {
-    const nlohmann::json groups = each.value("nodes", nlohmann::json::array());
+  for (const ops::DifferingSetting& each : *settings) {
     out << prefix
-        << EscapeControls(TextOf(each, "key") + " differs between " +
-                          absl::StrJoin(groups, " and ", add_group))
+        << EscapeControls(each.key + " differs between " +
+                          absl::StrJoin(each.nodes, " and ", add_group))
         << "; make the nodes' files equal, and reload.\n";
   }
 }

@@ -2,15 +2,17 @@
 #pragma once
 
 #include <iosfwd>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
+
+#include "broker/admin/operations/cluster.h"
 
 namespace skein::ctl {
 
 // Each line begins with "- ", "+ " or two blanks.
 void PrintLineDiff(const std::string& before, const std::string& after, std::ostream& out);
 
-// A line for each of the answer's "differing_settings".
-void PrintDifferingSettings(const nlohmann::json& answer, const char* prefix, std::ostream& out);
+// A line for each setting.
+void PrintDifferingSettings(const ops::DifferingSettings& settings, const char* prefix,
+                            std::ostream& out);
 
 }  // namespace skein::ctl

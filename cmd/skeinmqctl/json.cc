@@ -3,7 +3,6 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "broker/admin/clients/subscription_json.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_text.h"
 #include "cmd/skeinmqctl/terminal_text.h"
@@ -30,6 +29,18 @@ OrderedJson MessageJson(const mqtt::Message& message) {
       message.has_expiry() ? OrderedJson(message.expiry_seconds()) : OrderedJson();
   json["properties"] = Base64(message.properties());
   json["payload"] = Base64(message.payload());
+  return json;
+}
+
+OrderedJson StoredSubscriptionJson(const std::string& filter,
+                                   const routing::SubscriptionOptions& options) {
+  OrderedJson json;
+  json["filter"] = filter;
+  json["qos"] = static_cast<int>(options.qos);
+  json["no_local"] = options.no_local;
+  json["retain_as_published"] = options.retain_as_published;
+  json["retain_handling"] = options.retain_handling;
+  json["identifier"] = options.identifier == 0 ? OrderedJson() : OrderedJson(options.identifier);
   return json;
 }
 
@@ -64,7 +75,7 @@ std::string SessionJson(const session::SessionImage& image, bool pretty) {
   json["will_due_ms"] = TimeJson(image.will_due);
   json["subscriptions"] = OrderedJson::array();
   for (const auto& [filter, options] : image.subscriptions)
-    json["subscriptions"].push_back(admin::SubscriptionJson(filter, options));
+    json["subscriptions"].push_back(StoredSubscriptionJson(filter, options));
   json["inbound_packet_ids"] = OrderedJson::array();
   for (const session::InboundTaken& taken : image.inbound)
     json["inbound_packet_ids"].push_back(taken.packet_id);

@@ -37,17 +37,44 @@ const char* NameOf(Phase phase, bool serving) {
 }
 
 void AddListeners(const config::Config& config, const shard::Broker& broker,
-                  admin::NodeOverview* overview) {
+                  ops::NodeOverview* overview) {
+  overview->listeners.emplace();
   const std::vector<net::Endpoint> endpoints = broker.endpoints();
   for (size_t i = 0; i < endpoints.size(); ++i) {
     config::Listener listener = config.listeners[i];
     listener.address.port = endpoints[i].port;
     const std::string url = config::FormatUrl(listener);
-    overview->listeners.push_back({listener.name, url, broker.connections(i)});
+    overview->listeners->push_back({{listener.name, url}, broker.connections(i)});
     // Without any named each will do.
     const std::string path = listener.paths.empty() ? "/mqtt" : listener.paths.front();
     if (listener.websocket()) overview->websocket_listeners.push_back({listener.name, url + path});
   }
+}
+
+void AddDrops(const ShardStats& totals, ops::NodeFigures* figures) {
+  uint64_t lost = 0;
+  figures->lost_by_reason.emplace();
+  for (size_t index = 0; index < kDropReasonNames.size(); ++index) {
+    const auto reason = static_cast<DropReason>(index);
+    const uint64_t messages = totals.messages_dropped[index].value();
+    figures->dropped_total += messages;
+    if (reason == DropReason::kNoSubscriber) figures->no_subscriber_total = messages;
+    if (messages == 0 || !IsLoss(reason)) continue;
+    lost += messages;
+    figures->lost_by_reason->emplace(kDropReasonNames[index], messages);
+  }
+  figures->lost_total = lost;
+}
+
+void AddDisk(const std::string& data_dir, ops::NodeOverview* overview) {
+  overview->disk_free_bytes.emplace();  // null
+  overview->disk_size_bytes.emplace();
+  if (data_dir.empty()) return;
+  std::error_code error;
+  const std::filesystem::space_info disk = std::filesystem::space(data_dir, error);
+  if (error || disk.capacity == 0) return;
+  overview->disk_free_bytes.emplace(disk.available);
+  overview->disk_size_bytes.emplace(disk.capacity);
 }
 
 }  // namespace
@@ -98,23 +125,23 @@ absl::StatusOr<shard::Broker*> AdminNode::serving() {
 admin::NodeHistory::Sample AdminNode::Measure(const shard::Broker& broker,
                                               const ShardStats& totals) const {
   admin::NodeHistory::Sample sample;
-  admin::NodeFigures& figures = sample.figures;
+  ops::NodeFigures& figures = sample.figures;
   figures.time = absl::ToUnixMillis(absl::Now());
-  figures.uptime_ms = (std::chrono::steady_clock::now() - began_) / std::chrono::milliseconds(1);
+  figures.uptime_seconds = (std::chrono::steady_clock::now() - began_) / std::chrono::seconds(1);
   figures.connections = broker.connections();
   figures.sessions = static_cast<uint64_t>(totals.sessions.value());
   figures.subscriptions = static_cast<uint64_t>(totals.subscriptions.value());
   figures.retained_messages = broker.retained()->stats().messages;
-  figures.messages_in = totals.packets_in.publishes();
-  figures.messages_out = totals.packets_out.publishes();
+  figures.messages_in_total = totals.packets_in.publishes();
+  figures.messages_out_total = totals.packets_out.publishes();
   for (const connectors::Status& connector : connectors_->List())
-    figures.messages_out += connector.tally.Of(connectors::Outcome::kSent);
-  figures.cpu_ms = static_cast<uint64_t>(std::clock()) / (CLOCKS_PER_SEC / 1'000);
+    figures.messages_out_total += connector.tally.Of(connectors::Outcome::kSent);
+  const std::clock_t cpu_ms = std::clock() / (CLOCKS_PER_SEC / 1'000);
+  figures.cpu_seconds_total = static_cast<double>(cpu_ms) / 1'000;
   figures.memory_bytes = metrics::ReadMemory().resident_bytes;
-  figures.bytes_in = totals.bytes_in.value();
-  figures.bytes_out = totals.bytes_out.value();
-  for (size_t reason = 0; reason < figures.dropped.size(); ++reason)
-    figures.dropped[reason] = totals.messages_dropped[reason].value();
+  figures.bytes_in_total = totals.bytes_in.value();
+  figures.bytes_out_total = totals.bytes_out.value();
+  AddDrops(totals, &figures);
   for (size_t qos = 0; qos < totals.publish_ack.size(); ++qos) {
     sample.ack.Merge(totals.publish_ack[qos]);
     sample.deliver.Merge(totals.publish_deliver[qos]);
@@ -138,106 +165,100 @@ void AdminNode::Tick() {
     sync_times_.Add(store->stats().fsync.count(), store->stats().fsync.sum());
 }
 
-absl::StatusOr<admin::NodeOverview> AdminNode::Overview() {
+absl::StatusOr<ops::NodeOverview> AdminNode::Overview(bool with_history) {
   const absl::StatusOr<shard::Broker*> now = broker();
   if (!now.ok()) return now.status();
   shard::Broker& broker = **now;
   const auto census = broker.TakeCensus(admin::kShardsMs);
   if (!census) return absl::UnavailableError("the shards do not answer; try again");
-  admin::NodeOverview overview;
-  overview.history = history_.All();  // first, so that no sample is newer than the figures
+  ops::NodeOverview overview;
+  // First, so that no sample is newer than the figures.
+  if (with_history) overview.history = history_.All();
   const ShardStats totals = broker.Totals();
-  static_cast<admin::NodeFigures&>(overview) = history_.FiguresOf(Measure(broker, totals));
+  static_cast<ops::NodeFigures&>(overview) = history_.FiguresOf(Measure(broker, totals));
   overview.queued_messages = census->queued_messages;
   overview.routes = census->filters;
-  overview.dropping_clients = census->dropping;
-  overview.reload_refused = reload_refused_;
+  overview.dropping_clients.emplace();
+  for (const shard::inspect::DroppingClient& client : census->dropping)
+    overview.dropping_clients->push_back(
+        {client.client_id, std::string(client.limit), client.dropped});
+  overview.reload_refused = reload_refused_.load();
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   AddListeners(config_, broker, &overview);
-  if (std::error_code error; !config_.data_dir.empty()) {
-    const std::filesystem::space_info disk = std::filesystem::space(config_.data_dir, error);
-    overview.disk_free_bytes = error ? 0 : disk.available;
-    overview.disk_size_bytes = error ? 0 : disk.capacity;
-  }
+  AddDisk(config_.data_dir, &overview);
   return overview;
 }
 
-admin::Readiness AdminNode::Ready() {
+ops::Readiness AdminNode::Ready() {
   const Parts now = parts();
-  admin::Readiness readiness;
+  ops::Readiness readiness;
   readiness.draining = now.stopping;
-  readiness.waiting = now.waiting;
-  if (now.broker == nullptr) return readiness;
+  readiness.waiting = ops::UnlessEmpty(now.waiting);
+  if (now.broker == nullptr) return admin::JudgeReadiness(readiness, {});
   readiness.serving = now.broker->serving() && !now.broker->listeners_held();
   readiness.joined = now.broker->serving() || (now.cluster == nullptr && now.broker->recovered());
   readiness.lease = true;
-  if (now.cluster == nullptr) return readiness;
+  if (now.cluster == nullptr) return admin::JudgeReadiness(readiness, {});
   const cluster::ClusterView view = now.cluster->View();
   const Phase phase = now.cluster->phase();
   readiness.lease = view.may_promise;
-  readiness.problem = view.status.not_ready;
-  if (readiness.problem.empty() && readiness.serving && now.broker->lacks_retained())
-    readiness.problem = "the node waits for the retained messages that it has missed";
+  std::string problem = view.status.not_ready.value_or("");
+  if (problem.empty() && readiness.serving && now.broker->lacks_retained())
+    problem = "the node waits for the retained messages that it has missed";
   readiness.draining |= phase != Phase::kMember && phase != Phase::kAside;
-  return readiness;
+  return admin::JudgeReadiness(readiness, problem);
 }
 
-admin::Health AdminNode::Alive() {
+ops::Texts AdminNode::WhyNotLive() {
   const Parts now = parts();
-  admin::Health health;
+  ops::Texts reasons;
   // While it reads its disk at the start no loop turns; /startupz tells when that is over.
-  if (now.broker == nullptr || !now.broker->serving()) return health;
+  if (now.broker == nullptr || !now.broker->serving()) return reasons;
   const std::vector<const ShardStats*> shards = now.broker->stats();
   for (size_t shard = 0; shard < shards.size(); ++shard) {
     const TimeMs silent = now.broker->Now() - shards[shard]->heartbeat.value() / 1'000;
     if (silent > kStuckMs)
-      health.reasons.push_back(
+      reasons.push_back(
           absl::StrCat("the event loop of shard ", shard, " has not turned for ", silent, " ms"));
   }
   const TimeMs busy = now.store == nullptr ? 0 : now.store->Busy();
   if (busy > kStuckMs)
-    health.reasons.push_back(absl::StrCat("the disk has not answered for ", busy, " ms"));
-  return health;
+    reasons.push_back(absl::StrCat("the disk has not answered for ", busy, " ms"));
+  return reasons;
 }
 
-admin::Health AdminNode::Started() {
+ops::Texts AdminNode::WhyNotStarted() {
   const Parts now = parts();
   if (now.broker != nullptr && now.broker->serving()) return {};
-  if (!now.waiting.empty()) return {{now.waiting}};
-  if (now.broker == nullptr) return {{"the node opens its store, or joins its cluster"}};
-  if (!now.broker->recovered()) return {{"sessions are read from the disk"}};
-  const std::string waits = now.cluster == nullptr ? "" : now.cluster->View().status.not_ready;
-  return {{waits.empty() ? "the other nodes' routes are not known yet" : waits}};
+  if (!now.waiting.empty()) return {now.waiting};
+  if (now.broker == nullptr) return {"the node opens its store, or joins its cluster"};
+  if (!now.broker->recovered()) return {"sessions are read from the disk"};
+  const auto waits = now.cluster == nullptr ? std::nullopt : now.cluster->View().status.not_ready;
+  return {waits.value_or("the other nodes' routes are not known yet")};
 }
 
-admin::ClusterStatus AdminNode::Single(const Parts& now) const {
-  admin::ClusterStatus status;
-  status.coordinator = "none";
-  status.partitions = now.broker->partitions();
-  status.state = now.broker->serving() ? "serving" : "starting";
-  status.members = {{config_.node_id, 0, "", "active", true, true, status.partitions}};
-  status.members.front().zone = config_.node_zone;
-  status.members.front().machine = config_.node_machine;
-  return status;
-}
-
-absl::StatusOr<admin::ClusterStatus> AdminNode::Cluster() {
+absl::StatusOr<ops::Cluster> AdminNode::Cluster() {
   const Parts now = parts();
   if (!now.waiting.empty()) return absl::UnavailableError(now.waiting);
   if (now.broker == nullptr) return admin::Starting();
-  admin::ClusterStatus status = now.cluster == nullptr ? Single(now) : now.cluster->View().status;
+  ops::Cluster status = now.cluster == nullptr
+                            ? cluster::StatusOfSingleNode(config_, now.broker->partitions())
+                            : now.cluster->View().status;
   status.node = config_.node_id;
   status.version = config::Version();
   status.cluster = config_.cluster_name;
-  status.cluster_version = now.versions->Status();
-  for (admin::ClusterMember& member : status.members) {
+  const ClusterVersionStatus versions = now.versions->Status();
+  status.cluster_version = versions.current;
+  status.newest_cluster_version = versions.newest;
+  status.waiting_for_finalize.emplace(versions.waiting.begin(), versions.waiting.end());
+  status.finalize_blocked.emplace(ops::OrNull(versions.blocker));
+  for (ops::Member& member : status.members) {
     if (!member.self) continue;
     member.sockets = now.broker->connections();
     member.sync_micros = sync_times_.TypicalMicros();
   }
-  if (now.cluster == nullptr) return status;
-  const Phase phase = now.cluster->phase();
-  const bool stops = now.stopping && phase == Phase::kMember;
+  const Phase phase = now.cluster == nullptr ? Phase::kMember : now.cluster->phase();
+  const bool stops = now.stopping && now.cluster != nullptr && phase == Phase::kMember;
   status.state = NameOf(stops ? Phase::kDraining : phase, now.broker->serving());
   return status;
 }
@@ -312,17 +333,17 @@ absl::Status AdminNode::Forget(const std::string& node) {
   return cluster.ok() ? (*cluster)->Forget(node) : cluster.status();
 }
 
-absl::StatusOr<std::vector<admin::LocalLog>> AdminNode::Logs() {
-  using Rows = std::vector<admin::LocalLog>;
-  const auto parts = admin::AskShards<Rows>(broker(), Rows(), [](Rows* rows, shard::Core* core) {
+absl::StatusOr<std::vector<ops::PartitionLog>> AdminNode::Logs() {
+  using Rows = std::vector<ops::PartitionLog>;
+  const auto list = [node = name()](Rows* rows, shard::Core* core) {
     for (const shard::partition::LocalCopy& copy : core->copies().table().all()) {
-      if (copy.replica.end() > 0) rows->push_back({copy.id, copy.replica.end()});
+      if (copy.replica.end() > 0) rows->push_back({node, copy.id, copy.replica.end()});
     }
     return shard::inspect::Question::Left::kNothing;
-  });
-  if (!parts.ok()) return parts.status();
+  };
+  ASSIGN_OR_RETURN(const auto parts, admin::AskShards<Rows>(broker(), Rows(), list));
   Rows all;
-  for (const auto& rows : *parts)
+  for (const auto& rows : parts)
     all.insert(all.end(), rows->begin(), rows->end());
   return all;
 }

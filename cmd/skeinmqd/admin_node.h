@@ -55,19 +55,19 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   void CloseSockets(int64_t count, bool new_lap);
 
   const std::string& name() const override { return config_.node_id; }
-  admin::Readiness Ready() override;
-  absl::StatusOr<admin::NodeOverview> Overview() override;
-  std::vector<admin::NodeFigures> Minutes() override { return history_.Minutes(); }
-  admin::Health Alive() override;
-  admin::Health Started() override;
-  absl::StatusOr<admin::ClusterStatus> Cluster() override;
+  ops::Readiness Ready() override;
+  absl::StatusOr<ops::NodeOverview> Overview(bool with_history) override;
+  std::vector<ops::NodeFigures> Minutes() override { return history_.Minutes(); }
+  ops::Texts WhyNotLive() override;
+  ops::Texts WhyNotStarted() override;
+  absl::StatusOr<ops::Cluster> Cluster() override;
   absl::StatusOr<std::vector<admin::PlacedPartition>> Table() override;
   absl::StatusOr<shard::inspect::RouteList> Routes(
       const shard::inspect::RouteQuery& query) override;
   absl::Status Drain() override;
   absl::Status Leave() override;
   absl::Status Forget(const std::string& node) override;
-  absl::StatusOr<std::vector<admin::LocalLog>> Logs() override;
+  absl::StatusOr<std::vector<ops::PartitionLog>> Logs() override;
   absl::StatusOr<size_t> CountUnserved() override;
   absl::StatusOr<bool> RestoreState(bool lose_newer) override;
   absl::Status Recover(const admin::NewOwners& owners) override;
@@ -86,8 +86,6 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   Parts parts();
   // All but what a census knows, and latencies.
   admin::NodeHistory::Sample Measure(const shard::Broker& broker, const ShardStats& totals) const;
-  // The node alone.
-  admin::ClusterStatus Single(const Parts& parts) const;
   // The cluster, or why there is none that could be changed.
   absl::StatusOr<cluster::ClusterAdmin*> Changeable();
 

@@ -8,12 +8,13 @@
 #include <string>
 #include <string_view>
 
-#include "broker/admin/answers.h"
+#include "broker/admin/api.h"
 #include "broker/admin/http/gzip.h"
 #include "broker/admin/http/http_text.h"
 #include "broker/admin/http/static_files.h"
 #include "broker/admin/messages/publish_body.h"
-#include "broker/admin/router.h"
+#include "broker/admin/operations/messages.h"
+#include "broker/admin/operations/status.h"
 #include "broker/admin/sign_in/token.h"
 #include "broker/base/address_range.h"
 #include "broker/base/check.h"
@@ -34,7 +35,7 @@ void CheckAnswer(const Response& response) {
   // The status line, six headers at most that FormatHead() adds, and the blank line.
   SKEIN_CHECK(static_cast<size_t>(std::count(head.begin(), head.end(), '\n')) <=
               response.headers.size() + 8);
-  SKEIN_CHECK(response.status < 400 || Json::accept(BytesOf(response)));
+  SKEIN_CHECK(response.status < 400 || ops::Json::accept(BytesOf(response)));
 }
 
 template <typename T>
@@ -42,10 +43,28 @@ void CheckRefusal(const absl::StatusOr<T>& read) {
   if (!read.ok()) CheckAnswer(Fail(read.status()));
 }
 
+struct FuzzedList : ops::Operation {
+  SKEIN_OPERATION(FuzzedList, .method = "GET", .path = "/api/v1/clients/{id}/queue");
+  struct Parameters : ops::PageQuery {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(std::string, id);
+    SKEIN_FIELD(std::optional<bool>, connected);
+    SKEIN_INHERIT(ops::PageQuery);
+  };
+  using Answer = ops::Bytes;
+};
+
+struct FuzzedItem : FuzzedList {
+  SKEIN_OPERATION(FuzzedItem, .method = "GET", .path = "/api/v1/clients/{id}");
+};
+
 void CheckPath(const Request& request) {
-  Router router;
-  for (const char* path : {"/api/v1/clients/{id}", "/api/v1/clients/{id}/queue", "/metrics"})
-    router.Add({"GET", path, Role::kRead, {}, nullptr});
+  const ApiOptions options;
+  Router router(&options);
+  const auto none = [](const ApiOptions&, const auto&) { return Response(); };
+  router.Add<FuzzedItem>(&options, none);
+  router.Add<FuzzedList>(&options, none);
+  router.Add<ops::GetMetrics>(&options, none);
   const Router::Found found = router.Find(request.method, request.path);
   for (const std::string& value : found.values) {
     SKEIN_CHECK(!value.empty() && value.size() < request.path.size());
@@ -55,11 +74,12 @@ void CheckPath(const Request& request) {
 }
 
 void CheckQueryAndHeaders(const Request& request) {
-  const absl::StatusOr<size_t> limit = LimitOf(request);
-  SKEIN_CHECK(!limit.ok() || (*limit >= 1 && *limit <= kMostRows));
-  CheckRefusal(limit);
-  CheckRefusal(FlagOf(request, "connected"));
-  CheckRefusal(PlaceOf(request));
+  FuzzedList::Parameters query;
+  const absl::Status read =
+      ops::ReadParameters(ops::SignatureOf<FuzzedList>(), request, {"id"}, &query);
+  SKEIN_CHECK(query.limit >= 1 && query.limit <= kMostRows);
+  if (!read.ok()) CheckAnswer(Fail(read));
+  CheckRefusal(PlaceOf(query.cursor));
   CheckRefusal(AfterOf(request));
   (void)TakesGzip(request.accept_encoding);
   SKEIN_CHECK(!ShowsToken(request.authorization, kToken) ||
@@ -68,10 +88,10 @@ void CheckQueryAndHeaders(const Request& request) {
 }
 
 void CheckBody(const Request& request) {
-  const absl::StatusOr<Json> body = BodyOf(request);
-  CheckRefusal(body);
-  if (!body.ok()) return;
-  const absl::StatusOr<PublishBody> publish = ReadPublish(*body);
+  ops::Publish body;
+  const absl::Status read = ops::ReadBody(ops::SignatureOf<ops::PublishMessage>(), request, &body);
+  if (!read.ok()) return CheckAnswer(Fail(read));
+  const absl::StatusOr<PublishBody> publish = ReadPublish(body);
   CheckRefusal(publish);
   if (!publish.ok()) return;
   const mqtt::TextScan topic = mqtt::ScanText(publish->topic);

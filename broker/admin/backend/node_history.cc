@@ -7,7 +7,7 @@ namespace skein::admin {
 namespace {
 
 // What was observed between two readings of a histogram.
-Latency LatencyBetween(const LatencyHistogram& before, const LatencyHistogram& after) {
+ops::Latency LatencyBetween(const LatencyHistogram& before, const LatencyHistogram& after) {
   constexpr double kMicroseconds = 1e-6;
   LatencyHistogram gained;
   for (size_t i = 0; i < LatencyHistogram::kBuckets; ++i) {
@@ -28,9 +28,9 @@ void NodeHistory::Add(Sample sample) {
   MutexLock lock(mutex_);
   sample.figures = WithLatencies(sample);
   if (minutes_.empty() || sample.figures.time / 60'000 != minutes_.back().time / 60'000) {
-    NodeFigures& minute = minutes_.emplace_back(sample.figures);
-    minute.publish_ack = LatencyBetween(last_minute_.ack, sample.ack);
-    minute.publish_deliver = LatencyBetween(last_minute_.deliver, sample.deliver);
+    ops::NodeFigures& minute = minutes_.emplace_back(sample.figures);
+    minute.latency.publish_ack = LatencyBetween(last_minute_.ack, sample.ack);
+    minute.latency.publish_deliver = LatencyBetween(last_minute_.deliver, sample.deliver);
     last_minute_ = sample;
     if (minutes_.size() > kMinutes) minutes_.pop_front();
   }
@@ -38,32 +38,32 @@ void NodeHistory::Add(Sample sample) {
   if (samples_.size() > kSamples) samples_.pop_front();
 }
 
-NodeFigures NodeHistory::FiguresOf(const Sample& sample) const {
+ops::NodeFigures NodeHistory::FiguresOf(const Sample& sample) const {
   MutexLock lock(mutex_);
   return WithLatencies(sample);
 }
 
-std::vector<NodeFigures> NodeHistory::All() const {
+std::vector<ops::NodeFigures> NodeHistory::All() const {
   MutexLock lock(mutex_);
-  std::vector<NodeFigures> all;
+  std::vector<ops::NodeFigures> all;
   for (const Sample& sample : samples_)
     all.push_back(sample.figures);
   return all;
 }
 
-std::vector<NodeFigures> NodeHistory::Minutes() const {
+std::vector<ops::NodeFigures> NodeHistory::Minutes() const {
   MutexLock lock(mutex_);
   return {minutes_.begin(), minutes_.end()};
 }
 
-NodeFigures NodeHistory::WithLatencies(const Sample& sample) const {
+ops::NodeFigures NodeHistory::WithLatencies(const Sample& sample) const {
   static const Sample kStart{};
   const Sample& before =
       samples_.empty() ? kStart
                        : samples_[samples_.size() - std::min(samples_.size(), kLatencySamples)];
-  NodeFigures figures = sample.figures;
-  figures.publish_ack = LatencyBetween(before.ack, sample.ack);
-  figures.publish_deliver = LatencyBetween(before.deliver, sample.deliver);
+  ops::NodeFigures figures = sample.figures;
+  figures.latency.publish_ack = LatencyBetween(before.ack, sample.ack);
+  figures.latency.publish_deliver = LatencyBetween(before.deliver, sample.deliver);
   return figures;
 }
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "broker/admin/cluster/node.h"
+#include "broker/admin/operations/status.h"
 #include "broker/base/counter.h"
 #include "broker/base/mutex.h"
 
@@ -23,7 +23,7 @@ class NodeHistory {
   static constexpr size_t kLatencySamples = 10;  // what a latency is measured over
 
   struct Sample {
-    NodeFigures figures;
+    ops::NodeFigures figures;
     // Since the node started.
     LatencyHistogram ack;
     LatencyHistogram deliver;
@@ -31,18 +31,18 @@ class NodeHistory {
 
   // The latencies of its figures are filled in.
   void Add(Sample sample);
-  NodeFigures FiguresOf(const Sample& sample) const;
+  ops::NodeFigures FiguresOf(const Sample& sample) const;
   // The oldest first.
-  std::vector<NodeFigures> All() const;
+  std::vector<ops::NodeFigures> All() const;
   // The same by minute; latencies are those of the whole minute.
-  std::vector<NodeFigures> Minutes() const;
+  std::vector<ops::NodeFigures> Minutes() const;
 
  private:
-  NodeFigures WithLatencies(const Sample& sample) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  ops::NodeFigures WithLatencies(const Sample& sample) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable Mutex mutex_;
   std::deque<Sample> samples_ ABSL_GUARDED_BY(mutex_);
-  std::deque<NodeFigures> minutes_ ABSL_GUARDED_BY(mutex_);
+  std::deque<ops::NodeFigures> minutes_ ABSL_GUARDED_BY(mutex_);
   Sample last_minute_ ABSL_GUARDED_BY(mutex_);
 };
 

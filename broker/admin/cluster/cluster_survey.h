@@ -5,9 +5,7 @@
 // that may wait for the shards and the peers.
 #pragma once
 
-#include <map>
 #include <string>
-#include <vector>
 
 #include "broker/admin/cluster/node.h"
 #include "broker/admin/cluster/settling.h"
@@ -16,18 +14,16 @@
 namespace skein::admin {
 
 struct ClusterSurvey {
-  ClusterStatus status;
-  bool ready = false;
-  std::vector<std::string> unsettled = {};
-  std::map<std::string, PeerProgress> peers = {};  // those that have answered, by name
+  ops::Cluster status;  // with `ready`, `settled` and `unsettled`
+  PeerViews peers = {};
 };
 
 // For another node, which asks the others itself. view: from Node::Cluster().
-ClusterSurvey SurveyNode(ClusterStatus view, Node* node);
+ClusterSurvey SurveyNode(ops::Cluster view, Node* node);
 // peers: may be null.
-ClusterSurvey SurveyCluster(ClusterStatus view, Node* node, Peers* peers, int patience_ms);
+ClusterSurvey SurveyCluster(ops::Cluster view, Node* node, Peers* peers, int patience_ms);
 
 // Returns the node that rebalances the cluster: the first by name that is not retired.
-std::string RebalanceLeader(const ClusterStatus& status);
+std::string RebalanceLeader(const ops::Cluster& status);
 
 }  // namespace skein::admin

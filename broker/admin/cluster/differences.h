@@ -1,20 +1,18 @@
-// Settings in which nodes differ, as JSON.
+// Settings in which nodes differ.
 //
-// Purpose: nodes send each other config::Digests in the field "settings". An operator's answer has
-// only the differences. Thread: pure.
+// Purpose: nodes send each other config::Digests. An operator's answer has only the differences.
+// Thread: pure.
 #pragma once
 
-#include <vector>
+#include <map>
+#include <string>
 
-#include "broker/admin/answers.h"
+#include "broker/admin/operations/cluster.h"
 #include "broker/server/config/agreement.h"
 
 namespace skein::admin {
 
-inline constexpr const char* kDigestsField = "settings";
-
-// Returns none for the answer of an older release.
-config::Digests DigestsIn(const Json& answer);
-Json DifferencesJson(const std::vector<config::Difference>& differences);
+// by_node: a node without digests, which has an older release, is left out.
+ops::DifferingSettings FindDifferingSettings(const std::map<std::string, config::Digests>& by_node);
 
 }  // namespace skein::admin

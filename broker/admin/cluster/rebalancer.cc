@@ -1,29 +1,30 @@
 #include "broker/admin/cluster/rebalancer.h"
 
 #include <chrono>
-#include <nlohmann/json.hpp>
 
 #include "broker/admin/cluster/node.h"
-#include "broker/admin/gather.h"
+#include "broker/admin/nodes.h"
 
 namespace skein::admin {
 
 RebalancePlan::Seen SeenForRebalance(const ClusterSurvey& survey, bool automatic) {
-  RebalancePlan::Seen seen{{}, {}, survey.status.state_version, automatic};
-  if (!survey.unsettled.empty()) {
-    seen.obstacle = "the cluster has not settled: " + survey.unsettled.front();
+  const ops::Cluster& status = survey.status;
+  RebalancePlan::Seen seen{{}, {}, *status.state_version, automatic};
+  if (!status.unsettled->empty()) {
+    seen.obstacle = "the cluster has not settled: " + status.unsettled->front();
     return seen;
   }
-  for (const ClusterMember& member : survey.status.members) {
+  for (const ops::Member& member : status.members) {
     if (member.retired) continue;
-    seen.sockets[member.node] = static_cast<int64_t>(member.sockets.value_or(0));
+    if (member.sockets) seen.sockets[member.node] = static_cast<int64_t>(*member.sockets);
     if (member.self) continue;
-    const PeerProgress& peer = survey.peers.at(member.node);
-    seen.automatic &= peer.rebalance.automatic;
-    if (!member.sockets || peer.version != survey.status.version)
+    const PeerView& peer = survey.peers.at(member.node);
+    seen.automatic &= peer.rebalance && peer.rebalance->automatic();
+    if (!member.sockets || peer.version != status.version)
       seen.obstacle = member.node + " runs another release";
   }
-  if (seen.sockets.size() < 2) seen.obstacle = "no other node can take connections";
+  if (seen.obstacle.empty() && seen.sockets.size() < 2)
+    seen.obstacle = "no other node can take connections";
   return seen;
 }
 
@@ -54,10 +55,11 @@ void Rebalancer::CloseSockets(int64_t count, bool new_lap) const {
   options_.close_sockets(count, new_lap);
 }
 
-RebalanceStatus Rebalancer::status() const {
+ops::RebalanceStatus Rebalancer::status() const {
   constexpr const char* kStateNames[] = {"idle", "running", "paused", "stopped"};
   const std::lock_guard lock(mutex_);
-  return {options_.automatic, kStateNames[static_cast<size_t>(plan_.state())], plan_.reason()};
+  return {options_.automatic ? "auto" : "off", kStateNames[static_cast<size_t>(plan_.state())],
+          plan_.reason()};
 }
 
 bool Rebalancer::AwaitLook() {
@@ -69,14 +71,14 @@ bool Rebalancer::AwaitLook() {
 }
 
 void Rebalancer::Look() {
-  absl::StatusOr<ClusterStatus> view = options_.node->Cluster();
+  absl::StatusOr<ops::Cluster> view = options_.node->Cluster();
   if (!view.ok() || RebalanceLeader(*view) != view->node) {
     const std::lock_guard lock(mutex_);
     plan_ = RebalancePlan(options_.plan);
     return;
   }
   const ClusterSurvey survey =
-      SurveyCluster(*std::move(view), options_.node, options_.peers, Request().patience_ms);
+      SurveyCluster(*std::move(view), options_.node, options_.peers, kUsualPatienceMs);
   for (const RebalancePlan::Order& order : Decide(SeenForRebalance(survey, options_.automatic)))
     Send(order);
 }
@@ -96,11 +98,8 @@ std::vector<RebalancePlan::Order> Rebalancer::Decide(const RebalancePlan::Seen& 
 
 void Rebalancer::Send(const RebalancePlan::Order& order) const {
   if (order.node == options_.node->name()) return CloseSockets(order.count, order.new_lap);
-  Request request;
-  request.method = "POST";
-  request.path = kRebalancePath;
-  request.body = TextOf({{"close", order.count}, {"new_lap", order.new_lap}});
-  options_.peers->Ask(request, order.node);
+  AskNodes<ops::OrderRebalance>(options_.peers, {.node = order.node}, {},
+                                {order.count, order.new_lap});
 }
 
 }  // namespace skein::admin

@@ -19,8 +19,6 @@
 
 namespace skein::admin {
 
-inline constexpr const char* kRebalancePath = "/api/v1/cluster/rebalance";
-
 // Returns what the plan has to know. automatic: this node's setting.
 RebalancePlan::Seen SeenForRebalance(const ClusterSurvey& survey, bool automatic);
 
@@ -45,7 +43,7 @@ class Rebalancer {
   void Begin();
   // Carries out an order of the leader.
   void CloseSockets(int64_t count, bool new_lap) const;
-  RebalanceStatus status() const;
+  ops::RebalanceStatus status() const;
 
  private:
   // Waits until the next look is due. Returns false after Stop().

@@ -2,28 +2,31 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "broker/base/cluster_version.h"
 
 namespace skein::admin {
 namespace {
 
-bool SharesView(const ClusterStatus& status, const PeerProgress& peer) {
-  const auto agrees = [&peer](const ClusterMember& member) {
-    const auto found = peer.partitions.find(member.node);
-    return member.retired || (found != peer.partitions.end() && found->second == member.partitions);
+bool SharesView(const ops::Cluster& status, const ops::Cluster& peer) {
+  const auto agrees = [&peer](const ops::Member& member) {
+    return member.retired || absl::c_any_of(peer.members, [&member](const ops::Member& seen) {
+             return seen.node == member.node && seen.linked && seen.partitions == member.partitions;
+           });
   };
-  return peer.state_version.value_or(status.state_version) == status.state_version &&
-         peer.cluster_version == status.cluster_version.current &&
-         peer.at_risk == status.redundancy.at_risk && absl::c_all_of(status.members, agrees);
+  // A release without a cluster version runs the first one.
+  return (!peer.state_version || peer.state_version == status.state_version) &&
+         peer.cluster_version.value_or(kFirstClusterVersion) == *status.cluster_version &&
+         peer.at_risk == status.at_risk && absl::c_all_of(status.members, agrees);
 }
 
 }  // namespace
 
-std::vector<std::string> WhyUnsettled(const ClusterStatus& status, bool ready) {
-  std::vector<std::string> reasons;
-  if (!ready && status.state != "drained") reasons.push_back(status.node + " is not ready");
-  if (!status.coordinator_error.empty())
-    reasons.push_back("the coordinator is unavailable: " + status.coordinator_error);
-  for (const ClusterMember& member : status.members) {
+ops::Texts WhyUnsettled(const ops::Cluster& status) {
+  ops::Texts reasons;
+  if (!status.ready && status.state != "drained") reasons.push_back(status.node + " is not ready");
+  if (status.coordinator_error)
+    reasons.push_back("the coordinator is unavailable: " + *status.coordinator_error);
+  for (const ops::Member& member : status.members) {
     if (member.retired) continue;
     if (member.state != "active") {
       reasons.push_back(absl::StrCat(member.node, " is ", member.state));
@@ -31,28 +34,27 @@ std::vector<std::string> WhyUnsettled(const ClusterStatus& status, bool ready) {
       reasons.push_back(absl::StrCat(status.node, " has no link to ", member.node));
     }
   }
-  const auto add = [&reasons](size_t count, const char* what) {
-    if (count > 0) reasons.push_back(absl::StrCat("partitions ", what, ": ", count));
+  const auto add = [&reasons](std::optional<size_t> count, const char* what) {
+    if (count > 0U) reasons.push_back(absl::StrCat("partitions ", what, ": ", *count));
   };
-  add(status.redundancy.offline, "offline");
-  add(status.redundancy.below_min, "below cluster.min_copies");
+  add(status.offline, "offline");
+  add(status.below_min, "below cluster.min_copies");
   add(status.to_move, "to move");
   add(status.to_copy, "with a copy to make or drop");
   return reasons;
 }
 
-std::vector<std::string> WhyPeersUnsettled(const ClusterStatus& status,
-                                           const std::map<std::string, PeerProgress>& peers) {
-  std::vector<std::string> reasons;
-  for (const ClusterMember& member : status.members) {
+ops::Texts WhyPeersUnsettled(const ops::Cluster& status, const PeerViews& peers) {
+  ops::Texts reasons;
+  for (const ops::Member& member : status.members) {
     if (member.self || member.retired) continue;
     const auto peer = peers.find(member.node);
     if (peer == peers.end()) {
       reasons.push_back(member.node + " does not answer");
     } else if (!peer->second.ready) {
       reasons.push_back(member.node + " is not ready");
-    } else if (!peer->second.unsettled.empty()) {
-      reasons.push_back(absl::StrCat(member.node, " says: ", peer->second.unsettled.front()));
+    } else if (peer->second.unsettled && !peer->second.unsettled->empty()) {
+      reasons.push_back(absl::StrCat(member.node, " says: ", peer->second.unsettled->front()));
     } else if (!SharesView(status, peer->second)) {
       reasons.push_back(member.node + " has another view of the cluster");
     }

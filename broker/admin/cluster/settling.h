@@ -2,42 +2,24 @@
 //
 // Purpose: each node lists what it waits for, and the node that was asked compares the other
 // nodes' answers with its own view. The cluster has settled when both lists are empty. A member
-// that is ClusterMember::retired is not waited for. Thread: pure.
+// that is retired is not waited for. Thread: pure.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
-#include <vector>
 
-#include "broker/admin/cluster/node.h"
+#include "broker/admin/operations/cluster.h"
 
 namespace skein::admin {
 
-// What another node says of itself.
-struct PeerProgress {
-  bool ready = false;
-  size_t at_risk = 0;
-  uint32_t cluster_version = kFirstClusterVersion;
-  std::map<std::string, size_t> partitions;  // by the members that it is linked with
-  // Releases up to e8d8298 tell none of these.
-  std::optional<uint64_t> state_version;
-  std::vector<std::string> unsettled;
-  std::optional<uint64_t> sockets = {};
-  std::optional<uint64_t> sync_micros = {};
-  RebalanceStatus rebalance = {};
-
-  std::string version = {};
-  config::Digests settings = {};
-};
+using PeerView = ops::GetCluster::Part;
+// Of the nodes that have answered, by name.
+using PeerViews = std::map<std::string, PeerView>;
 
 // What this node waits for, by its view of the cluster's state.
-std::vector<std::string> WhyUnsettled(const ClusterStatus& status, bool ready);
+ops::Texts WhyUnsettled(const ops::Cluster& status);
 
-// What the other members wait for. peers: those that have answered, by name.
-std::vector<std::string> WhyPeersUnsettled(const ClusterStatus& status,
-                                           const std::map<std::string, PeerProgress>& peers);
+// What the other members wait for. A field that a peer's release lacks is not compared.
+ops::Texts WhyPeersUnsettled(const ops::Cluster& status, const PeerViews& peers);
 
 }  // namespace skein::admin

@@ -36,18 +36,18 @@ std::optional<uint64_t> SyncTimes::TypicalMicros() {
 }
 
 // The median is taken of speeds, so that the faster of two nodes sets it.
-void MarkSlowDisks(std::vector<ClusterMember>* members) {
+void MarkSlowDisks(std::vector<ops::Member>* members) {
   std::vector<double> speeds;
-  for (const ClusterMember& member : *members) {
+  for (const ops::Member& member : *members) {
     if (member.sync_micros)
       speeds.push_back(1 / std::max(static_cast<double>(*member.sync_micros), 1.0));
   }
   if (speeds.empty()) return;
   const double usual_micros = 1 / MedianOf(speeds);
-  for (ClusterMember& member : *members) {
+  for (ops::Member& member : *members) {
     const uint64_t micros = member.sync_micros.value_or(0);
-    member.slow_disk =
-        micros > kSlowSyncMicros && static_cast<double>(micros) > kSlowSyncFactor * usual_micros;
+    if (micros > kSlowSyncMicros && static_cast<double>(micros) > kSlowSyncFactor * usual_micros)
+      member.slow_disk = true;
   }
 }
 

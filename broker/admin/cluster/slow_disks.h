@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/admin/cluster/node.h"
+#include "broker/admin/operations/cluster.h"
 #include "broker/base/mutex.h"
 
 namespace skein::admin {
@@ -37,7 +37,7 @@ class SyncTimes {
   std::deque<Totals> samples_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Sets ClusterMember::slow_disk by the members' sync_micros.
-void MarkSlowDisks(std::vector<ClusterMember>* members);
+// Sets ops::Member::slow_disk by the members' sync_micros.
+void MarkSlowDisks(std::vector<ops::Member>* members);
 
 }  // namespace skein::admin

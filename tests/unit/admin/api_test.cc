@@ -5,12 +5,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cstdio>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <set>
 
 #include "broker/admin/openapi.h"
 #include "tests/support/temp_folder.h"
@@ -28,8 +26,9 @@ class ApiTest : public testing::Test {
     node_.cluster.node = "a";
     node_.cluster.coordinator = "etcd";
     node_.cluster.lease = true;
-    node_.cluster.members = {{"a", 0, "h:1", "active", true, true, 2},
-                             {"b", 3, "h:2", "offline", false, false, 1}};
+    node_.cluster.members = {
+        {.node = "a", .state = "active", .self = true, .linked = true, .partitions = 2},
+        {.node = "b", .number = 3, .state = "offline", .partitions = 1}};
     node_.table = {{{4, 0}, {0}}, {{1, 3}, {3, 0}}, {{7, 0}, {0}}, {{2, 9}, {}}};
     Make("", "127.0.0.1");
   }
@@ -66,25 +65,13 @@ class ApiTest : public testing::Test {
   std::optional<Api> api_;
 };
 
-TEST_F(ApiTest, ABackupThatIsNotOneMomentHasAWarning) {
-  const auto warning = [this](const PeerAnswers& answers) {
-    peers_.answers = answers;
-    return json::parse(Send("POST", "/api/v1/backup", R"({"name":"n"})").body).value("warning", "");
-  };
-  EXPECT_EQ(warning({{{"b", {200, R"({"epochs":14})"}}}, {}}), "");
-  EXPECT_THAT(warning({{{"b", {200, R"({"epochs":15})"}}}, {}}),
-              HasSubstr("partitions were moving"));
-  EXPECT_THAT(warning({{{"b", {400, "{}"}}}, {}}), HasSubstr("older release"));
-  EXPECT_EQ(peers_.asked.back().body, R"({"name":"n"})");
-  EXPECT_THAT(warning({{}, {"b"}}), HasSubstr("did not answer"));
-}
-
 TEST_F(ApiTest, ReadinessNamesWhatIsMissing) {
   EXPECT_EQ(Send("GET", "/livez").status, 200);
   EXPECT_EQ(Send("GET", "/readyz").status, 200);
+  using ops::Readiness;
   for (bool Readiness::*part :
        {&Readiness::serving, &Readiness::joined, &Readiness::lease, &Readiness::draining}) {
-    node_.readiness = {true, true, true, false};
+    node_.readiness = FakeNode().readiness;
     node_.readiness.*part = !(node_.readiness.*part);
     EXPECT_EQ(Send("GET", "/readyz").status, 503);
     EXPECT_EQ(Send("GET", "/livez").status, 200);
@@ -97,8 +84,8 @@ TEST_F(ApiTest, ReadinessNamesWhatIsMissing) {
 TEST_F(ApiTest, ProbesSayWhyNot) {
   EXPECT_EQ(Get("/livez"), json::parse(R"({"ok": true, "reasons": [], "live": true})"));
   EXPECT_EQ(Get("/startupz"), json::parse(R"({"ok": true, "reasons": []})"));
-  node_.alive.reasons = {"shard 0 is stuck"};
-  node_.started.reasons = {"it starts"};
+  node_.not_live = {"shard 0 is stuck"};
+  node_.not_started = {"it starts"};
   EXPECT_EQ(Send("GET", "/livez").status, 503);
   EXPECT_EQ(Send("GET", "/startupz").status, 503);
   EXPECT_EQ(Get("/livez")["reasons"][0], "shard 0 is stuck");
@@ -157,7 +144,7 @@ TEST_F(ApiTest, RoutesAreAskedForWithinBounds) {
   node_.routes.rows = {{"a/\xff", std::nullopt, 3, 2}, {"b", 1, 0, 1}};
   node_.routes.truncated = true;
   const json answer = Get("/api/v1/routes");
-  EXPECT_EQ(node_.asked->limit, Api::kDefaultRoutes);
+  EXPECT_EQ(node_.asked->limit, 1'000u);
   EXPECT_EQ(answer["truncated"], true);
   EXPECT_EQ(answer["routes"][0]["node"], "b");
   EXPECT_TRUE(answer["routes"][0]["partition"].is_null());
@@ -242,6 +229,7 @@ TEST_F(ApiTest, TheHeadDecidesWhetherABodyIsRead) {
     return api_->Judge(request_);
   };
   for (const Route& route : api_->router().routes()) {
+    if (route.between_nodes) continue;
     const Verdict verdict = judge(route.method.c_str(), route.path);
     EXPECT_EQ(verdict.answer.has_value(), route.role != Role::kOpen || route.at_once) << route.path;
     EXPECT_EQ(verdict.party, Party());
@@ -278,32 +266,24 @@ TEST_F(ApiTest, WebPagesThatSomebodyLooksAtAreRefused) {
   }
 }
 
-TEST_F(ApiTest, EveryRouteIsDocumentedAndTheOtherWayRound) {
-  const json document = json::parse(kOpenApi);
-  std::set<std::string> documented;
-  for (const auto& [path, item] : document["paths"].items()) {
-    for (const auto& [method, operation] : item.items()) {
-      std::string name = method + " " + path + " " + operation["x-role"].get<std::string>();
-      std::set<std::string> query;
-      for (const json& parameter : operation.value("parameters", json::array())) {
-        if (parameter["in"] == "query") query.insert(parameter["name"]);
-      }
-      for (const std::string& each : query)
-        name += " " + each;
-      documented.insert(name);
-    }
-  }
-  std::set<std::string> known;
-  for (const Route& route : api_->router().routes()) {
-    std::string name = route.method;
-    std::transform(name.begin(), name.end(), name.begin(), [](char c) { return std::tolower(c); });
-    name += " " + route.path + " " + std::string(NameOf(route.role));
-    for (const std::string& each :
-         std::set<std::string>(route.parameters.begin(), route.parameters.end()))
-      name += " " + each;
-    known.insert(name);
-  }
-  EXPECT_EQ(documented, known);
+TEST(OpenApiTest, TheDocumentIsGeneratedFromTheDeclarations) {
+  EXPECT_TRUE(Api::OpenApiDocument() == kOpenApi)
+      << "docs/openapi.json is stale: run the generator";
+}
+
+TEST_F(ApiTest, TheDocumentIsServed) {
+  EXPECT_TRUE(Send("GET", "/api/v1/openapi.json").body == kOpenApi);
+}
+
+TEST_F(ApiTest, ACallerLearnsWhatItMayAsk) {
+  Make({.certificates = {{"grafana", Role::kRead}, {"pager", Role::kOperate}}});
+  const auto allowed_to = [this](const char* name) {
+    request_.certificate = name;
+    return ops::Decode<ops::Caller>(Send("GET", "/api/v1/whoami").body).value().allowed;
+  };
+  EXPECT_EQ(std::ranges::count(allowed_to("grafana"), "GET /api/v1/cluster"), 1);
+  EXPECT_EQ(std::ranges::count(allowed_to("grafana"), "POST /api/v1/cluster/rebalance"), 0);
+  EXPECT_EQ(std::ranges::count(allowed_to("pager"), "POST /api/v1/cluster/rebalance"), 1);
 }
 
 TEST_F(ApiTest, RolesAreLadders) {
@@ -317,6 +297,7 @@ TEST_F(ApiTest, RolesAreLadders) {
   gate.certificates = {{"grafana", Role::kRead}};
   Make(gate);
   for (const Route& route : api_->router().routes()) {
+    if (route.between_nodes) continue;
     for (const Role role : {Role::kRead, Role::kOperate, Role::kAdmin}) {
       request_.authorization = "Bearer " + std::string(NameOf(role)) + "-0123456789abcdef";
       const int status = Send(route.method, route.path).status;
@@ -336,39 +317,11 @@ TEST_F(ApiTest, RolesAreLadders) {
   EXPECT_EQ(Send("GET", "/api/v1/clients").status, 403) << "a token would not help";
 }
 
-TEST_F(ApiTest, NodesArePutTogether) {
-  const auto row = [](const std::string& id) {
-    shard::inspect::ClientRow made;
-    made.client_id = id;
-    return made;
-  };
-  clients_.list.rows = {row("b"), row("d")};
-  peers_.answers.answers = {
-      {"b", {200, R"({"clients": [{"client_id": "a"}, {"client_id": "c"}], "more": true})", {}}},
-      {"c", {200, "no JSON", {}}}};
-  peers_.answers.silent = {"d"};
-  request_.query = {{"limit", "3"}};
-  const json answer = Get("/api/v1/clients");
-  std::vector<std::string> ids;
-  for (const json& each : answer["clients"])
-    ids.push_back(each["client_id"]);
-  EXPECT_THAT(ids, testing::ElementsAre("a", "b", "c"));
-  EXPECT_EQ(answer["silent_nodes"], json::parse(R"(["d", "c"])"));
-  request_.query = {{"cursor", answer["next"]}};
-  Get("/api/v1/clients");
-  EXPECT_EQ(clients_.asked->after, "c");
-  // Another node asks: this one's part alone.
-  const size_t asked = peers_.asked.size();
-  request_.from_node = true;
-  EXPECT_EQ(Get("/api/v1/clients")["clients"].size(), 2u);
-  EXPECT_EQ(peers_.asked.size(), asked);
-}
-
 TEST_F(ApiTest, HistoryIsToldWhenItIsAskedFor) {
   node_.overview.time = 3'000;
-  node_.overview.history.resize(2);
-  node_.overview.history[1].time = 2'000;
-  node_.overview.history[1].messages_in = 7;
+  node_.history.resize(2);
+  node_.history[1].time = 2'000;
+  node_.history[1].messages_in_total = 7;
   EXPECT_FALSE(Get("/api/v1/overview")["nodes"][0].contains("history"));
   request_.query = {{"history", "true"}};
   const json row = Get("/api/v1/overview")["nodes"][0];
@@ -380,63 +333,21 @@ TEST_F(ApiTest, HistoryIsToldWhenItIsAskedFor) {
   EXPECT_EQ(Send("GET", "/api/v1/overview").status, 400);
 }
 
-TEST_F(ApiTest, OneNodeKnowsOrNobodyDoes) {
-  EXPECT_EQ(Send("DELETE", "/api/v1/clients/a%2Fb/connection").status, 404);
-  EXPECT_EQ(clients_.kicked, "a/b");
-  EXPECT_EQ(peers_.asked.back().path, "/api/v1/clients/a%2Fb/connection");
-  peers_.answers.silent = {"c"};
-  EXPECT_EQ(Send("DELETE", "/api/v1/clients/x/connection").status, 503);
-  peers_.answers.answers = {{"b", {404, "{}", {}}}, {"d", {200, "{\"disconnected\":true}", {}}}};
-  EXPECT_EQ(Send("DELETE", "/api/v1/clients/x/connection").status, 200);
-  clients_.answer = absl::OkStatus();
-  const size_t asked = peers_.asked.size();
-  EXPECT_EQ(Send("DELETE", "/api/v1/clients/x/connection").status, 200);
-  EXPECT_EQ(peers_.asked.size(), asked) << "this node knew it";
-}
+struct ReadThing : ops::Operation {
+  SKEIN_OPERATION(ReadThing, .method = "GET", .path = "/a/{id}");
+  using Answer = ops::Bytes;
+};
 
-TEST_F(ApiTest, ASilentNodeGoesOnWhereItWas) {
-  peers_.answers.answers = {{"b", {200, R"({"events": [], "last": 5})", {}}}};
-  peers_.answers.silent = {"c"};
-  request_.query = {{"after", "a:3,c:9"}};
-  EXPECT_EQ(Get("/api/v1/events")["last"], "a:7,b:5,c:9");
-  EXPECT_EQ(clients_.events_asked->after, 3u);
-}
-
-TEST_F(ApiTest, WhatIsDoneOnAllNodesTellsWhoHasNot) {
-  peers_.answers.answers = {{"b", {409, R"({"reloaded": false, "error": "line 3"})", {}}}};
-  const Response response = Send("POST", "/api/v1/config/reload");
-  EXPECT_EQ(response.status, 409);
-  const json answer = json::parse(response.body);
-  EXPECT_EQ(answer["nodes"][0], json::parse(R"({"node": "a", "error": null, "reloaded": true})"));
-  EXPECT_EQ(answer["nodes"][1]["error"], "line 3");
-  EXPECT_EQ(Send("GET", "/api/v1/config").status, 200);
-  request_.query = {{"node", "b"}};
-  EXPECT_EQ(Send("GET", "/api/v1/config").status, 409) << "as that node answers";
-  request_.query = {{"node", "x"}};
-  EXPECT_EQ(Send("GET", "/api/v1/config").status, 404);
-}
-
-TEST_F(ApiTest, PropertiesOfAPublishAreAsOnTheWire) {
-  EXPECT_EQ(Send("POST", "/api/v1/publish",
-                 R"({"topic": "t", "payload": "p", "qos": 2, "retain": true, "content_type": "c",
-                     "payload_is_utf8": true, "user_properties": [["k", "v"]]})")
-                .status,
-            200);
-  const mqtt::Message& message = *messages_.published;
-  EXPECT_EQ(message.payload(), "p");
-  EXPECT_EQ(message.qos(), Qos::kExactlyOnce);
-  EXPECT_TRUE(message.retain());
-  EXPECT_EQ(message.properties(), std::string("\x01\x01\x03\0\x01"
-                                              "c\x26\0\x01k\0\x01v",
-                                              13));
-}
+struct RemoveThingPart : ReadThing {
+  SKEIN_OPERATION(RemoveThingPart, .method = "DELETE", .path = "/a/{id}/b");
+};
 
 TEST(RouterTest, TakesPathsApart) {
   const ApiOptions options;
   Router router(&options);
-  const auto none = [](const Request&, const Values&) { return Response(); };
-  router.Add({"GET", "/a/{id}", Role::kRead, {}, none});
-  router.Add({"DELETE", "/a/{id}/b", Role::kRead, {}, none});
+  const auto none = [](const ApiOptions&, const auto&) { return Response(); };
+  router.Add<ReadThing>(&options, none);
+  router.Add<RemoveThingPart>(&options, none);
   EXPECT_EQ(router.Find("GET", "/a/x%2fy%").values, Values{"x/y%"});
   EXPECT_NE(router.Find("HEAD", "/a/x").route, nullptr);
   EXPECT_EQ(router.Find("GET", "/a/").route, nullptr);

@@ -20,13 +20,13 @@ TEST(NodeHistory, ALatencyIsOfTheLastSeconds) {
   TimeMs time = 1;
   for (; time <= 10; ++time)
     history.Add(At(time, ack));
-  EXPECT_FALSE(history.FiguresOf(At(time, ack)).publish_ack.p50) << "nothing was published";
+  EXPECT_FALSE(history.FiguresOf(At(time, ack)).latency.publish_ack.p50) << "nothing was published";
   ack.Observe(1'000, 10);
   ack.Observe(uint64_t{1} << 40);
-  const admin::Latency latency = history.FiguresOf(At(time, ack)).publish_ack;
+  const ops::Latency latency = history.FiguresOf(At(time, ack)).latency.publish_ack;
   EXPECT_NEAR(latency.p50.value(), 0.001, 0.0005);
   EXPECT_GT(latency.p99.value(), 60) << "beyond the last bound";
-  EXPECT_FALSE(history.FiguresOf(At(time, LatencyHistogram())).publish_ack.p50)
+  EXPECT_FALSE(history.FiguresOf(At(time, LatencyHistogram())).latency.publish_ack.p50)
       << "it was read before the others";
 }
 
@@ -34,7 +34,7 @@ TEST(NodeHistory, TheOldestGoes) {
   NodeHistory history;
   for (size_t time = 0; time < NodeHistory::kSamples + 5; ++time)
     history.Add(At(static_cast<TimeMs>(time), {}));
-  const std::vector<admin::NodeFigures> all = history.All();
+  const std::vector<ops::NodeFigures> all = history.All();
   ASSERT_EQ(all.size(), NodeHistory::kSamples);
   EXPECT_EQ(all.front().time, 5);
 }

@@ -193,15 +193,20 @@ TEST(RebalancePlanTest, WithoutAutoOnlyAnOperatorBeginsARun) {
 
 TEST(RebalancePlanTest, AllNodesMustBeSettledOnOneRelease) {
   ClusterSurvey survey;
-  survey.status.members = {{"a", 0, "", "active", true}, {"b", 1, "", "active"}};
-  PeerProgress& peer = survey.peers["b"];
+  survey.status.state_version = 1;
+  survey.status.unsettled.emplace();
+  survey.status.members = {{.node = "a", .self = true, .sockets = 9}, {.node = "b"}};
+  PeerView& peer = survey.peers["b"];
+  EXPECT_FALSE(SeenForRebalance(survey, true).sockets.contains("b")) << "unknown is not 0";
   EXPECT_EQ(SeenForRebalance(survey, true).obstacle, "b runs another release");
   survey.status.members[1].sockets = 7;
   EXPECT_EQ(SeenForRebalance(survey, true).obstacle, "");
   EXPECT_FALSE(SeenForRebalance(survey, true).automatic);
+  peer.rebalance = ops::RebalanceStatus{"auto"};
+  EXPECT_TRUE(SeenForRebalance(survey, true).automatic);
   peer.version = "next";
   EXPECT_EQ(SeenForRebalance(survey, true).obstacle, "b runs another release");
-  survey.unsettled = {"b is away"};
+  survey.status.unsettled = ops::Texts{"b is away"};
   EXPECT_EQ(SeenForRebalance(survey, true).obstacle, "the cluster has not settled: b is away");
 }
 

@@ -8,40 +8,45 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-ClusterStatus SettledPair() {
-  ClusterStatus status;
+ops::Cluster SettledPair() {
+  ops::Cluster status;
   status.node = "a";
   status.state_version = 7;
-  status.members = {{"a", 0, "", "active", true, true, 3}, {"b", 1, "", "active", false, true, 5}};
+  status.cluster_version = 2;
+  status.ready = true;
+  status.members = {{.node = "a", .state = "active", .self = true, .linked = true, .partitions = 3},
+                    {.node = "b", .state = "active", .linked = true, .partitions = 5}};
   return status;
 }
 
-PeerProgress SettledPeer() {
-  return {true, 0, SettledPair().cluster_version.current, {{"a", 3}, {"b", 5}}, 7, {}};
+PeerView SettledPeer() {
+  return {SettledPair()};
 }
 
-std::vector<std::string> JudgePeer(const PeerProgress& peer) {
+std::vector<std::string> JudgePeer(const PeerView& peer) {
   return WhyPeersUnsettled(SettledPair(), {{"b", peer}});
 }
 
 TEST(SettlingTest, ASingleNodeHasSettledOnceItIsReady) {
-  ClusterStatus status = SettledPair();
+  ops::Cluster status = SettledPair();
   status.members.pop_back();
-  status.redundancy.at_risk = 3;  // there is no node for a second copy
-  EXPECT_THAT(WhyUnsettled(status, false), ElementsAre("a is not ready"));
-  EXPECT_THAT(WhyUnsettled(status, true), IsEmpty());
+  status.at_risk = 3;  // there is no node for a second copy
+  status.ready = false;
+  EXPECT_THAT(WhyUnsettled(status), ElementsAre("a is not ready"));
+  status.ready = true;
+  EXPECT_THAT(WhyUnsettled(status), IsEmpty());
   EXPECT_THAT(WhyPeersUnsettled(status, {}), IsEmpty());
 }
 
 TEST(SettlingTest, NamesAllThatIsLeftToDo) {
-  ClusterStatus status = SettledPair();
+  ops::Cluster status = SettledPair();
   status.coordinator_error = "timeout";
   status.members[1].linked = false;
-  status.redundancy.offline = 1;
-  status.redundancy.below_min = 2;
+  status.offline = 1;
+  status.below_min = 2;
   status.to_move = 3;
   status.to_copy = 4;
-  EXPECT_THAT(WhyUnsettled(status, true),
+  EXPECT_THAT(WhyUnsettled(status),
               ElementsAre("the coordinator is unavailable: timeout", "a has no link to b",
                           "partitions offline: 1", "partitions below cluster.min_copies: 2",
                           "partitions to move: 3", "partitions with a copy to make or drop: 4"));
@@ -49,37 +54,38 @@ TEST(SettlingTest, NamesAllThatIsLeftToDo) {
 
 TEST(SettlingTest, WaitsForAMemberUntilItIsActiveOrRetired) {
   for (const std::string state : {"joining", "stopping", "draining", "offline"}) {
-    ClusterStatus status = SettledPair();
+    ops::Cluster status = SettledPair();
     status.members[1].state = state;
-    EXPECT_THAT(WhyUnsettled(status, true), ElementsAre("b is " + state));
+    EXPECT_THAT(WhyUnsettled(status), ElementsAre("b is " + state));
     status.members[1].retired = true;
-    EXPECT_THAT(WhyUnsettled(status, true), IsEmpty());
+    EXPECT_THAT(WhyUnsettled(status), IsEmpty());
     EXPECT_THAT(WhyPeersUnsettled(status, {}), IsEmpty());
   }
 }
 
 TEST(SettlingTest, EveryMemberHasToKnowIt) {
-  PeerProgress peer = SettledPeer();
+  PeerView peer = SettledPeer();
   EXPECT_THAT(JudgePeer(peer), IsEmpty());
   EXPECT_THAT(WhyPeersUnsettled(SettledPair(), {}), ElementsAre("b does not answer"));
   peer.state_version = 8;
   EXPECT_THAT(JudgePeer(peer), ElementsAre("b has another view of the cluster"));
-  peer.unsettled = {"c is joining"};
+  peer.unsettled = ops::Texts{"c is joining"};
   EXPECT_THAT(JudgePeer(peer), ElementsAre("b says: c is joining"));
   peer.ready = false;
   EXPECT_THAT(JudgePeer(peer), ElementsAre("b is not ready"));
 }
 
 TEST(SettlingTest, AnOlderReleaseIsJudgedByItsLinksAndCounts) {
-  PeerProgress older = SettledPeer();
+  PeerView older = SettledPeer();
   older.state_version.reset();
   EXPECT_THAT(JudgePeer(older), IsEmpty());
-  std::vector<PeerProgress> behind(4, older);
-  behind[0].partitions.erase("a");
-  ++behind[1].partitions["b"];
+  std::vector<PeerView> behind(5, older);
+  behind[0].members[0].linked = false;
+  ++behind[1].members[1].partitions;
   ++behind[2].at_risk;
-  ++behind[3].cluster_version;
-  for (const PeerProgress& peer : behind)
+  ++*behind[3].cluster_version;
+  behind[4].cluster_version.reset();
+  for (const PeerView& peer : behind)
     EXPECT_THAT(JudgePeer(peer), ElementsAre("b has another view of the cluster"));
 }
 

@@ -10,12 +10,12 @@ namespace {
 
 // Returns "S" for each slow disk, and "." for each other.
 std::string SlowAmong(const std::vector<std::optional<uint64_t>>& micros) {
-  std::vector<ClusterMember> members(micros.size());
+  std::vector<ops::Member> members(micros.size());
   for (size_t i = 0; i < micros.size(); ++i)
     members[i].sync_micros = micros[i];
   MarkSlowDisks(&members);
   std::string marks;
-  for (const ClusterMember& member : members)
+  for (const ops::Member& member : members)
     marks += member.slow_disk ? 'S' : '.';
   return marks;
 }
