@@ -12,42 +12,16 @@
 #include "broker/base/status.h"
 #include "broker/shard/inspect/password_scan.h"
 #include "broker/shard/node/tenant_purge.h"
-#include "broker/shard/queues/connector_holds.h"
 
 namespace skein::admin {
 namespace {
 
 using Left = inspect::Question::Left;
-using Result = inspect::OperatorDesk::Result;
+using EndResult = inspect::OperatorDesk::Result;
 
 absl::Status Unknown(const std::string& client_id) {
   return absl::NotFoundError(absl::StrCat("there is no client '", client_id, "'"));
 }
-
-struct QueueLook {
-  Left Step(shard::Core* core) {
-    if (peek == nullptr) {
-      const session::Session* const session = core->state().sessions.Find(client_id);
-      if (session == nullptr) return Left::kNothing;
-      const inspect::ClientRow row = inspect::RowOf(*session, core->state());
-      total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
-      key = session->recorded() ? session->key : shard::groups::JobCopies::KeyOf(*session);
-      delay_ms = shard::queues::DelayOf(*session);
-      peek = core->desk().PeekQueue(client_id, limit, &busy, after);
-      if (peek == nullptr) return Left::kNothing;
-    }
-    return peek->done ? Left::kNothing : Left::kWaits;
-  }
-
-  const std::string client_id;
-  const size_t limit;
-  const uint64_t after;
-  uint64_t total = 0;
-  TimeMs delay_ms = 0;
-  session::SessionKey key = {};
-  bool busy = false;
-  std::shared_ptr<inspect::OperatorDesk::Peek> peek = {};
-};
 
 struct EndOrder {
   explicit EndOrder(std::string id) : client_id(std::move(id)) {}
@@ -68,19 +42,7 @@ struct EndOrder {
   const std::string client_id;
   bool begun = false;
   session::Lsn lsn = {};
-  Result result = Result::kUnknown;
-};
-
-struct WithdrawOrder {
-  Left Step(shard::Core* core) {
-    if (withdrawal == nullptr) withdrawal = core->withdrawals().Begin(client_id, message_id, force);
-    return core->withdrawals().IsDone(*withdrawal) ? Left::kNothing : Left::kWaits;
-  }
-
-  const std::string client_id;
-  const std::string message_id;
-  const bool force;
-  std::shared_ptr<const shard::receipts::Withdrawal> withdrawal = {};
+  EndResult result = EndResult::kUnknown;
 };
 
 struct EventScan {
@@ -155,24 +117,6 @@ absl::StatusOr<DepartedClient> AdminClients::FindDeparted(const std::string& cli
   return FindOnShards<DepartedClient>(node_.broker(), find, Unknown(client_id));
 }
 
-absl::StatusOr<ClientQueue> AdminClients::Queue(const std::string& client_id, size_t limit,
-                                                uint64_t after) {
-  ASSIGN_OR_RETURN(
-      const auto looks,
-      AskShards<QueueLook>(node_.broker(), QueueLook{client_id, limit, after}, &QueueLook::Step));
-  for (const auto& look : looks) {
-    if (look->busy) return absl::UnavailableError("too many look into queues; try again");
-    if (look->peek == nullptr) continue;
-    ClientQueue queue;
-    queue.messages = std::move(look->peek->messages);
-    queue.total = std::max<uint64_t>(look->total, queue.messages.size());
-    queue.key = look->key;
-    queue.delay_ms = look->delay_ms;
-    return queue;
-  }
-  return Unknown(client_id);
-}
-
 absl::StatusOr<inspect::SubscriptionList> AdminClients::Subscriptions(
     const inspect::SubscriptionQuery& query) {
   ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::SubscriptionScan>(node_.broker(), query));
@@ -228,7 +172,7 @@ absl::Status AdminClients::Kick(const std::string& client_id) {
   ASSIGN_OR_RETURN(const auto orders,
                    AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::Kick));
   for (const auto& order : orders) {
-    if (order->result == Result::kDone) return absl::OkStatus();
+    if (order->result == EndResult::kDone) return absl::OkStatus();
   }
   return absl::NotFoundError(
       absl::StrCat("there is no client '", client_id, "' that is connected"));
@@ -239,40 +183,11 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
                    AskShards<EndOrder>(node_.serving(), client_id, &EndOrder::EndSession));
   absl::Status status = Unknown(client_id);
   for (const auto& order : orders) {
-    if (order->result == Result::kMoving)
+    if (order->result == EndResult::kMoving)
       return absl::UnavailableError("the session is moving to another node; try again");
-    if (order->result == Result::kDone) status = absl::OkStatus();
+    if (order->result == EndResult::kDone) status = absl::OkStatus();
   }
   return status;
-}
-
-absl::Status AdminClients::Withdraw(const std::string& client_id, const std::string& message_id,
-                                    bool force) {
-  using State = shard::receipts::Withdrawal::State;
-  const WithdrawOrder wanted{client_id, message_id, force};
-  ASSIGN_OR_RETURN(const auto orders,
-                   AskShards<WithdrawOrder>(node_.serving(), wanted, &WithdrawOrder::Step));
-  for (const auto& order : orders) {
-    switch (order->withdrawal->state) {
-      case State::kNoSession:
-        continue;
-      case State::kWithdrawn:
-        return absl::OkStatus();
-      case State::kSent:
-        return absl::FailedPreconditionError(
-            "too late: the message has been sent; once the client is offline, --force (force=true) "
-            "ends it");
-      case State::kNeedsForce:
-        return absl::FailedPreconditionError(
-            "too late: the message has been sent, and the client may have it; --force (force=true) "
-            "keeps it from being sent again");
-      case State::kNotQueued:
-        return absl::FailedPreconditionError("no message with this id waits for the client");
-      default:
-        return absl::UnavailableError("the session is moving, or its queue is busy; try again");
-    }
-  }
-  return Unknown(client_id);
 }
 
 absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {

@@ -21,8 +21,6 @@ class AdminClients final : public Clients {
   absl::StatusOr<inspect::ClientList> List(const inspect::ClientQuery& query) override;
   absl::StatusOr<ClientDetail> Find(const std::string& client_id) override;
   absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) override;
-  absl::StatusOr<ClientQueue> Queue(const std::string& client_id, size_t limit,
-                                    uint64_t after) override;
   absl::StatusOr<inspect::SubscriptionList> Subscriptions(
       const inspect::SubscriptionQuery& query) override;
   absl::StatusOr<Events> EventsOf(const EventQuery& query) override;
@@ -31,8 +29,6 @@ class AdminClients final : public Clients {
       const inspect::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
-  absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
-                        bool force) override;
   absl::Status CountPasswords(auth::PasswordUses* uses) override;
   absl::StatusOr<tenants::Purged> Purge(const std::string& tenant);
 

@@ -13,7 +13,6 @@
 #include "absl/status/statusor.h"
 #include "broker/access/auth/password_use.h"
 #include "broker/admin/cluster/node.h"
-#include "broker/session/store.h"
 #include "broker/shard/inspect/client_scan.h"
 #include "broker/shard/inspect/evidence_scan.h"
 #include "broker/shard/kernel/event_log.h"
@@ -29,13 +28,6 @@ struct ClientDetail {
 struct DepartedClient {
   std::string user_name;
   session::LastSeen last_seen;
-};
-
-struct ClientQueue {
-  std::vector<session::StoredDelivery> messages;  // the first of them
-  uint64_t total = 0;                             // in flight or waiting
-  session::SessionKey key = {};
-  TimeMs delay_ms = 0;  // of a rule
 };
 
 struct EventQuery {
@@ -60,9 +52,6 @@ class Clients {
   virtual absl::StatusOr<ClientDetail> Find(const std::string& client_id) = 0;
   // NotFound: this node does not remember it.
   virtual absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) = 0;
-  // after: only messages with a greater sequence.
-  virtual absl::StatusOr<ClientQueue> Queue(const std::string& client_id, size_t limit,
-                                            uint64_t after) = 0;
   virtual absl::StatusOr<inspect::SubscriptionList> Subscriptions(
       const inspect::SubscriptionQuery& query) = 0;
   virtual absl::StatusOr<Events> EventsOf(const EventQuery& query) = 0;
@@ -73,9 +62,6 @@ class Clients {
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.
   virtual absl::Status EndSession(const std::string& client_id) = 0;
-  // Returns when the message is gone permanently. FailedPrecondition: it does not wait any more.
-  virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
-                                bool force) = 0;
   // Adds this node's sessions to the passwords that *uses names.
   virtual absl::Status CountPasswords(auth::PasswordUses* uses) = 0;
 };

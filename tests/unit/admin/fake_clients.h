@@ -20,9 +20,6 @@ class FakeClients final : public Clients {
   absl::StatusOr<ClientDetail> Find(const std::string&) override { return answer; }
   absl::StatusOr<DepartedClient> FindDeparted(const std::string&) override { return departed; }
   absl::Status CountPasswords(auth::PasswordUses*) override { return answer; }
-  absl::StatusOr<ClientQueue> Queue(const std::string&, size_t, uint64_t) override {
-    return answer;
-  }
   absl::StatusOr<shard::inspect::SubscriptionList> Subscriptions(
       const shard::inspect::SubscriptionQuery&) override {
     return shard::inspect::SubscriptionList();
@@ -31,25 +28,29 @@ class FakeClients final : public Clients {
     events_asked = query;
     return Events{{}, 7};
   }
-  absl::StatusOr<shard::inspect::ClientIds> Suspects(const shard::inspect::SuspectQuery&) override {
-    return shard::inspect::ClientIds();
+  absl::StatusOr<shard::inspect::ClientIds> Suspects(
+      const shard::inspect::SuspectQuery& query) override {
+    suspects_asked = query;
+    return suspects;
   }
   absl::StatusOr<shard::inspect::EvidenceByClient> EvidenceOn(
       const shard::inspect::ClientIds&) override {
-    return shard::inspect::EvidenceByClient();
+    return evidence;
   }
   absl::Status Kick(const std::string& client_id) override {
     kicked = client_id;
     return answer;
   }
   absl::Status EndSession(const std::string&) override { return answer; }
-  absl::Status Withdraw(const std::string&, const std::string&, bool) override { return answer; }
 
   shard::inspect::ClientList list;
   absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");
   absl::Status answer = absl::NotFoundError("there is none");
   std::optional<shard::inspect::ClientQuery> asked;
   std::optional<EventQuery> events_asked;
+  shard::inspect::ClientIds suspects;
+  shard::inspect::SuspectQuery suspects_asked;
+  shard::inspect::EvidenceByClient evidence;
   std::string kicked;
 };
 

@@ -9,25 +9,24 @@
 namespace skein::admin {
 namespace {
 
-class ApiTracesTest : public testing::Test {
+class TracesTest : public testing::Test {
  protected:
-  ApiTracesTest() {
+  TracesTest() {
     node_.cluster.node = "a";
-    node_.cluster.members = {{"a", 0, "h:1", "active", true, true, 2},
-                             {"b", 3, "h:2", "active", false, true, 1}};
+    node_.cluster.members = {{.node = "a", .number = 0}, {.node = "b", .number = 3}};
     AddTraceRoutes(api_, &router_);
   }
   Response Send(const std::string& method, const std::string& path, const std::string& body = "") {
     request_.body = body;
-    const Router::Found found = router_.Find(method, path);
+    const Router::Found found = router_.Find(method, path, request_.from_node);
     EXPECT_NE(found.route, nullptr) << method << " " << path;
     return found.route->handle(request_, found.values);
   }
   Json Ask(const std::string& method, const std::string& path, const std::string& body = "") {
     return Json::parse(Send(method, path, body).body);
   }
-  void PeerSays(const Json& answer, int status = 200) {
-    peers_.answers.answers = {{"b", {status, answer.dump(), {}}}};
+  void PeerSays(const std::string& answer, int status = 200) {
+    peers_.answers.answers = {{"b", {status, answer, {}}}};
   }
 
   FakeNode node_;
@@ -39,16 +38,20 @@ class ApiTracesTest : public testing::Test {
   Request request_;
 };
 
-TEST_F(ApiTracesTest, AnExplanationCoversAllNodes) {
+TEST_F(TracesTest, AnExplanationCoversAllNodes) {
   shard::inspect::ExplainRow row;
   row.client_id = "z";
   row.would = shard::inspect::Would::kQueue;
   row.filter = "t";
   traces_.explanation.rows = {row};
   traces_.explanation.publisher.allowed = true;
-  PeerSays({{"publisher", {{"known", true}, {"allowed", true}, {"client_id", "p"}}},
-            {"receivers", {{{"client_id", "c"}, {"filter", "t"}, {"would", "deliver"}}}},
-            {"retained", true}});
+  // As the oldest release answers.
+  PeerSays(R"({"topic": "t", "retained": true, "truncated": false,
+      "publisher": {"client_id": "p", "node": "b", "known": true, "connected": true,
+                    "allowed": true, "rule": null, "why": null},
+      "receivers": [{"client_id": "c", "node": "b", "filter": "t", "qos": 1, "share": null,
+                     "strategy": null, "connected": true, "durable": false, "would": "deliver",
+                     "why": "", "rule": null}]})");
   peers_.answers.silent = {"c"};
   request_.query = {{"topic", "t"}, {"client_id", "p"}};
   const Json told = Ask("GET", "/api/v1/explain");
@@ -57,13 +60,15 @@ TEST_F(ApiTracesTest, AnExplanationCoversAllNodes) {
   EXPECT_EQ(told["subscriber"], nullptr) << "the node with the session has not judged one";
   ASSERT_EQ(told["receivers"].size(), 2u);
   EXPECT_EQ(told["receivers"][0]["client_id"], "c");
+  EXPECT_FALSE(told["receivers"][0].contains("receipt"));
+  EXPECT_TRUE(told["receivers"][1].at("receipt").is_null());
   EXPECT_EQ(told["receivers"][1]["would"], "queue");
   EXPECT_EQ(told["receivers"][1]["node"], "a");
   EXPECT_EQ(told["retained"], false) << "every node has all retained messages: this one's word";
   EXPECT_EQ(told["silent_nodes"], Json::parse(R"(["c"])"));
 }
 
-TEST_F(ApiTracesTest, WhoMayNotPublishReachesNobody) {
+TEST_F(TracesTest, WhoMayNotPublishReachesNobody) {
   shard::inspect::ExplainRow row;
   row.client_id = "c";
   traces_.explanation.rows = {row};
@@ -75,8 +80,28 @@ TEST_F(ApiTracesTest, WhoMayNotPublishReachesNobody) {
   EXPECT_FALSE(traces_.asked.as_publisher);
 }
 
-TEST_F(ApiTracesTest, OtherNodesAreToldOfATrace) {
-  PeerSays({{"id", "new"}}, 201);
+TEST_F(TracesTest, OtherNodesAreNotAskedAboutUserAndPayload) {
+  traces_.explanation.checks = {{.name = "json", .require = "false"}};
+  traces_.explanation.publisher.allowed = true;
+  traces_.explanation.rows = {{.client_id = "c", .receipt = true}};
+  request_.query = {{"topic", "t"}, {"username", "u"}, {"payload", "abc"}};
+  const Json told = Ask("GET", "/api/v1/explain");
+  EXPECT_EQ(peers_.asked.at(0).query,
+            (decltype(Request::query){{"payload_bytes", "3"}, {"topic", "t"}}));
+  EXPECT_EQ(told["refused_by"], "json");
+  EXPECT_EQ(told["receivers"][0]["why"], "it fails the check json");
+  EXPECT_EQ(told["receivers"][0]["receipt"], false);
+}
+
+TEST_F(TracesTest, ATraceOfAnotherNodeIsAskedForWithoutABodyAndDeleted) {
+  EXPECT_EQ(Send("GET", "/api/v1/traces/x").status, 404);
+  EXPECT_EQ(peers_.asked.at(0).body, "");
+  PeerSays(R"({"deleted": true})");
+  EXPECT_EQ(Send("DELETE", "/api/v1/traces/x").body, "{\"deleted\":true,\"silent_nodes\":[]}\n");
+}
+
+TEST_F(TracesTest, OtherNodesAreToldOfATrace) {
+  PeerSays(R"({"id": "new", "seconds": 5, "silent_nodes": []})", 201);
   EXPECT_EQ(Send("POST", "/api/v1/traces", R"({"topic": "t/#", "seconds": 5})").status, 201);
   EXPECT_EQ(traces_.started.at(0).ends_at, traces_.Now() + 5'000);
   const Json told = Json::parse(peers_.asked.at(0).body);
@@ -95,19 +120,18 @@ TEST_F(ApiTracesTest, OtherNodesAreToldOfATrace) {
   EXPECT_EQ(Send("GET", "/api/v1/traces/z").status, 404);
 }
 
-TEST_F(ApiTracesTest, EventsAreMergedAndReadOn) {
-  PeerSays({{"id", "new"}}, 201);
+TEST_F(TracesTest, EventsAreMergedAndReadOn) {
+  PeerSays(R"({"id": "new", "seconds": 5, "silent_nodes": []})", 201);
   Send("POST", "/api/v1/traces", R"({"client_id": "c"})");
   trace::Event event;
   event.time = 2'000;
   event.step = trace::Step::kForwarded;
   event.nodes = {3};
   traces_.book.Write(1, event);
-  PeerSays({{"spec", {{"id", "new"}}},
-            {"last", 4},
-            {"lost", 1},
-            {"done", false},
-            {"events", {{{"time", "1970-01-01T00:00:01.000Z"}, {"step", "received"}}}}});
+  PeerSays(R"({"spec": {"id": "new", "milliseconds": 0}, "last": 4, "lost": 1, "done": false,
+      "events": [{"id": 4, "time": "1970-01-01T00:00:01.000Z", "node": "b", "step": "received",
+                  "client_id": "c", "topic": "t", "message": null, "qos": 0, "dup": false,
+                  "retain": false, "packet_id": null, "why": null, "rule": null, "nodes": []}]})");
   Json told = Ask("GET", "/api/v1/traces/new");
   ASSERT_EQ(told["events"].size(), 2u);
   EXPECT_EQ(told["events"][0]["step"], "received");
@@ -124,11 +148,13 @@ TEST_F(ApiTracesTest, EventsAreMergedAndReadOn) {
   EXPECT_EQ(told["silent_nodes"][0], "b");
 }
 
-TEST_F(ApiTracesTest, RefusalsHaveTheirStatus) {
+TEST_F(TracesTest, RefusalsHaveTheirStatus) {
   for (const char* body :
        {"", "{}", "[]", R"({"topic": "t", "client_id": "c"})", R"({"topic": "t", "seconds": 0})",
         R"({"topic": "t", "seconds": 3601})", R"({"topic": "t", "id": "mine"})", R"({"topic": 1})"})
     EXPECT_EQ(Send("POST", "/api/v1/traces", body).status, 400) << body;
+  EXPECT_EQ(Ask("POST", "/api/v1/traces", R"({"topic": "t", "id": "mine"})")["error"],
+            "'id' is not known here");
   traces_.answer = absl::ResourceExhaustedError("8 run");
   EXPECT_EQ(Send("POST", "/api/v1/traces", R"({"topic": "t"})").status, 429);
   EXPECT_EQ(Send("DELETE", "/api/v1/traces/no").status, 404);
