@@ -1,0 +1,319 @@
+// `skeinmqctl clients`, `subscriptions` and `events`.
+//
+// Purpose: an answer covers the whole cluster. Errors: one line on `err`; kExitRefused when the
+// node says no. Nodes that are silent are told on `err`, and are no error.
+#include "cmd/skeinmqctl/clients_command.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <ostream>
+#include <thread>
+
+#include "broker/admin/operations/clients.h"
+#include "cmd/skeinmqctl/lists.h"
+
+namespace skein::ctl {
+namespace {
+
+constexpr char kClientSearchHelp[] = "A part of the client id or user name, or an address";
+
+template <size_t N>
+CLI::IsMember IsOneOfKinds(const std::array<std::string_view, N>& names) {
+  return CLI::IsMember(std::vector<std::string>(names.begin(), names.end()));
+}
+
+struct ClientListLine {
+  ops::ListClients::Parameters query;
+  RowLimit limit;
+};
+
+int ListClients(AskedNode& node, ops::ListClients::Parameters query, RowLimit limit) {
+  using Row = ops::Client;
+  query.prefix = query.prefix.empty() ? node.tenant.IdPrefix() : node.tenant.ClientId(query.prefix);
+  if (query.username) query.username = node.tenant.UserName(*query.username);
+  const auto of_last_seen = [](auto field) {
+    return [field](const Row& row) {
+      const ops::Nullable<ops::LastSeen> seen = ops::ValueOrEmpty(row.last_seen);
+      return seen ? ops::ToAny(*seen.*field) : ops::Any();
+    };
+  };
+  return ShowPages<ops::ListClients>(node, query, &ops::Clients::clients, limit,
+                                     {{"CLIENT", &Row::client_id},
+                                      {"NODE", &Row::node},
+                                      {"OWNER", &Row::owner},
+                                      {"CONNECTED", &Row::connected},
+                                      {"VERSION", &Row::protocol_version},
+                                      {"USER", &Row::username},
+                                      {"ADDRESS", &Row::address},
+                                      {"SUBSCRIPTIONS", &Row::subscriptions},
+                                      {"QUEUED", &Row::queued_messages},
+                                      {"INFLIGHT", &Row::inflight},
+                                      {"LAST-SEEN", of_last_seen(&ops::LastSeen::at)},
+                                      {"LEFT", of_last_seen(&ops::LastSeen::reason)},
+                                      {"IN", &Row::messages_in},
+                                      {"OUT", &Row::messages_out}});
+}
+
+void AddClientListCommand(CLI::App* clients, NodeCommands* commands) {
+  const auto line = std::make_shared<ClientListLine>();
+  ops::ListClients::Parameters* const query = &line->query;
+  CLI::App* const list = commands->Add(
+      clients, "list", "Show clients, by client id",
+      [line](AskedNode& node) { return ListClients(node, line->query, line->limit); });
+  AddOption(list, "--search", "TEXT", &query->search, kClientSearchHelp);
+  AddOption(list, "--address", "ADDRESS", &query->address, "Only this IP address or CIDR range");
+  AddOption(list, "--prefix", "TEXT", &query->prefix, "Only client ids that begin with it");
+  AddOption(list, kUserFlag, "NAME", &query->username, "Only this user's");
+  AddOption(list, "--listener", "NAME", &query->listener, "Only clients of this listener");
+  AddOption(list, "--node", "ID", &query->node, "Only clients connected to this node");
+  auto* const connected = list->add_flag_callback(
+      "--connected", [query] { query->connected = true; }, "Only connected clients");
+  auto* const offline = list->add_flag_callback(
+      "--offline", [query] { query->connected = false; }, "Only offline clients");
+  offline->excludes(connected);
+  auto* const slow = list->add_flag_callback(
+      "--slow", [query] { query->order = "queued"; }, "Longest queues first");
+  AddOption(list, "--sort", "ORDER", &query->order,
+            "queued, traffic, messages_in or messages_out: largest first")
+      ->excludes(slow);
+  line->limit.AddTo(list);
+}
+
+int ListProblems(AskedNode& node, ops::ListProblems::Parameters query) {
+  query.tenant = node.tenant.name;
+  return node.Show<ops::ListProblems>({query}, [&](const ops::Problems& answer) {
+    std::vector<TextRow> rows = {{"CLIENT", "KIND", "COUNT", "PROBLEM"}};
+    for (const ops::ClientProblems& client : node.tenant.InOwnNames(answer.clients)) {
+      for (const ops::Problem& each : client.problems) {
+        rows.push_back(
+            {CellOf(client.client_id), CellOf(each.kind), CellOf(each.count), CellOf(each.text)});
+      }
+    }
+    PrintRows(rows, node.out);
+    node.TellSilent(answer.silent_nodes);
+    if (answer.truncated) Fail("there are more (--limit, --kind, --search)", node.err);
+  });
+}
+
+void AddProblemsCommand(CLI::App* clients, NodeCommands* commands) {
+  const auto query = std::make_shared<ops::ListProblems::Parameters>();
+  CLI::App* const command =
+      commands->Add(clients, "problems", "Show the clients that have a problem, and what it is",
+                    [query](AskedNode& node) { return ListProblems(node, *query); });
+  AddOption(command, "--kind", "KIND", &query->kind, "Only clients with a problem of this kind")
+      ->check(IsOneOfKinds(shard::kProblemNames));
+  AddOption(command, "--search", "TEXT", &query->search, kClientSearchHelp);
+  AddOption(command, "--limit", "N", &query->limit, "Show at most N clients (default: 100)")
+      ->check(CLI::Range(1, 1'000));
+}
+
+void PrintCommandOutcomes(const std::vector<ops::CommandOutcome>& commands, std::ostream& out) {
+  using Row = ops::CommandOutcome;
+  if (commands.empty()) return;
+  out << "\n";
+  PrintTable(commands,
+             {{"COMMAND", &Row::id},
+              {"ENDED", &Row::time},
+              {"OUTCOME", &Row::outcome},
+              {"REASON", &Row::reason},
+              {"TOPIC", &Row::topic}},
+             out);
+}
+
+void PrintClient(ops::ClientDetail client, std::ostream& out) {
+  using Row = ops::Subscription;
+  if (PrintClientProblems(client.problems, out)) out << "\n";
+  const ops::Nullable<ops::LastSeen> seen = ops::ValueOrEmpty(std::exchange(client.last_seen, {}));
+  std::vector<TextRow> fields = FieldRows(ops::ToAny(client));
+  if (seen) {
+    for (const TextRow& field : FieldRows(ops::ToAny(*seen)))
+      fields.push_back({"last_seen." + field[0], field[1]});
+  }
+  std::ranges::sort(fields);
+  PrintRows(fields, out);
+  if (!client.subscription_list.empty()) {
+    out << "\n";
+    PrintTable(client.subscription_list,
+               {{"QOS", &Row::qos}, {"SHARE", &Row::share}, {"FILTER", &Row::filter}}, out);
+  }
+  PrintCommandOutcomes(ops::ValueOrEmpty(client.commands), out);
+}
+
+int ShowClient(AskedNode& node, const std::string& client_id) {
+  const absl::StatusOr<HttpAnswer> answer = node.Try<ops::GetClient>({{client_id}});
+  if (!answer.ok()) return node.Fail(answer.status());
+  if (answer->status != 200) {
+    const auto miss = node.tenant.InOwnNames(
+        ops::Decode<ops::MissingClient>(answer->body).value_or(ops::MissingClient()));
+    PrintClientProblems(miss.problems, node.err);
+    PrintCommandOutcomes(ops::ValueOrEmpty(miss.commands), node.err);
+    return node.Refuse(*answer);
+  }
+  const auto client = ops::Decode<ops::ClientDetail>(answer->body);
+  if (!client.ok()) return node.NotUnderstood(client.status());
+  if (node.json) return node.Print(EscapeControlsInJson(answer->body), {});
+  PrintClient(node.tenant.InOwnNames(*client), node.out);
+  node.TellSilent(ops::ValueOrEmpty(client->silent_nodes));
+  return kExitOk;
+}
+
+int KickClient(AskedNode& node, const std::string& client_id) {
+  return node.Do<ops::DisconnectClient>({{client_id}}, "disconnected");
+}
+
+int DeleteClient(AskedNode& node, const std::string& client_id) {
+  return node.Do<ops::DeleteSession>({{client_id}}, "session deleted");
+}
+
+struct DeletedSessions {
+  SKEIN_OBJECT(DeletedSessions);
+  SKEIN_FIELD(uint64_t, deleted);
+};
+
+int DeleteClientsOf(AskedNode& node, const std::string& user_name) {
+  constexpr int kGoneMeanwhile = 404;
+  if (user_name.empty()) return node.Fail("--username: the name is empty", kExitUsage);
+  const auto list = AskPages<ops::ListClients>(
+      node, {{}, node.tenant.IdPrefix(), node.tenant.UserName(user_name)}, &ops::Clients::clients,
+      {.all = true});
+  if (!list) return node.code;
+  DeletedSessions result;
+  for (const ops::Client& client : list->clients) {
+    const auto answer = node.Try<ops::DeleteSession>({{client.client_id}});
+    if (!answer.ok()) return node.Fail(answer.status());
+    if (answer->status == kGoneMeanwhile) continue;
+    if (answer->status / 100 != 2) return node.Refuse(*answer);
+    ++result.deleted;
+  }
+  node.Print(ops::Encode(result), std::to_string(result.deleted) + " deleted");
+  node.TellSilent(list->silent_nodes);
+  return list->silent_nodes.empty() ? kExitOk : kExitProblem;
+}
+
+struct SubscriptionsLine {
+  ops::ListSubscriptions::Parameters query;
+  RowLimit limit;
+};
+
+int ListSubscriptions(AskedNode& node, const SubscriptionsLine& line) {
+  using Row = ops::ClientSubscription;
+  ops::ListSubscriptions::Parameters query = line.query;
+  query.tenant = node.tenant.name;
+  if (query.client_id) query.client_id = node.tenant.ClientId(*query.client_id);
+  if (query.filter) query.filter = node.tenant.Topic(*query.filter);
+  return ShowPages<ops::ListSubscriptions>(node, query, &ops::Subscriptions::subscriptions,
+                                           line.limit,
+                                           {{"CLIENT", &Row::client_id},
+                                            {"NODE", &Row::node},
+                                            {"QOS", &Row::qos},
+                                            {"FILTER", &Row::filter}});
+}
+
+void AddSubscriptionsCommand(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<SubscriptionsLine>();
+  CLI::App* const command =
+      commands->Add(app, "subscriptions", "Show subscriptions with their clients",
+                    [line](AskedNode& node) { return ListSubscriptions(node, *line); });
+  AllowVerb(commands->SetScope(command, Scope::kTenant), "list");
+  AddOption(command, "--filter", "FILTER", &line->query.filter, "Only this very filter");
+  AddOption(command, kClientFlag, "ID", &line->query.client_id, "Only this client's");
+  line->limit.AddTo(command);
+}
+
+// What explains most comes first: terminals are narrow.
+void PrintClientEvents(const std::vector<ops::Event>& events, std::ostream& out) {
+  using Row = ops::Event;
+  PrintTable(events,
+             {{"TIME", &Row::time},
+              {"EVENT", &Row::kind},
+              {"CLIENT", &Row::client_id},
+              {"REASON", &Row::reason},
+              {"NODE", &Row::node},
+              {"LISTENER", &Row::listener},
+              {"ADDRESS", &Row::address},
+              {"USER", &Row::username}},
+             out);
+}
+
+struct EventsLine {
+  ops::ListEvents::Parameters query;
+  bool follow = false;  // it goes on until the process is ended
+};
+
+int ShowEvents(AskedNode& node, const EventsLine& line) {
+  ops::ListEvents::Parameters query = line.query;
+  query.tenant = node.tenant.name;
+  if (query.client_id) query.client_id = node.tenant.ClientId(*query.client_id);
+  if (query.username) query.username = node.tenant.UserName(*query.username);
+  do {
+    const auto answer = node.Ask<ops::ListEvents>({query});
+    if (!answer) return node.code;
+    if (node.json && line.follow) {
+      for (const ops::Event& event : answer->events)
+        node.out << EscapeControlsInJson(ops::Encode(event));
+    } else if (node.json) {
+      node.out << answer->http.body;
+    } else if (query.after.empty() || !answer->events.empty()) {
+      PrintClientEvents(node.tenant.InOwnNames(answer->events), node.out);
+      if (query.after.empty()) PrintClientProblems(answer->problems, node.out);
+    }
+    node.out.flush();
+    if (!line.follow) node.TellSilent(answer->silent_nodes);
+    query.after = answer->last;
+    if (line.follow) std::this_thread::sleep_for(std::chrono::seconds(1));
+  } while (line.follow && node.out.good());
+  return kExitOk;
+}
+
+void AddEventsCommand(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<EventsLine>();
+  CLI::App* const events =
+      commands->Add(app, "events", "Show connects, disconnects, refused logins, denials and drops",
+                    [line](AskedNode& node) { return ShowEvents(node, *line); });
+  AllowVerb(commands->SetScope(events, Scope::kTenant), "list");
+  AddOption(events, "--kind", "KIND", &line->query.kind, "Only events of this kind")
+      ->check(IsOneOfKinds(shard::kEventNames));
+  AddOption(events, kClientFlag, "ID", &line->query.client_id, "Only this client's");
+  AddOption(events, kUserFlag, "NAME", &line->query.username, "Only this user's");
+  AddOption(events, "--limit", "N", &line->query.limit, "The newest so many (default: 100)")
+      ->check(CLI::Range(1, 1'000));
+  events->add_flag("--follow", line->follow, "Then show new ones as they come");
+}
+
+}  // namespace
+
+bool PrintClientProblems(const std::optional<std::vector<ops::Problem>>& problems,
+                         std::ostream& out) {
+  for (const ops::Problem& problem : ops::ValueOrEmpty(problems))
+    out << "problem    " << CellOf(problem.text) << " [" << CellOf(problem.at) << "]\n";
+  return problems && !problems->empty();
+}
+
+void AddClientCommands(CLI::App* app, NodeCommands* commands) {
+  const auto name = std::make_shared<std::string>();  // of a client or a user
+  CLI::App* const clients = AddGroup(app, "clients", "Clients of the whole cluster");
+  commands->SetScope(clients, Scope::kTenant);
+  AddClientListCommand(clients, commands);
+  AddProblemsCommand(clients, commands);
+  const auto add = [&](const char* verb, const char* help,
+                       int (*command)(AskedNode&, const std::string&)) {
+    const auto run = [=](AskedNode& node) { return command(node, node.tenant.ClientId(*name)); };
+    commands->Add(clients, verb, help, run)
+        ->add_option("CLIENT", *name, "Its client id")
+        ->required();
+  };
+  add("show", "Show one client, its problems and its subscriptions", &ShowClient);
+  add("kick", "Disconnect a client; it may reconnect", &KickClient);
+  add("delete", "End a client's session, with subscriptions and queue", &DeleteClient);
+  CLI::App* const delete_all = commands->Add(
+      clients, "delete-all", "End all sessions of a user, with subscriptions and queues",
+      [name](AskedNode& node) { return DeleteClientsOf(node, *name); });
+  AddOption(delete_all, kUserFlag, "NAME", name.get(), "The user")->required();
+  AddQueueCommands(app, commands);
+  AddSubscriptionsCommand(app, commands);
+  AddEventsCommand(app, commands);
+}
+
+}  // namespace skein::ctl
