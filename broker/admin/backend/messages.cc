@@ -1,8 +1,6 @@
 #include "broker/admin/backend/messages.h"
 
-#include <chrono>
 #include <memory>
-#include <semaphore>
 
 #include "broker/admin/backend/shards.h"
 #include "broker/base/status.h"
@@ -74,33 +72,7 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
 
 }  // namespace
 
-absl::StatusOr<RetainedPage> AdminMessages::Retained(const std::string& filter,
-                                                     const std::string& after, size_t limit) {
-  ASSIGN_OR_RETURN(const auto broker, node_.broker());
-  const auto woken = std::make_shared<std::counting_semaphore<>>(0);
-  const auto reader = broker->retained()->Open(filter, [woken] { woken->release(); });
-  if (!after.empty()) reader->StartAfter(after);
-  const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(kReadMs);
-  RetainedPage page;
-  page.more = true;
-  // One more than is asked for tells whether there are more.
-  while (page.messages.size() <= limit && std::chrono::steady_clock::now() < end) {
-    const auto result =
-        reader->Read(broker->Now(), limit + 1 - page.messages.size(), &page.messages);
-    page.more = result != shard::RetainedReader::Result::kDone;
-    if (!page.more) break;
-    if (result == shard::RetainedReader::Result::kPending && !woken->try_acquire_until(end)) break;
-  }
-  if (page.messages.size() > limit) {
-    page.messages.pop_back();
-    page.more = true;
-  }
-  if (page.more && page.messages.empty())
-    return absl::UnavailableError("the disk is too slow to answer; try again");
-  return page;
-}
-
-absl::StatusOr<Published> AdminMessages::Publish(const mqtt::Message::Init& message) {
+absl::StatusOr<ops::Published> AdminMessages::Publish(const mqtt::Message::Init& message) {
   ASSIGN_OR_RETURN(const auto broker, node_.serving());
   const size_t size = message.topic.size() + message.properties.size() + message.payload.size();
   if (const size_t most = broker->limits().max_packet_size; size > most) {
@@ -110,17 +82,7 @@ absl::StatusOr<Published> AdminMessages::Publish(const mqtt::Message::Init& mess
   const auto order = std::make_shared<PublishOrder>();
   order->messages = {mqtt::Message::Make(message)};
   RETURN_IF_ERROR(Run(broker, order));
-  return Published{order->sent.front()->matched};
-}
-
-absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {
-  ASSIGN_OR_RETURN(const auto broker, node_.serving());
-  const auto order = std::make_shared<PublishOrder>();
-  for (const std::string& topic : topics) {
-    order->messages.push_back(
-        mqtt::Message::Make({.topic = topic, .qos = Qos::kAtLeastOnce, .retain = true}));
-  }
-  return Run(broker, order);
+  return ops::Published{.no_subscriber = !order->sent.front()->matched};
 }
 
 absl::Status AdminMessages::Keep(const mqtt::Message::Init& message) {

@@ -1,12 +1,7 @@
-// Messages as the admin API sees them.
+// Publishes for the admin API, by way of a shard.
 //
-// Purpose: reads retained messages, publishes and removes by way of a shard. Thread: any of the
-// admin API's. Limits: kReadMs for a page; a slow disk makes it short. Errors: as Messages
-// has them.
+// Thread: any of the admin API's. Errors: as Messages has them.
 #pragma once
-
-#include <string>
-#include <vector>
 
 #include "broker/admin/backend/broker_source.h"
 #include "broker/admin/messages/messages.h"
@@ -15,14 +10,9 @@ namespace skein::admin {
 
 class AdminMessages final : public Messages {
  public:
-  static constexpr TimeMs kReadMs = 1'000;
-
   explicit AdminMessages(BrokerSource* node) : node_(*node) {}
 
-  absl::StatusOr<RetainedPage> Retained(const std::string& filter, const std::string& after,
-                                        size_t limit) override;
-  absl::StatusOr<Published> Publish(const mqtt::Message::Init& message) override;
-  absl::Status Remove(const std::vector<std::string>& topics) override;
+  absl::StatusOr<ops::Published> Publish(const mqtt::Message::Init& message) override;
 
   // Retains on all nodes what the broker keeps for itself; durable here on return.
   absl::Status Keep(const mqtt::Message::Init& message);

@@ -1,15 +1,15 @@
 #include "broker/admin/definitions/definition_rollout.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
-#include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "broker/access/users/directory.h"
 #include "broker/admin/clients/clients.h"
 #include "broker/admin/cluster/node.h"
+#include "broker/admin/operations/stored.h"
+#include "broker/admin/stored/stored_messages.h"
 #include "broker/server/definitions/keeper.h"
 #include "broker/server/definitions/merge.h"
 #include "broker/session/connector_ids.h"
@@ -23,14 +23,6 @@ using definitions::Entry;
 constexpr int kRolloutPollMs = 20;
 constexpr int kPeersShardsMs = 2'000;
 
-Request RequestToNodes(const char* method, std::string path, int patience_ms) {
-  Request request;
-  request.method = method;
-  request.path = std::move(path);
-  request.patience_ms = patience_ms;
-  return request;
-}
-
 // Of its queue, and of its dead letters.
 std::vector<std::string> SessionIdsOf(const Entry& entry) {
   const std::string id =
@@ -40,54 +32,52 @@ std::vector<std::string> SessionIdsOf(const Entry& entry) {
 }
 
 // Only the members that are online.
-std::vector<std::string> SilentMembers(const ApiOptions& api, Parts parts) {
-  AddFailures(&parts);
-  const absl::StatusOr<ClusterStatus> view = api.node->Cluster();
-  if (!view.ok()) return parts.silent;
-  for (const ClusterMember& member : view->members) {
-    if (member.state == "offline" && !member.self) std::erase(parts.silent, member.node);
+ops::Texts SilentMembers(const ApiOptions& api, ops::Texts silent) {
+  const absl::StatusOr<ops::Cluster> view = api.node->Cluster();
+  if (!view.ok()) return silent;
+  for (const ops::Member& member : view->members) {
+    if (member.state == "offline" && !member.self) std::erase(silent, member.node);
   }
-  return parts.silent;
+  return silent;
 }
 
 // Returns NotFound if no node has the session.
 absl::StatusOr<uint64_t> CountMessages(const ApiOptions& api, const std::string& client_id) {
-  const absl::StatusOr<ClientQueue> here = api.clients->Queue(client_id, 1, /*after=*/0);
+  const absl::StatusOr<QueueBatch> here = api.stored->ReadQueue(client_id, {}, 1);
   if (here.ok()) return here->total;
   if (!absl::IsNotFound(here.status())) return here.status();
-  const std::string segment = absl::StrReplaceAll(client_id, {{"/", "%2F"}});
-  Request request = RequestToNodes("GET", "/api/v1/clients/" + segment + "/queue", kLongPatienceMs);
-  request.query.emplace("limit", "1");
-  Parts parts = Gather(request, api.peers, api.node_name(), Fail(here.status()));
-  for (const Part& part : parts.parts) {
-    if (part.status == 200) return CountOf(*part.json, "total");
+  ops::ListQueuedMessages::Parameters query;
+  query.client_id = client_id;
+  query.limit = 1;
+  const auto others =
+      AskNodes<ops::ListQueuedMessages>(api.peers, {.patience_ms = kLongPatienceMs}, query);
+  for (const auto& each : others.answers) {
+    if (each.value) return each.value->total;
   }
-  parts.parts.clear();
-  if (SilentMembers(api, parts).empty()) return here.status();
+  if (SilentMembers(api, others.silent).empty()) return here.status();
   return absl::UnavailableError("a node does not say what is queued; try again, or use --force");
 }
 
 Lagging FindLagging(const ApiOptions& api, catalog::Revision revision,
                     const std::vector<definitions::Step>& steps) {
-  const Parts parts = GatherProgress(api);
-  Lagging lagging{SilentMembers(api, parts), {}};
-  std::set<Json> subscribed;
-  for (const Part& part : parts.parts) {
-    if (part.status != 200) continue;
-    if (CountOf(*part.json, "revision") < revision) lagging.nodes.push_back(part.node);
-    for (const Json& name : part.json->value("subscribed", Json::array()))
-      subscribed.insert(name);
+  const PartsFor<ops::ListDefinitions> parts = GatherProgress(api);
+  Lagging lagging{SilentMembers(api, parts.silent), {}};
+  std::set<std::string> subscribed;
+  for (const auto& each : parts.answers) {
+    if (!each.value) continue;
+    if (each.value->revision < revision) lagging.nodes.push_back(each.node);
+    subscribed.insert(each.value->subscribed.begin(), each.value->subscribed.end());
     for (const definitions::Step& step : steps) {
-      const std::string key = step.entry().key();
-      const std::string error = StringOf(part.json->value("errors", Json()), key.c_str());
-      if (!error.empty())
-        lagging.errors.push_back(absl::StrCat(key, " on ", part.node, ": ", error));
+      const auto error = each.value->errors.find(step.entry().key());
+      if (error != each.value->errors.end())
+        lagging.errors.push_back(
+            absl::StrCat(error->first, " on ", each.node, ": ", error->second));
     }
   }
   for (const definitions::Step& step : steps) {
     if (!step.after || !step.after->has_sessions()) continue;
     const bool acts = step.after->kind == "connectors"
-                          ? subscribed.contains(Json(step.after->name))
+                          ? subscribed.contains(step.after->name)
                           : step.before || !lagging.nodes.empty() ||
                                 CountMessages(api, SessionIdsOf(*step.after).front()).ok();
     if (!acts) lagging.definitions.push_back(step.after->key());
@@ -99,31 +89,31 @@ Lagging FindLagging(const ApiOptions& api, catalog::Revision revision,
 bool EndSessionsEverywhere(const ApiOptions& api, const Entry& entry) {
   const auto all_served = [&api] { return api.node->CountUnserved().value_or(1) == 0; };
   if (!all_served()) return false;
-  const Request request =
-      RequestToNodes("DELETE", absl::StrCat(kDefinitionsPath, "/", entry.key()), kLongPatienceMs);
-  const Parts parts =
-      Gather(request, api.peers, api.node_name(), EndSessionsHere(api, entry.key()));
-  return SilentMembers(api, parts).empty() && all_served();
+  const bool ended_here = EndSessionsHere(api, entry.key()).has_value();
+  auto others = AskNodes<ops::EndDefinitionSessions>(api.peers, {.patience_ms = kLongPatienceMs},
+                                                     {entry.kind, entry.name});
+  others.CountFailuresAsSilent();
+  return ended_here && SilentMembers(api, others.silent).empty() && all_served();
 }
 
 }  // namespace
 
-Response ProgressOfNode(const ApiOptions& api) {
+ops::ListDefinitions::Part ProgressOfNode(const ApiOptions& api) {
   // First, because a connector that is listed afterwards belongs to this revision or a later one.
   const definitions::Progress progress = api.definitions->progress();
-  Json subscribed = Json::array();
+  ops::ListDefinitions::Part part{progress.applied, progress.on_shards, progress.flaws};
   for (const connectors::Status& status : api.connectors->List()) {
-    if (status.subscribed) subscribed.push_back(status.name);
+    if (status.subscribed) part.subscribed.push_back(status.name);
   }
-  return Ok({{"revision", progress.applied},
-             {"on_shards", progress.on_shards},
-             {"errors", progress.flaws},
-             {"subscribed", subscribed}});
+  return part;
 }
 
-Parts GatherProgress(const ApiOptions& api) {
-  return Gather(RequestToNodes("GET", kDefinitionsPath, kShortPatienceMs), api.peers,
-                api.node_name(), ProgressOfNode(api));
+PartsFor<ops::ListDefinitions> GatherProgress(const ApiOptions& api) {
+  const Request request = ops::RequestOf<ops::ListDefinitions>();
+  auto parts =
+      GatherParts<ops::ListDefinitions>(api, {request}, ProgressOfNode(api), kShortPatienceMs);
+  parts.CountFailuresAsSilent();
+  return parts;
 }
 
 Lagging AwaitRollout(const ApiOptions& api, catalog::Revision revision,
@@ -137,10 +127,12 @@ Lagging AwaitRollout(const ApiOptions& api, catalog::Revision revision,
 
 void AwaitPeersShards(Peers* peers, catalog::Revision revision) {
   const auto lags = [revision](const PeerAnswer& each) {
-    return CountOf(Json::parse(each.response.body, nullptr, false), "on_shards") < revision;
+    const auto part = ops::Decode<ops::ListDefinitions::Part>(each.response.body);
+    return (part.ok() ? part->on_shards : 0) < revision;
   };
   const absl::Time until = absl::Now() + absl::Milliseconds(kPeersShardsMs);
-  const Request request = RequestToNodes("GET", kDefinitionsPath, kShortPatienceMs);
+  Request request = ops::RequestOf<ops::ListDefinitions>();
+  request.patience_ms = kShortPatienceMs;
   while (std::ranges::any_of(peers->Ask(request).answers, lags) && absl::Now() < until)
     absl::SleepFor(absl::Milliseconds(kRolloutPollMs));
 }
@@ -156,19 +148,20 @@ absl::StatusOr<uint64_t> CountBacklog(const ApiOptions& api, const Entry& entry)
 }
 
 // The asking node may be late: the name can be in use again, by the catalog or by the files.
-Response EndSessionsHere(const ApiOptions& api, const std::string& key) {
+Result<ops::EndDefinitionSessions::Answer> EndSessionsHere(const ApiOptions& api,
+                                                           const std::string& key) {
   const std::vector<Entry> entries = definitions::EntriesOf(api.users->catalog().table());
   const auto entry = std::ranges::find(entries, key, &Entry::key);
   if (entry == entries.end() || !entry->deleted ||
       api.definitions->progress().applied < entry->revision)
     return Fail(409, "this node has not stopped it");
   if (definitions::KeysOfDefinitions(*api.definitions->files()).contains(key))
-    return Ok({{"deleted", false}});
+    return ops::EndDefinitionSessions::Answer{false};
   for (const std::string& id : SessionIdsOf(*entry)) {
     const absl::Status ended = api.clients->EndSession(id);
     if (!ended.ok() && !absl::IsNotFound(ended)) return Fail(ended);
   }
-  return Ok({{"deleted", true}});
+  return ops::EndDefinitionSessions::Answer{true};
 }
 
 void FinishDeletions(const ApiOptions& api) {

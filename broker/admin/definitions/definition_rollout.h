@@ -11,17 +11,16 @@
 #include <vector>
 
 #include "broker/admin/api.h"
-#include "broker/admin/gather.h"
+#include "broker/admin/operations/definitions.h"
 #include "broker/server/definitions/changes.h"
 
 namespace skein::admin {
 
-inline constexpr const char* kDefinitionsPath = "/api/v1/definitions";
 inline constexpr int kRolloutMs = 8'000;
 
-// This node's answer to another node's GET of kDefinitionsPath.
-Response ProgressOfNode(const ApiOptions& api);
-Parts GatherProgress(const ApiOptions& api);
+ops::ListDefinitions::Part ProgressOfNode(const ApiOptions& api);
+// A node that refuses, as an older release does, is silent.
+PartsFor<ops::ListDefinitions> GatherProgress(const ApiOptions& api);
 
 // Returns the nodes, connectors and queues that are still waited for after kRolloutMs.
 struct Lagging {
@@ -40,8 +39,8 @@ void AwaitPeersShards(Peers* peers, catalog::Revision revision);
 // Returns the messages and dead letters of a connector or a queue, wherever they are.
 absl::StatusOr<uint64_t> CountBacklog(const ApiOptions& api, const definitions::Entry& entry);
 
-// This node's answer to another node's DELETE of a definition.
-Response EndSessionsHere(const ApiOptions& api, const std::string& key);
+Result<ops::EndDefinitionSessions::Answer> EndSessionsHere(const ApiOptions& api,
+                                                           const std::string& key);
 // Ends the sessions of the deleted entries, and frees their names. The rest stays for a later call.
 void FinishDeletions(const ApiOptions& api);
 

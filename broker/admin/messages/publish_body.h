@@ -1,14 +1,14 @@
 // The body of POST /api/v1/publish as a message.
 //
-// Purpose: reads the fields, refuses what a client could not send, and turns the MQTT 5 properties
-// into what a message carries. Thread: pure. Errors: InvalidArgument says which field is wrong and
-// what is allowed.
+// Purpose: refuses what a client could not send, and turns the MQTT 5 properties into what a
+// message carries. Thread: pure. Errors: InvalidArgument says which field is wrong and what is
+// allowed.
 #pragma once
 
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "broker/admin/answers.h"
+#include "broker/admin/operations/connectors.h"
 #include "broker/mqtt/message.h"
 
 namespace skein::admin {
@@ -26,6 +26,15 @@ struct PublishBody {
 };
 
 // any_topic: the broker's own, too; for a message that is not published.
-absl::StatusOr<PublishBody> ReadPublish(const Json& body, bool any_topic = false);
+absl::StatusOr<PublishBody> ReadPublish(const ops::Publish& body, bool any_topic = false);
+// The same for a message that is only tried, with its publisher.
+absl::StatusOr<mqtt::MessagePtr> ReadTrialMessage(const ops::TrialMessage& body);
+
+// Returns the body with all its fields, declared or not.
+absl::StatusOr<ops::Any> ReadFreeFormBody(const Request& request);
+// Refuses a field of the request's body that `declared` lacks.
+absl::Status CheckFieldNames(const ops::Type& declared, const Request& request);
+// Refuses a text that is no MQTT string. `field` names it in the error.
+absl::Status CheckTrialText(std::string_view field, const std::string& text);
 
 }  // namespace skein::admin

@@ -1,0 +1,80 @@
+#include "broker/admin/connectors/sql_trials.h"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/admin/api.h"
+#include "broker/admin/messages/publish_body.h"
+#include "broker/admin/traces/traces.h"
+#include "broker/base/base64.h"
+#include "broker/connectors/rule.h"
+#include "broker/mqtt/utf8.h"
+#include "broker/rules/checks.h"
+
+namespace skein::admin {
+namespace {
+
+ops::SqlTrial SqlTrialOf(const char* result, const absl::Status& status, ops::Texts warnings,
+                         const rules::FieldNotes& notes = {}) {
+  warnings.insert(warnings.end(), notes.mistyped.begin(), notes.mistyped.end());
+  return {.result = result,
+          .error = ops::OrNull(std::string(status.message())),
+          .warnings = std::move(warnings),
+          .missing_fields = ops::Texts(notes.missing.begin(), notes.missing.end())};
+}
+
+Result<ops::SqlTrial> TryRule(const ApiOptions& api, const Call<ops::TryRule>& call) {
+  const ops::SqlTrialRequest& body = call.body;
+  RETURN_IF_ERROR(CheckTrialText("select", body.select));
+  RETURN_IF_ERROR(CheckTrialText("require", body.require));
+  if (body.select.empty() == body.require.empty())
+    return Fail(400, "select, require: exactly one of them is needed");
+  connectors::Spec spec;
+  spec.select = body.select;
+  for (const ops::Json& filter : body.publish_to.json()) {
+    if (!filter.is_string()) return Fail(400, "publish_to: a list of topic filters");
+    spec.type = connectors::Type::kRepublish;
+    spec.publish_to.push_back(filter.get<std::string>());
+  }
+  RETURN_IF_ERROR(CheckFieldNames(ops::TypeOf<ops::SqlTrialRequest>(), call.request));
+  ASSIGN_OR_RETURN(mqtt::MessagePtr message, ReadTrialMessage(body));
+  message = message->ReceivedAt(api.traces->Now());
+  return body.require.empty() ? TrySelect(spec, message) : TryCondition(body.require, *message);
+}
+
+}  // namespace
+
+ops::SqlTrial TryCondition(const std::string& sql, const mqtt::Message& message) {
+  rules::Query condition(rules::Query::Kind::kCondition, sql);
+  if (!condition.status().ok())
+    return SqlTrialOf("invalid", condition.status(), condition.Warnings());
+  const absl::Status met =
+      rules::Require(&condition, {message.ToInit(), message.origin(), {}, /*names_missing=*/true});
+  return SqlTrialOf(met.ok() ? "passed" : "failed", met, condition.Warnings(), condition.notes());
+}
+
+ops::SqlTrial TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& message) {
+  connectors::Rule rule(spec, /*names_missing=*/true);
+  if (const absl::Status valid = rule.Check(); !valid.ok())
+    return SqlTrialOf("invalid", valid, rule.Warnings());
+  rules::FieldNotes notes;
+  const absl::StatusOr<connectors::Batch> rows =
+      rule.Apply({.message = message, .id_salt = 1}, &notes);
+  ops::SqlTrial trial =
+      SqlTrialOf(rows.ok() ? "rows" : "dead", rows.status(), rule.Warnings(), notes);
+  if (!rows.ok()) return trial;
+  for (const connectors::Delivery& row : *rows) {
+    const std::string_view payload = row.message->payload();
+    trial.rows.push_back({.topic = std::string(row.message->topic()),
+                          .qos = static_cast<uint8_t>(std::min(row.message->qos(), spec.qos)),
+                          .retain = row.message->retain(),
+                          .payload_base64 = Base64(payload)});
+    if (mqtt::IsUtf8(payload)) trial.rows.back().payload = std::string(payload);
+  }
+  return trial;
+}
+
+void AddRuleRoutes(const ApiOptions& api, Router* router) {
+  router->Add<ops::TryRule>(&api, TryRule);
+}
+
+}  // namespace skein::admin

@@ -1,0 +1,23 @@
+// Publishes a message for an operator. Thread: any of the API's.
+#include "broker/admin/api.h"
+#include "broker/admin/messages/messages.h"
+#include "broker/admin/messages/publish_body.h"
+
+namespace skein::admin {
+namespace {
+
+Result<ops::Published> PublishMessage(const ApiOptions& api,
+                                      const Call<ops::PublishMessage>& call) {
+  RETURN_IF_ERROR(CheckFieldNames(ops::TypeOf<ops::Publish>(), call.request));
+  ASSIGN_OR_RETURN(const PublishBody publish, ReadPublish(call.body));
+  ASSIGN_OR_RETURN(const ops::Published published, api.messages->Publish(publish.init()));
+  return published;
+}
+
+}  // namespace
+
+void AddMessageRoutes(const ApiOptions& api, Router* router) {
+  router->Add<ops::PublishMessage>(&api, PublishMessage);
+}
+
+}  // namespace skein::admin
