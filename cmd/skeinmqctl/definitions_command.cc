@@ -4,22 +4,18 @@
 #include <iostream>
 #include <iterator>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "broker/base/json_text.h"
+#include "broker/admin/operations/definitions.h"
 #include "broker/base/read_file.h"
 #include "broker/server/config/definition_rules.h"
-#include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/differences.h"
-#include "cmd/skeinmqctl/json.h"
+#include "cmd/skeinmqctl/node_commands.h"
+#include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
 namespace {
-
-constexpr const char* kDefinitions = "/api/v1/definitions";
 
 struct DefinitionOptions {
   std::string file;
@@ -30,61 +26,31 @@ struct DefinitionOptions {
   bool force = false;
 };
 
-struct DefinitionVerb {
-  const char* name;
-  const char* help;
-  const char* method;
-  const char* path;  // below the definition's
-  const char* done;
-};
+using AnsweredChanges = std::optional<Answered<ops::DefinitionChanges>>;
 
-constexpr DefinitionVerb kDefinitionVerbs[] = {
-    {"pause", "Stop it from acting; a connector or a queue goes on collecting", "POST", "/pause",
-     "paused"},
-    {"resume", "Let it act again", "POST", "/resume", "resumed"},
-    {"delete", "Remove it, with its backlog and dead letters", "DELETE", "", ""}};
-
-HttpRequest ChangeRequest(const char* method, std::string path, const DefinitionOptions& options) {
-  HttpRequest request{method, std::move(path)};
-  if (!options.owner.empty()) request.query.emplace_back("owner", options.owner);
-  if (options.prune) request.query.emplace_back("prune", "true");
-  if (options.force) request.query.emplace_back("force", "true");
-  return request;
-}
-
-// Returns nothing if the node has refused.
-std::optional<nlohmann::json> AskForChanges(AskedNode& node, const HttpRequest& request,
-                                            bool with_lines) {
-  const auto ordered = node.AskJson(request);
-  if (!ordered) return std::nullopt;
-  nlohmann::json answer(*ordered);
-  if (ListOf(answer, "changes") == nullptr) {
-    node.NotUnderstood();
-    return std::nullopt;
-  }
-  for (const nlohmann::json& warning : answer.value("warnings", nlohmann::json::array()))
-    node.err << "skeinmqctl: warning: " << EscapeControls(TextOf({{"text", warning}}, "text"))
-             << "\n";
+void PrintChanges(AskedNode& node, const Answered<ops::DefinitionChanges>& answer,
+                  bool with_lines) {
+  for (const std::string& warning : answer.warnings)
+    node.Warn(EscapeControls(warning));
   if (node.json) {
-    node.out << JsonLine(*ordered);
-    return answer;
+    node.out << answer.http.body;
+    return;
   }
-  for (const nlohmann::json& change : answer["changes"]) {
-    node.out << TextOf(change, "action") << " " << TextOf(change, "kind") << "/"
-             << TextOf(change, "name") << "\n";
-    if (with_lines)
-      PrintLineDiff(RawTextOf(change, "before"), RawTextOf(change, "after"), node.out);
+  for (const ops::DefinitionChange& change : answer.changes) {
+    node.out << CellOf(change.action) << " " << CellOf(change.kind) << "/" << CellOf(change.name)
+             << "\n";
+    if (with_lines) PrintLineDiff(change.before.value_or(""), change.after.value_or(""), node.out);
   }
-  return answer;
 }
 
-int CommitChanges(AskedNode& node, const HttpRequest& request, const char* if_none) {
-  const std::optional<nlohmann::json> answer = AskForChanges(node, request, /*with_lines=*/false);
+// Returns the exit code.
+int ReportCommit(AskedNode& node, const AnsweredChanges& answer, const char* if_none) {
   if (!answer) return node.code;
-  if (!node.json && answer->at("changes").empty()) node.out << if_none << "\n";
-  for (const char* const list : {"silent_nodes", "pending"}) {
-    if (answer->contains(list) && !answer->at(list).empty())
-      return node.Fail("the change is stored, but still waits for " + TextOf(*answer, list) +
+  PrintChanges(node, *answer, /*with_lines=*/false);
+  if (!node.json && answer->changes.empty()) node.out << if_none << "\n";
+  for (const std::optional<ops::Texts>& awaited : {answer->silent_nodes, answer->pending}) {
+    if (awaited && !awaited->empty())
+      return node.Fail("the change is stored, but still waits for " + CellOf(awaited) +
                        "; see `skeinmqctl definitions list`");
   }
   return kExitOk;
@@ -95,76 +61,95 @@ int SendDocument(AskedNode& node, const DefinitionOptions& options, bool dry_run
   const absl::StatusOr<std::string> text =
       piped ? std::string(std::istreambuf_iterator<char>(std::cin), {}) : ReadText(options.file);
   if (!text.ok()) return node.Fail(std::string(text.status().message()), kExitUsage);
-  HttpRequest request = ChangeRequest("POST", "/api/v1/definition-changes", options);
-  request.body =
-      JsonText(nlohmann::json{{"document", *text}, {"source", piped ? "stdin" : options.file}});
-  if (!dry_run) return CommitChanges(node, request, "no changes");
-  request.query.emplace_back("dry_run", "true");
-  const std::optional<nlohmann::json> answer = AskForChanges(node, request, /*with_lines=*/true);
+  const AnsweredChanges answer = node.Ask<ops::ChangeDefinitions>(
+      {.parameters = {{options.owner, options.force}, dry_run, options.prune},
+       .body = {*text, ops::ToAny(piped ? "stdin" : options.file)}});
+  if (!dry_run) return ReportCommit(node, answer, "no changes");
   if (!answer) return node.code;
-  return answer->at("changes").empty() ? kExitOk : kExitProblem;
+  PrintChanges(node, *answer, /*with_lines=*/true);
+  return answer->changes.empty() ? kExitOk : kExitProblem;
 }
 
 int ListDefinitions(AskedNode& node) {
-  return node.Show({"GET", kDefinitions}, [&node](const nlohmann::json& answer) {
-    const nlohmann::json* const rows = ListOf(answer, "definitions");
-    if (rows == nullptr) return false;
-    PrintTable({{"KIND", "kind"},
-                {"NAME", "name"},
-                {"SOURCE", "source"},
-                {"STATE", "state"},
-                {"OWNER", "owner"},
-                {"REVISION", "revision"}},
-               *rows, node.out);
-    for (const nlohmann::json& row : *rows) {
-      for (const nlohmann::json& each : row.value("errors", nlohmann::json::array()))
-        Fail(TextOf(row, "name") + " on " + TextOf(each, "node") + ": " + TextOf(each, "error"),
-             node.err);
+  using Row = ops::Definition;
+  return node.Show<ops::ListDefinitions>({}, [&node](const ops::Definitions& answer) {
+    PrintTable(answer.definitions,
+               {{"KIND", &Row::kind},
+                {"NAME", &Row::name},
+                {"SOURCE", &Row::source},
+                {"STATE", &Row::state},
+                {"OWNER", &Row::owner},
+                {"REVISION", &Row::revision}},
+               node.out);
+    for (const Row& row : answer.definitions) {
+      for (const ops::DefinitionError& each : row.errors)
+        Fail(row.name + " on " + each.node + ": " + EscapeControls(each.error), node.err);
     }
-    for (const nlohmann::json& each : answer.value("nodes", nlohmann::json::array())) {
-      if (each.value("revision", nlohmann::json()) < answer.value("revision", nlohmann::json()))
-        Fail("node " + TextOf(each, "node") + " has not applied the last change yet", node.err);
+    for (const ops::DefinitionsOfNode& each : answer.nodes) {
+      if (each.revision < answer.revision)
+        Fail("node " + each.node + " has not applied the last change yet", node.err);
     }
-    TellSilent(answer, node.err);
-    return true;
+    node.TellSilent(answer.silent_nodes);
   });
 }
 
 // The entries of a kind follow each other.
 int ExportDefinitions(AskedNode& node, const std::string& owner) {
-  return node.Show({"GET", kDefinitions}, [&](const nlohmann::json& answer) {
-    const nlohmann::json* const rows = ListOf(answer, "definitions");
-    if (rows == nullptr) return false;
+  return node.Show<ops::ListDefinitions>({}, [&](const ops::Definitions& answer) {
     std::string kind;
-    for (const nlohmann::json& row : *rows) {
-      const std::string yaml = RawTextOf(row, "yaml");
-      if (yaml.empty() || (!owner.empty() && RawTextOf(row, "owner") != owner)) continue;
-      if (kind != TextOf(row, "kind")) node.out << TextOf(row, "kind") << ":\n";
-      kind = TextOf(row, "kind");
-      node.out << EscapeControlsInLines(yaml);
+    for (const ops::Definition& row : answer.definitions) {
+      if (!row.yaml || (!owner.empty() && row.owner.value_or("") != owner)) continue;
+      if (std::exchange(kind, row.kind) != row.kind) node.out << CellOf(kind) << ":\n";
+      node.out << EscapeControlsInLines(*row.yaml);
     }
     if (kind.empty()) node.out << "{}\n";
-    return true;
   });
 }
 
 // A name has two rows if a file shadows a stored definition.
 int ShowDefinition(AskedNode& node, const DefinitionOptions& options) {
-  auto answer = node.AskJson({"GET", kDefinitions});
+  const auto answer = node.Ask<ops::ListDefinitions>();
   if (!answer) return node.code;
   bool found = false;
-  for (const nlohmann::ordered_json& each : (*answer)["definitions"]) {
-    nlohmann::json row(each);
-    if (RawTextOf(row, "kind") != options.kind || RawTextOf(row, "name") != options.name) continue;
+  for (const ops::Definition& row : answer->definitions) {
+    if (row.kind != options.kind || row.name != options.name) continue;
     found = true;
-    const std::string yaml = RawTextOf(row, "yaml");
-    row.erase("yaml");
-    if (!node.json) PrintFields(row, node.out);
-    node.out << (node.json ? JsonLine(each) : "\n" + EscapeControlsInLines(yaml));
+    if (node.json) {
+      node.out << EscapeControlsInJson(ops::Encode(row));
+      continue;
+    }
+    PrintFieldsOf<ops::DefinitionHead>(row, node.out);
+    node.out << "\n" << EscapeControlsInLines(row.yaml.value_or(""));
   }
   if (found) return kExitOk;
   return node.Fail("there is no definition " + options.kind + "/" + options.name, kExitRefused);
 }
+
+int PauseDefinition(AskedNode& node, const DefinitionOptions& options) {
+  const auto answer = node.Ask<ops::PauseDefinition>({{options.kind, options.name}});
+  return ReportCommit(node, answer, "paused");
+}
+
+int ResumeDefinition(AskedNode& node, const DefinitionOptions& options) {
+  const auto answer = node.Ask<ops::ResumeDefinition>({{options.kind, options.name}});
+  return ReportCommit(node, answer, "resumed");
+}
+
+int DeleteDefinition(AskedNode& node, const DefinitionOptions& options) {
+  const ops::OfOwnedDefinition which{{options.kind, options.name}, {options.owner, options.force}};
+  return ReportCommit(node, node.Ask<ops::DeleteDefinition>({which}), "");
+}
+
+struct DefinitionVerb {
+  const char* name;
+  const char* help;
+  int (*run)(AskedNode& node, const DefinitionOptions& options);
+};
+
+constexpr DefinitionVerb kDefinitionVerbs[] = {
+    {"pause", "Stop it from acting; a connector or a queue goes on collecting", PauseDefinition},
+    {"resume", "Let it act again", ResumeDefinition},
+    {"delete", "Remove it, with its backlog and dead letters", DeleteDefinition}};
 
 // Asks for the kind too, unless `options` has one.
 void AddDefinitionName(CLI::App* command, DefinitionOptions* options) {
@@ -229,9 +214,8 @@ void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kin
     CLI::App* const command = commands->Add(group, verb.name, verb.help, [=](AskedNode& node) {
       const auto name = find == nullptr ? options->name : find(node, options->name);
       if (!name) return node.code;
-      const std::string path =
-          absl::StrCat(kDefinitions, "/", options->kind, "/", EscapeSegment(*name), verb.path);
-      return CommitChanges(node, ChangeRequest(verb.method, path, *options), verb.done);
+      options->name = *name;
+      return verb.run(node, *options);
     });
     AddDefinitionName(command, options.get());
     if (std::string_view(verb.name) == "delete") AddOwnerOptions(command, options.get());

@@ -1,12 +1,12 @@
 #include "cmd/skeinmqctl/live_messages.h"
 
 #include <chrono>
-#include <nlohmann/json.hpp>
 #include <ostream>
 #include <thread>
 
 #include "absl/strings/escaping.h"
-#include "cmd/skeinmqctl/admin_command.h"
+#include "absl/strings/str_cat.h"
+#include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 
@@ -14,41 +14,39 @@ bool LiveMessages::Begin() {
   return Poll().has_value();
 }
 
-std::optional<nlohmann::json> LiveMessages::Poll() {
-  const auto answer = AskServer(
-      node_.server, {"GET", "/api/v1/messages", {{"filter", filter_}, {"after", after_}}});
+std::optional<std::vector<ops::LiveMessage>> LiveMessages::Poll() {
+  const absl::StatusOr<HttpAnswer> answer = node_.Try<ops::FollowMessages>({{filter_, after_}});
   if (!answer.ok()) {
     node_.Fail(answer.status());
   } else if (answer->status == 404) {
     node_.Fail(
         "this node's release cannot follow messages; ask a node that is upgraded (--server)");
   } else if (answer->status == 503 && !after_.empty()) {
-    return std::make_optional(nlohmann::json::array());  // the nodes keep the messages meanwhile
+    return std::vector<ops::LiveMessage>();  // the nodes keep the messages meanwhile
   } else if (answer->status != 200) {
     node_.Refuse(*answer);
-  } else if (auto json = nlohmann::json::parse(answer->body, nullptr, false);
-             ListOf(json, "messages") != nullptr) {
-    after_ = RawTextOf(json, "last");
-    ReportGaps(json);
-    return std::make_optional(std::move(json["messages"]));
+  } else if (auto page = ops::Decode<ops::LiveMessages>(answer->body); page.ok()) {
+    after_ = page->last;
+    ReportGaps(*page);
+    return std::move(page->messages);
   } else {
-    node_.NotUnderstood();
+    node_.NotUnderstood(page.status());
   }
   return std::nullopt;
 }
 
-void LiveMessages::ReportGaps(const nlohmann::json& answer) {
-  if (const std::string lost = TextOf(answer, "lost"); lost != "0") {
+void LiveMessages::ReportGaps(const ops::LiveMessages& answer) {
+  if (answer.lost > 0) {
     has_gaps_ = true;
-    node_.Warn(lost + " messages are missing here: they came faster than they were read");
+    node_.Warn(absl::StrCat(answer.lost,
+                            " messages are missing here: they came faster than they were read"));
   }
-  if (const std::string nodes = TextOf(answer, "interrupted_nodes"); nodes != "[]") {
+  if (!answer.interrupted_nodes.empty()) {
     has_gaps_ = true;
-    node_.Warn("messages may be missing here: the nodes " + nodes +
+    node_.Warn("messages may be missing here: the nodes " + CellOf(answer.interrupted_nodes) +
                " were not followed for a while");
   }
-  const std::string silent = TextOf(answer, "silent_nodes");
-  if (std::exchange(silent_, silent) != silent) TellSilent(answer, node_.err);
+  if (std::exchange(silent_, answer.silent_nodes) != answer.silent_nodes) node_.TellSilent(silent_);
 }
 
 LiveMessages::End LiveMessages::Follow(std::optional<uint32_t> seconds, const Reader& more) {
@@ -58,11 +56,11 @@ LiveMessages::End LiveMessages::Follow(std::optional<uint32_t> seconds, const Re
   for (;;) {
     const bool last =
         seconds && std::chrono::steady_clock::now() - start >= std::chrono::seconds(*seconds);
-    const std::optional<nlohmann::json> messages = Poll();
+    const auto messages = Poll();
     if (!messages) return End::kFailed;
-    for (const nlohmann::json& message : *messages) {
+    for (const ops::LiveMessage& message : *messages) {
       std::string payload;
-      absl::Base64Unescape(RawTextOf(message, "payload_base64"), &payload);
+      absl::Base64Unescape(message.payload_base64, &payload);
       if (!more(message, payload)) return End::kDone;
     }
     if (!node_.out.flush()) {

@@ -6,11 +6,12 @@
 
 #include <cstdint>
 #include <functional>
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "broker/admin/operations/messages.h"
 #include "cmd/skeinmqctl/ask.h"
 
 namespace skein::ctl {
@@ -24,26 +25,26 @@ class LiveMessages {
 
   enum class End : uint8_t { kDone, kTimeout, kFailed };  // kFailed: the node's `code` is set
   // Gives each message since Begin() to more(), until that returns false.
-  using Reader = std::function<bool(const nlohmann::json& message, const std::string& payload)>;
+  using Reader = std::function<bool(const ops::LiveMessage& message, const std::string& payload)>;
   End Follow(std::optional<uint32_t> seconds, const Reader& more);
 
   // Messages were lost, or a node is silent now.
-  bool incomplete() const { return has_gaps_ || silent_ != "[]"; }
+  bool incomplete() const { return has_gaps_ || !silent_.empty(); }
 
  private:
   // Returns the new messages, or nothing if the node's `code` is set.
-  std::optional<nlohmann::json> Poll();
-  void ReportGaps(const nlohmann::json& answer);
+  std::optional<std::vector<ops::LiveMessage>> Poll();
+  void ReportGaps(const ops::LiveMessages& answer);
 
   AskedNode& node_;
   const std::string filter_;
   std::string after_;
-  std::string silent_ = "[]";  // as last reported
+  ops::Texts silent_;  // as last reported
   bool has_gaps_ = false;
 };
 
-// Publishes the body of a POST /api/v1/publish, and prints its receipts. Returns kExitOk if each
+// Publishes the message, and prints its receipts. Returns kExitOk if each
 // receiver that gives receipts has acknowledged the message in time.
-int PublishAndWait(AskedNode& node, nlohmann::json body, uint32_t seconds);
+int PublishAndWait(AskedNode& node, ops::Publish message, uint32_t seconds);
 
 }  // namespace skein::ctl

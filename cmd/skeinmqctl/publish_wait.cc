@@ -2,20 +2,18 @@
 //
 // Purpose: asks `explain` which receipts to expect, marks the message with random Correlation Data,
 // and picks its receipts from those of the cluster. Limits: kMostAwaited subscriptions.
-#include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/base/json_text.h"
+#include "broker/admin/operations/traces.h"
 #include "broker/base/random.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/receipts/receipt.h"
-#include "cmd/skeinmqctl/admin_command.h"
-#include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/live_messages.h"
+#include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 namespace {
@@ -25,83 +23,89 @@ constexpr size_t kMostAwaited = 1'000;
 // "client ID" or "group $share/NAME/FILTER".
 using Awaited = std::set<std::string>;
 
-// row: a receiver of `explain`, or a receipt.
-std::string ReceiverName(const SelectedTenant& tenant, const nlohmann::json& row) {
-  if (!RawTextOf(row, "group").empty()) return "group " + TextOf(row, "group");
-  if (RawTextOf(row, "share").empty()) return "client " + TextOf(tenant.Shown(row), "client_id");
-  return "group $share/" + TextOf(row, "share") + "/" + TextOf(row, "filter");
+// What this command reads of a receipt's payload. Each field may be missing.
+struct ReceiptFields {
+  SKEIN_REQUEST(ReceiptFields);
+  SKEIN_FIELD(std::string, id);
+  SKEIN_FIELD(std::string, outcome);
+  SKEIN_FIELD(ops::Nullable<std::string>, reason);
+  SKEIN_FIELD(ops::Nullable<std::string>, client_id);
+  SKEIN_FIELD(ops::Nullable<std::string>, group);
+  SKEIN_FIELD(std::string, topic);
+  SKEIN_FIELD(ops::Nullable<std::string>, correlation_base64);
+};
+
+std::string OwnClientText(const AskedNode& node, const ops::Nullable<std::string>& client_id) {
+  return client_id ? CellOf(node.tenant.OwnName(ops::Holds::kClientId, *client_id)) : "-";
 }
 
 // Returns an error if the message would have receivers, but its outcome would stay unknown.
-absl::StatusOr<Awaited> AwaitedAmong(const SelectedTenant& tenant, const std::string& topic,
-                                     const nlohmann::json& receivers) {
+absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& topic,
+                                     const ops::Explanation& explanation) {
+  if (explanation.truncated)
+    return absl::OutOfRangeError(absl::StrCat("more than ", kMostAwaited, " subscriptions match"));
   Awaited awaited;
   std::string obstacle =
       "the topic '" + topic +
       "' has no receipts; name it under `receipts` in a file for `skeinmqctl apply`";
-  for (const nlohmann::json& row : receivers) {
-    const std::string why = RawTextOf(row, "why");
-    if (RawTextOf(row, "client_id").empty())
-      return absl::UnavailableError("some receivers are unknown: " + why);
-    const std::string name = ReceiverName(tenant, row);
-    if (!row.contains("receipt"))
-      return absl::UnavailableError(name + " is on a node of an older release");
-    if (row["receipt"] == true) awaited.insert(name);
-    if (row["receipt"] == false) obstacle = absl::StrCat(name, ": ", why);
+  for (const ops::Receiver& row : explanation.receivers) {
+    if (!row.client_id) return absl::UnavailableError("some receivers are unknown: " + row.why);
+    const std::string name = row.share
+                                 ? "group $share/" + CellOf(row.share) + "/" + CellOf(row.filter)
+                                 : "client " + OwnClientText(node, row.client_id);
+    if (!row.receipt) return absl::UnavailableError(name + " is on a node of an older release");
+    if (!row.receipt->has_value()) continue;
+    if (**row.receipt) {
+      awaited.insert(name);
+    } else {
+      obstacle = absl::StrCat(name, ": ", row.why);
+    }
   }
-  if (awaited.empty() && !receivers.empty()) return absl::FailedPreconditionError(obstacle);
+  if (awaited.empty() && !explanation.receivers.empty())
+    return absl::FailedPreconditionError(obstacle);
   return awaited;
 }
 
 // Nothing: the node's `code` is set.
-std::optional<Awaited> FindAwaited(AskedNode& node, const nlohmann::json& body) {
-  const auto answer = node.AskJson({"GET",
-                                    "/api/v1/explain",
-                                    {{"topic", RawTextOf(body, "topic")},
-                                     {"qos", TextOf(body, "qos")},
-                                     {"limit", std::to_string(kMostAwaited)}}});
-  if (!answer) return std::nullopt;
-  const nlohmann::json explanation(*answer);
-  const nlohmann::json* const receivers = ListOf(explanation, "receivers");
-  if (receivers == nullptr) return node.NotUnderstood(), std::nullopt;
-  absl::StatusOr<Awaited> awaited = AwaitedAmong(node.tenant, RawTextOf(body, "topic"), *receivers);
-  if (TextOf(explanation, "truncated") == "yes")
-    awaited =
-        absl::OutOfRangeError(absl::StrCat("more than ", kMostAwaited, " subscriptions match"));
+std::optional<Awaited> FindAwaited(AskedNode& node, const ops::Publish& message) {
+  const auto explanation = node.Ask<ops::ExplainTopic>(
+      {{.topic = message.topic, .qos = message.qos, .limit = kMostAwaited}});
+  if (!explanation) return std::nullopt;
+  absl::StatusOr<Awaited> awaited = AwaitedAmong(node, message.topic, *explanation);
   if (awaited.ok()) return *std::move(awaited);
   node.Fail(absl::StrCat("--wait: ", awaited.status().message(), "; nothing was published"),
             kExitRefused);
   return std::nullopt;
 }
 
-void PrintReceipt(AskedNode& node, const nlohmann::json& receipt) {
-  std::string text = TextOf(receipt, "outcome");
-  if (!RawTextOf(receipt, "reason").empty())
-    absl::StrAppend(&text, " (", TextOf(receipt, "reason"), ")");
-  if (!RawTextOf(receipt, "client_id").empty())
-    absl::StrAppend(&text, "  ", TextOf(node.tenant.Shown(receipt), "client_id"), "  ",
-                    TextOf(receipt, "id"));
-  node.Print(JsonLine(nlohmann::ordered_json(receipt)), text);
+// whole: with all its fields.
+void PrintReceipt(AskedNode& node, const ReceiptFields& receipt, const ops::Any& whole) {
+  std::string text = CellOf(receipt.outcome);
+  if (receipt.reason) absl::StrAppend(&text, " (", CellOf(receipt.reason), ")");
+  if (receipt.client_id)
+    absl::StrAppend(&text, "  ", OwnClientText(node, receipt.client_id), "  ", CellOf(receipt.id));
+  node.Print(CellOf(whole) + "\n", text);
 }
 
-int AwaitReceipts(AskedNode& node, LiveMessages* live, const nlohmann::json& body, Awaited awaited,
+int AwaitReceipts(AskedNode& node, LiveMessages* live, const ops::Publish& message, Awaited awaited,
                   uint32_t seconds) {
   std::set<std::string> ids;  // a receipt can repeat
   bool acknowledged = true;
-  const LiveMessages::End end = live->Follow(seconds, [&](const nlohmann::json& /*message*/,
-                                                          const std::string& payload) {
-    const auto receipt = nlohmann::json::parse(payload, nullptr, false);
+  const auto read = [&](const ops::LiveMessage& /*event*/, const std::string& payload) {
+    const ops::Any whole = ops::Decode<ops::Any>(payload).value_or(ops::Any());
+    const auto receipt = ops::FromJson<ReceiptFields>(whole.json());
     // A device's answer or a rule's result may have the same Correlation Data.
-    if (RawTextOf(receipt, "correlation_base64") != RawTextOf(body, "correlation_data_base64") ||
-        RawTextOf(receipt, "topic") != RawTextOf(body, "topic") ||
-        !ids.insert(TextOf(receipt, "id")).second)
+    if (!receipt.ok() ||
+        receipt->correlation_base64.value_or("") != message.correlation_data_base64 ||
+        receipt->topic != message.topic || !ids.insert(receipt->id).second)
       return true;
-    PrintReceipt(node, receipt);
-    const std::string outcome = TextOf(receipt, "outcome");
-    acknowledged &= outcome == "acknowledged";
-    awaited.erase(ReceiverName(node.tenant, receipt));
-    return !awaited.empty() && outcome != "no_subscriber";
-  });
+    PrintReceipt(node, *receipt, whole);
+    acknowledged &= receipt->outcome == "acknowledged";
+    awaited.erase(receipt->group ? "group " + CellOf(receipt->group)
+                                 : "client " + OwnClientText(node, receipt->client_id));
+    return !awaited.empty() && receipt->outcome != "no_subscriber";
+  };
+  const LiveMessages::End end = live->Follow(seconds, read);
   if (end == LiveMessages::End::kDone) return acknowledged ? kExitOk : kExitProblem;
   return node.Fail(absl::StrCat(
       "the message was published and may still be delivered, but no receipt came",
@@ -112,24 +116,25 @@ int AwaitReceipts(AskedNode& node, LiveMessages* live, const nlohmann::json& bod
 
 }  // namespace
 
-int PublishAndWait(AskedNode& node, nlohmann::json body, uint32_t seconds) {
-  if (body["qos"] == 0) return node.Fail("--wait: a receipt needs --qos 1 or 2", kExitUsage);
-  if (routing::HasWildcard(RawTextOf(body, "topic")))
+int PublishAndWait(AskedNode& node, ops::Publish message, uint32_t seconds) {
+  if (message.qos == 0) return node.Fail("--wait: a receipt needs --qos 1 or 2", kExitUsage);
+  if (routing::HasWildcard(message.topic))
     return node.Fail("a topic to publish to has no wildcards", kExitUsage);
   LiveMessages live(&node, std::string(shard::receipts::kTopicRoot) + "#");
   if (!live.Begin()) return node.code;
-  std::optional<Awaited> awaited = FindAwaited(node, body);
+  std::optional<Awaited> awaited = FindAwaited(node, message);
   if (!awaited) return node.code;
-  body["correlation_data_base64"] =
+  message.correlation_data_base64 =
       absl::Base64Escape(absl::StrCat(absl::Hex(RandomUint64(), absl::kZeroPad16)));
-  const auto published = node.AskJson({"POST", "/api/v1/publish", {}, JsonText(body)});
+  const auto published = node.Ask<ops::PublishMessage>({.body = message});
   if (!published) return node.code;
-  if (TextOf(*published, "no_subscriber") != "yes")
-    return AwaitReceipts(node, &live, body, *std::move(awaited), seconds);
-  if (body["retain"] == true)
+  if (!published->no_subscriber)
+    return AwaitReceipts(node, &live, message, *std::move(awaited), seconds);
+  if (message.retain)
     node.err
         << "skeinmqctl: note: the message is retained for later subscribers, unless it is empty\n";
-  PrintReceipt(node, {{"outcome", "no_subscriber"}, {"topic", body["topic"]}});
+  const ReceiptFields receipt{.outcome = "no_subscriber", .topic = message.topic};
+  PrintReceipt(node, receipt, ops::ToAny(receipt));
   return kExitProblem;
 }
 

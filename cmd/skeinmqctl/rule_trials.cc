@@ -1,102 +1,133 @@
 #include "cmd/skeinmqctl/rule_trials.h"
 
+#include <CLI/CLI.hpp>
 #include <chrono>
-#include <nlohmann/json.hpp>
+#include <memory>
 #include <ostream>
 #include <thread>
-#include <utility>
 
 #include "absl/strings/escaping.h"
+#include "cmd/skeinmqctl/message_options.h"
+#include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 namespace {
 
-using Json = nlohmann::json;
+struct SqlTrialOptions : TrialOptions {
+  std::string select, require;
+  std::vector<std::string> publish_to;
+  std::string live;  // a topic filter
+  uint32_t seconds = 60;
+};
 
-bool IsWholeMessage(const Json& watched) {
+// Returns nothing if the watch has cut the message.
+std::optional<ops::SqlTrialRequest> TrialOfWatched(const std::string& topic,
+                                                   const ops::WatchedMessage& watched) {
   std::string payload;
-  absl::Base64Unescape(watched.value("payload_base64", ""), &payload);
-  return payload.size() == watched.value("payload_bytes", size_t{0}) &&
-         watched.value("properties", Json()).is_object();
-}
-
-Json TrialBodyOf(const std::string& topic, const Json& watched) {
-  Json body = watched["properties"];
-  body["topic"] = topic;
-  for (const char* const field : {"payload_base64", "qos", "retain", "client_id"}) {
-    if (!watched.value(field, Json()).is_null()) body[field] = watched[field];
-  }
+  absl::Base64Unescape(watched.payload_base64, &payload);
+  const auto properties = watched.properties.value_or(std::nullopt);
+  if (payload.size() != watched.payload_bytes || !properties) return std::nullopt;
+  ops::SqlTrialRequest body;
+  static_cast<ops::MessageProperties&>(body) = *properties;
+  body.topic = topic;
+  body.payload_base64 = watched.payload_base64;
+  body.qos = watched.qos;
+  body.retain = watched.retain;
+  body.client_id = watched.client_id.value_or(std::nullopt).value_or("");
   return body;
 }
 
-}  // namespace
-
-std::optional<Json> AwaitLiveMessage(AskedNode& node, std::string filter, uint32_t seconds) {
+// Waits for a message that matches the filter. Nothing: the node's `code` is set.
+std::optional<ops::SqlTrialRequest> AwaitLiveMessage(AskedNode& node, std::string filter,
+                                                     uint32_t seconds) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
   while (std::chrono::steady_clock::now() < end) {
-    const auto answer = node.AskJson({"GET", "/api/v1/topics", {{"filter", filter}}});
+    const auto answer = node.Ask<ops::WatchTopics>({{filter}});
     if (!answer) return std::nullopt;
-    const Json topics = answer->value("topics", nlohmann::ordered_json::array());
-    if (topics.empty() || topics.back().value("messages", Json()).empty()) {
+    if (answer->topics.empty() || answer->topics.back().messages.empty()) {
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
       continue;
     }
-    const std::string topic = topics.back().value("topic", "");
-    const Json& watched = topics.back()["messages"].back();
-    node.err << "a message on " << TextOf(topics.back(), "topic") << ", "
-             << TextOf(watched, "payload_bytes") << " bytes\n";
-    if (IsWholeMessage(watched)) return std::make_optional(TrialBodyOf(topic, watched));
-    if (topic == filter) {
+    const ops::WatchedTopic& newest = answer->topics.back();
+    node.err << "a message on " << CellOf(newest.topic) << ", "
+             << newest.messages.back().payload_bytes << " bytes\n";
+    if (auto body = TrialOfWatched(newest.topic, newest.messages.back())) return body;
+    if (newest.topic == filter) {
       node.Fail("that message is too large to watch; pass it with --topic and --file");
       return std::nullopt;
     }
-    filter = topic;  // the watch of a single topic keeps longer messages
+    filter = newest.topic;  // the watch of a single topic keeps longer messages
   }
   node.Fail("no message arrived within " + std::to_string(seconds) + " s");
   return std::nullopt;
 }
 
-void PrintSqlTrial(const Json& trial, std::ostream& out) {
-  for (const auto& [list, title] :
-       {std::pair("warnings", "warning: "), std::pair("missing_fields", "missing or null: ")}) {
-    for (const Json& each : trial.value(list, Json::array()))
-      out << title << TextOf(Json{{"text", each}}, "text") << "\n";
+int TrySql(AskedNode& node, const SqlTrialOptions& options) {
+  if (options.select.empty() == options.require.empty() ||
+      options.live.empty() == options.message.topic.empty())
+    return node.Fail("give either --select or --require, and either --topic or --live", kExitUsage);
+  std::optional<ops::SqlTrialRequest> body(std::in_place);
+  if (!options.message.Fill(node, &*body) || !node.CheckTopic(options.live)) return node.code;
+  if (!options.live.empty())
+    body = AwaitLiveMessage(node, node.tenant.Filter(options.live), options.seconds);
+  if (!body) return node.code;
+  options.FillPublisher(node, &*body);
+  body->select = options.select;
+  body->require = options.require;
+  body->publish_to = ops::ToAny(options.publish_to);
+  const auto trial = node.Ask<ops::TryRule>({.body = *body});
+  if (!trial) return node.code;
+  if (node.json) {
+    node.out << trial->http.body;
+  } else {
+    PrintSqlTrial(*trial, node.out);
   }
-  const std::string result = TextOf(trial, "result");
-  if (result != "rows" && result != "passed") {
-    out << (result == "dead" ? "it would be a dead letter" : result) << ": "
-        << TextOf(trial, "error") << "\n";
-    return;
-  }
-  Json rows = trial.value("rows", Json::array());
-  if (rows.empty()) {
-    out << (result == "rows" ? "no rows" : result) << "\n";
-    return;
-  }
-  for (Json& row : rows) {
-    if (row["payload"].is_null()) row["payload"] = "base64: " + TextOf(row, "payload_base64");
-  }
-  PrintTable({{"TOPIC", "topic"}, {"QOS", "qos"}, {"RETAIN", "retain"}, {"PAYLOAD", "payload"}},
-             rows, out);
+  return trial->error ? kExitProblem : kExitOk;
 }
 
-void PrintRulesOfTopic(const Json& explanation, std::ostream& out) {
-  for (const Json& check : explanation.value("checks", Json::array())) {
-    out << "check      " << TextOf(check, "name") << " (" << TextOf(check, "action") << "): ";
-    if (check.contains("trial")) {
-      PrintSqlTrial(check["trial"], out);
-    } else {
-      out << TextOf(check, "require") << "\n";
-    }
+}  // namespace
+
+void PrintSqlTrial(const ops::SqlTrial& trial, std::ostream& out) {
+  using Row = ops::SqlRow;
+  for (const std::string& warning : trial.warnings.value_or(ops::Texts()))
+    out << "warning: " << CellOf(warning) << "\n";
+  for (const std::string& field : trial.missing_fields.value_or(ops::Texts()))
+    out << "missing or null: " << CellOf(field) << "\n";
+  if (trial.result != "rows" && trial.result != "passed") {
+    out << (trial.result == "dead" ? "it would be a dead letter" : CellOf(trial.result)) << ": "
+        << CellOf(trial.error) << "\n";
+  } else if (trial.rows.empty()) {
+    out << (trial.result == "rows" ? "no rows" : trial.result) << "\n";
+  } else {
+    const auto payload = [](const Row& row) {
+      return row.payload.value_or("base64: " + row.payload_base64);
+    };
+    PrintTable(trial.rows,
+               {{"TOPIC", &Row::topic},
+                {"QOS", &Row::qos},
+                {"RETAIN", &Row::retain},
+                {"PAYLOAD", payload}},
+               out);
   }
-  for (const Json& rule : explanation.value("rules", Json::array())) {
-    out << "rule       " << TextOf(rule, "name");
-    if (!rule.value("publish_to", Json()).empty())
-      out << " publishes to " << TextOf(rule, "publish_to");
-    out << "\n";
-    if (rule.contains("trial")) PrintSqlTrial(rule["trial"], out);
-  }
+}
+
+void AddRuleTrialCommand(CLI::App* rules, NodeCommands* commands) {
+  const auto trial = std::make_shared<SqlTrialOptions>();
+  CLI::App* const command =
+      commands->Add(rules, "try", "Run SQL on a sample or a live message; nothing is published",
+                    [trial](AskedNode& node) { return TrySql(node, *trial); });
+  commands->SetScope(command, Scope::kTenant);
+  AddOption(command, "--select", "SQL", &trial->select, "The statement of a rule");
+  AddOption(command, "--publish-to", "FILTER", &trial->publish_to,
+            "Topics that the rule may publish to; repeatable");
+  AddOption(command, "--require", "SQL", &trial->require, "The condition of a check");
+  AddOption(command, "--topic", "TOPIC", &trial->message.topic, "Of the sample");
+  trial->AddTo(command);
+  AddOption(command, "--live", "FILTER", &trial->live, "Wait for a message on these topics")
+      ->excludes("--message", "--file");
+  AddOption(command, "--seconds", "N", &trial->seconds, "How long --live waits (default: 60)")
+      ->transform(AsSeconds());
 }
 
 }  // namespace skein::ctl

@@ -1,22 +1,16 @@
-// The parts of `rules try` and `explain` that concern rules and checks. Thread: called from main.
+// `skeinmqctl rules try`, and how `explain` prints a trial. Thread: called from main.
 #pragma once
 
-#include <cstdint>
 #include <iosfwd>
-#include <nlohmann/json_fwd.hpp>
-#include <optional>
-#include <string>
 
-#include "cmd/skeinmqctl/ask.h"
+#include "broker/admin/operations/connectors.h"
+#include "cmd/skeinmqctl/node_commands.h"
 
 namespace skein::ctl {
 
-// Waits for a message that matches the filter, and returns it as the body of a trial.
-std::optional<nlohmann::json> AwaitLiveMessage(AskedNode& node, std::string filter,
-                                               uint32_t seconds);
+void AddRuleTrialCommand(CLI::App* rules, NodeCommands* commands);
 
 // Prints the rows or the error.
-void PrintSqlTrial(const nlohmann::json& trial, std::ostream& out);
-void PrintRulesOfTopic(const nlohmann::json& explanation, std::ostream& out);
+void PrintSqlTrial(const ops::SqlTrial& trial, std::ostream& out);
 
 }  // namespace skein::ctl

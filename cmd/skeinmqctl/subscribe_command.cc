@@ -3,10 +3,8 @@
 
 #include <CLI/CLI.hpp>
 #include <memory>
-#include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
-#include "cmd/skeinmqctl/json.h"
 #include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/seconds.h"
@@ -23,15 +21,15 @@ struct SubscribeOptions {
   bool raw = false;
 };
 
-void PrintLiveMessage(AskedNode& node, const nlohmann::json& message, const std::string& payload,
+void PrintLiveMessage(AskedNode& node, const ops::LiveMessage& message, const std::string& payload,
                       bool raw) {
   if (node.json) {
-    node.out << JsonLine(nlohmann::ordered_json(message));
+    node.out << CellOf(message) << "\n";
   } else if (raw) {
     node.out << (isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload) << "\n";
   } else {
-    node.out << TextOf(node.tenant.Shown(message), "topic") << " " << EscapeControls(payload)
-             << "\n";
+    node.out << EscapeControls(node.tenant.OwnName(ops::Holds::kTopic, message.topic)) << " "
+             << EscapeControls(payload) << "\n";
   }
 }
 
@@ -45,13 +43,13 @@ int Subscribe(AskedNode& node, const SubscribeOptions& options) {
   node.err << "following " << EscapeControls(options.filter) << "; Ctrl-C ends it" << std::endl;
   uint64_t seen = 0;
   bool cut = false;
-  const LiveMessages::End end =
-      live.Follow(options.seconds, [&](const nlohmann::json& message, const std::string& payload) {
+  const LiveMessages::End end = live.Follow(
+      options.seconds, [&](const ops::LiveMessage& message, const std::string& payload) {
         PrintLiveMessage(node, message, payload, options.raw);
-        if (const std::string size = TextOf(message, "payload_bytes");
-            size != std::to_string(payload.size())) {
+        if (message.payload_bytes != payload.size()) {
           cut = true;
-          node.Warn(absl::StrCat("these are the first ", payload.size(), " of ", size, " bytes"));
+          node.Warn(absl::StrCat("these are the first ", payload.size(), " of ",
+                                 message.payload_bytes, " bytes"));
         }
         return ++seen != options.count;
       });

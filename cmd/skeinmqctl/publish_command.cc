@@ -1,0 +1,45 @@
+// `skeinmqctl publish`.
+#include <CLI/CLI.hpp>
+#include <memory>
+
+#include "cmd/skeinmqctl/live_messages.h"
+#include "cmd/skeinmqctl/message_options.h"
+#include "cmd/skeinmqctl/seconds.h"
+
+namespace skein::ctl {
+namespace {
+
+struct PublishOptions {
+  MessageOptions message;
+  bool wait = false;
+  uint32_t timeout_seconds = 30;
+};
+
+int Publish(AskedNode& node, const PublishOptions& options) {
+  ops::Publish body;
+  if (!options.message.Fill(node, &body)) return node.code;
+  if (options.wait) return PublishAndWait(node, body, options.timeout_seconds);
+  return node.Show<ops::PublishMessage>({.body = body}, [&](const ops::Published& answer) {
+    node.out << (answer.no_subscriber ? "published; no subscription matches\n" : "published\n");
+  });
+}
+
+}  // namespace
+
+void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
+  const auto options = std::make_shared<PublishOptions>();
+  CLI::App* const publish =
+      commands->Add(app, "publish", "Publish a message",
+                    [options](AskedNode& node) { return Publish(node, *options); });
+  publish->add_option("TOPIC", options->message.topic, "Its topic")->required();
+  options->message.AddTo(publish, "PAYLOAD,-m,--message");
+  commands->SetScope(publish, Scope::kTenant)->alias("pub");
+  publish->add_flag("--wait", options->wait,
+                    "Print its receipts; exit code 0 if all say `acknowledged`");
+  AddOption(publish, "--timeout", "SECONDS", &options->timeout_seconds,
+            "Fail after so long (default: 30)")
+      ->transform(AsSeconds(1, 86'400))
+      ->needs("--wait");
+}
+
+}  // namespace skein::ctl

@@ -1,0 +1,85 @@
+#include "broker/admin/operations/definitions.h"
+
+#include <fstream>
+
+#include "broker/admin/operations/connectors.h"
+#include "tests/support/temp_folder.h"
+#include "tests/unit/skeinmqctl/fake_node.h"
+
+namespace skein::ctl {
+namespace {
+
+using ::testing::HasSubstr;
+
+ops::Definitions TwoDefinitions() {
+  ops::Definitions all;
+  all.revision = 4;
+  all.definitions = {
+      {{"checks", "size", "file", "active"}},
+      {{"queues", "jobs", "api", "failing", "ci", 4U}, "- name: jobs\n", {{"b", "full"}}}};
+  all.nodes = {{"a", 4}, {"b", 3}};
+  return all;
+}
+
+ops::DefinitionChanges ChangeOfQueue(const char* action) {
+  return {.changes = {{"queues", "jobs", action, {}, "- name: jobs\n"}}};
+}
+
+TEST(DefinitionCommandsTest, ListNamesErrorsAndNodesThatLag) {
+  FakeNode node;
+  node.Answer<ops::ListDefinitions>({TwoDefinitions()});
+  const CommandResult result = node.Run({"definitions", "list"});
+  EXPECT_EQ(result.out,
+            "KIND    NAME  SOURCE  STATE    OWNER  REVISION\n"
+            "checks  size  file    active   -      -\n"
+            "queues  jobs  api     failing  ci     4\n");
+  EXPECT_EQ(result.err,
+            "skeinmqctl: jobs on b: full\n"
+            "skeinmqctl: node b has not applied the last change yet\n");
+}
+
+TEST(DefinitionCommandsTest, ExportAndShowPrintTheYaml) {
+  FakeNode node;
+  node.Answer<ops::ListDefinitions>({TwoDefinitions()});
+  EXPECT_EQ(node.Run({"definitions", "export"}).out, "queues:\n- name: jobs\n");
+  EXPECT_EQ(node.Run({"definitions", "export", "--owner", "other"}).out, "{}\n");
+  EXPECT_THAT(node.Run({"definitions", "show", "queues", "jobs"}).out,
+              testing::EndsWith("state     failing\n\n- name: jobs\n"));
+  EXPECT_EQ(node.Run({"definitions", "show", "checks", "jobs"}).code, kExitRefused);
+}
+
+TEST(DefinitionCommandsTest, DiffChangesNothingAndApplyTellsWhatIsPending) {
+  const TempFolder folder;
+  const std::string file = folder / "jobs.yaml";
+  std::ofstream(file) << "queues: []";
+  ops::DefinitionChanges pending = ChangeOfQueue("create");
+  pending.pending = {"queues/jobs"};
+  FakeNode node;
+  const auto& asked = node.Answer<ops::ChangeDefinitions>(
+      {ChangeOfQueue("create"), ops::DefinitionChanges(), pending});
+  const CommandResult diff = node.Run({"diff", "-f", file});
+  EXPECT_THAT(diff.out, testing::StartsWith("create queues/jobs\n+"));
+  EXPECT_EQ(diff.code, kExitProblem);
+  EXPECT_TRUE(asked.at(0).parameters.dry_run);
+  EXPECT_EQ(node.Run({"apply", "-f", file, "--owner", "ci", "--prune"}).out, "no changes\n");
+  EXPECT_EQ(asked.at(1).body.document, "queues: []");
+  EXPECT_TRUE(asked.at(1).parameters.prune && !asked.at(1).parameters.dry_run);
+  EXPECT_THAT(node.Run({"apply", "-f", file}).err, HasSubstr(R"(still waits for ["queues/jobs"])"));
+}
+
+TEST(DefinitionCommandsTest, VerbsNameTheirDefinition) {
+  FakeNode node;
+  node.Answer<ops::GetConnector>({ops::Connector{.type = "republish"}});
+  const auto& paused = node.Answer<ops::PauseDefinition>({ops::DefinitionChanges()});
+  node.Answer<ops::ResumeDefinition>({ChangeOfQueue("resume")});
+  const auto& deleted = node.Answer<ops::DeleteDefinition>({ChangeOfQueue("delete")});
+  EXPECT_EQ(node.Run({"rules", "pause", "alarms"}).out, "paused\n");
+  EXPECT_EQ(paused.at(0).parameters.kind, "connectors");
+  EXPECT_EQ(node.Run({"definitions", "resume", "queues", "jobs"}).out, "resume queues/jobs\n");
+  EXPECT_EQ(node.Run({"definitions", "delete", "queues", "jobs", "--force"}).code, kExitOk);
+  EXPECT_EQ(deleted.at(0).parameters.name, "jobs");
+  EXPECT_TRUE(deleted.at(0).parameters.force);
+}
+
+}  // namespace
+}  // namespace skein::ctl

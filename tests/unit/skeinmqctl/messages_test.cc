@@ -1,0 +1,89 @@
+#include "broker/admin/operations/messages.h"
+
+#include "absl/strings/escaping.h"
+#include "broker/admin/operations/traces.h"
+#include "tests/unit/skeinmqctl/fake_node.h"
+
+namespace skein::ctl {
+namespace {
+
+using ::testing::HasSubstr;
+
+ops::LiveMessages LivePage(const std::string& last, const std::string& payload = "") {
+  ops::LiveMessages page;
+  page.last = last;
+  if (payload.empty()) return page;
+  page.messages = {
+      {{.payload_bytes = payload.size(), .payload_base64 = absl::Base64Escape(payload)}, "t", "a"}};
+  return page;
+}
+
+ops::Explanation ExplanationWithReceiver(std::optional<bool> gives_receipt) {
+  ops::Explanation explanation;
+  ops::Receiver& receiver = explanation.receivers.emplace_back();
+  receiver.client_id = "pump";
+  if (gives_receipt) receiver.receipt = ops::Nullable<bool>(*gives_receipt);
+  return explanation;
+}
+
+TEST(MessageCommandsTest, PublishSendsItsOptions) {
+  FakeNode node;
+  const auto& asked =
+      node.Answer<ops::PublishMessage>({ops::Published(), ops::Published{.no_subscriber = true}});
+  EXPECT_EQ(
+      node.Run({"publish", "t", "on", "--qos", "0", "--retain", "--user-property", "k=v=w"}).out,
+      "published\n");
+  const ops::Publish& body = asked.at(0).body;
+  EXPECT_EQ(body.payload_base64, "b24=");
+  EXPECT_EQ(body.qos, 0U);
+  EXPECT_TRUE(body.retain);
+  EXPECT_EQ(body.user_properties.value().at(0), (ops::Texts{"k", "v=w"}));
+  EXPECT_EQ(node.Run({"publish", "t"}).out, "published; no subscription matches\n");
+}
+
+TEST(MessageCommandsTest, PublishWaitTellsThatNobodyHasSubscribed) {
+  FakeNode node;
+  node.Answer<ops::FollowMessages>({LivePage("a:1")});
+  node.Answer<ops::ExplainTopic>({ops::Explanation()});
+  node.Answer<ops::PublishMessage>({ops::Published{.no_subscriber = true}});
+  const CommandResult result = node.Run({"publish", "t", "--wait", "--json"});
+  EXPECT_EQ(result.out, "{\"outcome\":\"no_subscriber\",\"topic\":\"t\"}\n");
+  EXPECT_EQ(result.code, kExitProblem);
+}
+
+TEST(MessageCommandsTest, PublishWaitPublishesNothingIfNoReceiptCanCome) {
+  FakeNode node;
+  node.Answer<ops::FollowMessages>({LivePage("a:1")});
+  node.Answer<ops::ExplainTopic>(
+      {ExplanationWithReceiver(std::nullopt), ExplanationWithReceiver(false)});
+  const auto& published = node.Answer<ops::PublishMessage>({ops::Published()});
+  EXPECT_THAT(node.Run({"publish", "t", "--wait"}).err,
+              HasSubstr("client pump is on a node of an older release"));
+  EXPECT_EQ(node.Run({"publish", "t", "--wait"}).code, kExitRefused);
+  EXPECT_TRUE(published.empty());
+}
+
+TEST(MessageCommandsTest, SubscribeGoesOnAfterTheLastAnswer) {
+  FakeNode node;
+  const auto& asked = node.Answer<ops::FollowMessages>({LivePage("a:1"), LivePage("a:2", "on\n")});
+  const CommandResult result = node.Run({"subscribe", "t/#", "--count", "1"});
+  EXPECT_EQ(result.out, "t on\\x0a\n");
+  EXPECT_EQ(result.code, kExitOk);
+  EXPECT_EQ(asked.at(1).parameters.filter, "t/#");
+  EXPECT_EQ(asked.at(1).parameters.after, "a:1");
+}
+
+TEST(MessageCommandsTest, SubscribeFailsAfterAGap) {
+  FakeNode node;
+  ops::LiveMessages page = LivePage("a:2", "on");
+  page.lost = 4;
+  page.interrupted_nodes = {"b"};
+  node.Answer<ops::FollowMessages>({LivePage("a:1"), page});
+  const CommandResult result = node.Run({"subscribe", "#", "--count", "1"});
+  EXPECT_THAT(result.err, HasSubstr("4 messages are missing here"));
+  EXPECT_THAT(result.err, HasSubstr(R"(the nodes ["b"] were not followed)"));
+  EXPECT_EQ(result.code, kExitProblem);
+}
+
+}  // namespace
+}  // namespace skein::ctl
