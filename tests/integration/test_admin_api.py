@@ -8,6 +8,7 @@ import pytest
 from admin_client import ask
 from admin_document import ASKED, DOCUMENT, api, quoted
 from catalog_entries import refused
+from definition_requests import define_pause_and_delete, fill_list_and_empty
 from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
@@ -468,10 +469,18 @@ def test_tenants(cluster, node):
     assert api(node, "/api/v1/tenants", prefix="a")["tenants"] == []
 
 
+def test_definitions(cluster, node):
+    define_pause_and_delete(cluster, node)
+
+
+def test_a_declared_queue(cluster, node):
+    fill_list_and_empty(cluster, node)
+
+
 def test_all_that_is_documented_was_asked():
     """The unit tests check that all the server knows is documented."""
     documented = {(method.upper(), path) for path, item in DOCUMENT["paths"].items() for method in item}
     # test_trace.py, test_connectors.py, test_diagnosis.py and test_users.py ask for those, test_metrics.py for the one that is no JSON.
     ours = {key for key in documented if not any(word in key[1] for word in ("explain", "trace", "connectors", "problems", "/metrics"))
-            and not key[1].startswith(("/api/v1/user", "/api/v1/roles", "/api/v1/queues", "/api/v1/definition"))}  # and their own files
+            and not key[1].startswith(("/api/v1/user", "/api/v1/roles"))}
     assert ours - {(method, path) for method, path, _ in ASKED} == set()
