@@ -1,0 +1,152 @@
+"""What is kept of an answer, and when a later answer counts as the same."""
+
+import json
+import re
+
+# What differs between two runs, inside any text.
+PLACEHOLDERS = [(re.compile(pattern), placeholder) for pattern, placeholder in (
+    (r"(?!2099)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "<time>"),
+    (r"(?<=127\.0\.0\.1:)\d+", "<port>"),
+    (r"^(skmq_\w+_)[0-9a-f]{32,}$", r"\1<secret>"),
+    (r"^(\$6|\$argon2id)\$\S+$", r"\1$<hash>"),
+    (r"\b([0-9a-f]{32}|[0-9a-f]{16})\b", "<id>"),
+    (r"(?<=/)\d{13}$", "<milliseconds>"),
+    (r"(?<=revision )\d+", "<number>"),
+)]
+# Of these fields only the kind is kept: integer, fraction, text or null.
+UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "disk_free_bytes", "disk_size_bytes", "expiry_seconds", "last", "memory_bytes",
+            "milliseconds", "next", "oldest_seconds", "packet_id", "password", "revision", "routes", "seconds_left", "sequence", "sockets",
+            "uptime_seconds", "version"}
+# These have no number yet in a young node, or a whole one by chance.
+MEASURED = {"p50", "p99", "cpu_seconds_total"}
+# Lists that are sorted by the clocks of several threads.
+UNORDERED = {"events", "problems", "traces"}
+# Texts that name all parameters of an operation, or all methods of a path.
+ENUMERATION = re.compile(r"there is no parameter '\w*'|only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
+
+
+def kind_of(value):
+    return {int: "<integer>", float: "<fraction>", str: "<text>"}.get(type(value), value)
+
+
+def distinct(rows):
+    return [json.loads(row) for row in sorted({json.dumps(row) for row in rows})]
+
+
+def masked_field(name, value, folder, numbers):
+    """`numbers`: whether they are the same in every run."""
+    if isinstance(value, dict):
+        internal = str(value.get("client_id")).startswith("$")  # the traffic of a connector's session depends on its packet ids
+        return {key: masked_field(key, each, folder, numbers and not (internal and key in ("bytes_in", "bytes_out")))
+                for key, each in value.items()}
+    if isinstance(value, list):
+        if name == "history" and value:
+            return [masked_field("", {**value[-1], "lost_by_reason": {}}, folder, False)]
+        rows = [masked_field("", each, folder, numbers) for each in value]
+        if name == "problems":  # a client with an unacknowledged message stalls after some seconds
+            return [row for row in rows if row.get("kind") != "stalled"]
+        if name == "events":  # the sessions of connectors begin in any order
+            return distinct({**row, "client_id": "$"} if str(row["client_id"]).startswith("$") else row for row in rows)
+        return rows
+    if name in MEASURED and not isinstance(value, (str, bool)):
+        return "<number or null>"
+    if name in UNSTEADY or (not isinstance(value, str) and (name in ("id", "time") or not numbers)):
+        return kind_of(value)
+    if isinstance(value, str):
+        value = value.replace(folder, "<folder>")
+        for pattern, placeholder in PLACEHOLDERS:
+            value = pattern.sub(placeholder, value)
+    return value
+
+
+def reduced(path, body, numbers):
+    """A successful answer without what the build, the machine or chance decides. Lists that may grow become objects."""
+    match path.removeprefix("/api/v1"):
+        case "/metrics":
+            return "<metrics>" if "# TYPE skeinmq_" in body else body
+        case "/openapi.json":
+            return {f"{method.upper()} {key}": each["operationId"] for key, item in body["paths"].items() for method, each in item.items()}
+        case "/whoami":
+            return {**body, "allowed": dict.fromkeys(body["allowed"], True)}
+        case "/config":
+            rows = [{**row, "value": kind_of(row["value"])} if row["source"] == "default" else row for row in body["values"]]
+            return {**body, "values": {row["key"]: row for row in rows}}
+        case "/backup":
+            return {**body, "nodes": [{**row, "files": {name: size for name, size in row["files"].items() if not name.startswith("db/")}}
+                                      for row in body["nodes"]]}
+        case "/partitions" | "/copies" if not numbers:
+            rows = json.loads(re.sub(r'"[abc]"', '"<node>"', json.dumps(body["partitions"])))
+            return {**body, "partitions": distinct(masked_field("", rows, "<folder>", False))}
+    return body
+
+
+def masked(path, answer, folder, numbers=True):
+    """`answer` has status, headers and body."""
+    headers, body = answer["headers"], answer["body"]
+    if re.fullmatch(r'"\d+"', tag := headers.get("ETag", "")):
+        headers = {**headers, "ETag": "<revision>" if isinstance(body, dict) and tag == f'"{body.get("revision")}"' else "<integer>"}
+    if answer["status"] == 200 and body:
+        body = reduced(path, body, numbers)
+    return {"status": answer["status"], "headers": headers, "body": masked_field("", body, str(folder), numbers)}
+
+
+def fields_of(value, path=""):
+    """The paths of all fields, as in tests/compat/names: `clients[].node`."""
+    if isinstance(value, dict):
+        for name, each in value.items():
+            yield (below := f"{path}.{name}".lstrip("."))
+            yield from fields_of(each, below)
+    elif isinstance(value, list):
+        for each in value:
+            yield from fields_of(each, f"{path}[]")
+
+
+def shown(value):
+    return json.dumps(value, ensure_ascii=False)[:300]
+
+
+def lists_more(old, new):
+    return ENUMERATION.match(old) and ENUMERATION.match(new) and set(re.findall(r"\w+", old)) < set(re.findall(r"\w+", new))
+
+
+def differences(old, new, known, path=""):
+    """A field of `new` that `old` lacks is an addition, unless it is `known`: then the release left it out on purpose."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for name in {**old, **new}:
+            below = f"{path}.{name}".lstrip(".")
+            if name not in new:
+                yield f"{below}: was {shown(old[name])}, is absent"
+            elif name in old:
+                yield from differences(old[name], new[name], known, below)
+            elif below in known:
+                yield f"{below}: was absent, is {shown(new[name])}"
+    elif isinstance(old, list) and isinstance(new, list) and path.rpartition(".")[2] in UNORDERED:
+        yield from differences_in_any_order(old, new, known, f"{path}[]")
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        for pair in zip(old, new):
+            yield from differences(*pair, known, f"{path}[]")
+    elif isinstance(old, list) and isinstance(new, list):
+        yield f"{path}: had {len(old)} items, has {len(new)}: was {shown(old)}, is {shown(new)}"
+    elif (type(old), old) != (type(new), new) and not (isinstance(old, str) and isinstance(new, str) and lists_more(old, new)):
+        yield f"{path}: was {shown(old)}, is {shown(new)}"
+
+
+def differences_in_any_order(old, new, known, path):
+    lost, left = [], list(new)
+    for row in old:
+        same = next((each for each in left if each == row or not any(differences(row, each, known, path))), None)
+        if same is None:
+            lost.append(row)
+        else:
+            left.remove(same)
+    for pair in zip(lost, left):
+        yield from differences(*pair, known, path)
+    yield from (f"{path}: lacks {shown(row)}" for row in lost[len(left):])
+    yield from (f"{path}: also has {shown(row)}" for row in left[len(lost):])
+
+
+def differences_of_answers(old, new, known):
+    if old["status"] != new["status"]:
+        return [f"was {old['status']} {shown(old['body'])}, is {new['status']} {shown(new['body'])}"]
+    found = [*differences(old["headers"], new["headers"], set(new["headers"])), *differences(old["body"], new["body"], known)]
+    return list(dict.fromkeys(found))
