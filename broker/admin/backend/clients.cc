@@ -46,12 +46,10 @@ struct EndOrder {
 };
 
 struct EventScan {
-  explicit EventScan(EventQuery q) : query(std::move(q)) {}
-
   bool Step(const shard::ShardState& state) {
     for (const shard::ClientEvent& event : state.diagnostics.events.events())
       AddIfWanted(event);
-    if (!query.kind && !query.client_id && !query.user_name && !query.tenant) return true;
+    if (!query.kind && !query.client_id && !query.username && !query.tenant) return true;
     // An incident keeps its event when other clients have pushed that out of the log.
     for (const shard::IncidentLog::Entry& entry : state.diagnostics.incidents.All())
       AddIfWanted(entry.incident->event);
@@ -59,10 +57,22 @@ struct EventScan {
   }
 
   void AddIfWanted(const shard::ClientEvent& event) {
-    const bool wanted =
-        (!query.kind || event.kind == *query.kind) && Names(query.client_id, event.client_id) &&
-        Names(query.user_name, event.user_name) && (!query.after || event.number > *query.after);
-    if (wanted && IsOfTenant(event)) events.push_back(event);
+    const std::string_view kind = shard::kEventNames[static_cast<size_t>(event.kind)];
+    const bool wanted = (!query.kind || kind == *query.kind) &&
+                        Names(query.client_id, event.client_id) &&
+                        Names(query.username, event.user_name) &&
+                        (!after || event.number > *after) && event.number <= last;
+    if (!wanted || !IsOfTenant(event)) return;
+    events.push_back({.id = event.number,
+                      .time = ops::TimeOrNull(event.time),
+                      .kind = std::string(kind),
+                      .client_id = ops::OrNull(event.client_id),
+                      .username = ops::OrNull(event.user_name),
+                      .listener = ops::OrNull(event.listener),
+                      .address = ops::OrNull(event.address),
+                      .reason = ops::OrNull(event.reason),
+                      .topic = ops::OrNull(event.topic),
+                      .rule = ops::OrNull(event.rule)});
   }
 
   // A refused login may have its tenant only in the user name.
@@ -77,8 +87,10 @@ struct EventScan {
     return !wanted || wanted->compare(0, shard::EventLog::kTextBytes, logged) == 0;
   }
 
-  const EventQuery query;
-  std::vector<shard::ClientEvent> events;
+  const ops::ListEvents::Parameters query;
+  const std::optional<uint64_t> after;
+  const uint64_t last;
+  std::vector<ops::Event> events = {};
 };
 
 }  // namespace
@@ -125,24 +137,23 @@ absl::StatusOr<inspect::SubscriptionList> AdminClients::Subscriptions(
   });
 }
 
-absl::StatusOr<Events> AdminClients::EventsOf(const EventQuery& query) {
+absl::StatusOr<ops::ListEvents::Part> AdminClients::EventsOf(
+    const ops::ListEvents::Parameters& query, std::optional<uint64_t> after) {
   ASSIGN_OR_RETURN(const auto broker, node_.broker());
-  Events all;
+  ops::ListEvents::Part all;
   // A shard that is asked later may have newer ones, and another one of in between may be missing.
   all.last = broker->last_event();
-  ASSIGN_OR_RETURN(const auto scans, ScanShards<EventScan>(broker, query));
-  for (const auto& scan : scans) {
-    std::copy_if(scan->events.begin(), scan->events.end(), std::back_inserter(all.events),
-                 [&](const shard::ClientEvent& event) { return event.number <= all.last; });
-  }
-  std::sort(all.events.begin(), all.events.end(),
-            [](const auto& a, const auto& b) { return a.number < b.number; });
-  const auto same = [](const auto& a, const auto& b) { return a.number == b.number; };
+  const EventScan wanted{query, after, all.last};
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<EventScan>(broker, wanted));
+  for (const auto& scan : scans)
+    std::ranges::move(scan->events, std::back_inserter(all.events));
+  std::ranges::sort(all.events, {}, &ops::Event::id);
+  const auto same = [](const ops::Event& a, const ops::Event& b) { return a.id == b.id; };
   all.events.erase(std::unique(all.events.begin(), all.events.end(), same), all.events.end());
   if (all.events.size() <= query.limit) return all;
-  if (query.after) {  // the rest comes the next time
+  if (after) {  // the rest comes the next time
     all.events.resize(query.limit);
-    all.last = all.events.back().number;
+    all.last = all.events.back().id;
   } else {
     all.events.erase(all.events.begin(), all.events.end() - static_cast<ptrdiff_t>(query.limit));
   }

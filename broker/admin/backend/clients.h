@@ -23,7 +23,8 @@ class AdminClients final : public Clients {
   absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) override;
   absl::StatusOr<inspect::SubscriptionList> Subscriptions(
       const inspect::SubscriptionQuery& query) override;
-  absl::StatusOr<Events> EventsOf(const EventQuery& query) override;
+  absl::StatusOr<ops::ListEvents::Part> EventsOf(const ops::ListEvents::Parameters& query,
+                                                 std::optional<uint64_t> after) override;
   absl::StatusOr<inspect::ClientIds> Suspects(const inspect::SuspectQuery& query) override;
   absl::StatusOr<inspect::EvidenceByClient> EvidenceOn(
       const inspect::ClientIds& client_ids) override;

@@ -7,15 +7,14 @@
 
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/access/auth/password_use.h"
 #include "broker/admin/cluster/node.h"
+#include "broker/admin/operations/clients.h"
 #include "broker/shard/inspect/client_scan.h"
 #include "broker/shard/inspect/evidence_scan.h"
-#include "broker/shard/kernel/event_log.h"
 
 namespace skein::admin {
 
@@ -30,20 +29,6 @@ struct DepartedClient {
   session::LastSeen last_seen;
 };
 
-struct EventQuery {
-  std::optional<uint64_t> after;  // this event; none: the newest are wanted
-  std::optional<shard::EventKind> kind;
-  std::optional<std::string> client_id;
-  std::optional<std::string> user_name;
-  size_t limit = 100;
-  std::optional<std::string> tenant = {};
-};
-
-struct Events {
-  std::vector<shard::ClientEvent> events;  // by number
-  uint64_t last = 0;                       // what to ask after the next time
-};
-
 class Clients {
  public:
   virtual ~Clients() = default;
@@ -54,7 +39,9 @@ class Clients {
   virtual absl::StatusOr<DepartedClient> FindDeparted(const std::string& client_id) = 0;
   virtual absl::StatusOr<inspect::SubscriptionList> Subscriptions(
       const inspect::SubscriptionQuery& query) = 0;
-  virtual absl::StatusOr<Events> EventsOf(const EventQuery& query) = 0;
+  // By number, and without `node`. after: of this node; none: the newest are wanted.
+  virtual absl::StatusOr<ops::ListEvents::Part> EventsOf(const ops::ListEvents::Parameters& query,
+                                                         std::optional<uint64_t> after) = 0;
   virtual absl::StatusOr<inspect::ClientIds> Suspects(const inspect::SuspectQuery& query) = 0;
   virtual absl::StatusOr<inspect::EvidenceByClient> EvidenceOn(
       const inspect::ClientIds& client_ids) = 0;

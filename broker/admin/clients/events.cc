@@ -12,30 +12,12 @@ namespace {
 Result<ops::ListEvents::Part> ListOwnEvents(const ApiOptions& api,
                                             const Call<ops::ListEvents>& call) {
   const ops::ListEvents::Parameters& asked = call.parameters;
-  EventQuery query{.kind = ParseEnum<shard::EventKind>(asked.kind.value_or(""), shard::kEventNames),
-                   .client_id = asked.client_id,
-                   .user_name = asked.username,
-                   .limit = asked.limit,
-                   .tenant = asked.tenant};
   ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
   // A node that was not there before begins at its beginning.
-  if (!after.empty()) query.after = after[api.node_name()];
-  ASSIGN_OR_RETURN(const Events found, api.clients->EventsOf(query));
-  ops::ListEvents::Part part;
-  for (const shard::ClientEvent& event : found.events) {
-    part.events.push_back({.id = event.number,
-                           .time = ops::TimeOrNull(event.time),
-                           .node = api.node_name(),
-                           .kind = std::string(shard::kEventNames[static_cast<size_t>(event.kind)]),
-                           .client_id = ops::OrNull(event.client_id),
-                           .username = ops::OrNull(event.user_name),
-                           .listener = ops::OrNull(event.listener),
-                           .address = ops::OrNull(event.address),
-                           .reason = ops::OrNull(event.reason),
-                           .topic = ops::OrNull(event.topic),
-                           .rule = ops::OrNull(event.rule)});
-  }
-  part.last = found.last;
+  const auto mine = after.empty() ? std::nullopt : std::optional(after[api.node_name()]);
+  ASSIGN_OR_RETURN(ops::ListEvents::Part part, api.clients->EventsOf(asked, mine));
+  for (ops::Event& event : part.events)
+    event.node = api.node_name();
   if (asked.client_id) RETURN_IF_ERROR(AddEvidence(*api.clients, {*asked.client_id}, &part));
   return part;
 }

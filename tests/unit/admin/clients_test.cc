@@ -142,7 +142,7 @@ TEST_F(ClientsTest, ASilentNodeGoesOnWhereItWas) {
   const Json answer = Get("/api/v1/events");
   EXPECT_EQ(answer["last"], "a:7,b:5,c:9");
   EXPECT_EQ(answer["events"][0], Json::parse(oldest));
-  EXPECT_EQ(clients_.events_asked->after, 3U);
+  EXPECT_EQ(clients_.events_after, 3U);
 }
 
 TEST_F(ClientsTest, ProblemsTakeAQuestionForSuspectsAliasesAndEvidence) {

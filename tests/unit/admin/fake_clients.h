@@ -24,9 +24,10 @@ class FakeClients final : public Clients {
       const shard::inspect::SubscriptionQuery&) override {
     return shard::inspect::SubscriptionList();
   }
-  absl::StatusOr<Events> EventsOf(const EventQuery& query) override {
-    events_asked = query;
-    return Events{{}, 7};
+  absl::StatusOr<ops::ListEvents::Part> EventsOf(const ops::ListEvents::Parameters&,
+                                                 std::optional<uint64_t> after) override {
+    events_after = after;
+    return ops::ListEvents::Part{{}, {}, 7};
   }
   absl::StatusOr<shard::inspect::ClientIds> Suspects(
       const shard::inspect::SuspectQuery& query) override {
@@ -47,7 +48,7 @@ class FakeClients final : public Clients {
   absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");
   absl::Status answer = absl::NotFoundError("there is none");
   std::optional<shard::inspect::ClientQuery> asked;
-  std::optional<EventQuery> events_asked;
+  std::optional<uint64_t> events_after;
   shard::inspect::ClientIds suspects;
   shard::inspect::SuspectQuery suspects_asked;
   shard::inspect::EvidenceByClient evidence;
