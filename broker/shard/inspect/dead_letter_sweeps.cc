@@ -13,58 +13,36 @@ bool HoldsDeadLetters(std::string_view client_id) {
 }
 
 void DeadLetterSweeps::Begin(SessionRef letters, const std::string& tenant) {
+  using Walk = queues::QueueWalk;
   std::erase_if(sweeps_, [this](const auto& each) {
-    return each.second.state != State::kReading && env_.now > each.second.used_at + kKeepMs;
+    const Sweep& old = each.second;
+    return old.walk.state != Walk::State::kReading && env_.now > old.used_at + kKeepMs;
   });
   const session::Session* const session = sessions_.Find(letters);
   if (session == nullptr || !cluster_.Serves(session->key)) return;
   Sweep& sweep = sweeps_[{letters.token, tenant}];
   sweep.used_at = env_.now;
-  if (sweep.state == State::kReading) return;
-  sweep.letters = letters;
-  sweep.tenant = tenant;
-  sweep.last = session->last_sequence();
+  if (sweep.walk.state == Walk::State::kReading) return;
   sweep.skipped = false;
-  const session::Outbound* const outbound = session->outbound_if_any();
-  const uint64_t first_loaded = outbound == nullptr ? 0 : outbound->contents().first_sequence;
-  sweep.cursor.Seek(std::max(sweep.clean_below,
-                             first_loaded != 0 ? first_loaded : session->stored.cursor.next()));
-  Read(*session, &sweep);
+  sweep.walk.Reset(*session, std::max(sweep.clean_below, queues::FirstQueued(*session)),
+                   session->last_sequence());
+  sweep.walk.visit = [this, &sweep, tenant](session::Session* from, const auto& letter) {
+    if (letter.message && IsOfTenant(*from, *letter.message, tenant))
+      sweep.skipped |= !End(from, letter);
+    if (!sweep.skipped) sweep.clean_below = letter.sequence + 1;
+    return Walk::Step::kNext;
+  };
+  walker_.Resume(&sweep.walk);
 }
 
 DeadLetterSweeps::State DeadLetterSweeps::StateOf(SessionRef letters,
                                                   const std::string& tenant) const {
+  using Walked = queues::QueueWalk::State;
   const auto found = sweeps_.find({letters.token, tenant});
-  return found == sweeps_.end() || sessions_.Find(letters) == nullptr ? State::kLeft
-                                                                      : found->second.state;
-}
-
-void DeadLetterSweeps::Read(const session::Session& letters, Sweep* sweep) {
-  if (!sweep->skipped) sweep->clean_below = sweep->cursor.next();
-  if (sweep->cursor.next() > sweep->last) {
-    sweep->state = sweep->skipped ? State::kLeft : State::kClean;
-    return;
-  }
-  sweep->state = State::kReading;
-  journal_.queues().Read(letters, journal_.last(), &sweep->cursor, &pages_,
-                         [this, sweep](const CursorPage* page) { OnPage(*page, sweep); });
-}
-
-void DeadLetterSweeps::OnPage(const CursorPage& page, Sweep* sweep) {
-  session::Session* const letters = sessions_.Find(sweep->letters);
-  if (letters == nullptr || !cluster_.Serves(letters->key)) {
-    sweep->state = State::kLeft;
-    return;
-  }
-  if (page.stale) return Read(*letters, sweep);
-  for (const session::StoredDelivery& letter : page.entries) {
-    if (letter.message && IsOfTenant(*letters, *letter.message, sweep->tenant))
-      sweep->skipped |= !End(letters, letter);
-  }
-  if (page.end) sweep->cursor.Seek(sweep->last + 1);
-  quota_.Review(*letters);
-  deliverer_.Pump(*letters);
-  Read(*letters, sweep);
+  if (found == sweeps_.end() || sessions_.Find(letters) == nullptr) return State::kLeft;
+  const Sweep& sweep = found->second;
+  if (sweep.walk.state == Walked::kReading) return State::kReading;
+  return sweep.walk.state == Walked::kFinished && !sweep.skipped ? State::kClean : State::kLeft;
 }
 
 bool DeadLetterSweeps::IsOfTenant(const session::Session& letters, const mqtt::Message& letter,

@@ -13,9 +13,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/deliverer.h"
-#include "broker/shard/queues/stored_queues.h"
+#include "broker/shard/jobs/queue_walker.h"
 
 namespace skein::shard::inspect {
 
@@ -33,7 +31,9 @@ class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Qu
   };
 
   DeadLetterSweeps(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer)
-      : Uses(uses), stored_(*stored), deliverer_(*deliverer) {}
+      : Uses(uses),
+        stored_(*stored),
+        walker_(uses, deliverer, {.messages = 1'024, .bytes = uint64_t{1} << 20}) {}
 
   // Does nothing while an earlier sweep for this session and tenant is reading.
   void Begin(SessionRef letters, const std::string& tenant);
@@ -41,27 +41,20 @@ class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Qu
 
  private:
   struct Sweep {
-    SessionRef letters;
-    std::string tenant;
-    State state = State::kLeft;
     TimeMs used_at = 0;
     uint64_t clean_below = 0;  // no letter with a lower sequence is the tenant's
-    uint64_t last = 0;         // the sequence at which this round ends
     bool skipped = false;      // this round has left a letter to the connector
-    session::QueueCursor cursor;
+    queues::QueueWalk walk;
   };
 
-  void Read(const session::Session& letters, Sweep* sweep);
-  void OnPage(const CursorPage& page, Sweep* sweep);
   bool IsOfTenant(const session::Session& letters, const mqtt::Message& letter,
                   const std::string& tenant) const;
   // Returns false if the connector has the letter.
   bool End(session::Session* letters, const session::StoredDelivery& letter);
 
   queues::StoredQueues& stored_;
-  publish::Deliverer& deliverer_;
+  queues::QueueWalker walker_;
   std::map<std::pair<uint64_t, std::string>, Sweep> sweeps_;  // by the session's token, and tenant
-  PageBudget pages_{.messages = 1'024, .bytes = uint64_t{1} << 20};
 };
 
 }  // namespace skein::shard::inspect

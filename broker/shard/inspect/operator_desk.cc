@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/shard/jobs/queue_walker.h"
 #include "broker/shard/publish/payload_checks.h"
 
 namespace skein::shard::inspect {
@@ -89,29 +90,32 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view cli
   auto peek = std::make_shared<Peek>();
   const session::Outbound* const outbound = session->outbound_if_any();
   if (!session->recorded()) {
-    peek->done = true;
+    peek->done = peek->end = true;
     if (outbound == nullptr) return peek;
     outbound->ForEach([&](const session::Delivery& delivery, PacketId id) {
       if (after != 0 && delivery.sequence <= after) return true;
+      peek->end = peek->messages.size() < limit;
+      if (!peek->end) return false;
       session::StoredDelivery& each = peek->messages.emplace_back();
       each.sequence = delivery.sequence;
       each.message = delivery.message;
       each.qos = delivery.qos;
       each.retain = delivery.retain;
       each.packet_id = id;
-      return peek->messages.size() < limit;
+      return true;
     });
     return peek;
   }
   *busy = pages_.free_reads == 0;
   if (*busy) return nullptr;
-  const uint64_t first_loaded = outbound == nullptr ? 0 : outbound->contents().first_sequence;
-  const uint64_t first = first_loaded != 0 ? first_loaded : session->stored.cursor.next();
-  peek->cursor.Seek(std::max(first, std::min(after, session->last_sequence()) + 1));
+  peek->cursor.Seek(
+      std::max(queues::FirstQueued(*session), std::min(after, session->last_sequence()) + 1));
   pages_.messages = static_cast<uint32_t>(limit);
   journal_.queues().Read(*session, journal_.last(), &peek->cursor, &pages_,
                          [peek](CursorPage* page) {
                            peek->messages = std::move(page->entries);
+                           peek->read_to = page->next - 1;
+                           peek->end = page->end;
                            peek->done = true;
                          });
   return peek;

@@ -65,6 +65,8 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   struct Peek {
     std::vector<session::StoredDelivery> messages;
     bool done = false;
+    uint64_t read_to = 0;  // of a durable session: the next look goes on after this sequence
+    bool end = false;      // no message follows
     session::QueueCursor cursor;
   };
   // Null: there is no such session, or too many look already (*busy). after: only messages with a

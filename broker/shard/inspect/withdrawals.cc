@@ -1,5 +1,7 @@
 #include "broker/shard/inspect/withdrawals.h"
 
+#include <algorithm>
+
 #include "broker/shard/groups/job_copies.h"
 #include "broker/shard/receipts/receipt.h"
 
@@ -26,70 +28,67 @@ std::shared_ptr<const Withdrawal> Withdrawals::Begin(std::string_view client_id,
   }
   withdrawal->message_id = message_id;
   withdrawal->force = force;
-  withdrawal->session = {session->slot(), session->token()};
-  withdrawal->state = session->recorded() ? Read(*session, withdrawal)
-                                          : EndJobOfTransient(session, withdrawal.get());
+  if (session->recorded()) {
+    BeginWalk(*session, withdrawal);
+  } else {
+    withdrawal->state = EndJobOfTransient(session, *withdrawal);
+    if (withdrawal->state == State::kWithdrawn) withdrawal->lsn = journal_.last();
+  }
   return withdrawal;
 }
 
 // The store has all messages of a durable session, also those in memory.
-Withdrawal::State Withdrawals::Read(const session::Session& session,
-                                    const std::shared_ptr<Withdrawal>& withdrawal) {
+void Withdrawals::BeginWalk(const session::Session& session,
+                            const std::shared_ptr<Withdrawal>& withdrawal) {
+  using Walk = queues::QueueWalk;
+  walks_.remove_if([](const Walk& each) { return each.state != Walk::State::kReading; });
   const uint64_t sequence = SequenceOf(withdrawal->message_id);
-  if (sequence > session.last_sequence()) return State::kNotQueued;
-  if (!cluster_.Serves(session.key) || pages_.free_reads == 0 || ++withdrawal->tries > kTries)
-    return State::kBusy;
-  withdrawal->cursor.Seek(sequence);
-  const auto on_page = [this, withdrawal](const CursorPage* page) {
-    withdrawal->state = OnPage(*page, withdrawal);
+  Walk& walk = walks_.emplace_back();
+  walk.Reset(session, sequence, std::min(sequence, session.last_sequence()));
+  walk.visit = [this, withdrawal](session::Session* queue, const session::StoredDelivery& entry) {
+    withdrawal->state = End(queue, entry, *withdrawal);
+    if (withdrawal->state == State::kWithdrawn) withdrawal->lsn = journal_.last();
+    return Walk::Step::kFinish;
   };
-  journal_.queues().Read(session, journal_.last(), &withdrawal->cursor, &pages_, on_page);
-  return State::kReading;
+  walk.on_stop = [&walk, withdrawal] {
+    if (withdrawal->state != State::kReading) return;
+    withdrawal->state = walk.state == Walk::State::kFinished ? State::kNotQueued : State::kBusy;
+  };
+  walker_.Resume(&walk);
 }
 
-Withdrawal::State Withdrawals::OnPage(const CursorPage& page,
-                                      const std::shared_ptr<Withdrawal>& withdrawal) {
-  session::Session* const session = sessions_.Find(withdrawal->session);
-  if (session == nullptr || !cluster_.Serves(session->key)) return State::kBusy;
-  if (page.stale) return Read(*session, withdrawal);
-  if (page.entries.empty()) return State::kNotQueued;
-  const session::StoredDelivery& entry = page.entries.front();
+Withdrawal::State Withdrawals::End(session::Session* session, const session::StoredDelivery& entry,
+                                   const Withdrawal& withdrawal) {
   if (entry.released ||
-      MessageId(session->key, entry.sequence, *entry.message) != withdrawal->message_id)
+      MessageId(session->key, entry.sequence, *entry.message) != withdrawal.message_id)
     return State::kNotQueued;
-  if (!stored_.EndIfWaiting(session, entry, queues::Fate::Withdrawn())) {
-    if (session->connected() && !IsHeldResend(session, entry)) return State::kSent;
-    if (entry.packet_id == 0)
-      return State::kNotQueued;  // it is on its way to a worker, or was dropped
-    if (!withdrawal->force) return State::kNeedsForce;
-    stored_.EndSent(session, entry, queues::Fate::Withdrawn(/*sent=*/true));
-  }
-  return OnEnded(session, withdrawal.get());
+  if (stored_.EndIfWaiting(session, entry, queues::Fate::Withdrawn())) return State::kWithdrawn;
+  if (session->connected() && !IsHeldResend(session, entry)) return State::kSent;
+  if (entry.packet_id == 0) return State::kNotQueued;  // on its way to a worker, or dropped
+  if (!withdrawal.force) return State::kNeedsForce;
+  stored_.EndSent(session, entry, queues::Fate::Withdrawn(/*sent=*/true));
+  return State::kWithdrawn;
 }
 
 // Only a job with a copy on disk has an id.
-Withdrawal::State Withdrawals::EndJobOfTransient(session::Session* worker, Withdrawal* withdrawal) {
+Withdrawal::State Withdrawals::EndJobOfTransient(session::Session* worker,
+                                                 const Withdrawal& withdrawal) {
   const session::SessionKey copies = groups::JobCopies::KeyOf(*worker);
-  const uint64_t sequence = SequenceOf(withdrawal->message_id);
+  const uint64_t sequence = SequenceOf(withdrawal.message_id);
   if (copies.number == 0 || sequence == 0) return State::kNotQueued;
   if (!cluster_.Serves(copies) && !journal_.IsBorrowed(copies.partition)) return State::kBusy;
   bool found = false;
   worker->outbound().ForEach([&](const session::Delivery& each, PacketId) {
     found = each.sequence == sequence && each.message &&
-            MessageId(copies, sequence, *each.message) == withdrawal->message_id;
+            MessageId(copies, sequence, *each.message) == withdrawal.message_id;
     return !found;
   });
   if (!found) return State::kNotQueued;
   const std::optional<session::Delivery> job = worker->outbound().Take(sequence);
   if (!job) return State::kSent;
   stored_.EndLoaded(worker, *job, queues::Fate::Withdrawn());
-  return OnEnded(worker, withdrawal);
-}
-
-Withdrawal::State Withdrawals::OnEnded(session::Session* session, Withdrawal* withdrawal) {
-  withdrawal->lsn = journal_.last();
-  quota_.Review(*session);
-  deliverer_.Pump(*session);  // the message may have held up others
+  quota_.Review(*worker);
+  deliverer_.Pump(*worker);  // the job may have held up others
   return State::kWithdrawn;
 }
 

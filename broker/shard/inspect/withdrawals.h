@@ -3,18 +3,16 @@
 // Purpose: reads the message that an id names, and ends it as withdrawn if it still waits. With
 // `force` it also ends one that was sent to a client that is offline now, or that ConnectorHolds
 // keeps from being sent again. It works on any topic.
-// Thread: confined to the shard. Limits: kReads withdrawals at a time; each reads up to kTries
-// times from a queue that keeps changing.
+// Thread: confined to the shard. Limits: kReads withdrawals at a time.
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string>
 #include <string_view>
 
-#include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/deliverer.h"
-#include "broker/shard/queues/stored_queues.h"
+#include "broker/shard/jobs/queue_walker.h"
 
 namespace skein::shard::receipts {
 
@@ -33,18 +31,17 @@ struct Withdrawal {
   session::Lsn lsn = {};  // of kWithdrawn
   std::string message_id;
   bool force = false;
-  SessionRef session;
-  session::QueueCursor cursor;
-  int tries = 0;
 };
 
 class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
  public:
   static constexpr size_t kReads = 16;
-  static constexpr int kTries = 8;
 
   Withdrawals(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer)
-      : Uses(uses), stored_(*stored), deliverer_(*deliverer) {}
+      : Uses(uses),
+        stored_(*stored),
+        deliverer_(*deliverer),
+        walker_(uses, deliverer, {.messages = 1, .bytes = UINT64_MAX, .free_reads = kReads}) {}
 
   // message_id: see MessageId().
   std::shared_ptr<const Withdrawal> Begin(std::string_view client_id, std::string_view message_id,
@@ -57,15 +54,16 @@ class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
  private:
   using State = Withdrawal::State;
 
-  // Each returns the withdrawal's next state.
-  State Read(const session::Session& session, const std::shared_ptr<Withdrawal>& withdrawal);
-  State OnPage(const CursorPage& page, const std::shared_ptr<Withdrawal>& withdrawal);
-  State EndJobOfTransient(session::Session* worker, Withdrawal* withdrawal);
-  State OnEnded(session::Session* session, Withdrawal* withdrawal);
+  void BeginWalk(const session::Session& session, const std::shared_ptr<Withdrawal>& withdrawal);
+  // These return the withdrawal's final state.
+  State End(session::Session* session, const session::StoredDelivery& entry,
+            const Withdrawal& withdrawal);
+  State EndJobOfTransient(session::Session* worker, const Withdrawal& withdrawal);
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;
-  PageBudget pages_{.messages = 1, .bytes = UINT64_MAX, .free_reads = kReads};
+  queues::QueueWalker walker_;
+  std::list<queues::QueueWalk> walks_;
 };
 
 }  // namespace skein::shard::receipts

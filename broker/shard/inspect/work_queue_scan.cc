@@ -31,20 +31,19 @@ std::vector<WorkerJob> PreferredJobsOf(const Session& queue, std::string_view gr
   const groups::Backlog* const backlog = owners.Find(queue, group);
   if (backlog == nullptr) return jobs;
   for (const session::StoredDelivery& job : backlog->jobs.Preferred(queue, most)) {
-    jobs.push_back(
-        {"", job.message, job.qos, receipts::MessageId(queue.key, job.sequence, *job.message)});
+    jobs.push_back({"", job.message, job.qos,
+                    receipts::MessageId(queue.key, job.sequence, *job.message), job.sequence});
   }
   return jobs;
 }
 
-void KeepOldestJobs(const Session& worker, const session::Delivery& job, size_t most,
-                    std::vector<WorkerJob>* jobs) {
-  const auto later = std::partition_point(jobs->begin(), jobs->end(), [&](const WorkerJob& each) {
-    return each.message->received_at() <= job.message->received_at();
-  });
-  if (later == jobs->end() && jobs->size() >= most) return;
-  jobs->insert(later, {worker.client_id(), job.message, job.qos});
-  if (jobs->size() > most) jobs->pop_back();
+void KeepFirstJobs(WorkerJob job, bool runs, const WorkQueueQuery& query,
+                   std::vector<WorkerJob>* jobs) {
+  job.place = query.place(job, runs);
+  if (job.place.empty()) return;
+  const auto later = std::ranges::upper_bound(*jobs, job.place, {}, &WorkerJob::place);
+  jobs->insert(later, std::move(job));
+  if (jobs->size() > query.jobs) jobs->pop_back();
 }
 
 }  // namespace
@@ -63,8 +62,7 @@ void WorkQueueReport::Merge(const WorkQueueReport& other) {
       sum.outcomes[i] += part.outcomes[i];
   }
   workers.insert(workers.end(), other.workers.begin(), other.workers.end());
-  running.insert(running.end(), other.running.begin(), other.running.end());
-  assigned.insert(assigned.end(), other.assigned.begin(), other.assigned.end());
+  in_memory.insert(in_memory.end(), other.in_memory.begin(), other.in_memory.end());
   preferred.insert(preferred.end(), other.preferred.begin(), other.preferred.end());
   hold_ups.insert(hold_ups.end(), other.hold_ups.begin(), other.hold_ups.end());
 }
@@ -90,10 +88,10 @@ void WorkQueueScan::AddLanes(const groups::Lanes& lanes, const ShardState& state
       state.sessions.Find(std::string(session::kQueueIdPrefix) + query_.name);
   for (const auto& [sequence, job] : lanes.jobs()) {
     const mqtt::MessagePtr& message = job.entry.message;
-    if (queue == nullptr || report_.preferred.size() >= query_.jobs) return;
+    if (queue == nullptr || report_.preferred.size() >= query_.preferred) return;
     if (job.lent_to || !session::IsRetried(*message)) continue;
-    report_.preferred.push_back(
-        {"", message, job.entry.qos, receipts::MessageId(queue->key, sequence, *message)});
+    report_.preferred.push_back({"", message, job.entry.qos,
+                                 receipts::MessageId(queue->key, sequence, *message), sequence});
   }
 }
 
@@ -117,7 +115,7 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
       figures.session = RowOf(session, state);
       if (figures.settings && figures.settings->name == query_.name)
         report_.preferred =
-            PreferredJobsOf(session, figures.settings->Group(), query_.jobs, owners);
+            PreferredJobsOf(session, figures.settings->Group(), query_.preferred, owners);
     }
     return 0;
   }
@@ -139,6 +137,7 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
     figures.running += row.running;
     if (queue->name != query_.name || report_.workers.size() >= query_.workers) continue;
     row.client = RowOf(session, state);
+    row.first_stored = session.stored.cursor.next();
     report_.workers.push_back(std::move(row));
   }
   return visited;
@@ -161,9 +160,13 @@ size_t WorkQueueScan::CountInMemory(const Session& worker, const ShardState& sta
     WorkerRow& row = (*shares)[queue];
     const bool runs = id != 0 && worker.connected();
     ++(runs ? row.running : row.assigned);
-    if (queue->name == query_.name)
-      KeepOldestJobs(worker, job, query_.jobs, runs ? &report_.running : &report_.assigned);
-    if (!has_only_jobs || unsent <= query_.jobs) return true;
+    if (queue->name == query_.name && query_.place) {
+      const uint64_t number = job.sequence != 0 ? job.sequence : id != 0 ? id : visited << 16;
+      KeepFirstJobs({worker.client_id(), job.message, job.qos, {}, number}, runs, query_,
+                    &report_.in_memory);
+      return true;
+    }
+    if (!has_only_jobs || unsent == 0) return true;
     row.assigned += outbound->queued() - unsent;  // a long queue needs no walk
     return false;
   });

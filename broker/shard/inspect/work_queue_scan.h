@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -41,28 +42,34 @@ struct WorkerRow {
   bool subscribed = false;
   uint64_t running = 0;
   uint64_t assigned = 0;
-  uint64_t stored = 0;  // of the assigned jobs, those that are not in memory
+  uint64_t stored = 0;        // of the assigned jobs, those that are not in memory
+  uint64_t first_stored = 0;  // no message with this sequence or a later one is in memory
 };
 
 struct WorkerJob {
   std::string worker;
   mqtt::MessagePtr message;
   Qos qos = Qos::kAtLeastOnce;
-  std::string id = {};  // of a job in the queue; see receipts::MessageId()
+  std::string id = {};     // of a job in the queue; see receipts::MessageId()
+  uint64_t number = 0;     // tells it from the other jobs of its session
+  std::string place = {};  // see WorkQueueQuery
 };
 
 struct WorkQueueQuery {
   std::string name;  // of the queue whose workers and jobs are listed
   size_t workers = 0;
   size_t jobs = 0;
+  // Returns the text by which a worker's job is sorted, or an empty one to leave the job out. It
+  // runs on the shards' threads. Null: no jobs of workers are listed.
+  std::function<std::string(const WorkerJob& job, bool runs)> place = {};
+  size_t preferred = 0;
 };
 
 struct WorkQueueReport {
   std::map<std::string, WorkQueueFigures> queues;  // by name
   // Each shard adds as many rows as the query asks for, at most.
   std::vector<WorkerRow> workers;
-  std::vector<WorkerJob> running;    // the oldest ones
-  std::vector<WorkerJob> assigned;   // the oldest ones in memory
+  std::vector<WorkerJob> in_memory;  // running or assigned; the first ones by their places
   std::vector<WorkerJob> preferred;  // they have returned to the queue's end, but leave it first
   std::vector<groups::HoldUp> hold_ups;  // of an ordered queue; the longest first
 

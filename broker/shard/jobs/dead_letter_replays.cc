@@ -9,19 +9,30 @@ namespace skein::shard::groups {
 using session::Session;
 
 uint64_t DeadLetterReplays::Begin(const Session& letters, uint64_t most) {
-  Replay& replay = replays_[letters.token()];
-  replay.letters = {letters.slot(), letters.token()};
-  replay.left =
-      std::min(replay.left + std::min(most, letters.stored.messages), letters.stored.messages);
-  replay.last = letters.last_sequence();
-  alarm_.SetNow();
-  return replay.left;
+  uint64_t& left = BeginWalk(letters, /*only=*/0).left;
+  left = std::min(left + std::min(most, letters.stored.messages), letters.stored.messages);
+  return left;
 }
 
-Session* DeadLetterReplays::QueueOf(const Replay& replay) {
-  const Session* const letters = sessions_.Find(replay.letters);
-  if (letters == nullptr || replay.left == 0 || !cluster_.Serves(letters->key)) return nullptr;
-  return sessions_.Find(session::QueueIdOf(letters->client_id()));
+void DeadLetterReplays::BeginOne(const Session& letters, uint64_t sequence) {
+  BeginWalk(letters, sequence).left = 1;
+}
+
+// Later letters stay, or a job that fails again would circle.
+DeadLetterReplays::Replay& DeadLetterReplays::BeginWalk(const Session& letters, uint64_t only) {
+  Replay& replay = replays_[{letters.token(), only}];
+  if (replay.walk.over()) replay.left = 0;
+  replay.walk.Reset(letters, std::max(only, queues::FirstStored(letters)),
+                    only != 0 ? only : letters.last_sequence());
+  replay.walk.visit = [this, only, &replay](Session* from, const session::StoredDelivery& letter) {
+    return Move(from, letter, /*oldest=*/only == 0, &replay.left);
+  };
+  alarm_.SetNow();
+  return replay;
+}
+
+Session* DeadLetterReplays::QueueOf(const Session& letters) {
+  return sessions_.Find(session::QueueIdOf(letters.client_id()));
 }
 
 bool DeadLetterReplays::HasRoom(const Session& queue) const {
@@ -30,38 +41,33 @@ bool DeadLetterReplays::HasRoom(const Session& queue) const {
 }
 
 void DeadLetterReplays::Run() {
-  std::erase_if(replays_, [this](const auto& each) { return QueueOf(each.second) == nullptr; });
-  for (auto& each : replays_) {
-    Replay* const replay = &each.second;
+  std::erase_if(replays_, [](const auto& each) { return each.second.walk.over(); });
+  for (auto& [key, replay] : replays_) {
     alarm_.SetAt(env_.now + kPollMs);
-    if (replay->cursor.reading() || !HasRoom(*QueueOf(*replay))) continue;
-    const Session& letters = *sessions_.Find(replay->letters);
-    replay->cursor.Seek(queues::FirstStored(letters));
-    journal_.queues().Read(letters, letters.stored.last_lsn, &replay->cursor, &pages_,
-                           [this, replay](const CursorPage* page) { OnPage(replay, *page); });
+    const Session* const letters = sessions_.Find(replay.walk.session);
+    const Session* const queue = letters == nullptr ? nullptr : QueueOf(*letters);
+    const bool waits = queue != nullptr && cluster_.Serves(queue->key) && !HasRoom(*queue);
+    if (!waits) walker_.Resume(&replay.walk);
   }
 }
 
-void DeadLetterReplays::OnPage(Replay* replay, const CursorPage& page) {
-  alarm_.SetNow();
-  Session* const queue = QueueOf(*replay);
-  if (queue == nullptr || page.stale) return;
-  Session* const letters = sessions_.Find(replay->letters);
+DeadLetterReplays::Step DeadLetterReplays::Move(Session* letters,
+                                                const session::StoredDelivery& letter, bool oldest,
+                                                uint64_t* left) {
+  Session* const queue = QueueOf(*letters);
+  if (queue == nullptr || *left == 0) return Step::kFinish;
+  if (!queues::StillWaits(*letters, letter)) return Step::kNext;
+  if (!HasRoom(*queue)) return Step::kPause;
   const routing::SharedGroup& group = subscriptions_.GroupAt(queue->subscriptions.begin()->first);
-  quota_.Review(*letters);
-  for (const session::StoredDelivery& letter : page.entries) {
-    if (letter.sequence > replay->last) replay->left = 0;
-    if (replay->left == 0 || !HasRoom(*queue)) return;
-    if (!queues::StillWaits(*letters, letter)) continue;
-    const mqtt::MessagePtr job = session::RenewedWithLabels(*letter.message, {}, env_.now);
-    publish::Publication publication{job, nullptr, nullptr, &group.name};
-    deliverer_.Requeue(&publication, *queue);
-    owners_.OnGiven(group.text(), *queue, Backlog::State::kHolding);
-    queues::StoredQueues::SkipTo(letters, letter.sequence);
-    stored_.Remove(letters, letter);
-    --replay->left;
-  }
-  if (page.end && page.entries.empty()) replay->left = 0;
+  const mqtt::MessagePtr job = session::RenewedWithLabels(*letter.message, {}, env_.now);
+  publish::Publication publication{job, nullptr, nullptr, &group.name};
+  deliverer_.Requeue(&publication, *queue);
+  owners_.OnGiven(group.text(), *queue, Backlog::State::kHolding);
+  if (oldest) queues::StoredQueues::SkipTo(letters, letter.sequence);
+  if (letter.sequence > queues::FirstStored(*letters)) ++letters->stored.holes;
+  stored_.Remove(letters, letter);
+  alarm_.SetNow();
+  return --*left == 0 ? Step::kFinish : Step::kNext;
 }
 
 }  // namespace skein::shard::groups

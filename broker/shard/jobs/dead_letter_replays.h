@@ -7,10 +7,10 @@
 
 #include <cstdint>
 #include <map>
+#include <utility>
 
 #include "broker/shard/groups/backlog_owners.h"
-#include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/deliverer.h"
+#include "broker/shard/jobs/queue_walker.h"
 
 namespace skein::shard::groups {
 
@@ -19,32 +19,43 @@ class DeadLetterReplays
  public:
   DeadLetterReplays(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer,
                     BacklogOwners* owners, Alarm* alarm)
-      : Uses(uses), stored_(*stored), deliverer_(*deliverer), owners_(*owners), alarm_(*alarm) {}
+      : Uses(uses),
+        stored_(*stored),
+        deliverer_(*deliverer),
+        owners_(*owners),
+        alarm_(*alarm),
+        walker_(uses, deliverer, {.messages = 256, .bytes = uint64_t{1} << 20}) {}
 
   // Replays the oldest letters of the session, `most` more than an earlier replay still owes.
   // Returns how many these are together.
   uint64_t Begin(const session::Session& letters, uint64_t most);
+  // Replays one letter, if it is still there.
+  void BeginOne(const session::Session& letters, uint64_t sequence);
   void Run();
 
  private:
+  using Step = queues::QueueWalk::Step;
+
   struct Replay {
-    SessionRef letters;
     uint64_t left = 0;
-    uint64_t last = 0;  // later letters stay, or a job that fails again would circle
-    session::QueueCursor cursor;
+    queues::QueueWalk walk;
   };
 
-  // Returns null if the replay is over.
-  session::Session* QueueOf(const Replay& replay);
+  // only: the sequence of a single letter, or 0 for the oldest ones.
+  Replay& BeginWalk(const session::Session& letters, uint64_t only);
+  // Returns null if the queue is not declared any more.
+  session::Session* QueueOf(const session::Session& letters);
   bool HasRoom(const session::Session& queue) const;
-  void OnPage(Replay* replay, const CursorPage& page);
+  Step Move(session::Session* letters, const session::StoredDelivery& letter, bool oldest,
+            uint64_t* left);
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;
   BacklogOwners& owners_;
   Alarm& alarm_;
-  std::map<uint64_t, Replay> replays_;  // by the token of the letters' session
-  PageBudget pages_{.messages = 256, .bytes = uint64_t{1} << 20};
+  queues::QueueWalker walker_;
+  // By the token of the letters' session, and `only`.
+  std::map<std::pair<uint64_t, uint64_t>, Replay> replays_;
 };
 
 }  // namespace skein::shard::groups

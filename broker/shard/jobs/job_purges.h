@@ -8,40 +8,36 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "broker/shard/groups/alarm.h"
-#include "broker/shard/kernel/services.h"
-#include "broker/shard/publish/deliverer.h"
+#include "broker/shard/jobs/queue_walker.h"
 
 namespace skein::shard::groups {
 
 class JobPurges : private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
  public:
   JobPurges(Uses uses, queues::StoredQueues* stored, publish::Deliverer* deliverer, Alarm* alarm)
-      : Uses(uses), stored_(*stored), deliverer_(*deliverer), alarm_(*alarm) {}
+      : Uses(uses),
+        stored_(*stored),
+        deliverer_(*deliverer),
+        alarm_(*alarm),
+        walker_(uses, deliverer, {.messages = 1'024, .bytes = uint64_t{1} << 20, .free_reads = 8}) {
+  }
 
   void Begin(const std::string& group);
   void Run();
 
  private:
-  struct Purge {
-    SessionRef worker;
-    uint64_t last = 0;  // later jobs stay
-    session::QueueCursor cursor;
-  };
-
-  // Returns null if the purge is over.
-  session::Session* WorkerOf(const Purge& purge);
-  void OnPage(std::string_view group, Purge* purge, const CursorPage& page);
+  void BeginWalk(const std::string& group, const session::Session& worker);
   void End(session::Session* worker, const session::StoredDelivery& job);
 
   queues::StoredQueues& stored_;
   publish::Deliverer& deliverer_;
   Alarm& alarm_;
-  std::map<std::pair<std::string, uint64_t>, Purge> purges_;  // by group and the worker's token
-  PageBudget pages_{.messages = 1'024, .bytes = uint64_t{1} << 20, .free_reads = 8};
+  queues::QueueWalker walker_;
+  // By group and the worker's token.
+  std::map<std::pair<std::string, uint64_t>, queues::QueueWalk> walks_;
 };
 
 }  // namespace skein::shard::groups

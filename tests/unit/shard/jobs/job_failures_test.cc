@@ -91,6 +91,58 @@ TEST_P(FailureTest, AnErrorCodeMakesADeadLetterThatCanBeReplayed) {
   }
 }
 
+// Returns the jobs in the order of their dead letters, whose sequences count from 1.
+std::vector<int> BuryJobs(Crew* crew, int count) {
+  (*crew)["a"].rejects = true;
+  crew->Join("a");
+  crew->Publish(count);
+  crew->RunUntil([&] { return WaitingIn(crew, kDeadJobs) == static_cast<uint64_t>(count); });
+  (*crew)["a"].rejects = false;
+  bool busy = false;
+  const auto peek = OwnerOfQueue(crew).desk().PeekQueue(kDeadJobs, 1'000, &busy);
+  crew->Run(10);
+  std::vector<int> jobs;
+  for (const session::StoredDelivery& letter : peek->messages)
+    jobs.push_back(std::stoi(std::string(letter.message->payload())));
+  return jobs;
+}
+
+void ReplayDeadJob(Crew* crew, uint64_t sequence) {
+  OwnerOfQueue(crew).dead_letter_replays().BeginOne(*crew->node().session(kDeadJobs), sequence);
+}
+
+TEST_P(FailureTest, OneDeadLetterIsReplayedAndTheOthersStay) {
+  Crew crew(Declaring(Options()));
+  const std::vector<int> letters = BuryJobs(&crew, 600);
+  for (const uint64_t sequence : {400U, 1U, 400U, 600U, 601U}) {
+    ReplayDeadJob(&crew, sequence);
+    crew.Run(200);
+  }
+  EXPECT_EQ(crew.done(), (std::vector{letters[399], letters[0], letters[599]}));
+  crew.node().Crash();
+  crew.Join("a");
+  EXPECT_EQ(WaitingIn(&crew, kDeadJobs), 597U);
+  ReplayDeadJob(&crew, 300);
+  ReplayDeadJobs(&crew, UINT64_MAX);
+  crew.Finish(600);
+  EXPECT_EQ(crew.Sorted(), Numbers(1, 600)) << "two replays at once move each letter once";
+  EXPECT_EQ(crew.Queued(), 0U);
+}
+
+TEST_P(FailureTest, TheReplayOfOneDeadLetterWaitsForRoom) {
+  Crew crew(Declaring(Options(), {.name = "g", .from = "jobs/#", .max_messages = 5}));
+  const std::vector<int> letters = BuryJobs(&crew, 4);
+  crew.Unsubscribe("a");
+  crew.Publish(5);
+  ReplayDeadJob(&crew, 3);
+  crew.Run(500);
+  EXPECT_EQ(WaitingIn(&crew, kDeadJobs), 4U);
+  crew.Join("b");
+  crew.Run(1'000);
+  EXPECT_EQ(crew.Sorted(), (std::vector{letters[2], 5, 6, 7, 8, 9}));
+  EXPECT_EQ(WaitingIn(&crew, kDeadJobs), 3U);
+}
+
 TEST_P(FailureTest, WithoutDeadLettersAnErrorCodeIsACountedDrop) {
   NodeOptions older = Declaring(Options());
   older.cluster_version = 3;
