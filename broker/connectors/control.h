@@ -74,6 +74,12 @@ struct Trial {
 
 enum class Order : uint8_t { kPause, kResume, kSkip, kReplay, kDrop, kCopy };
 
+// One dead letter, as the connector's second session stores it.
+struct StoredLetter {
+  uint64_t sequence = 0;
+  mqtt::MessagePtr message;
+};
+
 class Control {
  public:
   virtual ~Control() = default;
@@ -82,6 +88,10 @@ class Control {
   virtual std::vector<Status> List() const = 0;
   // Returns how many dead letters it is about.
   virtual absl::StatusOr<uint64_t> Carry(const std::string& name, Order order) = 0;
+  // kReplay or kDrop for one letter. The connector can only remove a letter that is sent to it, so
+  // the caller withdraws the letter afterwards, in case it still waits.
+  virtual absl::Status CarryOne(const std::string& name, Order order,
+                                const StoredLetter& letter) = 0;
   // On this node, wherever the connector runs. The target keeps nothing of it.
   virtual absl::StatusOr<Trial> Try(const std::string& name, mqtt::MessagePtr message) = 0;
 };

@@ -22,7 +22,7 @@ std::optional<DeadLetter> DeadLetter::Open(const mqtt::Message& letter) {
   if (!(in >> init.received_at >> delivery.sequence >> delivery.inbound >> init.retain >>
         init.expiry_seconds))
     return std::nullopt;
-  in >> delivery.id_salt;  // older letters have none
+  in >> delivery.id_salt >> init.client_hash;  // older letters lack them
   const mqtt::Origin origin =
       receipt.ends_with(session::kOriginMark) ? mqtt::TakeOrigin(&init.properties) : mqtt::Origin();
   delivery.message = mqtt::Message::Make(init, origin);
@@ -43,9 +43,9 @@ void DeadLetters::Add(const Delivery& delivery, std::string_view reason,
   std::string properties;
   mqtt::AppendUserProperty("topic", message.topic(), &properties);
   mqtt::AppendUserProperty("reason", text, &properties);
-  std::string receipt =
-      absl::StrCat(message.received_at(), " ", delivery.sequence, " ", delivery.inbound, " ",
-                   message.retain(), " ", message.expiry_seconds(), " ", delivery.id_salt);
+  std::string receipt = absl::StrCat(
+      message.received_at(), " ", delivery.sequence, " ", delivery.inbound, " ", message.retain(),
+      " ", message.expiry_seconds(), " ", delivery.id_salt, " ", message.client_hash());
   if (message.has_origin()) receipt += session::kOriginMark;
   mqtt::AppendUserProperty("receipt", receipt, &properties);
   mqtt::AppendOrigin(message.origin(), &properties);
@@ -78,7 +78,11 @@ void DeadLetters::OnLetter(Delivery letter) {
     held.topic = opened->delivery.message->topic();
     held.received_at = opened->delivery.message->received_at();
   }
-  if (is_erased_(held.topic, held.received_at)) RemoveErased();
+  if (IsChosen(held.letter.sequence)) {
+    DropOne(held.letter.sequence);
+  } else if (is_erased_(held.topic, held.received_at)) {
+    RemoveErased();
+  }
   Run();
 }
 
@@ -88,8 +92,36 @@ void DeadLetters::FinishDropped() {
 }
 
 void DeadLetters::RemoveErased() {
-  std::erase_if(first_, [this](const Held& held) {
-    if (!is_erased_(held.topic, held.received_at)) return false;
+  RemoveIf([this](const Held& held) { return is_erased_(held.topic, held.received_at); });
+}
+
+// A repeated order adds no second copy.
+void DeadLetters::ReplayOne(uint64_t sequence, const mqtt::Message& letter,
+                            std::function<void()> done) {
+  if (IsChosen(sequence)) return done();
+  ++moving_;
+  KeepInQueue(letter, [this, sequence, done = std::move(done)] {
+    --moving_;
+    DropOne(sequence);
+    done();
+  });
+}
+
+void DeadLetters::DropOne(uint64_t sequence) {
+  if (!IsChosen(sequence)) chosen_.push_back(sequence);
+  if (chosen_.size() > kWindow) chosen_.pop_front();
+  RemoveIf([sequence](const Held& held) { return held.letter.sequence == sequence; });
+}
+
+void DeadLetters::KeepInQueue(const mqtt::Message& letter, std::function<void()> kept) {
+  mqtt::Message::Init copy = letter.ToInit();
+  copy.topic = replay_topic_;
+  Keep(copy, std::move(kept));
+}
+
+void DeadLetters::RemoveIf(const std::function<bool(const Held&)>& unwanted) {
+  std::erase_if(first_, [&](const Held& held) {
+    if (!unwanted(held)) return false;
     session_.Acknowledge(mqtt::PacketType::kPuback, held.letter.packet_id);
     if (left_ > 0) --left_;
     return true;
@@ -109,9 +141,7 @@ void DeadLetters::Run() {
       --moving_;
       session_.Acknowledge(mqtt::PacketType::kPuback, id);
     };
-    mqtt::Message::Init letter = first_.front().letter.message->ToInit();
-    letter.topic = replay_topic_;
-    replay_ ? Keep(letter, remove) : remove();
+    replay_ ? KeepInQueue(*first_.front().letter.message, remove) : remove();
   }
 }
 

@@ -74,6 +74,10 @@ class DeadLetters {
   // Of the oldest so many.
   void Replay(uint64_t count) { Begin(count, true); }
   void Drop(uint64_t count) { Begin(count, false); }
+  // The same for the session's letter with this sequence. It is removed now, or when the session
+  // sends it. done: its replay is durable.
+  void ReplayOne(uint64_t sequence, const mqtt::Message& letter, std::function<void()> done);
+  void DropOne(uint64_t sequence);
   bool busy() const { return left_ > 0 || moving_ > 0; }
 
  private:
@@ -85,6 +89,9 @@ class DeadLetters {
   };
 
   void Count(const mqtt::Message& message, const std::string& reason);
+  void RemoveIf(const std::function<bool(const Held&)>& unwanted);
+  bool IsChosen(uint64_t sequence) const { return std::ranges::count(chosen_, sequence) > 0; }
+  void KeepInQueue(const mqtt::Message& letter, std::function<void()> kept);
   void Begin(uint64_t count, bool replay);
   void Run();
   void Keep(const mqtt::Message::Init& letter, std::function<void()> kept);
@@ -95,6 +102,7 @@ class DeadLetters {
   Tally& tally_;
   IsErased is_erased_ = [](std::string_view, TimeMs) { return false; };
   std::deque<Held> first_;
+  std::deque<uint64_t> chosen_;  // the last kWindow sequences of ReplayOne() and DropOne()
   DeadLetterCounts counts_;
   std::vector<std::function<void()>> dropped_;  // at most the connector's window
   uint64_t left_ = 0;

@@ -86,6 +86,7 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       settings_(config, &board_, log),
       traces_(&node_),
       queues_(&node_),
+      stored_(&node_),
       metrics_(config),
       merged_(std::make_shared<const config::Config>(config)),
       rebalancer_({{config.cluster_drain_rate, config.cluster_move_wait_ms},
@@ -119,7 +120,8 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
             definitions,
             [this](const std::string& tenant) {
               return config::WarningsOfRemains(*merged_.Get(), tenant);
-            }}),
+            },
+            &stored_}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         const std::shared_ptr<const admin::Oidc> oidc = api_.gate().oidc();

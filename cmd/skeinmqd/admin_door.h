@@ -10,6 +10,7 @@
 #include "broker/admin/backend/clients.h"
 #include "broker/admin/backend/messages.h"
 #include "broker/admin/backend/settings.h"
+#include "broker/admin/backend/stored_messages.h"
 #include "broker/admin/backend/traces.h"
 #include "broker/admin/backend/work_queues.h"
 #include "broker/admin/cluster/rebalancer.h"
@@ -69,6 +70,7 @@ class AdminDoor {
   admin::AdminSettings settings_;
   admin::AdminTraces traces_;
   admin::AdminWorkQueues queues_;
+  admin::AdminStoredMessages stored_;
   NodeMetrics metrics_;
   Guarded<std::shared_ptr<const config::Config>> merged_;
   admin::Rebalancer rebalancer_;

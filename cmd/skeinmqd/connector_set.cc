@@ -61,6 +61,24 @@ bool HasRoomToReplay(const shard::ShardState& state, const std::string& connecto
   return queue == nullptr || dead == nullptr || state.quota.HasRoomToReplay(*queue, *dead);
 }
 
+// The letter is in both of the connector's sessions for a moment.
+absl::Status CheckRoomForLetter(shard::Broker* broker, const std::string& connector,
+                                uint64_t cost) {
+  const auto check = [id = connectors::QueueIdOf(connector),
+                      cost](shard::Core* core) -> std::optional<bool> {
+    const shard::ShardState& state = core->state();
+    const session::Session* const queue = state.sessions.Find(id);
+    if (queue == nullptr) return std::nullopt;
+    const uint64_t bytes = queue->held_bytes() + cost;
+    return bytes <= queue->Bounds(state.env.limits).bytes &&
+           !state.quota.connector_budgets.Endangers(bytes, cost);
+  };
+  const absl::Status moved = absl::UnavailableError("the connector moves; try again");
+  ASSIGN_OR_RETURN(const bool room, admin::FindOnShards<bool>(broker, check, moved));
+  return room ? absl::OkStatus()
+              : absl::FailedPreconditionError("the connector's queue has no room for it");
+}
+
 shard::ConnectorReport ReportOf(const connectors::Status& status) {
   using connectors::State;
   const bool stuck = status.state == State::kRetrying || status.state == State::kFailing;
@@ -223,6 +241,15 @@ absl::StatusOr<std::shared_ptr<connectors::Connector>> ConnectorSet::Find(
 absl::StatusOr<uint64_t> ConnectorSet::Carry(const std::string& name, connectors::Order order) {
   ASSIGN_OR_RETURN(const auto connector, Find(name));
   return connector->Carry(order);
+}
+
+absl::Status ConnectorSet::CarryOne(const std::string& name, connectors::Order order,
+                                    const connectors::StoredLetter& letter) {
+  ASSIGN_OR_RETURN(const auto connector, Find(name));
+  if (order == connectors::Order::kReplay) {
+    RETURN_IF_ERROR(CheckRoomForLetter(broker_, name, letter.message->cost()));
+  }
+  return connector->Carry(order, letter).status();
 }
 
 absl::StatusOr<connectors::Trial> ConnectorSet::Try(const std::string& name,

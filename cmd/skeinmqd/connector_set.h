@@ -43,6 +43,8 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
 
   std::vector<connectors::Status> List() const override;
   absl::StatusOr<uint64_t> Carry(const std::string& name, connectors::Order order) override;
+  absl::Status CarryOne(const std::string& name, connectors::Order order,
+                        const connectors::StoredLetter& letter) override;
   absl::StatusOr<connectors::Trial> Try(const std::string& name, mqtt::MessagePtr message) override;
   void AddMetrics(metrics::Sheet* sheet) const;
 

@@ -23,20 +23,23 @@ absl::StatusOr<inspect::WorkQueueReport> AdminWorkQueues::Report(
   return all;
 }
 
-absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, uint64_t most) {
+absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, Letters letters) {
   struct Begun {
     bool moving = false;
     uint64_t letters = 0;
   };
   const std::string id = std::string(session::kQueueIdPrefix) + name;
-  const auto begin = [id, most](shard::Core* core) -> std::optional<Begun> {
+  const auto begin = [id, letters](shard::Core* core) -> std::optional<Begun> {
     const shard::ShardState& state = core->state();
     const session::Session* const queue = state.sessions.Find(id);
     if (queue == nullptr) return std::nullopt;
     if (!state.cluster.Serves(queue->key)) return Begun{.moving = true};
-    const session::Session* const letters = state.sessions.Find(session::DeadLettersIdOf(id));
-    if (letters == nullptr) return Begun{};
-    return Begun{.letters = core->dead_letter_replays().Begin(*letters, most)};
+    const session::Session* const dead = state.sessions.Find(session::DeadLettersIdOf(id));
+    if (dead == nullptr) return Begun{};
+    shard::groups::DeadLetterReplays& replays = core->dead_letter_replays();
+    if (letters.only == 0) return Begun{.letters = replays.Begin(*dead, letters.most)};
+    replays.BeginOne(*dead, letters.only);
+    return Begun{.letters = 1};
   };
   const absl::Status missing = absl::NotFoundError("this node does not have the queue");
   ASSIGN_OR_RETURN(const Begun begun, FindOnShards<Begun>(node_.serving(), begin, missing));

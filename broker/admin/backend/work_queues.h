@@ -15,7 +15,7 @@ class AdminWorkQueues final : public WorkQueues {
 
   absl::StatusOr<shard::inspect::WorkQueueReport> Report(
       const shard::inspect::WorkQueueQuery& query) override;
-  absl::StatusOr<uint64_t> Replay(const std::string& name, uint64_t most) override;
+  absl::StatusOr<uint64_t> Replay(const std::string& name, Letters letters) override;
   absl::Status Purge(const std::string& name) override;
 
  private:

@@ -1,154 +1,188 @@
 #include "broker/admin/queues/queue_survey.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_replace.h"
 #include "broker/admin/cluster/node.h"
-#include "broker/admin/cluster/render.h"
-#include "broker/admin/gather.h"
-#include "broker/base/status.h"
+#include "broker/admin/stored/routes.h"
+#include "broker/base/cluster_version.h"
 #include "broker/session/job_labels.h"
 #include "broker/session/queue_ids.h"
 
 namespace skein::admin {
 namespace {
 
-Json QueueSettingsJson(const DeclaredQueue& queue) {
-  constexpr std::array kDropWords = {"default", "newest", "oldest"};
-  constexpr std::array kWhenFullWords = {"default", "drop", "refuse"};
-  Json json;
-  json["from"] = queue.from;
-  json["max_messages"] = queue.max_messages;
-  json["max_bytes"] = queue.max_bytes;
-  json["queue_drop"] = kDropWords[static_cast<size_t>(queue.queue_drop)];
-  json["when_full"] = kWhenFullWords[static_cast<size_t>(queue.when_full)];
-  json["queue_qos0"] = queue.queue_qos0 || queue.upgrade_qos0;
-  json["upgrade_qos0"] = queue.upgrade_qos0;
-  json["max_deliveries"] = queue.max_deliveries == UINT32_MAX ? Json() : Json(queue.max_deliveries);
-  json["ack_deadline_seconds"] = queue.ack_deadline_seconds;
-  json["window"] = queue.window;
-  return json;
+using QueueParts = NodeAnswers<ops::QueuesOfNode>;
+
+ops::QueueSettings QueueSettingsOf(const DeclaredQueue& queue) {
+  ops::QueueSettings settings{
+      .from = queue.from,
+      .max_messages = queue.max_messages,
+      .max_bytes = queue.max_bytes,
+      .queue_drop = std::string(ops::kQueueDropWords[static_cast<size_t>(queue.queue_drop)]),
+      .when_full = std::string(ops::kWhenFullWords[static_cast<size_t>(queue.when_full)]),
+      .queue_qos0 = queue.queue_qos0 || queue.upgrade_qos0,
+      .upgrade_qos0 = queue.upgrade_qos0,
+      .ack_deadline_seconds = queue.ack_deadline_seconds,
+      .window = queue.window};
+  if (queue.max_deliveries != UINT32_MAX) settings.max_deliveries = queue.max_deliveries;
+  return settings;
 }
 
 // What this node does not know is null.
-Json WorkQueueJson(const std::string& name, const inspect::WorkQueueFigures& queue,
-                   const std::string& node) {
-  const inspect::ClientRow stored = queue.session.value_or(inspect::ClientRow());
-  const auto if_stored = [&](uint64_t count) {
-    return queue.session || count > 0 ? Json(count) : Json();
+ops::WorkQueue WorkQueueOf(const std::string& name, const inspect::WorkQueueFigures& figures,
+                           const std::string& node) {
+  const auto total = [&](shard::JobOutcome of) {
+    return figures.outcomes[static_cast<size_t>(of)];
   };
-  const auto if_declared = [&](uint64_t count) { return queue.settings ? Json(count) : Json(); };
-  Json json;
-  json["name"] = name;
-  json["owner"] = queue.session ? Json(node) : Json();
-  json["worker_filter"] = OrNull(queue.settings ? queue.settings->Group() : stored.worker_filter);
-  json["tenant_worker_filter"] = OrNull(stored.tenant_worker_filter);
-  json["waiting"] = if_stored(stored.queued_messages);
-  json["waiting_bytes"] = if_stored(stored.queued_bytes);
-  json["waiting_since"] = TimeOf(stored.queued_since);
-  json["assigned"] = if_declared(queue.assigned);
-  json["running"] = if_declared(queue.running);
-  json["dead_letters"] = if_stored(queue.dead_letters);
-  json["dropped"] = if_stored(stored.dropped_messages);
-  json["workers"] = if_declared(queue.workers);
-  for (size_t i = 0; i < queue.outcomes.size(); ++i)
-    json[std::string(shard::kJobOutcomeNames[i]) + "_total"] = if_declared(queue.outcomes[i]);
-  json["paused"] = queue.settings ? Json(queue.settings->paused) : Json();
-  json["ordered"] = queue.settings ? Json(queue.ordered) : Json();
-  json["settings"] = queue.settings ? QueueSettingsJson(*queue.settings) : Json();
-  return json;
+  ops::WorkQueue queue{.name = name};
+  if (figures.session || figures.dead_letters > 0) queue.dead_letters = figures.dead_letters;
+  if (const std::optional<inspect::ClientRow>& stored = figures.session) {
+    queue.owner = node;
+    queue.worker_filter = ops::OrNull(stored->worker_filter);
+    queue.tenant_worker_filter = ops::OrNull(stored->tenant_worker_filter);
+    queue.waiting = stored->queued_messages;
+    queue.waiting_bytes = stored->queued_bytes;
+    queue.waiting_since = ops::TimeOrNull(stored->queued_since);
+    queue.dropped = stored->dropped_messages;
+  }
+  queue.qos0_dropped_total.emplace();
+  queue.ordered.emplace();
+  if (!figures.settings) return queue;
+  queue.worker_filter = figures.settings->Group();
+  queue.assigned = figures.assigned;
+  queue.running = figures.running;
+  queue.workers = figures.workers;
+  queue.done_total = total(shard::JobOutcome::kDone);
+  queue.retried_total = total(shard::JobOutcome::kRetried);
+  queue.dead_total = total(shard::JobOutcome::kDead);
+  *queue.qos0_dropped_total = total(shard::JobOutcome::kQos0Dropped);
+  queue.paused = figures.settings->paused;
+  *queue.ordered = figures.ordered;
+  queue.settings = QueueSettingsOf(*figures.settings);
+  return queue;
 }
 
-Json QueueWorkerJson(const inspect::WorkerRow& row, const ClusterStatus& cluster) {
-  Json json;
-  json["client_id"] = row.client.client_id;
-  json["node"] = row.client.connected ? NodeJson(row.client.node, cluster) : Json();
-  json["connected"] = row.client.connected;
-  json["subscribed"] = row.subscribed;
-  json["username"] = OrNull(row.client.user_name);
-  json["address"] = OrNull(row.client.address);
-  json["running"] = row.running;
-  json["assigned"] = row.assigned;
-  return json;
+ops::QueueWorker QueueWorkerOf(const inspect::WorkerRow& row, const ops::Cluster& cluster) {
+  ops::QueueWorker worker{.client_id = row.client.client_id,
+                          .connected = row.client.connected,
+                          .subscribed = row.subscribed,
+                          .username = ops::OrNull(row.client.user_name),
+                          .address = ops::OrNull(row.client.address),
+                          .running = row.running,
+                          .assigned = row.assigned};
+  if (worker.connected) worker.node = NameOfNode(row.client.node, cluster);
+  return worker;
 }
 
-Json HoldUpJson(const shard::groups::HoldUp& hold_up) {
-  constexpr std::array kCauses = {"retry", "unfinished", "window_full", "no_worker"};
-  const mqtt::Message* const job = hold_up.job.get();
-  Json json;
-  json["cause"] = kCauses[static_cast<size_t>(hold_up.cause)];
-  json["worker"] = OrNull(hold_up.worker);
-  json["topic"] = job == nullptr ? Json() : Json(job->topic());
-  json["delivery"] = job == nullptr ? Json() : Json(session::NumberOfDelivery(*job));
-  json["since"] = TimeOf(hold_up.since);
-  json["lanes"] = hold_up.lanes;
-  return json;
+ops::HoldUp HoldUpRowOf(const shard::groups::HoldUp& hold_up) {
+  ops::HoldUp row{.cause = std::string(ops::kHoldUpCauses[static_cast<size_t>(hold_up.cause)]),
+                  .worker = ops::OrNull(hold_up.worker),
+                  .since = {hold_up.since},
+                  .lanes = hold_up.lanes};
+  if (!hold_up.job) return row;
+  row.topic = std::string(hold_up.job->topic());
+  row.delivery = session::NumberOfDelivery(*hold_up.job);
+  return row;
+}
+
+// With a name, the part has only that queue, and its workers.
+absl::StatusOr<ops::QueuesOfNode> OwnPartOfQueues(const ApiOptions& api, const std::string& name) {
+  ASSIGN_OR_RETURN(const auto report, ReportOnQueues(api, {.name = name, .workers = kMostRows}));
+  ASSIGN_OR_RETURN(const ops::Cluster cluster, api.node->Cluster());
+  ops::QueuesOfNode part;
+  for (const auto& [each, figures] : report.queues) {
+    if (name.empty() || each == name)
+      part.queues.push_back(WorkQueueOf(each, figures, api.node_name()));
+  }
+  for (size_t i = 0; i < std::min(report.workers.size(), kMostRows); ++i)
+    part.worker_list.push_back(QueueWorkerOf(report.workers[i], cluster));
+  part.hold_ups.emplace();
+  for (size_t i = 0; i < std::min(report.hold_ups.size(), kMostRows); ++i)
+    part.hold_ups->push_back(HoldUpRowOf(report.hold_ups[i]));
+  return part;
+}
+
+Result<ops::QueuesOfNode> AsPartOfQueues(absl::StatusOr<ops::QueuesOfNode> part) {
+  if (!part.ok()) return part.status();
+  return *std::move(part);
 }
 
 // An older release lists a queue only as a session.
-void AddQueuesOfOlderNode(const ApiOptions& api, const Request& asked, const std::string& node,
-                          std::vector<Json>* rows) {
-  Request list = RequestAbout(asked, "GET", "/api/v1/clients", "");
-  list.query.emplace("prefix", session::kQueueIdPrefix);
-  list.query.emplace("limit", std::to_string(kMostRows));
-  const PeerAnswers older = api.peers->Ask(list, node);
-  if (older.answers.empty()) return;
-  Parts parts = Gather(list, nullptr, node, older.answers[0].response);
-  for (const Json& client : RowsOf(&parts, "clients")) {
-    const std::string id = StringOf(client, "client_id");
-    if (!session::IsQueueId(id)) continue;
-    inspect::ClientRow stored;
-    stored.queued_messages = CountOf(client, "queued_messages");
-    stored.queued_bytes = CountOf(client, "queued_bytes");
-    stored.dropped_messages = CountOf(client, "dropped_messages");
-    stored.worker_filter = StringOf(client, "worker_filter");
-    inspect::WorkQueueFigures queue;
-    queue.session = std::move(stored);
-    rows->push_back(WorkQueueJson(std::string(session::QueueNameOf(id)), queue, node));
-    rows->back()["waiting_since"] = OrNull(StringOf(client, "queued_since"));
+void AddQueuesOfOlderNode(const ApiOptions& api, const Asking& asking,
+                          std::vector<ops::WorkQueue>* rows) {
+  ops::ListClients::Parameters query;
+  query.prefix = session::kQueueIdPrefix;
+  query.limit = kMostRows;
+  auto older = AskNodes<ops::ListClients>(api.peers, asking, query);
+  for (const ops::Client& client : older.TakeRows(&ops::ListClients::Part::clients)) {
+    if (!session::IsQueueId(client.client_id)) continue;
+    rows->push_back({.name = std::string(session::QueueNameOf(client.client_id)),
+                     .owner = asking.node,
+                     .worker_filter = ops::OrNull(client.worker_filter.value_or("")),
+                     .waiting = client.queued_messages,
+                     .waiting_bytes = client.queued_bytes,
+                     .waiting_since = client.queued_since.value_or(ops::Nullable<ops::Time>()),
+                     .dead_letters = 0,
+                     .dropped = client.dropped_messages.value_or(0)});
   }
 }
 
 // Counts of workers add up. For the other fields, the owner's value comes first.
-void AddPartOfQueue(const Json& part, Json* sum) {
-  constexpr auto kSummed =
-      std::to_array<std::string_view>({"assigned", "running", "workers", "done_total",
-                                       "retried_total", "dead_total", "qos0_dropped_total"});
-  const bool of_owner = !StringOf(part, "owner").empty();
-  for (const auto& field : part.items()) {
-    Json& known = (*sum)[field.key()];
-    if (field.value().is_null()) continue;
-    if (std::find(kSummed.begin(), kSummed.end(), field.key()) != kSummed.end()) {
-      known = CountOf(*sum, field.key().c_str()) + CountOf(part, field.key().c_str());
-    } else if (of_owner || known.is_null()) {
-      known = field.value();
-    }
-  }
+void AddPartOfQueue(const ops::WorkQueue& part, ops::WorkQueue* sum) {
+  using Queue = ops::WorkQueue;
+  const auto add = [](const ops::Nullable<uint64_t>& count, ops::Nullable<uint64_t>* known) {
+    if (count) *known = known->value_or(0) + *count;
+  };
+  const auto take = [&part](const auto& value, auto* known) {
+    if (value && (part.owner || !*known)) *known = value;
+  };
+  const auto take_fields = [&](auto... field) { (take(part.*field, &(sum->*field)), ...); };
+  sum->name = part.name;
+  for (const auto count : {&Queue::assigned, &Queue::running, &Queue::workers, &Queue::done_total,
+                           &Queue::retried_total, &Queue::dead_total})
+    add(part.*count, &(sum->*count));
+  take_fields(&Queue::owner, &Queue::worker_filter, &Queue::tenant_worker_filter, &Queue::waiting,
+              &Queue::waiting_bytes, &Queue::waiting_since, &Queue::dead_letters, &Queue::dropped,
+              &Queue::paused, &Queue::settings);
+  if (!sum->ordered) sum->ordered.emplace();
+  if (!sum->qos0_dropped_total) sum->qos0_dropped_total.emplace();
+  if (part.ordered) take(*part.ordered, &*sum->ordered);
+  if (part.qos0_dropped_total) add(*part.qos0_dropped_total, &*sum->qos0_dropped_total);
 }
 
-std::map<std::string, Json> QueuesByName(const ApiOptions& api, const Request& asked,
-                                         Parts* parts) {
-  std::vector<Json> rows = RowsOf(parts, "queues");
-  AddRefusals(parts);
-  for (const Part& part : parts->parts) {
-    if (part.status != 404 || api.peers == nullptr) continue;
-    parts->silent.push_back(part.node);
-    AddQueuesOfOlderNode(api, asked, part.node, &rows);
+std::map<std::string, ops::WorkQueue> QueuesByName(const ApiOptions& api, const Request& asked,
+                                                   QueueParts* parts) {
+  std::vector<ops::WorkQueue> rows = parts->TakeRows(&ops::QueuesOfNode::queues);
+  parts->CountFailuresAsSilent();
+  for (const auto& each : parts->answers) {
+    if (each.response.status == 404) AddQueuesOfOlderNode(api, {asked.who, each.node}, &rows);
   }
-  std::map<std::string, Json> queues;
-  for (const Json& row : rows)
-    AddPartOfQueue(row, &queues[StringOf(row, "name")]);
+  std::map<std::string, ops::WorkQueue> queues;
+  for (const ops::WorkQueue& row : rows)
+    AddPartOfQueue(row, &queues[row.name]);
   // The owner counts the drops at the queue's bounds, and any node those of QoS 0.
   for (auto& [name, queue] : queues) {
-    if (const uint64_t qos0 = CountOf(queue, "qos0_dropped_total"); qos0 > 0)
-      queue["dropped"] = CountOf(queue, "dropped") + qos0;
+    if (const uint64_t qos0 = queue.qos0_dropped_total->value_or(0); qos0 > 0)
+      queue.dropped = queue.dropped.value_or(0) + qos0;
   }
   return queues;
+}
+
+ops::WorkQueues MergeQueues(const ApiOptions& api, const Call<ops::ListQueues>& call,
+                            QueueParts parts) {
+  ops::WorkQueues all;
+  for (auto& [name, queue] : QueuesByName(api, call.request, &parts))
+    all.queues.push_back(std::move(queue));
+  all.silent_nodes = parts.silent;
+  return all;
+}
+
+Result<ops::WorkQueue> ShowSurveyOfQueue(const ApiOptions& api, const Call<ops::GetQueue>& call) {
+  ASSIGN_OR_RETURN(ops::WorkQueue queue, SurveyQueue(api, call.request, call.parameters.name));
+  return queue;
 }
 
 }  // namespace
@@ -159,63 +193,47 @@ absl::StatusOr<inspect::WorkQueueReport> ReportOnQueues(const ApiOptions& api,
   return api.queues->Report(query);
 }
 
-Reply QueuesOfNode(const ApiOptions& api, const std::string& name) {
-  const inspect::WorkQueueQuery query{.name = name, .workers = kMostRows};
-  ASSIGN_OR_RETURN(const auto report, ReportOnQueues(api, query));
-  ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
-  Json json = {
-      {"queues", Json::array()}, {"worker_list", Json::array()}, {"hold_ups", Json::array()}};
-  for (const auto& [each, queue] : report.queues) {
-    if (name.empty() || each == name)
-      json["queues"].push_back(WorkQueueJson(each, queue, api.node_name()));
-  }
-  for (size_t i = 0; i < std::min(report.workers.size(), kMostRows); ++i)
-    json["worker_list"].push_back(QueueWorkerJson(report.workers[i], cluster));
-  for (size_t i = 0; i < std::min(report.hold_ups.size(), kMostRows); ++i)
-    json["hold_ups"].push_back(HoldUpJson(report.hold_ups[i]));
-  return Ok(json);
-}
-
-Json SurveyQueues(const ApiOptions& api, const Request& asked) {
-  Parts parts = Gather(asked, api.peers, api.node_name(), ResponseOf(QueuesOfNode(api, "")));
-  Json json = {{"queues", Json::array()}};
-  for (auto& [name, queue] : QueuesByName(api, asked, &parts))
-    json["queues"].push_back(std::move(queue));
-  json["silent_nodes"] = parts.silent;
-  return json;
-}
-
-absl::StatusOr<Json> SurveyQueue(const ApiOptions& api, const Request& asked,
-                                 const std::string& name) {
-  const Request show = RequestAbout(asked, "GET", "/api/v1/queues/{}", name);
-  const Reply mine = QueuesOfNode(api, name);
-  Parts parts = Gather(show, api.peers, api.node_name(), ResponseOf(mine));
-  Json json = QueuesByName(api, asked, &parts)[name];
-  if (json.is_null()) {
+absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request& asked,
+                                           const std::string& name) {
+  const Request show = RequestInsteadOf<ops::GetQueue>(asked, {name});
+  const absl::StatusOr<ops::QueuesOfNode> mine = OwnPartOfQueues(api, name);
+  QueueParts parts = GatherParts<ops::GetQueue>(api, {show}, AsPartOfQueues(mine));
+  ops::WorkQueue queue = QueuesByName(api, asked, &parts)[name];
+  if (queue.name.empty()) {
     if (!mine.ok()) return mine.status();
     const char* const hint = session::IsQueueId(name) ? "; give its name without $queue/" : "";
     return absl::NotFoundError("there is no queue '" + name + "'" + hint);
   }
-  std::vector<Json> workers = RowsOf(&parts, "worker_list");
-  std::sort(workers.begin(), workers.end(), [](const Json& a, const Json& b) {
-    return StringOf(a, "client_id") < StringOf(b, "client_id");
-  });
+  auto& workers = queue.worker_list.emplace(parts.TakeRows(&ops::QueuesOfNode::worker_list));
+  std::ranges::sort(workers, {}, &ops::QueueWorker::client_id);
   workers.resize(std::min(workers.size(), kMostRows));
-  json["worker_list"] = workers;
-  json["hold_ups"] = RowsOf(&parts, "hold_ups");
-  json["silent_nodes"] = parts.silent;
-  return json;
+  queue.hold_ups.emplace();
+  for (const auto& each : parts.answers) {
+    if (each.value && each.value->hold_ups)
+      std::ranges::copy(*each.value->hold_ups, std::back_inserter(*queue.hold_ups));
+  }
+  queue.silent_nodes = parts.silent;
+  return queue;
 }
 
-Request RequestAbout(const Request& asked, const char* method, const char* path,
-                     const std::string& name) {
-  const std::string segment = absl::StrReplaceAll(name, {{"%", "%25"}, {"/", "%2F"}});
-  Request request = asked;
-  request.method = method;
-  request.path = absl::StrReplaceAll(path, {{"{}", segment}});
-  request.query.clear();
-  request.body.clear();
-  return request;
+Response QueueNotServed(const ApiOptions& api, const ops::WorkQueue& queue) {
+  const auto cluster = api.node->Cluster();
+  if (cluster.ok() && cluster->cluster_version.value_or(0) < kWorkQueuesVersion)
+    return Fail(409, "declared queues keep no jobs until `skeinmqctl cluster finalize`");
+  if (!queue.settings && queue.silent_nodes->empty())
+    return Fail(409, "the queue is no longer declared, and only its dead letters are left");
+  return Fail(503, "the queue is moving, or its node does not answer; try again");
+}
+
+void AddQueueSurveyRoutes(const ApiOptions& api, Router* router) {
+  const auto all_queues = [](const ApiOptions& own, const Call<ops::ListQueues>& /*call*/) {
+    return AsPartOfQueues(OwnPartOfQueues(own, ""));
+  };
+  const auto one_queue = [](const ApiOptions& own, const Call<ops::GetQueue>& call) {
+    return AsPartOfQueues(OwnPartOfQueues(own, call.parameters.name));
+  };
+  router->Add<ops::ListQueues>(&api, all_queues, MergeQueues);
+  AddGathering<ops::GetQueue>(api, router, one_queue, ShowSurveyOfQueue);
 }
 
 }  // namespace skein::admin

@@ -1,4 +1,4 @@
-// The declared queues of the whole cluster, as JSON.
+// The declared queues of the whole cluster.
 //
 // Purpose: one node stores a queue, and every node may have its workers; this adds the parts up.
 // Thread: any of the API's. Limits: kMostRows workers. Errors: a node of an older release reports
@@ -8,27 +8,23 @@
 #include <string>
 
 #include "broker/admin/api.h"
+#include "broker/admin/operations/queues.h"
 #include "broker/admin/queues/work_queues.h"
 
 namespace skein::admin {
 
-namespace inspect = shard::inspect;
-
 // The report is empty if the API has no port to the queues.
-absl::StatusOr<inspect::WorkQueueReport> ReportOnQueues(const ApiOptions& api,
-                                                        const inspect::WorkQueueQuery& query);
+absl::StatusOr<shard::inspect::WorkQueueReport> ReportOnQueues(
+    const ApiOptions& api, const shard::inspect::WorkQueueQuery& query);
 
-// Returns this node's part of all queues. With a name, it has only that queue, and its workers.
-Reply QueuesOfNode(const ApiOptions& api, const std::string& name);
+// Returns one queue with its workers. `asked` is the operator's request. NotFound: no node knows
+// it.
+absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request& asked,
+                                           const std::string& name);
 
-// `asked` is the operator's request. Returns {"queues": [...], "silent_nodes": [...]}.
-Json SurveyQueues(const ApiOptions& api, const Request& asked);
-// Returns one queue with "worker_list" and "silent_nodes". NotFound: no node knows it.
-absl::StatusOr<Json> SurveyQueue(const ApiOptions& api, const Request& asked,
-                                 const std::string& name);
+// The error for a queue that no node stores now.
+Response QueueNotServed(const ApiOptions& api, const ops::WorkQueue& queue);
 
-// Returns another request of the same operator. `name` replaces the {} in the path.
-Request RequestAbout(const Request& asked, const char* method, const char* path,
-                     const std::string& name);
+void AddQueueSurveyRoutes(const ApiOptions& api, Router* router);
 
 }  // namespace skein::admin

@@ -194,11 +194,11 @@ Result Connector::Serve(const ConnectorFacts& facts) {
 
 // --- for operators ---
 
-absl::StatusOr<uint64_t> Connector::Carry(Order order) {
+absl::StatusOr<uint64_t> Connector::Carry(Order order, std::optional<StoredLetter> letter) {
   // A connector that has just been started or moved here has not posted a state yet.
   if (status().state == State::kElsewhere && !host_.Look(spec_.name))
     return absl::NotFoundError("no node runs this connector now");
-  const auto pending = std::make_shared<Pending>(Pending{order});
+  const auto pending = std::make_shared<Pending>(Pending{order, std::move(letter)});
   auto answer = pending->promise.get_future();
   {
     MutexLock lock(mutex_);
@@ -220,9 +220,10 @@ void Connector::FollowOrder(Life* life) {
   if (life->order == nullptr) {
     life->order = PendingOrder();
     if (life->order == nullptr) return;
+    life->order->waits = false;  // an earlier life may have left it
     life->order->result = Execute(life->order->order, life);
   }
-  if (!life->local.settled()) return;
+  if (life->order->waits || !life->local.settled()) return;
   {
     MutexLock lock(mutex_);
     pending_.reset();
@@ -250,6 +251,10 @@ absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {
   DeadLetters& letters = life->local.dead_letters();
   if (letters.busy())
     return absl::FailedPreconditionError("dead letters are being replayed or dropped");
+  if (life->order->letter) {
+    ExecuteForLetter(life);
+    return 1;
+  }
   const std::optional<ConnectorFacts> facts = host_.Look(spec_.name);
   if (!facts) return absl::UnavailableError("the connector moves; try again");
   if (order == Order::kReplay &&
@@ -262,6 +267,21 @@ absl::StatusOr<uint64_t> Connector::Execute(Order order, Life* life) {
   order == Order::kReplay ? letters.Replay(facts->dead.messages)
                           : letters.Drop(facts->dead.messages);
   return facts->dead.messages;
+}
+
+// The fence follows the letter's acknowledgement, so the order is done when the letter is gone.
+void Connector::ExecuteForLetter(Life* life) {
+  const StoredLetter& letter = *life->order->letter;
+  DeadLetters& letters = life->local.dead_letters();
+  const auto finish = [life] {
+    life->order->waits = false;
+    life->local.Fence();
+  };
+  life->order->waits = true;
+  if (life->order->order == Order::kReplay)
+    return letters.ReplayOne(letter.sequence, *letter.message, finish);
+  letters.DropOne(letter.sequence);
+  finish();
 }
 
 Status Connector::status() const {

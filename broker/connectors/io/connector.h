@@ -66,11 +66,14 @@ class Connector {
   const Spec& spec() const { return spec_; }
   Status status() const;
   // See Control.
-  absl::StatusOr<uint64_t> Carry(Order order);
+  // With a letter, kReplay and kDrop are only about that one.
+  absl::StatusOr<uint64_t> Carry(Order order, std::optional<StoredLetter> letter = {});
 
  private:
   struct Pending {
     Order order;
+    std::optional<StoredLetter> letter;
+    bool waits = false;  // for the letter's replay
     std::promise<absl::StatusOr<uint64_t>> promise = {};
     absl::StatusOr<uint64_t> result = 0;  // told when it is durable
   };
@@ -82,6 +85,7 @@ class Connector {
   std::shared_ptr<Pending> PendingOrder() const;
   void FollowOrder(Life* life);
   absl::StatusOr<uint64_t> Execute(Order order, Life* life);
+  static void ExecuteForLetter(Life* life);
   void Post(State state, const Worker::Standing& standing);
   void Post(const ConnectorFacts& facts);
   void Post(const Notice& notice);

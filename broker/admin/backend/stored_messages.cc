@@ -1,0 +1,187 @@
+#include "broker/admin/backend/stored_messages.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <semaphore>
+#include <utility>
+
+#include "broker/admin/backend/shards.h"
+#include "broker/shard/queues/connector_holds.h"
+
+namespace skein::admin {
+namespace {
+
+absl::Status NoShardHasSession(const std::string& client_id) {
+  return absl::NotFoundError("there is no client '" + client_id + "'");
+}
+
+struct QueueReading {
+  inspect::Question::Left Step(shard::Core* core) {
+    using Left = inspect::Question::Left;
+    if (peek == nullptr) {
+      const session::Session* const session = core->state().sessions.Find(client_id);
+      if (session == nullptr) return Left::kNothing;
+      const inspect::ClientRow row = inspect::RowOf(*session, core->state());
+      batch.total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
+      recorded = session->recorded();
+      batch.key = recorded ? session->key : shard::groups::JobCopies::KeyOf(*session);
+      batch.delay_ms = shard::queues::DelayOf(*session);
+      if (recorded) from.skip = 0;
+      peek = core->desk().PeekQueue(client_id, from.skip + most, &busy, from.after);
+      if (peek == nullptr) return Left::kNothing;
+    }
+    return peek->done ? Left::kNothing : Left::kWaits;
+  }
+
+  QueueBatch Take() {
+    QueuePosition behind = from;
+    for (size_t i = from.skip; i < peek->messages.size(); ++i) {
+      behind =
+          recorded ? QueuePosition{peek->messages[i].sequence} : QueuePosition{from.after, i + 1};
+      batch.entries.push_back({std::move(peek->messages[i]), behind});
+    }
+    if (!peek->end) batch.next = recorded ? QueuePosition{peek->read_to} : behind;
+    return std::move(batch);
+  }
+
+  const std::string client_id;
+  QueuePosition from;
+  const size_t most;
+  QueueBatch batch = {};
+  bool recorded = false;
+  bool busy = false;
+  std::shared_ptr<inspect::OperatorDesk::Peek> peek = {};
+};
+
+struct WithdrawalOrder {
+  inspect::Question::Left Step(shard::Core* core) {
+    using Left = inspect::Question::Left;
+    if (withdrawal == nullptr) withdrawal = core->withdrawals().Begin(client_id, message_id, force);
+    return core->withdrawals().IsDone(*withdrawal) ? Left::kNothing : Left::kWaits;
+  }
+
+  const std::string client_id;
+  const std::string message_id;
+  const bool force;
+  std::shared_ptr<const shard::receipts::Withdrawal> withdrawal = {};
+};
+
+// Publishes empty retained messages, a slice at a time, and waits until they are acknowledged.
+struct RetainedRemoval {
+  static constexpr size_t kSlice = 50;
+
+  inspect::Question::Left Step(shard::Core* core) {
+    using Left = inspect::Question::Left;
+    shard::ShardState& state = core->state();
+    for (size_t i = 0; i < kSlice && sent.size() < topics.size(); ++i) {
+      mqtt::Message::Init empty{
+          .topic = topics[sent.size()], .qos = Qos::kAtLeastOnce, .retain = true};
+      empty.received_at = state.env.now;
+      if (state.tracing.follows()) {
+        state.tracing.NextSerial();
+        empty.publisher = state.tracing.serial();
+      }
+      sent.push_back(core->desk().Publish(mqtt::Message::Make(empty)));
+    }
+    if (sent.size() < topics.size()) return Left::kMore;
+    const auto has_arrived = [core](const auto& each) { return core->desk().Arrived(*each); };
+    return std::ranges::all_of(sent, has_arrived) ? Left::kNothing : Left::kWaits;
+  }
+
+  const std::vector<std::string> topics;
+  std::vector<std::shared_ptr<inspect::OperatorDesk::Sent>> sent = {};
+};
+
+}  // namespace
+
+absl::StatusOr<QueueBatch> AdminStoredMessages::ReadQueue(const std::string& client_id,
+                                                          QueuePosition from, size_t most) {
+  const QueueReading wanted{client_id, from, most};
+  ASSIGN_OR_RETURN(const auto readings,
+                   AskShards<QueueReading>(node_.broker(), wanted, &QueueReading::Step));
+  for (const auto& reading : readings) {
+    if (reading->busy) return absl::UnavailableError("too many look into queues; try again");
+    if (reading->peek != nullptr) return reading->Take();
+  }
+  return NoShardHasSession(client_id);
+}
+
+absl::StatusOr<RetainedBatch> AdminStoredMessages::ReadRetained(const std::string& filter,
+                                                                const std::string& after_topic,
+                                                                size_t most) {
+  using Read = shard::RetainedReader::Result;
+  ASSIGN_OR_RETURN(const auto broker, node_.broker());
+  const auto woken = std::make_shared<std::counting_semaphore<>>(0);
+  const auto reader = broker->retained()->Open(filter, [woken] { woken->release(); });
+  if (!after_topic.empty()) reader->StartAfter(after_topic);
+  const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(kReadMs);
+  RetainedBatch batch{.more = true};
+  // One more than is asked for tells whether there are more.
+  while (batch.more && batch.messages.size() <= most && std::chrono::steady_clock::now() < end) {
+    const Read read =
+        reader->Read(broker->Now(), most + 1 - batch.messages.size(), &batch.messages);
+    batch.more = read != Read::kDone;
+    if (read == Read::kPending && !woken->try_acquire_until(end)) break;
+  }
+  if (batch.messages.size() > most) {
+    batch.messages.pop_back();
+    batch.more = true;
+  }
+  if (batch.more && batch.messages.empty())
+    return absl::UnavailableError("the disk is too slow to answer; try again");
+  return batch;
+}
+
+absl::Status AdminStoredMessages::Withdraw(const std::string& client_id,
+                                           const std::string& message_id, bool force) {
+  using State = shard::receipts::Withdrawal::State;
+  const WithdrawalOrder wanted{client_id, message_id, force};
+  ASSIGN_OR_RETURN(const auto orders,
+                   AskShards<WithdrawalOrder>(node_.serving(), wanted, &WithdrawalOrder::Step));
+  for (const auto& order : orders) {
+    switch (order->withdrawal->state) {
+      case State::kNoSession:
+        continue;
+      case State::kWithdrawn:
+        return absl::OkStatus();
+      case State::kSent:
+        return absl::FailedPreconditionError(
+            "too late: the message has been sent; once the client is offline, --force (force=true) "
+            "ends it");
+      case State::kNeedsForce:
+        return absl::FailedPreconditionError(
+            "too late: the message has been sent, and the client may have it; --force (force=true) "
+            "keeps it from being sent again");
+      case State::kNotQueued:
+        return absl::FailedPreconditionError(kNoSuchMessage);
+      default:
+        return absl::UnavailableError("the session is moving, or its queue is busy; try again");
+    }
+  }
+  return NoShardHasSession(client_id);
+}
+
+absl::Status AdminStoredMessages::RemoveRetained(const std::vector<std::string>& topics) {
+  ASSIGN_OR_RETURN(const auto broker, node_.serving());
+  const auto removal = std::make_shared<RetainedRemoval>(RetainedRemoval{topics});
+  const auto question = std::make_shared<inspect::Question>(
+      [removal](shard::Core* core) { return removal->Step(core); });
+  if (!broker->Ask(0, question))
+    return absl::UnavailableError("too many questions wait already; try again");
+  if (!question->Await(kShardsMs)) {
+    return absl::UnavailableError(
+        "there is no acknowledgement yet, it may still come; a node that is not reached may be "
+        "why");
+  }
+  for (const auto& each : removal->sent) {
+    if (!each->failed_check.empty()) return absl::InvalidArgumentError(each->failed_check);
+    if (!each->refused) continue;
+    return absl::ResourceExhaustedError(
+        "it is refused: its topic is beyond a limit, the disk is nearly full, or a node with "
+        "subscribers is offline and limits.max_outbox_bytes is reached");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace skein::admin

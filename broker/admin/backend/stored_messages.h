@@ -1,0 +1,34 @@
+// This node's stored messages as the admin API sees them.
+//
+// Purpose: reads queues and withdraws from them by way of the shards, and reads the retained store.
+// Thread: any of the admin API's. Limits: see shards.h; kReadMs for a batch of retained messages,
+// which a slow disk makes short.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "broker/admin/backend/broker_source.h"
+#include "broker/admin/stored/stored_messages.h"
+
+namespace skein::admin {
+
+class AdminStoredMessages final : public StoredMessages {
+ public:
+  static constexpr TimeMs kReadMs = 1'000;
+
+  explicit AdminStoredMessages(BrokerSource* node) : node_(*node) {}
+
+  absl::StatusOr<QueueBatch> ReadQueue(const std::string& client_id, QueuePosition from,
+                                       size_t most) override;
+  absl::StatusOr<RetainedBatch> ReadRetained(const std::string& filter,
+                                             const std::string& after_topic, size_t most) override;
+  absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
+                        bool force) override;
+  absl::Status RemoveRetained(const std::vector<std::string>& topics) override;
+
+ private:
+  BrokerSource& node_;
+};
+
+}  // namespace skein::admin

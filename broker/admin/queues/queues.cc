@@ -1,0 +1,186 @@
+// Lists, purges, replays and drops the jobs of declared queues.
+//
+// Purpose: what is below /api/v1/queues/{name}; any node answers for the whole cluster. Thread: any
+// of the API's.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/admin/clients/clients.h"
+#include "broker/admin/queues/job_sources.h"
+#include "broker/admin/queues/queue_survey.h"
+#include "broker/admin/stored/owner.h"
+#include "broker/admin/stored/routes.h"
+#include "broker/admin/stored/session_source.h"
+#include "broker/admin/stored/stored_messages.h"
+#include "broker/shard/receipts/receipt.h"
+
+namespace skein::admin {
+namespace {
+
+// An older release shows the jobs only as the messages of a session, and counts no deliveries.
+ops::JobsOfNode JobsOfOlderOwner(const ApiOptions& api, const Asking& asking,
+                                 const ops::JobListOperation::Parameters& asked) {
+  ops::ListQueuedMessages::Parameters query;
+  query.client_id = SessionOfQueue(asked.name, JobList::kWaiting);
+  query.limit = asked.limit;
+  auto older = AskNodes<ops::ListQueuedMessages>(api.peers, asking, query);
+  ops::JobsOfNode part;
+  for (const ops::QueuedMessage& message : older.TakeRows(&ops::Queue::messages)) {
+    ops::Job& job = part.messages.emplace_back(ops::Job{message});
+    if (message.id) job.id = *message.id;
+    job.qos = message.qos;
+    job.delivery = 1;
+    job.received_at = message.received_at;
+  }
+  return part;
+}
+
+uint64_t TotalOfJobs(const ops::WorkQueue& queue, JobList list) {
+  if (list == JobList::kWaiting) return queue.waiting.value_or(0) + queue.assigned.value_or(0);
+  return (list == JobList::kRunning ? queue.running : queue.dead_letters).value_or(0);
+}
+
+template <class Op, JobList kList>
+Result<ops::Jobs> ListJobsOfCluster(const ApiOptions& api, const Call<Op>& call) {
+  const ops::JobListOperation::Parameters& asked = call.parameters;
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(asked, asked.limit));
+  ASSIGN_OR_RETURN(const JobCursor cursor, ReadJobCursor(asked.cursor));
+  ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
+  const bool stored = kList != JobList::kRunning;
+  if (stored && !(kList == JobList::kDead ? queue.dead_letters : queue.waiting))
+    return QueueNotServed(api, queue);
+  const Result<ops::JobsOfNode> mine = FindOwnJobs(api, asked, kList);
+  if (mine.status() == 400) return mine.ToResponse();
+  PartsFor<Op> parts = GatherParts(api, call, mine);
+  parts.CountFailuresAsSilent();
+  std::vector<ops::JobsOfNode> found;
+  for (auto& [node, response, part] : parts.answers) {
+    if (part) found.push_back(*std::move(part));
+    if (part || !stored || queue.owner.value_or("") != node) continue;
+    if (walk.narrows() || asked.whole || !asked.cursor.empty()) return NodeIsTooOld(node, response);
+    if (response.status == 404 && kList == JobList::kWaiting)
+      found.push_back(JobsOfOlderOwner(api, {call.request.who, node}, asked));
+  }
+  ops::Jobs page = MergeJobs(found, cursor, kList, asked.limit, TotalOfJobs(queue, kList));
+  page.silent_nodes = parts.silent;
+  return page;
+}
+
+template <class Op, JobList kList>
+void AddJobList(const ApiOptions& api, Router* router) {
+  const auto own_jobs = [](const ApiOptions& own, const Call<Op>& call) {
+    return FindOwnJobs(own, call.parameters, kList);
+  };
+  AddGathering<Op>(api, router, own_jobs, ListJobsOfCluster<Op, kList>);
+}
+
+// Every release knows the request that ends a session.
+Response EmptyJobList(const ApiOptions& api, const Request& asked, const ops::WorkQueue& queue,
+                      JobList list) {
+  const std::string id = SessionOfQueue(queue.name, list);
+  const absl::Status mine = api.clients->EndSession(id);
+  if (mine.ok()) return {};
+  const Response answer =
+      AskOwner(api, RequestInsteadOf<ops::DeleteSession>(asked, {id}), Fail(mine));
+  return answer.status == 404 ? QueueNotServed(api, queue) : answer;
+}
+
+Result<ops::None> PurgeOwnWorkers(const ApiOptions& api, const Call<ops::PurgeQueue>& call) {
+  if (api.queues != nullptr) {
+    RETURN_IF_ERROR(api.queues->Purge(call.parameters.name));
+  }
+  return ops::None();
+}
+
+// Returns the nodes that have not begun to.
+ops::Texts PurgeAllWorkers(const ApiOptions& api, const Call<ops::PurgeQueue>& call) {
+  PartsFor<ops::PurgeQueue> parts = GatherParts(api, call, PurgeOwnWorkers(api, call));
+  parts.CountFailuresAsSilent();
+  return parts.silent;
+}
+
+// Jobs move between the queue and its workers, so the workers are purged before and after it.
+Result<ops::PurgedJobs> PurgeWholeQueue(const ApiOptions& api, const Call<ops::PurgeQueue>& call) {
+  ASSIGN_OR_RETURN(const auto queue, SurveyQueue(api, call.request, call.parameters.name));
+  if (!queue.waiting) return QueueNotServed(api, queue);
+  PurgeAllWorkers(api, call);
+  const Response emptied = EmptyJobList(api, call.request, queue, JobList::kWaiting);
+  if (emptied.status != 200) return emptied;
+  return ops::PurgedJobs{TotalOfJobs(queue, JobList::kWaiting), PurgeAllWorkers(api, call)};
+}
+
+absl::Status CheckLetterChoice(const ops::LetterChoice& choice) {
+  if (!choice.id || shard::receipts::SequenceOf(*choice.id) != 0) return absl::OkStatus();
+  return absl::InvalidArgumentError("id: the id of a dead letter, as the list shows it");
+}
+
+// One letter is withdrawn, which releases before this parameter can do, too.
+Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
+                                       const Call<ops::DeleteDeadJobs>& call) {
+  const ops::DeleteDeadJobs::Parameters& asked = call.parameters;
+  RETURN_IF_ERROR(CheckLetterChoice(asked));
+  ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
+  if (!queue.dead_letters) return QueueNotServed(api, queue);
+  if (*queue.dead_letters == 0 && asked.id) return NoSuchDeadLetter();
+  if (*queue.dead_letters == 0) return ops::DeadJobCount{0};
+  const Response answer =
+      asked.id ? WithdrawAnywhere(api, call.request,
+                                  {{SessionOfQueue(asked.name, JobList::kDead)}, {*asked.id}})
+               : EmptyJobList(api, call.request, queue, JobList::kDead);
+  if (answer.status == 200) return ops::DeadJobCount{asked.id ? 1 : *queue.dead_letters};
+  if (ErrorOf(answer) == kNoSuchMessage) return NoSuchDeadLetter();
+  return answer.status == 404 ? QueueNotServed(api, queue) : answer;
+}
+
+absl::Status CheckReplay(const Call<ops::ReplayDeadJobs>& call) {
+  const std::string& body = call.request.body;
+  if (!body.empty() && !ops::Decode<ops::EmptyBody>(body).ok())
+    return absl::InvalidArgumentError("this request has no body; give a limit as ?limit=N");
+  return CheckLetterChoice(call.parameters);
+}
+
+Result<ops::DeadJobCount> ReplayOwnDeadJobs(const ApiOptions& api,
+                                            const Call<ops::ReplayDeadJobs>& call) {
+  const ops::ReplayDeadJobs::Parameters& asked = call.parameters;
+  RETURN_IF_ERROR(CheckReplay(call));
+  if (api.queues == nullptr) return Fail(404, "this node has no queues");
+  WorkQueues::Letters letters{.most = asked.limit ? *asked.limit : UINT64_MAX};
+  if (asked.id) {
+    SessionSource source(api, SessionOfQueue(asked.name, JobList::kDead), asked.id);
+    ASSIGN_OR_RETURN(const MessageBatch found, source.Read("", 1));
+    if (found.entries.empty() || found.entries[0].id != asked.id) return NoSuchDeadLetter();
+    letters.only = found.entries[0].stored.sequence;
+  }
+  ASSIGN_OR_RETURN(const uint64_t begun, api.queues->Replay(asked.name, letters));
+  return ops::DeadJobCount{begun};
+}
+
+Result<ops::DeadJobCount> ReplayDeadJobsAnywhere(const ApiOptions& api,
+                                                 const Call<ops::ReplayDeadJobs>& call) {
+  RETURN_IF_ERROR(CheckReplay(call));
+  ASSIGN_OR_RETURN(const auto queue, SurveyQueue(api, call.request, call.parameters.name));
+  if (!queue.owner) return QueueNotServed(api, queue);
+  const bool none = queue.dead_letters.value_or(0) == 0;
+  if (none && call.parameters.id) return NoSuchDeadLetter();
+  if (none) return ops::DeadJobCount{0};
+  const Response answer = AnswerOfOwner<ops::ReplayDeadJobs, ReplayOwnDeadJobs>(api, call);
+  return answer.status == 404 ? QueueNotServed(api, queue) : answer;
+}
+
+}  // namespace
+
+void AddQueueRoutes(const ApiOptions& api, Router* router) {
+  AddQueueSurveyRoutes(api, router);
+  AddJobList<ops::ListWaitingJobs, JobList::kWaiting>(api, router);
+  AddJobList<ops::ListRunningJobs, JobList::kRunning>(api, router);
+  AddJobList<ops::ListDeadJobs, JobList::kDead>(api, router);
+  AddGathering<ops::PurgeQueue>(api, router, PurgeOwnWorkers, PurgeWholeQueue);
+  AddGathering<ops::ReplayDeadJobs>(api, router, ReplayOwnDeadJobs, ReplayDeadJobsAnywhere);
+  router->Add<ops::DeleteDeadJobs>(&api, DropDeadJobs);
+  AddSessionQueueRoutes(api, router);
+  AddDeadLetterRoutes(api, router);
+  AddRetainedRoutes(api, router);
+}
+
+}  // namespace skein::admin

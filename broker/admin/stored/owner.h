@@ -1,0 +1,28 @@
+// Finds the node that has a queue, and returns its answer.
+//
+// Purpose: a node of an older release refuses a parameter that it does not know, whether it has the
+// queue or not. So its refusal counts only if no other node has the queue. A request is never
+// repeated without the parameter. Thread: any of the API's.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "broker/admin/api.h"
+
+namespace skein::admin {
+
+// Returns the first answer that is no 404: `mine`, or another node's to `request`. 503 if nobody
+// has the queue and a node is silent.
+Response AskOwner(const ApiOptions& api, const Request& request, const Response& mine);
+
+// As the merge of an operation whose part is its whole answer.
+template <class Op, auto kPart>
+Response AnswerOfOwner(const ApiOptions& api, const Call<Op>& call) {
+  return AskOwner(api, call.request, kPart(api, call).ToResponse());
+}
+
+// The 409 for an operator. refusal: what that node has answered.
+Response NodeIsTooOld(const std::string& node, const Response& refusal);
+
+}  // namespace skein::admin

@@ -1,0 +1,45 @@
+// The routes of stored messages, which AddQueueRoutes() adds. `api` outlives the router.
+#pragma once
+
+#include <string>
+
+#include "broker/admin/api.h"
+#include "broker/admin/operations/stored.h"
+
+namespace skein::admin {
+
+void AddSessionQueueRoutes(const ApiOptions& api, Router* router);
+void AddDeadLetterRoutes(const ApiOptions& api, Router* router);
+void AddRetainedRoutes(const ApiOptions& api, Router* router);
+
+// As Router::Add(), for a `merge` that gathers the parts itself.
+template <class Op>
+void AddGathering(const ApiOptions& api, Router* router, auto part, auto merge) {
+  router->Add<Op>(&api, [part, merge](const ApiOptions& own, const Call<Op>& call) {
+    if (call.request.from_node) return part(own, call).ToResponse();
+    return Result<typename Op::Answer>(merge(own, call)).ToResponse();
+  });
+}
+
+// Answers an operator's `asked` as the withdrawal of that message, on whichever node has it.
+Response WithdrawAnywhere(const ApiOptions& api, const Request& asked,
+                          const ops::WithdrawMessage::Parameters& message);
+
+// Returns the operation Op as a request of the operator who has sent `asked`.
+template <class Op>
+Request RequestInsteadOf(const Request& asked, const typename Op::Parameters& parameters) {
+  Request request = ops::RequestOf<Op>(parameters);
+  request.who = asked.who;
+  request.from_node = asked.from_node;
+  return request;
+}
+
+inline Response NoSuchConnector(const std::string& name) {
+  return Fail(404, "there is no connector '" + name + "'");
+}
+
+inline Response NoSuchDeadLetter() {
+  return Fail(409, "there is no dead letter with this id");
+}
+
+}  // namespace skein::admin

@@ -1,0 +1,62 @@
+// The port to the messages that this node stores: its sessions' queues, and retained messages.
+//
+// Purpose: reads them a batch at a time, and removes them. Owner: cmd/. Thread: any of the API's.
+// Errors: NotFound: the session is not on this node; Unavailable: not now.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/session/store.h"
+
+namespace skein::admin {
+
+// An error of Withdraw(), in all releases.
+inline constexpr char kNoSuchMessage[] = "no message with this id waits for the client";
+
+// Where a read of a queue begins.
+struct QueuePosition {
+  uint64_t after = 0;  // a sequence
+  uint64_t skip = 0;   // so many more messages; a queue in memory may have no sequences
+};
+
+struct QueueBatch {
+  struct Entry {
+    session::StoredDelivery delivery;
+    QueuePosition behind;
+  };
+
+  std::vector<Entry> entries;
+  std::optional<QueuePosition> next = {};  // nothing: no message follows
+  uint64_t total = 0;                      // in flight or waiting
+  session::SessionKey key = {};
+  TimeMs delay_ms = 0;  // of a rule
+};
+
+struct RetainedBatch {
+  std::vector<mqtt::MessagePtr> messages;  // in the order of the store
+  bool more = false;                       // then `messages` is not empty
+};
+
+class StoredMessages {
+ public:
+  virtual ~StoredMessages() = default;
+
+  // Both may return fewer than `most`, though more follow.
+  virtual absl::StatusOr<QueueBatch> ReadQueue(const std::string& client_id, QueuePosition from,
+                                               size_t most) = 0;
+  virtual absl::StatusOr<RetainedBatch> ReadRetained(const std::string& filter,
+                                                     const std::string& after_topic,
+                                                     size_t most) = 0;
+  // Returns when the message is gone permanently. FailedPrecondition: it does not wait any more.
+  virtual absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
+                                bool force) = 0;
+  // Removes what is retained under these topics, as a client would.
+  virtual absl::Status RemoveRetained(const std::vector<std::string>& topics) = 0;
+};
+
+}  // namespace skein::admin

@@ -1,0 +1,96 @@
+// `skeinmqctl retained`; see stored_commands.h.
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <ostream>
+
+#include "cmd/skeinmqctl/message_lists.h"
+#include "cmd/skeinmqctl/stored_commands.h"
+
+namespace skein::ctl {
+namespace {
+
+struct RetainedLine {
+  std::string filter;
+  MessageListOptions list = {.rows = ops::kDefaultRows};
+};
+
+// What `retained delete` prints with --json.
+struct DeletedRetained {
+  SKEIN_OBJECT(DeletedRetained);
+  SKEIN_FIELD(uint64_t, deleted);
+};
+
+int ListRetainedTopics(AskedNode& node, const RetainedLine& line) {
+  using Row = ops::RetainedMessage;
+  const std::string filter = line.filter.empty() ? "#" : line.filter;
+  if (!node.CheckTopic(filter)) return node.code;
+  const auto print = [&](const ops::Retained& retained) {
+    PrintTable(retained.messages,
+               {{"STORED", &Row::stored_at},
+                {"QOS", &Row::qos},
+                {"BYTES", &Row::payload_bytes},
+                {"TOPIC", &Row::topic}},
+               node.out);
+  };
+  return ShowMessages<ops::ListRetained>(
+      node, {{node.tenant.Filter(filter)}, line.list.QueryIn(node.tenant)}, line.list,
+      ops::kMostRows, print);
+}
+
+// It prints page by page, because all matches may not fit into memory.
+int ShowRetainedPayloads(AskedNode& node, const RetainedLine& line) {
+  if (!node.CheckTopic(line.filter)) return node.code;
+  const bool wildcard = line.filter.find_first_of("+#") != std::string::npos;
+  ops::ListRetained::Parameters query{{node.tenant.Filter(line.filter)}};
+  bool any = false;
+  do {
+    const auto page = AskMessagePage<ops::ListRetained>(node, query, /*whole=*/true);
+    if (!page) return node.code;
+    for (const ops::RetainedMessage& message : page->messages) {
+      if (node.json) node.out << EscapeControlsInJson(ops::Encode(message));
+      if (!node.json) PrintPayload(node, message, /*with_topic=*/wildcard);
+    }
+    any |= !page->messages.empty();
+    query.cursor = page->next ? page->next->value_or("") : "";
+  } while (!query.cursor.empty());
+  return any ? kExitOk : node.Fail("nothing is retained under '" + line.filter + "'", kExitRefused);
+}
+
+int DeleteRetainedTopics(AskedNode& node, const RetainedLine& line) {
+  if (!node.CheckTopic(line.filter)) return node.code;
+  DeletedRetained all;
+  for (bool more = true; more;) {
+    const auto removed = node.Ask<ops::DeleteRetained>({{node.tenant.Filter(line.filter)}});
+    if (!removed) return node.code;
+    all.deleted += removed->deleted;
+    more = removed->more;
+  }
+  return node.Print(ops::Encode(all), std::to_string(all.deleted) + " removed");
+}
+
+}  // namespace
+
+void AddRetainedCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<RetainedLine>();
+  CLI::App* const retained = AddGroup(app, "retained", "Retained messages");
+  commands->SetScope(retained, Scope::kTenant);
+  const auto add = [&](const char* name, const char* help,
+                       int (*run)(AskedNode&, const RetainedLine&)) {
+    return commands->Add(retained, name, help,
+                         [line, run](AskedNode& node) { return run(node, *line); });
+  };
+  CLI::App* const list =
+      add("list", "Show retained messages that match a filter", ListRetainedTopics);
+  list->add_option("FILTER,--filter", line->filter, "A topic filter (default: #)");
+  line->list.AddPaging(list);
+  add("show", "Print the payload of a retained message, or all that match a filter",
+      ShowRetainedPayloads)
+      ->alias("get")
+      ->add_option("TOPIC", line->filter, "Its topic, or a topic filter")
+      ->required();
+  add("delete", "Remove retained messages that match a filter, on all nodes", DeleteRetainedTopics)
+      ->add_option("FILTER", line->filter, "A topic filter")
+      ->required();
+}
+
+}  // namespace skein::ctl

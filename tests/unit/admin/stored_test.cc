@@ -1,0 +1,274 @@
+// How the lists of stored messages are paged and filtered, and how the nodes' jobs merge.
+#include <gmock/gmock.h>
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/admin/api.h"
+#include "broker/admin/queues/job_pages.h"
+#include "broker/admin/queues/work_queues.h"
+#include "broker/admin/stored/stored_messages.h"
+#include "broker/base/base64.h"
+#include "broker/session/session.h"
+#include "tests/unit/admin/fakes.h"
+
+namespace skein::admin {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+// Each message's sequence is its index plus 1.
+class FakeStoredQueues final : public StoredMessages, public WorkQueues {
+ public:
+  void Add(const std::string& client_id, const std::string& topic,
+           const std::string& publisher = "", const std::string& payload = "x") {
+    mqtt::Message::Init init{.topic = topic, .payload = payload, .qos = Qos::kAtLeastOnce};
+    init.received_at = 1'000;
+    if (!publisher.empty()) init.client_hash = session::Session::HashOf(publisher);
+    queues[client_id].push_back(mqtt::Message::Make(init));
+  }
+
+  absl::StatusOr<QueueBatch> ReadQueue(const std::string& client_id, QueuePosition from,
+                                       size_t most) override {
+    if (!queues.contains(client_id)) return absl::NotFoundError("there is none");
+    const std::vector<mqtt::MessagePtr>& all = queues[client_id];
+    QueueBatch batch{.total = all.size(), .key = {.number = 1}};
+    uint64_t sequence = from.after;
+    while (sequence < all.size() && batch.entries.size() < most) {
+      ++sequence;
+      batch.entries.push_back(
+          {{.sequence = sequence, .message = all[sequence - 1], .share = share}, {sequence}});
+    }
+    if (sequence < all.size()) batch.next = {sequence};
+    return batch;
+  }
+  absl::StatusOr<RetainedBatch> ReadRetained(const std::string&, const std::string&,
+                                             size_t) override {
+    return RetainedBatch();
+  }
+  absl::Status Withdraw(const std::string&, const std::string&, bool) override {
+    return absl::NotFoundError("there is none");
+  }
+  absl::Status RemoveRetained(const std::vector<std::string>&) override { return absl::OkStatus(); }
+
+  absl::StatusOr<inspect::WorkQueueReport> Report(const inspect::WorkQueueQuery&) override {
+    return report;
+  }
+  absl::StatusOr<uint64_t> Replay(const std::string&, Letters) override {
+    return absl::NotFoundError("there is none");
+  }
+  absl::Status Purge(const std::string&) override { return absl::OkStatus(); }
+
+  std::map<std::string, std::vector<mqtt::MessagePtr>> queues;
+  routing::ShareRef share;  // of all messages
+  inspect::WorkQueueReport report;
+};
+
+// Node "old" owns the queue "q", as release 1790aa85 does. It refuses what it does not know.
+class OlderQueueOwner final : public Peers {
+ public:
+  PeerAnswers Ask(const Request& request, const std::string& /*node*/) override {
+    PeerAnswers given{.answers = {{"old", Answer(request)}}};
+    if (newer_answer) given.answers.push_back({"new", *newer_answer});
+    return given;
+  }
+
+  std::vector<std::string> carried_out;
+  std::optional<Response> newer_answer;  // of a second node
+
+ private:
+  Response Answer(const Request& request) {
+    for (const auto& [name, value] : request.query) {
+      if (name != "limit") return Fail(400, "there is no parameter '" + name + "'");
+    }
+    if (request.method != "GET") carried_out.push_back(request.path);
+    if (request.path.ends_with("/dead"))
+      return {200, R"({"messages": [{"id": "i", "worker": null,
+        "topic": "t", "qos": 1, "delivery": 1, "reason": "r", "received_at": null,
+        "payload_bytes": 0, "payload_base64": ""}]})"};
+    ops::QueuesOfNode part{
+        {{.name = "q", .owner = "old", .waiting = 3, .dead_letters = 7, .workers = 2}}};
+    return Respond(200, part);
+  }
+};
+
+class StoredListTest : public testing::Test {
+ protected:
+  template <class Op>
+  Response Send(const typename Op::Parameters& parameters) {
+    Api api({.gate = {.listen_host = "127.0.0.1"},
+             .node = &node_,
+             .clients = &clients_,
+             .peers = peers_,
+             .log = &log_,
+             .queues = &stored_,
+             .stored = &stored_});
+    return api.Handle(ops::RequestOf<Op>(parameters));
+  }
+  template <class Op>
+  typename Op::Answer Get(const typename Op::Parameters& parameters) {
+    const Response response = Send<Op>(parameters);
+    EXPECT_EQ(response.status, 200) << response.body;
+    return ops::Decode<typename Op::Answer>(response.body).value_or(typename Op::Answer());
+  }
+  // Follows the pages.
+  template <class Op>
+  std::vector<std::string> TopicsOf(typename Op::Parameters parameters) {
+    std::vector<std::string> topics;
+    do {
+      const auto page = Get<Op>(parameters);
+      for (const ops::StoredMessage& message : page.messages)
+        topics.push_back(*message.topic);
+      parameters.cursor = page.next.value().value_or("");
+    } while (!parameters.cursor.empty());
+    return topics;
+  }
+
+  FakeNode node_;
+  FakeClients clients_;
+  FakeStoredQueues stored_;
+  OlderQueueOwner older_;
+  Peers* peers_ = nullptr;
+  NullLogger log_;
+  ops::ListQueuedMessages::Parameters of_client_{{"c"}};
+};
+
+TEST_F(StoredListTest, PagesHaveEachMessageOnceAndTheLastHasNoNext) {
+  std::vector<std::string> topics;
+  for (int i = 0; i < 60; ++i)
+    stored_.Add("c", topics.emplace_back(absl::StrCat("t/", i)));
+  EXPECT_EQ(TopicsOf<ops::ListQueuedMessages>(of_client_), topics);
+  of_client_.limit = 60;
+  EXPECT_FALSE(Get<ops::ListQueuedMessages>(of_client_).next->has_value());
+}
+
+TEST_F(StoredListTest, AFilterFindsAMessageBehindEmptyPages) {
+  for (int i = 0; i < 25'000; ++i)
+    stored_.Add("c", "noisy/1");
+  stored_.Add("c", "quiet/1");
+  of_client_.filter = "quiet/+";
+  EXPECT_TRUE(Get<ops::ListQueuedMessages>(of_client_).messages.empty());
+  EXPECT_THAT(TopicsOf<ops::ListQueuedMessages>(of_client_), ElementsAre("quiet/1"));
+}
+
+TEST_F(StoredListTest, AnUnknownPublisherIsNotPassedOverSilently) {
+  stored_.Add("c", "of/a", "a");
+  stored_.Add("c", "of/b", "b");
+  of_client_.publisher = "b";
+  EXPECT_THAT(TopicsOf<ops::ListQueuedMessages>(of_client_), ElementsAre("of/b"));
+  EXPECT_FALSE(Get<ops::ListQueuedMessages>(of_client_).unknown_publishers);
+  stored_.Add("c", "of/somebody");
+  EXPECT_TRUE(Get<ops::ListQueuedMessages>(of_client_).unknown_publishers);
+}
+
+TEST_F(StoredListTest, WholePayloadsMakeAPageShort) {
+  const std::string payload(600'000, '\xff');
+  for (const char* const topic : {"a", "b", "c"})
+    stored_.Add("c", topic, "", payload);
+  of_client_.whole = true;
+  const ops::Queue page = Get<ops::ListQueuedMessages>(of_client_);
+  ASSERT_EQ(page.messages.size(), 2U);
+  EXPECT_TRUE(*page.messages[1].payload_base64 == Base64(payload));
+  of_client_.id = page.messages[1].id->value();
+  EXPECT_THAT(TopicsOf<ops::ListQueuedMessages>(of_client_), ElementsAre("b"));
+}
+
+TEST_F(StoredListTest, WrongParametersAreRefused) {
+  for (const ops::QueueQuery& wrong : std::vector<ops::QueueQuery>{
+           {{.cursor = "x"}}, {{.publisher = ""}}, {{}, "a/#/b"}, {{}, {}, ""}}) {
+    EXPECT_EQ(Send<ops::ListQueuedMessages>({{"c"}, {wrong}}).status, 400);
+    EXPECT_EQ(Send<ops::ListDeadJobs>({{"q"}, wrong}).status, 400);
+  }
+  EXPECT_EQ(Send<ops::DeleteDeadJobs>({{"q"}, {""}}).status, 400) << "an empty id is not all";
+  EXPECT_EQ(Send<ops::ReplayDeadJobs>({{"q"}, {""}}).status, 400);
+}
+
+TEST_F(StoredListTest, JobsOnTheDisksOfWorkersFollowEachOther) {
+  inspect::WorkQueueFigures& queue = stored_.report.queues["q"];
+  queue.settings = {.name = "q", .from = "#"};
+  queue.session.emplace();
+  stored_.Add("$queue/q", "in/queue");
+  for (const char* const worker : {"w2", "w1"}) {
+    stored_.report.workers.push_back({.client = {worker}, .stored = 2, .first_stored = 2});
+    for (const char* const job : {"/loaded", "/first", "/second"})
+      stored_.Add(worker, absl::StrCat(worker, job));
+  }
+  stored_.share = routing::ShareRef(queue.settings->Group());
+  EXPECT_THAT(TopicsOf<ops::ListWaitingJobs>({{"q"}, {}, 2}),
+              ElementsAre("in/queue", "w1/first", "w1/second", "w2/first", "w2/second"));
+}
+
+TEST_F(StoredListTest, TheWorkersOfAnOlderOwnerAddUp) {
+  peers_ = &older_;
+  stored_.report.queues["q"] = {.settings = DeclaredQueue{"q", "#"}, .workers = 1};
+  const ops::WorkQueue queue = Get<ops::GetQueue>({"q"});
+  EXPECT_EQ(*queue.owner, "old");
+  EXPECT_EQ(*queue.workers, 3U);
+  EXPECT_EQ(*queue.dead_letters, 7U);
+}
+
+TEST_F(StoredListTest, AnOlderOwnerGivesItsFirstPageAndIsNamedForTheNext) {
+  peers_ = &older_;
+  ops::ListDeadJobs::Parameters query{{"q"}, {}, 1};
+  const ops::Jobs page = Get<ops::ListDeadJobs>(query);
+  EXPECT_EQ(page.messages.size(), 1U);
+  query.cursor = page.next->value();
+  const Response next = Send<ops::ListDeadJobs>(query);
+  EXPECT_EQ(next.status, 409);
+  EXPECT_THAT(next.body, HasSubstr("node old, which runs an older release"));
+}
+
+TEST_F(StoredListTest, AnOlderOwnerNeverActsOnAllLettersForOne) {
+  peers_ = &older_;
+  const ops::LetterChoice one{"0123456789abcdef-5"};
+  for (const Response& response :
+       {Send<ops::ReplayDeadJobs>({{"q"}, one}), Send<ops::DeleteDeadJobs>({{"q"}, one}),
+        Send<ops::ReplayDeadLetters>({{"r"}, one}), Send<ops::DeleteDeadLetters>({{"r"}, one})}) {
+    EXPECT_EQ(response.status, 409);
+    EXPECT_THAT(response.body, HasSubstr("older release"));
+  }
+  EXPECT_TRUE(older_.carried_out.empty());
+}
+
+TEST_F(StoredListTest, AnOlderNodeDoesNotHideTheOwnersAnswer) {
+  peers_ = &older_;
+  older_.newer_answer = Respond(200, ops::ConnectorOrder{1});
+  EXPECT_EQ(Get<ops::ReplayDeadLetters>({{"r"}, {"an id"}}).dead_letters, 1U);
+}
+
+// A node's answer with up to two of these jobs in memory. Each job's place is its topic.
+ops::JobsOfNode JobsBehind(const std::set<std::string>& places, const JobCursor& cursor) {
+  ops::JobsOfNode part{.runs = std::vector<ops::JobRun>(kJobSources)};
+  ops::JobRun& run = (*part.runs)[kJobsInMemory];
+  for (auto each = places.upper_bound(*cursor[kJobsInMemory]); each != places.end(); ++each) {
+    if (run.places.size() == 2) {
+      run.next = run.places.back();
+      break;
+    }
+    run.places.push_back(*each);
+    part.messages.emplace_back().topic = *each;
+  }
+  return part;
+}
+
+TEST(JobPagesTest, NoJobIsSkippedWhenANodeGivesAShortRun) {
+  std::string topics;
+  std::string next;
+  do {
+    const JobCursor cursor = ReadJobCursor(next).value();
+    const ops::Jobs page =
+        MergeJobs({JobsBehind({"a", "b", "c", "g"}, cursor), JobsBehind({"d", "e", "f"}, cursor)},
+                  cursor, JobList::kRunning, /*limit=*/3, /*total=*/7);
+    for (const ops::Job& job : page.messages)
+      topics += *job.topic;
+    next = page.next->value_or("");
+  } while (!next.empty());
+  EXPECT_EQ(topics, "abcdefg");
+}
+
+}  // namespace
+}  // namespace skein::admin
