@@ -117,7 +117,7 @@ TEST(UserCommandsTest, RotateFollowsThePagesOfARole) {
   node.Answer<ops::ListRotations>({ops::Rotations()});
   const auto& asked = node.Answer<ops::ChangeRotations>(
       {ops::RoleRotationDone{{"more"}, {}, 1, 0, {{"ann", "one"}}},
-       ops::RoleRotationDone{{}, {}, 1, 3, {{"bob", "two"}}}});
+       ops::RoleRotationDone{{}, {}, 1, 0, {{"bob", "two"}}}, ops::RoleRotationDone{{}, {}, 1, 3}});
   EXPECT_EQ(node.Run({"users", "rotate", "--role", "lamp", "--keep-old"}).out,
             "name,password\nann,one\nbob,two\n");
   EXPECT_EQ(asked.at(1).body.cursor.value_or(""), "more");
