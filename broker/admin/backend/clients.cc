@@ -147,7 +147,8 @@ absl::StatusOr<ops::ListEvents::Part> AdminClients::EventsOf(
   ASSIGN_OR_RETURN(const auto scans, ScanShards<EventScan>(broker, wanted));
   for (const auto& scan : scans)
     std::ranges::move(scan->events, std::back_inserter(all.events));
-  std::ranges::sort(all.events, {}, &ops::Event::id);
+  // The log's copy of an event counts: unlike the incident's, its reason names the problem.
+  std::ranges::stable_sort(all.events, {}, &ops::Event::id);
   const auto same = [](const ops::Event& a, const ops::Event& b) { return a.id == b.id; };
   all.events.erase(std::unique(all.events.begin(), all.events.end(), same), all.events.end());
   if (all.events.size() <= query.limit) return all;
