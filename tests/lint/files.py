@@ -24,6 +24,7 @@ LANGUAGES = {suffix: language for language, suffixes in SUFFIXES.items() for suf
 INTERPRETERS = {"python": rb"\bpython[\d.]*\b", "shell": rb"\b(ba|da|k)?sh\b"}
 
 SKIPPED_PATHS = (ROOT / "build", ROOT / "tests/fuzz/corpus")
+GENERATED_FILES = {ROOT / "broker/admin/dashboard/src/lib/api_types.ts"}
 SKIPPED_NAMES = {".git", ".cache", "node_modules", "__pycache__"}
 MARKS_OF_GENERATED_FOLDERS = ("CMakeCache.txt", "pyvenv.cfg")
 
@@ -57,5 +58,5 @@ def new_files() -> dict[pathlib.Path, str]:
     for folder, subfolders, names in os.walk(ROOT):
         subfolders[:] = [name for name in subfolders if not is_skipped(pathlib.Path(folder, name))]
         paths += [pathlib.Path(folder, name) for name in names]
-    new = sorted(path for path in paths if path not in older and path.is_file() and not path.is_symlink())
+    new = sorted(path for path in set(paths) - older - GENERATED_FILES if path.is_file() and not path.is_symlink())
     return {path: language for path in new if (language := language_of(path))}

@@ -16,6 +16,7 @@ import sys
 
 FOLDERS = ("broker", "cluster", "cmd", "storage", "tests", "cmake", "deploy")
 SKIPPED_FOLDERS = {"build", "node_modules", "__pycache__", "corpus", ".pytest_cache"}
+GENERATED = {pathlib.Path("broker/admin/dashboard/src/lib/api_types.ts")}
 CPP = (".h", ".cc")
 TEXT = CPP + (".py", ".sh", ".cmake", ".txt", ".ts", ".tsx", ".mjs", ".html")
 
@@ -122,7 +123,7 @@ def sources(root):
         for folder, subfolders, names in os.walk(root / top):
             subfolders[:] = [name for name in subfolders if name not in SKIPPED_FOLDERS]
             found += [pathlib.Path(folder, name).relative_to(root) for name in names if name.endswith(TEXT)]
-    return sorted(found)
+    return sorted(set(found) - GENERATED)
 
 
 def check_text(path, lines):

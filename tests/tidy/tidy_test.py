@@ -57,6 +57,11 @@ class TidyTest(unittest.TestCase):
     def test_a_clean_tree_has_none(self):
         self.assertEqual(self.found(), [])
 
+    def test_only_the_generated_types_may_be_long(self):
+        for name in ("api_types.ts", "types.ts"):
+            self.write(f"broker/admin/dashboard/src/lib/{name}", "//\n" * 501)
+        self.expect("lib/types.ts:1: 501 lines")
+
     def test_the_manual_has_a_limit_of_words_and_the_reference_has_none(self):
         self.write("docs/users.md", "word\n" * (tidy.MAX_MANUAL_WORDS - 1))
         self.write("docs/rules.md", "word\n")
