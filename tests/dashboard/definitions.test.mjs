@@ -124,7 +124,7 @@ test("a rule's page shows when its messages are due, and withdraws one", async (
   for (let number = 1; number <= 22; number += 1) await planner.publishAsync(`later/${number}`, "reboot", { qos: 1 });
   const visit = await Visit.open(browser, cluster.url, { hash: "#/connectors/later", viewport: LAPTOP });
   await visit.text("Next due");
-  await press(visit, "Next messages");
+  await press(visit, "Next");
   await visit.page.getByRole("button", { name: /^later\/22 .* due / }).click();
   await looksRight(visit, "rule-delay");
   await visit.submit("Withdraw");

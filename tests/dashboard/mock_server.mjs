@@ -63,6 +63,16 @@ function makeRetained() {
   }));
 }
 
+function matcherOf(filter) {
+  const pattern = filter.replace(/[.*$^()[\]|\\{}?]/g, "\\$&").replace(/\+/g, "[^/]*").replace(/\/?#$/, ".*");
+  return (message) => new RegExp(`^${pattern}$`).test(message.topic);
+}
+
+// A row of any list of stored messages.
+export const stored = (topic, payload, fields) => ({
+  topic, client_id: null, qos: 1, payload_bytes: Buffer.byteLength(payload), payload_base64: base64(payload), ...fields,
+});
+
 export class Mock {
   constructor(page) {
     this.page = page;
@@ -71,6 +81,11 @@ export class Mock {
     this.demoted = false; // since then: changes are answered 403
     this.lost = []; // nodes whose copies are behind
     this.connectors = [];
+    this.deadLetters = []; // of every connector
+    this.jobs = { waiting: [], running: [], dead: [] }; // of every work queue
+    this.replayed = []; // dead letters
+    this.searched = 20_000; // messages for one page
+    this.cutsAll = false; // payloads are cut even with `whole`
     this.silent = [];
     this.held = null; // answers about clients wait for this promise
     this.published = []; // more live topics, as [topic, payload]
@@ -201,9 +216,46 @@ export class Mock {
     return [200, { partitions: Array.from({ length: 256 }, rowOf), silent_nodes: this.silent }];
   }
 
-  on_connectors([, name, part]) {
-    if (part) return [200, { messages: [], total: 0 }];
+  pageOf(all, query) {
+    const [id, publisher, limit] = [query.get("id"), query.get("publisher"), Number(query.get("limit") ?? 20)];
+    const matches = matcherOf(query.get("filter") ?? "#");
+    const most = query.get("whole") === "true" && !this.cutsAll ? Infinity : 1024;
+    const page = { messages: [], total: all.length, silent_nodes: [] };
+    let at = Number(query.get("cursor") ?? 0);
+    for (const row of all.slice(at, at + this.searched)) {
+      if (page.messages.length === limit) break;
+      at += 1;
+      if (!matches(row) || (id && id !== (row.letter_id ?? row.id))) continue;
+      if (publisher && !row.client_id) page.unknown_publishers = true;
+      if (publisher && row.client_id !== publisher) continue;
+      page.messages.push({ ...row, payload_base64: base64(Buffer.from(row.payload_base64, "base64").subarray(0, most)) });
+    }
+    return [200, { ...page, next: at < all.length ? String(at) : null }];
+  }
+
+  // Lists, replays or drops.
+  dead(letters, query, method) {
+    if (method === "GET") return this.pageOf(letters, query);
+    const at = letters.findIndex((letter) => query.get("id") === (letter.letter_id ?? letter.id));
+    if (query.has("id") && at < 0) return [409, { error: "there is no such dead letter" }];
+    const taken = query.has("id") ? letters.splice(at, 1) : letters.splice(0);
+    if (method === "POST") this.replayed.push(...taken);
+    return [200, { dead_letters: taken.length }];
+  }
+
+  on_queues([, name, part], query, method) {
+    if (part) return part === "dead" ? this.dead(this.jobs.dead, query, method) : this.pageOf(this.jobs[part], query);
+    const queue = { name, owner: "mq-0", worker_filter: `$share/${name}/#`, dead_letters: this.jobs.dead.length, worker_list: [] };
+    return [200, name ? queue : { queues: [], silent_nodes: [] }];
+  }
+
+  on_connectors([, name, part], query, method) {
+    if (part) return part === "dead" ? this.dead(this.deadLetters, query, method) : this.pageOf([], query);
     return [200, name ? this.connectors.find((each) => each.name === name) : { connectors: this.connectors, silent_nodes: [] }];
+  }
+
+  on_definitions() {
+    return [200, { definitions: [], targets: [], silent_nodes: [] }];
   }
 
   failConnector() {
@@ -273,7 +325,7 @@ export class Mock {
   }
 
   on_clients(path, query, method) {
-    if (path[1] !== undefined) return this.client(path, method);
+    if (path[1] !== undefined) return this.client(path, query, method);
     const wanted = (name) => query.get(name) ?? "";
     let found = this.clients.filter((client) =>
       client.client_id.includes(wanted("search")) &&
@@ -291,7 +343,7 @@ export class Mock {
     return [200, { clients: found.slice(from, from + limit), next, silent_nodes: this.silent }];
   }
 
-  client([, id, part], method) {
+  client([, id, part], query, method) {
     const client = this.clients.find((each) => each.client_id === id);
     if (!client) return [404, { error: `there is no session of '${id}'` }];
     if (method === "DELETE") {
@@ -300,11 +352,11 @@ export class Mock {
       return [200, {}];
     }
     if (part === "queue") {
-      const messages = Array.from({ length: Math.min(20, client.queued_messages) }, (_, i) => ({
-        topic: `plant/${i % 3}/alarm`, qos: 1, retain: false, payload_bytes: 24, payload_base64: base64(`{"level":${i},"unit":"bar"}`),
-        received_at: ago(300 - i), expires_at: null,
+      const messages = Array.from({ length: client.queued_messages }, (_, i) => ({
+        retain: false, ...stored(`plant/${i % 3}/alarm`, `{"level":${i},"unit":"bar"}`),
+        id: `m${i}`, received_at: ago(300), expires_at: null,
       }));
-      return [200, { messages, total: client.queued_messages }];
+      return this.pageOf(messages, query);
     }
     const subscription_list = Array.from({ length: client.subscriptions }, (_, i) => ({
       filter: ["plant/+/alarm", "plant/#", "jobs/weld", "time"][i], qos: i % 3, no_local: i === 1, retain_as_published: i === 2,
@@ -314,15 +366,13 @@ export class Mock {
   }
 
   on_retained(path, query, method) {
-    const filter = query.get("filter") ?? "#";
-    const pattern = filter.replace(/[.*$^()[\]|\\{}?]/g, "\\$&").replace(/\+/g, "[^/]*").replace(/\/?#$/, ".*");
-    const matches = (message) => new RegExp(`^${pattern}$`).test(message.topic);
+    const matches = matcherOf(query.get("filter") ?? "#");
     if (method === "DELETE") {
       const before = this.retained.length;
       this.retained = this.retained.filter((message) => !matches(message));
       return [200, { deleted: before - this.retained.length }];
     }
-    return [200, { messages: this.retained.filter(matches), next: null }];
+    return this.pageOf(this.retained, query);
   }
 
   on_events(path, query) {

@@ -15,6 +15,12 @@ shift 2
 # shellcheck source=tests/dashboard/tools.sh
 source "$here/tools.sh"
 
+write_api_types "$root/docs/openapi.json" "$tools/api_types.ts"
+if ! cmp -s "$tools/api_types.ts" "$root/broker/admin/dashboard/src/lib/api_types.ts"; then
+  echo "api_types.ts does not match docs/openapi.json. Run: broker/admin/operations/generate.sh $SKEINMQD" >&2
+  exit 1
+fi
+
 # The packages lie in the build folder, so the compiler is told where.
 cat >"$tools/tsconfig.json" <<JSON
 {
@@ -25,7 +31,7 @@ cat >"$tools/tsconfig.json" <<JSON
       "*": ["$modules/*"]
     }
   },
-  "include": ["$root/broker/admin/dashboard/src"]
+  "include": ["$root/broker/admin/dashboard/src", "$here/unit/wrong_requests.ts"]
 }
 JSON
 "$tools/node_modules/.bin/tsc" -p "$tools/tsconfig.json"
@@ -38,4 +44,5 @@ export SKEINMQ_LIMITS_MAX_LOOP_LAG_MS=60s # or a node that the browser starves s
 node --test --test-concurrency="$(nproc)" --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
   "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs" \
-  "$here/queues.test.mjs" "$here/definitions.test.mjs" "$here/tenants.test.mjs" "$here/device_page.test.mjs"
+  "$here/queues.test.mjs" "$here/definitions.test.mjs" "$here/tenants.test.mjs" "$here/device_page.test.mjs" \
+  "$here/stored_messages.test.mjs"

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathOf, segment } from "../../../broker/admin/dashboard/src/lib/api";
+import type { NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/api_types";
 import { reachable } from "../../../broker/admin/dashboard/src/lib/broker";
 import { jsonFile, passwordFile } from "../../../broker/admin/dashboard/src/lib/download";
 import { bytes, count, duration, expiry, latency, moment, plural, rate, short } from "../../../broker/admin/dashboard/src/lib/format";
@@ -18,7 +19,6 @@ import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashbo
 import { TenantScope, WHOLE_CLUSTER } from "../../../broker/admin/dashboard/src/lib/tenant_scope";
 import { parseQuota, QUOTAS, quotaText } from "../../../broker/admin/dashboard/src/lib/tenants";
 import { treeOf } from "../../../broker/admin/dashboard/src/lib/tree";
-import type { NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/types";
 import { visible } from "../../../broker/admin/dashboard/src/lib/visible";
 import { merge } from "../../../broker/admin/dashboard/src/screens/events";
 import { recentLosses } from "../../../broker/admin/dashboard/src/screens/loss";
@@ -144,6 +144,7 @@ test("an address names the screen, a client of any name, and filters", () => {
 });
 
 test("requests leave out what is empty, and escape the rest", () => {
+  assert.equal(pathOf("users/{name}/rotate", { name: "$&/{id}", id: 1 }), "/api/v1/users/%24%26%2F%7Bid%7D/rotate?id=1");
   assert.equal(pathOf("clients", { prefix: "a&b", node: "", limit: 50, cursor: undefined }), "/api/v1/clients?prefix=a%26b&limit=50");
 });
 

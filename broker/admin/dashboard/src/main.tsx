@@ -2,6 +2,7 @@
 import { render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, renewTokensWith, setToken, token } from "./lib/api";
+import type { Caller } from "./lib/api_types";
 import { allows, CallerContext } from "./lib/caller";
 import { NO_HISTORY, remember, type History } from "./lib/history";
 import { endSignOn, finishSignOn, forgetSignOn, renewToken } from "./lib/oidc";
@@ -10,7 +11,6 @@ import { useRoute, type Route } from "./lib/route";
 import { GAP_MS } from "./lib/scale";
 import { useTenant } from "./lib/tenant_scope";
 import { followSystem } from "./lib/theme";
-import type { Caller, Overview } from "./lib/types";
 import { showInvisibleCharacters, visible } from "./lib/visible";
 import { BansScreen } from "./screens/bans";
 import { ClientScreen } from "./screens/client";
@@ -80,7 +80,7 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "partitions":
       return <PartitionsScreen />;
     case "queues":
-      return route.id ? <QueueScreen key={route.id} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
+      return route.id ? <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
     case "connectors":
       return route.id ? <ConnectorScreen name={route.id} /> : <ConnectorsScreen />;
     case "config":
@@ -107,7 +107,7 @@ function useHistory(allowed: boolean, shown: boolean): { history: History; error
     if (!allowed) return null;
     // When the page opens, or comes back from the background, the nodes know what it has missed.
     const missed = performance.now() - answered.current > GAP_MS;
-    const overview = await ask<Overview>("overview", { signal, parameters: { history: missed || null } });
+    const overview = await ask("GET overview", { signal, parameters: { history: missed || undefined } });
     answered.current = performance.now();
     return overview;
   }, EVERY_MS, shown);
@@ -118,7 +118,7 @@ function useHistory(allowed: boolean, shown: boolean): { history: History; error
 }
 
 function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) | null }) {
-  const { data: caller, error: noCaller } = usePoll("whoami", (signal) => ask<Caller>("whoami", { signal }), 5_000, false);
+  const { data: caller, error: noCaller } = usePoll("whoami", (signal) => ask("GET whoami", { signal }), 5_000, false);
   const { history, error } = useHistory(allows(caller, "GET overview"), asked.screen === "overview");
   // A token that manages only users begins with those.
   const shown = asked.screen === "overview" ? screensOf(caller)[0]?.[0] ?? "overview" : asked.screen;

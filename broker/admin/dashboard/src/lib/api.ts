@@ -1,22 +1,24 @@
 // Requests to the admin API of the node that served the page.
 //
 // The bearer token is in sessionStorage: it ends with the tab. An answer 401 tells onUnauthorized(), which shows the form for it.
+import type { Error as Refusal } from "./api_types";
 import { ROOT, Stored } from "./place";
+import type { AnswerOf, ApiRequest, BodyOf, ParametersOf, PartsOf } from "./requests";
 
 export class ApiError extends Error {
   constructor(
     readonly status: number, // 0: no answer at all
     message: string,
-    readonly body: Record<string, unknown> = {},
+    readonly body?: Refusal,
   ) {
     super(message);
   }
 }
 
-type Parameters = Record<string, string | number | boolean | null | undefined>;
-
 // revision: the change is refused if the object has another one by now. 0: it must be new. "*": it must exist.
-type Options = { method?: string; parameters?: Parameters; body?: unknown; signal?: AbortSignal; revision?: number | "*" };
+type Options = { signal?: AbortSignal; revision?: number | "*" };
+
+type Sending = Options & { parameters?: unknown; body?: unknown };
 
 // Replaces the token. expired: the node has refused it, so it is due whatever the page's clock says. Returns why it cannot, or "".
 type Renew = (expired: boolean) => Promise<string>;
@@ -46,14 +48,16 @@ export function setToken(value: string): void {
   TOKEN.set(value);
 }
 
-// Empty parameters are left out.
-export function pathOf(path: string, parameters: Parameters = {}): string {
+// Parameters that the path does not name go into the query, unless they are empty.
+export function pathOf(path: string, parameters: object = {}): string {
   const query = new URLSearchParams();
+  let filled = path;
   for (const [name, value] of Object.entries(parameters)) {
-    if (value !== undefined && value !== null && value !== "") query.set(name, String(value));
+    if (path.includes(`{${name}}`)) filled = filled.replace(`{${name}}`, segment(String(value)));
+    else if (value !== undefined && value !== null && value !== "") query.set(name, String(value));
   }
   const text = query.toString();
-  return `${ROOT}api/v1/${path}${text ? `?${text}` : ""}`;
+  return `${ROOT}api/v1/${filled}${text ? `?${text}` : ""}`;
 }
 
 // A name as one segment of a path. Browsers remove "." and "..", however they are encoded, so the API takes them after %00.
@@ -63,7 +67,7 @@ export function segment(name: string): string {
 
 async function errorOf(response: Response): Promise<ApiError> {
   try {
-    const body = (await response.json()) as Record<string, unknown>;
+    const body: Refusal = await response.json();
     if (typeof body.error === "string") return new ApiError(response.status, body.error, body);
   } catch {
     // No JSON: the status has to do.
@@ -73,20 +77,21 @@ async function errorOf(response: Response): Promise<ApiError> {
   return new ApiError(response.status, `the node answers ${response.status}${size}`);
 }
 
-async function send<T>(path: string, options: Options, shown: string): Promise<T> {
+async function send<R extends ApiRequest>(request: R, options: Sending, shown: string): Promise<AnswerOf<R>> {
+  const [method, path = ""] = request.split(" ");
   const headers: Record<string, string> = {};
   if (shown) headers.Authorization = `Bearer ${shown}`;
   if (options.body !== undefined) headers["Content-Type"] = "application/json";
   if (options.revision !== undefined) headers["If-Match"] = options.revision === "*" ? "*" : `"${options.revision}"`;
-  const timeout = AbortSignal.timeout(options.method ? CHANGE_PATIENCE_MS : READ_PATIENCE_MS);
+  const timeout = AbortSignal.timeout(method === "GET" ? READ_PATIENCE_MS : CHANGE_PATIENCE_MS);
   const stop = new AbortController();
   const abort = () => stop.abort();
   timeout.addEventListener("abort", abort);
   options.signal?.addEventListener("abort", abort);
   let response: Response;
   try {
-    response = await fetch(pathOf(path, options.parameters), {
-      method: options.method ?? "GET",
+    response = await fetch(pathOf(path, options.parameters ?? {}), {
+      method,
       headers,
       body: options.body === undefined ? undefined : JSON.stringify(options.body),
       signal: stop.signal,
@@ -97,30 +102,39 @@ async function send<T>(path: string, options: Options, shown: string): Promise<T
     if (options.signal?.aborted) throw new ApiError(0, "given up");
     throw new ApiError(0, "the node does not answer");
   }
-  if (response.ok) {
-    const text = await response.text();
-    return (text ? JSON.parse(text) : {}) as T;
-  }
+  if (response.ok) return JSON.parse((await response.text()) || "{}");
   const error = await errorOf(response);
   if (options.signal?.aborted) throw new ApiError(0, "given up");
   throw error;
 }
 
 // A request with an expired token has changed nothing, so it is repeated once with the next token.
-export async function ask<T>(path: string, options: Options = {}, repeated = false): Promise<T> {
+async function sendWithToken<R extends ApiRequest>(request: R, options: Sending, repeated = false): Promise<AnswerOf<R>> {
   const shown = token();
   void renew(false);
   try {
-    return await send<T>(path, options, shown);
+    return await send(request, options, shown);
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 401) throw error;
     const renewable = !repeated && token() === shown && error.message.startsWith("jwt: expired");
     const failure = renewable ? await renew(true) : "";
-    if (!repeated && token() && token() !== shown) return ask(path, options, true);
-    PROVIDER.set(error.body.oidc ? JSON.stringify(error.body.oidc) : "");
+    if (!repeated && token() && token() !== shown) return sendWithToken(request, options, true);
+    PROVIDER.set(error.body?.oidc ? JSON.stringify(error.body.oidc) : "");
     unauthorized(shown && token() ? `${failure}The node says: ${error.message}` : "");
     throw error;
   }
+}
+
+// The request decides the types of the parameters, the body and the answer.
+export function ask<R extends ApiRequest, Parameters extends ParametersOf<R>, Body extends BodyOf<R>>(
+  request: R, options: Options & PartsOf<R, Parameters, Body>,
+): Promise<AnswerOf<R>> {
+  return sendWithToken(request, options);
+}
+
+// Returns the body that `request` declares for an error with this status. Undefined for any other error.
+export function bodyOfError<R extends ApiRequest, Status extends number>(_request: R, status: Status, error: unknown) {
+  return (error instanceof ApiError && error.status === status ? error.body ?? {} : undefined) as AnswerOf<R, Status> | undefined;
 }
 
 // What was done, and the nodes that have not confirmed it yet.

@@ -1,15 +1,15 @@
 // What the signed-in token may do. The node says it (/whoami), so the page has no table of roles of its own.
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Caller } from "./types";
+import type { Caller } from "./api_types";
+import type { ApiRequest } from "./requests";
 
 export const CallerContext = createContext<Caller | null>(null);
 
-// request: a method and a path below /api/v1 as docs/openapi.json writes it, such as "DELETE bans".
-export function allows(caller: Caller | null, request: string): boolean {
+export function allows(caller: Caller | null, request: ApiRequest): boolean {
   return caller?.allowed.includes(request.replace(" ", " /api/v1/")) ?? false;
 }
 
-export function useAllowed(request: string): boolean {
+export function useAllowed(request: ApiRequest): boolean {
   return allows(useContext(CallerContext), request);
 }

@@ -1,56 +1,22 @@
-// The requests below /api/v1/definitions; docs/openapi.json describes their fields.
+// Saving a definition, and showing what a change does.
 import { ask, doneText } from "./api";
+import type { Definition, DefinitionChanges, DefinitionFields } from "./api_types";
 
-export type Kind = "connectors" | "checks" | "queues" | "receipts" | "stamps";
+// Free-form: the node reads them as it reads its configuration.
 export type Fields = Record<string, unknown>;
-
-export interface Definition {
-  kind: Kind;
-  name: string;
-  source: "file" | "api";
-  state: "active" | "paused" | "failing" | "shadowed" | "deleting";
-  owner: string | null;
-  revision: number | null;
-  fields: Fields | null;
-  yaml: string | null;
-  errors: { node: string; error: string }[];
-}
-
-export interface Definitions {
-  definitions: Definition[];
-  targets: { name: string; type: string }[];
-  silent_nodes: string[];
-}
-
-export interface Change {
-  kind: Kind;
-  name: string;
-  action: string;
-  before: string | null;
-  after: string | null;
-}
-
-export interface Outcome {
-  changes: Change[];
-  warnings: string[];
-  silent_nodes?: string[];
-  pending?: string[];
-}
 
 export const PUT_DEFINITION = "PUT definitions/{kind}/{name}";
 
-export const definitionPath = (kind: Kind, name: string) => `definitions/${kind}/${encodeURIComponent(name)}`;
-
-export function outcomeText(text: string, outcome: Outcome): string {
+export function outcomeText(text: string, outcome: DefinitionChanges): string {
   const pending = outcome.pending?.length ? [`Not working yet: ${outcome.pending.join(", ")}.`] : [];
   return [doneText(text, outcome), ...pending, ...outcome.warnings].join(" ");
 }
 
 // Without `stored`, the name must be new. Empty fields are left out. Returns what was done, in words.
-export async function saveDefinition(kind: Kind, name: string, fields: Fields, stored?: Definition): Promise<string> {
-  const body = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== ""));
+export async function saveDefinition(kind: Definition["kind"], name: string, fields: Fields, stored?: Definition): Promise<string> {
+  const body = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== "")) as DefinitionFields;
   try {
-    const outcome = await ask<Outcome>(definitionPath(kind, name), { method: "PUT", body, revision: stored?.revision ?? 0 });
+    const outcome = await ask(PUT_DEFINITION, { parameters: { kind, name }, body, revision: stored?.revision ?? 0 });
     return outcomeText(`Saved ${name}.`, outcome);
   } catch (error) {
     // A place in the request means nothing to somebody who has filled in a form.

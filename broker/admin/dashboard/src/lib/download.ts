@@ -1,5 +1,5 @@
 // Files that the page hands to the browser. Text from clients must stay text in whatever opens them.
-import type { Secret } from "./types";
+import type { GeneratedPassword } from "./api_types";
 import { INVISIBLE } from "./visible";
 
 // Invisible characters are escaped, so that they cannot control a terminal. A JSON parser gets the exact text back.
@@ -12,14 +12,14 @@ export function jsonFile(value: unknown): string {
 const PLAIN_CELL = /^[\p{L}\p{N}_][\p{L}\p{N}_.:/@+-]*$/u;
 
 // CSV if all cells are plain. Otherwise JSON, because a cell that is changed to be harmless would no longer log in.
-export function passwordFile(secrets: Secret[]): [extension: string, text: string] {
+export function passwordFile(secrets: GeneratedPassword[]): [extension: string, text: string] {
   if (!secrets.every(({ name, password }) => PLAIN_CELL.test(name) && PLAIN_CELL.test(password))) return ["json", jsonFile(secrets)];
   return ["csv", `name,password\n${secrets.map(({ name, password }) => `${name},${password}\n`).join("")}`];
 }
 
-export function download(name: string, text: string): void {
+export function download(name: string, content: BlobPart): void {
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
+  link.href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
   link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000); // some browsers read the file only after a dialog

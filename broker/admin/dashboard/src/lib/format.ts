@@ -1,4 +1,5 @@
 // Numbers and times as people read them. Pure.
+import type { WorkQueue } from "./api_types";
 
 const NOTHING = "–";
 
@@ -88,6 +89,11 @@ export function moment(text: string | null | undefined, now = new Date(), millis
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())} ${clock}`;
 }
 
+// For sorting, the oldest first.
+export function compareTimes(a: { time: string | null }, b: { time: string | null }): number {
+  return (a.time ?? "").localeCompare(b.time ?? "");
+}
+
 // "3m 20s ago"
 export function ago(text: string | null | undefined, now = new Date()): string {
   return text ? `${duration((now.getTime() - new Date(text).getTime()) / 1000)} ago` : NOTHING;
@@ -102,7 +108,7 @@ export function plural(many: number, one: string, more = `${one}s`): string {
   return `${count(many)} ${many === 1 ? one : more}`;
 }
 
-export function workerFilter(queue: { worker_filter?: string | null; tenant_worker_filter?: string | null }): string {
+export function workerFilter(queue: WorkQueue): string {
   const whole = queue.worker_filter ?? "–";
   return queue.tenant_worker_filter ? `${whole} (inside the tenant: ${queue.tenant_worker_filter})` : whole;
 }

@@ -1,7 +1,7 @@
 // The last minutes of the cluster: what the nodes remember, then a sample for each answer of /overview. Pure.
-import { COUNTERS, lossesOf, ratesOfAll, retained, total, worstLatency, type Rates } from "./rates";
+import type { HistoryOfNode, Latency, NodeFigures, NodeOverview, Overview } from "./api_types";
+import { COUNTERS, lossesOf, ratesOfAll, retained, total, worstLatency, type Moment, type Rates } from "./rates";
 import { WINDOW_MS } from "./scale";
-import type { Moment, NodeFigures, NodeOverview, Overview, Percentiles } from "./types";
 
 export const SAMPLES = 200; // the oldest goes when there are more: three minutes and some
 
@@ -14,8 +14,8 @@ export interface Sample extends Rates {
   queued: number;
   memory: number;
   losses: [reason: string, messages: number][];
-  ack: Percentiles;
-  deliver: Percentiles;
+  ack: Latency;
+  deliver: Latency;
 }
 
 export interface History {
@@ -57,7 +57,7 @@ export function remember(history: History, overview: Overview): History {
 }
 
 // A sample for each minute of an answer of /history.
-export function samplesOfDay(nodes: { node: string; history: NodeFigures[] }[]): Sample[] {
+export function samplesOfDay(nodes: HistoryOfNode[]): Sample[] {
   const minutes = new Map<number, Moment>();
   for (const { node, history } of nodes) {
     for (const figures of history) {

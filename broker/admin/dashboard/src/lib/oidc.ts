@@ -3,9 +3,9 @@
 // Only requests renew the token. A tab in the background asks nothing, so the provider's idle timeout applies to it.
 import * as oauth from "oauth4webapi";
 import { ApiError, ask, PROVIDER, setToken } from "./api";
+import type { SignIn as Provider } from "./api_types";
 import { Stored } from "./place";
 
-type Provider = Record<"issuer" | "client_id" | "audience" | "scope", string>;
 type Parties = { client: Provider; server: oauth.AuthorizationServer };
 type Flow = Parties & Record<"verifier" | "state" | "nonce" | "hash", string>;
 type Session = Parties & { idToken: string; refreshToken: string; renewAt: number };
@@ -96,7 +96,7 @@ export async function finishSignOn(): Promise<string | null> {
   history.replaceState(null, "", here() + flow.hash);
   try {
     await redeem(flow, answer);
-    await ask("whoami");
+    await ask("GET whoami", {});
   } catch (error) {
     if (error instanceof ApiError && error.status === 503) return null; // the node is fetching a new key
     if (error instanceof ApiError && error.status === 403) ASK_WHO.set("yes"); // another account may have a role

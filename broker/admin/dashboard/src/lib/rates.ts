@@ -1,5 +1,11 @@
 // What happens in a second, told from two answers of /overview. Pure.
-import type { Moment, NodeFigures, Percentiles } from "./types";
+import type { HistoryOfNode, Latency, NodeFigures } from "./api_types";
+
+// The figures of all nodes at one time.
+export interface Moment {
+  time: number;
+  nodes: (NodeFigures & Pick<HistoryOfNode, "node">)[];
+}
 
 export interface Rates {
   messagesIn: number | null; // a second; null: not known
@@ -74,9 +80,9 @@ export function retained(overview: Moment): number {
   return Math.max(0, ...overview.nodes.map((node) => node.retained_messages ?? 0));
 }
 
-// Percentiles of several nodes cannot be merged, so it is the worst node's.
-export function worstLatency(nodes: NodeFigures[], kind: "publish_ack" | "publish_deliver"): Percentiles {
-  const worst = (field: keyof Percentiles) => {
+// Latency of several nodes cannot be merged, so it is the worst node's.
+export function worstLatency(nodes: NodeFigures[], kind: "publish_ack" | "publish_deliver"): Latency {
+  const worst = (field: keyof Latency) => {
     const known = nodes.map((node) => node.latency?.[kind]?.[field]).filter((value) => typeof value === "number");
     return known.length ? Math.max(...known) : null;
   };

@@ -1,4 +1,5 @@
 // The API's reason codes in words. A code that the page does not know is shown as it is. Pure.
+import type { Problem } from "./api_types";
 
 const END_REASONS = new Map(Object.entries({
   client: "The client disconnected",
@@ -42,20 +43,20 @@ const LOSS_REASONS = new Map(Object.entries({
 
 export const lossReason = (code: string): string => LOSS_REASONS.get(code) ?? code;
 
-export const PROBLEM_KINDS = new Map(Object.entries({
-  login_refused: "Login refused",
-  takeover: "Takeover",
-  closed: "Closed by the broker",
-  reconnect_loop: "Reconnect loop",
-  subscribe_denied: "Subscription denied",
-  publish_denied: "Publish denied",
-  stalled: "Not acknowledging",
-  dropped: "Messages dropped",
-  foreign_prefix: "Unsupported prefix",
-  starving: "Gets no jobs",
-  throttled: "Throttled",
-  check_failed: "Check failed",
-  dead_letter: "Dead letters",
-  job_failed: "Jobs failed",
-  expired: "Messages expired",
-}));
+export const PROBLEM_KINDS = new Map<Problem["kind"], string>([
+  ["login_refused", "Login refused"],
+  ["takeover", "Takeover"],
+  ["closed", "Closed by the broker"],
+  ["reconnect_loop", "Reconnect loop"],
+  ["subscribe_denied", "Subscription denied"],
+  ["publish_denied", "Publish denied"],
+  ["stalled", "Not acknowledging"],
+  ["dropped", "Messages dropped"],
+  ["foreign_prefix", "Unsupported prefix"],
+  ["starving", "Gets no jobs"],
+  ["throttled", "Throttled"],
+  ["check_failed", "Check failed"],
+  ["dead_letter", "Dead letters"],
+  ["job_failed", "Jobs failed"],
+  ["expired", "Messages expired"],
+]);

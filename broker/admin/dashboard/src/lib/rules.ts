@@ -1,5 +1,5 @@
 // Access rules as the text that the API takes back: YAML as in acl.yaml, one rule a line. Pure.
-import type { Rule } from "./types";
+import type { Rule } from "./api_types";
 
 function valueText(value: unknown, plain: boolean): string {
   if (!Array.isArray(value)) return JSON.stringify(value);

@@ -1,5 +1,6 @@
-// The requests below /api/v1/tenants; docs/openapi.json describes their fields.
-import { ask, segment } from "./api";
+// The requests below /api/v1/tenants, and quotas as a form has them.
+import { ask } from "./api";
+import type { Tenant } from "./api_types";
 
 export const QUOTAS = [
   { field: "max_connections", label: "Connections", size: false },
@@ -12,33 +13,8 @@ export const QUOTAS = [
 ] as const;
 export type Quota = (typeof QUOTAS)[number];
 
-export interface Tenant extends Record<Quota["field"], number> {
-  name: string;
-  state: "enabled" | "disabled" | "deleting";
-  disabled: boolean;
-  configured: boolean;
-  note: string;
-  topic_prefix: string;
-  connections: number;
-  sessions: number;
-  queued_bytes: number;
-  retained_bytes: number;
-  messages_received: number;
-  received_bytes: number;
-  messages_dropped: number;
-  quota_hits: number;
-}
-
-export interface TenantList {
-  tenants: Tenant[];
-  next: string | null;
-  silent_nodes: string[];
-}
-
-export const tenantPath = (name: string) => `tenants/${segment(name)}`;
-
 export const listTenants = (parameters: { prefix: string; limit: number; cursor?: string }, signal?: AbortSignal) =>
-  ask<TenantList>("tenants", { parameters, signal });
+  ask("GET tenants", { parameters, signal });
 
 export async function findTenant(name: string, signal?: AbortSignal): Promise<Tenant | undefined> {
   return (await listTenants({ prefix: name, limit: 1 }, signal)).tenants.find((tenant) => tenant.name === name);
@@ -46,7 +22,7 @@ export async function findTenant(name: string, signal?: AbortSignal): Promise<Te
 
 // Asks only one node, and works with a token that manages only users. False for a tenant's own token.
 export async function hasTenants(signal?: AbortSignal): Promise<boolean> {
-  return (await ask<{ has_tenants?: boolean }>("users", { parameters: { limit: 1 }, signal })).has_tenants ?? false;
+  return (await ask("GET users", { parameters: { limit: 1 }, signal })).has_tenants ?? false;
 }
 
 const UNITS = ["", "KiB", "MiB", "GiB", "TiB"];

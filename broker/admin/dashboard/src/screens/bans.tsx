@@ -1,12 +1,12 @@
 // Client ids, users and addresses that may not connect: the list, a new ban, and lifting one.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { Ban, NewBan } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { count, moment } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant, type TenantScope } from "../lib/tenant_scope";
-import type { Ban } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Choice, Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
@@ -16,12 +16,14 @@ const SHOWN = 200;
 
 const KINDS = { client_id: "Client id", user_name: "User", address: "Address or range" };
 type Kind = keyof typeof KINDS;
+const KIND_OPTIONS = (["client_id", "user_name", "address"] as const).map((kind): [Kind, string] => [kind, KINDS[kind]]);
 const DURATIONS: [string, string][] = [
   ["600", "10 minutes"], ["3600", "1 hour"], ["86400", "1 day"], ["604800", "1 week"], ["", "Until it is lifted"],
 ];
 
 const kindOf = (ban: Ban): Kind => (ban.client_id !== null ? "client_id" : ban.user_name !== null ? "user_name" : "address");
 const nameOf = (ban: Ban) => ban[kindOf(ban)] ?? "";
+const targetOf = (kind: Kind, name: string): Pick<NewBan, Kind> => ({ [kind]: name });
 const ownNameOf = (ban: Ban, tenant: TenantScope) => (ban.client_id ? tenant.ownId(ban.client_id) : tenant.ownUser(nameOf(ban)));
 
 function BanForm({ clientId, close, done }: { clientId: string; close: () => void; done?: () => void }) {
@@ -30,17 +32,17 @@ function BanForm({ clientId, close, done }: { clientId: string; close: () => voi
   const [name, setName] = useState(tenant.ownId(clientId));
   const [seconds, setSeconds] = useState("3600");
   const [note, setNote] = useState("");
-  const kinds = Object.entries(KINDS).filter(([each]) => !tenant.name || each !== "address");
+  const kinds = KIND_OPTIONS.filter(([each]) => !tenant.name || each !== "address");
   const submit = async () => {
     const whole = kind === "client_id" ? tenant.wholeId(name) : tenant.wholeUser(name);
-    await ask("bans", { method: "POST", body: { [kind]: whole, note, ...(seconds ? { seconds: Number(seconds) } : {}) } });
+    await ask("POST bans", { body: { ...targetOf(kind, whole), note, seconds: seconds ? Number(seconds) : undefined } });
     done?.();
     return `${name} is banned.`;
   };
   return (
     <FormDialog title="Ban a client" action="Ban" submit={submit} close={close}>
       <p class="quiet">Clients that match are disconnected on all nodes, and refused until the ban ends.</p>
-      <Choice id="ban-kind" label="Ban by" value={kind} onInput={(value) => setKind(value as Kind)} options={kinds} />
+      <Choice id="ban-kind" label="Ban by" value={kind} onInput={setKind} options={kinds} />
       <Field
         id="ban-name" label={KINDS[kind]} value={name} onInput={setName} placeholder={kind === "address" ? "192.0.2.0/24" : ""}
         mono required
@@ -64,7 +66,7 @@ function Lift({ ban, done, label }: { ban: Ban; done: () => void; label?: string
       needs="DELETE bans" label={label ?? "Lift"} question={`Lift the ban of ${name}?`} text="It can connect again at once."
       danger={false} small={!label}
       act={async () => {
-        await ask("bans", { method: "DELETE", parameters: { [kindOf(ban)]: nameOf(ban) } });
+        await ask("DELETE bans", { parameters: targetOf(kindOf(ban), nameOf(ban)) });
         return `${name} is no longer banned.`;
       }}
       done={done}
@@ -72,7 +74,7 @@ function Lift({ ban, done, label }: { ban: Ban; done: () => void; label?: string
   );
 }
 
-const useBans = () => usePoll("bans", (signal) => ask<{ bans: Ban[]; silent_nodes: string[] }>("bans", { signal }), 2_000);
+const useBans = () => usePoll("bans", (signal) => ask("GET bans", { signal }), 2_000);
 
 // For a client's page: lifts the ban of its id or user if there is one, and else bans it.
 export function BanOrLift({ clientId, username }: { clientId: string; username?: string | null }) {

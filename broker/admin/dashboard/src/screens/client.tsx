@@ -1,27 +1,25 @@
 // One client: what is wrong with it, its traffic, what it subscribes to, what waits for it, and how to end it.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { ApiError, ask, segment } from "../lib/api";
+import { ask, bodyOfError } from "../lib/api";
+import type { ClientDetail, LastSeen, MissingClient, Problem as ClientProblem, Subscription } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
-import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { endReason } from "../lib/reasons";
 import { hashOf } from "../lib/route";
 import { tenantOfId, useTenant } from "../lib/tenant_scope";
-import type { BrokerEvent, ClientDetail, Diagnosis, LastSeen, QueuedMessage, Subscription, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { OwnGroup, OwnTopic, OwnUser } from "../ui/own_names";
 import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
-import { Payload } from "../ui/payload";
 import { Below } from "../ui/table";
 import { BanOrLift } from "./bans";
 import { RecentCommands } from "./client_commands";
 import { Traffic } from "./client_traffic";
 import { EventTable } from "./events";
 import { ProblemSentences } from "./problems";
+import { ClientQueue } from "./session_queue";
 
-const PEEK = 20;
+const EVENTS = 20;
 
 function LastSeenPanel({ seen }: { seen: LastSeen }) {
   // Of a connection that ended with its node only the beginning, and the time when its end was noticed, are known.
@@ -108,97 +106,9 @@ function Subscriptions({ rows }: { rows: Subscription[] }) {
   );
 }
 
-interface QueueProps {
-  name: string; // of the client or the connector
-  path: string; // of its queue in the API
-  connected: boolean;
-}
-
-function Withdraw({ name, path, connected, message, done }: QueueProps & { message: QueuedMessage; done: () => void }) {
-  const id = message.id;
-  const sent = Boolean(message.packet_id);
-  if (!id || (sent && connected)) return null;
-  const effect = sent ? `It was sent already, so ${name} may have it. It is not sent again.` : "It is not delivered.";
-  return (
-    <div class="payload">
-      <ConfirmButton
-        small needs="DELETE clients/{client_id}/queue" label="Withdraw" question={`Withdraw this message on ${message.topic}?`}
-        text={`${effect} This cannot be undone.`}
-        act={async () => {
-          await ask(path, { method: "DELETE", parameters: sent ? { id, force: "true" } : { id } });
-          return "The message is withdrawn.";
-        }}
-        done={done}
-      />
-    </div>
-  );
-}
-
-interface WaitingProps {
-  message: QueuedMessage;
-  open: boolean;
-  turn: () => void;
-  children: ComponentChildren;
-}
-
-function Waiting({ message, open, turn, children }: WaitingProps) {
-  if (message.topic === null) {
-    return <li class="message-head"><span class="quiet">QoS 2, received by the client: PUBCOMP is missing</span></li>;
-  }
-  return (
-    <li>
-      <button type="button" class="message-head" aria-expanded={open} onClick={turn}>
-        <span class="mono"><OwnTopic name={message.topic} /></span>
-        <span class="quiet">
-          {message.packet_id ? "sent · " : ""}QoS {message.qos}{message.retain ? ", retained" : ""} · {bytes(message.payload_bytes)} ·{" "}
-          {moment(message.received_at)}{message.due_at && ` · due ${moment(message.due_at)}`}
-        </span>
-      </button>
-      {open && <Payload data={decodeBase64(message.payload_base64 ?? "")} size={message.payload_bytes ?? 0} />}
-      {open && children}
-    </li>
-  );
-}
-
-export function Queue({ name, path, connected }: QueueProps) {
-  const [after, setAfter] = useState<string>();
-  const { data, error, refresh } = usePoll(`${path} ${after}`, (signal) =>
-    ask<{ messages: QueuedMessage[]; total: number }>(path, { parameters: { limit: PEEK, after }, signal }),
-  );
-  const [open, setOpen] = useState<string | number | null>(null);
-  if (error && !data) return <Problem error={error} />;
-  if (!data) return <Loading />;
-  if (data.messages.length === 0 && !after) return <Empty>Nothing waits.</Empty>;
-  const next = data.total > PEEK && data.messages[PEEK - 1]?.id;
-  return (
-    <>
-      <p class="quiet">
-        {data.total > data.messages.length
-          ? `The ${after ? "next" : "first"} ${data.messages.length} of ${count(data.total)}. They stay in the queue.`
-          : `${plural(data.messages.length, "message")}. They stay in the queue.`}
-      </p>
-      <ul class="messages panel">
-        {data.messages.map((message, index) => {
-          // By id, so that an open dialog stays with its message while the queue moves.
-          const key = message.id ?? index;
-          return (
-            <Waiting key={key} message={message} open={open === key} turn={() => setOpen(open === key ? null : key)}>
-              <Withdraw name={name} path={path} connected={connected} message={message} done={refresh} />
-            </Waiting>
-          );
-        })}
-      </ul>
-      <div class="row">
-        {after && <button type="button" class="button" onClick={() => setAfter(undefined)}>First messages</button>}
-        {next && <button type="button" class="button" onClick={() => setAfter(next)}>Next messages</button>}
-      </div>
-    </>
-  );
-}
-
 function Actions({ client, changed }: { client: ClientDetail; changed: () => void }) {
   const id = client.client_id;
-  const path = `clients/${segment(id)}`;
+  const parameters = { client_id: id };
   return (
     <>
       {client.connected && (
@@ -206,7 +116,7 @@ function Actions({ client, changed }: { client: ClientDetail; changed: () => voi
           needs="DELETE clients/{client_id}/connection" label="Disconnect" question={`Disconnect ${id}?`}
           text="The connection ends with an administrative action (0x98). A durable session stays, and most clients connect again."
           act={async () => {
-            await ask(`${path}/connection`, { method: "DELETE" });
+            await ask("DELETE clients/{client_id}/connection", { parameters });
             return `${id} is disconnected.`;
           }}
           done={changed}
@@ -216,7 +126,7 @@ function Actions({ client, changed }: { client: ClientDetail; changed: () => voi
         needs="DELETE clients/{client_id}/session" label="Delete session" question={`Delete the session of ${id}?`}
         text={`Its subscriptions and ${plural(client.queued_messages, "queued message")} are lost. This cannot be undone.`}
         act={async () => {
-          await ask(`${path}/session`, { method: "DELETE" });
+          await ask("DELETE clients/{client_id}/session", { parameters });
           return `The session of ${id} is deleted.`;
         }}
         done={() => {
@@ -229,7 +139,7 @@ function Actions({ client, changed }: { client: ClientDetail; changed: () => voi
 
 function RecentEvents({ id }: { id: string }) {
   const { data, error } = usePoll(`events of ${id}`, (signal) =>
-    ask<{ events: BrokerEvent[] }>("events", { parameters: { client_id: id, limit: PEEK }, signal }), 2_000);
+    ask("GET events", { parameters: { client_id: id, limit: EVENTS }, signal }), 2_000);
   if (!data) return error ? <Problem error={error} /> : <Loading />;
   if (data.events.length === 0) return <Empty>None of the latest events is about this client.</Empty>;
   return <EventTable events={[...data.events].reverse()} ofOneClient />;
@@ -238,23 +148,25 @@ function RecentEvents({ id }: { id: string }) {
 // Only a built-in user has a page.
 function UserLink({ name }: { name: string }) {
   const { data } = usePoll(`user ${name}`, (signal) =>
-    ask<{ users: User[] }>("users", { parameters: { prefix: name, limit: 1 }, signal }), 0);
+    ask("GET users", { parameters: { prefix: name, limit: 1 }, signal }), 0);
   return data?.users[0]?.name === name ? <a class="break" href={hashOf("users", name)}>User <OwnUser name={name} /></a> : null;
 }
 
-// The screen of the rule, connector or queue that has the client's latest dead letter.
-function DeadLettersLink({ problems = [] }: Diagnosis) {
-  const source = problems.find(({ kind }) => kind === "dead_letter" || kind === "job_failed")?.rule;
-  const [, kind, name] = /^(rule|connector|queue) (.+)$/.exec(source ?? "") ?? [];
-  if (!name) return null;
-  return <a href={hashOf(kind === "queue" ? "queues" : "connectors", name, { tenant: "" })}>Dead letters of {source}</a>;
+// To the rule, connector or queue that has the latest dead letter. The list is filtered to what the client has published, unless the
+// client is the worker at which the job has failed.
+function DeadLettersLink({ id, problem: { kind, rule } }: { id: string; problem: ClientProblem }) {
+  const [, source, name] = /^(rule|connector|queue) (.+)$/.exec(rule ?? "") ?? [];
+  if (!name || (kind !== "dead_letter" && kind !== "job_failed")) return null;
+  const query = { tenant: "", dead_client: kind === "dead_letter" ? id : "" };
+  const href = source === "queue" ? hashOf("queues", name, { ...query, jobs: "dead" }) : hashOf("connectors", name, query);
+  return <a href={href}>Dead letters of {rule}</a>;
 }
 
-function Related({ id, username, problems }: { id: string } & Diagnosis) {
+function Related({ id, username, problems = [] }: { id: string; username?: string | null; problems?: ClientProblem[] }) {
   const mayWatch = useAllowed("GET topics");
   return (
     <p class="row links">
-      <DeadLettersLink problems={problems} />
+      {problems.map((problem) => <DeadLettersLink key={problem.kind} id={id} problem={problem} />)}
       {username && <UserLink name={username} />}
       {username && <a href={hashOf("clients", null, { username })}>Clients of this user</a>}
       {mayWatch && <a href={hashOf("live", null, { client: id })}>Watch what it publishes</a>}
@@ -263,15 +175,18 @@ function Related({ id, username, problems }: { id: string } & Diagnosis) {
   );
 }
 
-type Reading = Diagnosis & { client: ClientDetail | null };
+type Reading = (ClientDetail | MissingClient) & { client: ClientDetail | null };
 
 async function readClient(id: string, signal: AbortSignal): Promise<Reading> {
+  const request = "GET clients/{client_id}";
   try {
-    const client = await ask<ClientDetail & Diagnosis>(`clients/${segment(id)}`, { signal });
+    const client = await ask(request, { parameters: { client_id: id }, signal });
     return { ...client, client };
   } catch (error) {
     // Without a session, the error has what is known.
-    if (error instanceof ApiError && (error.status === 404 || error.body.problems)) return { ...error.body, client: null };
+    const partial = bodyOfError(request, 503, error);
+    const missing = partial?.problems ? partial : bodyOfError(request, 404, error);
+    if (missing) return { ...missing, client: null };
     throw error;
   }
 }
@@ -322,7 +237,7 @@ export function ClientScreen({ id }: { id: string }) {
           <h2>Subscriptions</h2>
           <Subscriptions rows={client.subscription_list ?? []} />
           <h2>Queue</h2>
-          <Queue key={id} name={id} path={`clients/${segment(id)}/queue`} connected={client.connected} />
+          <ClientQueue id={id} connected={client.connected} />
         </>
       )}
       {data && <RecentCommands commands={data.commands} />}

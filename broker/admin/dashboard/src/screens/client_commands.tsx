@@ -1,6 +1,6 @@
 // What became of the latest commands for a client.
+import type { CommandOutcome } from "../lib/api_types";
 import { moment } from "../lib/format";
-import type { CommandOutcome } from "../lib/types";
 import { OwnTopic } from "../ui/own_names";
 import { Empty, Pill, type Tone } from "../ui/parts";
 import { Below, Table, type Column } from "../ui/table";

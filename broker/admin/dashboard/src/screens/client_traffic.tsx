@@ -1,11 +1,11 @@
 // What a connected client has published and received, and its rates while its page is open.
 import { useEffect, useState } from "preact/hooks";
+import type { Client } from "../lib/api_types";
 import { bytes, count, moment, rate } from "../lib/format";
 import { SAMPLES } from "../lib/history";
 import { rateOf } from "../lib/rates";
 import { hashOf } from "../lib/route";
 import { LIVE_SPAN } from "../lib/scale";
-import type { Client } from "../lib/types";
 import { Chart } from "../ui/chart";
 import { OwnTopic } from "../ui/own_names";
 import { Facts } from "../ui/parts";

@@ -1,13 +1,14 @@
 // Sessions and connections of the whole cluster: filters, pages, and the way to one of them.
 import { ask } from "../lib/api";
+import type { Client } from "../lib/api_types";
 import { ago, bytes, count } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { endReason } from "../lib/reasons";
+import type { ParametersOf } from "../lib/requests";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { Client, ClientList } from "../lib/types";
 import { OwnUser } from "../ui/own_names";
-import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Choice, Empty, Field, Loading, optionOf, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Pages, Table, type Column } from "../ui/table";
 import { ProblemTable, useProblems } from "./problems";
 
@@ -41,7 +42,7 @@ const COLUMNS: Column<Client>[] = [
   { title: "Queued", number: true, cell: (row) => <span title={bytes(row.queued_bytes)}>{count(row.queued_messages)}</span> },
 ];
 
-const ORDERS: [string, string][] = [
+const ORDERS: [NonNullable<ParametersOf<"GET clients">["order"]> | "", string][] = [
   ["", "Client id"], ["queued", "Longest queue"], ["traffic", "Most traffic"], ["messages_in", "Most published"],
   ["messages_out", "Most received"],
 ];
@@ -89,8 +90,11 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
   const { search: typed, order, prefix: begins, username, listener, connected, node } = JSON.parse(filters) as Record<string, string>;
   const prefix = tenant.wholeId(begins) || tenant.idPrefix;
   const search = typed?.trim();
-  const parameters = { search, order, prefix, username: tenant.wholeUser(username), listener, connected, node, limit: PAGE, cursor };
-  const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask<ClientList>("clients", { parameters, signal }), 2_000);
+  const parameters = {
+    search, prefix, username: tenant.wholeUser(username), listener, node, limit: PAGE, cursor,
+    order: optionOf(ORDERS, order) || undefined, connected: connected ? connected === "true" : undefined,
+  };
+  const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask("GET clients", { parameters, signal }), 2_000);
   return (
     <>
       <Title>Clients</Title>

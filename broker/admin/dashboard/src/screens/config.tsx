@@ -2,16 +2,10 @@
 import { ask } from "../lib/api";
 import { usePoll } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
-import type { ConfigValue } from "../lib/types";
 import { Choice, Empty, Field, Loading, Pill, Problem, Scroll, Title } from "../ui/parts";
 
-function textOf(value: unknown): string {
-  if (value === null || value === undefined || value === "") return "–";
-  return typeof value === "object" ? JSON.stringify(value) : String(value);
-}
-
 export function ConfigScreen({ route }: { route: Route }) {
-  const { data, error } = usePoll("config", (signal) => ask<{ values: ConfigValue[] }>("config", { signal }), 10_000);
+  const { data, error } = usePoll("config", (signal) => ask("GET config", { signal }), 10_000);
   const { key = "", source = "" } = route.query;
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   const rows = data?.values.filter((row) => row.key.includes(key.trim().toLowerCase()) && (source === "" || row.source !== "default"));
@@ -36,7 +30,7 @@ export function ConfigScreen({ route }: { route: Route }) {
               {rows.map((row) => (
                 <tr key={row.key}>
                   <th scope="row" class="mono">{row.key}</th>
-                  <td class="mono break">{textOf(row.value)}</td>
+                  <td class="mono break">{row.value || "–"}</td>
                   <td><Pill tone={row.source === "default" ? "plain" : "good"}>{row.source}</Pill></td>
                 </tr>
               ))}

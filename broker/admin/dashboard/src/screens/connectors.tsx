@@ -1,23 +1,27 @@
 // Bridges, webhooks and Kafka: how each is doing, and what its target has refused.
-import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { Connector, DeadLetter } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { bytes, count, duration, moment, plural } from "../lib/format";
-import { decodeBase64 } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
-import type { Connector, DeadLetter } from "../lib/types";
+import type { MessageSource } from "../lib/stored_messages";
 import { ConfirmButton } from "../ui/confirm";
 import { Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
-import { Payload } from "../ui/payload";
+import { MessageRows, StoredMessages } from "../ui/stored_messages";
 import { NameLink, Table, type Column } from "../ui/table";
-import { Queue } from "./client";
+import { DeadLetterAction } from "./dead_letters";
+import { ConnectorQueue } from "./session_queue";
 
 const TONES: Record<Connector["state"], Tone> = {
   offline: "bad", starting: "plain", running: "good", retrying: "warn", failing: "bad", paused: "plain",
 };
 
-const pathOf = (name: string) => `connectors/${encodeURIComponent(name)}`;
+type Order = `POST connectors/{name}/${"pause" | "resume" | "copy" | "skip" | "dead/replay"}` | typeof DROP;
+
+const REPLAY = "POST connectors/{name}/dead/replay";
+const DROP = "DELETE connectors/{name}/dead";
+
 const isStuck = (row: Connector) => row.state === "retrying" || row.state === "failing";
 const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_seconds) : "–");
 
@@ -44,9 +48,7 @@ export function ConnectorsScreen() {
     useAllowed("GET definitions") && <a key="definitions" class="button" href={hashOf("definitions")}>Definitions</a>,
     useAllowed("POST rules/try") && <a key="sql" class="button" href={hashOf("sql")}>Try SQL</a>,
   ];
-  const { data, error } = usePoll("connectors", (signal) =>
-    ask<{ connectors: Connector[]; silent_nodes: string[] }>("connectors", { signal }),
-  );
+  const { data, error } = usePoll("connectors", (signal) => ask("GET connectors", { signal }));
   return (
     <>
       <Title aside={<div class="row">{links}</div>}>Connectors</Title>
@@ -63,13 +65,12 @@ export function ConnectorsScreen() {
 
 function Actions({ row, changed }: { row: Connector; changed: () => void }) {
   const letters = plural(row.dead_letters, "dead letter");
-  const button = (verb: string, what: string, text: string, path: string, method: "POST" | "DELETE" = "POST") => (
+  const button = (verb: string, what: string, text: string, request: Order) => (
     <ConfirmButton
-      key={verb} needs={`${method} connectors/{name}/${path}`}
-      label={what === row.name ? verb : `${verb} ${what}`} question={`${verb} ${what}?`} text={text}
-      danger={method === "DELETE"} done={changed}
+      key={verb} needs={request} label={what === row.name ? verb : `${verb} ${what}`} question={`${verb} ${what}?`} text={text}
+      danger={request === DROP} done={changed}
       act={async () => {
-        await ask(`${pathOf(row.name)}/${path}`, { method });
+        await ask(request, { parameters: { name: row.name } });
         return `${verb} ${what}: done.`;
       }}
     />
@@ -77,45 +78,48 @@ function Actions({ row, changed }: { row: Connector; changed: () => void }) {
   return (
     <div class="row">
       {row.state === "paused"
-        ? button("Resume", row.name, "It sends what has been queued meanwhile.", "resume")
-        : button("Pause", row.name, "Its queue grows until it is resumed, also after a restart.", "pause")}
-      {row.type === "mqtt" && button("Copy", "retained messages again", "The bridge fetches and sends them anew.", "copy")}
-      {isStuck(row) && button("Skip", "failing messages", "These messages become dead letters.", "skip")}
-      {row.dead_letters > 0 && button("Replay", letters, "They go to the end of the queue, behind newer messages.", "dead/replay")}
-      {row.dead_letters > 0 && button("Drop", letters, "They are lost. This cannot be undone.", "dead", "DELETE")}
+        ? button("Resume", row.name, "It sends what has been queued meanwhile.", "POST connectors/{name}/resume")
+        : button("Pause", row.name, "Its queue grows until it is resumed, also after a restart.", "POST connectors/{name}/pause")}
+      {row.type === "mqtt" &&
+        button("Copy", "retained messages again", "The bridge fetches and sends them anew.", "POST connectors/{name}/copy")}
+      {isStuck(row) && button("Skip", "failing messages", "These messages become dead letters.", "POST connectors/{name}/skip")}
+      {row.dead_letters > 0 && button("Replay", letters, "They go to the end of the queue, behind newer messages.", REPLAY)}
+      {row.dead_letters > 0 && button("Drop", letters, "They are lost. This cannot be undone.", DROP)}
     </div>
   );
 }
 
-function DeadLetters({ name }: { name: string }) {
-  const { data, error } = usePoll(`dead ${name}`, (signal) =>
-    ask<{ messages: DeadLetter[]; total: number }>(`${pathOf(name)}/dead`, { signal }),
-  );
-  const [open, setOpen] = useState<number | null>(null);
-  if (!data) return error ? <Problem error={error} /> : <Loading />;
-  if (data.messages.length === 0) return <Empty>There are no dead letters.</Empty>;
+function DeadLetters({ name, changed }: { name: string; changed: () => void }) {
+  const source: MessageSource<DeadLetter> = {
+    key: `dead letters ${name}`,
+    read: (query, signal) => ask("GET connectors/{name}/dead", { parameters: { ...query, name }, signal }),
+    idOf: (letter) => letter.letter_id,
+    timeOf: (letter) => letter.refused_at,
+  };
+  const actions = ({ letter_id: id, topic }: DeadLetter, refresh: () => void) => {
+    const done = () => {
+      refresh();
+      changed();
+    };
+    return id && ([REPLAY, DROP] as const).map((request) => (
+      <DeadLetterAction key={request} request={request} name={name} id={id} topic={topic} done={done} />
+    ));
+  };
   return (
-    <>
-      {data.total > data.messages.length && <p class="quiet">The oldest {data.messages.length} of {count(data.total)}.</p>}
-      <ul class="messages panel">
-        {data.messages.map((letter, index) => (
-          <li key={index}>
-            <button
-              type="button" class="message-head" aria-expanded={open === index} onClick={() => setOpen(open === index ? null : index)}
-            >
-              <span class="mono">{letter.topic}</span>
-              <span class="quiet">{letter.reason} · {moment(letter.refused_at)}</span>
-            </button>
-            {open === index && <Payload data={decodeBase64(letter.payload_base64)} size={letter.payload_bytes} />}
-          </li>
-        ))}
-      </ul>
-    </>
+    <StoredMessages label="Dead letters" source={source} prefix="dead_" empty="There are no dead letters.">
+      {(messages, refresh) => (
+        <MessageRows
+          source={source} messages={messages} notes={(letter) => [letter.reason, moment(letter.refused_at)]}
+          actions={(letter) => actions(letter, refresh)}
+        />
+      )}
+    </StoredMessages>
   );
 }
 
 export function ConnectorScreen({ name }: { name: string }) {
-  const { data, error, refresh } = usePoll(`connector ${name}`, (signal) => ask<Connector>(pathOf(name), { signal }));
+  const { data, error, refresh } = usePoll(`connector ${name}`, (signal) =>
+    ask("GET connectors/{name}", { parameters: { name }, signal }));
   const mayTry = useAllowed("POST rules/try");
   return (
     <>
@@ -156,10 +160,10 @@ export function ConnectorScreen({ name }: { name: string }) {
           {data.select && mayTry && <a href={hashOf("sql", null, { select: data.select, topic: data.topics?.[0] ?? "" })}>Try it</a>}
           <h2>Waiting messages</h2>
           {data.node
-            ? <Queue key={name} name={name} path={`${pathOf(name)}/queue`} connected={data.state !== "paused" && !data.delay_seconds} />
+            ? <ConnectorQueue name={name} connected={data.state !== "paused" && !data.delay_seconds} />
             : <Empty>No node runs this connector now.</Empty>}
           <h2>Dead letters</h2>
-          <DeadLetters name={name} />
+          <DeadLetters name={name} changed={refresh} />
         </>
       )}
     </>

@@ -1,6 +1,7 @@
 // Forms that save a definition: a rule or a check from Try SQL, and a work queue.
 import { useState } from "preact/hooks";
-import { saveDefinition, type Definition, type Fields } from "../lib/definitions";
+import type { Definition } from "../lib/api_types";
+import { saveDefinition, type Fields } from "../lib/definitions";
 import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field } from "../ui/parts";

@@ -1,10 +1,9 @@
 // Connectors, checks, queues, receipts and stamps: where each comes from, and an editor that shows what it would change.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { Definition, DefinitionChange, DefinitionChanges } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
-import {
-  definitionPath, diffLines, outcomeText, PUT_DEFINITION, type Change, type Definition, type Definitions, type Outcome,
-} from "../lib/definitions";
+import { diffLines, outcomeText, PUT_DEFINITION } from "../lib/definitions";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
@@ -14,6 +13,7 @@ import { Check, Empty, Loading, Pill, Problem, Silent, TextArea, Title, type Ton
 import { Table, type Column } from "../ui/table";
 
 const CHANGE = "POST definition-changes";
+const DELETE = "DELETE definitions/{kind}/{name}";
 const TONES: Record<Definition["state"], Tone> = { active: "good", paused: "plain", failing: "bad", shadowed: "warn", deleting: "warn" };
 const MARKS = { " ": undefined, "-": "diff-removed", "+": "diff-added" };
 const EXAMPLE = "stamps:\n  - {name: who, topics: [fleet/#]}";
@@ -22,11 +22,11 @@ const EXAMPLE = "stamps:\n  - {name: who, topics: [fleet/#]}";
 export function useStored(kind: string, name: string | undefined): { stored?: Definition; refresh: () => void } {
   const wanted = useAllowed(PUT_DEFINITION) && name !== undefined;
   const { data, refresh } = usePoll(`definition ${wanted} ${kind} ${name}`, async (signal) =>
-    (wanted ? ask<Definitions>("definitions", { signal }) : null));
+    (wanted ? ask("GET definitions", { signal }) : null));
   return { stored: data?.definitions.find((each) => each.kind === kind && each.name === name && each.fields), refresh };
 }
 
-function Diff({ change }: { change: Change }) {
+function Diff({ change }: { change: DefinitionChange }) {
   return (
     <pre class="rules panel" tabIndex={0} aria-label={`${change.action} ${change.kind}/${change.name}`}>
       <strong>{change.action} {change.kind}/{change.name}</strong>
@@ -39,11 +39,9 @@ function Diff({ change }: { change: Change }) {
 function Editor({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
   const [text, setText] = useState(stored ? `${stored.kind}:\n${stored.yaml}` : "");
   const [force, setForce] = useState(false);
-  const [shown, setShown] = useState<Outcome & { text: string; force: boolean }>();
+  const [shown, setShown] = useState<DefinitionChanges & { text: string; force: boolean }>();
   const current = shown?.text === text && shown.force === force ? shown : undefined;
-  const send = (dryRun: boolean) => ask<Outcome>("definition-changes", {
-    method: "POST", parameters: { dry_run: dryRun, force }, body: { document: text, source: "line" },
-  });
+  const send = (dryRun: boolean) => ask(CHANGE, { parameters: { dry_run: dryRun, force }, body: { document: text, source: "line" } });
   const submit = async () => {
     const planned = await send(true);
     setShown({ ...planned, text, force });
@@ -67,8 +65,8 @@ function Editor({ stored, close, saved }: { stored?: Definition; close: () => vo
 function Actions({ row, changed }: { row: Definition; changed: () => void }) {
   const mayTry = useAllowed(PUT_DEFINITION) && (row.fields?.select ?? row.fields?.require);
   if (!row.fields) return null;
-  const path = definitionPath(row.kind, row.name);
-  const verb = row.state === "paused" ? "resume" : "pause";
+  const parameters = { kind: row.kind, name: row.name };
+  const toggle = `POST definitions/{kind}/{name}/${row.state === "paused" ? "resume" : "pause"}` as const;
   const label = row.state === "paused" ? "Resume" : "Pause";
   const effect = row.kind === "queues" ? "A paused queue collects jobs, but hands none out." : "A paused definition does not act.";
   return (
@@ -77,15 +75,15 @@ function Actions({ row, changed }: { row: Definition; changed: () => void }) {
       <FormButton needs={CHANGE} label="Edit" small form={(close) => <Editor stored={row} close={close} saved={changed} />} />
       {row.kind !== "connectors" && (
         <ConfirmButton
-          needs={`POST definitions/{kind}/{name}/${verb}`} label={label} question={`${label} ${row.name}?`} text={effect}
+          needs={toggle} label={label} question={`${label} ${row.name}?`} text={effect}
           danger={false} small done={changed}
-          act={async () => outcomeText(`${label}d ${row.name}.`, await ask<Outcome>(`${path}/${verb}`, { method: "POST" }))}
+          act={async () => outcomeText(`${label}d ${row.name}.`, await ask(toggle, { parameters }))}
         />
       )}
       <ConfirmButton
-        needs="DELETE definitions/{kind}/{name}" label="Delete" question={`Delete ${row.name}?`} small done={changed}
+        needs={DELETE} label="Delete" question={`Delete ${row.name}?`} small done={changed}
         text="It ends on all nodes. The node refuses this while it holds messages, or if it has an owner."
-        act={async () => outcomeText(`Deleted ${row.name}.`, await ask<Outcome>(path, { method: "DELETE", revision: row.revision ?? 0 }))}
+        act={async () => outcomeText(`Deleted ${row.name}.`, await ask(DELETE, { parameters, revision: row.revision ?? 0 }))}
       />
     </div>
   );
@@ -101,7 +99,7 @@ const columnsOf = (changed: () => void): Column<Definition>[] => [
 ];
 
 export function DefinitionsScreen() {
-  const { data, error, refresh } = usePoll("definitions", (signal) => ask<Definitions>("definitions", { signal }));
+  const { data, error, refresh } = usePoll("definitions", (signal) => ask("GET definitions", { signal }));
   const add = <FormButton needs={CHANGE} label="Add definitions" primary form={(close) => <Editor close={close} saved={refresh} />} />;
   return (
     <>

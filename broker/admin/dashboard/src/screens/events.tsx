@@ -1,19 +1,19 @@
 // The log of connects, disconnects, refused clients and dropped messages, as it comes.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import { moment } from "../lib/format";
+import type { Event as BrokerEvent } from "../lib/api_types";
+import { compareTimes, moment } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { BrokerEvent } from "../lib/types";
 import { PauseButton } from "../ui/age";
 import { OwnUser } from "../ui/own_names";
-import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
+import { Choice, Empty, Field, Loading, optionOf, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 
 const MOST = 500; // the oldest go
 
-const KINDS: [string, string][] = [
+const KINDS: [BrokerEvent["kind"] | "", string][] = [
   ["", "All"], ["client.refused", "Refused"], ["client.connected", "Connected"], ["client.disconnected", "Disconnected"],
   ["queue.dropped", "Dropped"], ["publish.denied", "Publish denied"], ["subscribe.denied", "Subscribe denied"],
   ["client.problem", "Problem"],
@@ -22,12 +22,6 @@ const TONES: Record<string, Tone> = {
   refused: "bad", dropped: "bad", "publish denied": "bad", "subscribe denied": "bad", problem: "bad", connected: "good",
 };
 
-interface Answer {
-  events: BrokerEvent[];
-  last: string | number;
-  silent_nodes?: string[];
-}
-
 const keyOf = (event: BrokerEvent) => `${event.node}:${event.id}`;
 
 // Newest first, each once.
@@ -35,7 +29,7 @@ export function merge(old: BrokerEvent[], fresh: BrokerEvent[]): BrokerEvent[] {
   const known = new Set(old.map(keyOf));
   const added = fresh.filter((event) => !known.has(keyOf(event)));
   if (added.length === 0) return old;
-  return [...added, ...old].sort((a, b) => b.time.localeCompare(a.time) || b.id - a.id).slice(0, MOST);
+  return [...added, ...old].sort((a, b) => compareTimes(b, a) || b.id - a.id).slice(0, MOST);
 }
 
 function KindOf({ event }: { event: BrokerEvent }) {
@@ -76,12 +70,13 @@ export function EventsScreen({ route }: { route: Route }) {
     after.current = "";
     setEvents([]);
   }, [filters]);
-  const { data, error } = usePoll<Answer | null>(`events ${filters} ${paused}`, async (signal) => {
+  const { data, error } = usePoll(`events ${filters} ${paused}`, async (signal) => {
     if (paused) return null;
     const names = { tenant: tenant.name, client_id: tenant.wholeId(client), username: tenant.wholeUser(username) };
-    const answer = await ask<Answer>("events", { parameters: { after: after.current, kind, ...names }, signal });
+    const parameters = { after: after.current, kind: optionOf(KINDS, kind) || undefined, ...names };
+    const answer = await ask("GET events", { parameters, signal });
     if (signal.aborted) return null;
-    after.current = String(answer.last ?? "");
+    after.current = answer.last;
     setEvents((old) => merge(old, answer.events));
     return answer;
   });

@@ -2,12 +2,12 @@
 import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { Explanation, Publisher, Receiver } from "../lib/api_types";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
 import { tenantOfId, TenantScope, useTenant, WHOLE_CLUSTER } from "../lib/tenant_scope";
 import { findTenant } from "../lib/tenants";
-import type { Explanation, Permission, Receiver } from "../lib/types";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 import { ProblemSentences } from "./problems";
@@ -34,14 +34,14 @@ const COLUMNS: Column<Receiver>[] = [
 
 const ACTIONS: [string, string][] = [["publish", "Publish"], ["retain", "Publish retained"], ["subscribe", "Subscribe"]];
 
-function permissionText({ client_id, username, allowed, rule, why }: Permission, action: string, tenant: TenantScope): string {
+function permissionText({ client_id, username, allowed, rule, why }: Publisher, action: string, tenant: TenantScope): string {
   const who = `${tenant.ownId(client_id)}${username ? ` as user ${tenant.ownUser(username)}` : ""}`;
   if (allowed === null) return `Whether ${who} may ${action} here depends on its user, which is not known: enter it. `;
   const reasons = [rule && `Rule: ${rule}. `, why && `(${why}) `].filter(Boolean).join("");
   return `${who} ${allowed ? "may" : "may not"} ${action} here. ${reasons}`;
 }
 
-function SubscriberVerdict({ subscriber }: { subscriber: Permission }) {
+function SubscriberVerdict({ subscriber }: { subscriber: Publisher }) {
   const tenant = useTenant();
   const tone = subscriber.allowed === false ? "bad" : subscriber.allowed ? "good" : "warn";
   return (
@@ -91,10 +91,10 @@ function TenantHint({ query }: { query: Route["query"] }) {
   );
 }
 
-function Result({ query: { topic, client, username, action, payload } }: { query: Route["query"] }) {
-  const flag = (name: string) => (action === name ? "true" : "");
+function Result({ query: { topic = "", client, username, action, payload } }: { query: Route["query"] }) {
+  const flag = (name: string) => action === name || undefined;
   const parameters = { topic, client_id: client, username, payload, subscribe: flag("subscribe"), retain: flag("retain") };
-  const { data, error } = usePoll("explain", (signal) => ask<Explanation>("explain", { parameters, signal }), 2_000);
+  const { data, error } = usePoll("explain", (signal) => ask("GET explain", { parameters, signal }), 2_000);
   if (error) return <Problem error={error} />;
   if (!data) return <Loading />;
   const keyOf = (row: Receiver) => `${row.client_id} ${row.node} ${row.share} ${row.filter}`;

@@ -7,8 +7,8 @@ import { addRows, MAX_TOPICS, withRetained, type LiveTopic, type LiveTopics } fr
 import { previewOf } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
+import { filled } from "../lib/stored_messages";
 import { useTenant } from "../lib/tenant_scope";
-import type { RetainedMessage, TopicRow } from "../lib/types";
 import { PauseButton } from "../ui/age";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Empty, Field, Loading, Problem, Silent, TextArea, Title } from "../ui/parts";
@@ -17,26 +17,20 @@ import { LiveTopicPanel } from "./live_topic";
 
 const RETAINED = 1_000; // that the tree begins with
 const ACTIVE_MS = 3_000;
-const QOS: [string, string][] = [["0", "0"], ["1", "1"], ["2", "2"]];
-
-interface Changes {
-  topics: TopicRow[];
-  last: string;
-  evicted: number;
-  silent_nodes: string[];
-}
+const LEVELS = { "0": 0, "1": 1, "2": 2 } as const;
+const QOS: [keyof typeof LEVELS, string][] = [["0", "0"], ["1", "1"], ["2", "2"]];
 
 function PublishForm({ to, close }: { to: string; close: () => void }) {
   const tenant = useTenant();
   const [topic, setTopic] = useState(to);
   const [payload, setPayload] = useState("");
-  const [qos, setQos] = useState("1");
+  const [qos, setQos] = useState<keyof typeof LEVELS>("1");
   const [retain, setRetain] = useState(false);
   const submit = async () => {
     const refusal = tenant.topicError(topic);
     if (refusal) throw refusal;
-    const body = { topic: tenant.wholeTopic(topic), payload, qos: Number(qos), retain };
-    const answer = await ask<{ no_subscriber: boolean }>("publish", { method: "POST", body });
+    const body = { topic: tenant.wholeTopic(topic), payload, qos: LEVELS[qos], retain };
+    const answer = await ask("POST publish", { body });
     return `Published to ${topic}${answer.no_subscriber ? "; no subscription matches" : ""}.`;
   };
   return (
@@ -72,7 +66,7 @@ function useLiveTopics(filter: string, watching: boolean, picked: string | null)
   const read = useRef({ after: "", topics: new Map() as LiveTopics, evicted: 0, silent: [] as string[] });
   const { error } = usePoll(`topics ${watching}`, async (signal) => {
     if (!watching) return;
-    const answer = await ask<Changes>("topics", { parameters: { filter, after: read.current.after }, signal });
+    const answer = await ask("GET topics", { parameters: { filter, after: read.current.after }, signal });
     if (signal.aborted) return;
     const topics = addRows(read.current.topics, tenant.ownMessages(answer.topics), Date.now(), picked);
     read.current = { after: answer.last, topics, evicted: answer.evicted, silent: answer.silent_nodes };
@@ -86,10 +80,9 @@ function Watch({ filter, client, watching, picked, pick }: {
   const tenant = useTenant();
   const parameters = { filter: tenant.wholeFilter(filter), limit: RETAINED };
   const live = useLiveTopics(parameters.filter, watching, picked);
-  const { data: retained, error } = usePoll("retained", (signal) =>
-    ask<{ messages: RetainedMessage[]; next: string | null }>("retained", { parameters, signal }), 10_000);
+  const { data: retained, error } = usePoll("retained", (signal) => ask("GET retained", { parameters, signal }), 10_000);
   const topics = useMemo(() => {
-    const all = withRetained(live.topics, tenant.ownMessages(retained?.messages ?? []));
+    const all = withRetained(live.topics, tenant.ownMessages(retained?.messages.map(filled) ?? []));
     return client ? all.filter((topic) => topic.messages.some((message) => message.client_id === tenant.wholeId(client))) : all;
   }, [live.topics, retained, client]);
   const shown = topics.find((each) => each.topic === picked);

@@ -1,14 +1,14 @@
 // One live topic: its newest message, a plot of a number in it, and the messages before.
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import type { MessageProperties } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { duration, moment, plural } from "../lib/format";
-import { MAX_MESSAGES, type LiveTopic } from "../lib/live";
+import { MAX_MESSAGES, type LiveTopic, type ShownMessage } from "../lib/live";
 import { decodeBase64, preview, previewOf } from "../lib/payload";
 import { linesOf, rangeOf } from "../lib/plot";
 import { hashOf } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { LiveMessage, MessageProperties } from "../lib/types";
 import { Chart } from "../ui/chart";
 import { OwnTopic } from "../ui/own_names";
 import { Choice, Facts } from "../ui/parts";
@@ -16,7 +16,7 @@ import { Payload } from "../ui/payload";
 import { ClientLink } from "../ui/table";
 import { TopicPanel } from "../ui/topic_tree";
 
-function Plot({ messages }: { messages: LiveMessage[] }) {
+function Plot({ messages }: { messages: ShownMessage[] }) {
   const lines = useMemo(() => [...linesOf(messages)].filter(([, line]) => line.values.length > 1), [messages]);
   const [chosen, setChosen] = useState("");
   const shown = lines.find(([name]) => name === chosen) ?? lines[0];
@@ -52,7 +52,7 @@ function Properties({ properties }: { properties: MessageProperties | null }) {
 }
 
 export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () => void }) {
-  const [chosen, setChosen] = useState<LiveMessage | null>(null); // null: the newest, as it changes
+  const [chosen, setChosen] = useState<ShownMessage | null>(null); // null: the newest, as it changes
   const mayTrace = useAllowed("POST traces");
   const mayTry = useAllowed("POST rules/try");
   const query = { topic: useTenant().wholeTopic(topic.topic) };

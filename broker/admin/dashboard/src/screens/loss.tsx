@@ -1,11 +1,11 @@
 // Lost messages by reason, apart from the messages that had no subscriber.
+import type { Overview } from "../lib/api_types";
 import { count, plural } from "../lib/format";
 import type { Sample } from "../lib/history";
 import { total } from "../lib/rates";
 import { lossReason } from "../lib/reasons";
 import { hashOf } from "../lib/route";
 import { WINDOW_MS } from "../lib/scale";
-import type { Overview } from "../lib/types";
 import { Table, type Column } from "../ui/table";
 
 type Loss = Sample["losses"][number];

@@ -1,14 +1,14 @@
 // The tables of the overview: traffic and resources of each node, and its listeners.
+import type { Latency, ListenerFigures, Member, NodeOverview, Overview } from "../lib/api_types";
 import { bytes, count, duration, latency, percent, rate } from "../lib/format";
 import { ratesOfNode, type Rates } from "../lib/rates";
-import type { Member, NodeOverview, Overview, Percentiles } from "../lib/types";
 import { Pill } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
 
 // A node that does not answer has only its name.
 type Row = { node: string; member?: Member } & Partial<NodeOverview & Rates>;
 
-const both = (of: Percentiles | null | undefined) => `${latency(of?.p50)} / ${latency(of?.p99)}`;
+const both = (of: Latency | null | undefined) => `${latency(of?.p50)} / ${latency(of?.p99)}`;
 
 export const syncTime = (member?: Member) => latency(member?.sync_micros === undefined ? null : member.sync_micros / 1e6);
 
@@ -41,7 +41,7 @@ const RESOURCES: Column<Row>[] = [
   { title: "Version", cell: (row) => row.version },
 ];
 
-const LISTENERS: Column<{ node: string; name: string; url: string; connections: number }>[] = [
+const LISTENERS: Column<ListenerFigures & { node: string }>[] = [
   NAME,
   { title: "Listener", class: "words", cell: (row) => row.name },
   { title: "Address", class: "mono words", cell: (row) => row.url },

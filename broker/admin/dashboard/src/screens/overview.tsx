@@ -1,12 +1,12 @@
 // How the cluster is, at a glance: what is wrong first, then figures, lines, the map and the nodes.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { Cluster, Connector, Overview } from "../lib/api_types";
 import { bytes, latency, percent, plural, rate, short } from "../lib/format";
 import { samplesOfDay, type History, type Sample } from "../lib/history";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { LIVE_SPAN, SPANS, type Span } from "../lib/scale";
-import type { Cluster, Connector, NodeFigures, Overview } from "../lib/types";
 import { Chart } from "../ui/chart";
 import { ClusterMap } from "../ui/cluster_map";
 import { Loading, Problem, Segments, Title } from "../ui/parts";
@@ -135,13 +135,12 @@ function Resources({ samples, span }: { samples: Sample[]; span: Span }) {
 }
 
 export function OverviewScreen({ history, error }: { history: History; error: unknown }) {
-  const { data: cluster } = usePoll("cluster", (signal) => ask<Cluster>("cluster", { signal }));
-  const { data: connectors, error: noConnectors } = usePoll("connectors", (signal) =>
-    ask<{ connectors: Connector[] }>("connectors", { signal }));
+  const { data: cluster } = usePoll("cluster", (signal) => ask("GET cluster", { signal }));
+  const { data: connectors, error: noConnectors } = usePoll("connectors", (signal) => ask("GET connectors", { signal }));
   const [span, setSpan] = useState(LIVE_SPAN);
   const live = span === LIVE_SPAN;
   const { data: day, error: noDay } = usePoll(`day ${live}`, async (signal) =>
-    live ? [] : samplesOfDay((await ask<{ nodes: { node: string; history: NodeFigures[] }[] }>("history", { signal })).nodes), 30_000);
+    live ? [] : samplesOfDay((await ask("GET history", { signal })).nodes), 30_000);
   const { overview, samples } = history;
   const drawn = live ? samples : day ?? [];
   const choose = (name: string) => setSpan(SPANS.find((each) => each.name === name) ?? LIVE_SPAN);

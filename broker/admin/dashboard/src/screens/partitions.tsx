@@ -1,8 +1,8 @@
 // Which node owns which partition, where its copies are, and which partitions lack some.
 import { ask } from "../lib/api";
+import type { Cluster, PartitionCopies } from "../lib/api_types";
 import { plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
-import type { Cluster, PartitionRow } from "../lib/types";
 import { Loading, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
 
@@ -38,13 +38,13 @@ export function ranges(numbers: number[]): string {
 
 // Partitions that lack copies, by what they have.
 export interface Shortage {
-  state: PartitionRow["state"];
+  state: PartitionCopies["state"];
   inSync: string[];
   behind: string[]; // they have an older copy
   partitions: number[];
 }
 
-export function shortages(rows: PartitionRow[]): Shortage[] {
+export function shortages(rows: PartitionCopies[]): Shortage[] {
   const found = new Map<string, Shortage>();
   for (const { state, copies, partition } of rows.filter((row) => row.state !== "ok")) {
     const nodes = (inSync: boolean) => copies.filter((copy) => copy.in_sync === inSync).map((copy) => copy.node);
@@ -55,7 +55,7 @@ export function shortages(rows: PartitionRow[]): Shortage[] {
   return [...found.values()].sort((a, b) => b.state.localeCompare(a.state)); // offline first
 }
 
-function Copies({ rows, cluster }: { rows: PartitionRow[]; cluster: Cluster }) {
+function Copies({ rows, cluster }: { rows: PartitionCopies[]; cluster: Cluster }) {
   const lacking = shortages(rows);
   if (lacking.length === 0) {
     const text = cluster.copies === 1 ? "has one copy: its sessions are offline while its node is" : `has ${cluster.copies} copies in sync`;
@@ -82,11 +82,11 @@ function Copies({ rows, cluster }: { rows: PartitionRow[]; cluster: Cluster }) {
   );
 }
 
-function Owners({ rows }: { rows: PartitionRow[] }) {
+function Owners({ rows }: { rows: PartitionCopies[] }) {
   const led = ledBy(rows.map(({ partition, owner }) => ({ partition, node: owner })));
   const shares = led.map((each) => `${each.node ?? "no node"} owns ${each.partitions.length}`).join(", ");
   const tones = new Map(led.map(({ node }, index) => [node, node === null ? "none" : String((index % TONES) + 1)]));
-  const inSync = (row: PartitionRow) => row.copies.filter((copy) => copy.in_sync).map((copy) => copy.node);
+  const inSync = (row: PartitionCopies) => row.copies.filter((copy) => copy.in_sync).map((copy) => copy.node);
   const columns: Column<Led>[] = [
     {
       title: "Node", head: true, class: "nowrap",
@@ -116,7 +116,7 @@ function Owners({ rows }: { rows: PartitionRow[] }) {
 
 export function PartitionsScreen() {
   const { data, error } = usePoll("copies", (signal) => Promise.all([
-    ask<{ partitions: PartitionRow[]; silent_nodes: string[] }>("copies", { signal }), ask<Cluster>("cluster", { signal }),
+    ask("GET copies", { signal }), ask("GET cluster", { signal }),
   ]), 2_000);
   return (
     <>

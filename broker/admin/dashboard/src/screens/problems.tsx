@@ -1,21 +1,21 @@
 // What is wrong with clients: the list of the whole cluster, and the sentences about one client.
 import { ask } from "../lib/api";
+import type { ClientProblems, Problem as ClientProblem } from "../lib/api_types";
 import { count, moment, plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { PROBLEM_KINDS } from "../lib/reasons";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
 import { tenantOfId, useTenant } from "../lib/tenant_scope";
-import type { ClientProblem, ProblemList, TroubledClient } from "../lib/types";
-import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { Choice, Empty, Field, Loading, optionOf, Pill, Problem, Silent, Title } from "../ui/parts";
 import { Below, ClientLink, Table, type Column } from "../ui/table";
 
 const SHOWN = 100;
 
 const kindOf = (problem: ClientProblem) => PROBLEM_KINDS.get(problem.kind) ?? problem.kind;
 
-export function useProblems(filters: { search?: string; kind?: string; limit?: number }) {
+export function useProblems(filters: { search?: string; kind?: ClientProblem["kind"]; limit?: number }) {
   const parameters = { tenant: useTenant().name, limit: SHOWN, ...filters };
-  return usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask<ProblemList>("problems", { parameters, signal }), 5_000);
+  return usePoll(`problems ${JSON.stringify(filters)}`, (signal) => ask("GET problems", { parameters, signal }), 5_000);
 }
 
 // Explain judges neither wills nor limits, so it could call such a request allowed.
@@ -57,20 +57,20 @@ export function ProblemsNotice() {
   );
 }
 
-const COLUMNS: Column<TroubledClient>[] = [
+const COLUMNS: Column<ClientProblems>[] = [
   { title: "Client id", head: true, class: "address", cell: (row) => <><ClientLink id={row.client_id} /><Below>{row.address}</Below></> },
   { title: "Problem", cell: (row) => row.problems.map((each) => <p key={each.kind}><Pill tone="bad">{kindOf(each)}</Pill></p>) },
   { title: "What happened", class: "words", cell: (row) => row.problems.map((each) => <p key={each.kind}>{each.text}</p>) },
   { title: "Last time", wide: true, class: "nowrap", cell: (row) => moment(row.problems[0]?.at) },
 ];
 
-export function ProblemTable({ clients }: { clients: TroubledClient[] }) {
+export function ProblemTable({ clients }: { clients: ClientProblems[] }) {
   return <Table cards label="Clients with problems" columns={COLUMNS} rows={clients} keyOf={(row) => row.client_id} />;
 }
 
 export function ProblemsScreen({ route }: { route: Route }) {
   const { search = "", kind = "" } = route.query;
-  const { data, error } = useProblems({ search: useSettled(search.trim()), kind });
+  const { data, error } = useProblems({ search: useSettled(search.trim()), kind: optionOf([...PROBLEM_KINDS], kind) });
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   return (
     <>

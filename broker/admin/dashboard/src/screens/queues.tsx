@@ -1,13 +1,13 @@
 // Declared work queues: their figures, settings and workers.
 import { useRef } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { HoldUp, QueueSettings, QueueWorker, WorkQueue } from "../lib/api_types";
 import { PUT_DEFINITION } from "../lib/definitions";
 import { ago, bytes, count, duration, plural, rate, short, workerFilter } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { rateOf } from "../lib/rates";
-import { hashOf } from "../lib/route";
+import { hashOf, type Route } from "../lib/route";
 import { useTenant, type TenantScope } from "../lib/tenant_scope";
-import { queuePath, type HoldUp, type QueueDetail, type QueueSettings, type QueueWorker, type WorkQueue } from "../lib/work_queues";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton } from "../ui/form_dialog";
 import { Empty, Facts, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
@@ -19,7 +19,11 @@ import { QueueJobs } from "./queue_jobs";
 
 const EVERY_MS = 2_000;
 const SAMPLES = 60;
+const REPLAY = "POST queues/{name}/dead/replay";
+const DROP = "DELETE queues/{name}/dead";
+const PURGE = "DELETE queues/{name}/waiting";
 
+type Order = typeof REPLAY | typeof DROP | typeof PURGE;
 type Total = "done_total" | "retried_total" | "dead_total";
 interface Sample {
   time: number;
@@ -69,7 +73,7 @@ export function QueuesScreen() {
   const tenant = useTenant();
   const record = useSamples(2);
   const { data, error, refresh } = usePoll("queues", async (signal) => {
-    const answer = await ask<{ queues: WorkQueue[]; silent_nodes: string[] }>("queues", { signal });
+    const answer = await ask("GET queues", { signal });
     const queues = answer.queues.filter((queue) => tenant.hasTopic(queue.worker_filter));
     return { ...answer, queues, samples: record(queues, answer.silent_nodes) };
   }, EVERY_MS);
@@ -90,13 +94,14 @@ export function QueuesScreen() {
 
 function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) {
   const name = useTenant().ownGroup(queue.name);
-  const button = (verb: string, what: string, text: string, method: "POST" | "DELETE", path: string, result: string) => (
+  const parameters = { name: queue.name };
+  const button = (verb: string, what: string, text: string, request: Order, result: string) => (
     <ConfirmButton
-      key={verb} needs={`${method} queues/{name}/${path}`} label={`${verb} ${what}s`} question={`${verb} all ${what}s of ${name}?`}
-      text={text} danger={method === "DELETE"} done={changed}
+      key={verb} needs={request} label={`${verb} ${what}s`} question={`${verb} all ${what}s of ${name}?`}
+      text={text} danger={request !== REPLAY} done={changed}
       act={async () => {
-        const answer = await ask<{ purged?: number; dead_letters?: number }>(`${queuePath(queue.name)}/${path}`, { method });
-        return `${result} ${plural(answer.purged ?? answer.dead_letters ?? 0, what)}.`;
+        const many = request === PURGE ? (await ask(request, { parameters })).purged : (await ask(request, { parameters })).dead_letters;
+        return `${result} ${plural(many, what)}.`;
       }}
     />
   );
@@ -106,9 +111,9 @@ function Actions({ queue, changed }: { queue: WorkQueue; changed: () => void }) 
   return (
     <div class="row">
       {stored && <FormButton needs={PUT_DEFINITION} label="Edit" form={form} />}
-      {!!queue.dead_letters && button("Replay", "dead letter", "They go to the end of the queue.", "POST", "dead/replay", "Replaying")}
-      {!!queue.dead_letters && button("Drop", "dead letter", lost, "DELETE", "dead", "Dropped")}
-      {!!(queue.waiting || queue.assigned) && button("Purge", "waiting job", `${lost} Running jobs stay.`, "DELETE", "waiting", "Purged")}
+      {!!queue.dead_letters && button("Replay", "dead letter", "They go to the end of the queue.", REPLAY, "Replaying")}
+      {!!queue.dead_letters && button("Drop", "dead letter", lost, DROP, "Dropped")}
+      {!!(queue.waiting || queue.assigned) && button("Purge", "waiting job", `${lost} Running jobs stay.`, PURGE, "Purged")}
     </div>
   );
 }
@@ -174,12 +179,12 @@ const factsOf = (settings: QueueSettings): [string, string][] => [
   ["Keeps QoS 0 jobs", settings.upgrade_qos0 ? "yes, and sends them with QoS 1" : settings.queue_qos0 ? "yes" : "no"],
 ];
 
-export function QueueScreen({ name }: { name: string }) {
+export function QueueScreen({ name, route }: { name: string; route: Route }) {
   const tenant = useTenant();
   const record = useSamples(SAMPLES);
   const { data, error, refresh } = usePoll(`queue ${name}`, async (signal) => {
-    const queue = await ask<QueueDetail>(queuePath(name), { signal });
-    return { ...queue, samples: record([queue], queue.silent_nodes) };
+    const queue = await ask("GET queues/{name}", { parameters: { name }, signal });
+    return { ...queue, samples: record([queue], queue.silent_nodes ?? []) };
   }, EVERY_MS);
   if (data && !tenant.hasTopic(data.worker_filter)) {
     return <Empty>This queue is outside the tenant. <a href={hashOf("queues", name, { tenant: "" })}>Show it anyway</a></Empty>;
@@ -221,9 +226,9 @@ export function QueueScreen({ name }: { name: string }) {
               <Table cards label="Hold-ups" columns={holdUpColumns(tenant)} rows={data.hold_ups} keyOf={(row) => row.cause + row.worker} />
             </>
           )}
-          <QueueJobs name={name} changed={refresh} />
+          <QueueJobs name={name} route={route} changed={refresh} />
           <h2>Workers</h2>
-          {data.worker_list.length === 0
+          {!data.worker_list?.length
             ? <Empty>{data.settings ? <NoWorkers /> : "Only a declared queue lists its workers."}</Empty>
             : <Table cards label="Workers" columns={WORKER_COLUMNS} rows={data.worker_list} keyOf={(row) => row.client_id} />}
         </>

@@ -1,30 +1,28 @@
 // Retained messages: a filter, a list or a tree of topics, and one message in full.
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import { bytes, expiry, moment, plural } from "../lib/format";
-import { decodeBase64, previewOf } from "../lib/payload";
-import { usePoll, useSettled } from "../lib/poll";
+import type { RetainedMessage } from "../lib/api_types";
+import { bytes, expiry, moment } from "../lib/format";
+import { previewOf } from "../lib/payload";
 import { replaceQuery, type Route } from "../lib/route";
-import { useTenant } from "../lib/tenant_scope";
-import type { RetainedMessage } from "../lib/types";
+import { filled, type Filled, type MessageSource } from "../lib/stored_messages";
+import { useTenant, type TenantScope } from "../lib/tenant_scope";
 import { ConfirmButton } from "../ui/confirm";
-import { Empty, Facts, Field, Loading, Problem, Scroll, Title } from "../ui/parts";
-import { Payload } from "../ui/payload";
+import { Facts, Scroll, Segments, Title } from "../ui/parts";
+import { StoredMessages, StoredPayload } from "../ui/stored_messages";
 import { TopicPanel, TopicTree } from "../ui/topic_tree";
 
 const PAGE = 500;
+const NO_MATCH = "No retained message matches.";
 
-interface Answer {
-  messages: RetainedMessage[];
-  next: string | null;
-}
+type Message = Filled<RetainedMessage>;
 
 interface Picking {
   picked: string | null;
   pick: (topic: string) => void;
 }
 
-function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Picking) {
+function List({ messages, picked, pick }: { messages: Message[] } & Picking) {
   return (
     <Scroll label="Retained messages">
       <table>
@@ -54,13 +52,25 @@ function List({ messages, picked, pick }: { messages: RetainedMessage[] } & Pick
   );
 }
 
-const describe = (message: RetainedMessage) => <span class="quiet mono clip">{previewOf(message)}</span>;
+const describe = (message: Message) => <span class="quiet mono clip">{previewOf(message)}</span>;
 
-function Detail({ message, changed, close }: { message: RetainedMessage; changed: () => void; close: () => void }) {
+// The messages keep their whole topics. Those that no device of the tenant can receive are left out.
+const sourceOf = (tenant: TenantScope): MessageSource<Message> => ({
+  key: "retained",
+  read: async ({ filter, id: _id, ...query }, signal) => {
+    const page = await ask("GET retained", { parameters: { ...query, filter: filter || tenant.wholeFilter("#") }, signal });
+    return { ...page, total: null, messages: page.messages.map(filled).filter((each) => tenant.ownMessages([each]).length > 0) };
+  },
+  idOf: () => null,
+  timeOf: (message) => message.stored_at,
+});
+
+function Detail({ message, changed, close }: { message: Message; changed: () => void; close: () => void }) {
   const tenant = useTenant();
-  const data = useMemo(() => decodeBase64(message.payload_base64), [message.payload_base64]);
+  const source = sourceOf(tenant);
+  const topic = tenant.ownTopic(message.topic);
   return (
-    <TopicPanel topic={message.topic} close={close}>
+    <TopicPanel topic={topic} close={close}>
       <Facts
         rows={[
           ["Stored", moment(message.stored_at)],
@@ -68,62 +78,47 @@ function Detail({ message, changed, close }: { message: RetainedMessage; changed
           ["QoS", String(message.qos)],
         ]}
       />
-      <Payload key={message.topic} data={data} size={message.payload_bytes} />
-      <ConfirmButton
-        needs="DELETE retained" label="Delete" question={`Delete the retained message of ${message.topic}?`}
-        text="It is deleted on all nodes. New subscribers will not get it."
-        act={async () => {
-          await ask("retained", { method: "DELETE", parameters: { filter: tenant.wholeTopic(message.topic) } });
-          return `The retained message of ${message.topic} is deleted.`;
-        }}
-        done={changed}
-      />
+      <StoredPayload key={message.topic} source={source} message={message}>
+        <ConfirmButton
+          small needs="DELETE retained" label="Delete" question={`Delete the retained message of ${topic}?`}
+          text="It is deleted on all nodes. New subscribers will not get it."
+          act={async () => {
+            await ask("DELETE retained", { parameters: { filter: message.topic } });
+            return `The retained message of ${topic} is deleted.`;
+          }}
+          done={changed}
+        />
+      </StoredPayload>
     </TopicPanel>
   );
 }
 
 export function RetainedScreen({ route }: { route: Route }) {
   const tenant = useTenant();
-  const filter = tenant.ownTopic(route.query.filter ?? "#");
   const tree = route.query.view === "tree";
-  const settled = useSettled(filter) || "#";
-  const { data, error, refresh } = usePoll(`retained ${settled}`, async (signal) => {
-    const answer = await ask<Answer>("retained", { parameters: { filter: tenant.wholeFilter(settled), limit: PAGE }, signal });
-    return { ...answer, messages: tenant.ownMessages(answer.messages) };
-  }, 2_000);
   const [picked, setPicked] = useState<string | null>(null);
-  const message = data?.messages.find((each) => each.topic === picked);
-  const set = (name: string, value: string) => replaceQuery(route, { ...route.query, [name]: value });
-  const views: [string, string][] = [["", "List"], ["tree", "Tree"]];
+  const choose = (name: string) => replaceQuery(route, { ...route.query, view: name === "Tree" ? "tree" : "" });
+  const views = <Segments label="Show as" names={["List", "Tree"]} chosen={tree ? "Tree" : "List"} choose={choose} />;
+  const show = (messages: Message[], refresh: () => void) => {
+    const own = tenant.ownMessages(messages);
+    const message = messages.find((each) => tenant.ownTopic(each.topic) === picked);
+    return (
+      <div class={message ? "split" : ""}>
+        <div>
+          {tree
+            ? <TopicTree items={own} picked={picked} pick={setPicked} describe={describe} />
+            : <List messages={own} picked={picked} pick={setPicked} />}
+        </div>
+        {message && <Detail message={message} changed={refresh} close={() => setPicked(null)} />}
+      </div>
+    );
+  };
   return (
     <>
       <Title>Retained messages</Title>
-      <form class="filters" role="search" aria-label="Retained messages" onSubmit={(event) => event.preventDefault()}>
-        <Field
-          id="filter" label="Topic filter" value={filter} onInput={(value) => set("filter", tenant.wholeTopic(value))} mono placeholder="#"
-        />
-        <div class="segments" role="group" aria-label="Show as">
-          {views.map(([key, name]) => (
-            <button key={name} type="button" aria-pressed={tree === (key === "tree")} onClick={() => set("view", key)}>{name}</button>
-          ))}
-        </div>
-      </form>
-      <Problem error={tenant.topicError(settled) ?? error} />
-      {!data && !error && <Loading />}
-      {data && data.messages.length === 0 && <Empty>No retained message matches.</Empty>}
-      {data && data.messages.length > 0 && (
-        <div class={message ? "split" : ""}>
-          <div>
-            {tree
-              ? <TopicTree items={data.messages} picked={picked} pick={setPicked} describe={describe} />
-              : <List messages={data.messages} picked={picked} pick={setPicked} />}
-            <p class="quiet">
-              {data.next ? `The first ${data.messages.length}; a narrower filter shows others.` : plural(data.messages.length, "message")}
-            </p>
-          </div>
-          {message && <Detail message={message} changed={refresh} close={() => setPicked(null)} />}
-        </div>
-      )}
+      <StoredMessages label="Retained messages" source={sourceOf(tenant)} limit={PAGE} empty={NO_MATCH} noMatch={NO_MATCH} controls={views}>
+        {show}
+      </StoredMessages>
     </>
   );
 }

@@ -1,11 +1,11 @@
 // Roles of built-in users: their rules, and adding, changing and deleting one.
 import { useState } from "preact/hooks";
-import { ask, doneText, segment } from "../lib/api";
+import { ask, doneText } from "../lib/api";
+import type { Role } from "../lib/api_types";
 import { plural } from "../lib/format";
 import { useCursors, usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { EXAMPLE_RULES, rulesOfText, rulesText } from "../lib/rules";
-import type { Changed, Role } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
@@ -14,7 +14,7 @@ import { Pages } from "../ui/table";
 const PAGE = 50;
 
 async function roleExists(name: string): Promise<boolean> {
-  const { roles } = await ask<{ roles: Role[] }>("roles", { parameters: { prefix: name, limit: 1 } });
+  const { roles } = await ask("GET roles", { parameters: { prefix: name, limit: 1 } });
   return roles[0]?.name === name;
 }
 
@@ -42,16 +42,15 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
   const warned = preview?.text === rules;
   const submit = async () => {
     if (!opened && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
-    const path = `roles/${segment(name)}`;
-    const request = { method: "PUT", body: { rules: rulesOfText(rules), note }, revision: opened?.revision ?? 0 };
+    const request = { body: { rules: rulesOfText(rules), note }, revision: opened?.revision ?? 0 };
     if (opened && !warned && rules !== rulesText(opened.rules)) {
-      const { users, lost } = await ask<Omit<Preview, "text">>(path, { ...request, parameters: { dry_run: true } });
+      const { users, lost = null } = await ask("PUT roles/{name}", { ...request, parameters: { name, dry_run: true } });
       if (users > 0 && lost?.length !== 0) {
         setPreview({ text: rules, users, lost });
         return null;
       }
     }
-    const answer = await ask<Changed>(path, request);
+    const answer = await ask("PUT roles/{name}", { ...request, parameters: { name } });
     done();
     return doneText(`The role ${name} is saved.`, answer);
   };
@@ -70,6 +69,8 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
 }
 
 function RolePanel({ role, done }: { role: Role; done: () => void }) {
+  const remove = async () =>
+    doneText(`The role ${role.name} is deleted.`, await ask("DELETE roles/{name}", { parameters: { name: role.name } }));
   return (
     <section class="panel role" aria-label={`Role ${role.name}`}>
       <div class="row">
@@ -81,7 +82,7 @@ function RolePanel({ role, done }: { role: Role; done: () => void }) {
         {role.users === 0 && (
           <ConfirmButton
             needs="DELETE roles/{name}" label="Delete" question={`Delete the role ${role.name}?`} text="No user has it." small done={done}
-            act={async () => doneText(`The role ${role.name} is deleted.`, await ask(`roles/${segment(role.name)}`, { method: "DELETE" }))}
+            act={remove}
           />
         )}
       </div>
@@ -94,7 +95,7 @@ export function RolesScreen() {
   const [cursors, setCursors] = useCursors("");
   const cursor = cursors[cursors.length - 1];
   const { data, error, refresh } = usePoll(`roles ${cursor}`, (signal) =>
-    ask<{ roles: Role[]; next: string | null }>("roles", { parameters: { limit: PAGE, cursor }, signal }),
+    ask("GET roles", { parameters: { limit: PAGE, cursor }, signal }),
   2_000);
   const form = (close: () => void) => <RoleForm close={close} done={refresh} />;
   return (

@@ -1,12 +1,12 @@
 // New passwords for all users of a role: starting the rotation, who still uses the old password, and ending it.
 import { useState } from "preact/hooks";
-import { ask, doneText, segment } from "../lib/api";
+import { ask, doneText } from "../lib/api";
+import type { GeneratedPassword, OpenRotation, RoleRotationDone, Rotations } from "../lib/api_types";
 import { download, passwordFile } from "../lib/download";
 import { count, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { Role, Rotation, Secret } from "../lib/types";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { UserLink } from "../ui/own_names";
 import { Check, Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
@@ -15,15 +15,7 @@ import { ClientLink, Table, type Column } from "../ui/table";
 const MAX_READ = 50_000; // users
 const SHOWN = 200;
 
-interface Page {
-  next: string | null;
-  silent_nodes: string[];
-}
-
-type Rotations = Page & { users: Rotation[] };
-type Rotated = Page & { changed: number; skipped: number; passwords?: Secret[] };
-
-const USES: Record<Rotation["uses"], [string, Tone]> = {
+const USES: Record<OpenRotation["uses"], [string, Tone]> = {
   old: ["uses the old password", "bad"], unknown: ["no login seen", "warn"], new: ["uses the new password", "good"],
 };
 
@@ -51,24 +43,24 @@ type Action = keyof typeof ACTIONS;
 type Order = { role: string; prefix: string; action: Action; force: boolean };
 
 async function readRotations(role: string, prefix: string, signal: AbortSignal): Promise<Rotations> {
-  const users: Rotation[] = [];
+  const users: OpenRotation[] = [];
   let page: Rotations | undefined;
   do {
-    page = await ask<Rotations>("user-rotations", { parameters: { role, prefix, cursor: page?.next }, signal });
+    page = await ask("GET user-rotations", { parameters: { role, prefix, cursor: page?.next ?? undefined }, signal });
     users.push(...page.users);
   } while (page.next && page.silent_nodes.length === 0 && users.length < MAX_READ);
   return { ...page, users };
 }
 
 // Hands over the passwords even if a later request fails, because the node sends them only once.
-async function rotate(order: Order, generated: (secrets: Secret[]) => void): Promise<string> {
-  const pages: Rotated[] = [];
+async function rotate(order: Order, generated: (secrets: GeneratedPassword[]) => void): Promise<string> {
+  const pages: RoleRotationDone[] = [];
   try {
     do {
-      pages.push(await ask<Rotated>("user-rotations", { method: "POST", body: { ...order, cursor: pages.at(-1)?.next } }));
+      pages.push(await ask("POST user-rotations", { body: { ...order, cursor: pages.at(-1)?.next } }));
     } while (pages.at(-1)?.next);
   } finally {
-    const secrets = pages.flatMap((page) => page.passwords ?? []);
+    const secrets = pages.flatMap((page) => page.passwords);
     if (secrets.length > 0) generated(secrets);
   }
   const sum = (field: "changed" | "skipped") => pages.reduce((total, page) => total + page[field], 0);
@@ -86,17 +78,17 @@ function ActionForm({ action, submit, close }: { action: Action; submit: (force:
   );
 }
 
-const UsePill = ({ uses }: Pick<Rotation, "uses">) => <Pill tone={USES[uses][1]}>{USES[uses][0]}</Pill>;
+const UsePill = ({ uses }: Pick<OpenRotation, "uses">) => <Pill tone={USES[uses][1]}>{USES[uses][0]}</Pill>;
 
 // Of one user who has two passwords.
 export function PasswordInUse({ name }: { name: string }) {
   const { data } = usePoll(`rotation ${name}`, (signal) =>
-    ask<Rotations>("user-rotations", { parameters: { prefix: name, limit: 1 }, signal }), 2_000);
+    ask("GET user-rotations", { parameters: { prefix: name, limit: 1 }, signal }), 2_000);
   const user = data?.users.find((each) => each.name === name);
   return user ? <UsePill uses={user.uses} /> : <>open</>;
 }
 
-const COLUMNS: Column<Rotation>[] = [
+const COLUMNS: Column<OpenRotation>[] = [
   { title: "User", head: true, cell: (user) => <UserLink name={user.name} /> },
   { title: "State", cell: (user) => <UsePill uses={user.uses} /> },
   { title: "Client with the old password", wide: true, class: "words", cell: (user) => <ClientLink id={user.old_client_id} /> },
@@ -104,7 +96,7 @@ const COLUMNS: Column<Rotation>[] = [
 ];
 
 function Progress({ rotations: { users, next } }: { rotations: Rotations }) {
-  const using = (uses: Rotation["uses"]) => users.filter((user) => user.uses === uses);
+  const using = (uses: OpenRotation["uses"]) => users.filter((user) => user.uses === uses);
   const waiting = [...using("old"), ...using("unknown")];
   return (
     <>
@@ -128,10 +120,10 @@ function Progress({ rotations: { users, next } }: { rotations: Rotations }) {
 export function RotationScreen({ role }: { role: string }) {
   const { name: tenant, userPrefix: prefix } = useTenant();
   const { data, error, refresh } = usePoll(`rotations ${role}`, async (signal) => ({
-    role: await ask<Role>(`roles/${segment(role)}`, { signal }), ...(await readRotations(role, prefix, signal)),
+    role: await ask("GET roles/{name}", { parameters: { name: role }, signal }), ...(await readRotations(role, prefix, signal)),
   }), 3_000);
-  const [secrets, setSecrets] = useState<Secret[]>([]);
-  const save = (generated: Secret[]) => {
+  const [secrets, setSecrets] = useState<GeneratedPassword[]>([]);
+  const save = (generated: GeneratedPassword[]) => {
     const [extension, text] = passwordFile(generated);
     download(`passwords-${role.replace(/[^\w-]/g, "_")}.${extension}`, text);
     setSecrets(generated);

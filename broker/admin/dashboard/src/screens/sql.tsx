@@ -1,20 +1,20 @@
 // Runs the SQL of a rule or a check on a sample or a live message. Nothing is published until it is saved.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
-import { PUT_DEFINITION, type Definition } from "../lib/definitions";
+import type { Definition, SqlRow, SqlTrial, SqlTrialRequest } from "../lib/api_types";
+import { PUT_DEFINITION } from "../lib/definitions";
+import { compareTimes } from "../lib/format";
 import { asText, decodeBase64, preview } from "../lib/payload";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { SqlTrial, TopicRow } from "../lib/types";
 import { FormButton } from "../ui/form_dialog";
 import { Check, Choice, Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
 import { SqlForm } from "./definition_forms";
 import { useStored } from "./definitions";
 
-type Row = SqlTrial["rows"][number];
-type Sql = Record<string, string>;
+type Sql = Pick<SqlTrialRequest, "select" | "require">;
 
 const KINDS: [string, string][] = [["select", "Rule"], ["require", "Check"]];
 const FAILURES: Record<string, string> = { invalid: "The SQL is wrong", dead: "It would be a dead letter", failed: "It fails the check" };
@@ -24,13 +24,13 @@ const exampleFor = (prefix: string) =>
   `SELECT '${prefix}alarms/' || level(${prefix.split("/").length + 1}) AS topic\nFROM messages WHERE as_number('temperature') > 80`;
 
 // SQL has whole names, so its result may be outside the selected tenant.
-function ResultLink({ row: { topic, payload } }: { row: Row }) {
+function ResultLink({ row: { topic, payload } }: { row: SqlRow }) {
   const scope = useTenant();
   const tenant = scope.hasTopic(topic) ? scope.name : "";
   return <a class="mono" href={hashOf("explain", null, { tenant, topic, payload: payload ?? "" })}>{topic}</a>;
 }
 
-const COLUMNS: Column<Row>[] = [
+const COLUMNS: Column<SqlRow>[] = [
   { title: "Topic", head: true, cell: (row) => <ResultLink row={row} /> },
   { title: "QoS", number: true, cell: (row) => row.qos },
   { title: "Retain", cell: (row) => (row.retain ? "yes" : "no") },
@@ -55,12 +55,10 @@ function SqlOutcome({ trial: { result, error, rows } }: { trial: SqlTrial }) {
   return <Table cards label="Rows" columns={COLUMNS} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
 }
 
-const trySql = (body: object) => ask<SqlTrial>("rules/try", { method: "POST", body });
-
 async function newestMessage(filter: string, signal: AbortSignal) {
-  const { topics } = await ask<{ topics: TopicRow[] }>("topics", { parameters: { filter }, signal });
+  const { topics } = await ask("GET topics", { parameters: { filter }, signal });
   const all = topics.flatMap(({ topic, messages }) => messages.map((message) => ({ topic, ...message })));
-  return all.sort((a, b) => a.time.localeCompare(b.time)).pop();
+  return all.sort(compareTimes).pop();
 }
 
 function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
@@ -72,7 +70,8 @@ function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
     if (bytes.length < message.payload_bytes || !properties) {
       return { note: `The message on ${topic} is too large to watch. Without wildcards, the limit is 64 KiB.` };
     }
-    const trial = await trySql({ ...sql, ...properties, topic, payload_base64, qos, retain, client_id: message.client_id ?? "" });
+    const body = { ...sql, ...properties, topic, payload_base64, qos, retain, client_id: message.client_id ?? "" };
+    const trial = await ask("POST rules/try", { body });
     return { note: `${topic} ${asText(bytes) ?? preview(bytes)}`, trial };
   }, 2_000);
   return (
@@ -104,10 +103,10 @@ function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definit
   const [shown, setShown] = useState<{ trial?: SqlTrial; error?: unknown; watch?: { sql: Sql; filter: string } }>({});
   const run = (event: Event) => {
     event.preventDefault();
-    const sql = { [kind]: text };
+    const sql = kind === "select" ? { select: text } : { require: text };
     const sample = { topic: whole, payload, client_id: tenant.wholeId(client) };
     if (live) setShown({ watch: { sql, filter: whole } });
-    else trySql({ ...sql, ...sample }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
+    else ask("POST rules/try", { body: { ...sql, ...sample } }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
   };
   const form = (close: () => void) =>
     <SqlForm isRule={kind === "select"} sql={text} topic={whole} stored={stored} close={close} saved={saved} />;

@@ -1,9 +1,10 @@
 // All subscriptions of the cluster, with their clients.
 import { ask } from "../lib/api";
+import type { ClientSubscription, Subscriptions } from "../lib/api_types";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
+import type { ParametersOf } from "../lib/requests";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { Subscription } from "../lib/types";
 import { OwnGroup, OwnTopic } from "../ui/own_names";
 import { Check, Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
 import { ClientLink, Pages, Table, type Column } from "../ui/table";
@@ -12,15 +13,9 @@ const PAGE = 100;
 const MAX_REQUESTS = 10; // for one page
 const INTERNAL = /^\$(connector|queue)\//;
 
-type Row = Subscription & { client_id: string; node: string };
+type Query = Pick<ParametersOf<"GET subscriptions">, "tenant" | "filter" | "client_id" | "cursor">;
 
-interface Answer {
-  subscriptions: Row[];
-  next: string | null;
-  silent_nodes: string[];
-}
-
-const COLUMNS: Column<Row>[] = [
+const COLUMNS: Column<ClientSubscription>[] = [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
   { title: "Filter", class: "mono words", cell: (row) => <OwnTopic name={row.filter} /> },
   { title: "QoS", number: true, cell: (row) => row.qos },
@@ -29,11 +24,11 @@ const COLUMNS: Column<Row>[] = [
 ];
 
 // The API lists the sessions of connectors and work queues among the clients, and they can fill whole pages.
-async function readPage(parameters: Record<string, string | undefined>, internal: boolean, signal: AbortSignal): Promise<Answer> {
-  const subscriptions: Row[] = [];
+async function readPage(parameters: Query, internal: boolean, signal: AbortSignal): Promise<Subscriptions> {
+  const subscriptions: ClientSubscription[] = [];
   let cursor = parameters.cursor;
   for (let requests = 1; ; requests += 1) {
-    const answer = await ask<Answer>("subscriptions", { parameters: { ...parameters, limit: PAGE, cursor }, signal });
+    const answer = await ask("GET subscriptions", { parameters: { ...parameters, limit: PAGE, cursor }, signal });
     subscriptions.push(...answer.subscriptions.filter((row) => internal || !INTERNAL.test(row.client_id)));
     const enough = subscriptions.length >= PAGE / 2 || answer.silent_nodes.length > 0 || requests === MAX_REQUESTS;
     if (enough || !answer.next) return { ...answer, subscriptions };

@@ -1,16 +1,16 @@
 // Forms that add, change and delete a tenant.
 import { useState } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
+import type { ChangedTenant, DeletedTenant, Tenant, TenantFields } from "../lib/api_types";
 import { bytes, plural } from "../lib/format";
 import { hashOf } from "../lib/route";
-import { findTenant, parseQuota, QUOTAS, quotaText, tenantPath, type Tenant } from "../lib/tenants";
-import type { Changed } from "../lib/types";
+import { findTenant, parseQuota, QUOTAS, quotaText } from "../lib/tenants";
 import { FormDialog } from "../ui/form_dialog";
 import { Field } from "../ui/parts";
 
 const DELETE_REQUESTS = 50; // for one click; each removes up to 2,000 users
 
-const withWarnings = (text: string, answer: Changed) =>
+const withWarnings = (text: string, answer: ChangedTenant | DeletedTenant) =>
   [doneText(text, answer), ...(answer.warnings ?? []).map((warning) => `Warning: ${warning}.`)].join(" ");
 
 // tenant: to be changed; none: a new one. Only edited fields are sent, so another operator's change of the others stays.
@@ -21,13 +21,13 @@ export function TenantForm({ tenant, close, done }: { tenant?: Tenant; close: ()
     id: field, value: edited[field] ?? stored, onInput: (value: string) => setEdited((old) => ({ ...old, [field]: value })),
   });
   const submit = async () => {
-    const body: Record<string, unknown> = { note: edited.note };
+    const body: TenantFields = { note: edited.note };
     for (const quota of QUOTAS) {
       const text = edited[quota.field];
       if (text !== undefined) body[quota.field] = parseQuota(quota, text);
     }
     if (!tenant && (await findTenant(name))) throw new Error(`There is a tenant ${name} already.`);
-    const answer = await ask<Changed>(tenantPath(name), { method: "PATCH", body, revision: tenant ? "*" : 0 });
+    const answer = await ask("PATCH tenants/{name}", { parameters: { name }, body, revision: tenant ? "*" : 0 });
     done(name);
     return withWarnings(`The tenant ${name} is ${tenant ? "changed" : "added"}.`, answer);
   };
@@ -53,7 +53,7 @@ export function TenantForm({ tenant, close, done }: { tenant?: Tenant; close: ()
 // A deletion goes on only while the request is repeated.
 async function deleteTenant(name: string): Promise<string> {
   for (let requests = 1; ; requests += 1) {
-    const answer = await ask<Changed & { deleted: boolean; waits_for?: string }>(tenantPath(name), { method: "DELETE" });
+    const answer = await ask("DELETE tenants/{name}", { parameters: { name } });
     if (answer.deleted) return withWarnings(`The tenant ${name} is deleted.`, answer);
     if (requests === DELETE_REQUESTS) throw new Error(`The deletion still waits for ${answer.waits_for ?? "a node"}. Press Delete again.`);
     await new Promise((resolve) => setTimeout(resolve, 200));

@@ -2,11 +2,12 @@
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
+import type { Tenant, Tenants } from "../lib/api_types";
 import { bytes, count, rate } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { rateOf } from "../lib/rates";
 import { hashOf, replaceQuery, type Route } from "../lib/route";
-import { listTenants, tenantPath, type Tenant, type TenantList } from "../lib/tenants";
+import { listTenants } from "../lib/tenants";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton } from "../ui/form_dialog";
 import { Empty, Facts, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
@@ -20,7 +21,7 @@ const CHANGE = "PATCH tenants/{name}";
 type Row = Tenant & Record<"messageRate" | "byteRate" | "hitRate", number | null>;
 
 function useTenants(parameters: Parameters<typeof listTenants>[0]) {
-  const last = useRef<(TenantList & { time: number }) | null>(null);
+  const last = useRef<(Tenants & { time: number }) | null>(null);
   return usePoll(`tenants ${JSON.stringify(parameters)}`, async (signal) => {
     const now = { ...(await listTenants(parameters, signal)), time: Date.now() };
     const before = last.current?.silent_nodes.join() === now.silent_nodes.join() ? last.current : undefined;
@@ -98,7 +99,7 @@ function Actions({ tenant, done }: { tenant: Tenant; done: () => void }) {
   const deletion = (close: () => void) => <DeleteTenantForm tenant={tenant} close={close} />;
   const toggle = async () => doneText(
     `The tenant ${name} is ${disabled ? "enabled" : "disabled"}.`,
-    await ask(tenantPath(name), { method: "PATCH", body: { disabled: !disabled }, revision: "*" }),
+    await ask(CHANGE, { parameters: { name }, body: { disabled: !disabled }, revision: "*" }),
   );
   return (
     <div class="row">

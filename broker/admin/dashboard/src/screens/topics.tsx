@@ -1,11 +1,11 @@
 // An MQTT client in the page: subscribe, publish, look.
 import { useEffect, useRef, useState } from "preact/hooks";
+import type { Overview } from "../lib/api_types";
 import { reachable, TryClient, type ConnectFields, type Incoming } from "../lib/broker";
 import { moment, plural } from "../lib/format";
 import { preview } from "../lib/payload";
 import { hashOf, selectedTenant } from "../lib/route";
 import { TenantScope } from "../lib/tenant_scope";
-import type { Overview } from "../lib/types";
 import { Choice, Empty, Field, Pill, Title } from "../ui/parts";
 import { Payload } from "../ui/payload";
 import { complain, tell } from "../ui/toast";

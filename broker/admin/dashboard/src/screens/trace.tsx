@@ -1,12 +1,12 @@
 // Follows a client or a topic through all nodes: starting a trace, the traces that are on, and the steps of one.
 import { useRef, useState } from "preact/hooks";
-import { ask, segment } from "../lib/api";
+import { ask } from "../lib/api";
+import type { Trace, TraceEvent, TraceSummary } from "../lib/api_types";
 import { download, jsonFile } from "../lib/download";
 import { duration, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { hashOf, type Route } from "../lib/route";
 import { useTenant, type TenantScope } from "../lib/tenant_scope";
-import type { TraceEvent, TraceSpec } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { OwnTopic } from "../ui/own_names";
 import { Choice, Empty, Field, Loading, Pill, Problem, Silent, Title, type Tone } from "../ui/parts";
@@ -22,10 +22,10 @@ const TONES: Record<string, Tone> = {
   connected: "good", acknowledged: "good",
 };
 
-const subjectOf = ({ client_id, topic }: TraceSpec, tenant: TenantScope) =>
+const subjectOf = ({ client_id, topic }: TraceSummary, tenant: TenantScope) =>
   (client_id ? `client ${tenant.ownId(client_id)}` : `topic ${tenant.ownTopic(topic ?? "")}`);
 const keyOf = (event: TraceEvent) => `${event.node} ${event.id}`;
-const stateOf = (trace: TraceSpec) => (trace.seconds_left > 0 ? `ends in ${duration(trace.seconds_left)}` : "has ended");
+const stateOf = (trace: TraceSummary) => (trace.seconds_left > 0 ? `ends in ${duration(trace.seconds_left)}` : "has ended");
 
 function StartForm({ query }: { query: Route["query"] }) {
   const tenant = useTenant();
@@ -37,9 +37,9 @@ function StartForm({ query }: { query: Route["query"] }) {
     event.preventDefault();
     const refusal = kind === "topic" && tenant.topicError(name);
     if (refusal) return setError(refusal);
-    const whole = kind === "topic" ? tenant.wholeFilter(name) : tenant.wholeId(name);
+    const subject = kind === "topic" ? { topic: tenant.wholeFilter(name) } : { client_id: tenant.wholeId(name) };
     try {
-      const { id } = await ask<{ id: string }>("traces", { method: "POST", body: { [kind]: whole, seconds: Number(seconds) } });
+      const { id } = await ask("POST traces", { body: { ...subject, seconds: Number(seconds) } });
       location.hash = hashOf("trace", id);
     } catch (refused) {
       setError(refused);
@@ -58,13 +58,13 @@ function StartForm({ query }: { query: Route["query"] }) {
   );
 }
 
-const traceColumns = (tenant: TenantScope): Column<TraceSpec>[] => [
+const traceColumns = (tenant: TenantScope): Column<TraceSummary>[] => [
   { title: "Follows", head: true, cell: (trace) => <NameLink href={hashOf("trace", trace.id)} name={subjectOf(trace, tenant)} /> },
   { title: "State", cell: stateOf },
 ];
 
 export function TracesScreen({ route }: { route: Route }) {
-  const { data, error } = usePoll("traces", (signal) => ask<{ traces: TraceSpec[] }>("traces", { signal }), 2_000);
+  const { data, error } = usePoll("traces", (signal) => ask("GET traces", { signal }), 2_000);
   const tenant = useTenant();
   const traces = data?.traces.filter((trace) => tenant.hasId(trace.client_id) || tenant.hasTopic(trace.topic));
   return (
@@ -81,18 +81,11 @@ export function TracesScreen({ route }: { route: Route }) {
   );
 }
 
-interface Reading extends TraceSpec {
-  events: TraceEvent[];
-  last: string;
-  lost: number;
-  silent_nodes: string[];
-}
-
 // All steps so far, and how many the nodes or the page had no room for.
 function useTrace(id: string) {
   const read = useRef({ after: "", events: [] as TraceEvent[], lost: 0 });
   return usePoll(`trace ${id}`, async (signal) => {
-    const answer = await ask<Reading>(`traces/${segment(id)}`, { parameters: { after: read.current.after }, signal });
+    const answer = await ask("GET traces/{id}", { parameters: { id, after: read.current.after }, signal });
     const events = [...read.current.events, ...answer.events];
     const lost = read.current.lost + answer.lost + Math.max(0, events.length - KEPT);
     read.current = { after: answer.last, events: events.slice(-KEPT), lost };
@@ -116,7 +109,7 @@ function stepColumns(select: (message: string) => void): Column<TraceEvent>[] {
   ];
 }
 
-function DownloadButton({ trace: { id, client_id, topic, lost, silent_nodes, events } }: { trace: Reading }) {
+function DownloadButton({ trace: { id, client_id, topic, lost, silent_nodes, events } }: { trace: Trace }) {
   const save = () => download(`trace-${id}.json`, jsonFile({ client_id, topic, lost, silent_nodes, events }));
   return <button type="button" class="button" onClick={save}>Download</button>;
 }
@@ -132,7 +125,7 @@ export function TraceScreen({ id }: { id: string }) {
     <ConfirmButton
       needs="DELETE traces/{id}" label="Delete" question="Delete this trace?" text="It ends on all nodes, and its steps are gone."
       act={async () => {
-        await ask(`traces/${segment(id)}`, { method: "DELETE" });
+        await ask("DELETE traces/{id}", { parameters: { id } });
         location.hash = hashOf("trace");
         return "The trace is deleted.";
       }}

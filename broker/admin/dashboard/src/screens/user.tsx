@@ -1,13 +1,13 @@
 // One built-in user: its rights, and changing, rotating, disabling and deleting it.
 import { useRef, useState } from "preact/hooks";
-import { ask, doneText, segment } from "../lib/api";
+import { ask, doneText } from "../lib/api";
+import type { GeneratedPassword, User } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
 import { plural } from "../lib/format";
 import { usePoll, useSettled } from "../lib/poll";
 import { hashOf } from "../lib/route";
 import { rulesOfText, rulesText, ruleText } from "../lib/rules";
 import { useTenant } from "../lib/tenant_scope";
-import type { Changed, Role, Secret, User } from "../lib/types";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { OwnUser } from "../ui/own_names";
@@ -19,10 +19,8 @@ import { chosenTenant, TenantFields } from "./user_tenant";
 
 interface Changing {
   done: () => void;
-  generated: (secret: Secret) => void;
+  generated: (secret: GeneratedPassword) => void;
 }
-
-const pathOf = (name: string) => `users/${segment(name)}`;
 
 export function rightsOf(user: User): string {
   if (user.superuser) return "superuser";
@@ -42,7 +40,7 @@ async function copyText(element: HTMLElement): Promise<void> {
 }
 
 // The node keeps only a hash, and the page keeps the password only while this is shown.
-export function NewPassword({ secret, hide }: { secret: Secret | null; hide: () => void }) {
+export function NewPassword({ secret, hide }: { secret: GeneratedPassword | null; hide: () => void }) {
   const password = useRef<HTMLElement>(null);
   if (!secret) return null;
   return (
@@ -73,7 +71,7 @@ export function RolePicker({ typed, onInput }: { typed: string; onInput: (value:
   const chosen = typed.split(",").map((each) => each.trim());
   const prefix = useSettled(chosen.pop() ?? "");
   const { data } = usePoll(`roles ${prefix}`, (signal) =>
-    ask<{ roles: Role[] }>("roles", { parameters: { prefix, limit: OFFERED_ROLES }, signal }),
+    ask("GET roles", { parameters: { prefix, limit: OFFERED_ROLES }, signal }),
   0);
   return (
     <div class="row" role="group" aria-label="Pick a role">
@@ -87,7 +85,7 @@ export function RolePicker({ typed, onInput }: { typed: string; onInput: (value:
 }
 
 function WithoutRole() {
-  const { data } = usePoll("open", (signal) => ask<{ open_without_role?: boolean }>("users", { parameters: { limit: 1 }, signal }), 0);
+  const { data } = usePoll("open", (signal) => ask("GET users", { parameters: { limit: 1 }, signal }), 0);
   if (!data?.open_without_role) return <p class="quiet small">Without a role or a rule, the rules of the node decide.</p>;
   return <p class="notice notice-warn">Without a role or a rule, this configuration lets the user use any topic.</p>;
 }
@@ -120,11 +118,9 @@ export function UserForm({ user, close, done, generated }: { user?: User; close:
   const submit = async () => {
     const fields = { roles: names, client_id: clientId || null, rules: rulesOfText(rules), superuser, note };
     const answer = opened
-      ? await ask<Changed>(pathOf(name), { method: "PATCH", body: fields, revision: opened.revision })
-      : await ask<Changed>("users", {
-        method: "POST", body: { name, ...(await chosenTenant(choice)), ...fields, ...(password ? { password } : {}) },
-      });
-    const wholeName = answer.name ?? name;
+      ? await ask("PATCH users/{name}", { parameters: { name }, body: fields, revision: opened.revision })
+      : await ask("POST users", { body: { name, ...(await chosenTenant(choice)), ...fields, password: password || undefined } });
+    const wholeName = answer.name;
     if (answer.password) generated({ name: wholeName, password: answer.password });
     done();
     for (const warning of answer.warnings ?? []) complain(`Warning: ${warning}.`);
@@ -158,7 +154,7 @@ function RotateForm({ name, close, done, generated }: { name: string; close: () 
   const [keepOld, setKeepOld] = useState(true);
   const submit = async () => {
     const body = { keep_old: keepOld, ...(password ? { password } : {}) };
-    const answer = await ask<Changed>(`${pathOf(name)}/rotate`, { method: "POST", body });
+    const answer = await ask("POST users/{name}/rotate", { parameters: { name }, body });
     if (answer.password) generated({ name, password: answer.password });
     done();
     return doneText(`${name} has a new password.`, answer);
@@ -174,8 +170,12 @@ function RotateForm({ name, close, done, generated }: { name: string; close: () 
 
 function Actions({ user, ...changing }: { user: User } & Changing) {
   const { name, disabled } = user;
-  const change = (text: string, method: string, path: string, body?: unknown) => async () =>
-    doneText(text, await ask<Changed>(pathOf(name) + path, { method, body }));
+  const parameters = { name };
+  const finish = async () =>
+    doneText(`The old password of ${name} is revoked.`, await ask("POST users/{name}/rotate", { parameters, body: { finish: true } }));
+  const toggle = async () => doneText(
+    `${name} is ${disabled ? "enabled" : "disabled"}.`, await ask("PATCH users/{name}", { parameters, body: { disabled: !disabled } }));
+  const remove = async () => doneText(`${name} is deleted.`, await ask("DELETE users/{name}", { parameters }));
   return (
     <div class="row">
       <FormButton needs="PATCH users/{name}" label="Edit" form={(close) => <UserForm user={user} close={close} {...changing} />} />
@@ -185,19 +185,17 @@ function Actions({ user, ...changing }: { user: User } & Changing) {
       {user.passwords.length > 1 && (
         <ConfirmButton
           needs="POST users/{name}/rotate" label="Finish rotation" question={`Revoke the old password of ${name}?`}
-          text="Clients that have logged in with it are disconnected." done={changing.done}
-          act={change(`The old password of ${name} is revoked.`, "POST", "/rotate", { finish: true })}
+          text="Clients that have logged in with it are disconnected." done={changing.done} act={finish}
         />
       )}
       <ConfirmButton
         needs="PATCH users/{name}" label={disabled ? "Enable" : "Disable"} question={`${disabled ? "Enable" : "Disable"} ${name}?`}
         text={disabled ? "Its clients can log in again." : "Its clients are disconnected on all nodes, and cannot log in."}
-        danger={!disabled} done={changing.done}
-        act={change(`${name} is ${disabled ? "enabled" : "disabled"}.`, "PATCH", "", { disabled: !disabled })}
+        danger={!disabled} done={changing.done} act={toggle}
       />
       <ConfirmButton
         needs="DELETE users/{name}" label="Delete" question={`Delete ${name}?`}
-        text="Its clients are disconnected on all nodes. This cannot be undone." act={change(`${name} is deleted.`, "DELETE", "")}
+        text="Its clients are disconnected on all nodes. This cannot be undone." act={remove}
         done={() => {
           location.hash = hashOf("users");
         }}
@@ -218,8 +216,9 @@ function Related({ user: { name, tenant } }: { user: User }) {
 }
 
 export function UserScreen({ name }: { name: string }) {
-  const { data: user, error, refresh } = usePoll(`user ${name}`, (signal) => ask<User>(pathOf(name), { signal }), 2_000);
-  const [secret, setSecret] = useState<Secret | null>(null);
+  const { data: user, error, refresh } = usePoll(`user ${name}`, (signal) =>
+    ask("GET users/{name}", { parameters: { name }, signal }), 2_000);
+  const [secret, setSecret] = useState<GeneratedPassword | null>(null);
   const roleLinks = user?.roles.map((role, index) => <>{index > 0 && ", "}<a href={hashOf("roles")}>{role}</a></>);
   return (
     <>

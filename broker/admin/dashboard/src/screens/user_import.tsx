@@ -1,9 +1,9 @@
 // Imports users from a file. The node reads the file; a dry run of the same file and options always comes first.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, doneText } from "../lib/api";
+import type { SampleUser, UserImport, UserImportReport } from "../lib/api_types";
 import { count, plural } from "../lib/format";
 import { useTenant } from "../lib/tenant_scope";
-import type { User } from "../lib/types";
 import { FormDialog } from "../ui/form_dialog";
 import { Check, Choice, Field } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
@@ -13,43 +13,33 @@ import { TenantFields } from "./user_tenant";
 const MAX_FILE_BYTES = 3_000_000; // as base64 it must fit a request of 4 MiB
 const SAMPLE = 5;
 
-type Sampled = Pick<User, "name" | "client_id" | "roles" | "superuser"> & { exists: boolean };
+// The lists are texts with commas. An empty text is not sent.
+type Options =
+  & Required<Pick<UserImport, "existing" | "tie_client_id" | "device_secrets" | "no_password" | "allow_no_tenant">>
+  & Record<"roles" | "ignore_columns" | "try_user" | "try_password" | "tenant", string>
+  & { [Key in "hash" | "salt_position"]: NonNullable<UserImport[Key]> | "" };
 
-interface Report {
-  users: number;
-  existing: number;
-  roles: number;
-  errors: string[];
-  error_count: number;
-  warnings: string[];
-  notes: string[];
-  login: string | null;
-  sample: Sampled[];
-  added: number;
-  replaced: number;
-  kept: number;
-  silent_nodes: string[];
-}
-
-const DEFAULTS = {
+const DEFAULTS: Options = {
   roles: "", existing: "fail", tie_client_id: false, device_secrets: false, no_password: false, ignore_columns: "", hash: "",
   salt_position: "", try_user: "", try_password: "", tenant: "", allow_no_tenant: false,
 };
-type Options = typeof DEFAULTS;
 
-const optional = (values: string[]): [string, string][] => ["", ...values].map((value) => [value, value || "–"]);
+const optional = <Key extends string>(keys: Key[]): [Key | "", string][] => [["", "–"], ...keys.map((key): [Key, string] => [key, key])];
 const HASHES = optional(["plain", "md5", "sha", "sha256", "sha512", "pbkdf2", "bcrypt"]);
 const SALTS = optional(["prefix", "suffix", "disable"]);
-const EXISTING: [string, string][] = [["fail", "Import nothing"], ["keep", "Keep it (--merge)"], ["replace", "Replace it (--overwrite)"]];
+const EXISTING: [Options["existing"], string][] = [
+  ["fail", "Import nothing"], ["keep", "Keep it (--merge)"], ["replace", "Replace it (--overwrite)"],
+];
 
-async function requestOf(file: File, options: Options): Promise<object> {
+async function requestOf(file: File, options: Options) {
   if (file.size > MAX_FILE_BYTES) throw new Error(`${file.name} is larger than 3 MB. Import it with skeinmqctl users import.`);
   const content = await file.arrayBuffer().catch(() => {
     throw new Error(`${file.name} has changed or cannot be read. Choose the file again.`);
   });
   const list = (text: string) => text.split(",").map((each) => each.trim()).filter(Boolean);
   return {
-    ...Object.fromEntries(Object.entries(options).filter(([, value]) => value)),
+    ...options, hash: options.hash || undefined, salt_position: options.salt_position || undefined, tenant: options.tenant || undefined,
+    try_user: options.try_user || undefined, try_password: options.try_password || undefined,
     roles: list(options.roles), ignore_columns: list(options.ignore_columns), file_name: file.name,
     content_base64: btoa(Array.from(new Uint8Array(content), (byte) => String.fromCharCode(byte)).join("")),
   };
@@ -92,14 +82,14 @@ function OptionFields({ options, change }: { options: Options; change: (options:
   );
 }
 
-const COLUMNS: Column<Sampled>[] = [
+const COLUMNS: Column<SampleUser>[] = [
   { title: "First users", head: true, class: "mono", cell: (user) => user.name },
   { title: "Roles", class: "words", cell: (user) => (user.superuser ? "superuser" : user.roles.join(", ") || "–") },
   { title: "Client id", wide: true, class: "mono words", cell: (user) => user.client_id ?? "any" },
   { title: "Exists", wide: true, cell: (user) => (user.exists ? "yes" : "no") },
 ];
 
-function DryRun({ report }: { report: Report }) {
+function DryRun({ report }: { report: UserImportReport }) {
   const top = useRef<HTMLDivElement>(null);
   useEffect(() => void top.current?.scrollIntoView(), [report]);
   const found = report.error_count > 0
@@ -120,12 +110,12 @@ function DryRun({ report }: { report: Report }) {
 export function ImportForm({ close, done }: { close: () => void; done: () => void }) {
   const [file, setFile] = useState<File>();
   const [options, setOptions] = useState({ ...DEFAULTS, tenant: useTenant().name });
-  const [tried, setTried] = useState<{ file: File; options: Options; report: Report }>();
+  const [tried, setTried] = useState<{ file: File; options: Options; report: UserImportReport }>();
   const report = tried?.file === file && tried?.options === options ? tried.report : null;
   const checked = report?.error_count === 0;
   const submit = async () => {
     if (!file) return null;
-    const answer = await ask<Report>("user-import", { method: "POST", body: { ...(await requestOf(file, options)), dry_run: !checked } });
+    const answer = await ask("POST user-import", { body: { ...(await requestOf(file, options)), dry_run: !checked } });
     if (!checked) {
       setTried({ file, options, report: answer });
       return null;

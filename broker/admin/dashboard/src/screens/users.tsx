@@ -1,11 +1,11 @@
 // Built-in users: the list, and adding one.
 import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
+import type { GeneratedPassword, User } from "../lib/api_types";
 import { plural } from "../lib/format";
 import { useCursors, usePoll, useSettled } from "../lib/poll";
 import { replaceQuery, type Route } from "../lib/route";
 import { useTenant } from "../lib/tenant_scope";
-import type { Secret, User } from "../lib/types";
 import { FormButton } from "../ui/form_dialog";
 import { UserLink } from "../ui/own_names";
 import { Empty, Field, Loading, Pill, Problem, Title } from "../ui/parts";
@@ -34,9 +34,9 @@ export function UsersScreen({ route }: { route: Route }) {
   const cursor = cursors[cursors.length - 1];
   const parameters = { prefix, role, tenant, limit: PAGE, cursor };
   const { data, error, refresh } = usePoll(`users ${filters} ${cursor}`, (signal) =>
-    ask<{ users: User[]; next: string | null; total: number }>("users", { parameters, signal }),
+    ask("GET users", { parameters, signal }),
   5_000);
-  const [secret, setSecret] = useState<Secret | null>(null);
+  const [secret, setSecret] = useState<GeneratedPassword | null>(null);
   const set = (name: string) => (value: string) => replaceQuery(route, { ...route.query, [name]: value });
   const form = (close: () => void) => <UserForm close={close} done={refresh} generated={setSecret} />;
   const importForm = (close: () => void) => <ImportForm close={close} done={refresh} />;

@@ -1,5 +1,5 @@
 // The nodes in a column: rings for their share of the partitions, links to the left of them, names to the right.
-import type { Cluster, Member, Overview } from "../lib/types";
+import type { Cluster, Member, Overview } from "../lib/api_types";
 
 const WIDTH = 360;
 const ROW = 92;

@@ -2,10 +2,11 @@
 import { useRef, useState } from "preact/hooks";
 import { explainError } from "../lib/api";
 import { useAllowed } from "../lib/caller";
+import type { ApiRequest } from "../lib/requests";
 import { complain, tell } from "./toast";
 
 interface Props {
-  needs: string; // the request that it makes, see allows(); a token that may not make it is shown no button
+  needs: ApiRequest; // the request that it makes; a token that may not make it is shown no button
   label: string;
   question: string;
   text: string;

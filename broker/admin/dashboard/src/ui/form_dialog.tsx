@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useAllowed } from "../lib/caller";
+import type { ApiRequest } from "../lib/requests";
 import { Problem } from "./parts";
 import { tell } from "./toast";
 
@@ -50,7 +51,7 @@ export function FormDialog({ title, action, danger, submit, close, children }: F
 }
 
 interface OpenerProps {
-  needs: string; // the request that the form makes, see allows()
+  needs: ApiRequest; // the request that the form makes
   label: string;
   primary?: boolean;
   danger?: boolean;

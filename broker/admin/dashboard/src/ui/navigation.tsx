@@ -1,13 +1,14 @@
 // The menu: the screens that the token may use, grouped by task.
 import { useEffect, useState } from "preact/hooks";
+import type { Caller } from "../lib/api_types";
 import { allows } from "../lib/caller";
+import type { ApiRequest } from "../lib/requests";
 import { hashOf, type Route } from "../lib/route";
 import { chooseTheme, storedTheme, type Theme } from "../lib/theme";
-import type { Caller } from "../lib/types";
 import { Icon } from "./icons";
 
 // Address, name, and the request without which the screen is not offered.
-type Entry = [screen: string, name: string, needs: string];
+type Entry = [screen: string, name: string, needs: ApiRequest];
 
 const GROUPS: Record<string, Entry[]> = {
   "": [

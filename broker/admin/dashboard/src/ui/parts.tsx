@@ -85,19 +85,28 @@ export function Field({ label, value, onInput, type = "text", placeholder, id, m
   );
 }
 
-interface ChoiceProps {
+interface ChoiceProps<Key> {
   label: string;
   value: string;
-  onInput: (value: string) => void;
+  onInput: (value: Key) => void;
   id: string;
-  options: [string, string][];
+  options: [Key, string][];
 }
 
-export function Choice({ label, value, onInput, id, options }: ChoiceProps) {
+// Returns `text` if it is the key of an option, such as a value from the address.
+export function optionOf<Key extends string>(options: [Key, string][], text: string | undefined): Key | undefined {
+  return options.find(([key]) => key === text)?.[0];
+}
+
+export function Choice<Key extends string>({ label, value, onInput, id, options }: ChoiceProps<Key>) {
+  const choose = (text: string) => {
+    const key = optionOf(options, text);
+    if (key !== undefined) onInput(key);
+  };
   return (
     <div class="field field-narrow">
       <label for={id}>{label}</label>
-      <select id={id} value={value} onChange={(event) => onInput(event.currentTarget.value)}>
+      <select id={id} value={value} onChange={(event) => choose(event.currentTarget.value)}>
         {options.map(([key, text]) => <option key={key} value={key}>{text}</option>)}
       </select>
     </div>
