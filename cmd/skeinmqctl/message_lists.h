@@ -63,8 +63,11 @@ std::optional<Answered<typename Op::Answer>> AskMessagePage(AskedNode& node,
   auto page = AskAboutMessages<Op>(node, parameters);
   if (!page || !whole || std::ranges::none_of(page->messages, HasCutPayload)) return page;
   parameters.whole = true;
-  page = AskAboutMessages<Op>(node, parameters);
-  if (page && std::ranges::none_of(page->messages, HasCutPayload)) return page;
+  auto again = AskAboutMessages<Op>(node, parameters);
+  bool good = again && std::ranges::none_of(again->messages, HasCutPayload);
+  if constexpr (requires { page->silent_nodes; })  // a node may refuse, or its answer be too large
+    good = good && again->silent_nodes.size() <= page->silent_nodes.size();
+  if (good) return again;
   node.Fail("a payload cannot be read whole");
   return std::nullopt;
 }

@@ -146,6 +146,13 @@ TEST(QueueCommandsTest, EachListOfJobsHasItsColumns) {
   EXPECT_THAT(node.Run({"queues", "dead", "q"}).out, testing::EndsWith("\n2 dead letters\n"));
 }
 
+TEST(QueueCommandsTest, APayloadThatANodeDoesNotGiveWholeIsAnError) {
+  FakeNode node;
+  node.Answer<ops::ListRunningJobs>(
+      {PageOfOneMessage<ops::Jobs>("t", "", std::string(2'000, 'x')), ops::Jobs{{}, {}, 1, {"b"}}});
+  EXPECT_EQ(node.Run({"queues", "running", "q", "--payload"}).code, kExitProblem);
+}
+
 TEST(QueueCommandsTest, PurgeReplayAndDropSayHowMany) {
   FakeNode node;
   node.Answer<ops::PurgeQueue>({ops::PurgedJobs{2}});
