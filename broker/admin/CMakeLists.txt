@@ -1,19 +1,21 @@
-file(GLOB_RECURSE TEMPORARY_GLOB CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cc)
-list(FILTER TEMPORARY_GLOB EXCLUDE REGEX "^(backend|dashboard|metrics)/")
-# The OpenAPI document as a string. A raw string literal holds it as it is: JSON has no )SKEIN".
-set(openapi "${PROJECT_SOURCE_DIR}/docs/openapi.json")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${openapi}")
-file(READ "${openapi}" OPENAPI_TEXT)
-file(CONFIGURE OUTPUT openapi.cc @ONLY CONTENT [[#include "broker/admin/openapi.h"
-
-namespace skein::admin {
-const std::string_view kOpenApi = R"SKEIN(@OPENAPI_TEXT@)SKEIN";
-}  // namespace skein::admin
-]])
-
 skein_library(admin UNIT core
-  COLD_SOURCES ${TEMPORARY_GLOB}
-    "${CMAKE_CURRENT_BINARY_DIR}/openapi.cc"
+  COLD_SOURCES
+    answers.cc api.cc nodes.cc router.cc
+    clients/clients.cc clients/events.cc clients/evidence.cc clients/last_seen.cc clients/problems.cc clients/subscriptions.cc
+    cluster/cluster_status.cc cluster/cluster_survey.cc cluster/copies.cc cluster/differences.cc cluster/membership.cc cluster/node.cc
+    cluster/node_status.cc cluster/placement.cc cluster/rebalance_plan.cc cluster/rebalancer.cc cluster/settling.cc cluster/slow_disks.cc
+    connectors/connectors.cc connectors/sql_trials.cc
+    definitions/definition_rollout.cc definitions/definitions.cc
+    http/gzip.cc http/http_connection.cc http/http_server.cc http/http_text.cc http/request_turns.cc http/static_files.cc
+    messages/live_messages.cc messages/publish.cc messages/publish_body.cc
+    operations/codec.cc operations/openapi.cc operations/operation.cc
+    queues/job_pages.cc queues/job_sources.cc queues/queue_survey.cc queues/queues.cc
+    settings/backups.cc settings/settings.cc
+    sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc
+    stored/dead_letters.cc stored/message_walk.cc stored/owner.cc stored/retained.cc stored/session_queues.cc stored/session_source.cc
+    tenants/tenant_tokens.cc tenants/tenants.cc
+    traces/explain.cc traces/traces.cc
+    users/rotations.cc users/user_batch.cc users/user_import.cc users/user_values.cc users/user_writer.cc users/users.cc
   PUBLIC_DEPS skein::auth skein::base skein::catalog skein::mqtt skein::net skein::routing skein::shard_core skein::users
     absl::status absl::statusor
   DEPS skein::connectors_core skein::json skein::user_json absl::strings absl::time nlohmann_json::nlohmann_json OpenSSL::Crypto

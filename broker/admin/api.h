@@ -1,9 +1,9 @@
 // The admin API: what an operator can ask a running node.
 //
-// Purpose: decides who may ask, finds what a request names, and turns the ports' answers into JSON.
-// docs/openapi.json describes the requests. Owner: cmd/. Thread: any, several calls at a time.
-// Limits: bodies as HttpServer has them; a list of routes has at most kMostRoutes rows, others
-// kMostRows. Errors: a status with {"error": "what is wrong"}.
+// Purpose: decides who may ask, and gives each request to the handler of its operation. The
+// operations are declared in operations/, and each subject's handlers have a folder. Owner: cmd/.
+// Thread: any, several calls at a time. Limits: bodies as HttpServer has them. Errors: a status
+// with an ops::Error.
 #pragma once
 
 #include <atomic>
@@ -43,7 +43,7 @@ class StoredMessages;
 class Traces;
 class WorkQueues;
 
-// Who may read the metrics. Api::ShowMetrics() says who sees the tenants in them.
+// Who may read the metrics.
 enum class MetricsAccess : uint8_t {
   kOpen,   // whoever reaches the listener, as for the probes
   kToken,  // as for everything else
@@ -85,7 +85,7 @@ struct UserApi : ApiOptions {
   std::atomic<bool> importing{false};
 };
 
-// The routes of each subject, in api_*.cc. `api` outlives the router.
+// The routes of each subject. `api` outlives the router.
 void AddClientRoutes(const ApiOptions& api, Router* router);
 void AddConnectorRoutes(const ApiOptions& api, Router* router);
 void AddCopyRoutes(const ApiOptions& api, Router* router);
@@ -100,17 +100,10 @@ void AddTopicRoutes(const ApiOptions& api, Router* router);
 void AddTraceRoutes(const ApiOptions& api, Router* router);
 void AddDefinitionRoutes(UserApi& api, Router* router);
 void AddTenantRoutes(UserApi& api, Router* router);
-void AddTenantTokenRoutes(UserApi& api, Router* router);  // a part of that
 void AddUserRoutes(UserApi& api, Router* router);
-// Parts of the latter.
-void AddRotationRoutes(UserApi& api, Router* router);
-Reply ImportUsers(UserApi& api, const Request& request);
 
 class Api {
  public:
-  static constexpr size_t kDefaultRoutes = 1'000;
-  static constexpr size_t kMostRoutes = 10'000;
-
   explicit Api(ApiOptions options);
 
   // Who asks, and for what, is known from the head: only then a body is worth reading. Probes are
@@ -134,17 +127,13 @@ class Api {
   // Whether the caller may ask for this route. Status 200: yes, and *who is known.
   Response Admit(const Request& request, const Route& route, Caller* who) const;
 
-  void AddRoutes();
   // Runs the route's handler, on a thread that may block.
   Response Serve(const Request& request, const Router::Found& found, const Caller& caller) const;
-  Response ShowMetrics(const Request& request);
-  Reply WhoAmI(const Request& request);
 
   const ApiOptions options_;
   Gate gate_;
   UserApi users_;
   Router router_;
-  std::atomic<bool> caught_up_{false};  // a scrape has seen a current catalog
 };
 
 }  // namespace skein::admin

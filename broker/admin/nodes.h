@@ -14,10 +14,15 @@
 #include <vector>
 
 #include "broker/admin/call.h"
-#include "broker/admin/gather.h"
 #include "broker/admin/peers.h"
 
 namespace skein::admin {
+
+inline constexpr int kUsualPatienceMs = 2'000;
+// For a request to the other nodes whose answers only add to what is known.
+inline constexpr int kShortPatienceMs = 750;
+// For a request that takes longer than a look.
+inline constexpr int kLongPatienceMs = 4'000;
 
 struct ApiOptions;
 
@@ -100,6 +105,12 @@ PartsFor<Op> GatherParts(const ApiOptions& api, const Call<Op>& call,
                          const Result<PartOf<Op>>& mine, int patience_ms = kUsualPatienceMs) {
   return PartsFor<Op>(AddAnswersOfOthers(api, call.request, mine.ToResponse(), patience_ms));
 }
+
+// For what one node knows: the first answer that is not a 404, this node's before others. 503 if
+// nobody knows it and somebody is silent.
+Response FirstOf(const Request& request, Peers* peers, const Response& mine);
+// That 503.
+Response NotAmongAnswers(const std::vector<std::string>& silent);
 
 // How AskNodes() asks.
 struct Asking {

@@ -55,35 +55,11 @@ class Router {
   // `merge` without the third parameter gathers the parts itself.
   template <class Op>
   void Add(auto* context, auto part, auto merge) {
-    AddRoute<Op>([this, context, part, merge](const Call<Op>& call) {
-      using Part = Result<typename Op::Nodes::Part>;
-      if (call.request.from_node)
-        return Part(std::invoke(part, *context, call)).ToResponse(Op::endpoint().success());
-      if constexpr (std::is_invocable_v<decltype(merge), decltype(*context), const Call<Op>&>) {
-        return ResponseTo<Op>(std::invoke(merge, *context, call));
-      } else {
-        const Part mine = std::invoke(part, *context, call);
-        if (mine.status() >= 400 && mine.status() < 500) return mine.ToResponse();
-        return ResponseTo<Op>(std::invoke(merge, *context, call, GatherParts(api_, call, mine)));
-      }
+    AddRoute<Op>([api = &api_, context, part, merge](const Call<Op>& call) {
+      return ServeParts(*api, call, *context, part, merge);
     });
   }
 
-  void Add(Route route) { routes_.push_back(std::move(route)); }
-  // `handle` is a method of `api`, or takes it first. It may take what stands for the {name} of the
-  // path, and returns a Response or a Reply.
-  template <typename Api, typename Handler>
-  void Add(const char* method, const char* path, Role role, std::vector<std::string> parameters,
-           Api* api, Handler handle, bool at_once = false) {
-    const auto call = [api, handle](const Request& request, const Values& values) {
-      if constexpr (std::is_invocable_v<Handler, Api&, Request>) {
-        return ResponseOf(std::invoke(handle, *api, request));
-      } else {
-        return ResponseOf(std::invoke(handle, *api, request, values[0]));
-      }
-    };
-    Add({method, path, role, std::move(parameters), call, at_once});
-  }
   const std::vector<Route>& routes() const { return routes_; }
 
   struct Found {
@@ -100,6 +76,20 @@ class Router {
   template <class Op>
   static Response ResponseTo(const Result<typename Op::Answer>& result) {
     return result.ToResponse(Op::endpoint().success());
+  }
+  template <class Op>
+  static Response ServeParts(const ApiOptions& api, const Call<Op>& call, auto& context, auto part,
+                             auto merge) {
+    using Part = Result<PartOf<Op>>;
+    if (call.request.from_node)
+      return Part(std::invoke(part, context, call)).ToResponse(Op::endpoint().success());
+    if constexpr (std::is_invocable_v<decltype(merge), decltype(context), const Call<Op>&>) {
+      return ResponseTo<Op>(std::invoke(merge, context, call));
+    } else {
+      const Part mine = std::invoke(part, context, call);
+      if (mine.status() >= 400 && mine.status() < 500) return mine.ToResponse();
+      return ResponseTo<Op>(std::invoke(merge, context, call, GatherParts(api, call, mine)));
+    }
   }
   template <class Op>
   void AddRoute(auto serve) {

@@ -132,8 +132,6 @@ ClusterView ClusterAdmin::View() const {
   const std::vector<shard::NodeNumber> linked = parts_.net->Linked();
   ClusterView view = parts_.coordinator == nullptr ? ViewOfFixedList(linked) : ViewOfCoordinator();
   view.status.partitions = view.table.size();
-  view.status.redundancy = {view.status.at_risk, view.status.below_min,
-                            *view.status.on_one_machine};
   for (ops::Member& member : view.status.members) {
     member.self = member.node == config_.node_id;
     member.linked = member.self || absl::c_linear_search(linked, member.number);

@@ -25,13 +25,7 @@
 namespace skein::cluster {
 
 struct ClusterView {
-  struct Status : ops::Cluster {
-    // Copies of those fields, for the metrics.
-    struct {
-      size_t at_risk = 0, below_min = 0, on_one_machine = 0;
-    } redundancy;
-  };
-  Status status;  // without this node's name, state and versions
+  ops::Cluster status;  // without this node's name, state and versions
   std::vector<admin::PlacedPartition> table;
   bool may_promise = true;
   size_t lost = 0;             // partitions whose sessions this process has given up

@@ -1,7 +1,11 @@
-file(GLOB_RECURSE TEMPORARY_GLOB CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cc)
-list(FILTER TEMPORARY_GLOB EXCLUDE REGEX "^main.cc")
 skein_library(skeinmqctl_run
-  COLD_SOURCES ${TEMPORARY_GLOB}
+  COLD_SOURCES
+    archive.cc ask.cc aws.cc backup_command.cc clients_command.cc cluster_command.cc cluster_status.cc completion.cc connectors_command.cc
+    contexts.cc contexts_command.cc definitions_command.cc differences.cc export_command.cc flags.cc import_command.cc inspect_command.cc
+    json.cc lists.cc live_messages.cc message_lists.cc message_options.cc node_commands.cc passwd_command.cc password_prompt.cc
+    publish_command.cc publish_wait.cc queues_command.cc retained_command.cc roles_command.cc rule_trials.cc seconds.cc selected_tenant.cc
+    settings_command.cc stored_commands.cc subscribe_command.cc table.cc tenants_command.cc terminal_text.cc top_command.cc
+    trace_command.cc usage.cc user_lists.cc users_bulk.cc users_command.cc users_rotation.cc verify_command.cc
   PUBLIC_DEPS skein::admin skein::net_http
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::str_format absl::strings skein::auth

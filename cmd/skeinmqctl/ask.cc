@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -132,31 +131,6 @@ std::optional<HttpAnswer> AskedNode::Ask(const HttpRequest& request) {
   return std::nullopt;
 }
 
-std::optional<nlohmann::ordered_json> AskedNode::AskJson(const HttpRequest& request) {
-  const std::optional<HttpAnswer> answer = Ask(request);
-  if (!answer) return std::nullopt;
-  auto body = nlohmann::ordered_json::parse(answer->body, nullptr, false);
-  if (body.is_object()) return body;
-  NotUnderstood();
-  return std::nullopt;
-}
-
-std::optional<nlohmann::ordered_json> AskedNode::Create(const std::string& path,
-                                                        const std::string& body,
-                                                        const std::string& what) {
-  if (!Peek(path)) return AskJson({"PUT", path, {}, body, /*if_match=*/"0"});
-  Fail("the " + what + " exists already", kExitRefused);
-  return std::nullopt;
-}
-
-std::optional<nlohmann::ordered_json> AskedNode::Peek(const std::string& path) const {
-  const absl::StatusOr<HttpAnswer> answer = AskServer(server, {"GET", path});
-  if (!answer.ok() || answer->status != 200) return std::nullopt;
-  auto body = nlohmann::ordered_json::parse(answer->body, nullptr, false);
-  if (body.is_object()) return body;
-  return std::nullopt;
-}
-
 bool AskedNode::CheckTopic(const std::string& own) {
   if (!tenant) return true;
   if (own.starts_with(tenant.topic_prefix))
@@ -177,18 +151,6 @@ void AskedNode::Note(const std::string& text) const {
 int AskedNode::Print(const std::string& answer, const std::string& text) {
   out << (json ? answer : text + "\n");
   return kExitOk;
-}
-
-int AskedNode::Show(const HttpRequest& request,
-                    const std::function<bool(const nlohmann::json& answer)>& print) {
-  const std::optional<HttpAnswer> answer = Ask(request);
-  if (!answer) return code;
-  if (json) {
-    out << answer->body;
-    return kExitOk;
-  }
-  const auto body = nlohmann::json::parse(answer->body, nullptr, false);
-  return body.is_object() && print(body) ? kExitOk : NotUnderstood();
 }
 
 }  // namespace skein::ctl

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -135,12 +134,6 @@ struct AskedNode {
   }
 
   std::optional<HttpAnswer> Ask(const HttpRequest& request);
-  std::optional<nlohmann::ordered_json> AskJson(const HttpRequest& request);
-  // PUT, unless the path exists. what: "role 'sensor'".
-  std::optional<nlohmann::ordered_json> Create(const std::string& path, const std::string& body,
-                                               const std::string& what);
-  // GET, for an answer that the command can do without. A failure is not told.
-  std::optional<nlohmann::ordered_json> Peek(const std::string& path) const;
 
   // Returns false, and sets `code`, if the selected tenant cannot have this topic or filter.
   bool CheckTopic(const std::string& own);
@@ -158,11 +151,6 @@ struct AskedNode {
 
   // Prints `answer` if `json`, else the line `text`. Returns kExitOk.
   int Print(const std::string& answer, const std::string& text);
-
-  // Asks, and prints the answer: as it is if `json`, else as print() does, which returns false for
-  // what it does not understand. The exit code.
-  int Show(const HttpRequest& request,
-           const std::function<bool(const nlohmann::json& answer)>& print);
 };
 
 using ops::EscapeSegment;

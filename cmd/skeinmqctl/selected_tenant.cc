@@ -68,21 +68,4 @@ std::string SelectedTenant::OwnName(ops::Holds holds, const std::string& whole) 
                                                  : tenants::OwnClientId(*name, whole));
 }
 
-nlohmann::json SelectedTenant::Shown(nlohmann::json json) const {
-  if (topic_prefix.empty() || !json.is_structured()) return json;
-  for (const auto& [key, value] : json.items()) {
-    if (!value.is_string()) {
-      value = Shown(std::move(value));
-    } else if (const auto text = value.get<std::string>(); key == "client_id") {
-      value = tenants::OwnClientId(*name, text);
-    } else if (key == "topic" || key == "last_topic" || key == "filter" || key == "worker_filter" ||
-               key == "from") {
-      value = OwnFilter(topic_prefix, text);
-    } else if (key == "share" || (key == "name" && json.contains("worker_filter"))) {
-      value = tenants::OwnGroupName(text);
-    }
-  }
-  return json;
-}
-
 }  // namespace skein::ctl

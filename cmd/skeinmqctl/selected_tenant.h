@@ -4,7 +4,6 @@
 // Without a tenant every name stays as it is, and so does an empty name. Thread: a value.
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 
@@ -37,9 +36,6 @@ struct SelectedTenant {
     return value;
   }
   std::string OwnName(ops::Holds holds, const std::string& whole) const;
-
-  // Returns a row, or rows, with the client ids, topics, filters and queues that a device sees.
-  nlohmann::json Shown(nlohmann::json json) const;
 
   std::optional<std::string> name;
   std::string topic_prefix;  // known only in Scope::kTenant

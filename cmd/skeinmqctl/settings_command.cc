@@ -4,11 +4,11 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/operations/settings.h"
-#include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/differences.h"
 #include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/outcomes.h"
 #include "cmd/skeinmqctl/seconds.h"
+#include "cmd/skeinmqctl/top_command.h"
 
 namespace skein::ctl {
 namespace {

@@ -1,4 +1,4 @@
-// Rows of JSON as columns for people.
+// Declared rows as columns for people.
 //
 // Purpose: one way to print every list. Thread: pure. What a terminal would act on is escaped
 // (terminal_text.h), for client ids and topics are other people's.
@@ -6,7 +6,6 @@
 
 #include <functional>
 #include <iosfwd>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -59,28 +58,5 @@ template <class T>
 void PrintFieldsOf(const T& object, std::ostream& out) {
   PrintRows(FieldRows(ops::ToAny(object)), out);
 }
-
-// "-" for null and what is not there; lists and objects as JSON.
-std::string TextOf(const nlohmann::json& row, const std::string& key);
-// A string without escapes, so not for printing; empty for anything else.
-std::string RawTextOf(const nlohmann::json& row, const char* key);
-
-// The rows below `key`, or null.
-const nlohmann::json* ListOf(const nlohmann::json& json, const char* key);
-
-struct JsonColumn {
-  std::string title;
-  std::string key;
-};
-
-// Rows that are no objects are left out.
-void PrintTable(const std::vector<JsonColumn>& columns, const nlohmann::json& rows,
-                std::ostream& out);
-
-// The fields of one object, each on a line; those that are objects or lists are left out.
-void PrintFields(const nlohmann::json& object, std::ostream& out);
-
-// A line for each of the answer's "problems". Returns false if there is none.
-bool PrintProblems(const nlohmann::json& answer, std::ostream& out);
 
 }  // namespace skein::ctl

@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_format.h"
 #include "broker/admin/operations/status.h"
-#include "cmd/skeinmqctl/admin_command.h"
 #include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/top_command.h"
 
 namespace skein::ctl {
 namespace {

@@ -51,10 +51,6 @@ class AdminNode final : public admin::Node, public admin::Peers, public admin::B
   void Tick();
   // It is not ready from now on, whatever the broker says.
   void Stopping();
-  // For the watchdog: an error unless WhyNotLive() is empty.
-  absl::Status Alive() {
-    return WhyNotLive().empty() ? absl::OkStatus() : absl::UnavailableError("the node is stuck");
-  }
   // See shard::CloseSockets. Does nothing unless the node serves.
   void CloseSockets(int64_t count, bool new_lap);
 

@@ -62,7 +62,7 @@ void NodeMetrics::NoteReload(bool done) {
 std::vector<std::string> NodeMetrics::PeersOf(const Parts& parts, size_t* self) const {
   std::vector<std::string> peers;
   if (parts.cluster == nullptr) return peers;
-  for (const admin::ClusterMember& member : parts.cluster->View().status.members) {
+  for (const ops::Member& member : parts.cluster->View().status.members) {
     if (peers.size() <= member.number) peers.resize(member.number + size_t{1});
     peers[member.number] = member.node;
     if (member.self) *self = member.number;
@@ -157,7 +157,7 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
   if (parts.cluster == nullptr) {
     members["active"] = 1;
   } else {
-    for (const admin::ClusterMember& member : view.status.members)
+    for (const ops::Member& member : view.status.members)
       ++members[member.state];
     rows = CountRows(view, parts.cluster->net().Linked());
   }
@@ -172,14 +172,14 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
                "Partitions without an owner that this node can reach.", rows.unavailable);
   sheet->Gauge("skeinmq_partitions_at_risk",
                "Partitions that are on fewer living nodes than cluster.copies.",
-               view.status.redundancy.at_risk);
+               view.status.at_risk);
   sheet->Gauge("skeinmq_partitions_on_one_machine",
                "Partitions with several living copies that are all on one node.machine.",
-               view.status.redundancy.on_one_machine);
+               view.status.on_one_machine.value_or(0));
   sheet->Gauge(
       "skeinmq_partitions_below_min_copies",
       "Partitions that refuse messages since they have fewer copies than cluster.min_copies.",
-      view.status.redundancy.below_min);
+      view.status.below_min);
   sheet->Gauge("skeinmq_partitions_lost",
                "Partitions whose last copy in sync this process has given up.", view.lost);
   sheet->Gauge("skeinmq_queue_leave_excess_bytes",

@@ -171,7 +171,7 @@ Node::Exit Node::Open() {
   prepared_ = *std::move(prepared);
   if (options_.repair) return std::nullopt;
   const absl::Status opened = admin_.Open();
-  watchdog_ = process::Watchdog::Start([this] { return admin_.node().Alive().ok(); });
+  watchdog_ = process::Watchdog::Start([this] { return admin_.node().WhyNotLive().empty(); });
   if (opened.ok()) return std::nullopt;
   return Fail("admin.failed", opened,
               absl::IsInvalidArgument(opened) ? ExitCode::kExitUsage : ExitCode::kExitRuntime);

@@ -1,6 +1,5 @@
-file(GLOB_RECURSE TEMPORARY_GLOB CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cc)
-list(FILTER TEMPORARY_GLOB EXCLUDE REGEX "^none")
 skein_library(admin_backend UNIT core
-  COLD_SOURCES ${TEMPORARY_GLOB}
+  COLD_SOURCES
+    ban_book.cc clients.cc config_board.cc messages.cc node_history.cc settings.cc stored_messages.cc traces.cc work_queues.cc
   PUBLIC_DEPS skein::admin skein::config skein::shard
   DEPS absl::strings absl::time nlohmann_json::nlohmann_json)

@@ -1,5 +1,4 @@
 // Lists, shows and disconnects the clients of the whole cluster. Thread: any of the API's.
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"  // in Router::Add()
 #include "broker/admin/clients/clients.h"
 
 #include <algorithm>

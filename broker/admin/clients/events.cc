@@ -12,7 +12,7 @@ namespace {
 Result<ops::ListEvents::Part> ListOwnEvents(const ApiOptions& api,
                                             const Call<ops::ListEvents>& call) {
   const ops::ListEvents::Parameters& asked = call.parameters;
-  ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   // A node that was not there before begins at its beginning.
   const auto mine = after.empty() ? std::nullopt : std::optional(after[api.node_name()]);
   ASSIGN_OR_RETURN(ops::ListEvents::Part part, api.clients->EventsOf(asked, mine));
@@ -25,7 +25,7 @@ Result<ops::ListEvents::Part> ListOwnEvents(const ApiOptions& api,
 Result<ops::Events> MergeEvents(const ApiOptions& /*api*/, const Call<ops::ListEvents>& call,
                                 PartsFor<ops::ListEvents> parts) {
   parts.CountRefusalsAsSilent();
-  ASSIGN_OR_RETURN(auto last, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto last, AfterOf(call.parameters.after));
   ops::Events answer;
   std::vector<ops::Event>& rows = answer.events;
   rows = parts.TakeRows(&ops::ListEvents::Part::events);

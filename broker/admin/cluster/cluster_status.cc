@@ -2,9 +2,6 @@
 //
 // Purpose: any node answers both, with the help of the node that leads the rebalancing. Thread: any
 // of the API's. Errors: as Api.
-#ifdef __clang__
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"  // in Router::Add()
-#endif
 #include <utility>
 
 #include "broker/admin/api.h"

@@ -3,9 +3,6 @@
 // Purpose: shows what each node has of each partition, and brings partitions back whose copies in
 // sync are all lost. Thread: any of the API's. Errors: as Api. Nothing is given up unless the
 // request says so, and not while a living node does not say what it has.
-#ifdef __clang__
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"  // in Router::Add()
-#endif
 #include <map>
 #include <utility>
 
@@ -94,15 +91,8 @@ Result<ops::Copies> ListAllCopies(const ApiOptions& api, const Call<ops::ListCop
   return answer;
 }
 
-// A strict request would refuse them too, but with another text.
-bool HasOtherFields(const Call<ops::RecoverCluster>& call) {
-  const auto fields = ops::Decode<ops::Map<ops::Any>>(call.request.body);
-  return fields.ok() && fields->size() > (call.body.lose_newer.has_value() ? 1U : 0U);
-}
-
 Result<ops::Recovery> RecoverPartitions(const ApiOptions& api,
                                         const Call<ops::RecoverCluster>& call) {
-  if (HasOtherFields(call)) return Fail(400, ops::RecoveryRequest::kProblem);
   const bool lose_newer = call.body.lose_newer.value_or(false);
   ASSIGN_OR_RETURN(const bool restored, api.node->RestoreState(lose_newer));
   ASSIGN_OR_RETURN(const CopySurvey survey, SurveyCopies(api, call.request.who));

@@ -23,9 +23,6 @@ namespace skein::admin {
 
 namespace inspect = shard::inspect;
 
-using ClusterStatus = ops::Cluster;
-using ClusterMember = ops::Member;
-
 struct PlacedPartition {
   shard::PartitionRow row;
   std::vector<shard::NodeNumber> copies;  // who has all of it, the owner among them

@@ -11,7 +11,6 @@
 #include "broker/access/users/directory.h"
 #include "broker/admin/cluster/handlers.h"
 #include "broker/admin/cluster/node.h"
-#include "broker/admin/openapi.h"
 
 namespace skein::admin {
 namespace {
@@ -95,7 +94,8 @@ Result<ops::Caller> DescribeCaller(const Request& request, const Gate& gate, con
 }
 
 Response ShowOpenApi(const ApiOptions& /*api*/, const Call<ops::GetOpenapi>& /*call*/) {
-  return {.body = std::string(kOpenApi)};
+  static const std::string document = Api::OpenApiDocument();
+  return {.body = document};
 }
 
 }  // namespace

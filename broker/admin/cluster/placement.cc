@@ -2,9 +2,6 @@
 //
 // Purpose: a node lists the routes whose text it has. If it has keyed routes too, every node adds
 // the routes of its own sessions. Thread: any of the API's. Limits: `limit` rows from each node.
-#ifdef __clang__
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"  // in Router::Add()
-#endif
 #include <map>
 #include <string>
 #include <tuple>

@@ -101,7 +101,6 @@ Result<ops::Trial> TryConnector(const ApiOptions& api, const Call<ops::TryConnec
   // By connectors::Verdict.
   constexpr const char* kResults[] = {"sent", "dead", "dead", "retrying", "failing"};
   if (api.connectors == nullptr) return UnknownConnector(call.parameters.name);
-  RETURN_IF_ERROR(CheckFieldNames(ops::TypeOf<ops::TrialMessage>(), call.request));
   ASSIGN_OR_RETURN(const mqtt::MessagePtr message, ReadTrialMessage(call.body));
   ASSIGN_OR_RETURN(const auto tried, api.connectors->Try(call.parameters.name, message));
   ops::Trial trial{.result = kResults[static_cast<size_t>(tried.result.verdict)],

@@ -35,7 +35,6 @@ Result<ops::SqlTrial> TryRule(const ApiOptions& api, const Call<ops::TryRule>& c
     spec.type = connectors::Type::kRepublish;
     spec.publish_to.push_back(filter.get<std::string>());
   }
-  RETURN_IF_ERROR(CheckFieldNames(ops::TypeOf<ops::SqlTrialRequest>(), call.request));
   ASSIGN_OR_RETURN(mqtt::MessagePtr message, ReadTrialMessage(body));
   message = message->ReceivedAt(api.traces->Now());
   return body.require.empty() ? TrySelect(spec, message) : TryCondition(body.require, *message);

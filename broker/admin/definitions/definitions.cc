@@ -4,9 +4,6 @@
 // the change acts on all nodes; 202 names what is still waited for. Thread: any of the API's.
 // Limits: those of definitions::PlanSteps(). Errors: a status with {"error": ...}; nothing has
 // changed then.
-#ifdef __clang__  // Router::Add() captures `this` also for a merge that gathers the parts itself
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"
-#endif
 #include "broker/admin/operations/definitions.h"
 
 #include <algorithm>
@@ -261,7 +258,7 @@ absl::StatusOr<Entry> FindToChange(UserApi& api, const Request& request, const E
 // The body is read as it is, so that the configuration's reader refuses unknown fields.
 absl::StatusOr<definitions::Document> DocumentOfBody(UserApi& api, const Request& request,
                                                      const Entry& named) {
-  ASSIGN_OR_RETURN(const ops::Any body, ReadFreeFormBody(request));
+  ASSIGN_OR_RETURN(const ops::Any body, ops::ReadFreeFormBody(request));
   ops::Json fields = body.json();
   if (*fields.emplace("name", named.name).first != named.name)
     return absl::InvalidArgumentError("name: it differs from the name in the path");

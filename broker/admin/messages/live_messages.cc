@@ -3,9 +3,6 @@
 // Purpose: the dashboard's live topic tree and `skeinmqctl subscribe` poll these routes, so they
 // need no MQTT listener and no MQTT user. Thread: any of the API's. Limits: those of
 // trace::TopicWatches and trace::MessageFeeds.
-#ifdef __clang__  // Router::Add() captures `this` also for a merge that gathers the parts itself
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"
-#endif
 #include <algorithm>
 #include <utility>
 
@@ -67,7 +64,7 @@ Result<ops::WatchTopics::Part> WatchOwnTopics(const ApiOptions& api,
                                               const Call<ops::WatchTopics>& call) {
   const std::string& filter = call.parameters.filter;
   RETURN_IF_ERROR(CheckWatchedFilter(filter));
-  ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   const auto changes = api.traces->WatchTopics(filter, after[api.node_name()]);
   if (!changes.ok()) return RefuseWatch(changes.status());
   ops::WatchTopics::Part part{.last = changes->last, .evicted = changes->evicted};
@@ -84,7 +81,7 @@ Result<ops::Topics> WatchAllTopics(const ApiOptions& api, const Call<ops::WatchT
   if (!mine.has_value()) return mine.ToResponse();
   auto parts = GatherParts(api, call, mine);
   parts.CountFailuresAsSilent();
-  ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   ops::Topics all;
   for (const auto& each : parts.answers) {
     if (!each.value) continue;
@@ -102,7 +99,7 @@ Result<ops::FollowMessages::Part> FollowOwnMessages(const ApiOptions& api,
   const std::string& filter = call.parameters.filter;
   RETURN_IF_ERROR(CheckWatchedFilter(filter));
   if (auth::IsOwnTopic(filter)) return Fail(403, "filter: these topics are the broker's own");
-  ASSIGN_OR_RETURN(const auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(const auto after, AfterOf(call.parameters.after));
   const std::string& node = api.node_name();
   const absl::StatusOr<trace::FeedPage> page = api.traces->ReadFeed(
       filter, after.contains(node) ? std::optional(after.at(node)) : std::nullopt);
@@ -119,7 +116,7 @@ Result<ops::LiveMessages> FollowAllMessages(const ApiOptions& api,
   if (!mine.has_value()) return mine.ToResponse();
   auto parts = GatherParts(api, call, mine);
   parts.CountFailuresAsSilent();
-  ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   const bool begun = !after.empty();
   ops::LiveMessages all;
   for (const auto& each : parts.answers) {

@@ -8,7 +8,6 @@ namespace {
 
 Result<ops::Published> PublishMessage(const ApiOptions& api,
                                       const Call<ops::PublishMessage>& call) {
-  RETURN_IF_ERROR(CheckFieldNames(ops::TypeOf<ops::Publish>(), call.request));
   ASSIGN_OR_RETURN(const PublishBody publish, ReadPublish(call.body));
   ASSIGN_OR_RETURN(const ops::Published published, api.messages->Publish(publish.init()));
   return published;

@@ -109,22 +109,6 @@ absl::StatusOr<mqtt::MessagePtr> ReadTrialMessage(const ops::TrialMessage& body)
   return mqtt::Message::Make(message.init(), mqtt::Origin{body.client_id, body.user_name});
 }
 
-absl::StatusOr<ops::Any> ReadFreeFormBody(const Request& request) {
-  const ops::Type& any = ops::TypeOf<ops::Any>();
-  ops::Any body;
-  RETURN_IF_ERROR(ops::ReadBody({ops::Endpoint(), any, any, any}, request, &body));
-  return body;
-}
-
-absl::Status CheckFieldNames(const ops::Type& declared, const Request& request) {
-  ASSIGN_OR_RETURN(const ops::Any body, ReadFreeFormBody(request));
-  for (const auto& [name, value] : body.json().items()) {
-    if (std::ranges::count(declared.fields, name, &ops::Field::name) == 0)
-      return WrongField(name, "there is no such field");
-  }
-  return absl::OkStatus();
-}
-
 absl::Status CheckTrialText(std::string_view field, const std::string& text) {
   return IsMqttString(text) ? absl::OkStatus() : WrongField(field, "a text of at most 65535 bytes");
 }

@@ -30,10 +30,6 @@ absl::StatusOr<PublishBody> ReadPublish(const ops::Publish& body, bool any_topic
 // The same for a message that is only tried, with its publisher.
 absl::StatusOr<mqtt::MessagePtr> ReadTrialMessage(const ops::TrialMessage& body);
 
-// Returns the body with all its fields, declared or not.
-absl::StatusOr<ops::Any> ReadFreeFormBody(const Request& request);
-// Refuses a field of the request's body that `declared` lacks.
-absl::Status CheckFieldNames(const ops::Type& declared, const Request& request);
 // Refuses a text that is no MQTT string. `field` names it in the error.
 absl::Status CheckTrialText(std::string_view field, const std::string& text);
 

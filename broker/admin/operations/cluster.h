@@ -217,7 +217,8 @@ struct ListCopies : Operation {
 struct RecoveryRequest {
   static constexpr char kProblem[] = "the body may only have \"lose_newer\": true or false";
 
-  SKEIN_REQUEST(RecoveryRequest, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(RecoveryRequest);
+  static constexpr std::string_view kUnknownField = kProblem;
   SKEIN_FIELD(std::optional<bool>, lose_newer,
               "Give up what only the offline nodes have. Without it, that is only shown.",
               {.problem = kProblem});

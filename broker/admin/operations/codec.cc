@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "broker/access/auth/rule_text.h"
 #include "broker/base/absl_view.h"
@@ -171,9 +172,11 @@ absl::Status RefuseUnknownFields(const Type& type, const Json& json, const Place
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::count(type.fields, key, &Field::name) > 0) continue;
     const auto name = [](std::string* out, const Field& field) { out->append(field.name); };
+    const std::string known = absl::StrJoin(type.fields, ", ", name);
     return Place{place.path, {}}.Refuse(
-        absl::StrCat("unknown field ", auth::Quoted(key),
-                     "; allowed: ", absl::StrJoin(type.fields, ", ", name)));
+        type.unknown_field.empty()
+            ? absl::StrCat("unknown field ", auth::Quoted(key), "; allowed: ", known)
+            : absl::StrReplaceAll(AsAbsl(type.unknown_field), {{"$0", key}, {"$1", known}}));
   }
   return absl::OkStatus();
 }

@@ -126,7 +126,7 @@ struct CopyRetained : ConnectorOperation {
 };
 
 struct TrialMessage : Publish {
-  SKEIN_REQUEST(TrialMessage, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(TrialMessage);
   SKEIN_INHERIT(Publish);
   SKEIN_FIELD(std::string, client_id, "Of its publisher.",
               {.problem = "client_id: a text of at most 65535 bytes"});
@@ -162,7 +162,7 @@ struct TryConnector : Operation {
 };
 
 struct SqlTrialRequest : TrialMessage {
-  SKEIN_REQUEST(SqlTrialRequest, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(SqlTrialRequest);
   SKEIN_INHERIT(TrialMessage);
   SKEIN_FIELD(std::string, select, "", {.problem = "select: a text of at most 65535 bytes"});
   SKEIN_FIELD(std::string, require, "", {.problem = "require: a text of at most 65535 bytes"});

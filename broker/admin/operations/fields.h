@@ -52,6 +52,16 @@ using Nullable = OptionalAs<T, struct AsNull>;
 template <class T>
 using Newer = OptionalAs<T, struct AsUnknown>;
 
+// It is missing in a row that comes from a node of an older release.
+template <class T>
+using NullableOrUnknown = std::optional<Nullable<T>>;
+
+// Returns an empty list, or null, for a missing field.
+template <class T>
+T ValueOrEmpty(const std::optional<T>& field) {
+  return field.has_value() ? *field : T();
+}
+
 template <class T>
 using Map = std::map<std::string, T>;
 
@@ -104,7 +114,7 @@ struct FieldRules {
 enum class Usage : uint8_t {
   kAnswer,         // a missing field is an error, unless it is a std::optional or a Newer
   kRequest,        // a missing field keeps its default, and a default is not sent
-  kStrictRequest,  // likewise, and an unknown field is refused
+  kStrictRequest,  // likewise, and an unknown field is refused; see Type::unknown_field
 };
 
 struct Field {
@@ -153,6 +163,8 @@ struct Type {
   Usage usage = Usage::kAnswer;
   std::vector<Field> fields = {};
   std::shared_ptr<const void> defaults = {};
+  // The error for an unknown field of a strict request. $0 is its name, and $1 the known ones.
+  std::string_view unknown_field = {};
 };
 
 template <class T>
@@ -179,6 +191,8 @@ class Collector {
   static Type Collect() {
     Collector collector;
     Object::Declare(HighestRank(), &collector);
+    if constexpr (requires { Object::kUnknownField; })
+      collector.type_.unknown_field = Object::kUnknownField;
     return std::move(collector.type_);
   }
 

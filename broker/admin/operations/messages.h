@@ -30,7 +30,8 @@ struct MessageProperties {
 };
 
 struct Publish : MessageProperties {
-  SKEIN_REQUEST(Publish, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(Publish);
+  static constexpr std::string_view kUnknownField = "$0: there is no such field";
   static constexpr std::string_view kNoTopic = "topic: a topic, without wildcards, is needed";
   SKEIN_FIELD(std::string, topic, "", {.required = true, .problem = kNoTopic});
   SKEIN_FIELD(std::optional<std::string>, payload, "",

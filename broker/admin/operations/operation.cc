@@ -62,13 +62,18 @@ absl::Status ReadParameters(const Signature& operation, const admin::Request& re
 }
 
 absl::Status ReadBody(const Signature& operation, const admin::Request& request, void* body) {
-  constexpr JsonOptions kLimits{.subject = "the body", .max_values = 500'000};
   if (&operation.body == &TypeOf<None>()) return absl::OkStatus();
-  if (request.body.empty()) return Read(operation.body, Json::object(), body);
+  ASSIGN_OR_RETURN(const Any given, ReadFreeFormBody(request));
+  return Read(operation.body, given.json(), body);
+}
+
+absl::StatusOr<Any> ReadFreeFormBody(const admin::Request& request) {
+  constexpr JsonOptions kLimits{.subject = "the body", .max_values = 500'000};
+  if (request.body.empty()) return Any(Json::object());
   const absl::StatusOr<nlohmann::json> json = ReadJson(request.body, kLimits);
   if (!json.ok()) return absl::InvalidArgumentError(json.status().message());
   if (!json->is_object()) return absl::InvalidArgumentError("the body is no JSON object");
-  return Read(operation.body, Json(*json), body);
+  return Any(Json(*json));
 }
 
 std::string EscapeSegment(std::string_view text) {

@@ -110,6 +110,9 @@ absl::Status ReadParameters(const Signature& operation, const admin::Request& re
 // An empty body counts as {}. The limits are those of json_reader.h.
 absl::Status ReadBody(const Signature& operation, const admin::Request& request, void* body);
 
+// For a handler that gives the whole body to another reader.
+absl::StatusOr<Any> ReadFreeFormBody(const admin::Request& request);
+
 // One segment of a path, or a value of a query.
 std::string EscapeSegment(std::string_view text);
 

@@ -13,16 +13,6 @@
 
 namespace skein::ops {
 
-// It is missing in a row that comes from a node of an older release.
-template <class T>
-using NullableOrUnknown = std::optional<Nullable<T>>;
-
-// Returns an empty list, or null, for a missing field.
-template <class T>
-T ValueOrEmpty(const std::optional<T>& field) {
-  return field.has_value() ? *field : T();
-}
-
 inline constexpr std::string_view kAboutProblems =
     "What is wrong with the client now: one problem of each kind at most, causes first.";
 inline constexpr std::string_view kAboutCommands =

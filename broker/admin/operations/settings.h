@@ -200,7 +200,8 @@ struct OfAuthenticator {
 #define SKEIN_LOGIN_NAME(name) \
   { .problem = #name ": allowed: texts in user_name, client_id, cert_common_name, tenant" }
 struct TrialLogin {
-  SKEIN_REQUEST(TrialLogin, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(TrialLogin);
+  static constexpr std::string_view kUnknownField = "$0: allowed: texts in $1";
   SKEIN_FIELD(std::string, user_name, "", SKEIN_LOGIN_NAME(user_name));
   SKEIN_FIELD(std::string, client_id, "", SKEIN_LOGIN_NAME(client_id));
   SKEIN_FIELD(std::optional<std::string>, cert_common_name, "", SKEIN_LOGIN_NAME(cert_common_name));
@@ -238,7 +239,8 @@ struct TryAuthenticator : Operation {
 };
 
 struct Recheck {
-  SKEIN_REQUEST(Recheck, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(Recheck);
+  static constexpr std::string_view kUnknownField = "$0: allowed: texts in $1";
   SKEIN_FIELD(std::string, user_name, "", {.problem = "user_name: allowed: texts in user_name"});
 };
 

@@ -121,7 +121,8 @@ struct TraceSubject {
 };
 
 struct NewTrace : TraceSubject {
-  SKEIN_REQUEST(NewTrace, "Other fields are refused.");
+  SKEIN_STRICT_REQUEST(NewTrace);
+  static constexpr std::string_view kUnknownField = "'$0' is not known here";
   SKEIN_INHERIT(TraceSubject);
   SKEIN_FIELD_OR(uint32_t, seconds, 60, "",
                  {.least = 1,

@@ -233,7 +233,7 @@ void AddQueueSurveyRoutes(const ApiOptions& api, Router* router) {
     return AsPartOfQueues(OwnPartOfQueues(own, call.parameters.name));
   };
   router->Add<ops::ListQueues>(&api, all_queues, MergeQueues);
-  AddGathering<ops::GetQueue>(api, router, one_queue, ShowSurveyOfQueue);
+  router->Add<ops::GetQueue>(&api, one_queue, ShowSurveyOfQueue);
 }
 
 }  // namespace skein::admin

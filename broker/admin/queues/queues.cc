@@ -72,7 +72,7 @@ void AddJobList(const ApiOptions& api, Router* router) {
   const auto own_jobs = [](const ApiOptions& own, const Call<Op>& call) {
     return FindOwnJobs(own, call.parameters, kList);
   };
-  AddGathering<Op>(api, router, own_jobs, ListJobsOfCluster<Op, kList>);
+  router->Add<Op>(&api, own_jobs, ListJobsOfCluster<Op, kList>);
 }
 
 // Every release knows the request that ends a session.
@@ -175,8 +175,8 @@ void AddQueueRoutes(const ApiOptions& api, Router* router) {
   AddJobList<ops::ListWaitingJobs, JobList::kWaiting>(api, router);
   AddJobList<ops::ListRunningJobs, JobList::kRunning>(api, router);
   AddJobList<ops::ListDeadJobs, JobList::kDead>(api, router);
-  AddGathering<ops::PurgeQueue>(api, router, PurgeOwnWorkers, PurgeWholeQueue);
-  AddGathering<ops::ReplayDeadJobs>(api, router, ReplayOwnDeadJobs, ReplayDeadJobsAnywhere);
+  router->Add<ops::PurgeQueue>(&api, PurgeOwnWorkers, PurgeWholeQueue);
+  router->Add<ops::ReplayDeadJobs>(&api, ReplayOwnDeadJobs, ReplayDeadJobsAnywhere);
   router->Add<ops::DeleteDeadJobs>(&api, DropDeadJobs);
   AddSessionQueueRoutes(api, router);
   AddDeadLetterRoutes(api, router);

@@ -2,9 +2,6 @@
 //
 // Purpose: the node that is asked leads all nodes through the steps of a BackupStore, so that the
 // backup shows one moment (docs/adr/0053). Thread: any of the API's.
-#ifdef __clang__  // Router::Add() captures `this` also for a merge that gathers the parts itself
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"
-#endif
 #include <algorithm>
 #include <array>
 

@@ -2,9 +2,6 @@
 //
 // Purpose: bans, configuration, reload, log level. What changes nodes is done on all of
 // them, and the answer says how each has taken it. Thread: any of the API's.
-#ifdef __clang__  // Router::Add() captures `this` also for a merge that gathers the parts itself
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"
-#endif
 #include "broker/admin/settings/settings.h"
 
 #include <array>
@@ -176,21 +173,7 @@ ops::LogLevels LogLevelsOfAllNodes(const ApiOptions& api, const Call<Op>& call) 
 
 // --- authenticators ---
 
-template <class Op>
-absl::Status RefuseOtherLoginNames(const Call<Op>& call) {
-  using Given = ops::Map<ops::Any>;
-  std::vector<std::string> known;
-  for (const ops::Field& field : ops::TypeOf<typename Op::Body>().fields)
-    known.emplace_back(field.name);
-  for (const auto& [name, value] : ops::Decode<Given>(call.request.body).value_or(Given())) {
-    if (std::ranges::count(known, name) == 0)
-      return absl::InvalidArgumentError(name + ": allowed: texts in " + absl::StrJoin(known, ", "));
-  }
-  return absl::OkStatus();
-}
-
 Result<ops::LoginTrial> TryLogin(const ApiOptions& api, const Call<ops::TryAuthenticator>& call) {
-  RETURN_IF_ERROR(RefuseOtherLoginNames(call));
   const std::string& name = call.parameters.name;
   const auto database = api.logins == nullptr ? nullptr : api.logins->FindDatabase(name);
   if (database == nullptr) return Fail(404, "there is no postgres authenticator '" + name + "'");
@@ -204,7 +187,6 @@ Result<ops::LoginTrial> TryLogin(const ApiOptions& api, const Call<ops::TryAuthe
 
 Result<ops::Rechecked> RecheckOwnLogins(const ApiOptions& api,
                                         const Call<ops::RecheckLogins>& call) {
-  RETURN_IF_ERROR(RefuseOtherLoginNames(call));
   if (api.logins == nullptr) return Fail(404, "there are no authenticators");
   ASSIGN_OR_RETURN(const size_t connections,
                    api.logins->Recheck(call.parameters.name, call.body.user_name));

@@ -91,15 +91,15 @@ Result<ops::ConnectorOrder> OrderOwnLetters(const ApiOptions& api, const Call<Op
 
 template <class Op, connectors::Order kOrder>
 void AddLetterOrder(const ApiOptions& api, Router* router) {
-  AddGathering<Op>(api, router, OrderOwnLetters<Op, kOrder>,
-                   AnswerOfOwner<Op, OrderOwnLetters<Op, kOrder>>);
+  router->Add<Op>(&api, OrderOwnLetters<Op, kOrder>,
+                  AnswerOfOwner<Op, OrderOwnLetters<Op, kOrder>>);
 }
 
 }  // namespace
 
 void AddDeadLetterRoutes(const ApiOptions& api, Router* router) {
-  AddGathering<ops::ListDeadLetters>(api, router, ListOwnDeadLetters,
-                                     AnswerOfOwner<ops::ListDeadLetters, ListOwnDeadLetters>);
+  router->Add<ops::ListDeadLetters>(&api, ListOwnDeadLetters,
+                                    AnswerOfOwner<ops::ListDeadLetters, ListOwnDeadLetters>);
   AddLetterOrder<ops::ReplayDeadLetters, connectors::Order::kReplay>(api, router);
   AddLetterOrder<ops::DeleteDeadLetters, connectors::Order::kDrop>(api, router);
 }

@@ -10,6 +10,12 @@
 
 namespace skein::admin {
 
+namespace {
+
+constexpr size_t kShownPayload = 1'024;  // bytes, unless the whole payload is asked for
+
+}  // namespace
+
 absl::Status CheckMessageFilter(const std::string& filter, const char* problem) {
   constexpr uint32_t kMostLevels = 128;
   const bool good = !filter.starts_with("$share/") &&

@@ -12,15 +12,6 @@ void AddSessionQueueRoutes(const ApiOptions& api, Router* router);
 void AddDeadLetterRoutes(const ApiOptions& api, Router* router);
 void AddRetainedRoutes(const ApiOptions& api, Router* router);
 
-// As Router::Add(), for a `merge` that gathers the parts itself.
-template <class Op>
-void AddGathering(const ApiOptions& api, Router* router, auto part, auto merge) {
-  router->Add<Op>(&api, [part, merge](const ApiOptions& own, const Call<Op>& call) {
-    if (call.request.from_node) return part(own, call).ToResponse();
-    return Result<typename Op::Answer>(merge(own, call)).ToResponse();
-  });
-}
-
 // Answers an operator's `asked` as the withdrawal of that message, on whichever node has it.
 Response WithdrawAnywhere(const ApiOptions& api, const Request& asked,
                           const ops::WithdrawMessage::Parameters& message);

@@ -90,10 +90,10 @@ Response WithdrawAnywhere(const ApiOptions& api, const Request& asked,
 }
 
 void AddSessionQueueRoutes(const ApiOptions& api, Router* router) {
-  AddGathering<ops::ListQueuedMessages>(api, router, ListOwnQueue,
-                                        AnswerOfOwner<ops::ListQueuedMessages, ListOwnQueue>);
-  AddGathering<ops::WithdrawMessage>(api, router, WithdrawOwnMessage,
-                                     AnswerOfOwner<ops::WithdrawMessage, WithdrawOwnMessage>);
+  router->Add<ops::ListQueuedMessages>(&api, ListOwnQueue,
+                                       AnswerOfOwner<ops::ListQueuedMessages, ListOwnQueue>);
+  router->Add<ops::WithdrawMessage>(&api, WithdrawOwnMessage,
+                                    AnswerOfOwner<ops::WithdrawMessage, WithdrawOwnMessage>);
   router->Add<ops::ListConnectorMessages>(&api, ListConnectorQueue);
   router->Add<ops::WithdrawConnectorMessage>(&api, WithdrawFromConnector);
 }

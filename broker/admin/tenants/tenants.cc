@@ -4,9 +4,6 @@
 // marks the tenant, removes its users, empties every node, and erases the entry and the tokens
 // last. Each step can be repeated, on any node. Thread: any of the API's. Limits: a DELETE makes up
 // to kDeletePasses passes, and answers 202 if more is left. Errors: a status with {"error": ...}.
-#ifdef __clang__  // Router::Add() captures `this` also for a merge that gathers the parts itself
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"
-#endif
 #include "broker/admin/tenants/tenants.h"
 
 #include <nlohmann/json.hpp>

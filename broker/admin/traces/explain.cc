@@ -1,4 +1,3 @@
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"  // in Router::Add()
 #include "broker/admin/traces/explain.h"
 
 #include <algorithm>

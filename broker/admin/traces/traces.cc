@@ -2,7 +2,6 @@
 //
 // Purpose: docs/troubleshooting.md says what the answers mean. Thread: any of the API's. Limits:
 // those of trace::Book.
-#pragma clang diagnostic ignored "-Wunused-lambda-capture"  // in Router::Add()
 #include "broker/admin/traces/traces.h"
 
 #include <algorithm>
@@ -53,12 +52,6 @@ Result<ops::StartedTrace> JoinTrace(const ApiOptions& api, const Call<ops::JoinT
 
 Result<ops::StartedTrace> CreateTrace(const ApiOptions& api, const Call<ops::CreateTrace>& call) {
   RETURN_IF_ERROR(CheckTraceSubject(call.body));
-  // A strict request would be refused in other words.
-  const auto given = ops::Decode<ops::Map<ops::Any>>(call.request.body);
-  for (const auto& [name, value] : given.value_or(ops::Map<ops::Any>())) {
-    if (std::ranges::count(ops::TypeOf<ops::NewTrace>().fields, name, &ops::Field::name) == 0)
-      return Fail(400, "'" + name + "' is not known here");
-  }
   const ops::SharedTrace shared{call.body, api.traces->NewTraceId(), call.body.seconds * 1'000};
   Result<ops::StartedTrace> started = StartOwnTrace(api, shared);
   if (!started.has_value()) return started;
@@ -89,7 +82,7 @@ ops::TraceEvent TraceEventOf(const trace::Event& event, const ops::Cluster& clus
 
 Result<ops::ReadTraceOfNode::Answer> ReadOwnTrace(const ApiOptions& api,
                                                   const Call<ops::ReadTraceOfNode>& call) {
-  ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   ASSIGN_OR_RETURN(const auto cluster, api.node->Cluster());
   if (call.body.milliseconds.value_or(0) > 0) {
     const Result<ops::StartedTrace> joined = StartOwnTrace(api, call.body);
@@ -108,7 +101,7 @@ Result<ops::ReadTraceOfNode::Answer> ReadOwnTrace(const ApiOptions& api,
 }
 
 Result<ops::Trace> GetTrace(const ApiOptions& api, const Call<ops::GetTrace>& call) {
-  ASSIGN_OR_RETURN(auto after, AfterOf(call.request));
+  ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   const auto mine = ReadOwnTrace(api, {call.request, call.parameters});
   if (!mine.has_value() && mine.status() != 404) return mine.ToResponse();
   Request told = call.request;

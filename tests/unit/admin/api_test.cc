@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "broker/admin/openapi.h"
+#include "broker/base/read_file.h"
 #include "tests/support/temp_folder.h"
 #include "tests/unit/admin/fakes.h"
 
@@ -267,12 +267,12 @@ TEST_F(ApiTest, WebPagesThatSomebodyLooksAtAreRefused) {
 }
 
 TEST(OpenApiTest, TheDocumentIsGeneratedFromTheDeclarations) {
-  EXPECT_TRUE(Api::OpenApiDocument() == kOpenApi)
-      << "docs/openapi.json is stale: run the generator";
+  EXPECT_TRUE(Api::OpenApiDocument() == ReadFile(SKEIN_OPENAPI_FILE, size_t{16} << 20).value_or(""))
+      << "docs/openapi.json is stale: run broker/admin/operations/generate.sh SKEINMQD";
 }
 
 TEST_F(ApiTest, TheDocumentIsServed) {
-  EXPECT_TRUE(Send("GET", "/api/v1/openapi.json").body == kOpenApi);
+  EXPECT_TRUE(Send("GET", "/api/v1/openapi.json").body == Api::OpenApiDocument());
 }
 
 TEST_F(ApiTest, ACallerLearnsWhatItMayAsk) {
