@@ -34,7 +34,7 @@ skein_library(shard_core UNIT core
   COLD_SOURCES
     stamps/stamps.cc
     topology/connected_users.cc topology/holdings.cc topology/sys_topics.cc
-    kernel/client_log.cc kernel/diagnostics.cc kernel/heavy_users.cc kernel/tracing.cc
+    kernel/client_log.cc kernel/diagnostics.cc kernel/end_cause.cc kernel/heavy_users.cc kernel/tracing.cc
     catalog/catalog_feed.cc catalog/catalog_keeper.cc catalog/catalog_owner.cc catalog/catalog_peers.cc catalog/catalog_proposals.cc
     catalog/catalog_requests.cc catalog/stored_table.cc
     retained/anti_entropy.cc retained/comparison.cc retained/range_sender.cc retained/retained_range.cc

@@ -67,20 +67,6 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
   writer->PutText(message.topic());
 }
 
-void PutTrail(const ForwardedPublish& publish, Writer* writer) {
-  if (publish.scope.queue != shard::kNoPartition) {
-    writer->Put(kQueueFollows);
-    return writer->Put(static_cast<uint8_t>(publish.scope.queue));
-  }
-  const shard::GroupTrail* const trail = publish.trail.get();
-  if (trail == nullptr) return writer->Put(uint32_t{0});
-  writer->Put(static_cast<uint32_t>(trail->tried.size()) | (trail->concluded ? kConcluded : 0) |
-              (trail->searched.empty() ? 0 : kSearchedFollows));
-  for (const shard::ShardAddress address : trail->tried)
-    writer->Put(address.index());
-  if (!trail->searched.empty()) writer->PutSet(trail->searched);
-}
-
 struct RecordEncoder {
   std::string* const out;
   const ShardId to;
@@ -257,30 +243,6 @@ struct RecordEncoder {
     writer.PutBytes(letter.SerializeAsString());
   }
 };
-
-bool TakeGroups(Reader* reader, uint32_t partitions, ForwardedPublish* publish) {
-  constexpr uint32_t kAddresses = uint32_t{shard::kMaxNodes} * shard::kMaxShardsANode;
-  for (auto left = reader->Take<uint32_t>(); left > 0; --left) {
-    const std::string_view group = reader->TakeText();
-    if (!reader->ok() || !IsGroup(group)) return false;
-    publish->groups.emplace_back(group);
-  }
-  const auto head = reader->Take<uint32_t>();
-  if (head == 0) return reader->ok();
-  if (head == kQueueFollows) {
-    publish->scope.queue = reader->Take<uint8_t>();
-    return reader->ok() && publish->scope.queue < partitions && publish->groups.size() == 1 &&
-           publish->scope.empty();
-  }
-  publish->trail = std::make_unique<shard::GroupTrail>();
-  publish->trail->concluded = (head & kConcluded) != 0;
-  for (uint32_t left = head & ~(kConcluded | kSearchedFollows); left > 0; --left) {
-    const auto index = reader->Take<uint16_t>();
-    if (!reader->ok() || index >= kAddresses) return false;
-    publish->trail->tried.push_back(shard::ShardAddress::At(index));
-  }
-  return (head & kSearchedFollows) == 0 || reader->TakeSet(partitions, &publish->trail->searched);
-}
 
 // The rest of DecodeMessage(), from the origin on.
 [[gnu::noinline]] mqtt::MessagePtr DecodeWithOrigin(Reader* reader, mqtt::Message::Init* init,

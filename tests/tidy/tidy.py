@@ -24,6 +24,8 @@ MAX_FUNCTION_LINES = 70
 MAX_CPP_COLUMNS = 100
 MAX_TEXT_COLUMNS = 140
 MAX_MANUAL_WORDS = 28_000
+PARTS = "broker/shard/node/parts.h"
+BACKWARD_REFERENCES = 17  # from a part of the shard to one that is declared later. This number may only fall.
 
 # The folders of broker/, and those of broker/shard. Each may include itself and those before it, so none is in a cycle.
 BROKER = ("base", "mqtt", "net", "routing", "access", "session", "rules", "connectors", "shard", "server", "admin")
@@ -105,6 +107,9 @@ HOLD_DELIVERIES = below("broker/shard", ("queues", "groups", "jobs", "quotas", "
 # The last two count a publish that has no subscriber.
 COUNTS_DROPS = below("broker/shard", ("queues/delivery_ends.cc", "clients/publish_handler.cc", "clients/edge_router.cc"))
 
+KEEP_CALLBACKS = ("env", "memory_watch", "queue_budgets", "queue_reader")
+
+PART = re.compile(r"^  [\w:]+ (\w+_)[{;]", re.M)
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]')
 TEST_IMPORT = re.compile(r"^\s*(?:from (?=\S+ import )[\w.]*|import [\w., ]*)\b(test_\w+)")
 METHOD = re.compile(r"^(?![\s/#}])[^(=]*?\b((?:[A-Z]\w*::)+)~?\w+\(")
@@ -217,6 +222,33 @@ def check_drops(path, lines):
             yield number, "counts a drop: end the delivery with DeliveryEnds, which also records, traces and reports it"
 
 
+def backward_references(lines):
+    """Returns the line and both names for each use of a part in the initializer of an earlier one."""
+    text = re.sub(r"//.*", "", "\n".join(lines))
+    parts = list(PART.finditer(text))
+    ends = [each.start() for each in parts[1:]] + [len(text)]
+    return [(text.count("\n", 0, part.start()) + 1, part[1], later[1]) for index, (part, end) in enumerate(zip(parts, ends))
+            for later in parts[index + 1:] if re.search(rf"\b{later[1]}\b", text[part.end():end])]
+
+
+def check_parts(lines):
+    found = backward_references(lines)
+    if len(found) > BACKWARD_REFERENCES:
+        names = ", ".join(f"{part} to {later}" for _, part, later in found)
+        yield 1, f"{len(found)} references to later parts; allowed: {BACKWARD_REFERENCES}. Return the effect instead ({names})"
+    elif len(found) < BACKWARD_REFERENCES:
+        yield 1, f"only {len(found)} references to later parts: lower BACKWARD_REFERENCES in tidy.py"
+
+
+def check_kernel(path, lines):
+    """The kernel keeps no callback. Ports lead out of the shard, and a read of the store names its own handler."""
+    if not inside(path.as_posix(), "broker/shard/kernel") or path.stem in KEEP_CALLBACKS:
+        return
+    for number, line in enumerate(lines, 1):
+        if "std::function" in line:
+            yield number, "a callback in the kernel: note the effect, and let the subject take it"
+
+
 def check_imports(lines):
     """No Python file imports a test file."""
     for number, line in enumerate(lines, 1):
@@ -276,7 +308,10 @@ def violations(root):
         lines = (root / path).read_text(encoding="utf-8").splitlines()
         rules = [check_text(path, lines), check_built(root, path)]
         if path.suffix in CPP:
-            rules += [check_cpp_form(path, lines), check_includes(path, lines), check_functions(path, lines), check_drops(path, lines)]
+            rules += [check_cpp_form(path, lines), check_includes(path, lines), check_functions(path, lines), check_drops(path, lines),
+                      check_kernel(path, lines)]
+        if path.as_posix() == PARTS:
+            rules.append(check_parts(lines))
         if path.suffix == ".cc" and not inside(path.as_posix(), "tests"):
             rules.append(check_methods(path, lines, homes))
         if path.suffix == ".py":

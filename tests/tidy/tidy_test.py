@@ -65,6 +65,21 @@ class TidyTest(unittest.TestCase):
         self.write("docs/rules.md", "two words\n")
         self.expect("docs/*.md has 28001 words; allowed: 28000")
 
+    def test_references_to_later_parts_may_only_fall(self):
+        def write_parts(references):
+            lambdas = "".join(f"  A a{number}_{{[this] {{ last_.Run(); }}}};\n" for number in range(references))
+            self.write(tidy.PARTS, f"// Parts.\n#pragma once\n\nclass Parts {{\n{lambdas}  B last_{{&a0_}};\n}};\n")
+        write_parts(tidy.BACKWARD_REFERENCES)
+        self.expect()
+        write_parts(tidy.BACKWARD_REFERENCES + 1)
+        self.expect("a0_ to last_")
+        write_parts(tidy.BACKWARD_REFERENCES - 1)
+        self.expect("lower BACKWARD_REFERENCES")
+
+    def test_the_kernel_keeps_no_callback(self):
+        self.write("broker/shard/kernel/access.h", "// Access.\n#pragma once\n\nstd::function<void()> on_judged;\n")
+        self.expect("a callback in the kernel")
+
     def test_direction(self):
         planted = {
             "broker/mqtt/codec.cc": ["broker/session/session.h", "broker/routing/trie.h", "broker/net/x.h"],

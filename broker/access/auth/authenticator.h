@@ -116,11 +116,6 @@ inline bool HasTenantIgnored(uint64_t proof) {
 inline constexpr char kNeedsReadTenant[] =
     "the answer has a tenant, so the authenticator needs read_tenant: true";
 
-// Why a login ends if its WatchedLogin, its pre-shared key or its certificate is revoked. A
-// connection that is closed for this reason loses its will.
-inline constexpr char kLoginRevoked[] =
-    "the user, the key or the certificate is revoked, or the listener no longer accepts it";
-
 // Decision::why if no authenticator of the listener knows the client; the log adds the name.
 inline constexpr char kUnknownUser[] = "unknown user";
 

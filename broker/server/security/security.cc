@@ -21,6 +21,7 @@
 #include "broker/net/tls_transport.h"
 #include "broker/server/config/tenancy.h"
 #include "broker/server/logins/web_server.h"
+#include "broker/server/security/configured_bans.h"
 #include "broker/server/security/file_remarks.h"
 #include "broker/server/security/listener_tls.h"
 #include "broker/server/security/token_options.h"
@@ -30,32 +31,6 @@ namespace {
 
 absl::Status At(const std::string& what, const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat(what, ": ", status.message()));
-}
-
-auth::Bans::Options BanOptionsOf(const config::Config& config) {
-  auth::Bans::Options options;
-  options.flapping_connects = config.flapping_connects;
-  options.flapping_window_ms = TimeMs{config.flapping_window} * 1'000;
-  options.flapping_ban_ms = TimeMs{config.flapping_ban} * 1'000;
-  return options;
-}
-
-std::vector<auth::Ban> BansOf(const config::Config& config) {
-  std::vector<auth::Ban> bans;
-  for (const config::Ban& each : config.bans) {
-    auth::Ban ban;
-    ban.kind = !each.client_id.empty()   ? auth::BanKind::kClientId
-               : !each.user_name.empty() ? auth::BanKind::kUserName
-                                         : auth::BanKind::kAddress;
-    ban.who = each.client_id + each.user_name + each.address;
-    absl::Time until;
-    std::string error;
-    if (absl::ParseTime(absl::RFC3339_full, each.until, &until, &error))
-      ban.until = absl::ToUnixMillis(until);
-    ban.note = each.note;
-    bans.push_back(std::move(ban));
-  }
-  return bans;
 }
 
 users::AccessConfig AccessConfigOf(const config::Config& config, auth::RulesPtr rules) {

@@ -7,7 +7,7 @@
 #include "broker/mqtt/codec.h"
 #include "broker/net/tcp_options.h"
 #include "broker/shard/clients/resumption.h"
-#include "broker/shard/clients/sockets.h"
+#include "broker/shard/kernel/sockets.h"
 #include "broker/shard/topology/connected_users.h"
 
 namespace skein::shard::clients {
@@ -53,7 +53,7 @@ void Admission::Place(Arrival* arrival) {
   const bool clustered = cluster_.clustered();
   if (clustered &&
       (!connect.clean_start || session::JudgeConnect(connect, env_.limits).expiry_seconds > 0))
-    return BringToOwner(arrival, kNever);
+    return BringToOwner(arrival);
   if (!cluster_.IsOurPart(arrival->partition))
     return Leave(arrival, LocalShardOf(arrival->partition));
   if (AwaitAnswers(arrival)) return;
@@ -64,13 +64,14 @@ void Admission::Place(Arrival* arrival) {
 bool Admission::AwaitAnswers(Arrival* arrival) {
   auth::Grant& grant = arrival->login.grant;
   if (!grant.asks_about_topics) return false;
-  TimeMs until = kNever;
-  if (questions_.PrepareConnect(arrival->connection, arrival->connect, &grant)) {
-    if (!HolderHasUnreadPackets(*arrival)) return false;
-    constexpr TimeMs kPollMs = 20;
-    until = env_.now + kPollMs;
+  constexpr TimeMs kPollMs = 20;
+  if (!questions_.PrepareConnect(arrival->connection, arrival->connect, &grant)) {
+    Wait(arrival, Awaited::kTopicAnswers);
+  } else if (HolderHasUnreadPackets(*arrival)) {
+    Wait(arrival, Awaited::kHoldersPackets, env_.now + kPollMs);
+  } else {
+    return false;
   }
-  Wait(arrival, until, /*for_answers=*/true);
   return true;
 }
 
@@ -128,7 +129,7 @@ void Admission::Claim(Arrival* arrival) {
                {arrival->partition, 0, grant.client_id, grant.user_name, env_.now,
                 lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),
                 grant.any_session, false, OriginOf(*this, arrival->connection)});
-  Wait(arrival, env_.now + kClaimPatienceMs);
+  Wait(arrival, Awaited::kClaim, env_.now + kClaimPatienceMs);
 }
 
 void Admission::OnMail(ShardAddress from, const ClaimAnswer& answer) {
@@ -168,14 +169,15 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
   const PartitionId partition = arrival->partition;
   const auth::Grant& grant = arrival->login.grant;
   // A node that has given its last partition away may be gone before its heir is known here.
-  if (!cluster_.IsOwnerUp(partition) && arrival->connection.resumes) return Wait(arrival, kNever);
+  if (!cluster_.IsOwnerUp(partition) && arrival->connection.resumes)
+    return Wait(arrival, Awaited::kOwner);
   if (!cluster_.IsOwnerUp(partition))
     return Refuse(*arrival, ReasonCode::kServerUnavailable,
                   "the node that has the client's session cannot be reached");
   if (cluster_.starved().Has(partition))
     return Refuse(*arrival, ReasonCode::kServerUnavailable,
                   "the session would be on fewer nodes than cluster.min_copies");
-  if (cluster_.IsMoving(partition)) return Wait(arrival, kNever);
+  if (cluster_.IsMoving(partition)) return Wait(arrival, Awaited::kOwner);
   if (!cluster_.IsHere(partition)) return Leave(arrival, cluster_.OwnerShard(partition));
   if (arrival->connection.resumes &&
       !Resumption::Awaits(sessions_.Find(grant.client_id), arrival->login, env_.now))
@@ -185,9 +187,9 @@ void Admission::BringToOwner(Arrival* arrival, TimeMs until) {
   if (!registry_.Evict(partition, grant.client_id, grant))
     return Refuse(*arrival, ReasonCode::kClientIdentifierNotValid, kAnotherUsersSession);
   if (env_.now < until && !IsFree(partition, grant.client_id, arrival->connection))
-    return Wait(arrival, std::min(until, env_.now + kClaimPatienceMs));
+    return Wait(arrival, Awaited::kOlderConnections, std::min(until, env_.now + kClaimPatienceMs));
   if (permits_.DelaysConnect(grant.client_id, arrival->connect.clean_start))
-    return Wait(arrival, kNever);
+    return Wait(arrival, Awaited::kPermit);
   lifecycle_.Establish(arrival->connection, arrival->connect, arrival->login);
 }
 
@@ -228,7 +230,7 @@ void Admission::Leave(Arrival* arrival, ShardAddress target) {
 
 // --- waiting ---
 
-void Admission::Wait(Arrival* arrival, TimeMs until, bool for_answers) {
+void Admission::Wait(Arrival* arrival, Awaited awaited, TimeMs until) {
   Connection& connection = arrival->connection;
   if (connection.auth == nullptr) connection.auth = std::make_unique<AuthState>();
   connection.state = Connection::State::kAuthenticating;
@@ -241,12 +243,12 @@ void Admission::Wait(Arrival* arrival, TimeMs until, bool for_answers) {
   } else if (connection.timer.deadline() > env_.now + kPartitionPatienceMs) {
     wheel_.Schedule(&connection.timer, env_.now + kPartitionPatienceMs);
   }
-  waiting_.push_back({{connection.slot, connection.generation},
+  waiting_.push_back({awaited,
+                      {connection.slot, connection.generation},
                       arrival->partition,
                       until,
                       claims_.IdOf(connection),
-                      arrival->connect.clean_start,
-                      for_answers});
+                      arrival->connect.clean_start});
   next_at_ = std::min(next_at_, IsOver(waiting_.back(), connection) ? env_.now : until);
 }
 
@@ -256,17 +258,48 @@ TimeMs Admission::DeadlineOf(const Waiting& waiting, const Connection& connectio
 
 bool Admission::IsOver(const Waiting& waiting, const Connection& connection) {
   if (env_.now >= DeadlineOf(waiting, connection)) return true;
-  if (waiting.for_answers) return waiting.until == kNever && !connection.awaits_answers;
-  if (!cluster_.IsOwnerUp(waiting.partition)) return !connection.resumes;
-  if (waiting.claim != 0) return connection.auth->claim.has_value();
+  const PartitionId partition = waiting.partition;
   const auth::Grant& grant = connection.auth->login->grant;
-  if (waiting.until == kNever)
-    return !cluster_.IsMoving(waiting.partition) &&
-           !permits_.DelaysConnect(grant.client_id, waiting.clean_start);
-  // The roll call may have brought a holder since.
-  return !cluster_.IsServedHere(waiting.partition) ||
-         !registry_.Evict(waiting.partition, grant.client_id, grant) ||
-         IsFree(waiting.partition, grant.client_id, connection);
+  // Without an owner, only a client that follows its session goes on waiting.
+  const auto with_owner = [&](const auto& is_over) {
+    return cluster_.IsOwnerUp(partition) ? is_over() : !connection.resumes;
+  };
+  switch (waiting.awaited) {
+    case Awaited::kTopicAnswers:
+      return !connection.awaits_answers;
+    case Awaited::kHoldersPackets:
+      return false;
+    case Awaited::kClaim:
+      return with_owner([&] { return connection.auth->claim.has_value(); });
+    case Awaited::kOwner:
+      return with_owner([&] { return !cluster_.IsMoving(partition); });
+    case Awaited::kOlderConnections:
+      // The roll call may have brought a holder since.
+      return with_owner([&] {
+        return !cluster_.IsServedHere(partition) ||
+               !registry_.Evict(partition, grant.client_id, grant) ||
+               IsFree(partition, grant.client_id, connection);
+      });
+    case Awaited::kPermit:
+      return with_owner(
+          [&] { return !permits_.DelaysConnect(grant.client_id, waiting.clean_start); });
+  }
+  return true;
+}
+
+void Admission::Continue(Arrival* arrival, const Waiting& waiting) {
+  switch (waiting.awaited) {
+    case Awaited::kTopicAnswers:
+    case Awaited::kHoldersPackets:
+      return Place(arrival);
+    case Awaited::kClaim:
+      return FinishClaim(arrival, waiting.claim);
+    case Awaited::kOlderConnections:
+      return BringToOwner(arrival, waiting.until);
+    case Awaited::kOwner:
+    case Awaited::kPermit:
+      return BringToOwner(arrival);
+  }
 }
 
 void Admission::RunWaiting() {
@@ -275,7 +308,7 @@ void Admission::RunWaiting() {
     Connection* const connection =
         connections_.Find(waiting.connection.slot, waiting.connection.generation);
     if (connection == nullptr || !connection->open()) {
-      if (waiting.claim != 0) claims_.End(waiting.partition, waiting.claim, {});
+      if (waiting.awaited == Awaited::kClaim) claims_.End(waiting.partition, waiting.claim, {});
     } else if (!IsOver(waiting, *connection)) {
       waiting_.push_back(waiting);
       next_at_ = std::min(next_at_, DeadlineOf(waiting, *connection));
@@ -285,13 +318,7 @@ void Admission::RunWaiting() {
                       std::move(*std::exchange(connection->auth->login, nullptr)),
                       waiting.partition};
       connection->auth->pending = false;
-      if (waiting.for_answers) {
-        Place(&arrival);
-      } else if (waiting.claim != 0) {
-        FinishClaim(&arrival, waiting.claim);
-      } else {
-        BringToOwner(&arrival, waiting.until);
-      }
+      Continue(&arrival, waiting);
       backlogs_.CountStranger(*connection);
     }
   }

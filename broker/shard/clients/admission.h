@@ -66,13 +66,22 @@ class Admission final : public Module,
   TimeMs NextWake() const override { return next_at_; }
 
  private:
+  // What a CONNECT waits for.
+  enum class Awaited : uint8_t {
+    kTopicAnswers,      // acl_url, about its will and its filters
+    kHoldersPackets,    // acl_url, about the last packets of the connection that it takes over
+    kClaim,             // the owner of a transient client's id
+    kOwner,             // a node that serves its partition
+    kOlderConnections,  // the end of those with its client id
+    kPermit,            // the edge of such a connection, which still routes its publishes
+  };
   struct Waiting {
+    Awaited awaited = Awaited::kOwner;
     SlotAndGeneration connection;
     session::PartitionId partition = 0;
-    TimeMs until = kNever;  // kNever: it waits for the partition
-    ClaimId claim = 0;      // 0: it is not transient
+    TimeMs until = kNever;  // then it goes on anyway
+    ClaimId claim = 0;      // with kClaim
     bool clean_start = false;
-    bool for_answers = false;  // it waits for TopicQuestions instead
   };
   // What the steps pass on. The login has the client id.
   struct Arrival {
@@ -96,11 +105,12 @@ class Admission final : public Module,
   bool HolderHasUnreadPackets(const Arrival& arrival);
   void Claim(Arrival* arrival);
   void FinishClaim(Arrival* arrival, ClaimId claim);
-  // until: see Waiting, if it has waited before.
-  void BringToOwner(Arrival* arrival, TimeMs until);
+  // until: the end of its wait for older connections, if it has begun one.
+  void BringToOwner(Arrival* arrival, TimeMs until = kNever);
   void Leave(Arrival* arrival, ShardAddress target);
   void Refuse(const Arrival& arrival, mqtt::ReasonCode reason, const char* why);
-  void Wait(Arrival* arrival, TimeMs until, bool for_answers = false);
+  void Wait(Arrival* arrival, Awaited awaited, TimeMs until = kNever);
+  void Continue(Arrival* arrival, const Waiting& waiting);
   // Nothing else holds the client id that a new connection should wait for.
   bool IsFree(session::PartitionId partition, const std::string& client_id,
               const Connection& newcomer);

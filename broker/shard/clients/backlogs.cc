@@ -2,8 +2,6 @@
 
 namespace skein::shard::clients {
 
-using mqtt::ReasonCode;
-
 void Backlogs::AwaitRest(Connection& connection) {
   if (connection.session == kNoSession) return;  // limits.connect_timeout_ms runs
   connection.part_until = env_.now + env_.limits.packet_timeout_ms;
@@ -14,8 +12,7 @@ void Backlogs::AwaitRest(Connection& connection) {
 bool Backlogs::EndLate(Connection& connection) {
   if (connection.part_due() > env_.now) return false;
   env_.stats.Hit(LimitHit::kPacketTimeout);
-  lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
-                   "no complete packet within limits.packet_timeout_ms");
+  lifecycle_.Close(connection, EndCause::kPacketTimeout);
   return true;
 }
 
@@ -29,8 +26,7 @@ void Backlogs::Recount(Connection& connection) {
   if (bytes <= kSmallConnect || stranger_bytes_ <= env_.PartOf(env_.limits.max_handshake_bytes))
     return;
   env_.stats.Hit(LimitHit::kMaxHandshakeBytes);
-  lifecycle_.Close(connection, ReasonCode::kQuotaExceeded,
-                   "limits.max_handshake_bytes: clients that have not logged in send too much");
+  lifecycle_.Close(connection, EndCause::kHandshakeBytes);
   Forget(connection);
 }
 
@@ -58,8 +54,7 @@ void Backlogs::End(uint64_t least) {
       continue;
     const bool reads = connection.out.empty();
     env_.stats.Hit(LimitHit::kMaxClientMemory);
-    lifecycle_.Close(connection, ReasonCode::kQuotaExceeded,
-                     "limits.max_client_memory: too much waits for this client, or came from it");
+    lifecycle_.Close(connection, EndCause::kClientMemory);
     // Who has not read what came before would not read why, either.
     if (!reads) connection.state = Connection::State::kDead;
   }

@@ -52,6 +52,7 @@ void Claims::Serve(PartitionId partition, ClaimId id) {
 }
 
 void Claims::DropWill(const session::Session& session) {
+  wills_.persisted().End(session);
   const ClaimId id = session.connected() ? IdOf(connections_[session.connection]) : 0;
   if (id == 0) return;
   ClientClaim& claim = Of(session.key.partition).open.at(id).claim;

@@ -40,8 +40,8 @@ class Claims final : public Module,
   ClaimId IdOf(const Connection& connection) const { return ids_.Of(connection); }
   // The client gets its CONNACK. Unless that was granted, all who may have an older will are told.
   void Serve(session::PartitionId partition, ClaimId id);
-  // The session has lost its will. If it has a claim, the owner is told to drop its copy, which it
-  // would publish if this node failed.
+  // The transient session has lost its will. Its stored copy ends, here or at the owner of its
+  // claim, which would publish it if this node failed.
   void DropWill(const session::Session& session);
   // If LacksOwner(), an edge has served the claim, and the client's older wills are dropped here.
   void OnMail(ShardAddress from, const ClientClaim& claim);

@@ -5,7 +5,7 @@
 namespace skein::shard::clients {
 
 void ClientDrain::DisconnectAll() {
-  lifecycle_.CloseAll(mqtt::ReasonCode::kServerShuttingDown);
+  lifecycle_.CloseAll();
   for (size_t slot = 0; slot < relays_.slots(); ++slot)
     relays_.AskOwnerToDisconnect(slot, /*gently=*/false);
 }
@@ -37,7 +37,7 @@ bool ClientDrain::Disconnect(Connection& connection) {
   if (!connection.open() || connection.session == kNoSession ||
       sessions_[connection.session].recorded())
     return false;
-  dismissals_.Dismiss(connection, mqtt::ReasonCode::kServerShuttingDown, "the server stops");
+  dismissals_.Dismiss(connection, EndCause::kNodeStops);
   return true;
 }
 

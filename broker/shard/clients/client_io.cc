@@ -7,7 +7,6 @@
 
 #include "broker/mqtt/codec.h"
 #include "broker/shard/clients/event_tag.h"
-#include "broker/shard/clients/relay.h"
 
 namespace skein::shard::clients {
 namespace {
@@ -42,10 +41,7 @@ ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
       backlogs_(*backlogs),
       sockets_(*env_.ports.sockets),
       listeners_(*env_.ports.listeners),
-      read_buffer_(new char[kReadBytes]) {
-  connections_.peer = [this](const Connection& connection) { return PeerOf(connection); };
-  connections_.read_last_input = [this](Connection& connection) { ReadLastInput(connection); };
-}
+      read_buffer_(new char[kReadBytes]) {}
 
 // --- how connections come and go -----------------------------------------------------------------
 
@@ -76,10 +72,7 @@ Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, ui
     open_handshakes_[connection.slot] = entry;
     listeners_.open_handshakes().Add(entry);
   }
-  if (transport != nullptr) {
-    if (transports_.size() <= connection.slot) transports_.resize(connection.slot + 1);
-    transports_[connection.slot] = std::move(transport);
-  }
+  connections_.SetTransport(connection, std::move(transport));
   if (fd >= 0 && !sockets_.Watch(fd, TagOf(connection))) Close(connection);
   return connection;
 }
@@ -111,7 +104,7 @@ MovedConnection ClientIo::Detach(ConnectionTable::Departure* move) {
   Connection& connection = connections_[move->slot];
   MovedConnection moved;
   moved.fd = connection.fd;
-  if (TransportOf(connection) != nullptr) moved.transport = std::move(transports_[connection.slot]);
+  moved.transport = connections_.SetTransport(connection, nullptr);
   moved.listener = connection.listener;
   moved.accepted_at = env_.now;
   moved.unread = std::move(move->unread);
@@ -126,7 +119,7 @@ void ClientIo::Close(Connection& connection) {
   const int fd = connection.fd;
   if (fd >= 0) sockets_.Unwatch(fd);
   if (connection.handshaking) EndHandshake(connection);
-  if (TransportOf(connection) != nullptr) transports_[connection.slot].reset();
+  connections_.SetTransport(connection, nullptr);
   if (fd >= 0) {
     if (!connection.internal) listeners_.CountClosed(fd, connection.listener);
     sockets_.Close(fd);
@@ -135,8 +128,8 @@ void ClientIo::Close(Connection& connection) {
   Release(connection);
 }
 
-void ClientIo::OnGone(Connection& connection, EndReason why) {
-  lifecycle_.OnTransportClosed(connection, why);
+void ClientIo::OnGone(Connection& connection, EndCause cause) {
+  lifecycle_.OnTransportClosed(connection, cause);
   connections_.MarkDirty(connection);
 }
 
@@ -156,36 +149,13 @@ void ClientIo::CloseDisplaced() {
     Connection* const connection = connections_.Find(entry.slot, entry.generation);
     if (connection == nullptr || connection->state >= Connection::State::kConnecting) continue;
     env_.stats.connect_timeouts.Add();
-    lifecycle_.Close(*connection, mqtt::ReasonCode::kServerBusy,
-                     "not logged in after 10 s, and the listener is full (max_handshakes or "
-                     "max_connections)");
+    lifecycle_.Close(*connection, EndCause::kHandshakeDisplaced);
   }
 }
 
 void ClientIo::CloseIfRevoked(Connection& connection) {
   if (listeners_.Revokes(connection.listener, TransportOf(connection)))
-    lifecycle_.Close(connection, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked);
-}
-
-Peer ClientIo::PeerOf(const Connection& connection) const {
-  net::Transport* const transport = TransportOf(connection);
-  // A PROXY header may have been read since the address was cached.
-  const bool told = transport != nullptr && transport->peer() != nullptr;
-  if (told || addressed_.slot != connection.slot ||
-      addressed_.generation != connection.generation) {
-    address_ = SocketOf(connection, transport).Address();
-    addressed_ = {connection.slot, connection.generation};
-  }
-  Peer peer{address_.ToString(), address_.AddressText(), nullptr};
-  if (transport != nullptr) peer.certificate = transport->certificate();
-  if (transport != nullptr) peer.psk_identity = transport->psk_identity();
-  if (!connection.edge || transport == nullptr) return peer;
-  const auto& relay = static_cast<const RelayTransport&>(*transport);
-  peer.edge_listener = relay.listener();
-  peer.relay = relay.relay();
-  if (relay.last_routed.number == connection.traffic.messages_in)
-    peer.routed_topic = relay.last_routed.topic;
-  return peer;
+    lifecycle_.Close(connection, EndCause::kLoginRevoked);
 }
 
 // --- what clients send ---------------------------------------------------------------------------
@@ -255,18 +225,6 @@ bool ClientIo::ReadOnce(Connection& connection, net::Transport* transport, size_
   return true;
 }
 
-// During a takeover, read_buffer_ holds the CONNECT of the next connection.
-void ClientIo::ReadLastInput(Connection& connection) {
-  std::string chunk(kReadBytes, '\0');
-  for (size_t total = 0; total < kLastInputBytes;) {
-    const net::IoResult got =
-        SocketOf(connection, TransportOf(connection)).Read(chunk.data(), chunk.size());
-    if (got.status != net::IoStatus::kOk || got.bytes == 0) return;
-    connection.partial.append(chunk, 0, got.bytes);
-    total += got.bytes;
-  }
-}
-
 void ClientIo::ReadLater(Connection& connection) {
   connection.read_again = true;
   read_again_.push_back({connection.slot, connection.generation});
@@ -286,7 +244,7 @@ void ClientIo::OnReadFailed(Connection& connection, const net::IoResult& result)
   if (result.status == net::IoStatus::kError) LogTransportFailure(connection);
   const net::Transport* const transport = TransportOf(connection);
   const bool failed = transport != nullptr && !transport->failure().empty();
-  OnGone(connection, failed ? EndReason::kTransportError : EndReason::kClosed);
+  OnGone(connection, failed ? EndCause::kTransportError : EndCause::kLost);
 }
 
 // Counts and logs a client that broke the protocol of its transport.
@@ -295,7 +253,7 @@ void ClientIo::LogTransportFailure(const Connection& connection) {
   if (transport == nullptr || transport->failure().empty()) return;
   env_.stats.transport_failures.Add();
   const std::string& listener = env_.options.listeners[connection.listener].name;
-  const Peer peer = PeerOf(connection);
+  const Peer peer = connections_.peer(connection);
   if (connection.session == kNoSession) {
     diagnostics_.events.Add(env_.now, EventKind::kRefused, {}, listener, peer.name,
                             transport->failure());

@@ -17,7 +17,7 @@
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/listeners.h"
 #include "broker/shard/clients/packet_reader.h"
-#include "broker/shard/clients/sockets.h"
+#include "broker/shard/kernel/sockets.h"
 #include "broker/shard/publish/deliverer.h"
 
 namespace skein::shard::clients {
@@ -55,17 +55,16 @@ class ClientIo
   void Exchange(Connection& connection);
   void Close(Connection& connection);
   // The client is gone; the connection is closed at the end of the turn.
-  void OnGone(Connection& connection, EndReason why = EndReason::kClosed);
+  void OnGone(Connection& connection, EndCause cause = EndCause::kLost);
   // Closes this shard's handshakes that new connections on any shard have displaced.
   void CloseDisplaced();
 
   // The number of slots, for iterating over the connections in slices.
-  size_t slots() const { return transports_.size(); }
+  size_t slots() const { return connections_.transport_slots(); }
   void CloseIfRevoked(Connection& connection);
 
-  Peer PeerOf(const Connection& connection) const;
   net::Transport* TransportOf(const Connection& connection) const {
-    return connection.slot < transports_.size() ? transports_[connection.slot].get() : nullptr;
+    return connections_.TransportOf(connection);
   }
 
  private:
@@ -75,7 +74,6 @@ class ClientIo
   // True if nothing of what the client has sent would outlast its connection.
   bool OnlySubscribesWait(const Connection& connection) const;
   static constexpr size_t kReadBytes = 64 * 1024;
-  static constexpr size_t kLastInputBytes = 1024 * 1024;
 
   void Release(Connection& connection);
   // Call after output was written. Sends the session's next messages.
@@ -85,7 +83,6 @@ class ClientIo
   }
   // Returns false if nothing more can be read now.
   bool ReadOnce(Connection& connection, net::Transport* transport, size_t wanted, size_t* left);
-  void ReadLastInput(Connection& connection);
   void ReadLater(Connection& connection);
   bool Write(Connection& connection, net::Transport* transport);
   void EndHandshake(Connection& connection);
@@ -103,12 +100,8 @@ class ClientIo
   Sockets& sockets_;
   Listeners& listeners_;
   const std::unique_ptr<char[]> read_buffer_;
-  std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot; plain TCP has none
   std::vector<SlotAndGeneration> read_again_;
   std::unordered_map<ConnectionSlot, OpenHandshakes::Entry> open_handshakes_;  // this shard's
-  // A CONNECT asks for its client's address several times, and each would be a system call.
-  mutable SlotAndGeneration addressed_{UINT32_MAX, 0};
-  mutable net::PeerAddress address_;
 };
 
 }  // namespace skein::shard::clients

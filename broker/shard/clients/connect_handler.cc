@@ -49,15 +49,13 @@ ReasonCode ToldTo(const mqtt::Connect& connect, ReasonCode reason) {
 void ConnectHandler::OnFirstPacket(Connection& connection, const mqtt::Frame& frame,
                                    std::string_view bytes) {
   if (frame.type != PacketType::kConnect) {
-    return lifecycle_.Close(connection, ReasonCode::kProtocolError,
-                            "[MQTT-3.1.0-1] the first packet is not CONNECT");
+    return lifecycle_.Close(connection, EndCause::kNoConnect);
   }
   mqtt::Connect connect;
   const auto error = mqtt::DecodeConnect(frame, &connect);
   connection.version = connect.version;
   if (error.has_value() && bytes.starts_with("\x16\x03")) {  // a record of a TLS handshake
-    return lifecycle_.Close(connection, ReasonCode::kMalformedPacket,
-                            "TLS on a plain port; connect without TLS, or to a tls:// listener");
+    return lifecycle_.Close(connection, EndCause::kTlsOnPlainPort);
   }
   if (error.has_value()) return RefuseMalformed(connection, connect, *error);
   if (connect.properties.Has(PropertyId::kMaximumPacketSize)) {
@@ -138,8 +136,7 @@ void ConnectHandler::RefuseMalformed(Connection& connection, const mqtt::Connect
   if (unsupported || connect.version == ProtocolVersion::k5) {
     return lifecycle_.RefuseConnect(connection, error.code, error.rule);
   }
-  lifecycle_.Close(connection, error.code,
-                   error.rule);  // 3.x: closed without an answer [MQTT-3.1.4-1]
+  lifecycle_.Close(connection, error);  // 3.x: closed without an answer [MQTT-3.1.4-1]
 }
 
 auth::ConnectRequest ConnectHandler::MakeRequest(const Connection& connection,
@@ -219,20 +216,16 @@ void ConnectHandler::SendAuth(Connection& connection, ReasonCode reason, std::st
   std::string bytes;
   mqtt::EncodeAuth(packet, &bytes);
   if (bytes.size() <= connection.maximum_packet_size) return sender_.SendBytes(connection, bytes);
-  constexpr const char* kRule =
-      "[MQTT-3.1.2-24] AUTH does not fit the client's Maximum Packet Size";
-  if (connection.session != kNoSession)
-    return lifecycle_.Close(connection, ReasonCode::kPacketTooLarge, kRule);
-  lifecycle_.RefuseConnect(connection, ReasonCode::kPacketTooLarge, kRule);
+  const Termination end = Termination::Of(EndCause::kAuthTooLarge);
+  if (connection.session != kNoSession) return lifecycle_.Close(connection, end);
+  lifecycle_.RefuseConnect(connection, end.code, end.text);
 }
 
 void ConnectHandler::OnPacketWhileAuthenticating(Connection& connection, const mqtt::Frame& frame) {
-  if (frame.type == PacketType::kDisconnect)
-    return lifecycle_.Close(connection, ReasonCode::kSuccess, "client gave up");
+  if (frame.type == PacketType::kDisconnect) return lifecycle_.Close(connection, EndCause::kGaveUp);
   mqtt::Auth packet;
   if (frame.type != PacketType::kAuth) {
-    return lifecycle_.Close(connection, ReasonCode::kProtocolError,
-                            "[MQTT-3.1.2-30] only AUTH or DISCONNECT may follow until CONNACK");
+    return lifecycle_.Close(connection, EndCause::kPacketBeforeConnack);
   }
   if (const auto error = mqtt::DecodeAuth(frame, &packet)) {
     return lifecycle_.RefuseConnect(connection, error->code, error->rule);
@@ -251,12 +244,10 @@ void ConnectHandler::OnPacketWhileAuthenticating(Connection& connection, const m
 void ConnectHandler::OnAuth(Connection& connection, const mqtt::Frame& frame) {
   mqtt::Auth packet;
   if (const auto error = mqtt::DecodeAuth(frame, &packet))
-    return lifecycle_.Close(connection, error->code, error->rule);
+    return lifecycle_.Close(connection, *error);
   AuthState* state = connection.auth.get();
   if (state == nullptr || packet.properties.authentication_method != state->method) {
-    return lifecycle_.Close(
-        connection, ReasonCode::kProtocolError,
-        "[MQTT-4.12.1-1] re-authentication needs the authentication method of CONNECT");
+    return lifecycle_.Close(connection, EndCause::kOtherAuthMethod);
   }
   if (packet.reason == ReasonCode::kContinueAuthentication && state->reauthenticating &&
       state->exchange != nullptr && !state->pending) {
@@ -264,8 +255,7 @@ void ConnectHandler::OnAuth(Connection& connection, const mqtt::Frame& frame) {
                                                         Callback(connection)));
   }
   if (packet.reason != ReasonCode::kReAuthenticate || state->reauthenticating) {
-    return lifecycle_.Close(connection, ReasonCode::kProtocolError,
-                            "[MQTT-4.12.1-1] AUTH out of turn");
+    return lifecycle_.Close(connection, EndCause::kAuthOutOfTurn);
   }
   state->reauthenticating = true;
   const session::Session& session = sessions_[connection.session];
@@ -336,19 +326,18 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
   AuthState& state = *connection.auth;
   if (Denied(decision)) {
     NoteDenied(connection, decision.reason);
-    return lifecycle_.Close(connection, decision.reason,
-                            "[MQTT-4.12.1-2] re-authentication failed");
+    Termination end = Termination::Of(EndCause::kReauthenticationFailed);
+    end.code = decision.reason;
+    return lifecycle_.Close(connection, end);
   }
   session::Session& session = sessions_[connection.session];
   if (decision.grant.user_name != session.user_name() ||
       decision.grant.tenant != session.tenant_name()) {
     NoteDenied(connection, ReasonCode::kNotAuthorized);
-    return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
-                            "re-authentication as another user");
+    return lifecycle_.Close(connection, EndCause::kOtherUser);
   }
   if (decision.grant.asks_about_topics != session.asks_about_topics) {
-    return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
-                            "only one of the two authentications has an acl_url");
+    return lifecycle_.Close(connection, EndCause::kOtherAuthority);
   }
   auth::Grant grant = decision.grant;
   if (session.asks_about_topics) grant.answers = session.principal->answers;

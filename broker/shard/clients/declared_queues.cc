@@ -108,7 +108,8 @@ void DeclaredQueues::Provide(const DeclaredQueue& queue, PartitionId partition) 
   const std::string client_id = ClientIdOf(queue);
   Session* session = sessions_.Find(client_id);
   if (session != nullptr && session->user_name() != client_id) {
-    manager_.End(*session, "clean_start");  // an earlier release let a client have this id
+    manager_.End(*session,
+                 SessionEndCause::kCleanStart);  // an earlier release let a client have this id
     session = nullptr;
   }
   if (session == nullptr) session = &Create(client_id, partition);

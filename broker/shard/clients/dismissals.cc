@@ -12,12 +12,12 @@ bool HasLastingMessages(const session::Session& session) {
 
 }  // namespace
 
-void Dismissals::Dismiss(Connection& connection, mqtt::ReasonCode reason, const char* rule) {
+void Dismissals::Dismiss(Connection& connection, EndCause cause) {
   if (connection.state != Connection::State::kServing)
-    return lifecycle_.SendAway(connection, reason, rule);
+    return lifecycle_.SendAway(connection, cause);
   if (std::exchange(dismissed_[connection], true)) return;
   Pause(connection);
-  Waiting waiting{{connection.slot, connection.generation}, reason, rule, env_.now, env_.now};
+  Waiting waiting{{connection.slot, connection.generation}, cause, env_.now, env_.now};
   if (SendAwayIfDue(&waiting)) return;
   waiting_.push_back(waiting);
   poll_at_ = std::min(poll_at_, env_.now + kPollMs);
@@ -57,7 +57,7 @@ bool Dismissals::SendAwayIfDue(Waiting* waiting) {
   if (owes) waiting->owed_at = env_.now;
   const bool busy = owes || (AwaitsReplies(*connection) && env_.now < waiting->owed_at + kPromptMs);
   if (busy && env_.now < DeadlineOf(waiting->began)) return false;
-  lifecycle_.SendAway(*connection, waiting->reason, waiting->rule);
+  lifecycle_.SendAway(*connection, waiting->cause);
   return true;
 }
 

@@ -26,7 +26,7 @@ class Dismissals final : public Module, private Uses<Env, ConnectionTable, Sessi
       : Uses(uses), lifecycle_(*lifecycle), deliverer_(*deliverer) {}
 
   // Lifecycle::SendAway() after the wait. Repeating the call does not extend the wait.
-  void Dismiss(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+  void Dismiss(Connection& connection, EndCause cause);
   bool IsDismissed(const Connection& connection) const { return dismissed_.Of(connection); }
   // Needs a connection with a session. Does nothing if the pause would lose messages.
   void Pause(Connection& connection);
@@ -56,8 +56,7 @@ class Dismissals final : public Module, private Uses<Env, ConnectionTable, Sessi
  private:
   struct Waiting {
     SlotAndGeneration connection;
-    mqtt::ReasonCode reason;
-    const char* rule;
+    EndCause cause;
     TimeMs began;
     TimeMs owed_at;  // when the client last owed an acknowledgement
   };

@@ -43,10 +43,11 @@ bool EdgePermits::MayHavePermit(const Connection& connection) const {
           (allowed != nullptr && allowed->epoch == permissions_.epoch()));
 }
 
-void EdgePermits::Update(const Connection& connection, RelayTransport& transport) {
+void EdgePermits::Update(Connection& connection, RelayTransport& transport) {
   Publisher& publisher = publishers_[connection];
-  if (std::exchange(publisher.is_void, false) && connection.session != kNoSession)
+  if (connection.rights_changed && connection.session != kNoSession)
     Recall(sessions_[connection.session].client_id());
+  connection.rights_changed = false;
   if (!publisher.due || !IsIdle(connection, transport) || !MayHavePermit(connection)) return;
   publisher.due = false;
   const session::Session& session = sessions_[connection.session];

@@ -46,12 +46,8 @@ class EdgePermits final : public Module,
 
   // Call for each accepted PUBLISH of a relayed client. delayed: it is dispatched later.
   void OnPublish(const Connection& connection, const mqtt::Publish& publish, bool delayed);
-  // The relayed client's rights may have changed. The next Update() recalls its permit.
-  void Void(const Connection& connection) {
-    publishers_[connection].is_void = connection.traffic.messages_in > 0;
-  }
   // Call after the connection's output was posted to its edge.
-  void Update(const Connection& connection, RelayTransport& transport);
+  void Update(Connection& connection, RelayTransport& transport);
 
   // Returns true if the edge has a permit for the client, and has yet to return it.
   bool Recall(const std::string& client_id);
@@ -89,7 +85,6 @@ class EdgePermits final : public Module,
   struct Publisher {
     uint64_t qos0_topics = 0;
     bool due = false;  // its edge could have routed its last PUBLISH
-    bool is_void = false;
   };
   using Test = std::function<bool(const Permit&)>;
 

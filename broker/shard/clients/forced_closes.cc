@@ -4,12 +4,13 @@
 
 namespace skein::shard::clients {
 
-using mqtt::ReasonCode;
-
 void ForcedCloses::CloseUnwelcome() {
+  for (const SessionRef& ref : access_.TakeDroppedWills()) {
+    if (const session::Session* const session = sessions_.Find(ref)) claims_.DropWill(*session);
+  }
   for (const Access::Unwelcome& each : access_.TakeUnwelcome()) {
     Connection* connection = connections_.Find(each.client.slot, each.client.generation);
-    if (connection != nullptr) lifecycle_.Close(*connection, each.reason, each.why);
+    if (connection != nullptr) lifecycle_.Close(*connection, each.end);
   }
 }
 
@@ -18,8 +19,7 @@ void ForcedCloses::CloseUnwelcome() {
     Connection* const connection = connections_.Find(each.slot, each.generation);
     if (connection == nullptr || !connection->open()) continue;
     report_.Overflowed(sessions_[connection->session]);
-    lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
-                     "limits.max_session_memory: too many messages wait for this client");
+    lifecycle_.Close(*connection, EndCause::kSessionMemory);
   }
 }
 
@@ -35,15 +35,11 @@ void ForcedCloses::EndClosing() {
     Connection* connection = connections_.Find(refused.slot, refused.generation);
     if (connection == nullptr) continue;
     if (connection->half_delivered) {
-      lifecycle_.Close(
-          *connection, ReasonCode::kUseAnotherServer,
-          "this node is cut off, and cannot tell whether a message has reached everybody");
+      lifecycle_.Close(*connection, EndCause::kNodeCutOff);
       continue;
     }
-    lifecycle_.Close(*connection, ReasonCode::kQuotaExceeded,
-                     connection->v5()
-                         ? "a message was refused, and a bridge has to repeat it in order"
-                         : "a message was refused, and MQTT 3.x has no reason code for it");
+    lifecycle_.Close(*connection,
+                     connection->v5() ? EndCause::kRefusedBridge : EndCause::kRefusedWithoutCode);
   }
 }
 

@@ -16,11 +16,12 @@ namespace skein::shard::clients {
 class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable, SessionTable> {
  public:
   ForcedCloses(Uses uses, Access* access, publish::Promises* promises, Lifecycle* lifecycle,
-               queues::DropReport* report)
+               Claims* claims, queues::DropReport* report)
       : Uses(uses),
         access_(*access),
         promises_(*promises),
         lifecycle_(*lifecycle),
+        claims_(*claims),
         report_(*report) {}
 
   bool OnTurn() override {
@@ -35,7 +36,7 @@ class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable,
   }
 
  private:
-  // Closes clients that would no longer be admitted.
+  // Closes clients that would no longer be admitted, and ends the copies of revoked wills.
   void CloseUnwelcome();
   // Transient sessions that exceed limits.max_session_memory.
   void CloseOverflowed();
@@ -45,6 +46,7 @@ class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable,
   Access& access_;
   publish::Promises& promises_;
   Lifecycle& lifecycle_;
+  Claims& claims_;
   queues::DropReport& report_;
 };
 

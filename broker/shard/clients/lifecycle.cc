@@ -7,7 +7,6 @@
 #include "broker/access/auth/topic_answers.h"
 #include "broker/mqtt/codec.h"
 #include "broker/session/connect_rules.h"
-#include "broker/shard/clients/end_reason.h"
 #include "broker/shard/clients/last_input.h"
 #include "broker/shard/publish/origins.h"
 
@@ -27,8 +26,7 @@ size_t VersionIndex(mqtt::ProtocolVersion version) {
 
 void Lifecycle::TakeOver(Connection& connection) {
   env_.stats.takeovers.Add();
-  Close(connection, ReasonCode::kSessionTakenOver,
-        "[MQTT-3.1.4-3] another connection has this client id");
+  Close(connection, EndCause::kTakenOver);
 }
 
 Session* Lifecycle::FindOwned(std::string_view client_id) {
@@ -50,7 +48,8 @@ Session* Lifecycle::Resume(const std::string& client_id, bool clean_start, Gate*
   }
   if (session != nullptr && (clean_start || session->expires_at <= env_.ExpiryNow())) {
     const bool recorded = session->recorded();
-    manager_.End(*session, session->expires_at <= env_.ExpiryNow() ? "expired" : "clean_start");
+    manager_.End(*session, session->expires_at <= env_.ExpiryNow() ? SessionEndCause::kExpired
+                                                                   : SessionEndCause::kCleanStart);
     if (recorded) gate->lsn = journal_.last();
     session = nullptr;
   } else if (session != nullptr && session->will_due <= env_.now) {
@@ -232,9 +231,8 @@ std::optional<mqtt::Error> Lifecycle::WhyNotNow(const Connection& connection,
                                                 const auth::Grant& grant) {
   if (const auto found = access_.CheckLogin(connection, grant.client_id, grant.user_name,
                                             grant.proof, grant.watched.get()))
-    return mqtt::Error{ReasonCode::kNotAuthorized, found->why};
-  if (const auto found = access_.CheckAccount(connection, grant))
-    return mqtt::Error{found->reason, found->why};
+    return mqtt::Error{ReasonCode::kNotAuthorized, found->text};
+  if (const auto found = access_.CheckAccount(grant)) return mqtt::Error{found->code, found->text};
   if (auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) return error;
   if (grant.tenant.empty() || connection.resumes) return std::nullopt;
   return env_.tenants.JudgeRoom(grant, sessions_.Find(grant.client_id));
@@ -285,8 +283,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   std::string bytes;
   mqtt::EncodeConnack(packet, connect.version, &bytes);
   if (bytes.size() > connection.maximum_packet_size) {
-    Close(connection, ReasonCode::kPacketTooLarge,
-          "[MQTT-3.1.2-24] CONNACK does not fit the client's Maximum Packet Size");
+    Close(connection, EndCause::kConnackTooLarge);
     return true;
   }
   connection.connected_at = env_.now;
@@ -345,7 +342,8 @@ void Lifecycle::RefuseConnect(Connection& connection, ReasonCode reason, const c
                               std::string_view client_id, std::string_view user_name,
                               ReasonCode told) {
   // Its client expects no CONNACK.
-  if (connection.resumes) return Close(connection, ReasonCode::kUseAnotherServer, rule);
+  if (connection.resumes)
+    return Close(connection, Termination::Of(EndCause::kResumptionRefused, rule));
   history_.NoteRefusal(connection, reason, rule, client_id, user_name);
   mqtt::Connack packet;
   packet.reason = told;
@@ -377,15 +375,13 @@ void Lifecycle::Linger(Connection& connection) {
   connections_.MarkDirty(connection);
 }
 
-void Lifecycle::TellEnd(Connection& connection, ReasonCode reason, const char* rule) {
-  history_.NoteRefusal(connection, reason, rule);
+void Lifecycle::TellEnd(Connection& connection, const Termination& end) {
+  history_.NoteRefusal(connection, end.code, end.text);
   if (connection.v5() && (connection.state == Connection::State::kServing || connection.resumes)) {
     mqtt::Disconnect packet;
-    packet.reason = reason;
+    packet.reason = end.code;
     if (connection.problem_information) {
-      const std::string_view text = rule;
-      packet.properties.reason_string =
-          text.starts_with("[MQTT-") ? text : mqtt::ReasonCodeName(reason);
+      packet.properties.reason_string = end.ReasonString();
       packet.properties.Mark(PropertyId::kReasonString);
     }
     std::string bytes;
@@ -394,12 +390,12 @@ void Lifecycle::TellEnd(Connection& connection, ReasonCode reason, const char* r
   }
 }
 
-void Lifecycle::SendAway(Connection& connection, ReasonCode reason, const char* rule) {
+void Lifecycle::SendAway(Connection& connection, EndCause cause) {
   if (!connection.open()) return;
   if (connection.state != Connection::State::kServing ||
       sessions_[connection.session].will == nullptr)
-    return Close(connection, reason, rule);
-  TellEnd(connection, reason, rule);
+    return Close(connection, cause);
+  TellEnd(connection, Termination::Of(cause));
   connection.state = Connection::State::kSentAway;
   wheel_.Schedule(&connection.timer, env_.now + kCrossingMs);
   connections_.MarkDirty(connection);
@@ -409,19 +405,18 @@ bool Lifecycle::HasWithdrawnWill(Connection& connection) {
   if (!connection.read_paused || connection.session == kNoSession ||
       sessions_[connection.session].will == nullptr)
     return false;
-  connections_.read_last_input(connection);
+  connections_.ReadLastInput(connection);
   return HasNormalDisconnect(std::exchange(connection.partial, {}), connection.version);
 }
 
-void Lifecycle::Close(Connection& connection, ReasonCode reason, const char* rule) {
+void Lifecycle::Close(Connection& connection, const Termination& end) {
   if (!connection.heard()) return;
-  if (connection.open()) TellEnd(connection, reason, rule);
+  if (connection.open()) TellEnd(connection, end);
   const SessionSlot slot = connection.session;
-  const bool want_will = rule != auth::kLoginRevoked && rule != auth::kNeedsReadTenant &&
-                         !HasWithdrawnWill(connection);
+  const bool want_will = end.will == Termination::Will::kDue && !HasWithdrawnWill(connection);
   const bool returns =
-      connection.state == Connection::State::kSentAway && reason == ReasonCode::kSessionTakenOver;
-  Detach(connection, returns ? EndReason::kDraining : EndReasonOf(reason, rule), want_will, rule);
+      connection.state == Connection::State::kSentAway && end.cause == EndCause::kTakenOver;
+  Detach(connection, returns ? EndReason::kDraining : end.label, want_will, end.text);
   Linger(connection);
   if (slot != kNoSession) manager_.GoOffline(sessions_[slot], want_will);
 }
@@ -431,17 +426,17 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
   if (packet.properties.Has(PropertyId::kSessionExpiryInterval)) {
     const uint32_t wanted = packet.properties.session_expiry_interval;
     if (mqtt::IsError(session::JudgeDisconnectExpiry(session.expiry_seconds, wanted))) {
-      return Close(connection, ReasonCode::kProtocolError,
-                   "[MQTT-3.1.2-23] the session expiry interval was 0 and cannot be raised");
+      return Close(connection, EndCause::kExpiryRaised);
     }
     session.expiry_seconds = std::min(wanted, env_.limits.max_session_expiry);
   }
-  const bool want_will = packet.reason != ReasonCode::kSuccess;
-  history_.NoteLeft(connection, session, /*orderly=*/true,
-                    want_will ? "DISCONNECT with a will" : "DISCONNECT");
+  const Termination end =
+      Termination::Of(packet.reason == ReasonCode::kSuccess ? EndCause::kDisconnect
+                                                            : EndCause::kDisconnectWithWill);
+  const bool want_will = end.will == Termination::Will::kDue;
+  history_.NoteLeft(connection, session, /*orderly=*/true, end.text);
   env_.Log(LogLevel::kDebug, "client.disconnected", {{"client_id", session.client_id()}});
-  Detach(connection, EndReason::kClient, want_will,
-         want_will ? mqtt::ReasonCodeName(packet.reason) : "");
+  Detach(connection, end.label, want_will, want_will ? mqtt::ReasonCodeName(packet.reason) : "");
   Linger(connection);
   const bool recorded = session.recorded() || wills_.persisted().IsPersisted(session);
   manager_.GoOffline(session, want_will);
@@ -452,20 +447,22 @@ void Lifecycle::OnDisconnect(Connection& connection, const mqtt::Disconnect& pac
   connections_.closing.push_back({connection.slot, connection.generation});
 }
 
-void Lifecycle::OnTransportClosed(Connection& connection, EndReason why) {
+void Lifecycle::OnTransportClosed(Connection& connection, EndCause cause) {
+  const Termination end = Termination::Of(cause);
   const SessionSlot slot = connection.heard() ? connection.session : kNoSession;
-  if (connection.state == Connection::State::kSentAway) why = EndReason::kDraining;
+  const EndReason why =
+      connection.state == Connection::State::kSentAway ? EndReason::kDraining : end.label;
   const bool want_will = slot != kNoSession && !HasWithdrawnWill(connection);
   if (slot != kNoSession) Detach(connection, why, want_will);
   connection.state = Connection::State::kDead;
   connection.session = kNoSession;
   if (slot == kNoSession) return;
-  history_.NoteLeft(connection, sessions_[slot], /*orderly=*/false, "the network connection ended");
+  history_.NoteLeft(connection, sessions_[slot], /*orderly=*/false, end.text);
   env_.Log(LogLevel::kDebug, "client.lost", {{"client_id", sessions_[slot].client_id()}});
   manager_.GoOffline(sessions_[slot], want_will);
 }
 
-void Lifecycle::CloseAll(ReasonCode reason) {
+void Lifecycle::CloseAll() {
   connections_.draining = true;
   for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
     Connection& connection = connections_[slot];
@@ -473,7 +470,7 @@ void Lifecycle::CloseAll(ReasonCode reason) {
     if (connection.session == kNoSession && !connection.resumes) {
       Linger(connection);
     } else {
-      Close(connection, reason, "the server stops");
+      Close(connection, EndCause::kNodeStops);
     }
   }
 }
@@ -481,18 +478,17 @@ void Lifecycle::CloseAll(ReasonCode reason) {
 void Lifecycle::Evict(Session& session) {
   const SessionRef ref{session.slot(), session.token()};
   if (session.connected()) {
-    Close(connections_[session.connection], ReasonCode::kQuotaExceeded,
-          "limits.max_total_queued_bytes: too many messages are not acknowledged");
+    Close(connections_[session.connection], EndCause::kEvicted);
   }
-  if (Session* const offline = sessions_.Find(ref)) manager_.End(*offline, "quota");
+  if (Session* const offline = sessions_.Find(ref))
+    manager_.End(*offline, SessionEndCause::kEvicted);
 }
 
 void Lifecycle::Discard(Session& session) {
   if (session.connected()) {
     session.will.reset();
     const bool durable = session.durable();
-    Close(connections_[session.connection], ReasonCode::kUseAnotherServer,
-          "the session has moved to another node");
+    Close(connections_[session.connection], EndCause::kSessionMoved);
     if (!durable) return;  // it has ended with its connection, and is freed
   }
   manager_.Forget(session);

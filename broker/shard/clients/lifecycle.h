@@ -86,21 +86,25 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
                      std::string_view client_id, std::string_view user_name, mqtt::ReasonCode told);
 
   // Ends a connection by the server: DISCONNECT with the reason where the version has it, then the
-  // will, then close. The client is told the rule where that is a statement of the standard.
-  void Close(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+  // will, then close.
+  void Close(Connection& connection, const Termination& end);
+  void Close(Connection& connection, EndCause cause) { Close(connection, Termination::Of(cause)); }
+  void Close(Connection& connection, const mqtt::Error& error) {
+    Close(connection, Termination::Of(error));
+  }
 
   // Close() by plan. A connection with a will keeps its session until the client has closed, for
   // kCrossingMs at most: a DISCONNECT that crosses ours withdraws the will.
-  void SendAway(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+  void SendAway(Connection& connection, EndCause cause);
 
   // The client's DISCONNECT. expiry: the new Session Expiry Interval or nothing.
   void OnDisconnect(Connection& connection, const mqtt::Disconnect& packet);
 
   // The network connection is gone.
-  void OnTransportClosed(Connection& connection, EndReason why = EndReason::kClosed);
+  void OnTransportClosed(Connection& connection, EndCause cause = EndCause::kLost);
 
   // Ends every connection, for shutdown.
-  void CloseAll(mqtt::ReasonCode reason);
+  void CloseAll();
 
   // Ends the connection of a session that has gone to another node with its partition, if it has
   // one, and forgets the session.
@@ -133,7 +137,7 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   // Returns true if a connection with a will has a DISCONNECT 0x00 behind packets that wait. Call
   // it only as the connection ends, since it drops the input.
   bool HasWithdrawnWill(Connection& connection);
-  void TellEnd(Connection& connection, mqtt::ReasonCode reason, const char* rule);
+  void TellEnd(Connection& connection, const Termination& end);
   // Null: the client has been refused.
   session::Session* Create(Connection& connection, const auth::Grant& grant,
                            const session::ConnectGrant& terms);

@@ -38,8 +38,7 @@ void PacketHandler::Handle(Connection& connection, const mqtt::Frame& frame) {
 }
 
 void PacketHandler::AckMismatch(Connection& connection) {
-  lifecycle_.Close(connection, ReasonCode::kProtocolError,
-                   "[MQTT-4.3.3-1] acknowledgement of another kind than awaited");
+  lifecycle_.Close(connection, EndCause::kWrongAck);
 }
 
 void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {

@@ -46,7 +46,7 @@ class PacketHandler : private Uses<Env, SessionTable> {
   void AckMismatch(Connection& connection);
   void OnDisconnect(Connection& connection, const mqtt::Frame& frame);
   void Refuse(Connection& connection, const mqtt::Error& error) {
-    lifecycle_.Close(connection, error.code, error.rule);
+    lifecycle_.Close(connection, error);
   }
 
   publish::Sender& sender_;

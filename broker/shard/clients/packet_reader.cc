@@ -102,8 +102,7 @@ size_t PacketReader::Process(Connection& connection, std::string_view bytes) {
 
 void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t size,
                                bool stranger) {
-  if (error.code != ReasonCode::kPacketTooLarge)
-    return lifecycle_.Close(connection, error.code, error.rule);
+  if (error.code != ReasonCode::kPacketTooLarge) return lifecycle_.Close(connection, error);
   env_.stats.Hit(stranger ? LimitHit::kMaxConnectBytes : LimitHit::kMaxPacketSize);
   const Limits& limits = env_.limits;
   const bool connect = stranger && limits.max_connect_bytes < limits.max_packet_size;
@@ -111,7 +110,7 @@ void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t
       std::string(error.rule) + ": " + std::to_string(size) + " bytes; " +
       (connect ? "limits.max_connect_bytes is " : "limits.max_packet_size is ") +
       std::to_string(connect ? limits.max_connect_bytes : limits.max_packet_size);
-  lifecycle_.Close(connection, error.code, rule.c_str());
+  lifecycle_.Close(connection, mqtt::Error{error.code, rule.c_str()});
 }
 
 [[gnu::noinline]] bool PacketReader::HandleOrWait(Connection& connection, const mqtt::Frame& frame,
@@ -124,8 +123,7 @@ void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t
   if (verdict == Verdict::kWait) return false;
   HandleFrame(connection, frame, bytes);
   if (verdict == Verdict::kTooFast && connection.heard()) {
-    lifecycle_.Close(connection, ReasonCode::kMessageRateTooHigh,
-                     "over the listener's publish_rate for longer than publish_patience");
+    lifecycle_.Close(connection, EndCause::kPublishRate);
   }
   return true;
 }

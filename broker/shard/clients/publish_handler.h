@@ -91,7 +91,7 @@ class PublishHandler final : public Module,
   void Release(Delayed delayed);
   void RefuseDelayedOf(uint64_t publisher);
   void Refuse(Connection& connection, const mqtt::Error& error) {
-    lifecycle_.Close(connection, error.code, error.rule);
+    lifecycle_.Close(connection, error);
   }
   void RefusePublish(Connection& connection, mqtt::ReasonCode reason, const char* rule);
   void RefuseCostly(Connection& connection, session::Session& session);

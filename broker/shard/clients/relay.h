@@ -23,6 +23,7 @@
 #include "broker/base/ring.h"
 #include "broker/mqtt/packet_ends.h"
 #include "broker/net/transport.h"
+#include "broker/shard/kernel/connection_table.h"
 #include "broker/shard/topology/mail.h"
 
 namespace skein::shard::clients {
@@ -201,18 +202,18 @@ struct Relay {
 };
 
 // At the owner. The descriptor of its connection is -1.
-class RelayTransport final : public net::Transport {
+class RelayTransport final : public RelayedTransport {
  public:
   RelayTransport(RelayOpen* open, ShardAddress edge,
                  std::shared_ptr<RelayRoom> room = std::make_shared<RelayRoom>())
       : room_(std::move(room)),
-        relay_(open->relay),
         edge_(edge),
         peer_(open->peer),
-        listener_(std::move(open->listener)),
         certificate_(std::move(open->certificate)),
         window_(std::max<uint64_t>(kRelayLoginWindow, open->unread.size())),
         received_(open->unread.size()) {
+    relay_id = open->relay;
+    edge_listener = std::move(open->listener);
     in_.Append(open->unread);
   }
   ~RelayTransport() override { SetCredit(kRelayWindow); }
@@ -246,12 +247,11 @@ class RelayTransport final : public net::Transport {
   bool BeginWait() { return std::exchange(starved_, false) && !std::exchange(waiting_, true); }
   void EndWait() { waiting_ = false; }
 
-  uint64_t relay() const { return relay_; }
+  uint64_t relay() const { return relay_id; }
   uint64_t received() const { return received_; }
   uint64_t window() const { return window_; }
   std::string_view unread() { return {in_.data(), in_.size()}; }
   ShardAddress edge() const { return edge_; }
-  const std::string& listener() const { return listener_; }  // its name at the edge
 
   net::IoResult Read(char* buffer, size_t size) override {
     const size_t bytes = std::min(size, in_.size());
@@ -290,11 +290,6 @@ class RelayTransport final : public net::Transport {
   const CertificateIdentity* certificate() const override { return certificate_.get(); }
   std::string_view failure() const override { return {}; }
 
-  struct {
-    std::string topic;
-    uint64_t number = 0;  // among the connection's messages
-  } last_routed;
-
  private:
   uint64_t BeyondStep() const { return std::max(kRelayWindow - credit_, kRelayStep) - kRelayStep; }
   void SetCredit(uint64_t credit) {
@@ -304,10 +299,8 @@ class RelayTransport final : public net::Transport {
   }
 
   const std::shared_ptr<RelayRoom> room_;
-  const uint64_t relay_;
   const ShardAddress edge_;
   const net::PeerAddress peer_;
-  const std::string listener_;
   const std::unique_ptr<CertificateIdentity> certificate_;
   uint64_t window_;  // bytes that may be in flight from the client
   uint64_t received_;

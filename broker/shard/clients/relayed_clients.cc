@@ -112,14 +112,12 @@ void RelayedClients::OnEnd(ShardAddress from, const RelayEnd& end) {
   const bool follows =
       connection->resumes && connection->session == kNoSession && connection->open();
   if (end.revoked) {
-    lifecycle_.Close(*connection, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked);
+    lifecycle_.Close(*connection, EndCause::kLoginRevoked);
   } else if (!end.gone) {
     // The edge repeats its request until the connection has reached its session.
     if (follows) return;
-    constexpr auto kReason = mqtt::ReasonCode::kServerShuttingDown;
-    if (end.complete)
-      return dismissals_.Dismiss(*connection, kReason, "the client's node drains or rebalances");
-    lifecycle_.SendAway(*connection, kReason, "the client's node stops");
+    if (end.complete) return dismissals_.Dismiss(*connection, EndCause::kEdgeDrains);
+    lifecycle_.SendAway(*connection, EndCause::kEdgeStops);
   } else if (follows || connection->state == Connection::State::kSentAway || end.complete ||
              connection->awaits_answers) {
     TransportOf(*connection).EndInput();
@@ -137,8 +135,9 @@ void RelayedClients::OnTraffic(ShardAddress from, const RelayTraffic& traffic) {
   connection->traffic.messages_in += traffic.messages_in;
   connection->traffic.bytes_in += traffic.bytes_in;
   connection->traffic.bytes_out += traffic.bytes_out;
-  if (!traffic.last_topic.empty())
-    TransportOf(*connection).last_routed = {traffic.last_topic, connection->traffic.messages_in};
+  if (traffic.last_topic.empty()) return;
+  TransportOf(*connection).routed_topic = traffic.last_topic;
+  TransportOf(*connection).routed_number = connection->traffic.messages_in;
 }
 
 void RelayedClients::EndOf(NodeNumber node) {

@@ -15,9 +15,9 @@
 #include "broker/shard/clients/edge_router.h"
 #include "broker/shard/clients/listeners.h"
 #include "broker/shard/clients/relay.h"
-#include "broker/shard/clients/sockets.h"
 #include "broker/shard/clients/will_logins.h"
 #include "broker/shard/kernel/services.h"
+#include "broker/shard/kernel/sockets.h"
 
 namespace skein::shard::clients {
 

@@ -51,7 +51,7 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
   session.connection = Session::kOffline;
   if (!want_will && session.will != nullptr)
     wills_.logins().OnWillEnd(*std::exchange(session.will, nullptr));
-  if (!session.durable()) return End(session, {});
+  if (!session.durable()) return End(session, SessionEndCause::kWithConnection);
   retained::NoteUnloaded(session);
   NoteIfCutOff(session);
   stored_.Unload(&session);
@@ -93,7 +93,7 @@ void SessionManager::OnTimer(Session& session) {
   if (!cluster_.Serves(session.key)) return wheel_.Schedule(&session.timer(), env_.now + kPauseMs);
   if (session.expires_at <= env_.ExpiryNow()) {
     env_.stats.sessions_expired.Add();
-    return End(session, "expired");
+    return End(session, SessionEndCause::kExpired);
   }
   if (session.will_due <= env_.now) wills_.Publish(&session);
   constexpr TimeMs kDisputePauseMs = 10'000;  // see Env::trusts_clock
@@ -106,8 +106,9 @@ void SessionManager::StartTimer(Session& session) {
   if (session.NextDeadline() != kNever) wheel_.Schedule(&session.timer(), session.NextDeadline());
 }
 
-void SessionManager::End(Session& session, std::string_view why) {
-  if (session.durable()) presence_.Ended(session, why);
+void SessionManager::End(Session& session, SessionEndCause cause) {
+  const SessionEnd end = SessionEnd::Of(cause);
+  if (session.durable()) presence_.Ended(session, end.label);
   if (!session.last_seen.empty() && session.of_client()) {
     diagnostics_.departed.Add(
         {session.client_id(), std::string(session.user_name()), std::move(session.last_seen)});
@@ -115,7 +116,7 @@ void SessionManager::End(Session& session, std::string_view why) {
   wills_.Publish(&session);
   DropSubscriptions(session);
   queues::Fate fate = queues::Fate::Dropped(DropReason::kSessionEnded);
-  fate.is_problem = (why == "expired" || why == "clean_start") && session.durable();
+  fate.is_problem = end.is_problem && session.durable();
   const bool outlived = ended_.TakeOver(&session, fate.is_problem);
   const uint64_t lost = stored_.Forget(&session);
   const std::string text =

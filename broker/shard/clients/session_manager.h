@@ -42,8 +42,8 @@ class SessionManager final : public Module,
   // The connection is over. A transient session ends with it.
   // Its will is due no sooner than `will_waits_until`.
   void GoOffline(session::Session& session, bool want_will, TimeMs will_waits_until = 0);
-  // Without a connection: what it had is gone, its will is published. why: for Presence.
-  void End(session::Session& session, std::string_view why);
+  // Without a connection: what it had is gone, its will is published.
+  void End(session::Session& session, SessionEndCause cause);
   // The session has gone to another node with its partition, or its partition is lost: nothing of
   // it is left here, and nobody hears of it.
   void Forget(session::Session& session);

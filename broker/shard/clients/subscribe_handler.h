@@ -86,7 +86,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   void TraceSubscribe(const session::Session& session, const mqtt::SubscribeEntry& entry,
                       mqtt::ReasonCode reason);
   void Refuse(Connection& connection, const mqtt::Error& error) {
-    lifecycle_.Close(connection, error.code, error.rule);
+    lifecycle_.Close(connection, error);
   }
 
   Access& access_;

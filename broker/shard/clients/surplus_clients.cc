@@ -47,8 +47,7 @@ void SurplusClients::Disconnect(size_t slot) {
   if (pass_ == Pass::kRelayed) {
     relays_.AskOwnerToDisconnect(slot, /*gently=*/true);
   } else {
-    dismissals_.Dismiss(connections_[static_cast<ConnectionSlot>(slot)],
-                        mqtt::ReasonCode::kUseAnotherServer, "connections are rebalanced");
+    dismissals_.Dismiss(connections_[static_cast<ConnectionSlot>(slot)], EndCause::kRebalanced);
   }
 }
 

@@ -6,8 +6,6 @@
 
 namespace skein::shard::clients {
 
-using mqtt::ReasonCode;
-
 void Timers::OnTimer(const TimerEntry& entry) {
   Due due{entry.kind(), {}, {}};
   if (entry.kind() == Connection::kTimerKind) {
@@ -41,23 +39,21 @@ void Timers::OnConnectionTimer(Connection& connection) {
       env_.stats.connect_timeouts.Add();
       if (connection.awaits_answers) {
         const auth::Grant& grant = connection.auth->login->grant;
-        return lifecycle_.RefuseConnect(connection, ReasonCode::kServerBusy, kNoAnswerAboutTopic,
-                                        grant.client_id, grant.user_name);
+        const Termination end = Termination::Of(EndCause::kNoAnswerAboutTopic);
+        return lifecycle_.RefuseConnect(connection, end.code, end.text, grant.client_id,
+                                        grant.user_name);
       }
       if (connection.auth != nullptr && connection.auth->login != nullptr) {
-        return lifecycle_.Close(connection, ReasonCode::kServerBusy,
-                                "no node served the client's session in time");
+        return lifecycle_.Close(connection, EndCause::kNoOwnerInTime);
       }
       env_.stats.Hit(LimitHit::kConnectTimeout);
-      return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
-                              "no complete CONNECT within limits.connect_timeout_ms");
+      return lifecycle_.Close(connection, EndCause::kConnectTimeout);
     case Connection::State::kConnecting:
     case Connection::State::kServing: {
       if (backlogs_.EndLate(connection)) return;
       lifecycle_.logins().Renew(connection);
       if (lifecycle_.logins().Of(connection).expires_at <= env_.WallNow()) {
-        return lifecycle_.Close(connection, ReasonCode::kNotAuthorized,
-                                "the credentials have expired");
+        return lifecycle_.Close(connection, EndCause::kCredentialsExpired);
       }
       if (connection.keep_alive == 0) return lifecycle_.ScheduleTimer(connection);
       TimeMs next = connection.last_activity + connection.keep_alive * TimeMs{1500};
@@ -67,12 +63,10 @@ void Timers::OnConnectionTimer(Connection& connection) {
         return wheel_.Schedule(&connection.timer, next);
       }
       env_.stats.keep_alive_timeouts.Add();
-      return lifecycle_.Close(connection, ReasonCode::kKeepAliveTimeout,
-                              "[MQTT-3.1.2-22] silent for 1.5 times the keep alive");
+      return lifecycle_.Close(connection, EndCause::kKeepAlive);
     }
     case Connection::State::kSentAway:
-      return lifecycle_.Close(connection, ReasonCode::kUseAnotherServer,
-                              "its session moves, or its node stops");
+      return lifecycle_.Close(connection, EndCause::kSentAway);
     case Connection::State::kLingering:
       connection.state = Connection::State::kDead;
       return connections_.MarkDirty(connection);

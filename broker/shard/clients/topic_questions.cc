@@ -169,9 +169,9 @@ void TopicQuestions::OnReply(const AnsweredTopic& answered) {
       connection->output_held && answered.question.action == TopicQuestion::Action::kSubscribe;
   if (outcome == TopicAnswers::Outcome::kFailed ||
       (messages_wait && answered.reply.answer == auth::TopicAnswer::kNone)) {
-    constexpr auto kReason = mqtt::ReasonCode::kServerBusy;
-    if (session != nullptr) return lifecycle_.Close(*connection, kReason, kNoAnswerAboutTopic);
-    return lifecycle_.RefuseConnect(*connection, kReason, kNoAnswerAboutTopic, client->client_id,
+    const Termination end = Termination::Of(EndCause::kNoAnswerAboutTopic);
+    if (session != nullptr) return lifecycle_.Close(*connection, end);
+    return lifecycle_.RefuseConnect(*connection, end.code, end.text, client->client_id,
                                     client->user_name);
   }
   if (waited && !answers->waiting()) unfinished_.Remove(*client);
@@ -214,9 +214,12 @@ void TopicQuestions::OnReplyAboutWill(const AnsweredTopic& answered,
 
 // --- renewals ---
 
-void TopicQuestions::OnDelivery(const session::Session& session) {
-  if (session.connected() && session.principal->answers->AreFiltersDue(env_.now))
-    RenewStanding(session);
+void TopicQuestions::RenewUnanswered() {
+  for (const SessionSlot slot : std::exchange(access_.unanswered(), {})) {
+    const session::Session* const session = sessions_.At(slot);
+    if (session == nullptr || !session->asks_about_topics) continue;
+    session->connected() ? RenewStanding(*session) : AskAboutDelayedWill(*session);
+  }
 }
 
 void TopicQuestions::RenewStanding(const session::Session& session) {
@@ -231,16 +234,6 @@ void TopicQuestions::AskAboutDelayedWill(const session::Session& session) {
   const std::vector<TopicQuestion> standing = permissions_.StandingQuestionsOf(session);
   client.answers->RenewStanding(std::span(standing).last(1), env_.now);
   Send(nullptr, &session, client);
-}
-
-void TopicQuestions::OnDemoted(session::Session& session) {
-  TopicAnswers& answers = *session.principal->answers;
-  answers.KeepOnly({});  // they are from before its promotion
-  answers.Outdate();
-  session.demoted = !session.subscriptions.empty();
-  if (!session.connected()) return AskAboutDelayedWill(session);
-  connections_[session.connection].output_held = session.demoted;
-  RenewStanding(session);
 }
 
 bool TopicQuestions::Concerns(const auth::TopicRecheck& order,

@@ -20,9 +20,6 @@
 
 namespace skein::shard::clients {
 
-inline constexpr char kNoAnswerAboutTopic[] =
-    "the authenticator's acl_url has not answered about a topic";
-
 class TopicQuestions final : public Module,
                              private Uses<Env, ConnectionTable, SessionTable, Permissions> {
  public:
@@ -42,18 +39,17 @@ class TopicQuestions final : public Module,
   // bytes: all that has been read, from the frame on.
   bool Prepare(Connection& connection, const mqtt::Frame& frame, std::string_view bytes);
 
-  // A message is about to go to the session. It changes nothing that a delivery uses.
-  void OnDelivery(const session::Session& session);
   // Asks about the filters and the will of a connected session, if their answer is expired or
   // missing.
   void RenewStanding(const session::Session& session);
-  // Nobody has asked about a superuser. So its messages wait unjudged, until each of its filters
-  // has an answer or the client has reconnected.
-  void OnDemoted(session::Session& session);
   void OnReply(const AnsweredTopic& answered);
   void Recheck(auth::TopicRecheck order);
 
-  bool OnTurn() override { return !walks_.empty() && WalkSome(); }
+  bool OnTurn() override {
+    if (!access_.unanswered().empty()) RenewUnanswered();
+    return !walks_.empty() && WalkSome();
+  }
+  TimeMs NextWake() const override { return access_.unanswered().empty() ? kNever : env_.now; }
 
  private:
   // The progress of a recheck.
@@ -75,6 +71,7 @@ class TopicQuestions final : public Module,
   void OnReplyAboutWill(const AnsweredTopic& answered, auth::TopicAnswers::Outcome outcome);
   void OnReplyAboutFilter(Connection& connection, session::Session& session,
                           auth::TopicAnswers::Outcome outcome);
+  void RenewUnanswered();
   void AskAboutDelayedWill(const session::Session& session);
   // For a session from the store: returns its client as its last connection shows it, without
   // answers. Returns null if it has no will about which an authority is known to be asked.

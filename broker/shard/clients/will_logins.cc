@@ -66,7 +66,7 @@ void WillLogins::OnMail(ShardAddress from, const WillRevoked& revoked) {
   session::Session* const session = sessions_.Find(revoked.will.client_id);
   if (session != nullptr && session->will != nullptr &&
       session->will->message->received_at() == revoked.will.given_at)
-    access_.DropWillFor(*session, auth::kLoginRevoked);
+    access_.DropWillFor(*session, Termination::Of(EndCause::kLoginRevoked).text);
   mail_.Post(from, WillWatch{revoked.will.login});
 }
 

@@ -6,17 +6,11 @@
 #include "broker/shard/publish/payload_checks.h"
 
 namespace skein::shard::inspect {
-namespace {
-
-constexpr const char* kWhy = "an operator has ended the connection";
-
-}  // namespace
 
 OperatorDesk::Result OperatorDesk::Kick(std::string_view client_id) {
   const session::Session* const session = sessions_.Find(client_id);
   if (session == nullptr || !session->connected()) return Result::kUnknown;
-  lifecycle_.Close(connections_[session->connection], mqtt::ReasonCode::kAdministrativeAction,
-                   kWhy);
+  lifecycle_.Close(connections_[session->connection], EndCause::kKicked);
   return Result::kDone;
 }
 
@@ -35,7 +29,7 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
   Kick(client_id);
   session = sessions_.Find(client_id);  // a transient one has ended with its connection
   ordered_.Purge(client_id, [&] {
-    if (session != nullptr) manager_.End(*session, "deleted");
+    if (session != nullptr) manager_.End(*session, SessionEndCause::kDeleted);
     if (session::IsQueueId(client_id)) declared_.Provide(partition);
   });
   *lsn = journal_.last();

@@ -35,8 +35,7 @@ void AckDeadlines::Scan() {
       env_.Log(LogLevel::kWarn, "queue.ack_deadline",
                {{"client_id", worker->client_id()}, {"queue", queue->name}});
     }
-    close_(connections_[worker->connection], mqtt::ReasonCode::kQuotaExceeded,
-           "a job was not acknowledged within its queue's ack_deadline");
+    close_(connections_[worker->connection], EndCause::kAckDeadline);
   }
   running_ = std::move(running);
 }

@@ -22,7 +22,7 @@ class AckDeadlines : private Uses<Env, ConnectionTable, SessionTable, Subscripti
   static constexpr TimeMs kScanMs = 200;
   static constexpr TimeMs kIsolationScanMs = 1'000;
 
-  using Close = std::function<void(Connection&, mqtt::ReasonCode, const char* rule)>;
+  using Close = std::function<void(Connection&, EndCause)>;
 
   AckDeadlines(Uses uses, publish::Deliverer* deliverer, Close close)
       : Uses(uses), deliverer_(*deliverer), close_(std::move(close)) {}

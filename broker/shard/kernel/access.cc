@@ -1,5 +1,6 @@
 #include "broker/shard/kernel/access.h"
 
+#include "broker/access/auth/topic_answers.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard::clients {
@@ -16,11 +17,11 @@ uint8_t WillActions(bool retain) {
   return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
 }
 
-const char* WhyOutdated(uint64_t proof, bool among_tenants) {
-  if (auth::IsOfStoredCredential(proof)) return "the user has been removed or has another password";
-  if (proof == auth::kAnonymousProof) return "the listener no longer allows anonymous clients";
-  if (among_tenants && auth::HasTenantIgnored(proof)) return auth::kNeedsReadTenant;
-  return "the listener no longer has the client's authenticator";
+Termination EndOfOutdated(uint64_t proof, bool among_tenants) {
+  if (auth::IsOfStoredCredential(proof)) return Termination::Of(EndCause::kPasswordChanged);
+  if (proof == auth::kAnonymousProof) return Termination::Of(EndCause::kAnonymousRefused);
+  const bool ignored = among_tenants && auth::HasTenantIgnored(proof);
+  return Termination::Of(ignored ? EndCause::kTenantIgnored : EndCause::kAuthenticatorRemoved);
 }
 
 }  // namespace
@@ -70,19 +71,14 @@ bool Access::RenewRights(Session& session, bool may_defer) {
   if (session.rules_unknown) return false;  // its client brings them
   const auth::Standing standing = StandingOf(session);
   Connection* const connection = session.connected() ? &connections_[session.connection] : nullptr;
-  if (standing.revoked() && connection != nullptr) {
-    unwelcome_.push_back({{connection->slot, connection->generation},
-                          mqtt::ReasonCode::kNotAuthorized,
-                          standing.why});
-  }
+  if (standing.revoked() && connection != nullptr)
+    Reject(*connection, Termination::Of(EndCause::kUserRevoked, standing.why));
   if (standing.state != auth::Standing::State::kChanged) return false;
   if (may_defer && LacksMemoryFor(session, standing.rights)) {
     session.rules_unknown = true;
     if (connection == nullptr) return true;
     env_.stats.Hit(LimitHit::kMaxClientMemory);
-    unwelcome_.push_back({{connection->slot, connection->generation},
-                          mqtt::ReasonCode::kQuotaExceeded,
-                          "limits.max_client_memory: the user's new rules do not fit"});
+    Reject(*connection, Termination::Of(EndCause::kRulesTooLarge));
     return true;
   }
   auto client = std::make_shared<Principal>(*session.principal);
@@ -96,19 +92,26 @@ bool Access::RenewRights(Session& session, bool may_defer) {
   client->account = standing.account;
   session.principal = std::move(client);
   if (differ && connection != nullptr) connection->allowed_publish.reset();
-  if (demoted && session.asks_about_topics) on_demoted_(session);
+  if (demoted && session.asks_about_topics) Demote(session);
   return differ;
 }
 
-std::optional<Access::Unwelcome> Access::CheckAccount(const Connection& connection,
-                                                      const auth::Grant& grant) const {
+void Access::Demote(Session& session) {
+  auth::TopicAnswers& answers = *session.principal->answers;
+  answers.KeepOnly({});  // they are from before its promotion
+  answers.Outdate();
+  session.demoted = !session.subscriptions.empty();
+  if (session.connected()) connections_[session.connection].output_held = session.demoted;
+  unanswered_.insert(session.slot());
+}
+
+std::optional<Termination> Access::CheckAccount(const auth::Grant& grant) const {
   if (!grant.account) return std::nullopt;
   const auth::Standing standing =
       env_.ports.authenticator->StandingOf(grant.user_name, grant.client_id, grant.account);
-  const SlotAndGeneration who{connection.slot, connection.generation};
-  if (standing.revoked()) return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, standing.why};
+  if (standing.revoked()) return Termination::Of(EndCause::kUserRevoked, standing.why);
   if (standing.sure) return std::nullopt;
-  return Unwelcome{who, mqtt::ReasonCode::kServerUnavailable, auth::kUsersUnsure};
+  return Termination::Of(EndCause::kUsersUnsure);
 }
 
 void Access::CheckClient(const Session& session) {
@@ -116,29 +119,25 @@ void Access::CheckClient(const Session& session) {
   const Connection& connection = connections_[session.connection];
   const Principal& client = Of(session);
   const uint64_t proof = connection.anonymous ? auth::kAnonymousProof : client.proof;
-  if (const auto found = CheckLogin(connection, session.client_id(), client.user_name, proof,
-                                    logins_.Of(connection).watched.get()))
-    unwelcome_.push_back(*found);
+  if (const auto end = CheckLogin(connection, session.client_id(), client.user_name, proof,
+                                  logins_.Of(connection).watched.get()))
+    Reject(connection, *end);
   if (const char* const why = env_.tenants.WhyVoid(client, connection.connected_at))
-    unwelcome_.push_back(
-        {{connection.slot, connection.generation}, mqtt::ReasonCode::kNotAuthorized, why});
+    Reject(connection, Termination::Of(EndCause::kTenantRevoked, why));
 }
 
-std::optional<Access::Unwelcome> Access::CheckLogin(const Connection& connection,
-                                                    std::string_view client_id,
-                                                    std::string_view user_name, uint64_t proof,
-                                                    const auth::WatchedLogin* watched) const {
-  const SlotAndGeneration who{connection.slot, connection.generation};
-  if (watched != nullptr && watched->revoked)
-    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kLoginRevoked};
+std::optional<Termination> Access::CheckLogin(const Connection& connection,
+                                              std::string_view client_id,
+                                              std::string_view user_name, uint64_t proof,
+                                              const auth::WatchedLogin* watched) const {
+  if (watched != nullptr && watched->revoked) return Termination::Of(EndCause::kLoginRevoked);
   if (env_.IsOutdated(connection.listener, user_name, proof))
-    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized,
-                     WhyOutdated(proof, env_.tenants.used())};
+    return EndOfOutdated(proof, env_.tenants.used());
   if (!connection.internal && env_.ports.authenticator->IsReserved(client_id, user_name))
-    return Unwelcome{who, mqtt::ReasonCode::kNotAuthorized, auth::kClientIdReserved};
+    return Termination::Of(EndCause::kClientIdReserved);
   if (env_.ports.bans != nullptr && env_.ports.bans->Anybody() &&
       env_.ports.bans->Find(client_id, user_name, connections_.peer(connection).address) != nullptr)
-    return Unwelcome{who, mqtt::ReasonCode::kAdministrativeAction, "banned"};
+    return Termination::Of(EndCause::kBanned);
   return std::nullopt;
 }
 
@@ -146,7 +145,7 @@ void Access::Judge(Session& session) {
   session.access_epoch = permissions_.epoch();
   if (session.connected() && connections_[session.connection].edge) {
     Connection& relayed = connections_[session.connection];
-    on_relayed_judged_(relayed);
+    relayed.rights_changed = relayed.traffic.messages_in > 0;
     connections_.MarkDirty(relayed);
   }
   const bool unknown = session.rules_unknown || session.demoted;
@@ -256,7 +255,7 @@ const char* Access::WhyRevoked(const Session& session) const {
   if (session.user_name().empty()) return nullptr;
   const Principal& client = *session.principal;
   if (client.proof != 0 && !logins.StillHolds(client.listener, client.user_name, client.proof))
-    return WhyOutdated(client.proof, env_.tenants.used());
+    return EndOfOutdated(client.proof, env_.tenants.used()).text;
   if (auth::IsOfStoredCredential(client.proof)) return nullptr;
   if (!client.account) return logins.IsRemoved(client.user_name, false) ? kUserRemoved : nullptr;
   const auth::Standing standing = StandingOf(session);
@@ -344,7 +343,7 @@ void Access::DropWill(Session& session) {
   session.will.reset();
   session.will_due = kNever;
   journal_.Record(session, session::WillDone{}, nullptr);
-  on_will_dropped_(session);
+  if (!session.recorded()) dropped_wills_.push_back({session.slot(), session.token()});
 }
 
 bool Access::MayPublishWillOf(const std::string& client_id, const std::string& user_name,
@@ -396,7 +395,9 @@ bool Access::MaySubscribe(Session& session, std::string_view filter) {
 
 [[gnu::noinline]] bool Access::CheckDelivery(const Session& session, std::string_view topic,
                                              std::string_view group) const {
-  if (session.asks_about_topics) on_answers_used_(session);
+  if (session.asks_about_topics && session.connected() &&
+      session.principal->answers->AreFiltersDue(env_.now))
+    unanswered_.insert(session.slot());
   return permissions_.MayDeliver(session, topic, group);
 }
 

@@ -12,9 +12,9 @@
 // (Session::check_each): until its turn in Recheck() has come, that holds for every session.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -42,22 +42,7 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
  public:
   static constexpr size_t kRecheckSlice = 500;
 
-  // Hears of a relayed client whose rights may have changed.
-  using OnRelayedJudged = std::function<void(const Connection&)>;
-  // Hears of each message for a session with Session::asks_about_topics.
-  using OnAnswersUsed = std::function<void(const session::Session&)>;
-  // Hears of such a session that is no superuser's any more.
-  using OnDemoted = std::function<void(session::Session&)>;
-  // Hears of a session whose will has ended before it was due.
-  using OnWillDropped = std::function<void(const session::Session&)>;
-
-  Access(Uses uses, OnRelayedJudged on_relayed_judged, OnAnswersUsed on_answers_used,
-         OnDemoted on_demoted, OnWillDropped on_will_dropped)
-      : Uses(uses),
-        on_relayed_judged_(std::move(on_relayed_judged)),
-        on_answers_used_(std::move(on_answers_used)),
-        on_demoted_(std::move(on_demoted)),
-        on_will_dropped_(std::move(on_will_dropped)) {}
+  explicit Access(Uses uses) : Uses(uses) {}
 
   // Other rules from now on; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
@@ -68,10 +53,13 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   // Bans and users may have changed with the rules: connected clients are asked about as well.
   struct Unwelcome {
     SlotAndGeneration client;
-    mqtt::ReasonCode reason;
-    const char* why;  // static storage
+    Termination end;
   };
   std::vector<Unwelcome> TakeUnwelcome() { return std::exchange(unwelcome_, {}); }
+  // Transient sessions whose will has ended before it was due. ForcedCloses takes them.
+  std::vector<SessionRef> TakeDroppedWills() { return std::exchange(dropped_wills_, {}); }
+  // Sessions whose answers from `acl_url` are expired or missing. TopicQuestions takes them.
+  std::set<SessionSlot>& unanswered() { return unanswered_; }
 
   // Gives the session of a built-in user its current rights; true: they are others, and Judge()
   // has to follow. A client whose credentials were revoked is noted as unwelcome. may_defer: rules
@@ -120,12 +108,11 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
 
   LoginTerms& logins() { return logins_; }
   // Nothing: no reload, ban or tie has overtaken this login.
-  std::optional<Unwelcome> CheckLogin(const Connection& connection, std::string_view client_id,
-                                      std::string_view user_name, uint64_t proof,
-                                      const auth::WatchedLogin* watched) const;
+  std::optional<Termination> CheckLogin(const Connection& connection, std::string_view client_id,
+                                        std::string_view user_name, uint64_t proof,
+                                        const auth::WatchedLogin* watched) const;
   // The same for a change of its built-in user, if it has one.
-  std::optional<Unwelcome> CheckAccount(const Connection& connection,
-                                        const auth::Grant& grant) const;
+  std::optional<Termination> CheckAccount(const auth::Grant& grant) const;
   // The session's built-in user was deleted, though another one may have its name now.
   bool IsOfDeletedUser(const session::Session& session) const {
     return StandingOf(session).state == auth::Standing::State::kDeleted;
@@ -159,21 +146,25 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
              std::string_view source);
   bool CheckPublish(const auth::Principal& client, uint8_t actions, std::string_view topic,
                     const Connection* connection);
+  // Nobody has asked about a superuser. So its messages wait unjudged, until each of its filters
+  // has an answer or the client has reconnected.
+  void Demote(session::Session& session);
+  void Reject(const Connection& connection, const Termination& end) {
+    unwelcome_.push_back({{connection.slot, connection.generation}, end});
+  }
   void CheckClient(const session::Session& session);
   // The session's principal, or one made of what is known.
   const auth::Principal& Of(const session::Session& session) const;
 
-  const OnRelayedJudged on_relayed_judged_;
-  const OnAnswersUsed on_answers_used_;
-  const OnDemoted on_demoted_;
-  const OnWillDropped on_will_dropped_;
   LoginTerms logins_;
   // A pass over all sessions is finished before the next begins, or constant changes would keep the
   // last slots from ever being looked at.
   SessionSlot recheck_next_ = 0;  // 0: no pass is under way
   bool pass_wanted_ = false;
   std::vector<Unwelcome> unwelcome_;  // found by Recheck()
-  mutable auth::Principal unknown_;   // scratch of Of()
+  std::vector<SessionRef> dropped_wills_;
+  mutable std::set<SessionSlot> unanswered_;  // a delivery adds to it
+  mutable auth::Principal unknown_;           // scratch of Of()
 };
 
 }  // namespace skein::shard::clients

@@ -130,6 +130,7 @@ struct Connection {
   bool paused : 1 = false;           // before a planned move, see Dismissals
   bool awaits_answers : 1 = false;   // its next packet does, see TopicQuestions
   bool output_held : 1 = false;      // its messages wait, see Session::demoted
+  bool rights_changed : 1 = false;   // so its edge has to return its permit
   bool unwatched : 1 = false;        // runner: the socket was reset while it awaited answers
   bool asks_about_topics = false;    // as its session does
   bool resumes = false;              // the client has had its CONNACK, see Resumption

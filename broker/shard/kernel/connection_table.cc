@@ -47,6 +47,47 @@ void ConnectionTable::Move(Connection& connection, ShardAddress target, std::str
   departures.push_back({connection.slot, target, std::move(unread), std::move(login)});
 }
 
+std::unique_ptr<net::Transport> ConnectionTable::SetTransport(
+    const Connection& connection, std::unique_ptr<net::Transport> transport) {
+  if (transports_.size() <= connection.slot) {
+    if (transport == nullptr) return nullptr;
+    transports_.resize(connection.slot + size_t{1});
+  }
+  return std::exchange(transports_[connection.slot], std::move(transport));
+}
+
+Peer ConnectionTable::peer(const Connection& connection) const {
+  net::Transport* const transport = TransportOf(connection);
+  // A PROXY header may have been read since the address was cached.
+  const bool told = transport != nullptr && transport->peer() != nullptr;
+  if (told || addressed_.slot != connection.slot ||
+      addressed_.generation != connection.generation) {
+    address_ = SocketOf(connection).Address();
+    addressed_ = {connection.slot, connection.generation};
+  }
+  Peer peer{address_.ToString(), address_.AddressText(), nullptr};
+  if (transport != nullptr) peer.certificate = transport->certificate();
+  if (transport != nullptr) peer.psk_identity = transport->psk_identity();
+  if (!connection.edge || transport == nullptr) return peer;
+  const auto& relay = static_cast<const RelayedTransport&>(*transport);
+  peer.edge_listener = relay.edge_listener;
+  peer.relay = relay.relay_id;
+  if (relay.routed_number == connection.traffic.messages_in) peer.routed_topic = relay.routed_topic;
+  return peer;
+}
+
+void ConnectionTable::ReadLastInput(Connection& connection) const {
+  constexpr size_t kChunkBytes = size_t{64} << 10;
+  constexpr size_t kMostBytes = size_t{1} << 20;
+  std::string chunk(kChunkBytes, '\0');
+  for (size_t total = 0; total < kMostBytes;) {
+    const net::IoResult got = SocketOf(connection).Read(chunk.data(), chunk.size());
+    if (got.status != net::IoStatus::kOk || got.bytes == 0) return;
+    connection.partial.append(chunk, 0, got.bytes);
+    total += got.bytes;
+  }
+}
+
 std::string_view ConnectionTable::ListenerName(const Connection& connection) const {
   const std::string_view at_edge = connection.edge ? peer(connection).edge_listener : "";
   return at_edge.empty() ? env_.options.listeners[connection.listener].name : at_edge;

@@ -6,13 +6,13 @@
 #pragma once
 
 #include <deque>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "broker/shard/kernel/drain_pace.h"
 #include "broker/shard/kernel/env.h"
+#include "broker/shard/kernel/sockets.h"
 #include "broker/shard/kernel/uses.h"
 
 namespace skein::shard {
@@ -28,6 +28,14 @@ struct Peer {
   std::string_view routed_topic = {};  // of its last PUBLISH, if the edge has reported that
   uint64_t relay = 0;                  // its id at the edge
   std::string_view psk_identity = {};  // empty: none, or relayed. Lives as long as the connection.
+};
+
+// The transport of each connection with Connection::edge, and what that edge has said about it.
+struct RelayedTransport : net::Transport {
+  uint64_t relay_id = 0;
+  std::string edge_listener;
+  std::string routed_topic;    // of the last PUBLISH that the edge has reported
+  uint64_t routed_number = 0;  // among the connection's messages
 };
 
 // A weak reference to a connection; see ConnectionTable::Find().
@@ -76,9 +84,20 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   // client, Connection::listener is the local counterpart, which may have another name.
   std::string_view ListenerName(const Connection& connection) const;
 
-  std::function<Peer(const Connection&)> peer;  // of an open connection; ClientIo sets it
-  // Appends to Connection::partial what the socket of a paused connection holds; ClientIo sets it.
-  std::function<void(Connection&)> read_last_input;
+  // Null for plain TCP.
+  net::Transport* TransportOf(const Connection& connection) const {
+    return connection.slot < transports_.size() ? transports_[connection.slot].get() : nullptr;
+  }
+  // Returns the transport that the connection has had.
+  std::unique_ptr<net::Transport> SetTransport(const Connection& connection,
+                                               std::unique_ptr<net::Transport> transport);
+  // No later slot has a transport.
+  size_t transport_slots() const { return transports_.size(); }
+  // Of an open connection.
+  Peer peer(const Connection& connection) const;
+  // Appends to Connection::partial what the socket of a paused connection holds.
+  void ReadLastInput(Connection& connection) const;
+
   mqtt::ChunkPool chunks;  // for Connection::out
   // Clients empties these two at the end of the turn.
   std::vector<ConnectionSlot> dirty;
@@ -96,8 +115,16 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   DrainPace drain_pace{env_.PartOf(env_.options.drain_rate)};
 
  private:
+  clients::ClientSocket SocketOf(const Connection& connection) const {
+    return {*env_.ports.sockets, connection.fd, TransportOf(connection)};
+  }
+
   std::deque<Connection> table_;  // stable addresses
   std::vector<ConnectionSlot> free_;
+  std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot
+  // A CONNECT asks for its client's address several times, and each would be a system call.
+  mutable SlotAndGeneration addressed_{UINT32_MAX, 0};
+  mutable net::PeerAddress address_;
 };
 
 }  // namespace skein::shard

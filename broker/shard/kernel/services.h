@@ -5,6 +5,7 @@
 #include "broker/routing/subscription_table.h"
 #include "broker/shard/kernel/connection_table.h"
 #include "broker/shard/kernel/diagnostics.h"
+#include "broker/shard/kernel/end_cause.h"
 #include "broker/shard/kernel/env.h"
 #include "broker/shard/kernel/journal.h"
 #include "broker/shard/kernel/module.h"

@@ -108,14 +108,7 @@ class Parts {
   ShardState state_;
   const ShardState::Services& uses_ = state_.services;
   Modules modules_;
-  clients::Access access_{
-      uses_, [this](const Connection& relayed) { edge_permits_.Void(relayed); },
-      [this](const session::Session& session) { questions_.OnDelivery(session); },
-      [this](session::Session& session) { questions_.OnDemoted(session); },
-      [this](const session::Session& session) {
-        wills_.persisted().End(session);
-        claims_.DropWill(session);
-      }};
+  clients::Access access_{uses_};
   publish::Sender sender_{uses_};
   clients::ClientEntries entries_{uses_};
   receipts::PendingReceipts pending_receipts_{
@@ -148,10 +141,8 @@ class Parts {
   groups::JobCopies job_copies_{
       uses_, &borrower_, [this](const session::Session& member, bool gently) {
         Connection& connection = state_.connections[member.connection];
-        constexpr auto kReason = mqtt::ReasonCode::kUseAnotherServer;
-        constexpr auto kRule = "this node can no longer store the client's jobs";
-        if (gently) return dismissals_.Dismiss(connection, kReason, kRule);
-        lifecycle_.SendAway(connection, kReason, kRule);
+        if (gently) return dismissals_.Dismiss(connection, EndCause::kJobsNotStored);
+        lifecycle_.SendAway(connection, EndCause::kJobsNotStored);
       }};
   queues::ConnectorHolds holds_{uses_, [this](session::Session& queue) { deliverer_.Pump(queue); }};
   retained::OutdatedTopics outdated_{uses_};
@@ -177,6 +168,9 @@ class Parts {
                                 }};
   receipts::Withdrawals withdrawals_{uses_, &stored_, &deliverer_};
   inspect::DeadLetterSweeps dead_letter_sweeps_{uses_, &stored_, &deliverer_};
+  groups::Alarm groups_alarm_;  // of GroupTurns
+  groups::Workers workers_{uses_};
+  groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
   groups::SharePicker picker_{
       state_.env.options.shares,
       &state_.cluster,
@@ -184,9 +178,6 @@ class Parts {
       [this] { return owners_.BacklogsMove(); },
       [this](const auto& route, TimeMs at) { return workers_.IsDeserted(route, at); },
       state_.env.options.queues};
-  groups::Alarm groups_alarm_;  // of GroupTurns
-  groups::Workers workers_{uses_};
-  groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
   groups::JobPuller puller_{uses_, &workers_, &owners_, &job_copies_, &groups_alarm_};
   groups::BacklogReceiver receiver_{uses_,
                                     &access_,
@@ -256,12 +247,14 @@ class Parts {
       &routes_,   &claims_,
       &presence_, &edge_permits_,
       &failures_, std::bind_front(&clients::SubscribeHandler::AutoSubscribe, &subscribe_handler_)};
-  groups::AckDeadlines deadlines_{uses_, &deliverer_,
-                                  std::bind_front(&clients::Lifecycle::Close, &lifecycle_)};
+  groups::AckDeadlines deadlines_{uses_, &deliverer_, [this](Connection& worker, EndCause cause) {
+                                    lifecycle_.Close(worker, cause);
+                                  }};
   clients::Dismissals dismissals_{uses_, &lifecycle_, &deliverer_};
   clients::ClientRegistry registry_{uses_,        &lifecycle_, &wills_,
                                     &held_wills_, &presence_,  &edge_permits_};
   clients::Backlogs backlogs_{uses_, &lifecycle_};
+  partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
   queues::UserScale scale_{uses_, [this](Tally* memory) {
                              ended_.WeighUnstored(memory);
                              clients_.relays().Weigh(memory);
@@ -301,7 +294,6 @@ class Parts {
                                 &questions_};
   clients::Timers timers_{uses_, &lifecycle_, &manager_, &backlogs_, &reader_};
   partition::Copies copies_{uses_};
-  partition::PartitionLoader loader_{uses_, &manager_, &lifecycle_, &entries_, &modules_};
   clients::Resumption resumption_{uses_, &lifecycle_, &manager_, &dismissals_, &hints_};
   partition::Handover handover_{uses_,        &fanout_,     &lifecycle_,   &manager_,
                                 &routes_,     &registry_,   &copies_,      &loader_,
@@ -321,7 +313,7 @@ class Parts {
                             &edge_router_, &edge_permits_, &dismissals_, &will_logins_};
   clients::ClientDrain drain_{uses_, &lifecycle_, &dismissals_, &clients_.relays()};
   clients::SurplusClients surplus_{uses_, &dismissals_, &clients_.relays()};
-  clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &report_};
+  clients::ForcedCloses closes_{uses_, &access_, &promises_, &lifecycle_, &claims_, &report_};
   groups::GroupTurns groups_{&state_.env.now,  &groups_alarm_,    &group_backlogs_, &puller_,
                              &ordered_queues_, &ordered_workers_, &replays_,        &purges_,
                              &ended_,          &dispatcher_};

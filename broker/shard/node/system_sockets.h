@@ -5,7 +5,7 @@
 
 #include "broker/net/event_loop.h"
 #include "broker/net/tcp_options.h"
-#include "broker/shard/clients/sockets.h"
+#include "broker/shard/kernel/sockets.h"
 
 namespace skein::shard {
 

@@ -26,8 +26,7 @@ void ClusterEvents::CloseTransientSubscribers() {
     if (!connection.open() || connection.session == kNoSession) continue;
     const session::Session& session = sessions_[connection.session];
     if (session.recorded() || absl::c_none_of(session.subscriptions, is_promised)) continue;
-    lifecycle_.Close(connection, mqtt::ReasonCode::kUseAnotherServer,
-                     "a link between nodes was down, and messages for this client may be missing");
+    lifecycle_.Close(connection, EndCause::kMessagesMissed);
   }
 }
 

@@ -7,8 +7,6 @@ namespace skein::shard::partition {
 using session::PartitionId;
 using session::Session;
 
-constexpr const char* kSessionMoves = "the session moves to another node";
-
 void Handover::Announce(PartitionId partition) {
   mail_.PostToAll(
       RowChange{partition, cluster_.partition(partition).row, cluster_.IsServedHere(partition)});
@@ -86,7 +84,7 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
   for (const SessionRef& ref : SessionsOf(partition)) {
     Connection* const connection = ConnectionOf(ref);
     if (connection == nullptr || resumption_.Suspend(sessions_[ref.slot])) continue;
-    lifecycle_.SendAway(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
+    lifecycle_.SendAway(*connection, EndCause::kSessionMoves);
     connected.push_back(ref);
   }
   connections_.drain_pace.Consume(connected.size() - std::min(paced, connected.size()), env_.now);
@@ -131,7 +129,7 @@ void Handover::LetGo(PartitionId partition) {
   // One may have come since it stopped to be served.
   for (const SessionRef& ref : SessionsOf(partition)) {
     if (Connection* const connection = ConnectionOf(ref))
-      lifecycle_.Close(*connection, mqtt::ReasonCode::kUseAnotherServer, kSessionMoves);
+      lifecycle_.Close(*connection, EndCause::kSessionMoves);
   }
   for (Module* const module : modules_)
     module->OnPartitionLeft(partition);

@@ -16,6 +16,7 @@ skein_test(shard_test
     queue_scene.cc transcript.cc
     topology/partition_test.cc
     kernel/ack_wait_test.cc kernel/client_log_test.cc kernel/counts_test.cc kernel/journal_test.cc kernel/trace_test.cc
+    kernel/end_cause_test.cc
     acks/once_test.cc
     retained/comparison_test.cc retained/deleted_tenant_test.cc retained/retained_expiry_test.cc retained/retained_order_test.cc
     retained/corrections_test.cc retained/moved_corrections_test.cc

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/shard/clients/sockets.h"
+#include "broker/shard/kernel/sockets.h"
 #include "broker/shard/topology/shard_address.h"
 
 namespace skein::shard {
