@@ -10,12 +10,12 @@ Connection& ConnectionTable::Open() {
   ConnectionSlot slot;
   if (free_.empty()) {
     slot = static_cast<ConnectionSlot>(table_.size());
-    table_.emplace_back(slot);
+    table_.push_back(std::make_unique<Connection>(slot));
   } else {
     slot = free_.back();
     free_.pop_back();
   }
-  Connection& connection = table_[slot];
+  Connection& connection = *table_[slot];
   connection.state = Connection::State::kAwaitConnect;
   return connection;
 }
@@ -33,7 +33,7 @@ void ConnectionTable::Free(Connection& connection) {
 
 Connection* ConnectionTable::Find(ConnectionSlot slot, uint32_t generation) {
   if (slot >= table_.size()) return nullptr;
-  Connection& connection = table_[slot];
+  Connection& connection = *table_[slot];
   if (connection.generation != generation || connection.state == Connection::State::kFree)
     return nullptr;
   return &connection;

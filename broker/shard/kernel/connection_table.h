@@ -5,7 +5,6 @@
 // Limits::max_connections; the callers ask before they open one.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -60,8 +59,8 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   Connection& Open();
   void Free(Connection& connection);  // needs an empty output and a cancelled timer
 
-  Connection& operator[](ConnectionSlot slot) { return table_[slot]; }
-  const Connection& operator[](ConnectionSlot slot) const { return table_[slot]; }
+  Connection& operator[](ConnectionSlot slot) { return *table_[slot]; }
+  const Connection& operator[](ConnectionSlot slot) const { return *table_[slot]; }
   // Null if the slot was reused or freed since.
   Connection* Find(ConnectionSlot slot, uint32_t generation);
   size_t size() const { return table_.size() - free_.size(); }
@@ -119,7 +118,7 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
     return {*env_.ports.sockets, connection.fd, TransportOf(connection)};
   }
 
-  std::deque<Connection> table_;  // stable addresses
+  std::vector<std::unique_ptr<Connection>> table_;  // stable addresses
   std::vector<ConnectionSlot> free_;
   std::vector<std::unique_ptr<net::Transport>> transports_;  // by slot
   // A CONNECT asks for its client's address several times, and each would be a system call.
