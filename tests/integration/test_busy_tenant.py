@@ -42,7 +42,8 @@ LIMITS = {"max_total_queued_bytes": "16MiB", "when_node_full": "drop", "max_clie
           "max_connector_queued_bytes": "8MiB", "max_sessions": MAX_SESSIONS, "max_subscriptions": MAX_SUBSCRIPTIONS,
           "max_users": MAX_USERS, "max_session_memory": "4MiB", "max_handshake_bytes": "1MiB", "max_waiting_records": 1000,
           "max_last_seen_bytes": "64KiB", "max_outbox_bytes": "1MiB", "max_held_bytes": "1MiB", "max_loop_lag_ms": "1h"}
-SHARED = {"queues": QUEUES, "presence.events": True, "receipts": [{"topics": ["tenants/+/command"]}],
+SHARED = {"storage.block_cache_bytes": "1MiB",
+          "queues": QUEUES, "presence.events": True, "receipts": [{"topics": ["tenants/+/command"]}],
           "topic_limits": [{"filter": "tenants/+/metered", "publish_rate": 1000}], "shared_subscriptions.strategy": "sticky",
           "checks": [{"name": "pairs", "topics": ["tenants/+/checked"],
                       "require": "(SELECT count(*) FROM json_each(payload) AS a, json_each(payload) AS b) > 0"}]}
