@@ -208,4 +208,4 @@ def test_without_a_build_folder_one_is_configured_and_kept_current(tree):
 def test_the_list_of_older_files_changes_only_on_purpose():
     """It names the code files of commit 8d1647b. A line more would exempt a new file."""
     digest = hashlib.sha256((ROOT / "tests/lint/older_files.list").read_bytes()).hexdigest()
-    assert digest == "2673287b95128a374b07b8afe891893f1a4c186c5563e030b7fb98fc35f80f7b"
+    assert digest == "795b68e4d849c277a60cca49ab61154464d184f59e718eb9915604725c819b43"

@@ -85,6 +85,16 @@ absl::StatusOr<ops::Published> AdminMessages::Publish(const mqtt::Message::Init&
   return ops::Published{.no_subscriber = !order->sent.front()->matched};
 }
 
+absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {
+  ASSIGN_OR_RETURN(const auto broker, node_.serving());
+  const auto order = std::make_shared<PublishOrder>();
+  for (const std::string& topic : topics) {
+    order->messages.push_back(
+        mqtt::Message::Make({.topic = topic, .qos = Qos::kAtLeastOnce, .retain = true}));
+  }
+  return Run(broker, order);
+}
+
 absl::Status AdminMessages::Keep(const mqtt::Message::Init& message) {
   ASSIGN_OR_RETURN(const auto broker, node_.serving());
   const auto order = std::make_shared<PublishOrder>();

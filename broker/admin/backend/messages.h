@@ -16,6 +16,8 @@ class AdminMessages final : public Messages {
 
   // Retains on all nodes what the broker keeps for itself; durable here on return.
   absl::Status Keep(const mqtt::Message::Init& message);
+  // Publishes an empty retained message to each topic.
+  absl::Status Remove(const std::vector<std::string>& topics);
 
  private:
   BrokerSource& node_;

@@ -6,6 +6,7 @@
 #include <semaphore>
 #include <utility>
 
+#include "broker/admin/backend/messages.h"
 #include "broker/admin/backend/shards.h"
 #include "broker/shard/queues/connector_holds.h"
 
@@ -65,32 +66,6 @@ struct WithdrawalOrder {
   const std::string message_id;
   const bool force;
   std::shared_ptr<const shard::receipts::Withdrawal> withdrawal = {};
-};
-
-// Publishes empty retained messages, a slice at a time, and waits until they are acknowledged.
-struct RetainedRemoval {
-  static constexpr size_t kSlice = 50;
-
-  inspect::Question::Left Step(shard::Core* core) {
-    using Left = inspect::Question::Left;
-    shard::ShardState& state = core->state();
-    for (size_t i = 0; i < kSlice && sent.size() < topics.size(); ++i) {
-      mqtt::Message::Init empty{
-          .topic = topics[sent.size()], .qos = Qos::kAtLeastOnce, .retain = true};
-      empty.received_at = state.env.now;
-      if (state.tracing.follows()) {
-        state.tracing.NextSerial();
-        empty.publisher = state.tracing.serial();
-      }
-      sent.push_back(core->desk().Publish(mqtt::Message::Make(empty)));
-    }
-    if (sent.size() < topics.size()) return Left::kMore;
-    const auto has_arrived = [core](const auto& each) { return core->desk().Arrived(*each); };
-    return std::ranges::all_of(sent, has_arrived) ? Left::kNothing : Left::kWaits;
-  }
-
-  const std::vector<std::string> topics;
-  std::vector<std::shared_ptr<inspect::OperatorDesk::Sent>> sent = {};
 };
 
 }  // namespace
@@ -163,25 +138,7 @@ absl::Status AdminStoredMessages::Withdraw(const std::string& client_id,
 }
 
 absl::Status AdminStoredMessages::RemoveRetained(const std::vector<std::string>& topics) {
-  ASSIGN_OR_RETURN(const auto broker, node_.serving());
-  const auto removal = std::make_shared<RetainedRemoval>(RetainedRemoval{topics});
-  const auto question = std::make_shared<inspect::Question>(
-      [removal](shard::Core* core) { return removal->Step(core); });
-  if (!broker->Ask(0, question))
-    return absl::UnavailableError("too many questions wait already; try again");
-  if (!question->Await(kShardsMs)) {
-    return absl::UnavailableError(
-        "there is no acknowledgement yet, it may still come; a node that is not reached may be "
-        "why");
-  }
-  for (const auto& each : removal->sent) {
-    if (!each->failed_check.empty()) return absl::InvalidArgumentError(each->failed_check);
-    if (!each->refused) continue;
-    return absl::ResourceExhaustedError(
-        "it is refused: its topic is beyond a limit, the disk is nearly full, or a node with "
-        "subscribers is offline and limits.max_outbox_bytes is reached");
-  }
-  return absl::OkStatus();
+  return AdminMessages(&node_).Remove(topics);
 }
 
 }  // namespace skein::admin
