@@ -19,10 +19,9 @@ absl::Status NoShardHasSession(const std::string& client_id) {
 
 struct QueueReading {
   inspect::Question::Left Step(shard::Core* core) {
-    using Left = inspect::Question::Left;
     if (peek == nullptr) {
       const session::Session* const session = core->state().sessions.Find(client_id);
-      if (session == nullptr) return Left::kNothing;
+      if (session == nullptr) return inspect::Question::Left::kNothing;
       const inspect::ClientRow row = inspect::RowOf(*session, core->state());
       batch.total = session->connected() ? row.queued_messages + row.inflight : row.queued_messages;
       recorded = session->recorded();
@@ -30,9 +29,9 @@ struct QueueReading {
       batch.delay_ms = shard::queues::DelayOf(*session);
       if (recorded) from.skip = 0;
       peek = core->desk().PeekQueue(client_id, from.skip + most, &busy, from.after);
-      if (peek == nullptr) return Left::kNothing;
+      if (peek == nullptr) return inspect::Question::Left::kNothing;
     }
-    return peek->done ? Left::kNothing : Left::kWaits;
+    return peek->done ? inspect::Question::Left::kNothing : inspect::Question::Left::kWaits;
   }
 
   QueueBatch Take() {
@@ -57,9 +56,9 @@ struct QueueReading {
 
 struct WithdrawalOrder {
   inspect::Question::Left Step(shard::Core* core) {
-    using Left = inspect::Question::Left;
     if (withdrawal == nullptr) withdrawal = core->withdrawals().Begin(client_id, message_id, force);
-    return core->withdrawals().IsDone(*withdrawal) ? Left::kNothing : Left::kWaits;
+    return core->withdrawals().IsDone(*withdrawal) ? inspect::Question::Left::kNothing
+                                                   : inspect::Question::Left::kWaits;
   }
 
   const std::string client_id;

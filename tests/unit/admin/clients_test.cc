@@ -44,7 +44,7 @@ class ClientsTest : public testing::Test {
     const Router::Found found = router_.Find(method, path, request_.from_node);
     return found.route->handle(request_, found.values);
   }
-  Json Get(const std::string& path) { return Json::parse(Send("GET", path).body); }
+  ops::Json Get(const std::string& path) { return ops::Json::parse(Send("GET", path).body); }
   std::vector<std::string> ListedIds() {
     const auto page = ops::Decode<ops::Clients>(Send("GET", "/api/v1/clients").body);
     std::vector<std::string> ids;
@@ -69,10 +69,10 @@ TEST_F(ClientsTest, NodesArePutTogether) {
   peers_.answers.silent = {"d"};
   request_.query = {{"limit", "3"}};
   EXPECT_THAT(ListedIds(), testing::ElementsAre("a", "b", "c"));
-  const Json answer = Get("/api/v1/clients");
-  EXPECT_EQ(answer["clients"][0], Json::parse(OldestClientRow("a"))) << "it gains no zeros";
+  const ops::Json answer = Get("/api/v1/clients");
+  EXPECT_EQ(answer["clients"][0], ops::Json::parse(OldestClientRow("a"))) << "it gains no zeros";
   EXPECT_TRUE(answer["clients"][1].at("messages_in").is_null());
-  EXPECT_EQ(answer["silent_nodes"], Json::parse(R"(["d", "c"])"));
+  EXPECT_EQ(answer["silent_nodes"], ops::Json::parse(R"(["d", "c"])"));
   request_.query = {{"cursor", answer["next"]}};
   Get("/api/v1/clients");
   EXPECT_EQ(clients_.asked->after, "c");
@@ -110,11 +110,11 @@ TEST_F(ClientsTest, OneNodeHasTheSessionAndAnotherTheEvidence) {
   peers_.answers.answers = {
       {"b", {200, OldestClientRow("c", R"(, "subscription_list": [])")}},
       {"d", {404, std::string(R"({"error": "none", )") + kEvidenceOfRefusal + "}"}}};
-  const Json client = Get("/api/v1/clients/c");
+  const ops::Json client = Get("/api/v1/clients/c");
   EXPECT_EQ(client.at("owner"), "b");
   ASSERT_EQ(client.at("problems").size(), 1U);
   EXPECT_EQ(client["problems"][0]["count"], 3);
-  EXPECT_EQ(client.at("commands"), Json::array());
+  EXPECT_EQ(client.at("commands"), ops::Json::array());
   EXPECT_FALSE(client.contains("evidence"));
 }
 
@@ -139,9 +139,9 @@ TEST_F(ClientsTest, ASilentNodeGoesOnWhereItWas) {
   peers_.answers.answers = {{"b", {200, R"({"events": [)" + oldest + R"(], "last": 5})"}}};
   peers_.answers.silent = {"c"};
   request_.query = {{"after", "a:3,c:9"}};
-  const Json answer = Get("/api/v1/events");
+  const ops::Json answer = Get("/api/v1/events");
   EXPECT_EQ(answer["last"], "a:7,b:5,c:9");
-  EXPECT_EQ(answer["events"][0], Json::parse(oldest));
+  EXPECT_EQ(answer["events"][0], ops::Json::parse(oldest));
   EXPECT_EQ(clients_.events_after, 3U);
 }
 
@@ -150,7 +150,7 @@ TEST_F(ClientsTest, ProblemsTakeAQuestionForSuspectsAliasesAndEvidence) {
   peers_.answers.answers = {
       {"b", {200, std::string(R"({"suspects": ["c"], )") + kEvidenceOfRefusal + "}"}},
       {"old", Fail(404, "there is nothing here")}};
-  const Json answer = Get("/api/v1/problems");
+  const ops::Json answer = Get("/api/v1/problems");
   ASSERT_EQ(peers_.asked.size(), 3U);
   EXPECT_EQ(peers_.asked[0].body, "");
   EXPECT_EQ(peers_.asked[1].body, "{\"hashes\":[77]}\n");
@@ -158,7 +158,7 @@ TEST_F(ClientsTest, ProblemsTakeAQuestionForSuspectsAliasesAndEvidence) {
   EXPECT_EQ(clients_.suspects_asked.kind, shard::ProblemKind::kDeadLetter);
   EXPECT_EQ(answer["total"], 1);
   EXPECT_EQ(answer["clients"][0]["username"], "u");
-  EXPECT_EQ(answer["silent_nodes"], Json::parse(R"(["old"])"));
+  EXPECT_EQ(answer["silent_nodes"], ops::Json::parse(R"(["old"])"));
 }
 
 TEST_F(ClientsTest, OlderNodesSearchForATenantsProblems) {
@@ -172,7 +172,7 @@ TEST_F(ClientsTest, EvidenceKeepsItsFormBetweenNodes) {
   clients_.evidence["c"] = {.now = 5, .commands = {{"id", "t", "expired", "", false, 1, 2}}};
   request_.from_node = true;
   request_.body = R"({"suspects": ["c"]})";
-  EXPECT_EQ(Get("/api/v1/problems"), Json::parse(R"({"evidence": [{"client_id": "c", "now": 5,
+  EXPECT_EQ(Get("/api/v1/problems"), ops::Json::parse(R"({"evidence": [{"client_id": "c", "now": 5,
       "login_at": 0, "connected": false, "durable": false, "username": "", "address": "",
       "commands": [{"id": "id", "topic": "t", "outcome": "expired", "reason": null, "sent": false,
                     "received_at": 1, "time": 2}]}]})"));

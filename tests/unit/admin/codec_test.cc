@@ -107,12 +107,12 @@ TEST(CodecTest, ParametersTravelInThePathAndWithoutTheirDefaults) {
 }
 
 TEST(CodecTest, TheDocumentFollowsTheDeclaration) {
-  const Json document = Json::parse(OpenApiDocument({SignatureOf<PaintRoom>()}));
-  const Json& operation = document["paths"]["/floors/{floor}/rooms/{room}"]["put"];
+  const ops::Json document = ops::Json::parse(OpenApiDocument({SignatureOf<PaintRoom>()}));
+  const ops::Json& operation = document["paths"]["/floors/{floor}/rooms/{room}"]["put"];
   EXPECT_EQ(operation["operationId"], "paintRoom");
   EXPECT_TRUE(operation["responses"].contains("201") && !operation["responses"].contains("200"));
-  const Json& schemas = document["components"]["schemas"];
-  EXPECT_EQ(schemas["Sample"]["required"], Json({"count", "next", "added", "times"}));
+  const ops::Json& schemas = document["components"]["schemas"];
+  EXPECT_EQ(schemas["Sample"]["required"], ops::Json({"count", "next", "added", "times"}));
   EXPECT_EQ(schemas["Paint"]["properties"]["coats"].dump(),
             R"({"type":"integer","minimum":-1,"maximum":9,"default":2})");
 }

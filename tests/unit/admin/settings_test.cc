@@ -44,7 +44,8 @@ class SettingsApiTest : public testing::Test {
 TEST_F(SettingsApiTest, ABanOfAllNodesIsListedOnce) {
   const json shared = Ask("POST", "bans", R"({"user_name": "u", "address": null, "other": 1})");
   EXPECT_EQ(shared, json::parse(R"({"client_id": null, "user_name": "u", "address": null,
-                                    "until": null, "note": "", "source": "operator", "node": null})"));
+                                    "until": null, "note": "", "source": "operator",
+                                    "node": null})"));
   json flapping = shared;
   flapping.update({{"source", "flapping"}, {"node", "b"}});
   peers_.answers = {{{"b", {200, json{{"bans", {shared, flapping}}}.dump()}}}, {"c"}};

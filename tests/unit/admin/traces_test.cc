@@ -22,8 +22,8 @@ class TracesTest : public testing::Test {
     EXPECT_NE(found.route, nullptr) << method << " " << path;
     return found.route->handle(request_, found.values);
   }
-  Json Ask(const std::string& method, const std::string& path, const std::string& body = "") {
-    return Json::parse(Send(method, path, body).body);
+  ops::Json Ask(const std::string& method, const std::string& path, const std::string& body = "") {
+    return ops::Json::parse(Send(method, path, body).body);
   }
   void PeerSays(const std::string& answer, int status = 200) {
     peers_.answers.answers = {{"b", {status, answer, {}}}};
@@ -54,7 +54,7 @@ TEST_F(TracesTest, AnExplanationCoversAllNodes) {
                      "why": "", "rule": null}]})");
   peers_.answers.silent = {"c"};
   request_.query = {{"topic", "t"}, {"client_id", "p"}};
-  const Json told = Ask("GET", "/api/v1/explain");
+  const ops::Json told = Ask("GET", "/api/v1/explain");
   EXPECT_TRUE(traces_.asked.as_publisher);
   EXPECT_EQ(told["publisher"]["known"], true);
   EXPECT_EQ(told["subscriber"], nullptr) << "the node with the session has not judged one";
@@ -65,7 +65,7 @@ TEST_F(TracesTest, AnExplanationCoversAllNodes) {
   EXPECT_EQ(told["receivers"][1]["would"], "queue");
   EXPECT_EQ(told["receivers"][1]["node"], "a");
   EXPECT_EQ(told["retained"], false) << "every node has all retained messages: this one's word";
-  EXPECT_EQ(told["silent_nodes"], Json::parse(R"(["c"])"));
+  EXPECT_EQ(told["silent_nodes"], ops::Json::parse(R"(["c"])"));
 }
 
 TEST_F(TracesTest, WhoMayNotPublishReachesNobody) {
@@ -85,7 +85,7 @@ TEST_F(TracesTest, OtherNodesAreNotAskedAboutUserAndPayload) {
   traces_.explanation.publisher.allowed = true;
   traces_.explanation.rows = {{.client_id = "c", .receipt = true}};
   request_.query = {{"topic", "t"}, {"username", "u"}, {"payload", "abc"}};
-  const Json told = Ask("GET", "/api/v1/explain");
+  const ops::Json told = Ask("GET", "/api/v1/explain");
   EXPECT_EQ(peers_.asked.at(0).query,
             (decltype(Request::query){{"payload_bytes", "3"}, {"topic", "t"}}));
   EXPECT_EQ(told["refused_by"], "json");
@@ -104,8 +104,8 @@ TEST_F(TracesTest, OtherNodesAreToldOfATrace) {
   PeerSays(R"({"id": "new", "seconds": 5, "silent_nodes": []})", 201);
   EXPECT_EQ(Send("POST", "/api/v1/traces", R"({"topic": "t/#", "seconds": 5})").status, 201);
   EXPECT_EQ(traces_.started.at(0).ends_at, traces_.Now() + 5'000);
-  const Json told = Json::parse(peers_.asked.at(0).body);
-  EXPECT_EQ(told, Json::parse(R"({"id": "new", "topic": "t/#", "milliseconds": 5000})"));
+  const ops::Json told = ops::Json::parse(peers_.asked.at(0).body);
+  EXPECT_EQ(told, ops::Json::parse(R"({"id": "new", "topic": "t/#", "milliseconds": 5000})"));
   // What they are told starts it there, and is what they are reminded of.
   request_.from_node = true;
   EXPECT_EQ(
@@ -132,7 +132,7 @@ TEST_F(TracesTest, EventsAreMergedAndReadOn) {
       "events": [{"id": 4, "time": "1970-01-01T00:00:01.000Z", "node": "b", "step": "received",
                   "client_id": "c", "topic": "t", "message": null, "qos": 0, "dup": false,
                   "retain": false, "packet_id": null, "why": null, "rule": null, "nodes": []}]})");
-  Json told = Ask("GET", "/api/v1/traces/new");
+  ops::Json told = Ask("GET", "/api/v1/traces/new");
   ASSERT_EQ(told["events"].size(), 2u);
   EXPECT_EQ(told["events"][0]["step"], "received");
   EXPECT_EQ(told["events"][1]["nodes"][0], "b");
