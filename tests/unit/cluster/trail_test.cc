@@ -36,6 +36,7 @@ TEST(TrailTest, KeepsItsBytesAndNamesOnlyPartitionsThatExist) {
 }
 
 TEST(TrailTest, AJobNamesThePartitionOfItsOrderedQueue) {
+  using std::string_view_literals::operator""sv;
   const auto round_trip = [](std::vector<std::string> groups, uint32_t partitions) {
     shard::Mail mail = shard::ForwardedPublish{.message = mqtt::Message::Make({.topic = "t"}),
                                                .scope = {.queue = 7},
