@@ -1962,7 +1962,6 @@ export interface components {
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
         };
-        /** @description Other fields are refused. */
         TrialMessage: {
             topic: string;
             payload?: string;
@@ -2228,7 +2227,6 @@ export interface components {
             /** @description Ask again: one request removes 5000. */
             more: boolean;
         };
-        /** @description Other fields are refused. */
         SqlTrialRequest: {
             topic: string;
             payload?: string;
@@ -2295,7 +2293,6 @@ export interface components {
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
         };
-        /** @description Other fields are refused. */
         RecoveryRequest: {
             /** @description Give up what only the offline nodes have. Without it, that is only shown. */
             lose_newer?: boolean;
@@ -2306,7 +2303,6 @@ export interface components {
             /** @description Those that were offline. */
             partitions: components["schemas"]["PartitionCopies"][];
         };
-        /** @description Other fields are refused. */
         Publish: {
             topic: string;
             payload?: string;
@@ -2394,7 +2390,6 @@ export interface components {
             node: string;
             values: components["schemas"]["ConfigValue"][];
         };
-        /** @description Other fields are refused. */
         TrialLogin: {
             user_name?: string;
             client_id?: string;
@@ -2418,7 +2413,6 @@ export interface components {
             user_name?: string;
             warnings: string[];
         };
-        /** @description Other fields are refused. */
         Recheck: {
             user_name?: string;
         };
@@ -2744,7 +2738,6 @@ export interface components {
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
         };
-        /** @description Other fields are refused. */
         NewTrace: {
             /** @description What to follow; or: */
             client_id?: string;
