@@ -80,7 +80,7 @@ void CheckQueryAndHeaders(const Request& request) {
   SKEIN_CHECK(query.limit >= 1 && query.limit <= kMostRows);
   if (!read.ok()) CheckAnswer(Fail(read));
   CheckRefusal(PlaceOf(query.cursor));
-  CheckRefusal(AfterOf(request));
+  CheckRefusal(AfterOf(query.cursor));
   (void)TakesGzip(request.accept_encoding);
   SKEIN_CHECK(!ShowsToken(request.authorization, kToken) ||
               request.authorization.find(kToken) != std::string::npos);

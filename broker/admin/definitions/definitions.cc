@@ -202,7 +202,7 @@ DefinitionResult ShowChanges(UserApi& api, const definitions::Wish& wish, ops::T
 DefinitionResult ChangeDefinitions(UserApi& api, const Call<ops::ChangeDefinitions>& call) {
   constexpr size_t kLongestSource = 200;
   RETURN_IF_ERROR(CheckHasDefinitions(api));
-  ASSIGN_OR_RETURN(definitions::Wish wish, WishOf(call.parameters));
+  ASSIGN_OR_RETURN(definitions::Wish wish, WishOf({call.parameters.owner, call.parameters.force}));
   wish.prune = call.parameters.prune;
   if (wish.prune && wish.owner.empty())
     return Fail(400, "prune: it needs an owner, whose entries it deletes");

@@ -88,7 +88,7 @@ mqtt::Message::Init PublishBody::init() const {
 absl::StatusOr<PublishBody> ReadPublish(const ops::Publish& body, bool any_topic) {
   if (!IsMqttString(body.topic)) return WrongField("topic", kMqttStringAllowed);
   if (body.topic.empty() || routing::HasWildcard(body.topic))
-    return absl::InvalidArgumentError(AsAbsl(ops::Publish::kNoTopic));
+    return WrongField("topic", "a topic, without wildcards, is needed");
   if (!any_topic && !auth::ClientMayPublishTo(body.topic))
     return absl::PermissionDeniedError("topic: it is the broker's own");
   PublishBody publish{.topic = body.topic,

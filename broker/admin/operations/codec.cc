@@ -123,8 +123,9 @@ absl::Status ReadInteger(const Type& type, const Json& json, const Place& place,
 }
 
 absl::Status ReadString(const Json& json, const Place& place, std::string* text) {
-  if (!json.is_string()) return place.Allow("a text");
-  *text = json.get<std::string>();
+  const bool empty = json.is_null() && place.rules.null_is_empty;
+  if (!empty && !json.is_string()) return place.Allow("a text");
+  *text = empty ? "" : json.get<std::string>();
   const std::span<const std::string_view> names = place.rules.one_of;
   if (names.empty() || std::ranges::count(names, *text) > 0) return absl::OkStatus();
   return place.Allow(absl::StrCat(place.in_url ? "one of " : "",
@@ -190,7 +191,8 @@ absl::Status ReadObject(const Type& type, const Json& json, const Place& place, 
     const Place inside{place.Below(field.name), answer ? FieldRules() : field.rules};
     if (const auto found = json.find(field.name); found != json.end()) {
       RETURN_IF_ERROR(ReadValue(field.type(), *found, inside, MemberOf(field, object)));
-    } else if (answer ? !IsOptional(field.type()) : field.rules.required) {
+    } else if (answer ? !IsOptional(field.type())
+                      : field.rules.required && !field.rules.checked_later) {
       return inside.Refuse("is missing");
     }
   }

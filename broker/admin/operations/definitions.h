@@ -123,9 +123,11 @@ inline std::vector<HttpStatus> StatusesOfDefinitionChange(std::vector<HttpStatus
 
 struct DefinitionOwner {
   SKEIN_REQUEST(DefinitionOwner);
-  SKEIN_FIELD(std::string, owner, "Who manages it; others then need force.");
-  SKEIN_FIELD(bool, force,
-              "Also if it has another owner, or a backlog that is lost or redirected.");
+  static constexpr char kAboutOwner[] = "Who manages it; others then need force.";
+  static constexpr char kAboutForce[] =
+      "Also if it has another owner, or a backlog that is lost or redirected.";
+  SKEIN_FIELD(std::string, owner, kAboutOwner);
+  SKEIN_FIELD(bool, force, kAboutForce);
 };
 
 struct DefinitionDocument {
@@ -145,11 +147,12 @@ struct ChangeDefinitions : Operation {
                   .role = Role::kAdmin, .tag = "connectors",
                   .summary = "Create, change and delete definitions, all or none",
                   .statuses = StatusesOfDefinitionChange(), .writes_catalog = true);
-  struct Parameters : DefinitionOwner {
+  struct Parameters {
     SKEIN_REQUEST(Parameters);
     SKEIN_FIELD(bool, dry_run, "Only return the changes.");
-    SKEIN_INHERIT(DefinitionOwner);
+    SKEIN_FIELD(std::string, owner, DefinitionOwner::kAboutOwner);
     SKEIN_FIELD(bool, prune, "Delete the owner's definitions that the document lacks.");
+    SKEIN_FIELD(bool, force, DefinitionOwner::kAboutForce);
   };
   using Body = DefinitionDocument;
   using Answer = DefinitionChanges;

@@ -100,6 +100,9 @@ enum class Holds : uint8_t { kOther, kClientId, kTopic, kGroup };
 // All of these appear in the OpenAPI document. They are checked only in requests.
 struct FieldRules {
   bool required = false;  // in a request
+  // The handler refuses an empty text in its own words. So a missing text is read as empty.
+  bool checked_later = false;
+  bool null_is_empty = false;  // of a text
   std::optional<int64_t> least = {};
   std::optional<int64_t> most = {};
   std::span<const std::string_view> one_of = {};

@@ -32,8 +32,8 @@ struct MessageProperties {
 struct Publish : MessageProperties {
   SKEIN_STRICT_REQUEST(Publish);
   static constexpr std::string_view kUnknownField = "$0: there is no such field";
-  static constexpr std::string_view kNoTopic = "topic: a topic, without wildcards, is needed";
-  SKEIN_FIELD(std::string, topic, "", {.required = true, .problem = kNoTopic});
+  SKEIN_FIELD(std::string, topic, "",
+              {.required = true, .checked_later = true, .problem = "topic: a text"});
   SKEIN_FIELD(std::optional<std::string>, payload, "",
               {.problem = "payload: a text; payload_base64 takes bytes"});
   SKEIN_FIELD(std::optional<std::string>, payload_base64, "",

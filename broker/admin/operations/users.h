@@ -80,12 +80,14 @@ struct UserFields {
 
 struct NewUser : UserFields {
   SKEIN_STRICT_REQUEST(NewUser);
-  SKEIN_FIELD(std::string, name, "It must not be empty.");
+  SKEIN_FIELD(std::string, name, "",
+              {.required = true, .checked_later = true, .null_is_empty = true});
   SKEIN_FIELD(std::optional<std::string>, password,
               "A chosen one, which gets argon2id. Not in a batch.", {.problem = kAllowedPassword});
   SKEIN_INHERIT(UserFields);
   SKEIN_FIELD(std::optional<std::string>, tenant,
-              "Absent: none. The name becomes TENANT:NAME, and a client id $tenant/TENANT:ID.");
+              "Absent: none. The name becomes TENANT:NAME, and a client id $tenant/TENANT:ID.",
+              {.null_is_empty = true});
 };
 
 struct CreateUser : Operation {

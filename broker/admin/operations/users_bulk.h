@@ -111,7 +111,7 @@ struct ExportUsers : Operation {
 template <const std::vector<std::string>& kWords>
 FieldRules OneOfWords() {
   static const std::vector<std::string_view> words(kWords.begin(), kWords.end());
-  return {.one_of = words};
+  return {.null_is_empty = true, .one_of = words};
 }
 
 struct UserImport {
@@ -122,7 +122,7 @@ struct UserImport {
   SKEIN_FIELD_OR(Nullable<std::string>, file_name, "file", "For messages.");
   SKEIN_FIELD(bool, dry_run);
   SKEIN_FIELD_OR(std::string, existing, kFailIfExisting, "What becomes of users that exist.",
-                 {.one_of = kWaysWithExisting});
+                 {.null_is_empty = true, .one_of = kWaysWithExisting});
   SKEIN_FIELD(Nullable<std::string>, try_user, "A user whose login with try_password has to work.");
   SKEIN_FIELD(Nullable<std::string>, try_password);
   SKEIN_FIELD(std::string, format, "", OneOfWords<users::kImportFormats>());
@@ -136,7 +136,8 @@ struct UserImport {
   SKEIN_FIELD(std::string, mac, "", OneOfWords<users::kImportMacs>());
   SKEIN_FIELD(uint32_t, pbkdf2_iterations);
   SKEIN_FIELD(std::optional<std::string>, tenant,
-              "The tenant of all users. A user with another tenant is an error.");
+              "The tenant of all users. A user with another tenant is an error.",
+              {.null_is_empty = true});
   SKEIN_FIELD(bool, allow_no_tenant, "Users without a tenant are meant to be outside all tenants.");
 };
 
@@ -247,11 +248,11 @@ inline constexpr std::string_view kRotationActions[] = {kStartRotation, kFinishR
 
 struct RoleRotation {
   SKEIN_STRICT_REQUEST(RoleRotation);
-  SKEIN_FIELD(std::string, role, "", {.required = true});
+  SKEIN_FIELD(std::string, role, "", {.required = true, .null_is_empty = true});
   SKEIN_FIELD(std::string, action,
               "start adds a generated password. finish revokes the old password of users that use "
               "the new one. cancel revokes the new password of users that use only the old one.",
-              {.required = true, .one_of = kRotationActions});
+              {.required = true, .null_is_empty = true, .one_of = kRotationActions});
   SKEIN_FIELD(bool, force, "Finish or cancel for all users.");
   SKEIN_FIELD(Nullable<std::string>, cursor, "`next` of the answer before.");
   SKEIN_FIELD(Nullable<std::string>, prefix,

@@ -135,7 +135,8 @@ Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
 
 absl::Status CheckReplay(const Call<ops::ReplayDeadJobs>& call) {
   const std::string& body = call.request.body;
-  if (!body.empty() && !ops::Decode<ops::EmptyBody>(body).ok())
+  // Earlier releases ignore a body that is no JSON.
+  if (ops::Decode<ops::Any>(body).ok() && !ops::Decode<ops::EmptyBody>(body).ok())
     return absl::InvalidArgumentError("this request has no body; give a limit as ?limit=N");
   return CheckLetterChoice(call.parameters);
 }

@@ -278,7 +278,7 @@ def vary_changes_of_messages(ask):
         ask.vary(line)
     ask.vary("POST queues/idle/dead/replay", parameters="limit=1")
     for path in ("clients/worker/queue", "connectors/hook/queue"):
-        ask.vary(f"DELETE {path}?id=1", parameters="force=true")
+        ask.vary(f"DELETE {path}?id=0123456789abcdef-999", parameters="force=true")
     for path in ("topics", "messages"):
         get(ask, *(f"{path}?{query}" for query in ("filter=", "filter=a/%23/b", "filter=$share/g/a", "after=x", "x=1")), once=True)
         for token in (None, "read", "tenant"):
@@ -304,9 +304,12 @@ def vary_changes_of_users(ask):
         for odd in varied_objects(given, optional):
             ask("POST user-changes", {kind: [odd]})
     ask.vary("POST user-import", {"content": f"new:{HASH}\n", "dry_run": True, "existing": "keep"}, fields={
-        "content_base64": "AP8=", "file_name": "a.csv", "try_user": "new", "try_password": "p", "format": "passwd", "no_password": True,
+        "file_name": "a.csv", "try_user": "new", "try_password": "p", "format": "passwd", "no_password": True,
         "roles": ["sensor"], "ignore_columns": ["a"], "tenant": "acme", "allow_no_tenant": True, "tie_client_id": True,
         "device_secrets": True, "hash": "sha256", "salt_position": "prefix", "mac": "sha256", "pbkdf2_iterations": 10})
+    ask("POST user-import", {"content": "", "content_base64": "AP8="})
+    for odd in varied_objects({"content_base64": "AP8="}):
+        ask("POST user-import", {**odd, "dry_run": True})
     ask.vary("POST user-rotations", {"role": "varied", "action": "cancel"}, fields={"force": True, "cursor": "YQ", "prefix": "a"})
     ask.vary("PUT tenants/varied", {}, fields=QUOTAS)
     ask.vary("PATCH tenants/varied", {}, fields={"note": "n", "max_users": 1, "disabled": False})
