@@ -210,7 +210,10 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
     case v1::Letter::kWillWatch:
       return DecodeWillWatch(letter->will_watch(), &mail->emplace<shard::WillWatch>());
     case v1::Letter::kWillRevoked:
-      return DecodeWillWatch(letter->will_revoked(), &mail->emplace<shard::WillRevoked>().will);
+      *mail = shard::WillCheck{.revoked = true};
+      return DecodeWillWatch(letter->will_revoked(), &std::get<shard::WillCheck>(*mail).will);
+    case v1::Letter::kWillAsked:
+      return DecodeWillWatch(letter->will_asked(), &mail->emplace<shard::WillCheck>().will);
     case v1::Letter::kRetainedSync:
       *mail = shard::RetainedSync{letter->retained_sync()};
       return true;

@@ -43,8 +43,8 @@ struct Encoder {
     letter.mutable_retained_owed()->set_topic(std::move(owed.topic));
   }
   void operator()(shard::WillWatch& will) const { Put(will, letter.mutable_will_watch()); }
-  void operator()(shard::WillRevoked& revoked) const {
-    Put(revoked.will, letter.mutable_will_revoked());
+  void operator()(shard::WillCheck& check) const {
+    Put(check.will, check.revoked ? letter.mutable_will_revoked() : letter.mutable_will_asked());
   }
   void operator()(shard::RetainedSync& sync) const { letter.set_retained_sync(sync.round); }
   void operator()(shard::RetainedSynced& synced) const {

@@ -49,6 +49,7 @@ class Clients final : public Module,
     relays_.OnEvent(IdOf(tag), events);
   }
   void OnMail(ShardAddress from, RelayMail mail);
+  void OnMail(ShardAddress /*from*/, WillWatch will) { relays_.OnWillWatch(std::move(will)); }
   void OnMail(ShardAddress /*from*/, std::unique_ptr<MovedConnection> moved) {
     io_.Adopt(std::move(moved));
   }

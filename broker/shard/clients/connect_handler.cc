@@ -326,7 +326,10 @@ void ConnectHandler::DecideAgain(Connection& connection, const Decision& decisio
   AuthState& state = *connection.auth;
   if (Denied(decision)) {
     NoteDenied(connection, decision.reason);
-    Termination end = Termination::Of(EndCause::kReauthenticationFailed);
+    const bool undecided = decision.reason == ReasonCode::kServerBusy ||
+                           decision.reason == ReasonCode::kServerUnavailable;
+    Termination end = Termination::Of(undecided ? EndCause::kReauthenticationUndecided
+                                                : EndCause::kReauthenticationFailed);
     end.code = decision.reason;
     return lifecycle_.Close(connection, end);
   }

@@ -66,10 +66,8 @@ void Relays::Start(MovedConnection client, ShardAddress owner) {
           env_.ports.authenticator->AuthenticatorOf(open.listener, relay.user_name, relay.proof);
     }
     relay.watched = std::move(open.login->grant.watched);
-    if (relay.watched != nullptr) {
+    if (relay.watched != nullptr)
       relay.expires_at = open.login->grant.expires_at = relay.watched->expires_at;
-      will_logins_.OnRelayBegin(relay.id, relay.watched);
-    }
   }
   const uint64_t opening = open.unread.size();
   relay.sent = opening;
@@ -248,9 +246,14 @@ void Relays::Close(Relay* relay, bool tell) {
   Free(relay);
 }
 
+void Relays::OnWillWatch(WillWatch will) {
+  const Relay* const relay = Find(will.login);
+  will_logins_.OnWatch(std::move(will), relay == nullptr ? nullptr : relay->watched);
+}
+
 void Relays::Free(Relay* relay) {
   env_.stats.relays.Add(-1);
-  will_logins_.OnRelayEnd(relay->id, relay->answered);
+  will_logins_.OnRelayEnd(relay->id, relay->watched, relay->answered);
   const auto slot = relay->slot();
   relays_[slot].reset();
   free_.push_back(slot);

@@ -35,6 +35,7 @@ class Relays : private Uses<Env, ClusterMap, Postbox, Quota> {
   // id: from the event's EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
   void OnMail(ShardAddress from, const RelayMail& mail);
+  void OnWillWatch(WillWatch will);
   // Ends the relay of a client that its owner returns. Returns null if the connection is closed, or
   // if bytes were in flight; the owner then returns the client again with those bytes.
   std::unique_ptr<MovedConnection> OnReturn(ShardAddress from, RelayOpen* open);

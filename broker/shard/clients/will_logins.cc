@@ -16,25 +16,23 @@ uint64_t LoginOfLocal(const Connection& connection) {
 
 }  // namespace
 
-void WillLogins::OnRelayBegin(uint64_t relay, std::shared_ptr<const auth::WatchedLogin> login) {
-  entries_[relay] = {std::move(login)};
-}
-
-void WillLogins::OnRelayEnd(uint64_t relay, bool answered) {
+void WillLogins::OnRelayEnd(uint64_t relay, const Login& login, bool answered) {
+  if (login != nullptr && !answered) entries_.try_emplace(relay, Entry{login});
   const auto found = entries_.find(relay);
   if (found == entries_.end()) return;
   found->second.ended_at = env_.now;
-  ReportIfRevoked(found->second);
-  if (answered && found->second.will.delay_seconds == 0) entries_.erase(found);
+  found->second.asks_at = env_.now + kAskMs;
+  Review(&found->second);
 }
 
-void WillLogins::OnMail(ShardAddress /*from*/, WillWatch will) {
+void WillLogins::OnWatch(WillWatch will, const Login& login) {
+  if (login != nullptr && will.delay_seconds > 0) entries_.try_emplace(will.login, Entry{login});
   const auto found = entries_.find(will.login);
   if (found == entries_.end()) return;
-  if (will.delay_seconds == 0) {
-    entries_.erase(found);
-  } else {
+  if (will.delay_seconds > 0) {
     found->second.will = std::move(will);
+  } else if (will.given_at == found->second.will.given_at) {  // ids repeat after a restart
+    entries_.erase(found);
   }
 }
 
@@ -54,23 +52,29 @@ void WillLogins::OnConnected(const Connection& connection, const auth::Grant& gr
 }
 
 void WillLogins::OnDisconnected(const Connection& connection) {
-  if (!entries_.empty()) OnRelayEnd(LoginOfLocal(connection), /*answered=*/true);
+  if (!entries_.empty()) OnRelayEnd(LoginOfLocal(connection), nullptr, /*answered=*/true);
 }
 
 void WillLogins::OnWillEnd(const session::Will& will) {
-  if (will.login != 0) mail_.Post(ShardAddress::At(will.login_shard), WillWatch{will.login});
+  if (will.login == 0) return;
+  mail_.Post(ShardAddress::At(will.login_shard),
+             WillWatch{.login = will.login, .given_at = will.message->received_at()});
 }
 
-void WillLogins::OnMail(ShardAddress from, const WillRevoked& revoked) {
-  if (!cluster_.IsServedHere(PartitionOf(revoked.will.client_id, env_.options.partitions))) return;
-  session::Session* const session = sessions_.Find(revoked.will.client_id);
+void WillLogins::OnMail(ShardAddress from, const WillCheck& check) {
+  const WillWatch& will = check.will;
+  if (!cluster_.IsServedHere(PartitionOf(will.client_id, env_.options.partitions))) return;
+  session::Session* const session = sessions_.Find(will.client_id);
   if (session != nullptr && session->will != nullptr &&
-      session->will->message->received_at() == revoked.will.given_at)
+      session->will->message->received_at() == will.given_at) {
+    if (!check.revoked) return;
     access_.DropWillFor(*session, Termination::Of(EndCause::kLoginRevoked).text);
-  mail_.Post(from, WillWatch{revoked.will.login});
+  }
+  mail_.Post(from, WillWatch{.login = will.login, .given_at = will.given_at});
 }
 
 bool WillLogins::ReviewSome() {
+  if (env_.now >= repeat_at_) RepeatReports();
   if (next_ == 0) {
     if (seen_epoch_ == permissions_.epoch() && env_.now < pass_at_) return false;
     seen_epoch_ = permissions_.epoch();
@@ -78,9 +82,9 @@ bool WillLogins::ReviewSome() {
   }
   auto each = entries_.lower_bound(next_);
   for (size_t left = kSlice; left > 0 && each != entries_.end(); --left) {
-    const Entry& entry = each->second;
+    Entry& entry = each->second;
     const TimeMs kept_ms = (TimeMs{1'000} * entry.will.delay_seconds) + kMarginMs;
-    ReportIfRevoked(entry);
+    Review(&entry);
     each = entry.ended_at <= env_.now - kept_ms ? entries_.erase(each) : std::next(each);
   }
   next_ = each == entries_.end() ? 0 : each->first;
@@ -88,12 +92,33 @@ bool WillLogins::ReviewSome() {
 }
 
 // A connected client is disconnected instead, and so loses its will.
-void WillLogins::ReportIfRevoked(const Entry& entry) {
-  constexpr TimeMs kRepeatMs = 250;
-  if (entry.ended_at == kNever || entry.will.delay_seconds == 0 || !entry.login->revoked) return;
+void WillLogins::Review(Entry* entry) {
+  if (entry->ended_at == kNever || entry->will.delay_seconds == 0 || entry->reported) return;
+  entry->reported = entry->login->revoked;
+  if (entry->reported) {
+    reported_.push_back(entry->will.login);
+    repeat_at_ = std::min(repeat_at_, env_.now + kRepeatMs);
+  } else if (env_.now < entry->asks_at) {
+    return;
+  }
+  entry->asks_at = env_.now + kAskMs;
+  AskOwner(*entry);
+}
+
+void WillLogins::RepeatReports() {
+  for (size_t left = std::min(kSlice, reported_.size()); left > 0; --left) {
+    const auto found = entries_.find(reported_.front());
+    reported_.pop_front();
+    if (found == entries_.end()) continue;
+    reported_.push_back(found->first);
+    AskOwner(found->second);
+  }
+  repeat_at_ = reported_.empty() ? kNever : env_.now + kRepeatMs;
+}
+
+void WillLogins::AskOwner(const Entry& entry) {
   mail_.Post(cluster_.OwnerShard(PartitionOf(entry.will.client_id, env_.options.partitions)),
-             WillRevoked{entry.will});
-  pass_at_ = std::min(pass_at_, env_.now + kRepeatMs);
+             WillCheck{entry.will, entry.reported});
 }
 
 }  // namespace skein::shard::clients

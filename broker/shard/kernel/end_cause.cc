@@ -75,6 +75,8 @@ constexpr Termination kConnections[] = {
      "the credentials have expired"},
     {Cause::kReauthenticationFailed, Code::kNotAuthorized, Label::kNotAuthorized,
      "[MQTT-4.12.1-2] re-authentication failed"},
+    {Cause::kReauthenticationUndecided, Code::kServerUnavailable, Label::kOther,
+     "[MQTT-4.12.1-2] re-authentication failed"},
     {Cause::kOtherUser, Code::kNotAuthorized, Label::kNotAuthorized,
      "re-authentication as another user"},
     {Cause::kOtherAuthority, Code::kNotAuthorized, Label::kNotAuthorized,

@@ -51,6 +51,7 @@ enum class EndCause : uint8_t {
   kUsersUnsure,
   kCredentialsExpired,
   kReauthenticationFailed,
+  kReauthenticationUndecided,
   kOtherUser,
   kOtherAuthority,
   kBanned,

@@ -469,9 +469,10 @@ struct WillWatch {
   TimeMs given_at = 0;         // by the clock of the session's owner; it names the will
   uint32_t delay_seconds = 0;  // 0: the will has ended
 };
-// Back to the session's present owner, which answers that the will has ended.
-struct WillRevoked {
+// Back to the session's present owner, which answers if the will has ended.
+struct WillCheck {
   WillWatch will;
+  bool revoked = false;  // the will ends now
 };
 
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.
@@ -486,6 +487,6 @@ using Mail = std::variant<
     ClientClaim, ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker, GroupOffer,
     GroupAnswer, PayloadWanted, PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace,
     RouteEnlistment, RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
-    LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport, WillWatch, WillRevoked>;
+    LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport, WillWatch, WillCheck>;
 
 }  // namespace skein::shard

@@ -44,9 +44,12 @@ TEST(OwnerLettersTest, AWillAndItsRevocationKeepTheirFields) {
   shard::Mail mail = will;
   ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
   expect_same(std::get<shard::WillWatch>(mail));
-  mail = shard::WillRevoked{will};
-  ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
-  expect_same(std::get<shard::WillRevoked>(mail).will);
+  for (const bool revoked : {false, true}) {
+    mail = shard::WillCheck{will, revoked};
+    ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
+    expect_same(std::get<shard::WillCheck>(mail).will);
+    EXPECT_EQ(std::get<shard::WillCheck>(mail).revoked, revoked);
+  }
 }
 
 }  // namespace

@@ -265,6 +265,17 @@ TEST(AuthenticationTest, ALateVerdictHoldsEverythingBack) {
   )");
 }
 
+TEST(AuthenticationTest, AnUnavailableBackEndDoesNotCountAsARefusal) {
+  Transcript t;
+  t.Play("a> connect method=M data=ok\na< connack method=M data=bye");
+  t.Play("a> auth 0x19 method=M data=later");
+  t.node().authenticator().answers.at(0)(auth::Decision::Deny(mqtt::ReasonCode::kServerBusy, ""));
+  t.node().Settle();
+  t.Play("step\na< disconnect 0x89\na< closed");
+  const auto& disconnects = t.node().core(0).state().env.stats.disconnects;
+  EXPECT_EQ(disconnects[static_cast<size_t>(EndReason::kOther)].value(), 1);
+}
+
 TEST(AuthenticationTest, AgainWhileConnected) {
   Transcript t;
   t.Play(R"(

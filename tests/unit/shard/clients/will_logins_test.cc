@@ -77,6 +77,39 @@ TEST_P(WillLoginTest, TheWatchEndsWhenTheDeviceReturns) {
   EXPECT_FALSE(IsFirstLoginWatched());
 }
 
+TEST_P(WillLoginTest, TheWatchEndsSoonAfterAWillWhoseSessionHasMoved) {
+  Play("b> connect id=@b1 user=watched keep expiry=20 willdelay=90000 will=none:x at=" +
+       std::to_string(GetParam()) + "\nb< connack");
+  Play("a> disconnect\na< closed\nb drops\nwait 100\ngive @b1 2\nwait 100");
+  EXPECT_GT(node().authenticator().watched.back().use_count(), 1);
+  Play("wait 25000\nwait 25000\nwait 25000");
+  EXPECT_EQ(node().authenticator().watched.back().use_count(), 1);
+}
+
+TEST_P(WillLoginTest, TheWatchOfALongDelayStays) {
+  Play("b> connect id=@b1 user=watched keep expiry=900 willdelay=200 will=state:x at=" +
+       std::to_string(GetParam()) + "\nb< connack");
+  Play("a> disconnect\na< closed\nb drops\nwait 100\ngive @b1 2\nwait 100");
+  Play("wait 50000\nwait 50000\nwait 50000");
+  node().authenticator().watched.back()->revoked = true;
+  node().SetRules(nullptr);
+  WaitForTheWill();
+}
+
+// The new process gives its first relay the id that the old one gave.
+TEST(WillLoginRestartTest, TheEndOfAnEarlierWillDoesNotEndTheWatch) {
+  Transcript transcript({.shards = 2, .nodes = 3, .copies = 2});
+  const std::string connect =
+      "a> connect id=@a1 user=watched keep expiry=900 willdelay=60 will=state:x at=0\na< connack";
+  transcript.Play(Script(connect + "\ncrash 0\na< closed\nwait 1000\nrevive 0\nwait 3000"));
+  transcript.Play(Script(connect + " present\na drops\nwait 100"));
+  transcript.Play(Script(
+      "w> connect id=@w2 keepalive=0 at=4\nw< connack\nw> subscribe 1 state\nw< suback 1 0x00"));
+  transcript.node().authenticator().watched.back()->revoked = true;
+  transcript.node().SetRules(nullptr);
+  transcript.Play("wait 1000\nwait 15000\nwait 50000");
+}
+
 TEST_P(WillLoginTest, NoWatchFollowsADisconnect) {
   Play("a> disconnect\na< closed\nwait 3000\nwait 15000\nwait 15000");
   EXPECT_FALSE(IsFirstLoginWatched());
