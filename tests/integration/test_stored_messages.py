@@ -21,7 +21,8 @@ pytestmark = pytest.mark.release
 MANY = 5_000
 LARGE = bytes(range(256)) * 400
 CONFIG = json.dumps({
-    "queues": [{"name": name, "from": f"{name}/#"} for name in ("waits", "runs", "fails")],
+    "queues": [{"name": name, "from": f"{name}/#"} for name in ("waits", "runs", "fails", "ordered")],
+    "shared_subscriptions": {"groups": ["ordered=hash_topic"]},
     "connectors": [{"name": "alarms", "type": "republish", "from": ["fleet/+"], "publish_to": ["alarms"],
                     "select": "SELECT 'alarms' AS topic FROM messages WHERE as_number('temperature') > 80"}]})
 
@@ -102,6 +103,17 @@ def test_running_jobs_of_workers_on_all_nodes(site):
     fill(site, "runs", 290)
     wait_until(lambda: api(site.node(), "/api/v1/queues/runs")["running"] == 290, DEADLINE, "all jobs run")
     check_list(site, "/api/v1/queues/runs/running", ["queues", "running", "runs"], "runs", 290)
+
+
+def test_an_ordered_job_that_waits_for_room_in_its_workers_window(site):
+    worker = site.worker("beside/#", client_id="narrow", props=[(wire.RECEIVE_MAXIMUM, 1)])
+    site.publish("beside/1", [1])
+    worker.expect(wire.PUBLISH)
+    worker.subscribe("$share/ordered/ordered/#", qos=1)
+    site.publish("ordered/1", range(3))
+    wait_until(lambda: api(site.node(), "/api/v1/queues/ordered")["waiting"] == 2, DEADLINE, "the queue has lent a job")
+    wait_until(lambda: api(site.node(), "/api/v1/queues/ordered")["assigned"] == 1, DEADLINE, "the job counts as assigned")
+    assert [row["worker"] for row in rows_of(site, "/api/v1/queues/ordered/waiting")] == ["narrow", None, None]
 
 
 def test_one_dead_letter_of_a_queue_is_replayed_or_dropped(site):

@@ -11,9 +11,8 @@ namespace skein::admin {
 absl::StatusOr<inspect::WorkQueueReport> AdminWorkQueues::Report(
     const inspect::WorkQueueQuery& query) {
   const auto step = [](inspect::WorkQueueScan* scan, shard::Core* core) {
-    return scan->Step(core->state(), core->backlog_owners(), core->ordered_queues())
-               ? inspect::Question::Left::kNothing
-               : inspect::Question::Left::kMore;
+    return scan->Step(core->state(), core->job_keepers()) ? inspect::Question::Left::kNothing
+                                                          : inspect::Question::Left::kMore;
   };
   ASSIGN_OR_RETURN(const auto scans,
                    AskShards<inspect::WorkQueueScan>(node_.broker(), query, step));

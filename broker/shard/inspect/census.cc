@@ -46,7 +46,7 @@ void CensusFigures::Add(DroppingClient client) {
   if (dropping.size() > DroppingClient::kMostNamed) dropping.pop_back();
 }
 
-bool Census::Step(const ShardState& state, const groups::BacklogOwners& owners) {
+bool Census::Step(const ShardState& state, const JobKeepers& keepers) {
   if (next_ == 0) {
     CountRoutes(state);
     work_.Begin(state);
@@ -62,7 +62,7 @@ bool Census::Step(const ShardState& state, const groups::BacklogOwners& owners) 
     const Session* const session = state.sessions.At(next_);
     if (session == nullptr) continue;
     Count(*session, state);
-    cost += work_.Count(*session, state, owners);
+    cost += work_.Count(*session, state, keepers);
   }
   if (next_ < state.sessions.slots()) return false;
   figures_.work = work_.report();

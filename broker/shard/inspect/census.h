@@ -56,7 +56,7 @@ class Census {
   static constexpr size_t kSlice = 2'000;
 
   // True: that was all.
-  bool Step(const ShardState& state, const groups::BacklogOwners& owners);
+  bool Step(const ShardState& state, const JobKeepers& keepers);
   const CensusFigures& figures() const { return figures_; }
 
  private:

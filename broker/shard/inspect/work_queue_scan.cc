@@ -6,6 +6,7 @@
 #include "broker/shard/groups/backlog_owners.h"
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/jobs/ordered_queues.h"
+#include "broker/shard/jobs/ordered_workers.h"
 #include "broker/shard/kernel/state.h"
 #include "broker/shard/receipts/receipt.h"
 
@@ -67,15 +68,15 @@ void WorkQueueReport::Merge(const WorkQueueReport& other) {
   hold_ups.insert(hold_ups.end(), other.hold_ups.begin(), other.hold_ups.end());
 }
 
-bool WorkQueueScan::Step(const ShardState& state, const groups::BacklogOwners& owners,
-                         const groups::OrderedQueues& ordered) {
+bool WorkQueueScan::Step(const ShardState& state, const JobKeepers& keepers) {
   if (next_ == 0) Begin(state);
   for (size_t cost = 0; cost < kSlice && next_ < state.sessions.slots(); ++next_, ++cost) {
     if (const Session* const session = state.sessions.At(next_))
-      cost += Count(*session, state, owners);
+      cost += Count(*session, state, keepers);
   }
   if (next_ < state.sessions.slots()) return false;
-  if (const groups::Lanes* const lanes = ordered.LanesOf(query_.name)) AddLanes(*lanes, state);
+  if (const groups::Lanes* const lanes = keepers.queues.LanesOf(query_.name))
+    AddLanes(*lanes, state);
   return true;
 }
 
@@ -105,7 +106,7 @@ void WorkQueueScan::Begin(const ShardState& state) {
 }
 
 size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
-                            const groups::BacklogOwners& owners) {
+                            const JobKeepers& keepers) {
   if (session.of_queue()) {
     WorkQueueFigures& figures =
         report_.queues[std::string(session::QueueNameOf(session.client_id()))];
@@ -115,7 +116,7 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
       figures.session = RowOf(session, state);
       if (figures.settings && figures.settings->name == query_.name)
         report_.preferred =
-            PreferredJobsOf(session, figures.settings->Group(), query_.preferred, owners);
+            PreferredJobsOf(session, figures.settings->Group(), query_.preferred, keepers.owners);
     }
     return 0;
   }
@@ -127,9 +128,10 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
     if (queue == nullptr || !groups::IsWorker(state.subscriptions.At(handle))) continue;
     WorkerRow& row = shares[queue];
     row.subscribed = true;
-    row.assigned = row.stored = StoredJobsOf(session, group, owners);
+    row.assigned = row.stored = StoredJobsOf(session, group, keepers.owners);
   }
   const size_t visited = CountInMemory(session, state, &shares);
+  CountUnsent(session, state, keepers.workers, &shares);
   for (auto& [queue, row] : shares) {
     WorkQueueFigures& figures = report_.queues[queue->name];
     figures.workers += row.subscribed && session.connected() ? 1 : 0;
@@ -141,6 +143,18 @@ size_t WorkQueueScan::Count(const Session& session, const ShardState& state,
     report_.workers.push_back(std::move(row));
   }
   return visited;
+}
+
+void WorkQueueScan::CountUnsent(const Session& worker, const ShardState& state,
+                                const groups::OrderedWorkers& ordered, Shares* shares) {
+  ordered.ForEachUnsent(worker, [&](const std::string& name, const LaneOffer::Job& job) {
+    const DeclaredQueue* const queue = FindQueue(state.env.options.queues, name);
+    if (queue == nullptr) return;
+    ++(*shares)[queue].assigned;
+    if (name != query_.name || !query_.place) return;
+    KeepFirstJobs({worker.client_id(), job.message, job.message->qos(), {}, job.name.sequence},
+                  /*runs=*/false, query_, &report_.in_memory);
+  });
 }
 
 // A worker that has unsubscribed still finishes the jobs in its window.

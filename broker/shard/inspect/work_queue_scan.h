@@ -22,9 +22,17 @@
 namespace skein::shard::groups {
 class BacklogOwners;
 class OrderedQueues;
+class OrderedWorkers;
 }  // namespace skein::shard::groups
 
 namespace skein::shard::inspect {
+
+// The parts of a shard that know of jobs.
+struct JobKeepers {
+  const groups::BacklogOwners& owners;
+  const groups::OrderedQueues& queues;
+  const groups::OrderedWorkers& workers;
+};
 
 struct WorkQueueFigures {
   std::optional<DeclaredQueue> settings;  // nothing: this node does not declare it
@@ -85,18 +93,18 @@ class WorkQueueScan {
   explicit WorkQueueScan(WorkQueueQuery query) : query_(std::move(query)) {}
 
   // Returns true when it has seen all sessions.
-  bool Step(const ShardState& state, const groups::BacklogOwners& owners,
-            const groups::OrderedQueues& ordered);
+  bool Step(const ShardState& state, const JobKeepers& keepers);
   // For a caller that walks the sessions itself. Count() returns how many messages it has visited.
   void Begin(const ShardState& state);
-  size_t Count(const session::Session& session, const ShardState& state,
-               const groups::BacklogOwners& owners);
+  size_t Count(const session::Session& session, const ShardState& state, const JobKeepers& keepers);
   const WorkQueueReport& report() const { return report_; }
 
  private:
   using Shares = std::map<const DeclaredQueue*, WorkerRow>;
 
   void AddLanes(const groups::Lanes& lanes, const ShardState& state);
+  void CountUnsent(const session::Session& worker, const ShardState& state,
+                   const groups::OrderedWorkers& ordered, Shares* shares);
   size_t CountInMemory(const session::Session& worker, const ShardState& state, Shares* shares);
 
   WorkQueueQuery query_;

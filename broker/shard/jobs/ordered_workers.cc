@@ -141,6 +141,15 @@ void OrderedWorkers::OnRoom(const Session& session) {
     Schedule(&each->second);
 }
 
+void OrderedWorkers::ForEachUnsent(
+    const Session& session,
+    absl::FunctionRef<void(const std::string&, const LaneOffer::Job&)> visit) const {
+  for (auto [each, end] = workers_.equal_range(session.token()); each != end; ++each) {
+    for (const LaneOffer::Job& job : each->second.inbox)
+      visit(each->second.queue->name, job);
+  }
+}
+
 void OrderedWorkers::Run() {
   for (const auto& [token, slot, name] : owners_.TakeChangedWorkers()) {
     const auto queue = queues_.find(name);

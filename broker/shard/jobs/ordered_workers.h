@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/shard/groups/backlog_owners.h"
 #include "broker/shard/groups/job_copies.h"
 #include "broker/shard/kernel/access.h"
@@ -59,6 +60,10 @@ class OrderedWorkers final : public Module,
                     std::string_view reason);
   // Returns the lane of a running job of an ordered queue.
   std::optional<Lane> LaneOf(const session::Session& session, PacketId id);
+  // Visits the lent jobs that wait for room in the session's window, with their queues' names.
+  void ForEachUnsent(
+      const session::Session& session,
+      absl::FunctionRef<void(const std::string&, const LaneOffer::Job&)> visit) const;
   // Takes the lent jobs out of the window. Call it before the session goes offline.
   void OnConnectionEnd(session::Session* session);
 

@@ -166,8 +166,8 @@ std::optional<inspect::CensusFigures> Broker::TakeCensus(TimeMs patience) const 
   for (const auto& shard : shared_.shards) {
     Asked& asked = all.emplace_back();
     asked.question = std::make_shared<inspect::Question>([census = asked.census](Core* core) {
-      return census->Step(core->state(), core->backlog_owners()) ? inspect::Question::Left::kNothing
-                                                                 : inspect::Question::Left::kMore;
+      return census->Step(core->state(), core->job_keepers()) ? inspect::Question::Left::kNothing
+                                                              : inspect::Question::Left::kMore;
     });
     if (!shard->Ask(asked.question)) return std::nullopt;
   }

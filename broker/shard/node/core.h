@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "broker/shard/inspect/work_queue_scan.h"
 #include "broker/shard/node/parts.h"
 
 namespace skein::shard {
@@ -49,8 +50,8 @@ class Core : private Parts {
   groups::EndedSessions& ended_sessions() { return ended_; }
   groups::DeadLetterReplays& dead_letter_replays() { return replays_; }
   groups::JobPurges& job_purges() { return purges_; }
-  const groups::BacklogOwners& backlog_owners() const { return owners_; }
   const groups::OrderedQueues& ordered_queues() const { return ordered_queues_; }
+  inspect::JobKeepers job_keepers() const { return {owners_, ordered_queues_, ordered_workers_}; }
   const clients::Backlogs& backlogs() const { return backlogs_; }
   const clients::EdgePermits& edge_permits() const { return edge_permits_; }
   const partition::Copies& copies() const { return copies_; }

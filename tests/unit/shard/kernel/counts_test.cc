@@ -19,7 +19,7 @@ class CountsTest : public testing::Test {
   int64_t Connected(size_t version) { return stats().listeners[0].connected[version].value(); }
   inspect::CensusFigures Take(ShardId shard = 0) {
     inspect::Census census;
-    while (!census.Step(t_.node().core(shard).state(), t_.node().core(shard).backlog_owners())) {
+    while (!census.Step(t_.node().core(shard).state(), t_.node().core(shard).job_keepers())) {
     }
     return census.figures();
   }
