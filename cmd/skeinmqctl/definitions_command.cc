@@ -62,7 +62,7 @@ int SendDocument(AskedNode& node, const DefinitionOptions& options, bool dry_run
       piped ? std::string(std::istreambuf_iterator<char>(std::cin), {}) : ReadText(options.file);
   if (!text.ok()) return node.Fail(std::string(text.status().message()), kExitUsage);
   const AnsweredChanges answer = node.Ask<ops::ChangeDefinitions>(
-      {.parameters = {{options.owner, options.force}, dry_run, options.prune},
+      {.parameters = {dry_run, options.owner, options.prune, options.force},
        .body = {*text, ops::ToAny(piped ? "stdin" : options.file)}});
   if (!dry_run) return ReportCommit(node, answer, "no changes");
   if (!answer) return node.code;

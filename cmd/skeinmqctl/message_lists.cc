@@ -68,13 +68,19 @@ void PrintPayload(AskedNode& node, const ops::StoredMessage& message, bool with_
   if (with_topic) node.out << "\n";
 }
 
-int TellRestOfList(AskedNode& node, const ops::MessagePage& page, bool cut) {
+int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ListGaps& gaps,
+                   const MessageListOptions& wanted, size_t rows) {
+  if (!node.json || wanted.all) node.TellSilent(gaps.silent_nodes);
   if (page.unknown_publishers == true)
     node.Note("--client has left out messages whose publisher is not recorded; try --filter");
-  if (cut) return node.Fail("there are more, but their node runs an older release without pages");
+  if (gaps.unpaged) {
+    const std::string text = "there are more, but their node runs an older release without pages";
+    if (wanted.all || wanted.rows > rows) return node.Fail(text);
+    if (!node.json) Fail(text, node.err);
+  }
   if (!node.json && page.next && *page.next)
     Fail("there are more (--limit, --all); the next page: --cursor=" + CellOf(page.next), node.err);
-  return kExitOk;
+  return wanted.all && !gaps.silent_nodes.empty() ? kExitProblem : kExitOk;
 }
 
 std::string CountedAs(uint64_t count, const char* noun) {

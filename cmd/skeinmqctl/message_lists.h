@@ -11,6 +11,7 @@
 #include <optional>
 #include <ostream>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "broker/admin/operations/queues.h"
@@ -100,8 +101,14 @@ std::optional<Answered<typename Op::Answer>> AskMessages(AskedNode& node,
   return list;
 }
 
-// Tells on `err` what the list lacks, and returns the exit code. cut: the node has not paged it.
-int TellRestOfList(AskedNode& node, const ops::MessagePage& page, bool cut);
+struct ListGaps {
+  bool unpaged = false;  // there are more rows, but an older release gives no cursor
+  ops::Texts silent_nodes;
+};
+
+// Tells on `err` what the list lacks, and returns the exit code. rows: so many were printed.
+int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ListGaps& gaps,
+                   const MessageListOptions& wanted, size_t rows);
 
 // Asks for the list, and prints it: as JSON, as payloads, or by print(list).
 template <class Op>
@@ -110,26 +117,26 @@ int ShowMessages(AskedNode& node, const typename Op::Parameters& parameters,
   using Answer = typename Op::Answer;
   const auto list = AskMessages<Op>(node, parameters, wanted, page_rows);
   if (!list) return node.code;
+  const Answer& answer = *list;
   const size_t rows = list->messages.size();
   if (wanted.query.id && rows == 0)
     return node.Fail("there is no message with this id", kExitRefused);
   if (node.json) {
-    node.out << EscapeControlsInJson(list->http.body.empty() ? ops::Encode<Answer>(*list)
+    node.out << EscapeControlsInJson(list->http.body.empty() ? ops::Encode(answer)
                                                              : list->http.body);
   } else if (wanted.payload) {
     for (const ops::StoredMessage& message : list->messages)
       PrintPayload(node, message, /*with_topic=*/!wanted.query.id);
   } else {
-    print(node.tenant.InOwnNames<Answer>(*list));
+    print(node.tenant.InOwnNames(answer));
   }
-  bool cut = false;
+  ListGaps gaps;
   if constexpr (requires { list->total; })
-    cut = !list->next && rows == page_rows && list->total > rows &&
-          (wanted.all || wanted.rows > rows);
-  if constexpr (requires { list->silent_nodes; }) {
-    if (!node.json) node.TellSilent(list->silent_nodes);
-  }
-  return TellRestOfList(node, *list, cut);
+    gaps.unpaged = !list->next && list->total > rows && (rows == page_rows || rows == wanted.rows);
+  // One node has all dead letters of a queue, and without its answer the request fails.
+  if constexpr (requires { list->silent_nodes; } && !std::is_same_v<Op, ops::ListDeadJobs>)
+    gaps.silent_nodes = list->silent_nodes;
+  return TellRestOfList(node, *list, gaps, wanted, rows);
 }
 
 // "1 job", "2 jobs".

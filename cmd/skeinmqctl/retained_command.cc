@@ -32,9 +32,9 @@ int ListRetainedTopics(AskedNode& node, const RetainedLine& line) {
                 {"TOPIC", &Row::topic}},
                node.out);
   };
-  return ShowMessages<ops::ListRetained>(
-      node, {{node.tenant.Filter(filter)}, line.list.QueryIn(node.tenant)}, line.list,
-      ops::kMostRows, print);
+  const ops::MessageQuery& query = line.list.QueryIn(node.tenant);
+  return ShowMessages<ops::ListRetained>(node, {{node.tenant.Filter(filter)}, query}, line.list,
+                                         ops::kMostRows, print);
 }
 
 // It prints page by page, because all matches may not fit into memory.

@@ -121,7 +121,7 @@ Result<ops::GetClient::Part> FindOwnClient(const ApiOptions& api,
     RETURN_IF_ERROR(AddEvidence(*api.clients, {client_id}, &miss));
     return Respond(404, miss);
   }
-  RETURN_IF_ERROR(detail.status());
+  if (!detail.ok()) return detail.status();
   ops::GetClient::Part part{{ClientOf(detail->row, cluster)}};
   for (const inspect::SubscriptionRow& row : detail->subscriptions.rows)
     part.subscription_list.push_back(SubscriptionOf(row.filter, row.options));

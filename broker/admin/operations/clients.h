@@ -23,10 +23,10 @@ struct OfClient {
 struct Subscription {
   SKEIN_OBJECT(Subscription);
   SKEIN_FIELD(std::string, filter, "As in SUBSCRIBE, with $share/NAME/.", {.holds = Holds::kTopic});
-  SKEIN_FIELD(uint8_t, qos, "", {.most = 2});
+  SKEIN_FIELD(uint8_t, qos, "", kZeroToTwo);
   SKEIN_FIELD(bool, no_local);
   SKEIN_FIELD(bool, retain_as_published);
-  SKEIN_FIELD(uint8_t, retain_handling, "", {.most = 2});
+  SKEIN_FIELD(uint8_t, retain_handling, "", kZeroToTwo);
   SKEIN_FIELD(Nullable<uint32_t>, identifier);
   SKEIN_FIELD(Nullable<std::string>, share, "", {.holds = Holds::kGroup});
 };

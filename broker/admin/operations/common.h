@@ -10,6 +10,11 @@
 
 namespace skein::ops {
 
+inline constexpr std::string_view kZeroToTwoSchema = R"({"enum": [0, 1, 2]})";
+inline constexpr FieldRules kZeroToTwo = {.most = 2, .schema = kZeroToTwoSchema};
+// Of a field that the document of a release has promised, so that generated clients still compile.
+inline constexpr char kNeverSet[] = "Never set in this answer.";
+
 inline constexpr size_t kDefaultRows = 100;
 inline constexpr size_t kMostRows = 1'000;
 

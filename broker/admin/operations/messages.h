@@ -10,8 +10,6 @@
 
 namespace skein::ops {
 
-inline constexpr std::string_view kAnyQosSchema = R"({"enum": [0, 1, 2]})";
-
 struct MessageProperties {
   SKEIN_OBJECT(MessageProperties, "The MQTT 5 properties of a message.");
   SKEIN_FIELD(std::optional<uint32_t>, expiry_seconds, "",
@@ -39,7 +37,7 @@ struct Publish : MessageProperties {
   SKEIN_FIELD(std::optional<std::string>, payload_base64, "",
               {.problem = "payload_base64: base64"});
   SKEIN_FIELD_OR(uint32_t, qos, 1, "",
-                 {.most = 2, .problem = "qos: 0, 1 or 2", .schema = kAnyQosSchema});
+                 {.most = 2, .problem = "qos: 0, 1 or 2", .schema = kZeroToTwoSchema});
   SKEIN_FIELD(bool, retain, "", {.problem = "retain: true or false"});
   SKEIN_INHERIT(MessageProperties);
 };
@@ -67,7 +65,7 @@ struct WatchedMessage {
               "Of the publisher; null: it is not known.");
   SKEIN_FIELD(std::optional<Nullable<MessageProperties>>, properties,
               "null: they are larger than 1024 bytes in a watch of topics, or else than 64 KiB.");
-  SKEIN_FIELD(uint8_t, qos, "", {.schema = kAnyQosSchema});
+  SKEIN_FIELD(uint8_t, qos, "", {.schema = kZeroToTwoSchema});
   SKEIN_FIELD(bool, retain);
   SKEIN_FIELD(size_t, payload_bytes);
   SKEIN_FIELD(std::string, payload_base64,

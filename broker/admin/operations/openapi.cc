@@ -93,6 +93,8 @@ Json SchemaWriter::SchemaOf(const Type& type, const FieldRules& rules) {
       return rules.one_or_list ? Json{{"anyOf", {list["items"], list}}} : list;
     }
     case Type::Kind::kMap:
+      if (type.element().kind == Type::Kind::kAny)
+        return {{"type", "object"}, {"properties", Json::object()}};
       return {{"type", "object"}, {"additionalProperties", SchemaOf(type.element(), rules)}};
     case Type::Kind::kObject:
       break;
@@ -118,7 +120,7 @@ Json SchemaWriter::SchemaOf(const Type& object, const Field& field) {
   const Any usual =
       Write(field.type(), static_cast<const char*>(object.defaults.get()) + field.offset);
   const Json& value = usual.json();
-  if (value.is_primitive() && value != nullptr && value != "" && value != 0 && value != false)
+  if (value.is_primitive() && value != nullptr && value != Json("") && value != 0 && value != false)
     schema["default"] = value;
   return schema;
 }

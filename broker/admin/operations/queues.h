@@ -173,6 +173,7 @@ struct JobsOfNode {
   SKEIN_FIELD(std::vector<Job>, messages);
   SKEIN_FIELD(Newer<std::vector<JobRun>>, runs, "One for each source.");
   SKEIN_FIELD(std::optional<bool>, unknown_publishers);
+  SKEIN_FIELD(std::optional<bool>, has_queue, "The run of the queue is from its session.");
 };
 
 struct JobListOperation : Operation {

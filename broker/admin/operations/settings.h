@@ -209,6 +209,16 @@ struct TrialLogin {
 };
 #undef SKEIN_LOGIN_NAME
 
+inline constexpr std::string_view kStoredRulesSchema = R"({"anyOf": [
+    {"type": "array", "items": {"type": "object", "properties": {
+        "permission": {"type": ["string", "null"]}, "action": {"type": ["string", "null"]},
+        "topic": {"type": ["string", "null"]},
+        "topics": {"type": ["array", "null"], "items": {"type": "string"}}}}},
+    {"type": "object", "properties": {
+        "pub": {"type": ["array", "null"], "items": {"type": "string"}},
+        "sub": {"type": ["array", "null"], "items": {"type": "string"}},
+        "all": {"type": ["array", "null"], "items": {"type": "string"}}}}]})";
+
 struct LoginTrial {
   SKEIN_OBJECT(LoginTrial);
   SKEIN_FIELD(bool, found);
@@ -216,8 +226,8 @@ struct LoginTrial {
   SKEIN_FIELD(int64_t, milliseconds);
   SKEIN_FIELD(std::optional<std::string>, refusal, "Why no password would log in.");
   SKEIN_FIELD(std::optional<Any>, rules,
-              "As the database has them: a list of objects with permission, action and topic or "
-              "topics, or an object with pub, sub and all. Missing if the node's rules decide.");
+              "As the database has them. Missing if the node's rules decide.",
+              {.schema = kStoredRulesSchema});
   SKEIN_FIELD(std::optional<bool>, superuser);
   SKEIN_FIELD(std::optional<std::string>, tenant, "The tenant that the client would get.");
   SKEIN_FIELD(std::optional<std::string>, user_name, "The name that the client would get.");

@@ -69,7 +69,7 @@ struct QueuedMessage : StoredMessage {
   SKEIN_FIELD(NullableOrUnknown<std::string>, id,
               "Names the message in a withdrawal and in its receipt. null: it is not stored.");
   SKEIN_INHERIT(StoredMessage);
-  SKEIN_FIELD(uint8_t, qos, "", {.most = 2});
+  SKEIN_FIELD(uint8_t, qos, "", kZeroToTwo);
   SKEIN_FIELD(bool, retain);
   SKEIN_FIELD(Nullable<uint16_t>, packet_id, "null: it has not been sent.");
   SKEIN_FIELD(NullableOrUnknown<std::string>, correlation_base64, "The Correlation Data.");
@@ -237,7 +237,7 @@ struct OfRetained {
 struct RetainedMessage : StoredMessage {
   SKEIN_OBJECT(RetainedMessage);
   SKEIN_INHERIT(StoredMessage);
-  SKEIN_FIELD(uint8_t, qos, "", {.most = 2});
+  SKEIN_FIELD(uint8_t, qos, "", kZeroToTwo);
   SKEIN_FIELD(Nullable<Time>, stored_at);
   SKEIN_FIELD(Nullable<Time>, expires_at);
 };

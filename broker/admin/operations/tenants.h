@@ -64,11 +64,19 @@ struct Tenant : TenantSpec {
   SKEIN_FIELD(uint64_t, sessions);
   SKEIN_FIELD(uint64_t, queued_bytes);
   SKEIN_FIELD(uint64_t, retained_bytes);
+  SKEIN_FIELD(std::optional<uint64_t>, revision, kNeverSet);
+};
+
+struct ListedTenant : Tenant {
+  SKEIN_OBJECT(ListedTenant);
+  SKEIN_INHERIT(Tenant);
+  SKEIN_FIELD(std::optional<Texts>, silent_nodes, kNeverSet);
 };
 
 struct TenantRows : FromAllNodes {
   SKEIN_OBJECT(TenantRows);
-  SKEIN_FIELD(std::vector<Tenant>, tenants);
+  SKEIN_FIELD(std::vector<Tenant>, tenants, "",
+              {.documented_as = &TypeOf<std::vector<ListedTenant>>});
   SKEIN_INHERIT(FromAllNodes);
 };
 
@@ -113,6 +121,19 @@ struct ChangedTenant : TenantSpec, StoredChange {
   SKEIN_OBJECT(ChangedTenant);
   SKEIN_INHERIT(TenantSpec, StoredChange);
   SKEIN_FIELD(std::optional<Texts>, warnings, kRemainsOfTenant);
+  SKEIN_FIELD(std::optional<std::string>, state, kNeverSet, {.one_of = kTenantStates});
+  SKEIN_FIELD(std::optional<std::string>, topic_prefix, kNeverSet);
+  SKEIN_FIELD(std::optional<bool>, configured, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, messages_received, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, received_bytes, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, messages_sent, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, sent_bytes, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, messages_dropped, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, quota_hits, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, connections, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, sessions, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, queued_bytes, kNeverSet);
+  SKEIN_FIELD(std::optional<uint64_t>, retained_bytes, kNeverSet);
 };
 
 struct PutTenant : Operation {

@@ -40,7 +40,7 @@ struct Receiver {
   SKEIN_FIELD(NullableOrUnknown<std::string>, edge, "Where the client is connected.");
   SKEIN_FIELD(NullableOrUnknown<std::string>, owner, "Of its client id.");
   SKEIN_FIELD(std::string, filter);
-  SKEIN_FIELD(uint8_t, qos, "As it was granted.", {.most = 2});
+  SKEIN_FIELD(uint8_t, qos, "As it was granted.", kZeroToTwo);
   SKEIN_FIELD(Nullable<std::string>, share, "The shared group, of which one member is given it.");
   SKEIN_FIELD(Nullable<std::string>, strategy, "By which that is picked.");
   SKEIN_FIELD(bool, connected);
@@ -99,7 +99,7 @@ struct ExplainTopic : Operation {
                 {.required = true, .problem = "topic: is needed"});
     SKEIN_FIELD(std::string, client_id, "Of the publisher or subscriber.");
     SKEIN_FIELD(std::string, username, "That it logs in with; default: that of its session.");
-    SKEIN_FIELD_OR(uint32_t, qos, 1, "Of the message.", {.most = 2});
+    SKEIN_FIELD_OR(uint32_t, qos, 1, "Of the message.", kZeroToTwo);
     SKEIN_FIELD(bool, retain, "It would have RETAIN set.");
     SKEIN_FIELD(uint32_t, payload_bytes, "How large it would be.", {.most = 16 << 20});
     SKEIN_FIELD_OR(uint32_t, limit, kDefaultRows, "Receivers.", {.least = 1, .most = kMostRows});
@@ -192,7 +192,7 @@ struct TraceEvent {
   SKEIN_FIELD(Nullable<std::string>, topic, "Or the filter of a subscription.");
   SKEIN_FIELD(Nullable<std::string>, message,
               "The same for all steps of a message, on all nodes, until it is read from disk.");
-  SKEIN_FIELD(uint8_t, qos, "", {.most = 2});
+  SKEIN_FIELD(uint8_t, qos, "", kZeroToTwo);
   SKEIN_FIELD(bool, dup);
   SKEIN_FIELD(bool, retain);
   SKEIN_FIELD(Nullable<uint16_t>, packet_id);

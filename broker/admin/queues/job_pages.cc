@@ -90,13 +90,14 @@ ops::Jobs MergeJobs(const std::vector<ops::JobsOfNode>& parts, const JobCursor& 
       next[source] = taken.key();
   }
   std::ranges::stable_sort(page.messages, {}, age);
-  bool more = older_has_more || !runs.back().jobs.empty();
+  bool more = false;
   for (size_t i = 0; i < kJobSources; ++i) {
     if (runs[i].jobs.empty()) next[i] = runs[i].next;
     more |= next[i].has_value();
   }
   const auto has_unknown = [](const auto& part) { return part.unknown_publishers == true; };
   FillPage(more ? TextOfJobCursor(next) : "", std::ranges::any_of(parts, has_unknown), &page);
+  if (!more && (older_has_more || !runs.back().jobs.empty())) page.next.reset();
   page.total = std::max<uint64_t>(total, page.messages.size());
   return page;
 }

@@ -50,6 +50,8 @@ class OwnJobSources {
     return MessageBatch();
   }
 
+  bool has_read_queue() const { return queue_.is_here(); }
+
  private:
   static const std::string& IdOfWorker(const shard::inspect::WorkerRow& worker) {
     return worker.client.client_id;
@@ -162,6 +164,7 @@ Result<ops::JobsOfNode> FindOwnJobs(const ApiOptions& api,
     if (page.next) run.next = *page.next;
     if (page.unknown_publishers) part.unknown_publishers = true;
   }
+  if (sources.has_read_queue()) part.has_queue = true;
   return part;
 }
 

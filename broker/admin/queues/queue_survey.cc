@@ -222,6 +222,10 @@ Response QueueNotServed(const ApiOptions& api, const ops::WorkQueue& queue) {
     return Fail(409, "declared queues keep no jobs until `skeinmqctl cluster finalize`");
   if (!queue.settings && queue.silent_nodes->empty())
     return Fail(409, "the queue is no longer declared, and only its dead letters are left");
+  return QueueIsAway();
+}
+
+Response QueueIsAway() {
   return Fail(503, "the queue is moving, or its node does not answer; try again");
 }
 

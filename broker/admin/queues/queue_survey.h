@@ -24,6 +24,7 @@ absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request&
 
 // The error for a queue that no node stores now.
 Response QueueNotServed(const ApiOptions& api, const ops::WorkQueue& queue);
+Response QueueIsAway();
 
 void AddQueueSurveyRoutes(const ApiOptions& api, Router* router);
 

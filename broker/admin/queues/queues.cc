@@ -27,7 +27,8 @@ ops::JobsOfNode JobsOfOlderOwner(const ApiOptions& api, const Asking& asking,
   auto older = AskNodes<ops::ListQueuedMessages>(api.peers, asking, query);
   ops::JobsOfNode part;
   for (const ops::QueuedMessage& message : older.TakeRows(&ops::Queue::messages)) {
-    ops::Job& job = part.messages.emplace_back(ops::Job{message});
+    const ops::StoredMessage& stored = message;
+    ops::Job& job = part.messages.emplace_back(ops::Job{stored});
     if (message.id) job.id = *message.id;
     job.qos = message.qos;
     job.delivery = 1;
@@ -48,20 +49,27 @@ Result<ops::Jobs> ListJobsOfCluster(const ApiOptions& api, const Call<Op>& call)
   ASSIGN_OR_RETURN(const JobCursor cursor, ReadJobCursor(asked.cursor));
   ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
   const bool stored = kList != JobList::kRunning;
-  if (stored && !(kList == JobList::kDead ? queue.dead_letters : queue.waiting))
-    return QueueNotServed(api, queue);
+  const auto& in_queue = kList == JobList::kDead ? queue.dead_letters : queue.waiting;
+  if (stored && !in_queue) return QueueNotServed(api, queue);
   const Result<ops::JobsOfNode> mine = FindOwnJobs(api, asked, kList);
   if (mine.status() == 400) return mine.ToResponse();
   PartsFor<Op> parts = GatherParts(api, call, mine);
   parts.CountFailuresAsSilent();
   std::vector<ops::JobsOfNode> found;
+  bool has_read_queue = false;
   for (auto& [node, response, part] : parts.answers) {
-    if (part) found.push_back(*std::move(part));
-    if (part || !stored || queue.owner.value_or("") != node) continue;
-    if (walk.narrows() || asked.whole || !asked.cursor.empty()) return NodeIsTooOld(node, response);
-    if (response.status == 404 && kList == JobList::kWaiting)
-      found.push_back(JobsOfOlderOwner(api, {call.request.who, node}, asked));
+    const bool owns = stored && queue.owner.value_or("") == node;
+    if (owns && !part) {
+      if (walk.narrows() || asked.whole || !asked.cursor.empty())
+        return NodeIsTooOld(node, response);
+      if (response.status == 404 && kList == JobList::kWaiting)
+        part = JobsOfOlderOwner(api, {call.request.who, node}, asked);
+    }
+    if (!part) continue;
+    has_read_queue |= part->runs ? part->has_queue == true : owns || !queue.owner;
+    found.push_back(*std::move(part));
   }
+  if (stored && *in_queue > 0 && cursor[kJobsInQueue] && !has_read_queue) return QueueIsAway();
   ops::Jobs page = MergeJobs(found, cursor, kList, asked.limit, TotalOfJobs(queue, kList));
   page.silent_nodes = parts.silent;
   return page;
@@ -110,16 +118,17 @@ Result<ops::PurgedJobs> PurgeWholeQueue(const ApiOptions& api, const Call<ops::P
   return ops::PurgedJobs{TotalOfJobs(queue, JobList::kWaiting), PurgeAllWorkers(api, call)};
 }
 
-absl::Status CheckLetterChoice(const ops::LetterChoice& choice) {
+absl::Status CheckLetterChoice(const Request& request, const ops::LetterChoice& choice) {
+  RETURN_IF_ERROR(RefuseLetterIdInBody(request));
   if (!choice.id || shard::receipts::SequenceOf(*choice.id) != 0) return absl::OkStatus();
   return absl::InvalidArgumentError("id: the id of a dead letter, as the list shows it");
 }
 
-// One letter is withdrawn, which releases before this parameter can do, too.
+// One letter is dropped as a withdrawal, because older releases know that request.
 Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
                                        const Call<ops::DeleteDeadJobs>& call) {
   const ops::DeleteDeadJobs::Parameters& asked = call.parameters;
-  RETURN_IF_ERROR(CheckLetterChoice(asked));
+  RETURN_IF_ERROR(CheckLetterChoice(call.request, asked));
   ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
   if (!queue.dead_letters) return QueueNotServed(api, queue);
   if (*queue.dead_letters == 0 && asked.id) return NoSuchDeadLetter();
@@ -134,11 +143,12 @@ Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
 }
 
 absl::Status CheckReplay(const Call<ops::ReplayDeadJobs>& call) {
+  RETURN_IF_ERROR(CheckLetterChoice(call.request, call.parameters));
   const std::string& body = call.request.body;
   // Earlier releases ignore a body that is no JSON.
   if (ops::Decode<ops::Any>(body).ok() && !ops::Decode<ops::EmptyBody>(body).ok())
     return absl::InvalidArgumentError("this request has no body; give a limit as ?limit=N");
-  return CheckLetterChoice(call.parameters);
+  return absl::OkStatus();
 }
 
 Result<ops::DeadJobCount> ReplayOwnDeadJobs(const ApiOptions& api,

@@ -101,7 +101,7 @@ Result<ops::Ban> AddBan(const ApiOptions& api, const Call<ops::CreateBan>& call)
   ban.shared = true;
   const absl::Status status = api.settings->AddBan(ban);
   AuditBan(api, call.request, "ban.add", ban, status);
-  RETURN_IF_ERROR(status);
+  if (!status.ok()) return status;
   return RowOfBan(ban, api.node_name());
 }
 
@@ -109,7 +109,7 @@ Result<ops::DeletedBan> RemoveBan(const ApiOptions& api, const Call<ops::DeleteB
   ASSIGN_OR_RETURN(const auth::Ban ban, BanOfTarget(call.parameters));
   const absl::Status status = api.settings->RemoveBan(ban.kind, ban.who);
   AuditBan(api, call.request, "ban.remove", ban, status);
-  RETURN_IF_ERROR(status);
+  if (!status.ok()) return status;
   return ops::DeletedBan{true};
 }
 

@@ -3,6 +3,8 @@
 // Purpose: any node answers for the one that runs the connector. Thread: any of the API's.
 #include "broker/connectors/dead_letters.h"
 
+#include <nlohmann/json.hpp>
+
 #include "broker/admin/stored/owner.h"
 #include "broker/admin/stored/routes.h"
 #include "broker/admin/stored/session_source.h"
@@ -83,6 +85,7 @@ Result<ops::ConnectorOrder> OrderOneLetter(const ApiOptions& api, const std::str
 template <class Op, connectors::Order kOrder>
 Result<ops::ConnectorOrder> OrderOwnLetters(const ApiOptions& api, const Call<Op>& call) {
   const std::string& name = call.parameters.name;
+  RETURN_IF_ERROR(RefuseLetterIdInBody(call.request));
   if (api.connectors == nullptr) return NoSuchConnector(name);
   if (call.parameters.id) return OrderOneLetter(api, name, *call.parameters.id, kOrder);
   ASSIGN_OR_RETURN(const uint64_t letters, api.connectors->Carry(name, kOrder));
@@ -96,6 +99,13 @@ void AddLetterOrder(const ApiOptions& api, Router* router) {
 }
 
 }  // namespace
+
+absl::Status RefuseLetterIdInBody(const Request& request) {
+  const absl::StatusOr<ops::Any> body = ops::ReadFreeFormBody(request);
+  if (!body.ok() || (!body->json().contains("id") && !body->json().contains("letter_id")))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError("nothing was done: give a dead letter's id as ?id=ID");
+}
 
 void AddDeadLetterRoutes(const ApiOptions& api, Router* router) {
   router->Add<ops::ListDeadLetters>(&api, ListOwnDeadLetters,

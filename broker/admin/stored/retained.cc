@@ -36,7 +36,8 @@ Result<ops::Retained> ListRetainedMessages(const ApiOptions& api,
   const ops::ListRetained::Parameters& asked = call.parameters;
   RETURN_IF_ERROR(CheckRetainedFilter(asked.filter));
   ASSIGN_OR_RETURN(const std::string after, PlaceOf(asked.cursor));
-  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of({asked}, asked.limit));
+  const ops::MessageQuery& query = asked;
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of({query}, asked.limit));
   const auto read = [&](const std::string& place, size_t most) {
     return ReadRetainedBatch(api, asked.filter, place, most);
   };

@@ -33,4 +33,7 @@ inline Response NoSuchDeadLetter() {
   return Fail(409, "there is no dead letter with this id");
 }
 
+// A replay or a drop reads no body, so an id in it would select all dead letters.
+absl::Status RefuseLetterIdInBody(const Request& request);
+
 }  // namespace skein::admin

@@ -67,7 +67,8 @@ Result<ops::Withdrawn> WithdrawOwnMessage(const ApiOptions& api,
 // Other nodes are asked about the connector's session, which older releases know, too.
 Response ListConnectorQueue(const ApiOptions& api, const Call<ops::ListConnectorMessages>& call) {
   using Op = ops::ListQueuedMessages;
-  const Op::Parameters asked{{connectors::QueueIdOf(call.parameters.name)}, call.parameters};
+  const ops::SessionQueueQuery& query = call.parameters;
+  const Op::Parameters asked{{connectors::QueueIdOf(call.parameters.name)}, query};
   const Response answer =
       AnswerOfOwner<Op, ListOwnQueue>(api, {RequestInsteadOf<Op>(call.request, asked), asked});
   return answer.status == 404 ? NoSuchConnector(call.parameters.name) : answer;
@@ -75,8 +76,9 @@ Response ListConnectorQueue(const ApiOptions& api, const Call<ops::ListConnector
 
 Response WithdrawFromConnector(const ApiOptions& api,
                                const Call<ops::WithdrawConnectorMessage>& call) {
-  const Response answer = WithdrawAnywhere(
-      api, call.request, {{connectors::QueueIdOf(call.parameters.name)}, call.parameters});
+  const ops::WithdrawalQuery& query = call.parameters;
+  const Response answer =
+      WithdrawAnywhere(api, call.request, {{connectors::QueueIdOf(call.parameters.name)}, query});
   return answer.status == 404 ? NoSuchConnector(call.parameters.name) : answer;
 }
 

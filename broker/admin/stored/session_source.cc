@@ -41,9 +41,11 @@ SessionSource::SessionSource(const ApiOptions& api, std::string client_id,
 
 absl::StatusOr<MessageBatch> SessionSource::Read(const std::string& after, size_t most) {
   ASSIGN_OR_RETURN(QueuePosition from, PositionOfPlace(after));
+  is_here_ = false;
   if (api_.stored == nullptr) return NoSessionHere(client_id_);
   if (only_ != 0) from = {.after = only_ - 1};
   ASSIGN_OR_RETURN(QueueBatch queue, api_.stored->ReadQueue(client_id_, from, most));
+  is_here_ = true;
   total_ = std::max<uint64_t>(queue.total, queue.entries.size());
   delay_ms_ = queue.delay_ms;
   MessageBatch batch;

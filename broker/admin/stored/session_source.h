@@ -27,6 +27,7 @@ class SessionSource {
   absl::StatusOr<MessageBatch> ReadIfHere(const std::string& after, size_t most);
 
   // As of the last Read().
+  bool is_here() const { return is_here_; }
   uint64_t total() const { return total_; }
   TimeMs delay_ms() const { return delay_ms_; }
 
@@ -34,6 +35,7 @@ class SessionSource {
   const ApiOptions& api_;
   const std::string client_id_;
   const uint64_t only_;  // a sequence; 0: all
+  bool is_here_ = false;
   uint64_t total_ = 0;
   TimeMs delay_ms_ = 0;
 };

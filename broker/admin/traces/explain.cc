@@ -167,7 +167,8 @@ void DropIfRefused(const ops::Explanation& answer, ops::Receiver* row) {
 ops::Explanation MergeExplanations(const inspect::ExplainQuery& query,
                                    PartsFor<ops::ExplainTopic> parts) {
   parts.CountRefusalsAsSilent();
-  ops::Explanation answer{*parts.answers.front().value, {parts.silent}};
+  const ops::NodeExplanation& own = *parts.answers.front().value;
+  ops::Explanation answer{own, {parts.silent}};
   ops::Nullable<ops::Publisher>& subscriber = *answer.subscriber;
   const bool judged_here = !query.user_name.empty() && !query.subscribes;
   for (const auto& each : parts.answers) {

@@ -42,7 +42,7 @@ Result<ops::StartedTrace> StartOwnTrace(const ApiOptions& api, const ops::Shared
   RETURN_IF_ERROR(api.node->Cluster().status());
   const absl::Status started = api.traces->StartTrace(spec);
   if (absl::IsResourceExhausted(started)) return Fail(429, std::string(started.message()));
-  RETURN_IF_ERROR(started);
+  if (!started.ok()) return started;
   return ops::StartedTrace{{}, spec.id, (spec.ends_at - api.traces->Now() + 500) / 1'000};
 }
 

@@ -20,7 +20,7 @@ class MessagesApiTest : public testing::Test {
  protected:
   MessagesApiTest() { node_.cluster.node = "a"; }
 
-  Response Send(Request request) {
+  Response Send(const Request& request) {
     Router router(&options_);
     AddMessageRoutes(options_, &router);
     AddTopicRoutes(options_, &router);

@@ -72,6 +72,7 @@ class FakeStoredQueues final : public StoredMessages, public WorkQueues {
 class OlderQueueOwner final : public Peers {
  public:
   PeerAnswers Ask(const Request& request, const std::string& /*node*/) override {
+    if (gives_no_lists && request.path.ends_with("/dead")) return {.silent = {"old"}};
     PeerAnswers given{.answers = {{"old", Answer(request)}}};
     if (newer_answer) given.answers.push_back({"new", *newer_answer});
     return given;
@@ -79,6 +80,7 @@ class OlderQueueOwner final : public Peers {
 
   std::vector<std::string> carried_out;
   std::optional<Response> newer_answer;  // of a second node
+  bool gives_no_lists = false;
 
  private:
   Response Answer(const Request& request) {
@@ -99,7 +101,7 @@ class OlderQueueOwner final : public Peers {
 class StoredListTest : public testing::Test {
  protected:
   template <class Op>
-  Response Send(const typename Op::Parameters& parameters) {
+  Response Send(const typename Op::Parameters& parameters, const std::string& body = "") {
     Api api({.gate = {.listen_host = "127.0.0.1"},
              .node = &node_,
              .clients = &clients_,
@@ -107,7 +109,9 @@ class StoredListTest : public testing::Test {
              .log = &log_,
              .queues = &stored_,
              .stored = &stored_});
-    return api.Handle(ops::RequestOf<Op>(parameters));
+    Request request = ops::RequestOf<Op>(parameters);
+    request.body = body;
+    return api.Handle(request);
   }
   template <class Op>
   typename Op::Answer Get(const typename Op::Parameters& parameters) {
@@ -211,15 +215,48 @@ TEST_F(StoredListTest, TheWorkersOfAnOlderOwnerAddUp) {
   EXPECT_EQ(*queue.dead_letters, 7U);
 }
 
-TEST_F(StoredListTest, AnOlderOwnerGivesItsFirstPageAndIsNamedForTheNext) {
+TEST_F(StoredListTest, AnOlderOwnerGivesItsFirstPageAndNoCursor) {
   peers_ = &older_;
   ops::ListDeadJobs::Parameters query{{"q"}, {}, 1};
   const ops::Jobs page = Get<ops::ListDeadJobs>(query);
   EXPECT_EQ(page.messages.size(), 1U);
-  query.cursor = page.next->value();
+  EXPECT_FALSE(page.next) << "neither a cursor nor the null of a list that has ended";
+  query.cursor = "~.~.~";
   const Response next = Send<ops::ListDeadJobs>(query);
   EXPECT_EQ(next.status, 409);
   EXPECT_THAT(next.body, HasSubstr("node old, which runs an older release"));
+}
+
+TEST_F(StoredListTest, AListDoesNotEndBecauseItsOwnerIsSilent) {
+  peers_ = &older_;
+  older_.gives_no_lists = true;
+  EXPECT_EQ(Send<ops::ListDeadJobs>({{"q"}, {}}).status, 503);
+}
+
+// The survey still finds the queue here, but its session has left before the read.
+TEST_F(StoredListTest, AListDoesNotEndBecauseItsQueueHasMoved) {
+  inspect::WorkQueueFigures& queue = stored_.report.queues["q"];
+  queue.settings = {.name = "q", .from = "#"};
+  queue.session.emplace().queued_messages = 3;
+  queue.dead_letters = 2;
+  EXPECT_EQ(Send<ops::ListWaitingJobs>({{"q"}, {}}).status, 503);
+  EXPECT_EQ(Send<ops::ListDeadJobs>({{"q"}, {}}).status, 503);
+  queue.dead_letters = 0;  // no session holds them before the first
+  EXPECT_EQ(Send<ops::ListDeadJobs>({{"q"}, {}}).status, 200);
+}
+
+TEST_F(StoredListTest, AnIdInTheBodyDoesNotActOnAllLetters) {
+  peers_ = &older_;
+  for (const char* const body : {R"({"id": "0123456789abcdef-5"})", R"({"letter_id": "x"})"}) {
+    for (const Response& response :
+         {Send<ops::ReplayDeadJobs>({{"q"}}, body), Send<ops::DeleteDeadJobs>({{"q"}}, body),
+          Send<ops::ReplayDeadLetters>({{"r"}}, body),
+          Send<ops::DeleteDeadLetters>({{"r"}}, body)}) {
+      EXPECT_EQ(response.status, 400);
+      EXPECT_THAT(response.body, HasSubstr("?id="));
+    }
+  }
+  EXPECT_TRUE(older_.carried_out.empty());
 }
 
 TEST_F(StoredListTest, AnOlderOwnerNeverActsOnAllLettersForOne) {

@@ -81,5 +81,25 @@ TEST(DefinitionCommandsTest, VerbsNameTheirDefinition) {
   EXPECT_TRUE(deleted.at(0).parameters.force);
 }
 
+template <class Op>
+std::string DefinitionNamedBy(const std::vector<std::string>& command) {
+  FakeNode node;
+  node.Answer<ops::GetConnector>({ops::Connector{.type = "republish"}});
+  const auto& asked = node.Answer<Op>({ops::DefinitionChanges()});
+  EXPECT_EQ(node.Run(command).code, kExitOk);
+  return asked.at(0).parameters.kind + "/" + asked.at(0).parameters.name;
+}
+
+TEST(DefinitionCommandsTest, EachGroupHasItsKind) {
+  EXPECT_EQ(DefinitionNamedBy<ops::PauseDefinition>({"queues", "pause", "q"}), "queues/q");
+  EXPECT_EQ(DefinitionNamedBy<ops::ResumeDefinition>({"queues", "resume", "q"}), "queues/q");
+  EXPECT_EQ(DefinitionNamedBy<ops::DeleteDefinition>({"queues", "delete", "q"}), "queues/q");
+  EXPECT_EQ(DefinitionNamedBy<ops::ResumeDefinition>({"rules", "resume", "r"}), "connectors/r");
+  EXPECT_EQ(DefinitionNamedBy<ops::DeleteDefinition>({"connectors", "delete", "c"}),
+            "connectors/c");
+  EXPECT_EQ(DefinitionNamedBy<ops::PauseDefinition>({"definitions", "pause", "queues", "q"}),
+            "queues/q");
+}
+
 }  // namespace
 }  // namespace skein::ctl

@@ -49,7 +49,9 @@ TEST(StoredCommandsTest, AListThatAnOlderReleaseCutsIsAnError) {
   page.messages.resize(ops::kMostQueuedRows);
   page.total = 500;
   node.Answer<ops::ListQueuedMessages>({page});
-  EXPECT_EQ(node.Run({"queue", "c", "--limit", "100"}).code, kExitOk);
+  const CommandResult first = node.Run({"queue", "c", "--limit", "100"});
+  EXPECT_EQ(first.code, kExitOk);
+  EXPECT_THAT(first.err, HasSubstr("there are more"));
   const CommandResult cut = node.Run({"queue", "c", "--all"});
   EXPECT_EQ(cut.code, kExitProblem);
   EXPECT_THAT(cut.err, HasSubstr("older release"));
@@ -88,6 +90,22 @@ TEST(StoredCommandsTest, ReplayAndDropTakeOneLetterOrAll) {
   EXPECT_THAT(node.Run({"connectors", "drop", "h", ""}).err, HasSubstr("older release"));
   ASSERT_EQ(drops.size(), 2U) << "it is not repeated without the id";
   EXPECT_EQ(drops[1].parameters.id, "") << "an empty id is not all";
+}
+
+TEST(StoredCommandsTest, RulesHaveTheVerbsOfConnectors) {
+  FakeNode node;
+  node.Answer<ops::GetConnector>({ops::Connector{.type = "republish"}});
+  const auto& waiting = node.Answer<ops::ListQueuedMessages>({PageOfOneMessage<ops::Queue>("in")});
+  node.Answer<ops::WithdrawMessage>({ops::Withdrawn{true}});
+  node.Answer<ops::ListDeadLetters>({PageOfOneMessage<ops::DeadLetters>("refused")});
+  node.Answer<ops::ReplayDeadLetters>({ops::ConnectorOrder{1}});
+  node.Answer<ops::DeleteDeadLetters>({ops::ConnectorOrder{2}});
+  EXPECT_EQ(node.Run({"rules", "waiting", "r", "--payload"}).out, "in on\n");
+  EXPECT_EQ(waiting.at(0).parameters.client_id, "$connector/r");
+  EXPECT_EQ(node.Run({"rules", "withdraw", "r", "i"}).out, "withdrawn\n");
+  EXPECT_EQ(node.Run({"rules", "dead", "r", "--payload"}).out, "refused on\n");
+  EXPECT_EQ(node.Run({"rules", "replay", "r", "i"}).out, "replaying 1\n");
+  EXPECT_EQ(node.Run({"rules", "drop", "r"}).out, "dropping 2\n");
 }
 
 TEST(StoredCommandsTest, RetainedShowPrintsAllMatches) {
@@ -144,6 +162,15 @@ TEST(QueueCommandsTest, EachListOfJobsHasItsColumns) {
   EXPECT_THAT(waiting.err, HasSubstr("node b does not answer")) << "though only on a later page";
   EXPECT_THAT(node.Run({"queues", "running", "q"}).out, HasSubstr("TOPIC  WORKER\n"));
   EXPECT_THAT(node.Run({"queues", "dead", "q"}).out, testing::EndsWith("\n2 dead letters\n"));
+}
+
+TEST(QueueCommandsTest, AllJobsWithoutThoseOfASilentNodeAreAnError) {
+  FakeNode node;
+  auto page = PageOfOneMessage<ops::Jobs>("t");
+  page.silent_nodes = {"b"};
+  node.Answer<ops::ListRunningJobs>({page});
+  EXPECT_EQ(node.Run({"queues", "running", "q"}).code, kExitOk);
+  EXPECT_EQ(node.Run({"queues", "running", "q", "--all", "--json"}).code, kExitProblem);
 }
 
 TEST(QueueCommandsTest, APayloadThatANodeDoesNotGiveWholeIsAnError) {

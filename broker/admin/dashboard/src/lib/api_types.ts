@@ -1618,6 +1618,10 @@ export interface components {
         };
         ClusterChangeBegun: {
             accepted: boolean;
+            /** @description Never set in this answer. */
+            draining?: boolean;
+            /** @description Never set in this answer. */
+            leaving?: boolean;
         };
         Finalized: {
             cluster_version: number;
@@ -1723,10 +1727,12 @@ export interface components {
         Subscription: {
             /** @description As in SUBSCRIBE, with $share/NAME/. */
             filter: string;
-            qos: number;
+            /** @enum {unknown} */
+            qos: 0 | 1 | 2;
             no_local: boolean;
             retain_as_published: boolean;
-            retain_handling: number;
+            /** @enum {unknown} */
+            retain_handling: 0 | 1 | 2;
             identifier: number | null;
             share: string | null;
         };
@@ -1864,10 +1870,12 @@ export interface components {
             node: string;
             /** @description As in SUBSCRIBE, with $share/NAME/. */
             filter: string;
-            qos: number;
+            /** @enum {unknown} */
+            qos: 0 | 1 | 2;
             no_local: boolean;
             retain_as_published: boolean;
-            retain_handling: number;
+            /** @enum {unknown} */
+            retain_handling: 0 | 1 | 2;
             identifier: number | null;
             share: string | null;
         };
@@ -2146,7 +2154,8 @@ export interface components {
             payload_bytes: number | null;
             /** @description The first 1,024 bytes, unless `whole`. */
             payload_base64: string | null;
-            qos: number;
+            /** @enum {unknown} */
+            qos: 0 | 1 | 2;
             retain: boolean;
             /** @description null: it has not been sent. */
             packet_id: number | null;
@@ -2209,7 +2218,8 @@ export interface components {
             payload_bytes: number | null;
             /** @description The first 1,024 bytes, unless `whole`. */
             payload_base64: string | null;
-            qos: number;
+            /** @enum {unknown} */
+            qos: 0 | 1 | 2;
             /** Format: date-time */
             stored_at: string | null;
             /** Format: date-time */
@@ -2404,8 +2414,17 @@ export interface components {
             milliseconds: number;
             /** @description Why no password would log in. */
             refusal?: string;
-            /** @description As the database has them: a list of objects with permission, action and topic or topics, or an object with pub, sub and all. Missing if the node's rules decide. */
-            rules?: Record<string, never> | unknown[] | string | number | boolean | null;
+            /** @description As the database has them. Missing if the node's rules decide. */
+            rules?: {
+                permission?: string | null;
+                action?: string | null;
+                topic?: string | null;
+                topics?: string[] | null;
+            }[] | {
+                pub?: string[] | null;
+                sub?: string[] | null;
+                all?: string[] | null;
+            };
             superuser?: boolean;
             /** @description The tenant that the client would get. */
             tenant?: string;
@@ -2699,8 +2718,11 @@ export interface components {
             /** @description Of its client id. */
             owner?: string | null;
             filter: string;
-            /** @description As it was granted. */
-            qos: number;
+            /**
+             * @description As it was granted.
+             * @enum {unknown}
+             */
+            qos: 0 | 1 | 2;
             /** @description The shared group, of which one member is given it. */
             share: string | null;
             /** @description By which that is picked. */
@@ -2775,7 +2797,8 @@ export interface components {
             topic: string | null;
             /** @description The same for all steps of a message, on all nodes, until it is read from disk. */
             message: string | null;
-            qos: number;
+            /** @enum {unknown} */
+            qos: 0 | 1 | 2;
             dup: boolean;
             retain: boolean;
             packet_id: number | null;
@@ -2967,8 +2990,7 @@ export interface components {
             /** @description Of queues. */
             ack_deadline?: number | string;
         };
-        /** @description A tenant, with the figures of all nodes. */
-        Tenant: {
+        ListedTenant: {
             name: string;
             disabled: boolean;
             note: string;
@@ -3001,9 +3023,13 @@ export interface components {
             sessions: number;
             queued_bytes: number;
             retained_bytes: number;
+            /** @description Never set in this answer. */
+            revision?: number;
+            /** @description Never set in this answer. */
+            silent_nodes?: string[];
         };
         Tenants: {
-            tenants: components["schemas"]["Tenant"][];
+            tenants: components["schemas"]["ListedTenant"][];
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
             /** @description The cursor of the next page; null: this is the last one. */
@@ -3042,6 +3068,8 @@ export interface components {
             sessions: number;
             queued_bytes: number;
             retained_bytes: number;
+            /** @description Never set in this answer. */
+            revision?: number;
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
         };
@@ -3087,6 +3115,35 @@ export interface components {
             revision: number;
             /** @description Connectors, queues, checks and token files that have outlived a deleted tenant of this name. */
             warnings?: string[];
+            /**
+             * @description Never set in this answer.
+             * @enum {unknown}
+             */
+            state?: "enabled" | "disabled" | "deleting";
+            /** @description Never set in this answer. */
+            topic_prefix?: string;
+            /** @description Never set in this answer. */
+            configured?: boolean;
+            /** @description Never set in this answer. */
+            messages_received?: number;
+            /** @description Never set in this answer. */
+            received_bytes?: number;
+            /** @description Never set in this answer. */
+            messages_sent?: number;
+            /** @description Never set in this answer. */
+            sent_bytes?: number;
+            /** @description Never set in this answer. */
+            messages_dropped?: number;
+            /** @description Never set in this answer. */
+            quota_hits?: number;
+            /** @description Never set in this answer. */
+            connections?: number;
+            /** @description Never set in this answer. */
+            sessions?: number;
+            /** @description Never set in this answer. */
+            queued_bytes?: number;
+            /** @description Never set in this answer. */
+            retained_bytes?: number;
         };
         DeletedTenant: {
             deleted: boolean;
@@ -3180,8 +3237,7 @@ export interface components {
             total: number;
         };
         NewUser: {
-            /** @description It must not be empty. */
-            name?: string;
+            name: string;
             /** @description A chosen one, which gets argon2id. Not in a batch. */
             password?: string;
             /** @description The only one that the user may have. No other client may use it. */
@@ -3435,6 +3491,8 @@ export interface components {
             superuser?: boolean;
             disabled?: boolean;
             note?: string;
+            /** @description Never set in this answer. */
+            password?: string;
         };
         UserExport: {
             roles: components["schemas"]["ExportedRole"][];
@@ -3572,7 +3630,7 @@ export type DefinitionDocument = components['schemas']['DefinitionDocument'];
 export type DefinitionChange = components['schemas']['DefinitionChange'];
 export type DefinitionChanges = components['schemas']['DefinitionChanges'];
 export type DefinitionFields = components['schemas']['DefinitionFields'];
-export type Tenant = components['schemas']['Tenant'];
+export type ListedTenant = components['schemas']['ListedTenant'];
 export type Tenants = components['schemas']['Tenants'];
 export type ShownTenant = components['schemas']['ShownTenant'];
 export type TenantFields = components['schemas']['TenantFields'];
@@ -3912,9 +3970,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        [key: string]: Record<string, never> | unknown[] | string | number | boolean | null;
-                    };
+                    "application/json": Record<string, never>;
                 };
             };
             /** @description The request is wrong, and why. */
@@ -8024,7 +8080,7 @@ export interface operations {
                 /** @description That it logs in with; default: that of its session. */
                 username?: string;
                 /** @description Of the message. */
-                qos?: number;
+                qos?: 0 | 1 | 2;
                 /** @description It would have RETAIN set. */
                 retain?: boolean;
                 /** @description How large it would be. */
@@ -8423,10 +8479,10 @@ export interface operations {
                 dry_run?: boolean;
                 /** @description Who manages it; others then need force. */
                 owner?: string;
-                /** @description Also if it has another owner, or a backlog that is lost or redirected. */
-                force?: boolean;
                 /** @description Delete the owner's definitions that the document lacks. */
                 prune?: boolean;
+                /** @description Also if it has another owner, or a backlog that is lost or redirected. */
+                force?: boolean;
             };
             header?: never;
             path?: never;
