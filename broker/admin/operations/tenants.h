@@ -67,16 +67,19 @@ struct Tenant : TenantSpec {
   SKEIN_FIELD(std::optional<uint64_t>, revision, kNeverSet);
 };
 
-struct ListedTenant : Tenant {
-  SKEIN_OBJECT(ListedTenant);
-  SKEIN_INHERIT(Tenant);
+// A row of the list, under the name and with the fields that released documents give it.
+namespace documented {
+struct Tenant : ops::Tenant {
+  SKEIN_OBJECT(Tenant, "A tenant, with the figures of all nodes.");
+  SKEIN_INHERIT(ops::Tenant);
   SKEIN_FIELD(std::optional<Texts>, silent_nodes, kNeverSet);
 };
+}  // namespace documented
 
 struct TenantRows : FromAllNodes {
   SKEIN_OBJECT(TenantRows);
   SKEIN_FIELD(std::vector<Tenant>, tenants, "",
-              {.documented_as = &TypeOf<std::vector<ListedTenant>>});
+              {.documented_as = &TypeOf<std::vector<documented::Tenant>>});
   SKEIN_INHERIT(FromAllNodes);
 };
 

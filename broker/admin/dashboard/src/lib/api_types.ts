@@ -2990,7 +2990,8 @@ export interface components {
             /** @description Of queues. */
             ack_deadline?: number | string;
         };
-        ListedTenant: {
+        /** @description A tenant, with the figures of all nodes. */
+        Tenant: {
             name: string;
             disabled: boolean;
             note: string;
@@ -3029,7 +3030,7 @@ export interface components {
             silent_nodes?: string[];
         };
         Tenants: {
-            tenants: components["schemas"]["ListedTenant"][];
+            tenants: components["schemas"]["Tenant"][];
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
             /** @description The cursor of the next page; null: this is the last one. */
@@ -3630,7 +3631,7 @@ export type DefinitionDocument = components['schemas']['DefinitionDocument'];
 export type DefinitionChange = components['schemas']['DefinitionChange'];
 export type DefinitionChanges = components['schemas']['DefinitionChanges'];
 export type DefinitionFields = components['schemas']['DefinitionFields'];
-export type ListedTenant = components['schemas']['ListedTenant'];
+export type Tenant = components['schemas']['Tenant'];
 export type Tenants = components['schemas']['Tenants'];
 export type ShownTenant = components['schemas']['ShownTenant'];
 export type TenantFields = components['schemas']['TenantFields'];
