@@ -73,7 +73,11 @@ def check_list(site, path, command, root, count=MANY):
     assert output_of(site, *command, "--filter", "+/quiet", "--payload") == f"{root}/quiet ".encode() + LARGE + b"\n"
     first = ctl(site.node(), *command, "--limit", "1")
     second = ctl(site.node(), *command, "--limit", "1", first.stderr.split()[-1], "--json")
-    assert payloads_of(json.loads(second.stdout)["messages"]) == payloads_of(rows[1:2])
+    # A longer page of jobs is sorted by time, which may differ from the order of the pages.
+    head = api(site.node(), path, limit=1)
+    behind = api(site.node(), path, limit=1, cursor=head["next"])["messages"]
+    assert len(behind) == 1 and payloads_of(behind) != payloads_of(head["messages"])
+    assert payloads_of(json.loads(second.stdout)["messages"]) == payloads_of(behind)
     return row
 
 
@@ -113,7 +117,8 @@ def test_an_ordered_job_that_waits_for_room_in_its_workers_window(site):
     site.publish("ordered/1", range(3))
     wait_until(lambda: api(site.node(), "/api/v1/queues/ordered")["waiting"] == 2, DEADLINE, "the queue has lent a job")
     wait_until(lambda: api(site.node(), "/api/v1/queues/ordered")["assigned"] == 1, DEADLINE, "the job counts as assigned")
-    assert [row["worker"] for row in rows_of(site, "/api/v1/queues/ordered/waiting")] == ["narrow", None, None]
+    rows = rows_of(site, "/api/v1/queues/ordered/waiting")
+    assert sorted(zip(payloads_of(rows), [row["worker"] for row in rows], strict=True)) == [(b"0", "narrow"), (b"1", None), (b"2", None)]
 
 
 def test_one_dead_letter_of_a_queue_is_replayed_or_dropped(site):
