@@ -1,8 +1,6 @@
 #include "storage/log/stamped_retained_store.h"
 
 #include <algorithm>
-#include <deque>
-#include <utility>
 
 #include "broker/routing/retained_scan.h"
 
@@ -21,17 +19,17 @@ shard::RetainedStore::PutResult StampedRetainedStore::Put(const mqtt::MessagePtr
 }
 
 shard::RetainedStore::PutResult StampedRetainedStore::PutLatest(mqtt::MessagePtr* message) {
-  std::string key = routing::EncodeRetainedKey((*message)->topic());
+  const std::string key = routing::EncodeRetainedKey((*message)->topic());
   mqtt::MessagePtr replaced;
   MutexLock lock(mutex_);
   const RetainedStamp last = StampOf(key);
   if ((*message)->received_at() <= last.time) *message = (*message)->ReceivedAt(last.time + 1);
-  return StoreStamped(std::move(key), *message, RetainedRoom::Source::kClient, &replaced);
+  return StoreStamped(key, *message, RetainedRoom::Source::kClient, &replaced);
 }
 
 shard::RetainedStore::PutResult StampedRetainedStore::Merge(const mqtt::MessagePtr& message,
                                                             TimeMs now) {
-  std::string key = routing::EncodeRetainedKey(message->topic());
+  const std::string key = routing::EncodeRetainedKey(message->topic());
   mqtt::MessagePtr replaced;
   MutexLock lock(mutex_);
   if (RetainedStamp::Of(*message) <= StampOf(key)) return PutResult::kOlder;
@@ -39,7 +37,7 @@ shard::RetainedStore::PutResult StampedRetainedStore::Merge(const mqtt::MessageP
                          ? !tombstones_.WouldKeep(key, message->received_at())
                          : message->expired(now);
   if (ended && !FindStamp(key)) return PutResult::kOlder;
-  return StoreStamped(std::move(key), message, RetainedRoom::Source::kPeer, &replaced);
+  return StoreStamped(key, message, RetainedRoom::Source::kPeer, &replaced);
 }
 
 void StampedRetainedStore::RememberExpired() {
@@ -58,20 +56,6 @@ TimeMs StampedRetainedStore::WrittenAt(std::string_view topic) const {
   const std::string key = routing::EncodeRetainedKey(topic);
   MutexLock lock(mutex_);
   return StampOf(key).time;
-}
-
-StampedRetainedStore::Written StampedRetainedStore::WrittenSince(TimeMs since) const {
-  RecentWrites recent;
-  {
-    MutexLock lock(mutex_);
-    recent = recent_;
-  }
-  Written written{.whole = recent.forgotten_until() < since};
-  for (const RecentWrites::Write& write : recent.writes()) {
-    if (write.at >= since)
-      written.topics[routing::DecodeRetainedKey(write.key)] = {write.at, write.qos};
-  }
-  return written;
 }
 
 TimeMs StampedRetainedStore::RemovedBy(std::string_view topic) const {
@@ -135,7 +119,7 @@ RetainedStamp StampedRetainedStore::StampOf(const std::string& key) const {
   return {tombstones_.Find(key).value_or(0), 0};
 }
 
-shard::RetainedStore::PutResult StampedRetainedStore::StoreStamped(std::string key,
+shard::RetainedStore::PutResult StampedRetainedStore::StoreStamped(const std::string& key,
                                                                    const mqtt::MessagePtr& message,
                                                                    RetainedRoom::Source source,
                                                                    mqtt::MessagePtr* replaced) {
@@ -143,8 +127,6 @@ shard::RetainedStore::PutResult StampedRetainedStore::StoreStamped(std::string k
                                ? Remove(key, message->received_at(), replaced)
                                : Store(key, message, source, replaced);
   if (result == PutResult::kStored) tombstones_.Erase(key);
-  if (result != PutResult::kFull)
-    recent_.Add({message->received_at(), message->qos(), std::move(key)});
   return result;
 }
 

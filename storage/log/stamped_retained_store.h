@@ -4,14 +4,12 @@
 // and the bounds. A subclass keeps the messages, by their encoded keys. Thread: any; one mutex.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/base/mutex.h"
 #include "broker/shard/topology/retained_store.h"
-#include "storage/log/recent_writes.h"
 #include "storage/log/retained_room.h"
 #include "storage/log/retained_stamp.h"
 #include "storage/log/retained_sums.h"
@@ -27,7 +25,6 @@ class StampedRetainedStore : public shard::RetainedStore {
   void RememberExpired() override;
   bool Holds(const mqtt::Message& message) const override;
   TimeMs WrittenAt(std::string_view topic) const override;
-  Written WrittenSince(TimeMs since) const override;
   TimeMs RemovedBy(std::string_view topic) const override;
   std::unique_ptr<shard::RetainedReader> OpenRemovals() const override;
   shard::RetainedDigest Digest(TimeMs now) override;
@@ -63,14 +60,13 @@ class StampedRetainedStore : public shard::RetainedStore {
  private:
   class RemovalReader;
 
-  PutResult StoreStamped(std::string key, const mqtt::MessagePtr& message,
+  PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
                          RetainedRoom::Source source, mqtt::MessagePtr* replaced)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // Put() leaves no tombstone. Its last removals by a hash of the key; empty before the first.
   static constexpr size_t kRemovalSlots = 16'384;
   std::vector<TimeMs> removed_at_ ABSL_GUARDED_BY(mutex_);
-  RecentWrites recent_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::storage

@@ -173,8 +173,7 @@ void Books::Judge(Event last_fault) {
     const int times = wills_received_[will.payload];
     if (will.taken_back && times > 0) Broken("will " + will.payload + " after DISCONNECT 0x00");
     const bool owed = will.accepted != kNotYet && will.closed != kNotYet && !will.taken_back &&
-                      will.accepted > wills_heard &&
-                      (will.durable || deaths_.empty() || will.accepted > deaths_.back().event);
+                      will.accepted > wills_heard && (will.durable || will.accepted > last_death_);
     if (owed && !will.overtaken && times == 0)
       Broken("will " + will.payload + " was never published");
   }
@@ -216,32 +215,12 @@ void Books::JudgeRetainedDisks(size_t publication, int disks) {
   if (!raced) Broken(Describe(p) + " is retained on " + std::to_string(disks) + " disks only");
 }
 
-// See guarantees.md: a node has died before the stored value's publish was acknowledged, or before
-// a correction was due. A node that has missed the value learns it only some time after its fault.
-bool Books::MayLackCorrection(const SessionBook& book, const std::string& topic,
-                              const std::string& stored) const {
-  constexpr TimeMs kCorrectedMs = 3'000;
-  const auto is_lost_with = [&](const Publication& value, const Death& death) {
-    const auto pictured = book.pictured_at.find(topic);
-    const TimeMs changed_at =
-        std::max(value.sent_at, pictured == book.pictured_at.end() ? 0 : pictured->second);
-    return value.sent < death.event &&
-           (death.event < value.acknowledged || death.at < changed_at + kCorrectedMs ||
-            FailuresSince(value.sent) > 1);
-  };
-  return book.durable && std::ranges::any_of(publications_, [&](const Publication& value) {
-           return value.topic == topic && value.payload == stored &&
-                  std::ranges::any_of(
-                      deaths_, [&](const Death& death) { return is_lost_with(value, death); });
-         });
-}
-
 void Books::JudgePicture(size_t session, const std::string& topic, const std::string& stored) {
   SessionBook& book = sessions_[session];
   const bool watches = std::ranges::any_of(book.subscriptions, [&](const SubscriptionEntry& each) {
     return Matches(each.filter, topic) && each.acknowledged != kNotYet && each.ended == kNotYet;
   });
-  if (watches && book.picture[topic] != stored && !MayLackCorrection(book, topic, stored))
+  if (watches && book.picture[topic] != stored)
     Broken(book.client_id + " keeps '" + book.picture[topic] + "' for " + topic + ", but '" +
            stored + "' is retained");
 }

@@ -61,7 +61,6 @@ struct SessionBook {
   std::map<std::tuple<int, std::string, int>, int> last_number;
   std::map<int, int> last_connection;          // by publisher: the newest that it has heard from
   std::map<std::string, std::string> picture;  // the last payload of each retained topic
-  std::map<std::string, TimeMs> pictured_at;   // when it came
 };
 
 struct WillBook {
@@ -110,7 +109,7 @@ class Books {
   void NoteWillsUnserved() { wills_unserved_ = Next(); }
   // The jobs of this topic have an ordered queue, and its workers finish them as they read them.
   void SetOrderedJobs(const std::string& topic) { ordered_topic_ = topic; }
-  void NoteDeath(TimeMs now) { deaths_.push_back({Next(), now}); }
+  void NoteDeath() { last_death_ = Next(); }
   // A node has died, or its network has failed.
   void NoteFailure() { failures_.push_back(Next()); }
   int64_t FailuresSince(Event event) const {
@@ -150,20 +149,13 @@ class Books {
   size_t received() const { return received_; }
 
  private:
-  struct Death {
-    Event event = 0;
-    TimeMs at = 0;
-  };
-
   void JudgeWillOrder(const SessionBook& book, const std::string& payload);
   void JudgeJobOrder(const Publication& job, const std::string& who);
-  bool MayLackCorrection(const SessionBook& book, const std::string& topic,
-                         const std::string& stored) const;
 
   Event event_ = 0;
   size_t received_ = 0;
   bool outbox_used_ = false;
-  std::vector<Death> deaths_;  // of nodes: the will of a transient client may not have left it
+  Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
   std::vector<Event> failures_;
   Event wills_unserved_ = 0;

@@ -319,7 +319,6 @@ void Client::OnPublish(const ServerPacket& packet) {
   books_.session(*session_).hinted = durable_ && HadHints(&node_, node_.PartitionOf(id_));
   if (Matches(kRetainedFilter, packet.topic)) {
     books_.session(*session_).picture[packet.topic] = payload;
-    books_.session(*session_).pictured_at[packet.topic] = node_.now();
     if (payload.empty()) return;
   }
   if (!packet.retain) books_.Received(*session_, packet.topic, payload, packet.qos);

@@ -72,7 +72,7 @@ Outage::Outage(const OutageOptions& options)
             device.client->Turn(SIZE_MAX);
         });
   }
-  machines_->on_death = [this](NodeNumber /*number*/) { books_.NoteDeath(now()); };
+  machines_->on_death = [this](NodeNumber /*number*/) { books_.NoteDeath(); };
   for (int number = 0; number < kDevices; ++number) {
     const std::string id = "c" + std::to_string(number) + "-" + std::to_string(Chance(1'000));
     devices_.push_back({std::make_unique<Client>(&machines_->node(), &books_, id, number,

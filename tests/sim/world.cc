@@ -344,7 +344,7 @@ void World::Heal(NodeNumber node) {
 
 void World::OnDeath(NodeNumber node) {
   CountFault(NodeName(node) + " ends, or sends its clients away");
-  books_.NoteDeath(node_->now());
+  books_.NoteDeath();
   books_.NoteFailure();
   if (commands_ != nullptr) commands_->OnDeath();
   for (ShardId shard = node * kShards; shard < (node + 1) * kShards; ++shard) {

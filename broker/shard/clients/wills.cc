@@ -199,7 +199,7 @@ bool Wills::FailsCheck(const Connection& connection, const mqtt::Connect& connec
 void Wills::RetainLate(const Due& due) {
   if (IsRefusedByCheck({due.message->ToInit(), due.message->origin()})) return;
   const mqtt::MessagePtr message = MessageOf(due, due.since, nullptr);
-  feed_.Retain(*message, due.since);
+  feed_.Retain(message);
   feed_.Announce(message);
 }
 

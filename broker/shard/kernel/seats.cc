@@ -177,8 +177,8 @@ const char* Seats::WhyVoid(const auth::Principal& client, TimeMs since) const {
   return error && error->code != ReasonCode::kServerUnavailable ? error->rule : nullptr;
 }
 
-bool Seats::IsVoid(const mqtt::Message& message) const {
-  return registry_ != nullptr && registry_->WasDeleted(message.topic(), message.received_at());
+bool Seats::WasDeleted(std::string_view topic, TimeMs since) const {
+  return registry_ != nullptr && registry_->WasDeleted(topic, since);
 }
 
 bool Seats::HasRoomFor(const session::Session& session, uint64_t cost) const {

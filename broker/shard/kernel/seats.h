@@ -96,7 +96,10 @@ class Seats {
   // Returns why a login or a will from the time `since` has become void, or null.
   const char* WhyVoid(const auth::Principal& client, TimeMs since) const;
   // Returns true if the message is older than a deletion of its topic's tenant.
-  bool IsVoid(const mqtt::Message& message) const;
+  bool IsVoid(const mqtt::Message& message) const {
+    return WasDeleted(message.topic(), message.received_at());
+  }
+  bool WasDeleted(std::string_view topic, TimeMs since) const;
 
   // --- quotas
   // Returns true if a job of this size can wait with the session, and be safe from

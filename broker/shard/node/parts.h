@@ -195,7 +195,7 @@ class Parts {
   groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
   publish::Fanout fanout_{uses_,    &deliverer_, &tracker_, &chooser_,
                           &owners_, &workers_,   &report_,  &outdated_};
-  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_};
+  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &window_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_, &outdated_};
   publish::JobSearch search_{uses_, &window_};
@@ -306,8 +306,9 @@ class Parts {
   routes::RouteCheck check_{uses_, &routes_, &stale_};
   retained::AntiEntropy anti_entropy_{uses_};
   catalog::CatalogKeeper catalog_{uses_};
-  partition::ClusterEvents cluster_events_{uses_,      &routes_,    &forwarder_, &copies_,
-                                           &handover_, &lifecycle_, &catalog_,   &modules_};
+  partition::ClusterEvents cluster_events_{uses_,     &routes_,      &forwarder_,
+                                           &copies_,  &handover_,    &lifecycle_,
+                                           &catalog_, &corrections_, &modules_};
   clients::EdgeRouter edge_router_{uses_, &intake_, &dispatcher_, &reader_, &rates_};
   clients::Clients clients_{uses_,         &reader_,       &lifecycle_,  &deliverer_,  &backlogs_,
                             &edge_router_, &edge_permits_, &dismissals_, &will_logins_};

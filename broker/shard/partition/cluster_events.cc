@@ -42,6 +42,9 @@ void ClusterEvents::On(const LinkDown& down) {
   const NodeNumber peer = down.node;
   for (ShardId shard = 0; shard < cluster_.ShardsOf(peer); ++shard)
     mail_.To({peer, shard}).clear();
+  for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
+    if (cluster_.OwnerOf(partition) == peer) corrections_.OnOwnerLost(partition);
+  }
   cluster_.PeerDown(peer);
   for (Module* const module : modules_)
     module->OnPeerDown(peer);
@@ -87,6 +90,7 @@ void ClusterEvents::BorrowQuotas() {
 
 void ClusterEvents::SetRow(session::PartitionId partition, const PartitionRow& row) {
   const bool mine_before = cluster_.IsMine(partition);
+  if (row.epoch > cluster_.partition(partition).row.epoch) corrections_.OnOwnerLost(partition);
   const bool changed = cluster_.SetRow(partition, row);
   if (partition == catalog::kCatalogPartition) catalog_.Check();
   if (cluster_.IsOurPart(partition)) handover_.OnRow(partition, mine_before && changed);

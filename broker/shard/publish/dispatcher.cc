@@ -156,9 +156,12 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
     if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
     outcome.retained_full = !kept;
-    if (kept) forwarder_.planner().PlanRetained(kept->received_at());
-    if (kept) feed_.ReportIfRaced(kept);
-    if (kept) feed_.NoteSkipped(kept->topic(), plan.skipped);
+    if (kept) {
+      forwarder_.planner().PlanRetained(kept->received_at());
+      feed_.NotePublished(*kept, options.dedup);
+      feed_.ReportIfRaced(kept);
+      feed_.NoteSkipped(kept->topic(), plan.skipped);
+    }
   }
   PublicationId number = options.number;
   const bool doubt = gate != nullptr && !options.anyhow && cluster_.InDoubt(env_.now);

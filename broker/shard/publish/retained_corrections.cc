@@ -4,8 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
-
 namespace skein::shard::retained {
 
 void RetainedCorrections::HandOver(session::PartitionId partition, NodeNumber heir) {
@@ -29,34 +27,67 @@ void RetainedCorrections::Resume(session::PartitionId partition) {
   moving_.Erase(partition);
 }
 
-void RetainedCorrections::ReviewCutOff() {
-  review_from_ = env_.now + kReviewPauseMs;
-  absl::flat_hash_map<uint64_t, TimeMs> connected_at;  // by the session's token
+// An owner that hands a partition over says first that it does not serve it any more.
+void RetainedCorrections::OnOwnerLost(session::PartitionId partition) {
+  if (cluster_.IsOurPart(partition) && !cluster_.IsMine(partition) &&
+      cluster_.IsSaidToBeServed(partition))
+    losses_[partition] = {env_.now, cluster_.partition(partition).servings};
+}
+
+void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
+  Resume(partition);
+  const auto loss = losses_.extract(partition);
+  if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings)
+    failed_over_[partition] = loss.mapped().at;
+}
+
+absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
+  absl::flat_hash_map<uint64_t, TimeMs> connected_at;
   std::erase_if(outdated_.cut_off(), [&](const auto& each) {
     const auto [partition, token] = each.first;
     const bool served = cluster_.IsServedHere(partition);
     if (served) connected_at.emplace(token, each.second);
     return served || !cluster_.IsMine(partition);
   });
-  if (connected_at.empty()) return;
-  const RetainedStore::Written written =
-      env_.ports.retained->WrittenSince(env_.now - RetainedStore::kRecentMs);
-  if (!written.whole) outdated_.WarnOfForgotten("recent writes");
+  return connected_at;
+}
+
+// A later write has waited for the partition. A QoS 1 message may be repeated. A QoS 2 message or a
+// will may not, unless another client's message can have followed it.
+bool RetainedCorrections::MayLack(session::PartitionId partition,
+                                  const RecentWrites::Write& write) const {
+  const TimeMs* const lost_at = failed_over_.Find(partition);
+  return lost_at != nullptr && write.at <= *lost_at + kClockMarginMs && write.source.published &&
+         (write.contested || !window_.Has(write.source.dedup_id, partition));
+}
+
+void RetainedCorrections::ReviewRecentWrites() {
+  review_from_ = env_.now + kReviewPauseMs;
+  const absl::flat_hash_map<uint64_t, TimeMs> connected_at = TakeCutOff();
+  if (connected_at.empty() && failed_over_.empty()) return;
+  const RecentWrites::Topics topics =
+      env_.ports.progress->recent_writes.Since(env_.now - RecentWrites::kKeptMs);
+  if (!topics.whole) outdated_.WarnOfForgotten("recent writes");
   routing::SubscriptionTable::Matches matches;
-  for (const auto& [topic, write] : written.topics) {
-    const auto [written_at, qos] = write;
+  for (const auto& [topic, write] : topics.last) {
+    if (env_.tenants.WasDeleted(topic, write.at)) continue;
     subscriptions_.Match(topic, &matches);
     for (const routing::Subscribers* const subscribers : matches.plain) {
       for (const routing::Subscriber& subscriber : *subscribers) {
-        // The store does not say whether a value is the session's own.
-        if (std::min(qos, subscriber.qos()) != Qos::kAtMostOnce || subscriber.no_local()) continue;
         const session::Session& session = sessions_[subscriber.session];
+        // The store does not say whether a value is the session's own.
+        if (subscriber.no_local() || !session.recorded()) continue;
+        if (std::min(write.qos, subscriber.qos()) != Qos::kAtMostOnce) {
+          if (MayLack(session.key.partition, write)) outdated_.OnDoubted(topic, session);
+          continue;
+        }
         const auto since = connected_at.find(session.token());
-        if (since != connected_at.end() && since->second <= written_at + OutdatedTopics::kQuietMs)
+        if (since != connected_at.end() && since->second <= write.at + OutdatedTopics::kQuietMs)
           outdated_.OnAway(topic, session);
       }
     }
   }
+  failed_over_.ForEach([this](session::PartitionId id, TimeMs) { failed_over_.Erase(id); });
 }
 
 bool RetainedCorrections::Run() {

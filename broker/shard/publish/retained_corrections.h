@@ -2,14 +2,19 @@
 //
 // Purpose: a correction is a late part of a subscription's replay. It has the retain flag, and an
 // empty payload if the value was deleted. A partition that is handed over takes its topics along.
+// A node that fails cannot, so the next owner looks at the recent writes instead.
 // Thread: confined to the shard. Limits: kTopicsATurn, and one read of the store at a time.
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
 
+#include "absl/container/flat_hash_map.h"
+#include "broker/shard/acks/dedup_window.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/fanout.h"
 #include "broker/shard/retained/outdated_topics.h"
@@ -23,12 +28,15 @@ class RetainedCorrections final
   static constexpr size_t kTopicsATurn = 256;
   // The partitions of a failed node are loaded one by one, and share the walks over recent writes.
   static constexpr TimeMs kReviewPauseMs = 250;
+  // A write has its publisher's time, and the loss of an owner has this node's.
+  static constexpr TimeMs kClockMarginMs = 100;
 
-  RetainedCorrections(Uses uses, OutdatedTopics* outdated, publish::Fanout* fanout)
-      : Uses(uses), outdated_(*outdated), fanout_(*fanout) {}
+  RetainedCorrections(Uses uses, OutdatedTopics* outdated, publish::Fanout* fanout,
+                      const publish::DedupWindow* window)
+      : Uses(uses), outdated_(*outdated), fanout_(*fanout), window_(*window) {}
 
   bool OnTurn() override {
-    if (ReviewAt() <= env_.now) ReviewCutOff();
+    if (ReviewAt() <= env_.now) ReviewRecentWrites();
     if (outdated_.sweep_at() <= env_.now) outdated_.Sweep();
     return (reader_ != nullptr || outdated_.next_at() <= env_.now) && Run();
   }
@@ -41,19 +49,38 @@ class RetainedCorrections final
   void HandOver(session::PartitionId partition, NodeNumber heir);
   void Resume(session::PartitionId partition);
   void OnMail(ShardAddress from, RetainedOwed owed);
-  void OnPartitionLoaded(session::PartitionId partition) override { Resume(partition); }
+  // Call before ClusterMap hears that the partition's owner is unreachable or has been replaced.
+  void OnOwnerLost(session::PartitionId partition);
+  void OnPartitionLoaded(session::PartitionId partition) override;
+  bool DelaysHandover(session::PartitionId partition) override {
+    return failed_over_.ids().Has(partition);
+  }
 
  private:
-  TimeMs ReviewAt() const { return outdated_.cut_off().empty() ? kNever : review_from_; }
-  // Lists the recently written topics that the cut off sessions get with QoS 0. A higher QoS has
-  // waited in their queues.
-  void ReviewCutOff();
+  // An owner has ended while it served a partition.
+  struct Loss {
+    TimeMs at = 0;
+    uint32_t servings = 0;  // see PartitionView; if it has grown, another owner has come between
+  };
+
+  TimeMs ReviewAt() const {
+    return outdated_.cut_off().empty() && failed_over_.empty() ? kNever : review_from_;
+  }
+  // Lists the topics whose last write a session may lack after a node's failure.
+  void ReviewRecentWrites();
+  // Returns when the connections began that have ended with a node, by their sessions' tokens.
+  absl::flat_hash_map<uint64_t, TimeMs> TakeCutOff();
+  // For a subscription with QoS 1 or 2.
+  bool MayLack(session::PartitionId partition, const RecentWrites::Write& write) const;
   bool Run();
   // stored: null if nothing is retained.
   void Correct(mqtt::MessagePtr stored);
 
   OutdatedTopics& outdated_;
   publish::Fanout& fanout_;
+  const publish::DedupWindow& window_;
+  std::map<session::PartitionId, Loss> losses_;              // of partitions that may come here
+  PerPartition<TimeMs> failed_over_{partitions_};            // Loss::at, until the next review
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here
   TimeMs review_from_ = 0;
   std::string topic_;

@@ -19,7 +19,8 @@ bool OutdatedTopics::Entry::IsOwedTo(const session::Session& session, bool no_lo
   const bool has_older = overtaken.Has(session) || passed.Has(session);
   const bool crossed = has_older || skipped.Has(session) || resent.contains(it);
   if (crossed && no_local && session.hid_own_retained) return false;
-  if (has_older || away.contains(it) || (qos2 && resent.contains(it))) return true;
+  if (has_older || away.contains(it) || doubted.contains(it) || (qos2 && resent.contains(it)))
+    return true;
   // A durable session gets a missed publish from its queue or an outbox, unless it has subscribed
   // later or a replay has followed.
   return missed.Has(session) &&
@@ -32,7 +33,7 @@ bool OutdatedTopics::Entry::IsOwedTo(session::PartitionId partition) const {
     return first != sessions.end() && first->first == partition;
   };
   return missed.partitions.Has(partition) || overtaken.partitions.Has(partition) ||
-         passed.partitions.Has(partition) || has_one(resent) || has_one(away);
+         passed.partitions.Has(partition) || has_one(resent) || has_one(away) || has_one(doubted);
 }
 
 OutdatedTopics::Entry& OutdatedTopics::Postpone(std::string_view topic) {
@@ -76,6 +77,8 @@ void OutdatedTopics::OnDelivered(const mqtt::MessagePtr& message, const Delivery
     entry.passed.Set(std::exchange(entry.overtaken, {}), true);
   }
   entry.passed.Set(receivers, false);
+  std::erase_if(entry.doubted,
+                [&](const auto& each) { return receivers.partitions.Has(each.first); });
   entry.overtaken.Set(receivers, true);
   entry.last = message;
 }
@@ -174,7 +177,7 @@ const std::string* OutdatedTopics::TakeDue() {
   }
   if (entry.last) ReviewLast(&entry);
   if (!entry.missed.empty() || !entry.overtaken.empty() || !entry.passed.empty() ||
-      !entry.resent.empty() || !entry.away.empty())
+      !entry.resent.empty() || !entry.away.empty() || !entry.doubted.empty())
     return &next->first;
   entries_.erase(next);
   return nullptr;

@@ -49,6 +49,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
     Receivers skipped;  // a repeated publish was not for them, since they have had it
     Sessions resent;    // they were sent an outdated QoS 1 message again
     Sessions away;      // they have missed QoS 0, or a replay has passed `last`
+    Sessions doubted;   // their last owner has failed, and no message has come since
     mqtt::MessagePtr last;  // null: `overtaken` is empty
     TimeMs due_at = 0;
 
@@ -85,6 +86,10 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   bool IsAway(const session::Session& session) const;
   // The session has missed a retained message with QoS 0, or may have.
   void OnAway(std::string_view topic, const session::Session& session);
+  // The session's last owner has failed, and may not have given it the stored value.
+  void OnDoubted(std::string_view topic, const session::Session& session) {
+    Postpone(topic).doubted.emplace(session.key.partition, session.token());
+  }
   // The session's client has its CONNACK.
   void OnBack(const session::Session& session) {
     if (!parked_.empty()) Unpark(session);

@@ -17,7 +17,9 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
     return;
   }
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
-  if (!Merge(change.message, change.repair) || !missed) return;
+  if (!Merge(change.message, change.repair)) return;
+  env_.ports.progress->recent_writes.Add(*change.message, {.published = !change.announced});
+  if (!missed) return;
   ReportMissed(change.message, IsLost(*change.message));
   ReportToNextOwners(change.message->topic());
 }
@@ -94,8 +96,7 @@ void RetainedFeed::ReportSkipped() {
   }
 }
 
-session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_at) {
-  const mqtt::MessagePtr stamped = message.ReceivedAt(retained_at);
+session::Lsn RetainedFeed::Retain(const mqtt::MessagePtr& stamped) {
   const session::Lsn before = journal_.last();
   Merge(stamped, false);
   // Another shard may have merged this message or a newer one, and not have synced it yet.
@@ -105,8 +106,13 @@ session::Lsn RetainedFeed::Retain(const mqtt::Message& message, TimeMs retained_
 session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish& publish) {
   const uint64_t refusals = refusals_;
   ReportIfReplacing(publish.message, publish.dedup);
-  const session::Lsn lsn = Retain(*publish.message, publish.retained_at);
-  if (refusals_ != refusals) refused_.insert(from);
+  const mqtt::MessagePtr stamped = publish.message->ReceivedAt(publish.retained_at);
+  const session::Lsn lsn = Retain(stamped);
+  if (refusals_ != refusals) {
+    refused_.insert(from);
+  } else {
+    NotePublished(*stamped, publish.dedup);
+  }
   if (cluster_.IsPartnerOf(from)) ReportIfRaced(publish.message);
   return cluster_.other(from).retained_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;
 }

@@ -25,11 +25,12 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
 
   // What is retained, or removed, here without being published.
   void Announce(const mqtt::MessagePtr& message) {
+    env_.ports.progress->recent_writes.Add(*message, {.published = false});
     mail_.PostToPeers(RetainedChange{.message = message, .announced = true});
   }
-  // What was published at another node and is retained there as written at that time. Returns the
-  // number of the record that has to be durable.
-  session::Lsn Retain(const mqtt::Message& message, TimeMs retained_at);
+  // Retains the message as written at its received_at(). Returns the number of the record that has
+  // to be durable.
+  session::Lsn Retain(const mqtt::MessagePtr& stamped);
   // The same for a peer's publish. Returns kNoLsn if the answer need not wait for the disk.
   session::Lsn RetainFrom(ShardAddress from, const ForwardedPublish& publish);
   // Call before and after a publish is retained here. See OutdatedTopics::OnSkipped() and
@@ -37,6 +38,10 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   void ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup);
   void ReportIfRaced(const mqtt::MessagePtr& message) {
     if (outdated_.MayHaveRaced(*message)) ReportMissed(message, /*lost=*/false);
+  }
+  // A publish that this node has retained, with the time under which it is kept.
+  void NotePublished(const mqtt::Message& kept, const DedupId& dedup) {
+    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, {dedup.id});
   }
   // These partitions were not served, and have missed a retained message for good. Their next
   // owners are told.

@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include "broker/base/types.h"
+#include "broker/shard/topology/recent_writes.h"
 
 namespace skein::shard {
 
@@ -30,6 +31,7 @@ struct NodeProgress {
   std::atomic<TimeMs> learns_until = 0;
   // When a replay last read the retained store, see retained::OutdatedTopics::MayHaveRaced().
   std::atomic<TimeMs> replayed_at = 0;
+  RecentWrites recent_writes;  // of retained messages, in a cluster
 };
 
 }  // namespace skein::shard

@@ -11,7 +11,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -81,14 +80,6 @@ class RetainedStore {
   virtual bool Holds(const mqtt::Message& message) const = 0;
   // When the topic was last set or removed; 0: never, or too long ago.
   virtual TimeMs WrittenAt(std::string_view topic) const = 0;
-  // The last write of each topic that PutLatest() and Merge() have set or removed since that time.
-  // Covers kRecentMs, and a bounded number of writes.
-  static constexpr TimeMs kRecentMs = 15'000;
-  struct Written {
-    std::map<std::string, std::pair<TimeMs, Qos>> topics;
-    bool whole = true;  // false: the bound has pushed out such a write
-  };
-  virtual Written WrittenSince(TimeMs since) const = 0;
   // For a topic without a message: it has had no removal after that time, since the store was
   // opened. Topics share these times, so it may be too late.
   virtual TimeMs RemovedBy(std::string_view topic) const = 0;

@@ -233,17 +233,19 @@ TEST(LostCorrectionsTest, ASubscriberGetsTheQos0ValuesThatWereLostWithItsNode) {
       d< connack
       d> subscribe 1 c/+
       d< suback 1 0x00
-      d> subscribe 2 queued q1
-      d< suback 2 0x01
+      d> subscribe 2 queued q2
+      d< suback 2 0x02
       p> publish - c/earlier value retain
       d< publish c/earlier value
       p> publish - c/deleted value retain
       d< publish c/deleted value
       wait 20000
-      p> publish 1 queued value q1 retain
-      p< puback 1
-      d< publish queued value q1 #1
-      d> puback 1
+      p> publish 1 queued value q2 retain
+      p< pubrec 1
+      d< publish queued value q2 #1
+      d> pubrec 1
+      d< pubrel 1
+      d> pubcomp 1
       wait 200
     )"));
     HeldMail lost(&transcript.node());

@@ -1,0 +1,167 @@
+// A failed node takes its corrections and its unfinished publishes with it. The next owner of its
+// sessions sends the values that they may lack. See three_nodes.h for the cast.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <variant>
+
+#include "tests/unit/shard/held_mail.h"
+#include "tests/unit/shard/three_nodes.h"
+#include "tests/unit/shard/transcript.h"
+
+namespace skein::shard::retained {
+namespace {
+
+// The subscriber `d` and its session are on node 2.
+class FailoverCorrectionsTest : public ::testing::Test {
+ protected:
+  FailoverCorrectionsTest() {
+    Play(R"(
+      p> connect id=@p0 keepalive=0 at=0
+      p< connack
+      q> connect id=@q1 keepalive=0 at=1
+      q< connack
+      d> connect id=@d2 keep expiry=9000 keepalive=0 at=2
+      d< connack
+      d> subscribe 1 c/+ q2
+      d< suback 1 0x02
+      d> subscribe 2 own q2 nl
+      d< suback 2 0x02
+      wait 5000
+    )");
+  }
+  void Play(const std::string& script) { transcript_.Play(Script(script)); }
+  Node& node() { return transcript_.node(); }
+  // then: what follows the subscriber's CONNACK.
+  void FailAndReturn(const std::string& then) {
+    Play(R"(
+      crash 2
+      d< closed
+      wait 1000
+      wait 1000
+      wait 5000
+      d> connect id=@d2 keep expiry=9000 keepalive=0 at=0
+      d< connack present
+    )" + then);
+  }
+  // Node 2 has sent its client's publish to the other nodes, but has not queued it.
+  void RetainUnfinished(const std::string& payload, Qos qos, uint64_t dedup_id) {
+    for (const ShardId to : {ShardId{0}, ShardId{1}}) {
+      ForwardedPublish publish{.dedup = {dedup_id}, .retained_at = node().now()};
+      publish.message = mqtt::Message::Make({.topic = "c/1",
+                                             .payload = payload,
+                                             .qos = qos,
+                                             .retain = true,
+                                             .received_at = node().now()});
+      node().Bring(2, to, std::move(publish));
+    }
+    node().Settle();
+  }
+
+ private:
+  Transcript transcript_{{.nodes = 3, .copies = 3}};
+};
+
+TEST_F(FailoverCorrectionsTest, AnUnfinishedQos1PublishReachesTheSubscriber) {
+  RetainUnfinished("new", Qos::kAtLeastOnce, 0);
+  FailAndReturn("d< publish c/1 new q1 #20001 retain\nd> puback 20001\nwait 5000");
+}
+
+TEST_F(FailoverCorrectionsTest, AnUnfinishedQos2PublishReachesTheSubscriber) {
+  RetainUnfinished("new", Qos::kExactlyOnce, 7);
+  FailAndReturn("d< publish c/1 new q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, AnUnfinishedDeletionReachesTheSubscriber) {
+  RetainUnfinished("", Qos::kAtLeastOnce, 0);
+  FailAndReturn("d< publish c/1 - q1 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, ACorrectionThatWasNotDueYetOutlivesItsNode) {
+  HeldMail slow(&node());
+  slow.Hold([](ShardId from, ShardId to, const Mail& mail) {
+    return from == 0 && to == 2 && std::holds_alternative<ForwardedPublish>(mail);
+  });
+  Play(R"(
+    p> publish 1 c/1 first q1 retain
+    wait 10
+    q> publish 1 c/1 second q2 retain
+    q< pubrec 1
+    d< publish c/1 second q2 #1
+    d> pubrec 1
+    d< pubrel 1
+    d> pubcomp 1
+  )");
+  slow.Deliver();
+  Play("wait 0\nd< publish c/1 first q1 #2\np< puback 1\nd> puback 2\nwait 200");
+  FailAndReturn("d< publish c/1 second q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, NeitherAQos2MessageNorAWillIsRepeated) {
+  Play(R"(
+    p> publish 1 c/1 once q2 retain
+    p< pubrec 1
+    d< publish c/1 once q2 #1
+    d> pubrec 1
+    d< pubrel 1
+    d> pubcomp 1
+    w> connect id=@w1 will=c/2:offline willqos=1 willretain at=1
+    w< connack
+    w drops
+    d< publish c/2 offline q1 #2
+    d> puback 2
+    wait 200
+  )");
+  FailAndReturn("wait 5000");
+}
+
+TEST_F(FailoverCorrectionsTest, NeitherAnOldValueNorTheSessionsOwnIsRepeated) {
+  Play(R"(
+    p> publish 1 c/1 old q1 retain
+    p< puback 1
+    d< publish c/1 old q1 #1
+    d> puback 1
+    wait 20000
+    d> publish 1 own mine q1 retain
+    d< puback 1
+  )");
+  FailAndReturn("wait 5000");
+}
+
+TEST_F(FailoverCorrectionsTest, ALaterMessageMakesTheCorrectionNeedless) {
+  RetainUnfinished("new", Qos::kAtLeastOnce, 0);
+  Play(R"(
+    crash 2
+    d< closed
+    wait 500
+    p> publish 1 c/1 newer q1 retain
+    p< puback 1
+    wait 1000
+    wait 5000
+    d> connect id=@d2 keep expiry=9000 at=0
+    d< connack present
+    d< publish c/1 newer q1 #20001
+    wait 5000
+  )");
+}
+
+TEST_F(FailoverCorrectionsTest, APlannedMoveRepeatsNoValue) {
+  Play(R"(
+    p> publish 1 c/1 new q1 retain
+    p< puback 1
+    d< publish c/1 new q1 #1
+    d> puback 1
+    d drops
+    give @d2 1
+    wait 1000
+    crash 2
+    wait 1000
+    wait 5000
+    d> connect id=@d2 keep expiry=9000 at=0
+    d< connack present
+    wait 5000
+  )");
+}
+
+}  // namespace
+}  // namespace skein::shard::retained
