@@ -23,6 +23,8 @@ inline constexpr int kUsualPatienceMs = 2'000;
 inline constexpr int kShortPatienceMs = 750;
 // For a request that takes longer than a look.
 inline constexpr int kLongPatienceMs = 4'000;
+// For a page with whole payloads, each of which can have 256 MiB.
+inline constexpr int kPayloadPatienceMs = 20'000;
 
 struct ApiOptions;
 

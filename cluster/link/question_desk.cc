@@ -5,7 +5,8 @@
 
 namespace skein::cluster {
 
-QuestionDesk::QuestionDesk(admin::Handler handler) : handler_(std::move(handler)) {
+QuestionDesk::QuestionDesk(admin::Handler handler, size_t most_answer_bytes)
+    : handler_(std::move(handler)), most_answer_bytes_(most_answer_bytes) {
   for (size_t i = 0; i < kThreads; ++i)
     threads_.emplace_back([this] { Run(); });
 }
@@ -52,14 +53,14 @@ void QuestionDesk::Run() {
 }
 
 std::string QuestionDesk::Answer(const AskedQuestion& asked) {
-  if (asked.question->ByteSizeLong() > kMostBytes) return "the question is too large";
+  if (asked.question->ByteSizeLong() > kMostQuestionBytes) return "the question is too large";
   admin::Response response;
   try {
     response = handler_(ToRequest(asked.node, *asked.question));
   } catch (const std::exception& error) {  // of the JSON library, as the HTTP server does
     return error.what();
   }
-  if (response.body.size() > kMostBytes) return "the answer is too large";
+  if (response.body.size() > most_answer_bytes_) return "the answer is too large";
   asked.answer->set_status(static_cast<uint32_t>(response.status));
   asked.answer->set_body(std::move(response.body));
   return {};

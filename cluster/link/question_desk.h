@@ -3,7 +3,7 @@
 // Purpose: takes questions from gRPC's threads, which must not wait, to threads that may: an answer
 // needs the shards. Owner: PeerNet. Thread: Take() and Stop() on any. Life: from construction to
 // Stop(). Limits: kThreads at a time, kWaiting wait for one; more are refused, and their askers
-// take the node for silent. Questions and answers larger than kMostBytes are refused, too.
+// take the node for silent. Questions and answers that are too large are refused, too.
 #pragma once
 
 #include <condition_variable>
@@ -23,10 +23,10 @@ class QuestionDesk {
  public:
   static constexpr size_t kThreads = 2;
   static constexpr size_t kWaiting = 32;
-  static constexpr size_t kMostBytes = 8u << 20;
+  static constexpr size_t kMostQuestionBytes = 8u << 20;
 
   // An empty handler answers nothing.
-  explicit QuestionDesk(admin::Handler handler);
+  explicit QuestionDesk(admin::Handler handler, size_t most_answer_bytes = kMostAnswerBytes);
   ~QuestionDesk() { Stop(); }
 
   void Take(AskedQuestion asked);
@@ -40,6 +40,7 @@ class QuestionDesk {
   std::string Answer(const AskedQuestion& asked);
 
   const admin::Handler handler_;
+  const size_t most_answer_bytes_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<AskedQuestion> waiting_;

@@ -281,7 +281,7 @@ std::vector<std::string> NamesOf(const grpc::ServerContextBase& context) {
 std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address, const Credentials& given,
                                          const std::string& name) {
   grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(kMostMessageBytes);
+  arguments.SetMaxReceiveMessageSize(kMostAnswerBytes + 1024);  // and its status
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepAliveTimeoutMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);

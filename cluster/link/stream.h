@@ -16,6 +16,9 @@
 
 namespace skein::cluster {
 
+// Of an answer to a question: the largest payload in Base64, and a page beside it.
+inline constexpr int kMostAnswerBytes = (342 + 8) << 20;
+
 class Stream {
  public:
   enum class Event { kOpened, kRead, kReadFailed, kWritten, kWriteFailed, kDone };

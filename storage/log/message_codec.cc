@@ -45,6 +45,7 @@ void EncodeFields(const mqtt::Message& message, std::string_view properties, v1:
   if (message.has_expiry()) out->set_expiry_seconds(message.expiry_seconds());
   out->set_received_at_ms(message.received_at());
   out->set_from_broker(message.from_broker());
+  out->set_client_hash(message.client_hash());
 }
 
 }  // namespace

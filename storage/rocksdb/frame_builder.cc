@@ -53,8 +53,6 @@ void FrameBuilder::NamePayload(const mqtt::Message& message, replication::Payloa
                                Entry* entry, v1::Record* record) {
   v1::Enqueued* const enqueued = record->mutable_enqueued();
   EncodeHead(message, enqueued->mutable_message());
-  if (!enqueued->share().empty())
-    enqueued->mutable_message()->set_client_hash(message.client_hash());
   EncodePayloadId(payload->id, enqueued->mutable_payload());
   entry->bytes += message.cost() - payload->id.size;
   // A fan-out comes in one piece; a name that stands twice does no harm.
@@ -85,8 +83,6 @@ void FrameBuilder::SetContent(const mqtt::MessagePtr& message, Entry* entry, v1:
   const bool full = entry->frame->bodies_size() == kMaxBodies;
   if (!may_share || known == partition.recent.end() || (known->body == 0 && full)) {
     EncodeMessage(*message, enqueued->mutable_message());
-    if (!enqueued->share().empty())
-      enqueued->mutable_message()->set_client_hash(message->client_hash());
     entry->bytes += message->cost();
     if (!may_share) return;
     partition.recent[partition.next_recent++ % partition.recent.size()] = {message.get(), record};

@@ -86,7 +86,16 @@ def test_the_queue_of_a_client(site):
     fill(site, "own")
     row = check_list(site, "/api/v1/clients/away/queue", ["queue", "away"], "own")
     assert output_of(site, "queue", "away", "--id", row["id"], "--payload") == LARGE
-    assert "publisher is not recorded" in ctl(site.node(), "queue", "away", "--client", "quiet-own").stderr
+    assert [each["id"] for each in rows_of(site, "/api/v1/clients/away/queue", publisher="quiet-own")] == [row["id"]]
+    assert not ctl(site.node(), "queue", "away", "--client", "quiet-own").stderr
+
+
+def test_every_node_gives_the_largest_payload_whole(site):
+    payload = os.urandom((16 << 20) - 100)
+    site.worker("largest", client_id="camera", clean=False, props=LASTING).disconnect()
+    site.join().publish("largest", payload, qos=1)
+    for node in site.nodes.values():
+        assert payloads_of(api(node, "/api/v1/clients/camera/queue", whole=True)["messages"]) == [payload]
 
 
 def test_a_queue_in_memory(site):
@@ -168,6 +177,7 @@ def test_retained_messages(site):
         wait_until(lambda node=node: ctl(node, "retained", "list", "state/#", "--all").stdout.count("\n") == MANY + 1, DEADLINE,
                    "the node has them all")
     assert payloads_of(rows_of(site, "/api/v1/retained", filter="state/quiet", whole=True)) == [LARGE]
+    assert [each["topic"] for each in rows_of(site, "/api/v1/retained", filter="state/#", publisher="quiet-state")] == ["state/quiet"]
     assert output_of(site, "retained", "show", "state/quiet") == LARGE
     shown = output_of(site, "retained", "show", "state/+")
     assert shown.count(b"state/") == MANY and b"state/4998 {4998\n" in shown and LARGE in shown

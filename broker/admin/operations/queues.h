@@ -234,11 +234,6 @@ struct DeadJobCount {
   SKEIN_FIELD(uint64_t, dead_letters);
 };
 
-// A replay takes no other body, so that a limit in it is not overlooked.
-struct EmptyBody {
-  SKEIN_STRICT_REQUEST(EmptyBody);
-};
-
 struct ReplayDeadJobs : Operation {
   SKEIN_OPERATION(ReplayDeadJobs, .method = "POST", .path = "/api/v1/queues/{name}/dead/replay",
                   .role = Role::kOperate, .tag = "queues",

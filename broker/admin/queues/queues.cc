@@ -42,29 +42,29 @@ uint64_t TotalOfJobs(const ops::WorkQueue& queue, JobList list) {
   return (list == JobList::kRunning ? queue.running : queue.dead_letters).value_or(0);
 }
 
+bool NeedsNewRelease(const ops::QueueQuery& asked) {
+  return asked.filter || asked.publisher || asked.id || asked.whole || !asked.cursor.empty();
+}
+
 template <class Op, JobList kList>
 Result<ops::Jobs> ListJobsOfCluster(const ApiOptions& api, const Call<Op>& call) {
   const ops::JobListOperation::Parameters& asked = call.parameters;
-  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(asked, asked.limit));
+  const Result<ops::JobsOfNode> mine = FindOwnJobs(api, asked, kList);
+  if (mine.status() == 400) return mine.ToResponse();
   ASSIGN_OR_RETURN(const JobCursor cursor, ReadJobCursor(asked.cursor));
   ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
   const bool stored = kList != JobList::kRunning;
   const auto& in_queue = kList == JobList::kDead ? queue.dead_letters : queue.waiting;
   if (stored && !in_queue) return QueueNotServed(api, queue);
-  const Result<ops::JobsOfNode> mine = FindOwnJobs(api, asked, kList);
-  if (mine.status() == 400) return mine.ToResponse();
-  PartsFor<Op> parts = GatherParts(api, call, mine);
+  PartsFor<Op> parts = GatherParts(api, call, mine, PatienceFor(asked));
   parts.CountFailuresAsSilent();
   std::vector<ops::JobsOfNode> found;
   bool has_read_queue = false;
   for (auto& [node, response, part] : parts.answers) {
     const bool owns = stored && queue.owner.value_or("") == node;
-    if (owns && !part) {
-      if (walk.narrows() || asked.whole || !asked.cursor.empty())
-        return NodeIsTooOld(node, response);
-      if (response.status == 404 && kList == JobList::kWaiting)
-        part = JobsOfOlderOwner(api, {call.request.who, node}, asked);
-    }
+    if (owns && !part && NeedsNewRelease(asked)) return NodeIsTooOld(node, response);
+    if (owns && response.status == 404 && kList == JobList::kWaiting)
+      part = JobsOfOlderOwner(api, {call.request.who, node}, asked);
     if (!part) continue;
     has_read_queue |= part->runs ? part->has_queue == true : owns || !queue.owner;
     found.push_back(*std::move(part));
@@ -142,19 +142,9 @@ Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
   return answer.status == 404 ? QueueNotServed(api, queue) : answer;
 }
 
-absl::Status CheckReplay(const Call<ops::ReplayDeadJobs>& call) {
-  RETURN_IF_ERROR(CheckLetterChoice(call.request, call.parameters));
-  const std::string& body = call.request.body;
-  // Earlier releases ignore a body that is no JSON.
-  if (ops::Decode<ops::Any>(body).ok() && !ops::Decode<ops::EmptyBody>(body).ok())
-    return absl::InvalidArgumentError("this request has no body; give a limit as ?limit=N");
-  return absl::OkStatus();
-}
-
 Result<ops::DeadJobCount> ReplayOwnDeadJobs(const ApiOptions& api,
                                             const Call<ops::ReplayDeadJobs>& call) {
   const ops::ReplayDeadJobs::Parameters& asked = call.parameters;
-  RETURN_IF_ERROR(CheckReplay(call));
   if (api.queues == nullptr) return Fail(404, "this node has no queues");
   WorkQueues::Letters letters{.most = asked.limit ? *asked.limit : UINT64_MAX};
   if (asked.id) {
@@ -169,7 +159,11 @@ Result<ops::DeadJobCount> ReplayOwnDeadJobs(const ApiOptions& api,
 
 Result<ops::DeadJobCount> ReplayDeadJobsAnywhere(const ApiOptions& api,
                                                  const Call<ops::ReplayDeadJobs>& call) {
-  RETURN_IF_ERROR(CheckReplay(call));
+  RETURN_IF_ERROR(CheckLetterChoice(call.request, call.parameters));
+  // Earlier releases ignore a body that is no JSON.
+  if (const auto body = ops::Decode<ops::Any>(call.request.body);
+      body.ok() && body->json() != ops::Json::object())
+    return Fail(400, "this request has no body; give a limit as ?limit=N");
   ASSIGN_OR_RETURN(const auto queue, SurveyQueue(api, call.request, call.parameters.name));
   if (!queue.owner) return QueueNotServed(api, queue);
   const bool none = queue.dead_letters.value_or(0) == 0;

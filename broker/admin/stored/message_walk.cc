@@ -58,7 +58,8 @@ absl::StatusOr<MessageBatch> MessageWalk::ReadPage(const std::string& after,
   return page;
 }
 
-// Most messages name their publisher only by a hash of its client id, or not at all.
+// Most messages name their publisher only by a hash of its client id. Older releases store that
+// only with jobs.
 bool MessageWalk::Selects(const StoredEntry& entry, bool* unknown_publishers) const {
   if (!entry.message) return !narrows();
   const mqtt::Message& message = *entry.message;

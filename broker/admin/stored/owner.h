@@ -5,10 +5,12 @@
 // repeated without the parameter. Thread: any of the API's.
 #pragma once
 
+#include <concepts>
 #include <string>
 #include <vector>
 
 #include "broker/admin/api.h"
+#include "broker/admin/operations/stored.h"
 
 namespace skein::admin {
 
@@ -16,10 +18,17 @@ namespace skein::admin {
 // has the queue and a node is silent.
 Response AskOwner(const ApiOptions& api, const Request& request, const Response& mine);
 
+inline int PatienceFor(const ops::MessageQuery& query) {
+  return query.whole ? kPayloadPatienceMs : kUsualPatienceMs;
+}
+
 // As the merge of an operation whose part is its whole answer.
 template <class Op, auto kPart>
 Response AnswerOfOwner(const ApiOptions& api, const Call<Op>& call) {
-  return AskOwner(api, call.request, kPart(api, call).ToResponse());
+  Request request = call.request;
+  if constexpr (std::derived_from<typename Op::Parameters, ops::MessageQuery>)
+    request.patience_ms = PatienceFor(call.parameters);
+  return AskOwner(api, request, kPart(api, call).ToResponse());
 }
 
 // The 409 for an operator. refusal: what that node has answered.

@@ -211,11 +211,13 @@ TEST(QuestionDeskTest, RefusesWhatIsTooMuch) {
   std::promise<void> go;
   const std::shared_future<void> gone = go.get_future().share();
   std::counting_semaphore<> begun{0};
-  QuestionDesk desk([&](const admin::Request&) {
-    begun.release();
-    gone.wait();
-    return admin::Response{200, std::string(QuestionDesk::kMostBytes + 1, 'x'), {}};
-  });
+  QuestionDesk desk(
+      [&](const admin::Request&) {
+        begun.release();
+        gone.wait();
+        return admin::Response{200, std::string(101, 'x'), {}};
+      },
+      /*most_answer_bytes=*/100);
   const v1::Question question;
   v1::Answer answer;
   std::mutex mutex;
