@@ -9,7 +9,7 @@ import ssl
 import threading
 
 import mqtt_wire as wire
-from authenticators import EcKey, Server, encode
+from authenticators import KEY, EcKey, Server, encode, token_of
 from builtin_users import BAD_PASSWORD, UNAVAILABLE, answer_to, log_in, may_publish
 from databases import Postgres
 from login_tables import Devices
@@ -48,6 +48,8 @@ class LoginServers(contextlib.ExitStack):
         self.tokens = [key.token(sub=f"d{number}", exp=FAR_FUTURE) for number in range(5)]
         key_set = {"keys": [key.jwk()]}
         self.keys = self.enter_context(contextlib.closing(Server(lambda _: (200, key_set))))
+        self.secret_file = folder / "secret"
+        self.secret_file.write_text(KEY)
         self.tls = Certificates(folder / "tls")
         self.doors = {}  # by the port of a node's listener "devices", then by the listener's name
 
@@ -58,12 +60,13 @@ class LoginServers(contextlib.ExitStack):
     def authenticators(self, **built_in):
         return [{"name": "fleet", "type": "builtin", **built_in}, self.web.authenticator(name="web", cache_allowed="1h"),
                 {"name": "database", "type": "postgres", **self.database.fields(query=QUERY, timeout="60s", recheck="1s")},
-                {"name": "token", "type": "jwt", "jwks_url": self.keys.url, "timeout": "60s"}]
+                {"name": "token", "type": "jwt", "jwks_url": self.keys.url, "timeout": "60s"},
+                {"name": "secret", "type": "jwt", "secret_file": str(self.secret_file)}]
 
     def listeners(self, port):
         """Returns the arguments for one node."""
         fields = {f"{name}-{kind}": f"tenant={name}&authentication={kind}&connection_rate_per_source=1000000"
-                  for name in TENANTS for kind in ("web", "database", "token")}
+                  for name in TENANTS for kind in ("web", "database", "token", "secret")}
         fields["small"] = f"authentication=fleet&max_connections={MAX_CONNECTIONS}"
         fields["hog-small"] = f"tenant=hog&authentication=fleet&max_handshakes={MAX_HANDSHAKES}"
         fields["tls"] = "authentication=fleet&cert_file={}&key_file={}".format(*self.tls.files("server"))
@@ -83,6 +86,7 @@ def log_in_every_way(tenant, servers):
     assert answer_to(doors["small"], f"{tenant.name}:dev", tenant.password) == 0
     assert answer_to(doors[f"{tenant.name}-database"], "dev", "secret") == 0
     assert answer_to(doors[f"{tenant.name}-token"], "", servers.tokens[0]) == 0
+    assert answer_to(doors[f"{tenant.name}-secret"], "", token_of("dev")) == 0
     with contextlib.closing(log_in(doors[f"{tenant.name}-web"], "dev", "right", new)) as device:
         assert may_publish(device, "open")
 

@@ -4,6 +4,8 @@ import contextlib
 import os
 import random
 import re
+import shutil
+import subprocess
 import time
 
 import builtin_users
@@ -11,7 +13,7 @@ import mqtt_wire as wire
 import pytest
 from admin_document import api
 from builtin_users import FixedUsers, answer_to, arguments_for, cluster_of, log_in, start_node, wait_for_users
-from busy_logins import LoginServers, LoginStorms, log_in_every_way
+from busy_logins import LoginServers, LoginStorms, log_in_every_way, pbkdf2
 from busy_tenant import (
     HEAVY,
     LIGHT,
@@ -24,9 +26,11 @@ from busy_tenant import (
     BusyTenant,
     OrderWorker,
     QuietTenant,
+    add_hashed_user,
     expect_all,
     webhook_to,
 )
+from cache_floods import CacheFloods
 from connectors import DOCS
 from mqtt_client import DEADLINE
 from persistence import LASTING
@@ -38,6 +42,7 @@ from tenants import Tenant, back_end, burst, config_of
 pytestmark = [pytest.mark.release, pytest.mark.as_released]
 
 MIB = 1 << 20
+DISK = 400 * MIB
 LIMITS = {"max_total_queued_bytes": "16MiB", "when_node_full": "drop", "max_client_memory": "192MiB", "max_retained_bytes": "4MiB",
           "max_connector_queued_bytes": "8MiB", "max_sessions": MAX_SESSIONS, "max_subscriptions": MAX_SUBSCRIPTIONS,
           "max_users": MAX_USERS, "max_session_memory": "4MiB", "max_handshake_bytes": "1MiB", "max_waiting_records": 1000,
@@ -68,10 +73,10 @@ def servers(tmp_path):
 @pytest.fixture
 def configure(monkeypatch, web, servers):
     """Gives each node that starts later all that the tenants share."""
-    def apply(amounts, **built_in):
+    def apply(amounts, storage=(), **built_in):
         security = {"worker_threads": 1, "worker_queue": amounts.login_queue, "flapping_connects": 1_000_000}
         config = config_of(limits=LIMITS, connectors=[RULE, webhook_to(web)], authentication=servers.authenticators(**built_in),
-                           security=security, **SHARED)
+                           security=security, **SHARED, **dict(storage))
         monkeypatch.setattr(builtin_users, "arguments_for",
                             lambda folder, port, *_, **more: arguments_for(folder, port, config, **more) + servers.listeners(port))
     return apply
@@ -97,7 +102,7 @@ def listed_deeds():
 def test_each_listed_resource_names_a_deed():
     for resource, deeds in listed_deeds().items():
         assert deeds, f"the busy tenant does not try to exhaust {resource!r}"
-        assert all(hasattr(BusyTenant, each) or hasattr(LoginStorms, each) for each in deeds), resource
+        assert all(any(hasattr(actor, each) for actor in (BusyTenant, LoginStorms, CacheFloods)) for each in deeds), resource
 
 
 @pytest.mark.parametrize(("count", "seed", "amounts", "steps"), [
@@ -114,7 +119,8 @@ def test_each_deed_and_then_random_ones_beside_two_quiet_tenants(tmp_path, confi
         quotas, met = QUOTAS[seed % len(QUOTAS)], set()
         busy = Tenant(nodes[0], "hog", doors[0], **quotas)
         with contextlib.closing(BusyTenant(busy, doors, random.Random(seed), servers, amounts)) as hog:
-            assert {each.__name__ for each in hog.deeds} >= {name for names in listed_deeds().values() for name in names}
+            listed = {name for names in listed_deeds().values() for name in names if not hasattr(CacheFloods, name)}
+            assert {each.__name__ for each in hog.deeds} >= listed
             each_once = hog.random.sample(hog.deeds, len(hog.deeds))
             for deed in [hog.fail_orders, hog.be_refused_by_webhook, *each_once, *hog.random.choices(hog.deeds, k=steps)]:
                 print(deed.__name__)  # a failure shows the deeds so far
@@ -134,6 +140,45 @@ def test_each_deed_and_then_random_ones_beside_two_quiet_tenants(tmp_path, confi
         wait_until(lambda: orders.done == set(sent), DEADLINE, "the quiet tenants' orders are done")
         wait_until(lambda: len({each["id"] for each in web.taken()}) == len(sent), 3 * DEADLINE, "the webhook has their messages")
         assert any("queue.refusing_tenant queue=orders tenant=hog" in node.log() for node in nodes)
+
+
+@pytest.mark.long
+def test_a_tenant_that_overflows_each_cache_costs_another_nothing(tmp_path, configure, servers):
+    configure(HEAVY)
+    with start_node(tmp_path) as node:
+        OrderWorker(node)
+        quiet, busy = QuietTenant(Tenant(node, "ann"), servers), Tenant(node, "hog")
+        add_hashed_user(busy, "quick", pbkdf2(2_000))
+        for deed in CacheFloods(busy, servers, between=quiet.step).deeds:
+            print(deed.__name__)
+            deed()
+            quiet.step()
+        expect_all(node, [quiet], "worker", "$queue/jobs")
+
+
+@pytest.fixture
+def small_disk(tmp_path):
+    (folder := tmp_path / "data").mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK}", "none", folder], capture_output=True, check=False).returncode != 0:
+        pytest.skip("needs root, to mount a small disk")
+    yield folder
+    subprocess.run(["umount", "--lazy", folder], check=True)
+
+
+@pytest.mark.long
+def test_a_tenant_that_writes_more_than_the_disk_holds_costs_another_nothing(tmp_path, small_disk, configure, servers):
+    configure(LIGHT, storage={"storage.write_buffer_bytes": "4MiB"})
+    with start_node(tmp_path) as node:
+        OrderWorker(node)
+        quiet, least_free = QuietTenant(Tenant(node, "ann"), servers), DISK
+        with contextlib.closing(BusyTenant(Tenant(node, "hog"), [node.devices], random.Random(0), servers, LIGHT)) as hog:
+            while value(node, "skeinmq_bytes_total", direction="in") < 3 * DISK:
+                hog.step(hog.random.choice([hog.stay_away, hog.retain_much, hog.flood_shared, hog.leave_wills]))
+                least_free = min(least_free, shutil.disk_usage(small_disk).free)
+                quiet.step()
+        print(f"at least {least_free // MIB} MiB were free")
+        assert value(node, "skeinmq_limit_hits_total", limit="reserve_bytes") == 0
+        expect_all(node, [quiet], "worker", "$queue/jobs")
 
 
 def test_a_tenant_that_fills_the_outbox_takes_no_login_from_another(tmp_path, configure, servers):
@@ -166,7 +211,7 @@ def test_logins_beside_a_storm_take_less_than_two_seconds(tmp_path, configure, s
             for _ in range(5):
                 began = time.monotonic()
                 log_in_every_way(quiet, servers)
-                print(f"{storm}: six logins in {time.monotonic() - began:.2f} s")
+                print(f"{storm}: seven logins in {time.monotonic() - began:.2f} s")
                 assert time.monotonic() - began < 2
 
 
