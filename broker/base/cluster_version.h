@@ -16,7 +16,7 @@ namespace skein {
 
 // Releases that have no cluster version count as this version.
 inline constexpr uint32_t kFirstClusterVersion = 1;
-inline constexpr uint32_t kNewestClusterVersion = 4;
+inline constexpr uint32_t kNewestClusterVersion = 5;
 
 // From this version on, a large payload is stored apart from the frames that name it.
 inline constexpr uint32_t kLargePayloadVersion = 2;
@@ -85,6 +85,8 @@ inline constexpr uint32_t kLargePropertiesVersion = 4;
 inline constexpr uint32_t kDefinitionsVersion = 4;
 // From this version on, a login can say that a web server is asked about the client's topics.
 inline constexpr uint32_t kTopicQuestionsVersion = 4;
+// From this version on, a delayed will is stored with its WillLogin.
+inline constexpr uint32_t kWillLoginsVersion = 5;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -122,6 +124,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kEvenDealVersion, "partitions dealt evenly over nodes and threads"},
     VersionedFeature{kFailingJobsVersion, "max_deliveries and dead letters of declared queues"},
     VersionedFeature{kQueueMarksVersion, "workers that follow a queue whose filter changes"},
+    VersionedFeature{kWillLoginsVersion, "revocations of delayed wills after a restart or move"},
 };
 
 // What a node tells its peers.

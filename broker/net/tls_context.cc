@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/status.h"
 #include "broker/net/clock.h"
+#include "broker/net/tls_anchors.h"
 #include "broker/net/tls_certificates.h"
 #include "broker/net/tls_files.h"
 #include "broker/net/tls_psk.h"
@@ -142,6 +143,7 @@ struct TlsContext::Impl {
   std::vector<CrlPtr> revoked;
   std::vector<uint64_t> revoked_ids;  // ascending
   std::vector<X509Ptr> trusted;
+  std::vector<uint64_t> anchors;  // of `trusted` and the pre-shared keys, ascending
   bool requires_certificate = false;
   std::vector<std::string> warnings;
   TlsExpiry expiry;
@@ -234,9 +236,14 @@ absl::Status TlsContext::Impl::Build(const TlsOptions& options) {
   if (options.preshared_keys != nullptr) {
     RETURN_IF_ERROR(ServePresharedKeys(options.psk_hint, ctx));
     // Resumption looks up no key, so a session must not outlast a change of the keys.
-    for (const auto& [identity, key] : *options.preshared_keys)
+    for (const auto& [identity, key] : *options.preshared_keys) {
       absl::StrAppend(&digest, identity, ":", key.size(), ":", key);
+      anchors.push_back(AnchorOfKey(identity, key));
+    }
   }
+  for (const X509Ptr& authority : trusted)
+    anchors.push_back(AnchorOfAuthority(authority.get()));
+  std::ranges::sort(anchors);
   EVP_Digest(digest.data(), digest.size(), policy.data(), nullptr, EVP_sha256(), nullptr);
   SSL_CTX_set_session_id_context(ctx, policy.data(), policy.size());
   return absl::OkStatus();
@@ -323,8 +330,22 @@ bool TlsContext::Revokes(ssl_st* connection, const TlsContext& then) const {
   return !WhyUntrusted(trusted, own, chain, X509_PURPOSE_SSL_CLIENT).empty();
 }
 
-bool TlsContext::Lists(uint64_t revocation_id) const {
-  return std::ranges::binary_search(impl_->revoked_ids, revocation_id);
+uint64_t TlsContext::AnchorOf(ssl_st* connection) const {
+  const std::string_view identity = ProvenPskIdentity(connection);
+  if (!identity.empty()) return AnchorOfKey(identity, ProvenPresharedKey(connection));
+  X509* const own = SSL_get0_peer_certificate(connection);
+  const X509* const root =
+      own == nullptr ? nullptr : FindRoot(impl_->trusted, own, SSL_get_peer_cert_chain(connection));
+  return root == nullptr ? 0 : AnchorOfAuthority(root);
+}
+
+bool TlsContext::Revokes(const WillLogin& login) const {
+  const auto listed = [this](uint64_t id) {
+    return std::ranges::binary_search(impl_->revoked_ids, id);
+  };
+  if (std::ranges::any_of(login.revocation_ids, listed)) return true;
+  if (login.anchor == 0 || (!IsAnchorOfKey(login.anchor) && impl_->trusted.empty())) return false;
+  return !std::ranges::binary_search(impl_->anchors, login.anchor);
 }
 
 ssl_st* TlsContext::NewConnection() const {

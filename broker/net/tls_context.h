@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "broker/base/pem_texts.h"
 #include "broker/base/preshared_keys.h"
+#include "broker/base/will_login.h"
 #include "broker/net/tls_record_size.h"
 
 struct ssl_st;
@@ -81,8 +82,11 @@ class TlsContext {
   // it has shown none and one is required. That a certificate has expired since does not count.
   // A pre-shared key is revoked if it was removed or changed.
   bool Revokes(ssl_st* connection, const TlsContext& then) const;
-  // A revocation list has this one of CertificateIdentity::revocation_ids.
-  bool Lists(uint64_t revocation_id) const;
+  // Returns a hash of what has vouched for the client: its pre-shared key, or the key of its root
+  // authority. Returns 0 if the client has shown neither a key nor a certificate.
+  uint64_t AnchorOf(ssl_st* connection) const;
+  // Revokes() for a connection that has ended.
+  bool Revokes(const WillLogin& login) const;
 
   // Of each kind of file, the first that expires; of revocation lists their next update.
   const TlsExpiry& expiry() const;

@@ -82,10 +82,14 @@ std::string_view ProvenPskIdentity(const SSL* ssl) {
   return {static_cast<const char*>(identity), size};
 }
 
+std::string_view ProvenPresharedKey(const SSL* ssl) {
+  return FindPresharedKey(PresharedKeysOf(ssl), ProvenPskIdentity(ssl));
+}
+
 PresharedKeysPtr KeepOnlyProvenKey(SSL* ssl) {
   const std::string_view identity = ProvenPskIdentity(ssl);
   auto own = std::make_shared<PresharedKeys>();
-  if (!identity.empty()) own->emplace(identity, FindPresharedKey(PresharedKeysOf(ssl), identity));
+  if (!identity.empty()) own->emplace(identity, ProvenPresharedKey(ssl));
   SetPresharedKeys(own.get(), ssl);
   return own;
 }
@@ -93,7 +97,7 @@ PresharedKeysPtr KeepOnlyProvenKey(SSL* ssl) {
 bool HasKeyOf(const SSL* ssl, const PresharedKeys* keys) {
   const std::string_view identity = ProvenPskIdentity(ssl);
   const std::string_view key = FindPresharedKey(keys, identity);
-  return !key.empty() && key == FindPresharedKey(PresharedKeysOf(ssl), identity);
+  return !key.empty() && key == ProvenPresharedKey(ssl);
 }
 
 }  // namespace skein::net

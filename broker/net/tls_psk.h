@@ -25,6 +25,9 @@ void SetPresharedKeys(const PresharedKeys* keys, SSL* ssl);
 // The text lives as long as the connection.
 std::string_view ProvenPskIdentity(const SSL* ssl);
 
+// The key of that identity. It lives as long as the connection's keys.
+std::string_view ProvenPresharedKey(const SSL* ssl);
+
 // Replaces the connection's keys by the one that it used. The caller keeps the result alive.
 PresharedKeysPtr KeepOnlyProvenKey(SSL* ssl);
 

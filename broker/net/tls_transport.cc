@@ -133,6 +133,9 @@ class TlsTransport final : public Transport {
   std::string_view psk_identity() const override {
     return handshaking_ ? std::string_view() : ProvenPskIdentity(ssl_);
   }
+  uint64_t anchor() const override {
+    return handshaking_ || context_ == nullptr ? 0 : context_->AnchorOf(ssl_);
+  }
   bool RevokedBy(const TlsContext& now) const override {
     return !handshaking_ && context_ != nullptr && now.Revokes(ssl_, *context_);
   }

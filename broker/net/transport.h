@@ -61,6 +61,9 @@ class Transport {
   // The identity whose pre-shared key the client has proven; empty: none.
   virtual std::string_view psk_identity() const { return {}; }
 
+  // See TlsContext::AnchorOf().
+  virtual uint64_t anchor() const { return 0; }
+
   // The listener has other TLS rules now: they revoke the client's certificate or key.
   virtual bool RevokedBy(const TlsContext& /*now*/) const { return false; }
 

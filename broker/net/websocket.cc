@@ -48,6 +48,7 @@ class WebSocketTransport final : public Transport {
   std::string_view psk_identity() const override {
     return below_ == nullptr ? std::string_view() : below_->psk_identity();
   }
+  uint64_t anchor() const override { return below_ == nullptr ? 0 : below_->anchor(); }
   bool RevokedBy(const TlsContext& now) const override {
     return below_ != nullptr && below_->RevokedBy(now);
   }

@@ -44,12 +44,10 @@ inline constexpr uint32_t kExpiryNever =
 struct Will {
   mqtt::MessagePtr message;
   uint32_t delay_seconds = 0;
-  bool trusted = false;  // see WillRecord
-  // Of the connection that has left a delayed will. None of these is stored.
-  uint16_t listener = 0;
-  std::vector<uint64_t> revocation_ids = {};  // see CertificateIdentity
-  uint64_t login = 0;                         // 0: no shard watches its login, see WillLogins
-  uint16_t login_shard = 0;
+  bool trusted = false;                         // see WillRecord
+  std::shared_ptr<const WillLogin> login = {};  // only of a delayed will
+  uint64_t watch = 0;  // 0: no shard watches its login, see WillLogins. It is not stored.
+  uint16_t watch_shard = 0;
 };
 
 // The part of a durable session's queue that is in the store only. While the session is offline

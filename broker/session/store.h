@@ -25,6 +25,7 @@
 #include "absl/container/inlined_vector.h"
 #include "broker/base/entry_kind.h"
 #include "broker/base/types.h"
+#include "broker/base/will_login.h"
 #include "broker/mqtt/message.h"
 #include "broker/routing/subscription_table.h"
 #include "broker/session/delivery.h"
@@ -58,6 +59,7 @@ struct WillRecord {
   uint32_t delay_seconds = 0;
   // Rules that came with the credentials had a say, so they were asked at CONNECT for good.
   bool trusted = false;
+  std::shared_ptr<const WillLogin> login = {};  // from cluster version 5 on
 };
 
 // --- records -------------------------------------------------------------------------------------

@@ -178,6 +178,7 @@ bool DecodeOpen(v1::RelayOpen* relay, TimeMs now, Mail* mail) {
     identity->revocation_ids.assign(in.revocation_ids().begin(), in.revocation_ids().end());
     open.certificate = std::move(identity);
   }
+  open.anchor = relay->anchor();
   open.accepted_at = TimeOf(relay->age_ms(), now);
   open.unread = std::move(*relay->mutable_unread());
   *mail = std::move(open);

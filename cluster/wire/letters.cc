@@ -83,6 +83,7 @@ struct Encoder {
     if (open.peer.known()) out.set_address(std::string(address.begin(), address.end()));
     out.set_port(open.peer.port());
     if (open.certificate != nullptr) Put(*open.certificate, out.mutable_certificate());
+    out.set_anchor(open.anchor);
     out.set_age_ms(AgeOf(open.accepted_at, now));
     out.set_unread(std::move(open.unread));
     Put(*open.login, out.mutable_login());

@@ -22,14 +22,14 @@ def openssl(folder, *arguments):
 class Certificates:
     """An authority in a folder, and what it has signed: NAME.pem with NAME.key."""
 
-    def __init__(self, folder, name="test authority"):
-        self.folder = pathlib.Path(folder)
+    def __init__(self, folder, name="test authority", days=30):
+        self.folder, self.days = pathlib.Path(folder), str(days)
         self.folder.mkdir(parents=True, exist_ok=True)
         (self.folder / "index.txt").touch()
         (self.folder / "ca.cnf").write_text(
-            "[ca]\ndefault_ca=d\n[d]\ndatabase=index.txt\ndefault_md=sha256\ndefault_crl_days=30\ncrlnumber=crlnumber\n")
+            f"[ca]\ndefault_ca=d\n[d]\ndatabase=index.txt\ndefault_md=sha256\ndefault_crl_days={days}\ncrlnumber=crlnumber\n")
         (self.folder / "crlnumber").write_text("01\n")
-        openssl(self.folder, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30",
+        openssl(self.folder, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", self.days,
                 "-keyout", "ca.key", "-out", "ca.pem", "-subj", f"/CN={name}",
                 "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python 3.13 insists on it
         self.issue("server", "DNS:localhost,IP:127.0.0.1")
@@ -38,7 +38,7 @@ class Certificates:
         openssl(self.folder, "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{name}.key",
                 "-out", f"{name}.csr", "-subj", f"/CN={name}", *(["-addext", f"subjectAltName={alternative}"] if alternative else []))
         openssl(self.folder, "x509", "-req", "-in", f"{name}.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial", "-days",
-                "30", "-copy_extensions", "copy", "-out", f"{name}.pem")
+                self.days, "-copy_extensions", "copy", "-out", f"{name}.pem")
         return self.files(name)
 
     def files(self, name):

@@ -13,6 +13,7 @@ from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
 from support.broker import wait_until
+from support.versions import NEWEST
 
 pytestmark = pytest.mark.tsan
 
@@ -447,7 +448,7 @@ def test_copies(node):
     """With a fixed list there is nothing to recover from: test_cluster_recovery.py has the rest."""
     api(node, "/api/v1/copies")
     api(node, "/api/v1/cluster/recover", "POST", {}, status=409)
-    assert api(node, "/api/v1/cluster/finalize", "POST")["cluster_version"] == 4
+    assert api(node, "/api/v1/cluster/finalize", "POST")["cluster_version"] == NEWEST
 
 
 def test_tenants(cluster, node):

@@ -7,6 +7,7 @@ import pytest
 from hostile import collect
 from persistence import both
 from support.broker import Broker, BrokerError, program
+from support.versions import NEWEST
 
 pytestmark = pytest.mark.asan
 
@@ -42,7 +43,7 @@ def test_a_newer_format_is_refused(node):
     node.end("stop")
     file = node.data_dir / "FORMAT"
     text = file.read_text()
-    file.write_text(text.replace("version 4", "version 1000"))
+    file.write_text(text.replace(f"version {NEWEST}", "version 1000"))
     with pytest.raises(BrokerError, match="exited with 1(?s:.*)1000(?s:.*)newer"):
         node.start()
     file.write_text(text)

@@ -22,6 +22,7 @@
 #include "broker/access/auth/waiter.h"
 #include "broker/base/certificate.h"
 #include "broker/base/types.h"
+#include "broker/base/will_login.h"
 #include "broker/mqtt/constants.h"
 
 namespace skein::auth {
@@ -199,17 +200,18 @@ class Authenticator {
     return false;
   }
 
-  // Nobody can log in as this user any more. An authenticator without a list of its users cannot
-  // tell, unless the user is known to come from such a list (`listed`). Any thread.
-  virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
-  // See RevokedKeys::RevokedAt(). Any thread.
-  virtual TimeMs KeyRevokedAt(std::string_view /*listener*/, std::string_view /*user_name*/) {
+  // Returns the ProofOf() the user's entry in a file of the listener, or 0. Any thread.
+  virtual uint64_t StoredProofOf(std::string_view /*listener*/, std::string_view /*user_name*/) {
     return 0;
   }
 
-  // A revocation list of the listener has this one of CertificateIdentity::revocation_ids. Any
+  // Nobody can log in as this user any more. An authenticator without a list of its users cannot
+  // tell, unless the user is known to come from such a list (`listed`). Any thread.
+  virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
+
+  // The TLS rules of the listener with this index revoke the login's certificate or key. Any
   // thread.
-  virtual bool IsCertificateRevoked(uint16_t /*listener*/, uint64_t /*id*/) { return false; }
+  virtual bool IsRevokedByTls(uint16_t /*listener*/, const WillLogin& /*login*/) { return false; }
 
   // Returns the ProofOfAuthenticator() of the one for which that login StillHolds(), or 0. Any
   // thread.

@@ -261,6 +261,17 @@ bool Chain::StillHolds(std::string_view listener, std::string_view user_name, ui
   return FindAuthenticator(*options, listener, user_name, proof) != nullptr;
 }
 
+uint64_t Chain::StoredProofOf(std::string_view listener, std::string_view user_name) {
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
+  const auto found = options->listeners.find(listener);
+  if (found == options->listeners.end()) return 0;
+  user_name = tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
+  for (const std::shared_ptr<Authenticator>& each : found->second) {
+    if (const uint64_t proof = each->StoredProofOf(listener, user_name)) return proof;
+  }
+  return 0;
+}
+
 bool Chain::IsRemoved(std::string_view user_name, bool listed) {
   const std::shared_ptr<const ChainOptions> options = options_.Get();
   bool asked = false;
@@ -301,13 +312,9 @@ std::shared_ptr<TopicAuthority> Chain::AuthorityOf(uint64_t proof) {
   return found == options->authorities.end() ? nullptr : found->second;
 }
 
-TimeMs Chain::KeyRevokedAt(std::string_view listener, std::string_view user_name) {
-  const std::shared_ptr<const RevokedKeys> revoked = options_.Get()->revoked_keys;
-  return revoked == nullptr ? 0 : revoked->RevokedAt(listener, user_name);
-}
-
-bool Chain::IsCertificateRevoked(uint16_t listener, uint64_t id) {
-  return options_.Get()->is_certificate_revoked(listener, id);
+bool Chain::IsRevokedByTls(uint16_t listener, const WillLogin& login) {
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
+  return options->is_revoked_by_tls && options->is_revoked_by_tls(listener, login);
 }
 
 std::optional<Rights> Chain::RightsOf(std::string_view user_name) {

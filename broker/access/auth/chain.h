@@ -19,7 +19,6 @@
 #include <vector>
 
 #include "broker/access/auth/authenticator.h"
-#include "broker/access/auth/revoked_keys.h"
 #include "broker/base/mutex.h"
 
 namespace skein::auth {
@@ -66,12 +65,8 @@ struct ChainOptions {
   bool user_name_is_client_id = false;      // a proven user name must be the client id
   bool require_client_id = false;           // the broker assigns none
   bool session_keeps_user = true;           // nobody is given the session of another user
-  // See Authenticator::IsCertificateRevoked().
-  std::function<bool(uint16_t, uint64_t)> is_certificate_revoked = [](uint16_t, uint64_t) {
-    return false;
-  };
-  // Null: none.
-  std::shared_ptr<const RevokedKeys> revoked_keys;
+  // See Authenticator::IsRevokedByTls(). Empty: no listener has TLS.
+  std::function<bool(uint16_t, const WillLogin&)> is_revoked_by_tls;
 };
 
 class Chain final : public Authenticator {
@@ -84,13 +79,13 @@ class Chain final : public Authenticator {
                  std::unique_ptr<Exchange>* exchange) override;
   // By any authenticator that the listener has now.
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
+  uint64_t StoredProofOf(std::string_view listener, std::string_view user_name) override;
   // For all authenticators of all listeners. Without any, nothing is known about users.
   bool IsRemoved(std::string_view user_name, bool listed) override;
   uint64_t AuthenticatorOf(std::string_view listener, std::string_view user_name,
                            uint64_t proof) override;
   uint64_t OnlyAuthenticatorOf(std::string_view listener, bool built_in) override;
-  TimeMs KeyRevokedAt(std::string_view listener, std::string_view user_name) override;
-  bool IsCertificateRevoked(uint16_t listener, uint64_t id) override;
+  bool IsRevokedByTls(uint16_t listener, const WillLogin& login) override;
   std::shared_ptr<TopicAuthority> AuthorityOf(uint64_t proof) override;
   // By ChainOptions::accounts.
   std::optional<Rights> RightsOf(std::string_view user_name) override;

@@ -81,22 +81,18 @@ std::string_view PasswordFile::Keep(std::string_view text) {
   return {copy, text.copy(copy, text.size())};
 }
 
-bool PasswordFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
+bool PasswordFile::StillHolds(std::string_view listener, std::string_view user_name,
+                              uint64_t proof) {
+  return StoredProofOf(listener, user_name) == proof;
+}
+
+uint64_t PasswordFile::StoredProofOf(std::string_view, std::string_view user_name) {
   const auto found = users_.find(user_name);
-  return found != users_.end() && ProofOf(found->second) == proof;
+  return found == users_.end() ? 0 : ProofOf(found->second);
 }
 
 bool PasswordFile::IsRemoved(std::string_view user_name, bool) {
   return !users_.contains(user_name);
-}
-
-std::vector<std::string_view> PasswordFile::ListRevokedBy(const PasswordFile& next) const {
-  std::vector<std::string_view> names;
-  for (const auto& [name, hash] : users_) {
-    const auto found = next.users_.find(name);
-    if (found == next.users_.end() || found->second != hash) names.push_back(name);
-  }
-  return names;
 }
 
 Decision PasswordFile::Begin(const ConnectRequest& request, const Done& done,

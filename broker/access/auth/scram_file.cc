@@ -125,9 +125,13 @@ ScramCredential ScramFile::DecoyOf(std::string_view user) const {
   return decoy;
 }
 
-bool ScramFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
+bool ScramFile::StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) {
+  return StoredProofOf(listener, user_name) == proof;
+}
+
+uint64_t ScramFile::StoredProofOf(std::string_view, std::string_view user_name) {
   const auto found = users_.find(std::string(user_name));
-  return found != users_.end() && found->second.proof == proof;
+  return found == users_.end() ? 0 : found->second.proof;
 }
 
 bool ScramFile::IsRemoved(std::string_view user_name, bool) {

@@ -239,7 +239,6 @@ absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeOperatorKeys(
 void Security::Tick() {
   if (operator_keys_ != nullptr) operator_keys_->Tick();
   clock_watch_.Tick();
-  revoked_keys_->ForgetOld(clocks_.wall());
   users_->census().Settle();
   if (users_->tenants().used()) {
     for (const std::string& warning : std::exchange(first_tenant_warnings_, {}))
@@ -353,9 +352,7 @@ void Security::Install(const config::Config& config, Loaded loaded) {
     AddExpiry(expiry, "listeners[" + name + "].", &expiries_, "client_ca_file");
   }
   auth::ChainOptions chain;
-  NoteRevokedKeys(config, loaded);
-  chain.revoked_keys = revoked_keys_;
-  chain.is_certificate_revoked = std::bind_front(&Security::ListsCertificate, this);
+  chain.is_revoked_by_tls = std::bind_front(&Security::RevokesLogin, this);
   chain.bans = bans_;
   chain.accounts = users_;
   chain.accounts_ask_about_topics = absl::c_none_of(config.authentication, [](const auto& each) {
@@ -395,30 +392,6 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   authenticators_ = std::move(loaded.authenticators);
   MutexLock lock(mutex_);
   doors_ = std::move(loaded.doors);
-}
-
-const auth::PasswordFile* Security::FindPasswordFile(const Authenticators& all,
-                                                     const std::string& name) {
-  const auto found = all.find(name);
-  return found == all.end() ? nullptr
-                            : dynamic_cast<const auth::PasswordFile*>(found->second.get());
-}
-
-void Security::NoteRevokedKeys(const config::Config& config, const Loaded& loaded) {
-  for (size_t i = 0; i < loaded.doors.size(); ++i) {
-    const config::Listener& listener = config.listeners[i];
-    if (const std::shared_ptr<const Door> before = DoorOf(i)) {
-      revoked_keys_->OnReload(listener.name, listener.tenant, before->preshared_keys.get(),
-                              loaded.doors[i]->preshared_keys.get(), clocks_.wall());
-    }
-    for (const std::string& name : listener.authentication) {
-      const auth::PasswordFile* const before = FindPasswordFile(authenticators_, name);
-      const auth::PasswordFile* const after = FindPasswordFile(loaded.authenticators, name);
-      if (before == nullptr || after == nullptr) continue;
-      for (const std::string_view user : before->ListRevokedBy(*after))
-        revoked_keys_->Add(listener.name, listener.tenant, user, clocks_.wall());
-    }
-  }
 }
 
 auth::AdmitSource Security::AdmitProxied(const config::Config& config,
@@ -481,9 +454,9 @@ bool Security::Revoked(uint16_t listener, const net::Transport& client) {
   return door != nullptr && door->tls != nullptr && client.RevokedBy(*door->tls);
 }
 
-bool Security::ListsCertificate(uint16_t listener, uint64_t revocation_id) {
+bool Security::RevokesLogin(uint16_t listener, const WillLogin& login) {
   const std::shared_ptr<const Door> door = DoorOf(listener);
-  return door != nullptr && door->tls != nullptr && door->tls->Lists(revocation_id);
+  return door != nullptr && door->tls != nullptr && door->tls->Revokes(login);
 }
 
 }  // namespace skein::security

@@ -121,10 +121,7 @@ class Security final : public shard::clients::ConnectionFilter {
 
   Loaded Read(const config::Config& config);
   void Install(const config::Config& config, Loaded loaded);
-  static const auth::PasswordFile* FindPasswordFile(const Authenticators& all,
-                                                    const std::string& name);
-  void NoteRevokedKeys(const config::Config& config, const Loaded& loaded);
-  bool ListsCertificate(uint16_t listener, uint64_t revocation_id);
+  bool RevokesLogin(uint16_t listener, const WillLogin& login);
   // The listener's revocation lists and pre-shared keys act also when its own certificates cannot
   // be read.
   static std::shared_ptr<const Door> KeepDoor(const config::Listener& listener,
@@ -171,7 +168,6 @@ class Security final : public shard::clients::ConnectionFilter {
   const std::shared_ptr<users::Directory> users_;
   logins::ExternalLogins external_;
   std::shared_ptr<auth::KeySource> operator_keys_;
-  const std::shared_ptr<auth::RevokedKeys> revoked_keys_ = std::make_shared<auth::RevokedKeys>();
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
   Authenticators authenticators_;

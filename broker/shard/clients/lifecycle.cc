@@ -195,7 +195,8 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
         session::Will{will->message, will->delay_seconds, will->trusted});
   }
   if (will && will->delay_seconds > 0 && session->durable()) {
-    access_.NoteCertificate(connection, session->will.get());
+    session->will->login = access_.LoginOf(connection, *session);
+    if (env_.ClusterVersion() >= kWillLoginsVersion) will->login = session->will->login;
     wills_.logins().OnConnected(connection, grant, session);
   }
   journal_.Record(*session,

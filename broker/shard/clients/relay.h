@@ -210,6 +210,7 @@ class RelayTransport final : public RelayedTransport {
         edge_(edge),
         peer_(open->peer),
         certificate_(std::move(open->certificate)),
+        anchor_(open->anchor),
         window_(std::max<uint64_t>(kRelayLoginWindow, open->unread.size())),
         received_(open->unread.size()) {
     relay_id = open->relay;
@@ -288,6 +289,7 @@ class RelayTransport final : public RelayedTransport {
   void Shutdown() override { shut_ = true; }
   const net::PeerAddress* peer() const override { return &peer_; }
   const CertificateIdentity* certificate() const override { return certificate_.get(); }
+  uint64_t anchor() const override { return anchor_; }
   std::string_view failure() const override { return {}; }
 
  private:
@@ -302,6 +304,7 @@ class RelayTransport final : public RelayedTransport {
   const ShardAddress edge_;
   const net::PeerAddress peer_;
   const std::unique_ptr<CertificateIdentity> certificate_;
+  const uint64_t anchor_;
   uint64_t window_;  // bytes that may be in flight from the client
   uint64_t received_;
   bool ended_ = false;

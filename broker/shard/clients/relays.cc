@@ -22,6 +22,7 @@ RelayOpen Relays::Introduce(MovedConnection* client) const {
   open.peer = ClientSocket{sockets_, client->fd, transport}.Address();
   if (transport != nullptr && transport->certificate() != nullptr)
     open.certificate = std::make_unique<CertificateIdentity>(*transport->certificate());
+  if (transport != nullptr) open.anchor = transport->anchor();
   open.accepted_at = client->accepted_at;
   open.unread = std::move(client->unread);
   open.login = std::move(client->login);

@@ -41,13 +41,13 @@ void WillLogins::OnConnected(const Connection& connection, const auth::Grant& gr
   session::Will& will = *session->will;
   WillWatch watch{0, session->client_id(), will.message->received_at(), will.delay_seconds};
   if (connection.edge) {
-    will.login = watch.login = connections_.peer(connection).relay;
-    will.login_shard = connection.edge.index();
+    will.watch = watch.login = connections_.peer(connection).relay;
+    will.watch_shard = connection.edge.index();
     mail_.Post(connection.edge, std::move(watch));
   } else if (grant.watched != nullptr) {
-    will.login = watch.login = LoginOfLocal(connection);
-    will.login_shard = cluster_.self().index();
-    entries_[will.login] = {grant.watched, std::move(watch)};
+    will.watch = watch.login = LoginOfLocal(connection);
+    will.watch_shard = cluster_.self().index();
+    entries_[will.watch] = {grant.watched, std::move(watch)};
   }
 }
 
@@ -56,9 +56,9 @@ void WillLogins::OnDisconnected(const Connection& connection) {
 }
 
 void WillLogins::OnWillEnd(const session::Will& will) {
-  if (will.login == 0) return;
-  mail_.Post(ShardAddress::At(will.login_shard),
-             WillWatch{.login = will.login, .given_at = will.message->received_at()});
+  if (will.watch == 0) return;
+  mail_.Post(ShardAddress::At(will.watch_shard),
+             WillWatch{.login = will.watch, .given_at = will.message->received_at()});
 }
 
 void WillLogins::OnMail(ShardAddress from, const WillCheck& check) {

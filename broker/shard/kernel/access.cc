@@ -1,5 +1,7 @@
 #include "broker/shard/kernel/access.h"
 
+#include <algorithm>
+
 #include "broker/access/auth/topic_answers.h"
 #include "broker/routing/topic.h"
 
@@ -242,11 +244,30 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
   return CheckPublish(Of(session), WillActions(retain), topic, connection);
 }
 
-void Access::NoteCertificate(const Connection& connection, session::Will* will) const {
-  const CertificateIdentity* const certificate = connections_.peer(connection).certificate;
-  if (certificate == nullptr) return;
-  will->listener = connection.listener;
-  will->revocation_ids = certificate->revocation_ids;
+std::shared_ptr<const WillLogin> Access::LoginOf(const Connection& connection,
+                                                 const Session& session) const {
+  WillLogin login{env_.options.listeners[connection.listener].name};
+  env_.BindToOwnFiles(session.user_name(), &login);
+  if (const net::Transport* const transport = connections_.TransportOf(connection)) {
+    login.anchor = transport->anchor();
+    // The client's edge may have read a new key or authority before this node.
+    if (env_.ports.authenticator->IsRevokedByTls(connection.listener, login)) login.anchor = 0;
+    if (transport->certificate() != nullptr)
+      login.revocation_ids = transport->certificate()->revocation_ids;
+  }
+  return std::make_shared<const WillLogin>(std::move(login));
+}
+
+const char* Access::WhyRevoked(const Session& session, const WillLogin& login) const {
+  const auto& listeners = env_.options.listeners;
+  const auto listener = std::ranges::find(listeners, login.listener, &ListenerInfo::name);
+  if (listener == listeners.end()) return nullptr;  // it is another node's
+  auth::Authenticator& logins = *env_.ports.authenticator;
+  if (logins.IsRevokedByTls(static_cast<uint16_t>(listener - listeners.begin()), login))
+    return "the certificate or the key has been revoked";
+  const bool holds =
+      login.proof == 0 || login.proof == logins.StoredProofOf(login.listener, session.user_name());
+  return holds ? nullptr : Termination::Of(EndCause::kPasswordChanged).text;
 }
 
 const char* Access::WhyRevoked(const Session& session) const {
@@ -264,9 +285,9 @@ const char* Access::WhyRevoked(const Session& session) const {
 
 const char* Access::WhyVoid(const Session& session, const session::Will& will) const {
   if (const char* const why = WhyRevoked(session)) return why;
-  for (const uint64_t id : will.revocation_ids) {
-    if (env_.ports.authenticator->IsCertificateRevoked(will.listener, id))
-      return "the certificate has been revoked";
+  // A connected client is judged by the node that has its socket.
+  if (will.login != nullptr && !session.connected()) {
+    if (const char* const why = WhyRevoked(session, *will.login)) return why;
   }
   const TimeMs given_at = will.message->received_at();
   const Principal* const client = session.principal.get();
@@ -283,20 +304,8 @@ bool Access::RefuseWill(const Principal& client, const mqtt::Message& will, cons
   return false;
 }
 
-// A connected client is judged by the node that has its socket, and so knows its key.
-bool Access::HasLostKey(const Session& session) const {
-  if (session.connected() || session.user_name().empty()) return false;
-  const Principal& client = *session.principal;
-  return !auth::IsOfStoredCredential(client.proof) && client.account.password == 0 &&
-         session.will->message->received_at() <
-             env_.ports.authenticator->KeyRevokedAt(client.listener, client.user_name);
-}
-
 void Access::DropRevokedWill(Session& session) {
-  const char* const why = HasLostKey(session)
-                              ? "the key or the password has been removed or changed"
-                              : WhyVoid(session, *session.will);
-  if (why != nullptr) DropWillFor(session, why);
+  if (const char* const why = WhyVoid(session, *session.will)) DropWillFor(session, why);
 }
 
 void Access::DropWillFor(Session& session, const char* why) {

@@ -81,8 +81,9 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
                        const Connection& connection);
   // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
-  // A delayed will outlives its connection, and has to end with that connection's certificate.
-  void NoteCertificate(const Connection& connection, session::Will* will) const;
+  // For a delayed will, which outlives its connection.
+  std::shared_ptr<const WillLogin> LoginOf(const Connection& connection,
+                                           const session::Session& session) const;
   // Logs why the session's will ends, and removes it from the disk.
   void DropWillFor(session::Session& session, const char* why);
   // The will that has come due. That of a revoked login is dropped, trusted or not.
@@ -127,8 +128,8 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   const char* WhyRevoked(const session::Session& session) const;
   // The same; a session from the disk does not know its password, but its will knows its time.
   const char* WhyVoid(const session::Session& session, const session::Will& will) const;
-  // The session is offline, and its will is from a login with one of the RevokedKeys.
-  bool HasLostKey(const session::Session& session) const;
+  // The same for what an offline session's will remembers.
+  const char* WhyRevoked(const session::Session& session, const WillLogin& login) const;
   void DropRevokedWill(session::Session& session);
   void ReviewTransientWill(session::Session& session);
   // On disk and on other nodes, too: whoever finds it there may not be able to tell any more.

@@ -407,6 +407,7 @@ struct RelayOpen {
   // Above 0: the owner gives the client back to the edge, and has had so many bytes of it. Only
   // `relay`, `unread` and `login` count then. See Resumption.
   uint64_t returned_after = 0;
+  uint64_t anchor = 0;  // see net::Transport
 };
 
 struct RelayData {

@@ -127,7 +127,7 @@ TEST(ClusterStateTest, WhatMakesNoSenseIsRefusedAsAWhole) {
     return ParseState(text.replace(at, from.size(), to)).status();
   };
   EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":2", "\"format\":5")));
-  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":2", R"("format":3,"cluster_version":5)")));
+  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":2", R"("format":3,"cluster_version":6)")));
   EXPECT_TRUE(absl::IsDataLoss(spoilt("\"number\":1", "\"number\":0")));  // two have it
   EXPECT_TRUE(absl::IsDataLoss(spoilt("\"number\":1", "\"number\":512")));
   EXPECT_TRUE(absl::IsDataLoss(spoilt("h:1", "dns:///h:1")));
