@@ -20,6 +20,8 @@ bool IsQos0Publish(std::string_view packet) {
 }  // namespace
 
 void PacketReader::Receive(Connection& connection, std::string_view bytes) {
+  if (wills_.waits()) [[unlikely]]
+    wills_.SendParked();
   if (!connection.heard()) return;
   connection.traffic.bytes_in += bytes.size();
   connection.last_activity = env_.now;
@@ -143,6 +145,10 @@ void PacketReader::RefuseFrame(Connection& connection, mqtt::Error error, size_t
     default:
       if (frame.type == PacketType::kAuth && connection.v5())
         return connect_handler_.OnAuth(connection, frame);
+      if (wills_.waits() && IsQos0Publish(bytes) && connection.session != kNoSession) [[unlikely]] {
+        const session::Session& session = sessions_[connection.session];
+        wills_.DropParked(session.key.partition, session.client_id());
+      }
       return packet_handler_.Handle(connection, frame);
   }
 }

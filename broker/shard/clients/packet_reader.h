@@ -22,13 +22,13 @@
 
 namespace skein::shard::clients {
 
-class PacketReader final : public Module,
-                           private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable> {
+class PacketReader final
+    : public Module,
+      private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable> {
  public:
   PacketReader(Uses uses, const publish::Fanout* fanout, Lifecycle* lifecycle, Backlogs* backlogs,
                ConnectHandler* connect, const publish::PublishHandler* publish,
-               PacketHandler* packets, RateLimiter* rates, const Wills* wills,
-               TopicQuestions* questions)
+               PacketHandler* packets, RateLimiter* rates, Wills* wills, TopicQuestions* questions)
       : Uses(uses),
         fanout_(*fanout),
         lifecycle_(*lifecycle),
@@ -93,7 +93,7 @@ class PacketReader final : public Module,
   const publish::PublishHandler& publish_handler_;
   PacketHandler& packet_handler_;
   RateLimiter& rates_;
-  const Wills& wills_;
+  Wills& wills_;
   TopicQuestions& questions_;
   std::vector<SlotAndGeneration> paused_;
   TimeMs next_ready_ = kNever;

@@ -164,6 +164,10 @@ void Wills::DropOvertaken(session::PartitionId partition, const std::string& cli
   for (auto each = under_way_.lower_bound({client_id, PublicationId{}});
        each != under_way_.end() && each->first == client_id; ++each)
     tracker_.Find(each->second)->overtaken = true;
+  DropParked(partition, client_id);
+}
+
+void Wills::DropParked(session::PartitionId partition, const std::string& client_id) {
   Parked* const parked = parked_.Find(partition);
   if (parked == nullptr || parked->client_ids.erase(client_id) == 0) return;
   std::erase_if(parked->wills, [&](const Due& due) {
@@ -284,6 +288,11 @@ void Wills::RestoreEntry(const session::ClientEntry& entry) {
 
 void Wills::RunWaiting() {
   persisted_.WriteDeferred();
+  SendParked();
+  waits_ = !parked_.empty() || persisted_.any_deferred();
+}
+
+void Wills::SendParked() {
   parked_.ForEach([this](session::PartitionId partition, Parked& parked) {
     if (!MaySend(partition)) return;
     for (Due& due : std::exchange(parked, {}).wills) {
@@ -292,7 +301,6 @@ void Wills::RunWaiting() {
     }
     if (parked.wills.empty()) parked_.Erase(partition);
   });
-  waits_ = !parked_.empty() || persisted_.any_deferred();
 }
 
 void Wills::CheckEverything() const {

@@ -128,6 +128,13 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
     if (waits_) RunWaiting();
     return false;
   }
+  // Call before a client's input is handled. Since the last turn, a parked will may have become
+  // free to leave, and its successor's messages must follow it.
+  void SendParked();
+  // False: no will is parked.
+  bool waits() const { return waits_; }
+  // A node without a lease still delivers QoS 0, so the client's parked wills would follow that.
+  void DropParked(session::PartitionId partition, const std::string& client_id);
   // A will of the partition waits for answers; another owner would send it again, or never.
   bool DelaysHandover(session::PartitionId partition) override {
     const Parked* const parked = parked_.Find(partition);

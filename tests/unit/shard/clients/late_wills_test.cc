@@ -44,6 +44,38 @@ class LateWillTest : public ::testing::Test {
   HeldMail held_{&transcript_.node()};
 };
 
+// Node 1 has neither its lease nor all links, so the will waits while the device is back.
+class WaitingWillTest : public ::testing::Test {
+ protected:
+  WaitingWillTest() {
+    Play(R"(
+      w> connect id=@w1 at=1
+      w< connack
+      w> subscribe 1 state
+      w< suback 1 0x00
+      a> connect id=@a1 keep expiry=100 will=state:offline at=1
+      a< connack
+    )");
+    transcript_.node().SetLease(1, false);
+    Play("part 1 0\na drops\nb> connect id=@a1 keep expiry=100 at=1\nb< connack present\nwait 100");
+  }
+  void Play(const std::string& script) { transcript_.Play(Script(script)); }
+  Node& node() { return transcript_.node(); }
+
+ private:
+  Transcript transcript_{{.nodes = 3, .copies = 2}};
+};
+
+TEST_F(WaitingWillTest, ASuccessorsQos0MessageDropsIt) {
+  Play("b> publish - state online\nw< publish state online\njoin 1 0");
+  node().SetLease(1, true);
+  Play("wait 100\nwait 5000");
+}
+
+TEST_F(WaitingWillTest, OtherwiseItIsPublishedOnceTheNodeIsBack) {
+  Play("b> ping\nb< pingresp\njoin 1 0\nw< publish state offline");
+}
+
 TEST_F(LateWillTest, AStalledOwnerDropsTheWillOfAClosedConnection) {
   ConnectOld(0);
   Stall(1);
