@@ -61,6 +61,6 @@ skein_library(shard_core UNIT core
 skein_library(shard UNIT core
   SOURCES
     kernel/memory_watch.cc
-    node/acceptor.cc node/inbox.cc node/peer_links.cc node/shard.cc
+    node/acceptor.cc node/handshake_queue.cc node/inbox.cc node/peer_links.cc node/shard.cc
   COLD_SOURCES node/broker.cc
   PUBLIC_DEPS skein::net skein::shard_core absl::status absl::statusor)

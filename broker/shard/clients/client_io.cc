@@ -178,10 +178,35 @@ void ClientIo::CloseIfRevoked(Connection& connection) {
   return true;
 }
 
-void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
+Connection* ClientIo::OfEvent(uint64_t id) const {
   Connection& connection = connections_[static_cast<ConnectionSlot>(id & UINT32_MAX)];
-  // Closed earlier in this turn.
-  if (connection.state == Connection::State::kFree || EventId(connection) != id) return;
+  const bool same = connection.state != Connection::State::kFree && EventId(connection) == id;
+  return same ? &connection : nullptr;
+}
+
+bool ClientIo::IsHandshake(uint64_t id) const {
+  const Connection* const connection = OfEvent(id);
+  return connection != nullptr && connection->handshaking;
+}
+
+void ClientIo::PostponeHandshake(uint64_t id) {
+  Connection* const connection = OfEvent(id);
+  if (connection == nullptr || connection->unwatched || !connection->read_armed) return;
+  connection->read_armed = false;
+  sockets_.Rewatch(connection->fd, TagOf(*connection), /*read=*/false, connection->write_armed);
+}
+
+void ClientIo::ContinueHandshake(uint64_t id) {
+  Connection* const connection = OfEvent(id);
+  if (connection == nullptr || connection->state == Connection::State::kMoved) return;
+  if (!connection->read_armed) connections_.MarkDirty(*connection);
+  Read(*connection);
+}
+
+void ClientIo::OnEvent(uint64_t id, SocketEvents events) {
+  Connection* const found = OfEvent(id);
+  if (found == nullptr) return;
+  Connection& connection = *found;
   if (events.writable) connections_.MarkDirty(connection);
   // A hang-up is reported even while reading is paused. Nothing can be answered any more, so the
   // remaining input is not handled. But every first PUBLISH awaits an answer, also that of a device

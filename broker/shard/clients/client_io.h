@@ -43,6 +43,11 @@ class ClientIo
   // id: from the event's EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
   void Read(Connection& connection);
+  // The client has not logged in, and the runner may read its socket later instead.
+  bool IsHandshake(uint64_t id) const;
+  // The socket is not watched for input until ContinueHandshake() has read it.
+  void PostponeHandshake(uint64_t id);
+  void ContinueHandshake(uint64_t id);
   // Reads input that a transport still buffers after a full read slice or a pause. No socket event
   // announces such input.
   void ReadAgain();
@@ -75,6 +80,8 @@ class ClientIo
   bool OnlySubscribesWait(const Connection& connection) const;
   static constexpr size_t kReadBytes = 64 * 1024;
 
+  // Returns null if the connection has been closed since.
+  Connection* OfEvent(uint64_t id) const;
   void Release(Connection& connection);
   // Call after output was written. Sends the session's next messages.
   void OnDrained(Connection& connection);

@@ -24,7 +24,8 @@ Shard::Shard(const ShardOptions& options, Ports ports, BrokerShared* shared,
       core_(options, Complete(std::move(ports)), shared->clock.Now()),
       state_(core_.state()),
       peers_(state_.services, loop_.get(), shared->peers, PeerHooks()),
-      acceptor_(state_.services, loop_.get(), &shared->bound, &core_.clients()) {}
+      acceptor_(state_.services, loop_.get(), &shared->bound, &core_.clients()),
+      handshakes_(&core_.clients().io(), &shared->clock) {}
 
 Ports Shard::Complete(Ports ports) {
   ports.stats = &stats_;
@@ -119,6 +120,7 @@ void Shard::Turn(int timeout_ms) {
   Dispatch(events);
   core_.clients().io().ReadAgain();
   peers_.ReadAgain();
+  if (!handshakes_.empty()) handshakes_.RunSlice(turn_micros_);
   TakeInbox();
   core_.OnStore();
   more_work_ = questions_.Run(&core_);
@@ -147,7 +149,7 @@ void Shard::LookAtMemory() {
 
 void Shard::EndTurn(int64_t began) {
   turn_ended_ = shared_.clock.NowMicros();
-  const int64_t took = turn_ended_ - began;
+  const int64_t took = turn_micros_ = turn_ended_ - began;
   core_.state().env.busy_micros += took;
   core_.clients().shedder().set_overloaded(took >
                                            int64_t{state_.env.limits.max_loop_lag_ms} * 1'000);
@@ -168,6 +170,11 @@ void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
     const uint64_t id = clients::IdOf(event.tag);
     switch (clients::SourceOf(event.tag)) {
       case clients::EventSource::kClient:
+        if (event.events == EPOLLIN && core_.clients().io().IsHandshake(id)) {
+          handshakes_.Add(id);
+          break;
+        }
+        [[fallthrough]];
       case clients::EventSource::kRelay:
         core_.OnSocket(event.tag, SystemSockets::EventsOf(event.events));
         break;
@@ -265,7 +272,7 @@ void Shard::CarryOut() {
   SendMail();
   const bool held = shared_.listeners_held.load() && core_.serving();
   acceptor_.Listen(core_.listens() && !held);
-  more_work_ |= core_.more_work() || peers_.has_unread();
+  more_work_ |= core_.more_work() || peers_.has_unread() || !handshakes_.empty();
 }
 
 void Shard::SendMail() {

@@ -20,6 +20,7 @@
 #include "broker/shard/inspect/question_queue.h"
 #include "broker/shard/node/acceptor.h"
 #include "broker/shard/node/core.h"
+#include "broker/shard/node/handshake_queue.h"
 #include "broker/shard/node/inbox.h"
 #include "broker/shard/node/peer_links.h"
 #include "broker/shard/node/system_sockets.h"
@@ -118,10 +119,12 @@ class Shard {
   ShardState& state_;
   PeerLinks peers_;
   Acceptor acceptor_;
+  HandshakeQueue handshakes_;
 
   std::atomic<bool> stop_{false};
   bool more_work_ = false;
   int64_t turn_ended_ = 0;  // microseconds
+  int64_t turn_micros_ = 0;
   TimeMs next_beat_ = 0;
   uint32_t memory_round_ = 0;  // see MemoryWatch::round()
 };
