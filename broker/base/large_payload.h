@@ -43,8 +43,10 @@ class LargePayload {
   LargePayload(std::string bytes, const PayloadId& id);
 
   std::string_view bytes() const { return bytes_; }
-  // The first call hashes the bytes; a payload that is never queued is never hashed.
+  // The first call hashes the bytes; a payload that is never stored is never hashed.
   const PayloadId& id() const;
+  // Needs that no other thread calls id() meanwhile.
+  bool named() const { return id_.size != 0; }
 
  private:
   const std::string bytes_;

@@ -10,6 +10,12 @@ QueuedPayload PayloadOf(uint64_t sequence, const mqtt::Message& message) {
   return {sequence, id.prefix(), id.size};
 }
 
+QueuedPayload UnstoredPayloadOf(uint64_t sequence, const mqtt::Message& message) {
+  const LargePayload& payload = *message.large_payload();
+  return {sequence, reinterpret_cast<uintptr_t>(&payload),
+          static_cast<uint32_t>(payload.bytes().size())};
+}
+
 bool PayloadCounts::Add(const QueuedPayload& payload) {
   Held& held = holders_[payload.key];
   if (++held.holders > 1) return false;

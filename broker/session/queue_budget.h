@@ -21,12 +21,15 @@ namespace skein::session {
 // The large payload of one message in a queue.
 struct QueuedPayload {
   uint64_t sequence = 0;
-  uint64_t key = 0;  // PayloadId::prefix()
+  uint64_t key = 0;  // PayloadId::prefix(), or see UnstoredPayloadOf()
   uint32_t size = 0;
   bool operator==(const QueuedPayload&) const = default;
 };
 // Needs a message that has one.
 QueuedPayload PayloadOf(uint64_t sequence, const mqtt::Message& message);
+// The same without hashing the bytes, for a message that may never be stored. The key is the
+// payload's address, so it lasts only as long as the message.
+QueuedPayload UnstoredPayloadOf(uint64_t sequence, const mqtt::Message& message);
 
 // How many holders each payload has.
 class PayloadCounts {
@@ -108,6 +111,9 @@ struct QueueBudget {
   bool Counts(uint64_t key) const {
     if (account != nullptr) return account->payloads->holders(key) > 0;
     return (node == nullptr ? payloads.holders(key) : node->holders(key)) > 0;
+  }
+  bool Counts(const mqtt::Message& message) const {
+    return Counts(UnstoredPayloadOf(0, message).key) || Counts(PayloadOf(0, message).key);
   }
   // One queue entry's part of the payload, if all entries of the node share it equally; about.
   uint64_t PartOf(const QueuedPayload& payload) const;

@@ -106,7 +106,7 @@ Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* 
     if (needed <= each->limit()) continue;
     if (message != nullptr && message->has_large_payload() &&
         needed - message->large_payload()->bytes().size() <= each->limit() &&
-        each->Counts(message->large_payload()->id().prefix()))
+        each->Counts(*message))
       continue;
     if (each->whole == nullptr) return Room::kFullTotal;
     if (!bounds.refuses) return Room::kFullUser;
@@ -121,8 +121,7 @@ Room Session::RoomToSend(const mqtt::Message& message, const Limits& limits) con
     const uint64_t charged = each->charged();
     const uint64_t beyond = charged - std::min(charged, each->limit());
     if (beyond <= (of_user ? each->limit() / 4 : kUnderWayBytes)) continue;
-    if (message.has_large_payload() && each->Counts(message.large_payload()->id().prefix()))
-      continue;
+    if (message.has_large_payload() && each->Counts(message)) continue;
     if (!of_user) return Room::kFullTotal;
     if (!Bounds(limits).refuses) return Room::kFullUser;
   }
@@ -143,10 +142,11 @@ void Session::AddPayload(const QueuedPayload& payload) {
   payloads_->Add(payload);
 }
 
-void Session::RemovePayload(uint64_t sequence) {
-  if (payloads_ == nullptr) return;
+bool Session::RemovePayload(uint64_t sequence) {
+  if (payloads_ == nullptr || payloads_->SizeOf(sequence) == 0) return false;
   payloads_->Remove(sequence);
   if (payloads_->bytes() == 0) payloads_.reset();
+  return true;
 }
 
 uint64_t Session::weight() const {

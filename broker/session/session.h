@@ -211,7 +211,8 @@ class Session {
   }
   // Large payloads that the store keeps once; see QueuePayloads.
   void AddPayload(const QueuedPayload& payload);
-  void RemovePayload(uint64_t sequence);
+  // Returns false if that message has none.
+  bool RemovePayload(uint64_t sequence);
   bool has_payloads() const { return payloads_ != nullptr; }
   const QueuePayloads* payloads() const { return payloads_.get(); }
   // held_bytes(), but of a payload that several queues hold only this queue's part.

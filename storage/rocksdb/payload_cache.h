@@ -30,7 +30,7 @@ class PayloadCache {
   // For a payload that was read: returns the one with the same bytes that is in memory already, or
   // else itself.
   LargePayloadPtr Share(LargePayloadPtr payload);
-  // The same for a message that was stored with its payload, of any size.
+  // The same for a message that was stored with its payload, of any size. It needs no SHA-256.
   mqtt::MessagePtr Share(mqtt::MessagePtr message);
 
   // Releases the payloads that the cache owns, unless the cache was used since the last call.
@@ -42,9 +42,13 @@ class PayloadCache {
   // Returns the live payload with the same id. If there is none, registers `payload` and returns
   // it.
   LargePayloadPtr Enter(const LargePayloadPtr& payload) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Keep(const LargePayloadPtr& payload) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Prune() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Mutex mutex_;
   absl::flat_hash_map<PayloadId, std::weak_ptr<const LargePayload>> known_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<uint64_t, std::weak_ptr<const LargePayload>> by_fast_hash_
+      ABSL_GUARDED_BY(mutex_);
   size_t prune_at_ ABSL_GUARDED_BY(mutex_) = kFew;
   std::deque<LargePayloadPtr> kept_ ABSL_GUARDED_BY(mutex_);
   uint64_t kept_bytes_ ABSL_GUARDED_BY(mutex_) = 0;

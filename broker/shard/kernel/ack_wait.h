@@ -27,6 +27,7 @@ class AckWait {
     session::SessionKey key;
     session::Delivery delivery;
     PacketId packet_id = 0;
+    uint32_t session = 0;                        // its slot
     PublicationId publication = kNoPublication;  // waits for the record or for the PUBACK
   };
   struct Acknowledged {

@@ -105,11 +105,13 @@ bool Journal::OnSent(const Connection& connection, const session::Session& sessi
 void Journal::DeferSent(session::Session& session, const session::Outbound::InFlight& sent,
                         PublicationId publication) {
   const session::Delivery& d = sent.delivery;
-  if (d.message->has_large_payload()) CountPayloads(EnqueuedOf(d, sent.id), &session);
+  if (SharedBytes(*d.message) > 0)
+    session.AddPayload(session::UnstoredPayloadOf(d.sequence, *d.message));
   ack_wait_.Hold({session.key,
                   {d.message, session::SubscriptionIds(d.ids.view()), d.qos, d.retain, 0, d.cost,
                    d.lsn, d.sequence, d.share},
                   sent.id,
+                  session.slot(),
                   publication});
 }
 
@@ -151,11 +153,21 @@ void Journal::AppendPubacks(session::PartitionId partition) {
   pubacks->clear();
 }
 
+// The message may have left its session, whose record about that is about to follow.
+void Journal::CountAsStored(const AckWait::Held& held) {
+  session::Session* const session = sessions_.At(held.session);
+  const uint64_t sequence = held.delivery.sequence;
+  if (session != nullptr && session->key == held.key && session->RemovePayload(sequence))
+    session->AddPayload(session::PayloadOf(sequence, *held.delivery.message));
+}
+
 // A planned hand-over leaves no record held. After any other change of owner the process restarts,
 // and the publisher gets no PUBACK.
 void Journal::AppendHeld() {
   for (const AckWait::Held& held : due_) {
     if (!MayWrite(held.key.partition)) continue;
+    if (held.delivery.message->has_large_payload()) [[unlikely]]
+      CountAsStored(held);
     AppendPubacks(held.key.partition);
     AppendToStore(held.key, EnqueuedOf(held.delivery, held.packet_id));
     settled.push_back({held.publication, last_});

@@ -21,6 +21,7 @@
 #include "broker/shard/kernel/module.h"
 #include "broker/shard/kernel/per_connection.h"
 #include "broker/shard/kernel/queue_reader.h"
+#include "broker/shard/kernel/session_table.h"
 #include "broker/shard/kernel/uses.h"
 #include "broker/shard/kernel/waiting_bytes.h"
 #include "broker/shard/topology/cluster_map.h"
@@ -37,7 +38,7 @@ inline session::Enqueued EnqueuedOf(const session::Delivery& d, PacketId packet_
   return {d.sequence, d.message, d.ids.view(), d.qos, d.retain, packet_id, d.share, d.cost};
 }
 
-class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
+class Journal final : public Module, private Uses<Env, ClusterMap, Partitions, SessionTable> {
  public:
   static constexpr size_t kMostPubacks = 256;
 
@@ -157,6 +158,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions> {
   void AppendToStore(const session::SessionKey& key, const session::RecordBody& body);
   session::Lsn RecordDurable(session::Session& session, const session::RecordBody& body,
                              Gate* gate);
+  void CountAsStored(const AckWait::Held& held);
   void CountPayloads(const session::RecordBody& body, session::Session* session) const;
 
   session::SessionStore& store_;

@@ -2,7 +2,8 @@ skein_test(storage_test
   SOURCES
     log/frame_test.cc log/records_test.cc log/retained_room_test.cc log/tombstones_test.cc
     memory_retained_store_test.cc memory_session_store_test.cc
-    rocksdb/checked_db_test.cc rocksdb/data_dir_test.cc rocksdb/entries_test.cc rocksdb/footprint_test.cc rocksdb/hung_disk_test.cc
+    rocksdb/checked_db_test.cc rocksdb/data_dir_test.cc
+    rocksdb/payload_cache_test.cc rocksdb/entries_test.cc rocksdb/footprint_test.cc rocksdb/hung_disk_test.cc
     rocksdb/database_test.cc rocksdb/disk_space_test.cc rocksdb/frame_builder_test.cc rocksdb/inspect_test.cc rocksdb/interval_set_test.cc
     rocksdb/keys_test.cc rocksdb/logs_test.cc rocksdb/partition_states_test.cc rocksdb/patient_fs_test.cc rocksdb/payloads_test.cc
     rocksdb/backup_test.cc rocksdb/insert_hints_test.cc rocksdb/last_key_test.cc rocksdb/retained_node.cc
