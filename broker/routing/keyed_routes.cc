@@ -18,6 +18,9 @@ void KeyedRoutes::Insert(const Route& route) {
   SetWeight(id, route.weight, route.name.route_hash);
   if (size() <= buckets_.size() * kRoutesPerBucket) return;
   const size_t split = buckets_.size() - std::bit_floor(buckets_.size());
+  // The next buckets are split next.
+  for (size_t depth = 1; depth <= kPrefetchDepth; ++depth)
+    PrefetchChain((split + kPrefetchDepth + 1 - depth) % buckets_.size(), depth);
   buckets_.push_back(kEnd);
   Relink(std::exchange(buckets_[split], kEnd));
 }

@@ -50,6 +50,11 @@ class KeyedRoutes {
     }
   }
 
+  // Begins to load what a search for the hash reads at that depth: its bucket at 0, and then each
+  // route of the chain. It reads what is above that depth.
+  static constexpr size_t kPrefetchDepth = 4;
+  void Prefetch(uint64_t hash, size_t depth) const { PrefetchChain(BucketOf(hash), depth); }
+
   // The shapes that have routes.
   std::span<const FilterShape> shapes() const { return shapes_in_use_; }
   bool Has(FilterShape shape) const { return shape_ids_.contains(shape.bits()); }
@@ -84,6 +89,12 @@ class KeyedRoutes {
   size_t BucketOf(uint64_t hash) const {
     const size_t bucket = absl::Hash<uint64_t>()(hash) & mask_;
     return bucket < buckets_.size() ? bucket : bucket & mask_ >> 1;
+  }
+  void PrefetchChain(size_t bucket, size_t depth) const {
+    const Id* link = &buckets_[bucket];
+    for (; depth > 0 && *link != kEnd; --depth)
+      link = &entries_[*link].next;
+    __builtin_prefetch(link);
   }
   void Link(Id id);
   // Links the routes of a chain anew, after the number of buckets has changed by one.

@@ -40,6 +40,19 @@ void RouteTable::Set(const Update& update) {
   if (!SetKeyed(update) && update.weight > 0) SetText(AddText(update), update);
 }
 
+void RouteTable::SetAll(std::span<const Update> updates) {
+  constexpr size_t kStep = 4;  // updates between the stages of a prefetch
+  for (size_t i = 0; i < updates.size(); ++i) {
+    for (size_t depth = 0; depth < KeyedRoutes::kPrefetchDepth; ++depth) {
+      const size_t ahead = i + (kStep * (KeyedRoutes::kPrefetchDepth - depth));
+      if (ahead >= updates.size()) continue;
+      if (const std::optional<FilterKey>& key = updates[ahead].key)
+        keyed_.Prefetch(key->hash, depth);
+    }
+    Set(updates[i]);
+  }
+}
+
 void RouteTable::Matches::Clear() {
   for (const Destination destination : destinations)
     listed_[destination] = false;

@@ -59,6 +59,8 @@ class RouteTable {
   // Says that the destination has `weight` subscribers (members, for a shared group) of the filter;
   // replaces what it said before. 0 withdraws.
   void Set(const Update& update);
+  // The same for each, but faster in a table that is larger than the processor's caches.
+  void SetAll(std::span<const Update> updates);
   void Set(std::string_view name, Destination destination, uint32_t weight, TimeMs now = 0) {
     Set(Update(name, destination, weight, now));
   }

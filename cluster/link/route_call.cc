@@ -29,22 +29,22 @@ void RouteCall::Pump() {
   if (link_->queues->closed()) return End();
   if (start_.pending) return;
   if (!write_.pending) WriteFrame();
-  if (!read_.pending && link_->queues->HasRoom()) Read(&in_, Begin(&read_));
+  if (!read_.pending && link_->queues->HasRoom()) Read(&*in_, Begin(&read_));
 }
 
 void RouteCall::WriteFrame() {
   std::vector<shard::RouteBatch> batches = link_->queues->NextFrame();
   if (batches.empty()) return;
   for (shard::RouteBatch& batch : batches)
-    EncodeRouteBatch(&batch, out_.add_batches());
-  Write(out_, Begin(&write_));  // serializes it
-  link_->is.count_bytes(0, static_cast<uint64_t>(out_.GetCachedSize()));
+    EncodeRouteBatch(&batch, out_->add_batches());
+  Write(*out_, Begin(&write_));  // serializes it
+  link_->is.count_bytes(0, static_cast<uint64_t>(out_->GetCachedSize()));
   out_.Clear();
 }
 
 void RouteCall::OnFrameRead() {
-  link_->is.count_bytes(in_.ByteSizeLong(), 0);
-  for (v1::RouteBatch& in : *in_.mutable_batches()) {
+  link_->is.count_bytes(in_->ByteSizeLong(), 0);
+  for (v1::RouteBatch& in : *in_->mutable_batches()) {
     shard::RouteBatch batch;
     if (!DecodeRouteBatch(&in, link_->is.hello.partitions(), &batch) ||
         !link_->queues->Add(std::move(batch))) {
@@ -52,6 +52,7 @@ void RouteCall::OnFrameRead() {
       return End();
     }
   }
+  in_.Clear();
 }
 
 void RouteCall::End() {

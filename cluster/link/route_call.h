@@ -5,6 +5,10 @@
 // that runs the completion queue. Life: it may be deleted when done(), and not before.
 #pragma once
 
+#include <google/protobuf/arena.h>
+
+#include <array>
+#include <cstddef>
 #include <memory>
 #include <string>
 
@@ -64,14 +68,34 @@ class RouteCall {
   // Makes all pending operations complete.
   virtual void Cancel() = 0;
 
+  // A frame and its memory. On the heap, each route would cost three allocations.
+  class Frame {
+   public:
+    v1::RouteFrame* operator->() const { return frame_; }
+    v1::RouteFrame& operator*() const { return *frame_; }
+    void Clear() {
+      arena_.Reset();
+      frame_ = Make();
+    }
+
+   private:
+    v1::RouteFrame* Make() {
+      return google::protobuf::Arena::CreateMessage<v1::RouteFrame>(&arena_);
+    }
+
+    alignas(std::max_align_t) std::array<char, 16 << 10> first_block_{};
+    google::protobuf::Arena arena_{first_block_.data(), first_block_.size()};
+    v1::RouteFrame* frame_ = Make();
+  };
+
   void End();
   void WriteFrame();
   void OnFrameRead();
 
   Operation read_{this};
   Operation write_{this};
-  v1::RouteFrame in_;
-  v1::RouteFrame out_;
+  Frame in_;
+  Frame out_;
   bool reported_ = false;
 };
 

@@ -80,8 +80,9 @@ class Parts {
   [[gnu::always_inline]] void WithModules(Visit visit) {
     visit(
         // Gaps in a peer's routes are found before a change is applied. A peer that comes up hears
-        // at once that it may skip this node, and of the rows before any other mail.
-        check_, enlistment_, tables_, stale_, routes_, cluster_events_,
+        // at once that it may skip this node, and of the rows before any other mail. Stale routes
+        // are looked for when a table's last routes have been applied.
+        check_, enlistment_, tables_, routes_, stale_, cluster_events_,
         // Work that is already under way.
         state_.journal, timers_, dismissals_, surplus_, corrections_, fanout_, replay_, feed_,
         anti_entropy_, holds_,

@@ -31,6 +31,7 @@ void RouteCheck::Tick() {
   if (env_.now >= std::min(tell_at_, settled_at_)) {
     settled_at_ = kNever;
     tell_at_ = NextTelling();
+    replica_.SendWithdrawals();
     mail_.PostToPeers(DigestOf(cluster_.self(), cluster_.route_sequence()));
   }
   if (env_.now >= ask_at_) AskAgain();

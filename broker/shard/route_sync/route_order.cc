@@ -13,8 +13,9 @@ struct KindsOf<std::variant<Kinds...>> {
   static bool Include(const Mail& mail) { return (std::holds_alternative<Kinds>(mail) || ...); }
 };
 
+// An acknowledgement is no route. On the stream it would wake two more threads.
 bool IsRouteMail(const Mail& mail) {
-  return KindsOf<RouteMail>::Include(mail);
+  return KindsOf<RouteMail>::Include(mail) && !std::holds_alternative<RouteApplied>(mail);
 }
 
 // Needs IsRouteMail(*mail).

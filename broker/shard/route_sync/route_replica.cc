@@ -72,12 +72,23 @@ void RouteReplica::OnRefusedFilter(std::string_view filter) {
   Announce(filter, route.second, wanted ? PlainWeightOf(route) : 0);
 }
 
-// No publish passes a new mark: not here, and not on the node's other shards in their next turn.
-void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
+routing::RouteTable::Update RouteReplica::UpdateOf(std::string_view filter, Destination to,
+                                                   uint32_t weight) const {
   routing::RouteTable::Update update(filter, to, weight, env_.now);
   if (env_.ClusterVersion() >= kKeyedRoutesVersion)
     update.texts_per_shape = env_.options.route_texts_per_shape;
-  env_.ports.routes->Set(update, cluster_.VersionOf(to));
+  return update;
+}
+
+void RouteReplica::ApplySlice() {
+  env_.ports.routes->Set(slice_);
+  slice_.clear();
+}
+
+// No publish passes a new mark: not here, and not on the node's other shards in their next turn.
+void RouteReplica::Set(std::string_view filter, Destination to, uint32_t weight) {
+  if (!slice_.empty()) ApplySlice();
+  env_.ports.routes->Set(UpdateOf(filter, to, weight), cluster_.VersionOf(to));
   if (routing::FullnessOf(weight) == Fullness::kNone) return;
   quota_.tight = true;
   quota_.budgets.node().Signal();
@@ -105,7 +116,8 @@ void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
   if (IsShared(text)) return Announce(text, to, owners_.WeightOf(text, to, &session));
   if (session.fullness != Fullness::kNone && Mark(session, filter, Fullness::kNone))
     Announce(text, to, PlainWeightOf({filter, to}));
-  if (counts_.OnUnsubscribing(session, filter)) Announce(text, to, 0);
+  if (!counts_.OnUnsubscribing(session, filter)) return;
+  session.connected() ? Announce(text, to, 0) : WithdrawLater(text, to);
 }
 
 void RouteReplica::OnPresence(const Session& session) {
@@ -122,20 +134,48 @@ void RouteReplica::OnGroup(std::string_view group, Destination to) {
   if (cluster_.has_others()) Announce(group, to, owners_.WeightOf(group, to, nullptr));
 }
 
-void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t weight) {
+std::optional<RouteChange> RouteReplica::SetOwn(std::string_view filter, Destination to,
+                                                uint32_t weight) {
   RouteChange change;
   if (ClusterMap::IsPartition(to)) {
     change.partition = ClusterMap::PartitionOf(to);
     // Of a partition that has left us its new owner speaks.
-    if (!cluster_.IsMine(change.partition)) return;
+    if (!cluster_.IsMine(change.partition)) return std::nullopt;
     if (Loading* const loading = loading_.Find(change.partition)) loading->told = true;
   } else if (quota_.refused_filters.contains(filter)) {
     weight = std::max(weight, routing::WeightOf(Fullness::kQueue));
   }
   Set(filter, to, weight);
-  change.sequence = cluster_.NextRouteSequence();
   change.weight = weight;
   change.filter = filter;
+  return change;
+}
+
+void RouteReplica::Announce(std::string_view filter, Destination to, uint32_t weight) {
+  std::optional<RouteChange> change = SetOwn(filter, to, weight);
+  if (!change) return;
+  SendWithdrawals();
+  Send(*std::move(change));
+}
+
+void RouteReplica::WithdrawLater(std::string_view filter, Destination to) {
+  std::optional<RouteChange> change = SetOwn(filter, to, 0);
+  if (!change) return;
+  withdrawals_.push_back(*std::move(change));
+  withdraw_at_ = std::min(withdraw_at_, env_.now + kGatherMs);
+  if (withdrawals_.size() >= env_.options.table_slice || cluster_.partners().empty())
+    SendWithdrawals();
+}
+
+void RouteReplica::SendWithdrawals() {
+  withdraw_at_ = kNever;
+  for (RouteChange& change : withdrawals_)
+    Send(std::move(change));
+  withdrawals_.clear();
+}
+
+void RouteReplica::Send(RouteChange change) {
+  change.sequence = cluster_.NextRouteSequence();
   mail_.PostToPeers(change);
 }
 
@@ -231,6 +271,7 @@ bool RouteReplica::ClaimSlice() {
 }
 
 void RouteReplica::OnPeerDown(NodeNumber peer) {
+  ApplySlice();
   progress_.erase(peer);
   loading_.ForEach([peer](PartitionId, Loading& loading) { loading.known.erase(peer); });
 }
@@ -241,8 +282,16 @@ void RouteReplica::OnMail(ShardAddress from, const RouteReset& reset) {
 }
 
 void RouteReplica::OnMail(ShardAddress from, const RouteChange& change) {
-  if (change.partition == kNoPartition || Believes(from, change.partition, change.weight > 0))
-    Set(change.filter, ClusterMap::DestinationOf(from, change), change.weight);
+  if (change.partition == kNoPartition || Believes(from, change.partition, change.weight > 0)) {
+    const Destination to = ClusterMap::DestinationOf(from, change);
+    // A route of a whole table repeats the last sequence, and no mail depends on it.
+    if (change.sequence == cluster_.other(from).routes_told && change.weight == 1 &&
+        routing::KeyName::Is(change.filter)) {
+      slice_.push_back({UpdateOf(change.filter, to, 1), cluster_.VersionOf(to)});
+    } else {
+      Set(change.filter, to, change.weight);
+    }
+  }
   Applied(from, change.sequence);
 }
 
@@ -260,6 +309,7 @@ bool RouteReplica::Believes(ShardAddress from, PartitionId partition, bool added
 }
 
 void RouteReplica::OnMail(ShardAddress from, const RouteReady& ready) {
+  ApplySlice();
   if (!cluster_.IsPartnerOf(from)) {  // who is has passed it on
     cluster_.SetRoutesKnown(from, ready.partitions);
     mail_.To(from).emplace_back(RouteApplied{UINT64_MAX});

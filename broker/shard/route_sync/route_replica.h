@@ -10,6 +10,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -63,7 +64,17 @@ class RouteReplica final
   // No partition is loading any more: withdraws the routes of those that came which none of their
   // sessions has. recovered: the shard's start is over.
   void ClaimLoaded(bool recovered);
-  bool OnTurn() override { return unwanted_.searching() && ClaimSlice(); }
+  // Nobody waits for the withdrawals of a session that has ended. They leave with the next other
+  // change, after kGatherMs, or at this call.
+  static constexpr TimeMs kGatherMs = 250;
+  void SendWithdrawals();
+  bool OnTurn() override {
+    if (env_.now >= withdraw_at_) SendWithdrawals();
+    if (!slice_.empty()) ApplySlice();
+    return unwanted_.searching() && ClaimSlice();
+  }
+  TimeMs NextWake() const override { return withdraw_at_; }
+  void OnPartitionLeaving(session::PartitionId /*partition*/) override { SendWithdrawals(); }
   void OnPartitionLeft(session::PartitionId partition) override {
     unclaimed_.Remove(partition);
     unwanted_.Cancel(partition);
@@ -109,8 +120,16 @@ class RouteReplica final
   uint32_t PlainWeightOf(const Key& route) const;
   // True: the route's weight has changed.
   bool Mark(const session::Session& session, routing::FilterId filter, routing::Fullness fullness);
+  routing::RouteTable::Update UpdateOf(std::string_view filter, routing::Destination to,
+                                       uint32_t weight) const;
   void Set(std::string_view filter, routing::Destination to, uint32_t weight);
+  // Sets this shard's route. Returns nothing if another shard speaks for the destination.
+  std::optional<RouteChange> SetOwn(std::string_view filter, routing::Destination to,
+                                    uint32_t weight);
   void Announce(std::string_view filter, routing::Destination to, uint32_t weight);
+  void WithdrawLater(std::string_view filter, routing::Destination to);
+  void Send(RouteChange change);
+  void ApplySlice();
   // One slice of the work of ClaimLoaded(). Returns true if more is left.
   bool ClaimSlice();
   // What the owner of a partition tells counts, and others only while it is silent.
@@ -120,6 +139,9 @@ class RouteReplica final
   groups::BacklogOwners& owners_;
   bool had_partners_ = false;  // some peer was linked since the start, and may have told routes
   absl::flat_hash_map<NodeNumber, Progress> progress_;  // of peers that have been behind
+  std::vector<RouteChange> withdrawals_;
+  TimeMs withdraw_at_ = kNever;
+  std::vector<NodeRoutes::Entry> slice_;  // keyed routes of a whole table, set together
   PartitionSet unclaimed_;
   UnwantedRoutes unwanted_{*this, &owners_};
   RouteCounts counts_{*this};

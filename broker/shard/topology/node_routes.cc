@@ -21,18 +21,23 @@ void NodeRoutes::Set(const routing::RouteTable::Update& update, Version version)
   Change([&](routing::RouteTable* table) { table->Set(update); });
 }
 
-void NodeRoutes::Withdraw(const std::vector<Route>& routes, TimeMs now) {
-  if (routes.empty()) return;
-  MutexLock lock(mutex_);
+void NodeRoutes::Set(std::span<const Entry> entries) {
+  if (entries.empty()) return;
   std::vector<routing::RouteTable::Update> heard;
-  for (const Route& route : routes) {
-    if (IsHeard(route.destination, route.version))
-      heard.emplace_back(route.filter, route.destination, 0, now);
+  heard.reserve(entries.size());
+  MutexLock lock(mutex_);
+  for (const auto& [update, version] : entries) {
+    if (IsHeard(update.destination, version)) heard.push_back(update);
   }
-  Change([&](routing::RouteTable* table) {
-    for (const routing::RouteTable::Update& update : heard)
-      table->Set(update);
-  });
+  Change([&](routing::RouteTable* table) { table->SetAll(heard); });
+}
+
+void NodeRoutes::Withdraw(const std::vector<Route>& routes, TimeMs now) {
+  std::vector<Entry> entries;
+  entries.reserve(routes.size());
+  for (const Route& route : routes)
+    entries.push_back({{route.filter, route.destination, 0, now}, route.version});
+  Set(entries);
 }
 
 uint64_t NodeRoutes::Seal(routing::Destination destination, Version version) {

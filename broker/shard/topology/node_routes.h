@@ -12,6 +12,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,11 @@ class NodeRoutes {
   struct Route {
     std::string filter;  // its name, see routing::KeyName
     routing::Destination destination = 0;
+    Version version = 0;
+  };
+
+  struct Entry {
+    routing::RouteTable::Update update;
     Version version = 0;
   };
 
@@ -79,6 +85,8 @@ class NodeRoutes {
            Version version = 0) {
     Set({name, destination, weight}, version);
   }
+  // The same for many routes, with one lock and without waiting for the memory of each.
+  void Set(std::span<const Entry> entries);
   void Withdraw(const std::vector<Route>& routes, TimeMs now = 0);
   // The digest of its routes, which nothing of an earlier version changes from now on.
   uint64_t Seal(routing::Destination destination, Version version);

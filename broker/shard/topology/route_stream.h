@@ -18,7 +18,7 @@
 
 namespace skein::shard {
 
-// The kinds of Mail that replicate routes.
+// The kinds of Mail that replicate routes. Only older releases send RouteApplied on the stream.
 using RouteMail = std::variant<RouteChange, RouteApplied, RouteReset, RouteReady, RouteDigest,
                                RouteAsk, RoutesKnown, RoutePace, RouteEnlistment>;
 

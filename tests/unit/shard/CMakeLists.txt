@@ -24,10 +24,11 @@ skein_test(shard_test
     receipts/receipts_test.cc
     queues/connector_holds_test.cc queues/queue_expiry_test.cc queues/stored_queue_test.cc
     groups/borrower_test.cc groups/deserted_group_test.cc groups/qos0_jobs_test.cc groups/share_picker_test.cc groups/shared_groups_test.cc
-    route_sync/digest_test.cc route_sync/join_test.cc route_sync/route_order_test.cc
+    route_sync/digest_test.cc route_sync/join_test.cc route_sync/route_order_test.cc route_sync/withdrawals_test.cc
     publish/broker_topics_test.cc publish/delivery_test.cc publish/fanout_test.cc publish/inherited_queues_test.cc
     publish/job_search_test.cc publish/large_payloads_test.cc publish/outbox_test.cc publish/own_messages_test.cc
-    publish/packet_ids_test.cc publish/promises_test.cc publish/qos0_room_test.cc publish/refusal_order_test.cc
+    publish/packet_ids_test.cc
+    publish/payload_hashing_test.cc publish/promises_test.cc publish/qos0_room_test.cc publish/refusal_order_test.cc
     publish/retained_quorum_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/upgrade_qos0_test.cc
     publish/late_mail_test.cc publish/work_test.cc
     jobs/job_failures_test.cc jobs/job_puller_test.cc jobs/lanes_test.cc jobs/ordered_queue_test.cc jobs/shared_backlog_test.cc

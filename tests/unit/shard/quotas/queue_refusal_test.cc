@@ -141,6 +141,7 @@ TEST(FullMemberTest, AMarkMovesWithItsPartitionAndEndsWithItsSession) {
   EXPECT_EQ(scene.Drain("live"), Numbers(1, 2));
   scene.Listen({"archive", "elsewhere", 2, "archive", false});  // a clean start
   EXPECT_EQ(scene.Publish({"t", 3}).size(), 3U);
+  scene.node().Advance(routes::RouteReplica::kGatherMs);
   EXPECT_THAT(scene.node().CompareRoutes(), testing::IsEmpty());
 }
 

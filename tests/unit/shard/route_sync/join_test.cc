@@ -104,6 +104,7 @@ TEST(JoinTest, OnlyOneSliceOfATableIsUnderWay) {
   JoinScene scene;
   scene.RunWithoutJoiner();
   scene.node().DeliverMail(0, 2);
+  scene.node().Step(2);
   EXPECT_EQ(scene.joiner().env.Routes()->size(), JoinScene::kSlice);
 }
 

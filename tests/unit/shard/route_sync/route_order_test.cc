@@ -105,23 +105,24 @@ TEST_F(RouteOrderTest, MailBehindAMarkerWaitsForItsBatchOnly) {
   EXPECT_THAT(Send({"+next"}), ElementsAre("#3"));
 }
 
-TEST_F(RouteOrderTest, EveryKindOfRouteMailLeavesTheConnection) {
+TEST_F(RouteOrderTest, AllRouteMailButAcknowledgementsLeavesTheConnection) {
   std::vector<Mail> mail;
   mail.emplace_back(RowChange{});
   mail.emplace_back(RouteReset{});
   mail.emplace_back(RouteChange{});
   mail.emplace_back(RouteReady{});
-  mail.emplace_back(RouteApplied{});
   mail.emplace_back(RouteDigest{});
   mail.emplace_back(RouteAsk{});
   mail.emplace_back(RoutesKnown{});
   mail.emplace_back(RoutePace{});
   mail.emplace_back(RouteEnlistment{});
+  mail.emplace_back(RouteApplied{});
   splitter_.Split(0, 1, &mail, &sent_);
-  ASSERT_EQ(mail.size(), 2u);
+  ASSERT_EQ(mail.size(), 3u);
   EXPECT_TRUE(std::holds_alternative<RowChange>(mail[0]));
+  EXPECT_TRUE(std::holds_alternative<RouteApplied>(mail[2]));
   ASSERT_EQ(sent_.size(), 1u);
-  EXPECT_EQ(sent_[0].routes.size(), std::variant_size_v<RouteMail>);
+  EXPECT_EQ(sent_[0].routes.size(), std::variant_size_v<RouteMail> - 1);
 }
 
 TEST_F(RouteOrderTest, AWholeTableIsSentAndAppliedInBoundedPieces) {
