@@ -49,6 +49,8 @@ void Core::FinishRecovery() {
 void Core::BeginStop() {
   stopping_ = true;
   state_.journal.BeginStop();
+  feed_.BeginStop();
+  corrections_.BeginStop();
   drain_.DisconnectAll();
 }
 

@@ -40,7 +40,8 @@ class Core : private Parts {
   // Sends all clients away. Turns go on until stopped(), or for as long as the runner can wait.
   void BeginStop();
   bool stopped() const {
-    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() && borrower_.idle();
+    return clients_.size() == 0 && claims_.idle() && !edge_permits_.any_out() && borrower_.idle() &&
+           corrections_.idle();
   }
   bool needs_other_shards() const {
     return !borrower_.idle() || (tracker_.size() > 0 && !state_.cluster.queuing_qos0().empty());

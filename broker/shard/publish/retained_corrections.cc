@@ -34,11 +34,22 @@ void RetainedCorrections::OnOwnerLost(session::PartitionId partition) {
     losses_[partition] = {env_.now, cluster_.partition(partition).servings};
 }
 
+void RetainedCorrections::OnPeerDown(NodeNumber peer) {
+  down_at_[peer] = env_.now;
+  for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
+    if (cluster_.IsServedHere(partition)) to_review_[partition];
+  }
+}
+
 void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   Resume(partition);
+  std::erase_if(down_at_, [this](const auto& each) {
+    return each.second + RecentWrites::kKeptMs < env_.now;
+  });
+  if (!down_at_.empty()) to_review_[partition];
   const auto loss = losses_.extract(partition);
   if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings)
-    failed_over_[partition] = loss.mapped().at;
+    to_review_[partition] = loss.mapped().at;
 }
 
 absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
@@ -52,19 +63,24 @@ absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
   return connected_at;
 }
 
-// A later write has waited for the partition. A QoS 1 message may be repeated. A QoS 2 message or a
-// will may not, unless another client's message can have followed it.
+// A write after the failure has waited for the partition. A QoS 1 message may be repeated. A QoS 2
+// message or a will may not, unless another client's message can have followed it.
 bool RetainedCorrections::MayLack(session::PartitionId partition,
                                   const RecentWrites::Write& write) const {
-  const TimeMs* const lost_at = failed_over_.Find(partition);
-  return lost_at != nullptr && write.at <= *lost_at + kClockMarginMs && write.source.published &&
+  const TimeMs* const owner_lost_at = to_review_.Find(partition);
+  if (owner_lost_at == nullptr || !write.source.published) return false;
+  TimeMs lost_at = *owner_lost_at;
+  if (const auto holder = down_at_.find(write.source.held_by);
+      holder != down_at_.end() && !cluster_.HasStoppedAsPlanned(holder->first))
+    lost_at = std::max(lost_at, holder->second);
+  return write.at <= lost_at + kClockMarginMs &&
          (write.contested || !window_.Has(write.source.dedup_id, partition));
 }
 
 void RetainedCorrections::ReviewRecentWrites() {
   review_from_ = env_.now + kReviewPauseMs;
   const absl::flat_hash_map<uint64_t, TimeMs> connected_at = TakeCutOff();
-  if (connected_at.empty() && failed_over_.empty()) return;
+  if (connected_at.empty() && to_review_.empty()) return;
   const RecentWrites::Topics topics =
       env_.ports.progress->recent_writes.Since(env_.now - RecentWrites::kKeptMs);
   if (!topics.whole) outdated_.WarnOfForgotten("recent writes");
@@ -87,7 +103,7 @@ void RetainedCorrections::ReviewRecentWrites() {
       }
     }
   }
-  failed_over_.ForEach([this](session::PartitionId id, TimeMs) { failed_over_.Erase(id); });
+  to_review_.ForEach([this](session::PartitionId id, TimeMs) { to_review_.Erase(id); });
 }
 
 bool RetainedCorrections::Run() {

@@ -45,15 +45,20 @@ class RetainedCorrections final
         {ReviewAt(), outdated_.sweep_at(), reader_ != nullptr ? kNever : outdated_.next_at()});
   }
 
+  // A shard that stops queues its corrections without their usual wait.
+  void BeginStop() { outdated_.BeginStop(); }
+  bool idle() const { return reader_ == nullptr && outdated_.next_at() == kNever; }
+
   // Call when the partition is not served any more. If the hand-over fails, call Resume().
   void HandOver(session::PartitionId partition, NodeNumber heir);
   void Resume(session::PartitionId partition);
   void OnMail(ShardAddress from, RetainedOwed owed);
   // Call before ClusterMap hears that the partition's owner is unreachable or has been replaced.
   void OnOwnerLost(session::PartitionId partition);
+  void OnPeerDown(NodeNumber peer) override;
   void OnPartitionLoaded(session::PartitionId partition) override;
   bool DelaysHandover(session::PartitionId partition) override {
-    return failed_over_.ids().Has(partition);
+    return to_review_.ids().Has(partition);
   }
 
  private:
@@ -64,7 +69,7 @@ class RetainedCorrections final
   };
 
   TimeMs ReviewAt() const {
-    return outdated_.cut_off().empty() && failed_over_.empty() ? kNever : review_from_;
+    return outdated_.cut_off().empty() && to_review_.empty() ? kNever : review_from_;
   }
   // Lists the topics whose last write a session may lack after a node's failure.
   void ReviewRecentWrites();
@@ -79,8 +84,10 @@ class RetainedCorrections final
   OutdatedTopics& outdated_;
   publish::Fanout& fanout_;
   const publish::DedupWindow& window_;
-  std::map<session::PartitionId, Loss> losses_;              // of partitions that may come here
-  PerPartition<TimeMs> failed_over_{partitions_};            // Loss::at, until the next review
+  std::map<session::PartitionId, Loss> losses_;  // of partitions that may come here
+  std::map<NodeNumber, TimeMs> down_at_;
+  // The partitions of the next review, with Loss::at; 0: their owner has not failed.
+  PerPartition<TimeMs> to_review_{partitions_};
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here
   TimeMs review_from_ = 0;
   std::string topic_;

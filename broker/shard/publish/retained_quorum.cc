@@ -56,7 +56,49 @@ void RetainedQuorum::Ask(Round round) {
 }
 
 void RetainedQuorum::AskForOpenRound() {
-  if (open_) Ask(*std::exchange(open_, std::nullopt));
+  if (!open_) return;
+  Round round = *std::exchange(open_, std::nullopt);
+  const auto spare = absl::c_stable_partition(round.awaited, [&](ShardAddress shard) {
+    return shard == cluster_.self() || KeepsWillOf(round, shard);
+  });
+  if (spare != round.awaited.end() && NeedsNoSpare(round)) {
+    round.spare.assign(spare, round.awaited.end());
+    round.awaited.erase(spare, round.awaited.end());
+  }
+  Ask(std::move(round));
+}
+
+bool RetainedQuorum::KeepsWillOf(const Round& round, ShardAddress shard) const {
+  return absl::c_any_of(round.waiters, [&](const Waiter& waiter) {
+    return waiter.will_partition != kNoPartition &&
+           cluster_.IsInSync(waiter.will_partition, shard.node());
+  });
+}
+
+bool RetainedQuorum::NeedsNoSpare(const Round& round) const {
+  if (round.needs_all) return false;
+  std::vector<ShardAddress> asked = round.synced;
+  asked.insert(asked.end(), round.awaited.begin(), round.awaited.end());
+  std::vector<ShardAddress> all = asked;
+  all.insert(all.end(), round.spare.begin(), round.spare.end());
+  const auto has_enough = [&](const Waiter& waiter) {
+    if (waiter.will_partition == kNoPartition) return false;
+    std::vector<ShardAddress> keepers = asked;
+    std::erase_if(keepers, [&](ShardAddress shard) {
+      return !cluster_.IsInSync(waiter.will_partition, shard.node());
+    });
+    return keepers.size() >= disks_ && CoversSites(keepers, all);
+  };
+  return absl::c_all_of(round.waiters, has_enough) &&
+         absl::c_none_of(round.spare,
+                         [&](ShardAddress shard) { return KeepsWillOf(round, shard); });
+}
+
+void RetainedQuorum::AskSpare(uint64_t number, Round* round) {
+  for (const ShardAddress shard : std::exchange(round->spare, {})) {
+    round->awaited.push_back(shard);
+    mail_.To(shard).emplace_back(RetainedSync{number});
+  }
 }
 
 // Journal::durable() would also wait for the copies of earlier records on other nodes.
@@ -85,6 +127,7 @@ void RetainedQuorum::OnPeerDown(NodeNumber peer) {
   const auto is_lost = [peer](ShardAddress shard) { return shard.node() == peer; };
   std::vector<uint64_t> changed;
   for (auto& [number, round] : rounds_) {
+    std::erase_if(round.spare, is_lost);
     if (std::erase_if(round.awaited, is_lost) + std::erase_if(round.synced, is_lost) == 0) continue;
     changed.push_back(number);
     // This node may be the one that is cut off, and must not settle for its own disk then.
@@ -97,6 +140,7 @@ void RetainedQuorum::OnPeerDown(NodeNumber peer) {
 
 void RetainedQuorum::Release(uint64_t number) {
   Round& round = rounds_.at(number);
+  if (!round.spare.empty() && !NeedsNoSpare(round)) AskSpare(number, &round);
   if (!HasEnoughDisks(round)) return;
   std::vector<PublicationId> released;
   std::erase_if(round.waiters, [&](const Waiter& waiter) {
@@ -118,8 +162,13 @@ bool RetainedQuorum::HasEnoughDisks(const Round& round) const {
   if (round.needs_all || round.synced.size() < disks_) return false;
   std::vector<ShardAddress> all = round.synced;
   all.insert(all.end(), round.awaited.begin(), round.awaited.end());
-  return CountSites(round.synced, &Site::zone) == CountSites(all, &Site::zone) &&
-         CountSites(round.synced, &Site::machine) == CountSites(all, &Site::machine);
+  return CoversSites(round.synced, all);
+}
+
+bool RetainedQuorum::CoversSites(const std::vector<ShardAddress>& some,
+                                 const std::vector<ShardAddress>& all) const {
+  return CountSites(some, &Site::zone) == CountSites(all, &Site::zone) &&
+         CountSites(some, &Site::machine) == CountSites(all, &Site::machine);
 }
 
 size_t RetainedQuorum::CountSites(const std::vector<ShardAddress>& shards,

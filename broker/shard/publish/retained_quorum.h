@@ -2,7 +2,8 @@
 //
 // Purpose: a peer answers a retained publish as soon as it has applied it. Behind a turn's
 // publishes this shard asks each peer for a sync, which RetainedFeed answers. The first answers
-// count, this node's own among them. Thread: confined to the shard. Limits: a round lasts only as
+// count, this node's own among them. A status waits for the disks of its will in any case, so a
+// round of statuses asks no others. Thread: confined to the shard. Limits: a round lasts only as
 // long as one of its publications. Source of the rules: docs/adr/0058.
 #pragma once
 
@@ -48,6 +49,7 @@ class RetainedQuorum final : public Module, private Uses<Env, ClusterMap, Journa
     std::vector<Waiter> waiters;
     std::vector<ShardAddress> awaited;
     std::vector<ShardAddress> synced;
+    std::vector<ShardAddress> spare;     // not asked, because the others have to sync anyway
     session::Lsn lsn = session::kNoLsn;  // of this node's last record for it
     bool needs_all = false;
   };
@@ -57,8 +59,14 @@ class RetainedQuorum final : public Module, private Uses<Env, ClusterMap, Journa
   Round MakeRound() const;
   void Ask(Round round);
   void AskForOpenRound();
+  bool KeepsWillOf(const Round& round, ShardAddress shard) const;
+  // Returns true if the disks that store the waiters' wills are enough by themselves.
+  bool NeedsNoSpare(const Round& round) const;
+  void AskSpare(uint64_t number, Round* round);
   void Release(uint64_t number);
   bool HasEnoughDisks(const Round& round) const;
+  bool CoversSites(const std::vector<ShardAddress>& some,
+                   const std::vector<ShardAddress>& all) const;
   // Counts different zones or machines, but no more than disks_.
   size_t CountSites(const std::vector<ShardAddress>& shards, std::string Site::*name) const;
 

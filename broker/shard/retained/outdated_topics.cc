@@ -171,7 +171,7 @@ const std::string* OutdatedTopics::TakeDue() {
   const Entries::iterator next = order_.front().second;
   order_.pop_front();
   Entry& entry = next->second;
-  if (env_.now < entry.due_at) {
+  if (!IsDue(entry)) {
     order_.emplace_back(env_.now + kQuietMs, next);
     return nullptr;
   }
@@ -200,7 +200,7 @@ void OutdatedTopics::ReviewLast(Entry* entry) const {
 
 std::optional<OutdatedTopics::Entry> OutdatedTopics::Finish(const std::string& topic) {
   const auto found = entries_.find(topic);
-  if (env_.now >= found->second.due_at) return std::move(entries_.extract(found).mapped());
+  if (IsDue(found->second)) return std::move(entries_.extract(found).mapped());
   order_.emplace_back(env_.now + kQuietMs, found);
   return std::nullopt;
 }

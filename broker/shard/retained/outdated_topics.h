@@ -49,7 +49,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
     Receivers skipped;  // a repeated publish was not for them, since they have had it
     Sessions resent;    // they were sent an outdated QoS 1 message again
     Sessions away;      // they have missed QoS 0, or a replay has passed `last`
-    Sessions doubted;   // their last owner has failed, and no message has come since
+    Sessions doubted;   // a failed node may have had it for them, and no message has come since
     mqtt::MessagePtr last;  // null: `overtaken` is empty
     TimeMs due_at = 0;
 
@@ -86,7 +86,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   bool IsAway(const session::Session& session) const;
   // The session has missed a retained message with QoS 0, or may have.
   void OnAway(std::string_view topic, const session::Session& session);
-  // The session's last owner has failed, and may not have given it the stored value.
+  // A node has failed before the session has had the stored value for certain.
   void OnDoubted(std::string_view topic, const session::Session& session) {
     Postpone(topic).doubted.emplace(session.key.partition, session.token());
   }
@@ -110,7 +110,12 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   // Returns the topics that the partition's sessions would be corrected for, if all were due now.
   std::set<std::string> ListOwedTo(session::PartitionId partition) const;
 
-  TimeMs next_at() const { return order_.empty() ? kNever : order_.front().first; }
+  // The list ends with the process, so from now on each topic is due at once.
+  void BeginStop() { stopping_ = true; }
+  TimeMs next_at() const {
+    if (order_.empty()) return kNever;
+    return stopping_ ? env_.now : order_.front().first;
+  }
   // Needs next_at() <= now. Returns the next topic, or null if it is not due after all.
   const std::string* TakeDue();
   // Erases a topic from TakeDue(). Returns nothing if a publish has made it wait again.
@@ -132,6 +137,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   void NoteIfPassed(std::string_view topic, const session::Session& session);
   bool IsOvertaken(const mqtt::Message& message) const;
   void ReviewLast(Entry* entry) const;
+  bool IsDue(const Entry& entry) const { return stopping_ || env_.now >= entry.due_at; }
 
   Entries entries_;
   std::deque<std::pair<TimeMs, Entries::iterator>> order_;  // all but the one from TakeDue()
@@ -140,6 +146,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   size_t parked_bytes_ = 0;
   TimeMs sweep_at_ = 0;
   TimeMs warn_from_ = 0;
+  bool stopping_ = false;
 };
 
 }  // namespace skein::shard::retained

@@ -18,6 +18,7 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   }
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
   if (!Merge(change.message, change.repair)) return;
+  journal_.AppendRetained(change.message);
   env_.ports.progress->recent_writes.Add(*change.message, {.published = !change.announced});
   if (!missed) return;
   ReportMissed(change.message, IsLost(*change.message));
@@ -31,14 +32,17 @@ void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const Dedu
 }
 
 // Between two owners, no node takes a partition for its own.
-void RetainedFeed::ReportToNextOwners(std::string_view topic) {
-  if (env_.ports.placement == nullptr) return;
+PartitionSet RetainedFeed::ListUnserved() const {
   PartitionSet unserved;
   for (const routing::Destination to : matches_.destinations) {
     if (ClusterMap::IsPartition(to) && !cluster_.IsSaidToBeServed(ClusterMap::PartitionOf(to)))
       unserved.Add(ClusterMap::PartitionOf(to));
   }
-  NoteSkipped(topic, unserved);
+  return unserved;
+}
+
+void RetainedFeed::ReportToNextOwners(std::string_view topic) {
+  if (env_.ports.placement != nullptr) NoteSkipped(topic, ListUnserved());
 }
 
 void RetainedFeed::ReportMissed(const mqtt::MessagePtr& message, bool lost) {
@@ -96,28 +100,55 @@ void RetainedFeed::ReportSkipped() {
   }
 }
 
+// Another shard may have merged this message or a newer one, and not have synced it yet. So the
+// record is appended in any case.
 session::Lsn RetainedFeed::Retain(const mqtt::MessagePtr& stamped) {
-  const session::Lsn before = journal_.last();
   Merge(stamped, false);
-  // Another shard may have merged this message or a newer one, and not have synced it yet.
-  return journal_.last() == before ? journal_.AppendRetained(stamped) : journal_.last();
+  return journal_.AppendRetained(stamped);
 }
 
 session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish& publish) {
   const uint64_t refusals = refusals_;
   ReportIfReplacing(publish.message, publish.dedup);
   const mqtt::MessagePtr stamped = publish.message->ReceivedAt(publish.retained_at);
-  const session::Lsn lsn = Retain(stamped);
+  const bool asks_for_syncs = cluster_.other(from).retained_syncs;
+  session::Lsn lsn = session::kNoLsn;
+  if (asks_for_syncs && gathers_ && publish.token != kNoToken && !journal_.too_many_bytes() &&
+      !stamped->has_large_payload()) {
+    Gather(stamped);
+  } else {
+    lsn = Retain(stamped);
+  }
   if (refusals_ != refusals) {
     refused_.insert(from);
   } else {
-    NotePublished(*stamped, publish.dedup);
+    if (cluster_.unserved()) env_.Routes()->Match(stamped->topic(), &matches_);
+    const bool held = cluster_.unserved() && !ListUnserved().empty();
+    NotePublished(*stamped, publish.dedup, held ? from.node() : kNoNode);
   }
   if (cluster_.IsPartnerOf(from)) ReportIfRaced(publish.message);
-  return cluster_.other(from).retained_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;
+  return asks_for_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;
+}
+
+void RetainedFeed::Gather(const mqtt::MessagePtr& stamped) {
+  constexpr uint64_t kMostBytes = 256 << 10;
+  Merge(stamped, false);
+  gathered_.push_back(stamped);
+  gathered_bytes_ += stamped->cost();
+  append_at_ = std::min(append_at_, env_.now + kGatherMs);
+  if (gathered_bytes_ >= kMostBytes) AppendGathered();
+}
+
+void RetainedFeed::AppendGathered() {
+  for (const mqtt::MessagePtr& message : gathered_)
+    journal_.AppendRetained(message);
+  gathered_.clear();
+  gathered_bytes_ = 0;
+  append_at_ = kNever;
 }
 
 void RetainedFeed::OnMail(ShardAddress from, const RetainedSync& sync) {
+  AppendGathered();
   syncs_.push_back({from, journal_.last(), {sync.round, refused_.erase(from) == 0}});
 }
 
@@ -148,7 +179,6 @@ bool RetainedFeed::Merge(const mqtt::MessagePtr& message, bool repair) {
     case RetainedStore::PutResult::kStored:
     case RetainedStore::PutResult::kRemoved:
       if (repair && IsLate(*message)) env_.stats.retained_divergence.Add();
-      journal_.AppendRetained(message);
       if (env_.ports.on_kept != nullptr && auth::IsOwnTopic(message->topic()))
         env_.ports.on_kept(*message);
       return true;

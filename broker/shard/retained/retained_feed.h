@@ -7,10 +7,12 @@
 // Limits::max_waiting_bytes of unsynced records, a publish is answered only after its sync.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/retained/outdated_topics.h"
@@ -31,7 +33,9 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   // Retains the message as written at its received_at(). Returns the number of the record that has
   // to be durable.
   session::Lsn Retain(const mqtt::MessagePtr& stamped);
-  // The same for a peer's publish. Returns kNoLsn if the answer need not wait for the disk.
+  // The same for a peer's publish. Returns kNoLsn if the answer need not wait for the disk. Unless
+  // the peer then asks for a sync, the record waits up to kGatherMs for others.
+  static constexpr TimeMs kGatherMs = 100;
   session::Lsn RetainFrom(ShardAddress from, const ForwardedPublish& publish);
   // Call before and after a publish is retained here. See OutdatedTopics::OnSkipped() and
   // MayHaveRaced().
@@ -40,12 +44,18 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
     if (outdated_.MayHaveRaced(*message)) ReportMissed(message, /*lost=*/false);
   }
   // A publish that this node has retained, with the time under which it is kept.
-  void NotePublished(const mqtt::Message& kept, const DedupId& dedup) {
-    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, {dedup.id});
+  void NotePublished(const mqtt::Message& kept, const DedupId& dedup,
+                     NodeNumber held_by = kNoNode) {
+    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, {dedup.id, held_by});
   }
   // These partitions were not served, and have missed a retained message for good. Their next
   // owners are told.
   void NoteSkipped(std::string_view topic, const PartitionSet& partitions);
+  // From now on no record waits.
+  void BeginStop() {
+    gathers_ = false;
+    AppendGathered();
+  }
   // See RetainedQuorum::BeginLeave().
   void SetLeaving() { leaving_ = true; }
   bool leaving() const { return leaving_; }
@@ -55,10 +65,11 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
 
   bool OnTurn() override {
     if (env_.now >= sweep_at_) Sweep();
+    if (env_.now >= append_at_) AppendGathered();
     if (!skipped_.empty()) ReportSkipped();
     return false;
   }
-  TimeMs NextWake() const override { return sweep_at_; }
+  TimeMs NextWake() const override { return std::min(sweep_at_, append_at_); }
   bool OnDurable(session::Lsn /*durable*/) override {
     if (!syncs_.empty()) AnswerSyncs();
     return false;
@@ -81,7 +92,9 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   void ReportSkipped();
   // It should have come by itself: long ago, and no link was down or broke since it was written.
   bool IsLate(const mqtt::Message& message) const;
-  // Returns true if the store has taken it.
+  void Gather(const mqtt::MessagePtr& stamped);
+  void AppendGathered();
+  // Returns true if the store has taken it. The caller then appends its record.
   bool Merge(const mqtt::MessagePtr& message, bool repair);
   // Returns false if an outbox may have its publish for this node's sessions.
   bool IsLost(const mqtt::Message& missed) const {
@@ -89,7 +102,9 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   // Tells the shards of this node that have subscribers.
   void ReportMissed(const mqtt::MessagePtr& message, bool lost);
-  // Call after that. Tells the owners to come of the partitions that have subscribers.
+  // Of those in matches_, which ReportMissed() sets, too.
+  PartitionSet ListUnserved() const;
+  // Call after ReportMissed(). Tells the owners to come of the partitions that have subscribers.
   void ReportToNextOwners(std::string_view topic);
   void NoteMissed(std::string_view topic, bool lost);
 
@@ -103,6 +118,10 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   std::deque<Sync> syncs_;          // by lsn
   uint64_t refusals_ = 0;           // messages for which there was no room
   std::set<ShardAddress> refused_;  // these have sent such a message since their last RetainedSync
+  std::vector<mqtt::MessagePtr> gathered_;  // merged, and without a record yet
+  uint64_t gathered_bytes_ = 0;
+  TimeMs append_at_ = kNever;
+  bool gathers_ = true;
   bool leaving_ = false;
 };
 

@@ -15,6 +15,7 @@
 #include "broker/base/mutex.h"
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
+#include "broker/shard/replication/partition_row.h"
 
 namespace skein::shard {
 
@@ -26,6 +27,8 @@ class RecentWrites {
   // How a value has reached the node.
   struct Source {
     uint64_t dedup_id = 0;  // of its publish, if that has one
+    // Its publisher's node, if that holds it for a partition which is not served.
+    NodeNumber held_by = kNoNode;
     bool published = true;  // false: it is retained without being delivered
   };
   struct Write {

@@ -83,6 +83,28 @@ TEST_F(RetainedQuorumTest, AStatusWaitsForTheDisksThatKeepItsWill) {
   ExpectPubackAfter({0, 1, kOwner + 1, kOwner});
 }
 
+TEST_F(RetainedQuorumTest, AStatusAsksNoOtherDiskAndReachesItSoon) {
+  Start({.copies = 2}, " will=r:offline willretain");
+  ExpectPubackAfter({kOwner, kOwner + 1});
+  EXPECT_EQ(node().Retains(1, "r"), "m");
+  Play("disk 1");
+  EXPECT_EQ(node().store(1).RetainedOnDisk("r"), 0);
+  Play("wait 100\ndisk 1");
+  EXPECT_GT(node().store(1).RetainedOnDisk("r"), 0);
+}
+
+TEST_F(RetainedQuorumTest, AStatusAsksOtherDisksIfThoseOfItsWillShareAZone) {
+  Start({.copies = 2, .sites = {{"a", "1"}, {"b", "2"}, {"a", "3"}, {"a", "4"}, {"a", "5"}}},
+        " will=r:offline willretain");
+  ExpectPubackAfter({0, kOwner, kOwner + 1, 1});
+}
+
+TEST_F(RetainedQuorumTest, AStatusAsksOtherDisksIfOneOfItsWillDoesNotCount) {
+  Start({.copies = 2, .limits = {.max_retained_messages = 1}}, " will=r:offline willretain");
+  node().retained(kOwner).Put(mqtt::Message::Make({.topic = "other", .payload = "x"}));
+  ExpectPubackAfter({kOwner, kOwner + 1, 2});
+}
+
 TEST_F(RetainedQuorumTest, NodesThatOnlyRetainAWillAnswerBeforeTheirDisks) {
   Start({}, " will=status:offline willretain willqos=1");
   ExpectPubackAfter({0, 1});  // node 4 has an unsynced record now

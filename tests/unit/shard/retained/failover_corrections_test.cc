@@ -57,6 +57,25 @@ class FailoverCorrectionsTest : public ::testing::Test {
     }
     node().Settle();
   }
+  // The subscriber gets the older of two values last.
+  void RetainCrossing() {
+    HeldMail slow(&node());
+    slow.Hold([](ShardId from, ShardId to, const Mail& mail) {
+      return from == 0 && to == 2 && std::holds_alternative<ForwardedPublish>(mail);
+    });
+    Play(R"(
+      p> publish 1 c/1 first q1 retain
+      wait 10
+      q> publish 1 c/1 second q2 retain
+      q< pubrec 1
+      d< publish c/1 second q2 #1
+      d> pubrec 1
+      d< pubrel 1
+      d> pubcomp 1
+    )");
+    slow.Deliver();
+    Play("wait 0\nd< publish c/1 first q1 #2\np< puback 1\nd> puback 2\nwait 200");
+  }
 
  private:
   Transcript transcript_{{.nodes = 3, .copies = 3}};
@@ -78,23 +97,41 @@ TEST_F(FailoverCorrectionsTest, AnUnfinishedDeletionReachesTheSubscriber) {
 }
 
 TEST_F(FailoverCorrectionsTest, ACorrectionThatWasNotDueYetOutlivesItsNode) {
-  HeldMail slow(&node());
-  slow.Hold([](ShardId from, ShardId to, const Mail& mail) {
-    return from == 0 && to == 2 && std::holds_alternative<ForwardedPublish>(mail);
-  });
-  Play(R"(
-    p> publish 1 c/1 first q1 retain
-    wait 10
-    q> publish 1 c/1 second q2 retain
-    q< pubrec 1
-    d< publish c/1 second q2 #1
-    d> pubrec 1
-    d< pubrel 1
-    d> pubcomp 1
-  )");
-  slow.Deliver();
-  Play("wait 0\nd< publish c/1 first q1 #2\np< puback 1\nd> puback 2\nwait 200");
+  RetainCrossing();
   FailAndReturn("d< publish c/1 second q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, AStoppingNodeQueuesTheCorrectionsThatAreNotDueYet) {
+  RetainCrossing();
+  Play(R"(
+    stop
+    p< disconnect 0x8b
+    p< closed
+    q< disconnect 0x8b
+    q< closed
+    d< disconnect 0x8b
+    d< closed
+    crash
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=2
+    d< connack present
+    d< publish c/1 second q2 #3 retain
+  )");
+}
+
+TEST_F(FailoverCorrectionsTest, APublishThatItsFailedNodeWasHoldingReachesTheSubscriber) {
+  Play("d drops\nwait 10");
+  node().table_runs = false;
+  Play("give @d2 1\nwait 10\np> publish 1 c/1 held q1 retain\nwait 10\ncrash 0\np< closed");
+  node().table_runs = true;
+  Play(R"(
+    wait 10
+    wait 1000
+    wait 1000
+    wait 5000
+    d> connect id=@d2 keep expiry=9000 at=1
+    d< connack present
+    d< publish c/1 held q1 #1 retain
+  )");
 }
 
 TEST_F(FailoverCorrectionsTest, NeitherAQos2MessageNorAWillIsRepeated) {
