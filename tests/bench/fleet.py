@@ -95,8 +95,9 @@ def setups_of(options):
         if program:
             found |= {f"{name}, {ONE}": (kind(program, 1), "storing"), f"{name}, {THREE}": (kind(program, 3), "storing peer-cluster")}
     if options.bifromq:
-        found |= {f"BifroMQ, {THREE}": (BifroMq(options.bifromq, 3), "storing"),
-                  THREE_COPIES: (Skein(options.skeinmqd, 3, settings=("cluster.copies=3",)), "storing")}
+        found[f"BifroMQ, {THREE}"] = (BifroMq(options.bifromq, 3), "storing")
+    if options.bifromq or options.rabbitmq:  # they keep three copies
+        found[THREE_COPIES] = (Skein(options.skeinmqd, 3, settings=("cluster.copies=3",)), "storing")
     return {name: each for name, each in found.items() if not options.setup or name in options.setup}
 
 

@@ -61,8 +61,16 @@ def routes(options: argparse.Namespace) -> None:
             gateway.disconnect()
 
         def start(what: str, names: list[str]) -> None:
-            waits = longest_waits(cluster, lambda: list(pool.map(cluster.start, names)))
-            print(f"{options.routes:,} routes, {what}: {waits}", flush=True)
+            def learn(name: str) -> float:
+                began = time.monotonic()
+                cluster.start(name)
+                while value(cluster.nodes[name], "skeinmq_routes") < options.routes // 3 // BATCH * 3 * BATCH:
+                    time.sleep(0.05)
+                return time.monotonic() - began
+
+            seconds: list[float] = []
+            waits = longest_waits(cluster, lambda: seconds.extend(pool.map(learn, names)))
+            print(f"{options.routes:,} routes, {what}: it has them after {max(seconds):.1f} s; {waits}", flush=True)
 
         list(pool.map(enrol, range(0, options.routes // 3, BATCH)))
         start("a third node joins", NAMES[2:3])

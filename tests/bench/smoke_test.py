@@ -287,6 +287,14 @@ class ScriptsTest(unittest.TestCase):
         self.assertRegex(done.stdout, r"1 node +[0-9]")
         self.assertRegex(done.stdout, r"FlashMQ +failed: /bin/false has ended at its start")
 
+    def test_a_storm_is_counted_on_one_node_and_in_a_cluster(self):
+        if not {0, 1} <= os.sched_getaffinity(0):
+            self.skipTest("it needs the cores 0 and 1")
+        done = self.script("storm.py", "--skeinmqd", os.environ["SKEINMQD"], "--mosquitto", "", "--loads", "visit", "--sessions", "clean",
+                           "--nodes", "1", "2", "--rounds", "1")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"2 nodes +[1-9].* us of CPU.* gain")
+
     def test_a_broker_that_still_gets_faster_has_no_figure(self):
         import fleet
         costs = mock.Mock(side_effect=[fleet.Failure("cold"), 400, 200, 105, 100, 108, 101, 50])
