@@ -1,10 +1,9 @@
 #include "broker/admin/router.h"
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/api.h"
 #include "broker/base/typed_text.h"
+#include "broker/net/http_head.h"
 
 namespace skein::admin {
 namespace {
@@ -24,7 +23,7 @@ bool Matches(std::string_view pattern, std::string_view path, Values* values) {
       // Browsers remove the segments "." and "..", however they are encoded. No name has U+0000.
       values->emplace_back(given.substr(3));
     } else {
-      values->push_back(DecodePercent(given));
+      values->push_back(net::DecodePercent(given));
     }
   }
   return pattern.empty() && path.empty();
@@ -65,17 +64,6 @@ Router::Found Router::Find(std::string_view method, std::string_view path, bool 
     absl::StrAppend(&found.allow, found.allow.empty() ? "" : ", ", route.method);
   }
   return found;
-}
-
-std::string DecodePercent(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool escape = text[i] == '%' && i + 2 < text.size() &&
-                        absl::ascii_isxdigit(text[i + 1]) && absl::ascii_isxdigit(text[i + 2]);
-    decoded += escape ? absl::HexStringToBytes({&text[i + 1], 2})[0] : text[i];
-    if (escape) i += 2;
-  }
-  return decoded;
 }
 
 }  // namespace skein::admin

@@ -108,7 +108,4 @@ class Router {
   std::vector<Route> routes_;
 };
 
-// "%2F" -> "/". A percent sign that is none stays.
-std::string DecodePercent(std::string_view text);
-
 }  // namespace skein::admin

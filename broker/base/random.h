@@ -5,9 +5,13 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 namespace skein {
 
 uint64_t RandomUint64();
+
+// Names a publish, as its Correlation Data: 16 hexadecimal digits.
+std::string NewPublishId();
 
 }  // namespace skein

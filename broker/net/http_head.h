@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -35,5 +36,8 @@ std::string_view TrimBlanks(std::string_view text);
 
 // Names of headers and most of their values are of any case.
 bool EqualsIgnoringCase(std::string_view a, std::string_view b);
+
+// "%2F" -> "/". A percent sign that is none stays.
+std::string DecodePercent(std::string_view text);
 
 }  // namespace skein::net

@@ -1,1 +1,1 @@
-skein_subdirectories(config mosquitto logins security process definitions)
+skein_subdirectories(config mosquitto logins http_listener security process definitions)

@@ -1,13 +1,16 @@
 // skeinmqctl diff and apply; and definitions: list, show, export, pause, resume and delete.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <memory>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "broker/admin/operations/definitions.h"
 #include "broker/base/read_file.h"
+#include "broker/base/status.h"
 #include "broker/server/config/definition_rules.h"
 #include "cmd/skeinmqctl/differences.h"
 #include "cmd/skeinmqctl/node_commands.h"
@@ -18,7 +21,7 @@ namespace skein::ctl {
 namespace {
 
 struct DefinitionOptions {
-  std::string file;
+  std::vector<std::string> files;
   std::string kind;
   std::string name;
   std::string owner;
@@ -56,14 +59,47 @@ int ReportCommit(AskedNode& node, const AnsweredChanges& answer, const char* if_
   return kExitOk;
 }
 
+// A folder stands for its files of YAML and JSON, but not for hidden ones or those of its
+// subfolders.
+absl::StatusOr<std::vector<std::string>> DocumentFilesOf(const std::string& path) {
+  std::error_code error;
+  if (path == "-" || !std::filesystem::is_directory(path, error)) return std::vector{path};
+  std::vector<std::string> files;
+  for (std::filesystem::directory_iterator each(path, error), end; !error && each != end;
+       each.increment(error)) {
+    const std::string extension = absl::AsciiStrToLower(each->path().extension().string());
+    if ((extension == ".yaml" || extension == ".yml" || extension == ".json") &&
+        !each->path().filename().string().starts_with('.'))
+      files.push_back(each->path().string());
+  }
+  if (error) return absl::InvalidArgumentError(path + ": " + error.message());
+  if (files.empty())
+    return absl::InvalidArgumentError(path + ": the folder has no .yaml, .yml or .json file");
+  std::ranges::sort(files);
+  return files;
+}
+
+absl::StatusOr<ops::DefinitionDocument> ReadDocumentFiles(const std::vector<std::string>& paths) {
+  std::vector<ops::FurtherDocument> texts;
+  for (const std::string& path : paths) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> files, DocumentFilesOf(path));
+    for (const std::string& file : files) {
+      const bool piped = file == "-";
+      ASSIGN_OR_RETURN(
+          std::string text,
+          piped ? std::string(std::istreambuf_iterator<char>(std::cin), {}) : ReadText(file));
+      texts.push_back({std::move(text), piped ? "stdin" : file});
+    }
+  }
+  return ops::DefinitionDocument{
+      texts[0].document, ops::ToAny(texts[0].source), {texts.begin() + 1, texts.end()}};
+}
+
 int SendDocument(AskedNode& node, const DefinitionOptions& options, bool dry_run) {
-  const bool piped = options.file == "-";
-  const absl::StatusOr<std::string> text =
-      piped ? std::string(std::istreambuf_iterator<char>(std::cin), {}) : ReadText(options.file);
-  if (!text.ok()) return node.Fail(std::string(text.status().message()), kExitUsage);
+  const absl::StatusOr<ops::DefinitionDocument> body = ReadDocumentFiles(options.files);
+  if (!body.ok()) return node.Fail(std::string(body.status().message()), kExitUsage);
   const AnsweredChanges answer = node.Ask<ops::ChangeDefinitions>(
-      {.parameters = {dry_run, options.owner, options.prune, options.force},
-       .body = {*text, ops::ToAny(piped ? "stdin" : options.file)}});
+      {.parameters = {dry_run, options.owner, options.prune, options.force}, .body = *body});
   if (!dry_run) return ReportCommit(node, answer, "no changes");
   if (!answer) return node.code;
   PrintChanges(node, *answer, /*with_lines=*/true);
@@ -175,11 +211,14 @@ void AddDocumentCommands(CLI::App* app, NodeCommands* commands) {
     CLI::App* const command = commands->Add(app, name, help, [options, dry_run](AskedNode& node) {
       return SendDocument(node, *options, dry_run);
     });
-    AddOption(command, "-f,--file", "FILE", &options->file,
-              "YAML with connectors, checks, queues, receipts and stamps; - for standard input")
+    AddOption(command, "-f,--file", "FILE", &options->files,
+              "YAML with connectors, checks, queues, receipts and stamps, or a folder of such "
+              "files; - for standard input; repeatable")
+        ->allow_extra_args()
         ->required();
     AddOwnerOptions(command, options.get());
-    command->add_flag("--prune", options->prune, "Delete the owner's definitions that FILE lacks")
+    command
+        ->add_flag("--prune", options->prune, "Delete the owner's definitions that the files lack")
         ->needs("--owner");
   };
   add("diff", "Show what `apply` would change; exit code 1 if anything", /*dry_run=*/true);

@@ -32,6 +32,8 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddClientCommands(app, commands);
   AddMessageCommands(app, commands);
   AddSubscribeCommand(app, commands);
+  AddRequestCommand(app, commands);
+  AddPendingCommands(app, commands);
   AddAuthCommands(app, commands);
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);

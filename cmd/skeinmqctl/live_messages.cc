@@ -1,32 +1,58 @@
 #include "cmd/skeinmqctl/live_messages.h"
 
+#include <algorithm>
 #include <chrono>
 #include <ostream>
 #include <thread>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "broker/routing/topic.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
+
+LiveMessages::LiveMessages(AskedNode* node, const std::vector<std::string>& filters)
+    : node_(*node) {
+  for (const std::string& filter : filters)
+    feeds_.push_back({filter});
+}
 
 bool LiveMessages::Begin() {
   return Poll().has_value();
 }
 
 std::optional<std::vector<ops::LiveMessage>> LiveMessages::Poll() {
-  const absl::StatusOr<HttpAnswer> answer = node_.Try<ops::FollowMessages>({{filter_, after_}});
+  std::vector<ops::LiveMessage> all;
+  for (auto feed = feeds_.begin(); feed != feeds_.end(); ++feed) {
+    auto messages = Poll(&*feed);
+    if (!messages) return std::nullopt;
+    for (ops::LiveMessage& message : *messages) {
+      const auto has_it = [&](const Feed& earlier) {
+        return routing::TopicMatchesFilter(message.topic, earlier.filter);
+      };
+      if (std::none_of(feeds_.begin(), feed, has_it)) all.push_back(std::move(message));
+    }
+  }
+  std::ranges::stable_sort(
+      all, {}, [](const ops::LiveMessage& each) { return each.time.value_or(ops::Time()); });
+  return all;
+}
+
+std::optional<std::vector<ops::LiveMessage>> LiveMessages::Poll(Feed* feed) {
+  const absl::StatusOr<HttpAnswer> answer =
+      node_.Try<ops::FollowMessages>({{feed->filter, feed->after}});
   if (!answer.ok()) {
     node_.Fail(answer.status());
   } else if (answer->status == 404) {
     node_.Fail(
         "this node's release cannot follow messages; ask a node that is upgraded (--server)");
-  } else if (answer->status == 503 && !after_.empty()) {
+  } else if (answer->status == 503 && !feed->after.empty()) {
     return std::vector<ops::LiveMessage>();  // the nodes keep the messages meanwhile
   } else if (answer->status != 200) {
     node_.Refuse(*answer);
   } else if (auto page = ops::Decode<ops::LiveMessages>(answer->body); page.ok()) {
-    after_ = page->last;
+    feed->after = page->last;
     ReportGaps(*page);
     return std::move(page->messages);
   } else {

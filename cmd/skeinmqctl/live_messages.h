@@ -1,7 +1,7 @@
 // Follows the messages that are published in a cluster.
 //
-// Purpose: `subscribe` and `publish --wait` poll GET /api/v1/messages with it. Each gap is named on
-// `err`. Thread: called from main. Limits: those of trace::MessageFeed.
+// Purpose: `subscribe`, `request` and `publish --wait` poll GET /api/v1/messages with it. Each gap
+// is named on `err`. Thread: called from main. Limits: those of trace::MessageFeed.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,8 @@ namespace skein::ctl {
 
 class LiveMessages {
  public:
-  LiveMessages(AskedNode* node, std::string filter) : node_(*node), filter_(std::move(filter)) {}
+  // A message that matches several filters is given once.
+  LiveMessages(AskedNode* node, const std::vector<std::string>& filters);
 
   // On return, every node that has answered keeps the messages. False: the node's `code` is set.
   bool Begin();
@@ -32,19 +33,20 @@ class LiveMessages {
   bool incomplete() const { return has_gaps_ || !silent_.empty(); }
 
  private:
-  // Returns the new messages, or nothing if the node's `code` is set.
+  struct Feed {
+    std::string filter;
+    std::string after = {};
+  };
+
+  // These return the new messages, or nothing if the node's `code` is set.
   std::optional<std::vector<ops::LiveMessage>> Poll();
+  std::optional<std::vector<ops::LiveMessage>> Poll(Feed* feed);
   void ReportGaps(const ops::LiveMessages& answer);
 
   AskedNode& node_;
-  const std::string filter_;
-  std::string after_;
+  std::vector<Feed> feeds_;
   ops::Texts silent_;  // as last reported
   bool has_gaps_ = false;
 };
-
-// Publishes the message, and prints its receipts. Returns kExitOk if each
-// receiver that gives receipts has acknowledged the message in time.
-int PublishAndWait(AskedNode& node, ops::Publish message, uint32_t seconds);
 
 }  // namespace skein::ctl

@@ -67,7 +67,7 @@ void TrialOptions::AddTo(CLI::App* command) {
 
 void TrialOptions::FillPublisher(const AskedNode& node, ops::TrialMessage* body) const {
   if (!client_id.empty()) body->client_id = node.tenant.ClientId(client_id);
-  body->user_name = node.tenant.UserName(user_name);
+  if (!user_name.empty()) body->user_name = node.tenant.UserName(user_name);
 }
 
 }  // namespace skein::ctl

@@ -32,7 +32,7 @@ struct MessageOptions {
 struct TrialOptions {
   // Declares all but the topic.
   void AddTo(CLI::App* command);
-  // Keeps the body's client id, unless the command line has one.
+  // Keeps the body's client id and user name, unless the command line has them.
   void FillPublisher(const AskedNode& node, ops::TrialMessage* body) const;
 
   MessageOptions message;

@@ -91,6 +91,8 @@ void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kin
 
 void AddContextCommands(CLI::App* app, NodeCommands* commands);
 void AddSubscribeCommand(CLI::App* app, NodeCommands* commands);
+void AddRequestCommand(CLI::App* app, NodeCommands* commands);
+void AddPendingCommands(CLI::App* app, NodeCommands* commands);
 void AddRoleCommands(CLI::App* app, NodeCommands* commands);
 void AddInspectCommand(CLI::App* store, NodeCommands* commands);
 void AddVerifyCommand(CLI::App* store, NodeCommands* commands);

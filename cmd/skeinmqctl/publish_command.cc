@@ -2,8 +2,9 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
-#include "cmd/skeinmqctl/live_messages.h"
+#include "absl/strings/escaping.h"
 #include "cmd/skeinmqctl/message_options.h"
+#include "cmd/skeinmqctl/publish_wait.h"
 #include "cmd/skeinmqctl/seconds.h"
 
 namespace skein::ctl {
@@ -12,13 +13,14 @@ namespace {
 struct PublishOptions {
   MessageOptions message;
   bool wait = false;
-  uint32_t timeout_seconds = 30;
+  WaitOptions waiting;
 };
 
 int Publish(AskedNode& node, const PublishOptions& options) {
   ops::Publish body;
   if (!options.message.Fill(node, &body)) return node.code;
-  if (options.wait) return PublishAndWait(node, body, options.timeout_seconds);
+  if (options.wait) return PublishAndWait(node, body, options.waiting);
+  body.correlation_data_base64 = ops::UnlessEmpty(absl::Base64Escape(options.waiting.id));
   return node.Show<ops::PublishMessage>({.body = body}, [&](const ops::Published& answer) {
     node.out << (answer.no_subscriber ? "published; no subscription matches\n" : "published\n");
   });
@@ -36,10 +38,16 @@ void AddMessageCommands(CLI::App* app, NodeCommands* commands) {
   commands->SetScope(publish, Scope::kTenant)->alias("pub");
   publish->add_flag("--wait", options->wait,
                     "Print its receipts; exit code 0 if all say `acknowledged`");
-  AddOption(publish, "--timeout", "SECONDS", &options->timeout_seconds,
+  AddOption(publish, "--timeout", "SECONDS", &options->waiting.seconds,
             "Fail after so long (default: 30)")
       ->transform(AsSeconds(1, 86'400))
       ->needs("--wait");
+  publish
+      ->add_flag("--summary", options->waiting.summary,
+                 "Only count the receipts, as for a large fleet")
+      ->needs("--wait");
+  AddOption(publish, "--id", "ID", &options->waiting.id,
+            "Name it for `skeinmqctl pending`; this is its Correlation Data");
 }
 
 }  // namespace skein::ctl

@@ -1,7 +1,11 @@
-// `skeinmqctl publish --wait`; see live_messages.h.
+// `skeinmqctl publish --wait`; see publish_wait.h.
 //
-// Purpose: asks `explain` which receipts to expect, marks the message with random Correlation Data,
-// and picks its receipts from those of the cluster. Limits: kMostAwaited subscriptions.
+// Purpose: asks `explain` which receipts to expect, and picks them from those of the cluster by the
+// message's id. Limits: beyond kMostAwaited subscriptions, the receipts are only counted.
+#include "cmd/skeinmqctl/publish_wait.h"
+
+#include <unistd.h>
+
 #include <ostream>
 #include <set>
 
@@ -19,6 +23,7 @@ namespace skein::ctl {
 namespace {
 
 constexpr size_t kMostAwaited = 1'000;
+constexpr size_t kMostLinesOnTerminal = 20;
 
 // "client ID" or "group $share/NAME/FILTER".
 using Awaited = std::set<std::string>;
@@ -42,8 +47,6 @@ std::string OwnClientText(const AskedNode& node, const ops::Nullable<std::string
 // Returns an error if the message would have receivers, but its outcome would stay unknown.
 absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& topic,
                                      const ops::Explanation& explanation) {
-  if (explanation.truncated)
-    return absl::OutOfRangeError(absl::StrCat("more than ", kMostAwaited, " subscriptions match"));
   Awaited awaited;
   std::string obstacle =
       "the topic '" + topic +
@@ -66,16 +69,14 @@ absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& t
   return awaited;
 }
 
-// Nothing: the node's `code` is set.
-std::optional<Awaited> FindAwaited(AskedNode& node, const ops::Publish& message) {
-  const auto explanation = node.Ask<ops::ExplainTopic>(
-      {{.topic = message.topic, .qos = message.qos, .limit = kMostAwaited}});
-  if (!explanation) return std::nullopt;
-  absl::StatusOr<Awaited> awaited = AwaitedAmong(node, message.topic, *explanation);
-  if (awaited.ok()) return *std::move(awaited);
-  node.Fail(absl::StrCat("--wait: ", awaited.status().message(), "; nothing was published"),
-            kExitRefused);
-  return std::nullopt;
+// " from client a, client b and 198 more".
+std::string NamesOfAwaited(const Awaited& awaited) {
+  constexpr size_t kMostNamed = 5;
+  const size_t named = std::min(awaited.size(), kMostNamed);
+  const auto end = std::next(awaited.begin(), static_cast<ptrdiff_t>(named));
+  return absl::StrCat(
+      named == 0 ? "" : " from ", absl::StrJoin(awaited.begin(), end, ", "),
+      named == awaited.size() ? "" : absl::StrCat(" and ", awaited.size() - named, " more"));
 }
 
 // whole: with all its fields.
@@ -88,7 +89,7 @@ void PrintReceipt(AskedNode& node, const ReceiptFields& receipt, const ops::Any&
 }
 
 int AwaitReceipts(AskedNode& node, LiveMessages* live, const ops::Publish& message, Awaited awaited,
-                  uint32_t seconds) {
+                  const WaitOptions& options) {
   std::set<std::string> ids;  // a receipt can repeat
   bool acknowledged = true;
   const auto read = [&](const ops::LiveMessage& /*event*/, const std::string& payload) {
@@ -105,31 +106,41 @@ int AwaitReceipts(AskedNode& node, LiveMessages* live, const ops::Publish& messa
                                  : "client " + OwnClientText(node, receipt->client_id));
     return !awaited.empty() && receipt->outcome != "no_subscriber";
   };
-  const LiveMessages::End end = live->Follow(seconds, read);
+  const LiveMessages::End end = live->Follow(options.seconds, read);
   if (end == LiveMessages::End::kDone) return acknowledged ? kExitOk : kExitProblem;
   return node.Fail(absl::StrCat(
       "the message was published and may still be delivered, but no receipt came",
-      awaited.empty() ? "" : " from ", absl::StrJoin(awaited, ", "),
-      end == LiveMessages::End::kTimeout ? absl::StrCat(" within ", seconds, " s") : "",
-      "; see `skeinmqctl queue` and `withdraw`"));
+      NamesOfAwaited(awaited),
+      end == LiveMessages::End::kTimeout ? absl::StrCat(" within ", options.seconds, " s") : "",
+      "; see `skeinmqctl pending list ", CellOf(options.id), "` and `pending withdraw`"));
 }
 
 }  // namespace
 
-int PublishAndWait(AskedNode& node, ops::Publish message, uint32_t seconds) {
+int PublishAndWait(AskedNode& node, ops::Publish message, WaitOptions options) {
   if (message.qos == 0) return node.Fail("--wait: a receipt needs --qos 1 or 2", kExitUsage);
   if (routing::HasWildcard(message.topic))
     return node.Fail("a topic to publish to has no wildcards", kExitUsage);
-  LiveMessages live(&node, std::string(shard::receipts::kTopicRoot) + "#");
+  const auto explanation = node.Ask<ops::ExplainTopic>(
+      {{.topic = message.topic, .qos = message.qos, .limit = kMostAwaited}});
+  if (!explanation) return node.code;
+  absl::StatusOr<Awaited> awaited = AwaitedAmong(node, message.topic, *explanation);
+  if (!awaited.ok())
+    return node.Fail(
+        absl::StrCat("--wait: ", awaited.status().message(), "; nothing was published"),
+        kExitRefused);
+  if (options.id.empty()) options.id = NewPublishId();
+  message.correlation_data_base64 = absl::Base64Escape(options.id);
+  const bool many =
+      !node.json && isatty(STDOUT_FILENO) == 1 && awaited->size() > kMostLinesOnTerminal;
+  if (!awaited->empty() && (options.summary || explanation->truncated || many))
+    return PublishAndSumUp(node, message, options, awaited->size());
+  LiveMessages live(&node, {std::string(shard::receipts::kTopicRoot) + "#"});
   if (!live.Begin()) return node.code;
-  std::optional<Awaited> awaited = FindAwaited(node, message);
-  if (!awaited) return node.code;
-  message.correlation_data_base64 =
-      absl::Base64Escape(absl::StrCat(absl::Hex(RandomUint64(), absl::kZeroPad16)));
   const auto published = node.Ask<ops::PublishMessage>({.body = message});
   if (!published) return node.code;
   if (!published->no_subscriber)
-    return AwaitReceipts(node, &live, message, *std::move(awaited), seconds);
+    return AwaitReceipts(node, &live, message, *std::move(awaited), options);
   if (message.retain)
     node.err
         << "skeinmqctl: note: the message is retained for later subscribers, unless it is empty\n";

@@ -3,7 +3,10 @@
 #include <memory>
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
+#include "broker/routing/topic.h"
 #include "cmd/skeinmqctl/message_lists.h"
+#include "cmd/skeinmqctl/question.h"
 #include "cmd/skeinmqctl/stored_commands.h"
 
 namespace skein::ctl {
@@ -12,6 +15,7 @@ namespace {
 struct RetainedLine {
   std::string filter;
   MessageListOptions list = {.rows = ops::kDefaultRows};
+  bool yes = false;
 };
 
 // What `retained delete` prints with --json.
@@ -56,8 +60,24 @@ int ShowRetainedPayloads(AskedNode& node, const RetainedLine& line) {
   return any ? kExitOk : node.Fail("nothing is retained under '" + line.filter + "'", kExitRefused);
 }
 
+// Returns false if the node's `code` is set.
+bool ConfirmRetainedDeletion(AskedNode& node, const std::string& filter) {
+  ops::ListRetained::Parameters query{{node.tenant.Filter(filter)}};
+  query.limit = ops::kMostRows;
+  const auto page = node.Ask<ops::ListRetained>({query});
+  if (!page) return false;
+  const bool more = page->next && page->next->has_value();
+  if (page->messages.empty() && !more) return true;
+  return Confirm(node, absl::StrCat("Delete ", more ? "more than " : "",
+                                    CountedAs(page->messages.size(), "retained message"),
+                                    " under '", filter, "' on ", node.server.url, "?"));
+}
+
 int DeleteRetainedTopics(AskedNode& node, const RetainedLine& line) {
   if (!node.CheckTopic(line.filter)) return node.code;
+  if (routing::HasWildcard(line.filter) && !line.yes && IsInteractive() &&
+      !ConfirmRetainedDeletion(node, line.filter))
+    return node.code;
   DeletedRetained all;
   for (bool more = true; more;) {
     const auto removed = node.Ask<ops::DeleteRetained>({{node.tenant.Filter(line.filter)}});
@@ -88,9 +108,10 @@ void AddRetainedCommands(CLI::App* app, NodeCommands* commands) {
       ->alias("get")
       ->add_option("TOPIC", line->filter, "Its topic, or a topic filter")
       ->required();
-  add("delete", "Remove retained messages that match a filter, on all nodes", DeleteRetainedTopics)
-      ->add_option("FILTER", line->filter, "A topic filter")
-      ->required();
+  CLI::App* const remove = add(
+      "delete", "Remove retained messages that match a filter, on all nodes", DeleteRetainedTopics);
+  remove->add_option("FILTER", line->filter, "A topic filter")->required();
+  AddYesFlag(remove, &line->yes);
 }
 
 }  // namespace skein::ctl

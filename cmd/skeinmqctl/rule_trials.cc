@@ -35,6 +35,8 @@ std::optional<ops::SqlTrialRequest> TrialOfWatched(const std::string& topic,
   body.qos = watched.qos;
   body.retain = watched.retain;
   body.client_id = watched.client_id.value_or(std::nullopt).value_or("");
+  if (!body.client_id.empty())
+    body.user_name = watched.username.value_or(std::nullopt).value_or("");
   return body;
 }
 

@@ -5,15 +5,19 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "broker/server/config/values.h"
 
 namespace skein::ctl {
 
 CLI::Validator AsSeconds() {
   const auto convert = [](std::string& text) {
+    if (text.find_first_not_of("0123456789") == text.npos) return std::string();
     absl::Duration duration;
     if (absl::ParseDuration(text, &duration) && duration >= absl::ZeroDuration() &&
         duration % absl::Seconds(1) == absl::ZeroDuration())
       text = absl::StrCat(absl::ToInt64Seconds(duration));
+    else if (const auto seconds = config::ParseNumber(text, config::Unit::kSeconds))
+      text = absl::StrCat(*seconds);
     return std::string();
   };
   return {convert, ""};

@@ -1,6 +1,6 @@
 // Options whose value is a number of seconds.
 //
-// Purpose: they also take a duration with units, such as 5m or 1h30m. Pass the results to
+// Purpose: they also take a duration with units, such as 5m, 1h30m or 2d. Pass the results to
 // CLI::Option::transform(). Thread: pure.
 #pragma once
 

@@ -184,7 +184,7 @@ void AddSettingsCommands(CLI::App* app, NodeCommands* commands) {
   commands
       ->Add(app, "top", "Show the load of all nodes, updated every second",
             [line](AskedNode& node) { return Top(node, line->once); })
-      ->add_flag("--once", line->once, "Print once, without rates");
+      ->add_flag("--once", line->once, "Print once, with the rates of one second");
 }
 
 }  // namespace skein::ctl

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/seconds.h"
@@ -15,7 +16,7 @@ namespace skein::ctl {
 namespace {
 
 struct SubscribeOptions {
-  std::string filter;
+  std::vector<std::string> filters;
   std::optional<uint32_t> count;
   std::optional<uint32_t> seconds;
   bool raw = false;
@@ -34,13 +35,19 @@ void PrintLiveMessage(AskedNode& node, const ops::LiveMessage& message, const st
 }
 
 int Subscribe(AskedNode& node, const SubscribeOptions& options) {
-  if (!node.CheckTopic(options.filter)) return node.code;
-  if (options.filter.starts_with("$queue/"))
-    return node.Fail("this command takes no jobs; give the queue's topics, or see `queues waiting`",
-                     kExitUsage);
-  LiveMessages live(&node, node.tenant.Filter(options.filter));
+  std::vector<std::string> whole;
+  for (const std::string& filter : options.filters) {
+    if (!node.CheckTopic(filter)) return node.code;
+    if (filter.starts_with("$queue/"))
+      return node.Fail(
+          "this command takes no jobs; give the queue's topics, or see `queues waiting`",
+          kExitUsage);
+    whole.push_back(node.tenant.Filter(filter));
+  }
+  LiveMessages live(&node, whole);
   if (!live.Begin()) return node.code;
-  node.err << "following " << EscapeControls(options.filter) << "; Ctrl-C ends it" << std::endl;
+  node.err << "following " << EscapeControls(absl::StrJoin(options.filters, ", "))
+           << "; Ctrl-C ends it" << std::endl;
   uint64_t seen = 0;
   bool cut = false;
   const LiveMessages::End end = live.Follow(
@@ -68,7 +75,9 @@ void AddSubscribeCommand(CLI::App* app, NodeCommands* commands) {
       commands->Add(app, "subscribe", "Print the messages that are published from now on",
                     [options](AskedNode& node) { return Subscribe(node, *options); });
   commands->SetScope(command, Scope::kTenant)->alias("sub");
-  command->add_option("FILTER", options->filter, "A topic filter")->required();
+  command->add_option("FILTER,-t,--topic", options->filters, "Topic filters")
+      ->type_name("FILTER")
+      ->required();
   AddOption(command, "--count", "N", &options->count, "End after N messages")
       ->check(CLI::Range(1, 1'000'000'000));
   AddOption(command, "--seconds,--timeout", "SECONDS", &options->seconds,

@@ -28,6 +28,11 @@ std::string P99Text(const ops::Latency& latency) {
   return latency.p99 ? absl::StrFormat("%.1f", *latency.p99 * 1'000) : "-";
 }
 
+void RememberFigures(const ops::Overview& overview, EarlierFigures* earlier) {
+  for (const ops::NodeOverview& row : overview.nodes)
+    earlier->insert_or_assign(row.node, row).first->second.time = overview.time;
+}
+
 void PrintTopRows(const ops::Overview& overview, EarlierFigures* earlier, std::ostream& out) {
   using Row = ops::NodeOverview;
   const auto rate = [&](auto total) {
@@ -54,8 +59,7 @@ void PrintTopRows(const ops::Overview& overview, EarlierFigures* earlier, std::o
       {"LOST/S", rate(&Row::lost_total)}};
   PrintTable(overview.nodes, columns, out);
   if (!overview.silent_nodes.empty()) out << "silent: " << CellOf(overview.silent_nodes) << "\n";
-  for (const Row& row : overview.nodes)
-    earlier->insert_or_assign(row.node, row).first->second.time = overview.time;
+  RememberFigures(overview, earlier);
 }
 
 }  // namespace
@@ -63,6 +67,12 @@ void PrintTopRows(const ops::Overview& overview, EarlierFigures* earlier, std::o
 int Top(AskedNode& node, bool once) {
   EarlierFigures earlier;
   const bool screen = !once && !node.json && isatty(STDOUT_FILENO) != 0;
+  if (once && !node.json) {  // a rate needs two readings
+    const auto first = node.Ask<ops::GetOverview>();
+    if (!first) return node.code;
+    RememberFigures(*first, &earlier);
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
   do {
     const int code = node.Show<ops::GetOverview>({}, [&](const ops::Overview& overview) {
       if (screen) node.out << "\x1b[H\x1b[2J";

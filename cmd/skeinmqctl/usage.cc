@@ -69,7 +69,13 @@ constexpr std::string_view kExamples[] = {
     "publish plant/1/command --message stop",
     "publish firmware/latest --file image.bin --retain",
     "publish plant/1/command --message stop --wait --timeout 10",
+    "publish all/config --file config.json --id config-42 --expiry 7d",
+    "request plant/1/command --message status --reply plant/1/reply",
+    "pending list config-42",
+    "pending count --filter all/config",
+    "pending withdraw config-42",
     "subscribe 'plant/#'",
+    "subscribe -t plant/+/state -t 'alarms/#'",
     "subscribe plant/+/telemetry --tenant acme --count 1 --seconds 60 --raw",
     "contexts list",
     "contexts show",
@@ -143,6 +149,7 @@ constexpr std::string_view kExamples[] = {
     "rules try --require 'payload_size<100' --live plant/+/telemetry",
     "diff -f plant.yaml",
     "apply -f plant.yaml",
+    "apply -f rules/ -f queues.yaml",
     "apply -f plant.yaml --owner git --prune",
     "definitions list",
     "definitions show queues jobs",
@@ -166,7 +173,8 @@ struct Task {
   const char* commands;
 };
 constexpr Task kTasks[] = {
-    {"Commands to send and read messages", "publish subscribe retained queue withdraw"},
+    {"Commands to send and read messages",
+     "publish request subscribe retained pending queue withdraw"},
     {"Commands to find out what a device does", "clients subscriptions events explain trace"},
     {"Commands to control access", "users roles tenants bans auth passwd"},
     {"Commands to process and forward data", "apply diff definitions rules connectors queues"},

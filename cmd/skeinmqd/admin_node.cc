@@ -154,7 +154,7 @@ void AdminNode::Tick() {
   if (!now.ok()) return;
   const shard::Broker& broker = **now;
   if (const TimeMs begin = broker.Now(); begin >= next_census_) {
-    if (const auto census = broker.TakeCensus(kTickMs)) queued_ = census->queued_messages;
+    if (const auto census = broker.TakeCensus(kTickMs)) queued_ = census->backlog();
     // Counting many sessions takes long: at most a hundredth of the time goes into it.
     next_census_ = begin + 100 * (broker.Now() - begin);
   }
@@ -176,7 +176,7 @@ absl::StatusOr<ops::NodeOverview> AdminNode::Overview(bool with_history) {
   if (with_history) overview.history = history_.All();
   const ShardStats totals = broker.Totals();
   static_cast<ops::NodeFigures&>(overview) = history_.FiguresOf(Measure(broker, totals));
-  overview.queued_messages = census->queued_messages;
+  overview.queued_messages = census->backlog();
   overview.routes = census->filters;
   overview.dropping_clients.emplace();
   for (const shard::inspect::DroppingClient& client : census->dropping)

@@ -17,6 +17,7 @@ shard::ListenerInfo InfoOf(const config::Listener& listener) {
   info.allow_anonymous = listener.allow_anonymous;
   info.max_connections = listener.max_connections;
   info.tenant = listener.tenant;
+  info.http = listener.http();
   info.mounts_response_topic = listener.mount_response_topic;
   info.max_handshakes = listener.max_handshakes;
   info.tcp_keep_alive = listener.tcp_keep_alive;

@@ -26,11 +26,14 @@ empty_demo_folder() {
 
 start_demo_nodes() {
   local config=(--config "$root/deploy/demo/broker.yaml") query='?name=devices&authentication=fleet&allow_anonymous=true' pid
+  # For the dashboard's "Try topics". The system picks the port, and no other web page may connect.
+  local browser=(--listen "ws://127.0.0.1:0${query/devices/browser}&origins=http://$(admin_of "$first_port")")
   if $cluster; then
-    start_cluster "$query" "${config[@]}"
+    start_cluster "$query" "${config[@]}" "${browser[@]}"
   else
     stop_at_exit
-    "$skeinmqd" "${config[@]}" --data-dir "$data/node" --listen "$listen$query" --admin-listen "$(admin_of "$first_port")" &
+    "$skeinmqd" "${config[@]}" --data-dir "$data/node" --listen "$listen$query" "${browser[@]}" \
+      --admin-listen "$(admin_of "$first_port")" &
     pids+=($!)
   fi
   # A cluster can settle before its last node has joined, so each node is asked.

@@ -57,7 +57,7 @@ listeners:
   # -- MQTT without encryption, inside the Kubernetes cluster. Each listener takes the same fields as this one.
   mqtt:
     enabled: true
-    # tcp, tls, ws or wss. tls and wss need clientTls.
+    # tcp, tls, ws, wss, http or https. tls, wss and https need clientTls.
     scheme: tcp
     port: 1883
     # Authenticators by name; default: `users` and those of auth.authenticators. []: none, see allow_anonymous.
@@ -72,9 +72,9 @@ listeners:
       # port: 1883
       # nodePort, annotations, labels, loadBalancerClass, loadBalancerIP, loadBalancerSourceRanges, externalTrafficPolicy, sessionAffinity
       annotations: {}
-    # For tls and wss, in place of the same fields of clientTls:
+    # For tls, wss and https, in place of the same fields of clientTls:
     # tls: {existingSecret: "", clientCa: {}, crl: {}}
-    # For ws, as admin.ingress and admin.httpRoute:
+    # For ws and http, as admin.ingress and admin.httpRoute:
     # ingress: {}
     # httpRoute: {}
   # -- MQTT over TLS.
@@ -83,12 +83,16 @@ listeners:
   ws: {enabled: false, scheme: ws, port: 8083}
   # -- MQTT over WebSocket and TLS.
   wss: {enabled: false, scheme: wss, port: 8084}
+  # -- Applications publish and ask devices by HTTP, as MQTT users (docs/reference/http.md).
+  http: {enabled: false, scheme: http, port: 8080}
+  # -- The same over TLS.
+  https: {enabled: false, scheme: https, port: 8443}
 # -- Services with several listeners, as `{public: {type: LoadBalancer, listeners: [mqtts, wss]}}`; other fields as in a listener's `service`.
 services: {}
 # -- Addresses and ranges of the ingress controller or gateway: their X-Forwarded-For names the client of a ws listener or of the dashboard.
 trustedProxies: []
 
-# The certificate of tls and wss listeners.
+# The certificate of tls, wss and https listeners.
 clientTls:
   # -- A Secret of type kubernetes.io/tls. A renewed certificate is taken over without a restart.
   existingSecret: ""

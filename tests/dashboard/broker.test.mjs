@@ -247,10 +247,10 @@ test("a role and a user are added; the device logs in, is given a new password, 
   const visit = await signedIn("#/roles");
   const { page } = visit;
   visit.expect(/40[049]/);
-  await visit.submit("Add a role", { "Role name": "sensor", Rules: "rules:\n  - {allow: fly, topics: [a]}" }, "Save");
+  await visit.submit("Add a role", { "Role name": "sensor" }, "Use YAML");
+  await visit.complete({ Rules: "rules:\n  - {allow: fly, topics: [a]}" }, "Save");
   await page.getByRole("dialog").getByRole("alert").getByText(/rules:2:13: key .allow./i).waitFor();
-  await page.getByRole("dialog").getByLabel("Rules").fill('rules:\n  - {allow: publish, topics: ["devices/%u/#"]}');
-  await page.getByRole("button", { name: "Save" }).click();
+  await visit.complete({ Rules: 'rules:\n  - {allow: publish, topics: ["devices/%u/#"]}' }, "Save");
   await visit.text("The role sensor is saved.");
   // What is shown can be saved again.
   const before = (await (await broker.ask("roles/sensor")).json()).rules;
@@ -343,6 +343,7 @@ test("before a role loses rights, the form names them and the number of users", 
   const role = visit.page.getByRole("region", { name: "Role drill" });
   const save = async (rules) => {
     await role.getByRole("button", { name: "Edit" }).click();
+    await role.getByRole("button", { name: "Use YAML" }).click();
     await role.getByLabel("Rules").fill(JSON.stringify(rules));
     await role.getByRole("button", { name: "Save" }).click();
   };

@@ -120,6 +120,11 @@ export class Visit {
   // Presses a button, and the one of the dialog that it opens. fields: values by label, entered before that.
   async submit(button, fields = {}, action = button) {
     await this.page.getByRole("button", { name: button, exact: true }).click();
+    await this.complete(fields, action);
+  }
+
+  // The same for a dialog that is open.
+  async complete(fields, action) {
     const dialog = this.page.getByRole("dialog");
     for (const [label, value] of Object.entries(fields)) await dialog.getByLabel(label).fill(value);
     await dialog.getByRole("button", { name: action, exact: true }).click();

@@ -56,7 +56,7 @@ test("a live message becomes an alarm that fires on every node, and its threshol
     await report(1, 85);
     return visit.page.getByRole("link", { name: "alarms/sensor-1" }).isVisible();
   }, "the trial has a row");
-  await visit.submit("Save", { Name: "hot", "Messages on": "fleet/+/telemetry" });
+  await visit.submit("Save", { Name: "hot" });
   await visit.text("Saved hot.");
   await Promise.all([0, 1, 2].map((node) => report(node, 86)));
   await until(() => alarms.length === 3, "three alarms");

@@ -14,6 +14,7 @@ const SCREENS = [
   ["#/trace", "Trace", "devices/#"], ["#/trace/t1", "Trace of topic", "HTTP 422"],
   ["#/users", "Users", "sensor"], [`#/users/${UUID}`, UUID, "sha512"], ["#/roles", "Roles", "spare"],
   ["#/topics", "Try topics", "Connect"], ["#/explain?topic=plant/1&client=guest", "Explain a topic", "may not publish"],
+  ["#/rules", "Rules", "There are no checks"], ["#/pending", "Pending messages", "Enter the id"],
   ["#/partitions", "Partitions", "mq-2"], ["#/config", "Configuration", "storage.durability"],
 ];
 // What the width decides; the rest is the same.
@@ -82,7 +83,7 @@ test("a role is shown only the buttons and screens that it may use", async () =>
   mock.failConnector();
   const screens = [
     // Address, what shows that it is loaded, and the buttons of read, and those that operate and admin have in addition.
-    ["#/clients/sensor-0001", "Session ends", [], ["Trace", "Ban", "Disconnect"], ["Delete session"]],
+    ["#/clients/sensor-0001", "Session ends", [], ["Send a command", "Trace", "Ban", "Disconnect"], ["Delete session"]],
     ["#/connectors/crm", "Runs on", [], ["Pause", "Skip failing messages", "Replay 3 dead letters"], ["Drop 3 dead letters"]],
     ["#/bans", "192.0.2.0/24", [], ["Add a ban", "Lift"], []],
     ["#/live", "firmware", ["Show"], ["Pause", "Publish"], []],

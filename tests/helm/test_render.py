@@ -248,6 +248,13 @@ def test_openshift_chooses_the_ids(how):
     assert len(contexts) == 5 and all(each["runAsNonRoot"] and not {"runAsUser", "runAsGroup", "fsGroup"} & set(each) for each in contexts)
 
 
+def test_applications_reach_the_http_listener_on_every_path():
+    documents = render("--set", "listeners.http.enabled=true,listeners.http.ingress.host=api.example")
+    (port,) = documents["Service", "mq-skeinmq-http"]["spec"]["ports"]
+    assert (port["port"], port["appProtocol"]) == (8080, "http")
+    assert documents["Ingress", "mq-skeinmq-http"]["spec"]["rules"][0]["http"]["paths"][0]["path"] == "/"
+
+
 def test_routes_lead_to_services_and_those_to_ports():
     documents = render(*SECOND_DAY)
 

@@ -478,6 +478,11 @@ def test_a_declared_queue(cluster, node):
     fill_list_and_empty(cluster, node)
 
 
+def test_a_publish_that_waits_for_nobody(node):
+    assert [api(node, "/api/v1/pending", method, id="none")["waiting"] for method in ("GET", "DELETE")] == [0, 0]
+    assert all(row["outcomes"] == {} for row in api(node, "/api/v1/receipt-counts", id="none", topic="a")["nodes"])
+
+
 def test_all_that_is_documented_was_asked():
     """The unit tests check that all the server knows is documented."""
     documented = {(method.upper(), path) for path, item in DOCUMENT["paths"].items() for method in item}

@@ -49,6 +49,7 @@ struct ConnectRequest {
   // Proven by the TLS handshake; empty: none.
   std::string_view psk_identity = {};
   Waiter waiter = {};
+  bool http = false;  // a caller of an http:// listener, which cannot name a client id
 };
 
 // known: the client has proved itself before.

@@ -148,7 +148,8 @@ class Walk : public std::enable_shared_from_this<Walk> {
       if (const char* why = options_->bans->Find(id, user, request_.get().address))
         return Decision::Deny(ReasonCode::kBanned, why);
     }
-    if (options_->require_client_id && request_.get().client_id.empty() && !request_.get().again) {
+    if (options_->require_client_id && request_.get().client_id.empty() && !request_.get().again &&
+        !request_.get().http) {
       return Decision::Deny(ReasonCode::kClientIdentifierNotValid,
                             "the client id is empty (security.require_client_id)");
     }

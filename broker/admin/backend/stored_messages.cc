@@ -136,6 +136,20 @@ absl::Status AdminStoredMessages::Withdraw(const std::string& client_id,
   return NoShardHasSession(client_id);
 }
 
+absl::StatusOr<inspect::PendingReport> AdminStoredMessages::ScanPending(
+    size_t shard, const inspect::PendingQuery& query) {
+  ASSIGN_OR_RETURN(const auto broker, node_.serving());
+  if (shard >= broker->shards()) return absl::NotFoundError("there is no such shard");
+  const auto report = std::make_shared<inspect::PendingReport>();
+  const auto question = std::make_shared<inspect::Question>(
+      [query, report](shard::Core* core) { return core->pending_scans().Step(query, report); });
+  if (!broker->Ask(static_cast<ShardId>(shard), question))
+    return absl::UnavailableError("too many questions wait already; try again");
+  if (!question->Await(query.patience_ms + 2 * kShardsMs))
+    return absl::UnavailableError("the node or its disk is too busy to answer; try again");
+  return *report;
+}
+
 absl::Status AdminStoredMessages::RemoveRetained(const std::vector<std::string>& topics) {
   return AdminMessages(&node_).Remove(topics);
 }

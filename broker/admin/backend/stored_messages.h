@@ -25,6 +25,8 @@ class AdminStoredMessages final : public StoredMessages {
                                              const std::string& after_topic, size_t most) override;
   absl::Status Withdraw(const std::string& client_id, const std::string& message_id,
                         bool force) override;
+  absl::StatusOr<shard::inspect::PendingReport> ScanPending(
+      size_t shard, const shard::inspect::PendingQuery& query) override;
   absl::Status RemoveRetained(const std::vector<std::string>& topics) override;
 
  private:

@@ -96,9 +96,10 @@ absl::StatusOr<trace::TopicChanges> AdminTraces::WatchTopics(const std::string& 
 }
 
 absl::StatusOr<trace::FeedPage> AdminTraces::ReadFeed(const std::string& filter,
-                                                      std::optional<uint64_t> after) {
+                                                      std::optional<uint64_t> after,
+                                                      const trace::FeedMarks& marks) {
   ASSIGN_OR_RETURN(shard::Broker* const broker, node_.broker());
-  const trace::MessageFeeds::Lease lease = feeds_.Renew(filter, broker->Now());
+  const trace::MessageFeeds::Lease lease = feeds_.Renew(filter, broker->Now(), marks);
   if (lease.feed == nullptr) {
     return absl::ResourceExhaustedError(absl::StrCat(
         trace::MessageFeeds::kMaxFeeds, " other filters are being followed; one gives way ",

@@ -35,8 +35,8 @@ class AdminTraces final : public Traces {
   std::string NewTraceId() override;
   absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string& filter,
                                                   uint64_t after) override;
-  absl::StatusOr<trace::FeedPage> ReadFeed(const std::string& filter,
-                                           std::optional<uint64_t> after) override;
+  absl::StatusOr<trace::FeedPage> ReadFeed(const std::string& filter, std::optional<uint64_t> after,
+                                           const trace::FeedMarks& marks) override;
 
  private:
   // Tells the shards if a lease has changed, or if the last attempt has failed.

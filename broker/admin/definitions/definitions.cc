@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
@@ -199,18 +200,37 @@ DefinitionResult ShowChanges(UserApi& api, const definitions::Wish& wish, ops::T
   return ops::DefinitionChanges{ChangesOfSteps(*steps), warnings};
 }
 
-DefinitionResult ChangeDefinitions(UserApi& api, const Call<ops::ChangeDefinitions>& call) {
+absl::StatusOr<definitions::Document> ReadAllDocuments(const ApiOptions& api,
+                                                       const ops::DefinitionDocument& body) {
   constexpr size_t kLongestSource = 200;
+  std::vector<ops::FurtherDocument> texts = body.further;
+  texts.insert(texts.begin(),
+               {body.document, ops::FromJson<std::string>(body.source.json()).value_or("")});
+  definitions::Document all;
+  std::map<std::string, std::string> source_of;
+  for (const ops::FurtherDocument& text : texts) {
+    const std::string source =
+        text.source.empty() ? "document" : text.source.substr(0, kLongestSource);
+    ASSIGN_OR_RETURN(definitions::Document one,
+                     definitions::ReadDocument(source, text.document, *api.definitions->files()));
+    for (Entry& entry : one.entries) {
+      if (const auto [first, is_new] = source_of.emplace(entry.key(), source); !is_new)
+        return absl::InvalidArgumentError(
+            absl::StrCat(source, ": ", entry.key(), " is in ", first->second, ", too"));
+      all.entries.push_back(std::move(entry));
+    }
+    all.warnings.insert(all.warnings.end(), one.warnings.begin(), one.warnings.end());
+  }
+  return all;
+}
+
+DefinitionResult ChangeDefinitions(UserApi& api, const Call<ops::ChangeDefinitions>& call) {
   RETURN_IF_ERROR(CheckHasDefinitions(api));
   ASSIGN_OR_RETURN(definitions::Wish wish, WishOf({call.parameters.owner, call.parameters.force}));
   wish.prune = call.parameters.prune;
   if (wish.prune && wish.owner.empty())
     return Fail(400, "prune: it needs an owner, whose entries it deletes");
-  const std::string source = ops::FromJson<std::string>(call.body.source.json()).value_or("");
-  ASSIGN_OR_RETURN(
-      definitions::Document document,
-      definitions::ReadDocument(source.empty() ? "document" : source.substr(0, kLongestSource),
-                                call.body.document, *api.definitions->files()));
+  ASSIGN_OR_RETURN(definitions::Document document, ReadAllDocuments(api, call.body));
   wish.wanted = std::move(document.entries);
   if (call.parameters.dry_run) return ShowChanges(api, wish, std::move(document.warnings));
   return CommitSteps(

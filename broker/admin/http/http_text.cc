@@ -6,7 +6,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
-#include "broker/admin/router.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/typed_text.h"
 #include "broker/net/http_head.h"
@@ -14,6 +13,7 @@
 namespace skein::admin {
 namespace {
 
+using net::DecodePercent;
 using net::EqualsIgnoringCase;
 
 // RFC 9110 15: what is answered here.

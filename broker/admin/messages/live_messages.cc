@@ -40,6 +40,7 @@ ops::Nullable<ops::MessageProperties> WatchedPropertiesOf(const trace::WatchedMe
 ops::WatchedMessage WatchedMessageOf(const trace::WatchedMessage& message) {
   return {.time = ops::TimeOrNull(message.time),
           .client_id = ops::OrNull(message.client_id),
+          .username = ops::OrNull(message.user_name),
           .properties = WatchedPropertiesOf(message),
           .qos = static_cast<uint8_t>(message.qos),
           .retain = message.retain,
@@ -102,7 +103,7 @@ Result<ops::FollowMessages::Part> FollowOwnMessages(const ApiOptions& api,
   ASSIGN_OR_RETURN(const auto after, AfterOf(call.parameters.after));
   const std::string& node = api.node_name();
   const absl::StatusOr<trace::FeedPage> page = api.traces->ReadFeed(
-      filter, after.contains(node) ? std::optional(after.at(node)) : std::nullopt);
+      filter, after.contains(node) ? std::optional(after.at(node)) : std::nullopt, {});
   if (!page.ok()) return RefuseWatch(page.status());
   ops::FollowMessages::Part part{{}, page->last, page->lost, page->interrupted};
   for (const trace::FedMessage& message : page->messages)

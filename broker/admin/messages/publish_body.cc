@@ -96,7 +96,10 @@ absl::StatusOr<PublishBody> ReadPublish(const ops::Publish& body, bool any_topic
                       .retain = body.retain,
                       .expiry_seconds = body.expiry_seconds.value_or(mqtt::Message::kNoExpiry)};
   ASSIGN_OR_RETURN(publish.payload, PayloadOfPublish(body));
+  if (body.id && (body.id->empty() || !IsMqttString(*body.id) || body.correlation_data_base64))
+    return WrongField("id", "a text that is not empty, and not with correlation_data_base64");
   ASSIGN_OR_RETURN(publish.properties, WirePropertiesOf(body, publish.payload));
+  AppendUnlessEmpty(mqtt::PropertyId::kCorrelationData, body.id.value_or(""), &publish.properties);
   return publish;
 }
 

@@ -130,6 +130,12 @@ struct DefinitionOwner {
   SKEIN_FIELD(bool, force, kAboutForce);
 };
 
+struct FurtherDocument {
+  SKEIN_STRICT_REQUEST(FurtherDocument);
+  SKEIN_FIELD(std::string, document, "", {.required = true});
+  SKEIN_FIELD(std::string, source);
+};
+
 struct DefinitionDocument {
   SKEIN_STRICT_REQUEST(DefinitionDocument);
   SKEIN_FIELD(std::string, document,
@@ -140,6 +146,8 @@ struct DefinitionDocument {
   // A value that is no text is ignored.
   SKEIN_FIELD(Any, source, "Names the document in errors.",
               {.documented_as = &TypeOf<std::string>});
+  SKEIN_FIELD(std::vector<FurtherDocument>, further,
+              "More documents of the same change. A name may stand in only one.");
 };
 
 struct ChangeDefinitions : Operation {

@@ -39,6 +39,9 @@ struct Publish : MessageProperties {
   SKEIN_FIELD_OR(uint32_t, qos, 1, "",
                  {.most = 2, .problem = "qos: 0, 1 or 2", .schema = kZeroToTwoSchema});
   SKEIN_FIELD(bool, retain, "", {.problem = "retain: true or false"});
+  SKEIN_FIELD(std::optional<std::string>, id,
+              "Names the publish for /api/v1/pending. It becomes the Correlation Data.",
+              {.problem = "id: a text"});
   SKEIN_INHERIT(MessageProperties);
 };
 
@@ -63,6 +66,8 @@ struct WatchedMessage {
   SKEIN_FIELD(Nullable<Time>, time);
   SKEIN_FIELD(std::optional<Nullable<std::string>>, client_id,
               "Of the publisher; null: it is not known.");
+  SKEIN_FIELD(std::optional<Nullable<std::string>>, username,
+              "Of the publisher; null: it is anonymous, or not known.");
   SKEIN_FIELD(std::optional<Nullable<MessageProperties>>, properties,
               "null: they are larger than 1024 bytes in a watch of topics, or else than 64 KiB.");
   SKEIN_FIELD(uint8_t, qos, "", {.schema = kZeroToTwoSchema});

@@ -95,7 +95,7 @@ struct NodeFigures {
   SKEIN_FIELD(uint64_t, sessions);
   SKEIN_FIELD(uint64_t, subscriptions);
   SKEIN_FIELD(uint64_t, retained_messages);
-  SKEIN_FIELD(uint64_t, queued_messages);
+  SKEIN_FIELD(uint64_t, queued_messages, "Without dead letters.");
   SKEIN_FIELD(uint64_t, messages_in_total,
               "PUBLISH from clients since the node started; the other totals likewise.");
   SKEIN_FIELD(uint64_t, messages_out_total, "To clients, and to the targets of connectors.");

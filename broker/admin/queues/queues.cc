@@ -186,6 +186,7 @@ void AddQueueRoutes(const ApiOptions& api, Router* router) {
   AddSessionQueueRoutes(api, router);
   AddDeadLetterRoutes(api, router);
   AddRetainedRoutes(api, router);
+  AddPendingRoutes(api, router);
 }
 
 }  // namespace skein::admin

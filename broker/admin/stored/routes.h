@@ -10,6 +10,7 @@ namespace skein::admin {
 
 void AddSessionQueueRoutes(const ApiOptions& api, Router* router);
 void AddDeadLetterRoutes(const ApiOptions& api, Router* router);
+void AddPendingRoutes(const ApiOptions& api, Router* router);
 void AddRetainedRoutes(const ApiOptions& api, Router* router);
 
 // Answers an operator's `asked` as the withdrawal of that message, on whichever node has it.

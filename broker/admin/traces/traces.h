@@ -42,7 +42,8 @@ class Traces {
                                                           uint64_t after) = 0;
   // The same for each message, see trace::MessageFeeds.
   virtual absl::StatusOr<trace::FeedPage> ReadFeed(const std::string& filter,
-                                                   std::optional<uint64_t> after) = 0;
+                                                   std::optional<uint64_t> after,
+                                                   const trace::FeedMarks& marks) = 0;
 };
 
 }  // namespace skein::admin

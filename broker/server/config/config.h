@@ -50,7 +50,7 @@ struct Address {
   bool operator==(const Address&) const = default;
 };
 
-enum class Scheme : uint8_t { kTcp, kTls, kWs, kWss };
+enum class Scheme : uint8_t { kTcp, kTls, kWs, kWss, kHttp, kHttps };
 enum class ClientCertificates : uint8_t { kNone, kOptional, kRequired };
 
 struct Listener {
@@ -108,7 +108,10 @@ struct Listener {
   std::vector<std::string> forwarded_from;
   uint32_t max_message_bytes = 256u << 20;
 
-  bool tls() const { return scheme == Scheme::kTls || scheme == Scheme::kWss; }
+  bool tls() const {
+    return scheme == Scheme::kTls || scheme == Scheme::kWss || scheme == Scheme::kHttps;
+  }
+  bool http() const { return scheme == Scheme::kHttp || scheme == Scheme::kHttps; }
   bool websocket() const { return scheme == Scheme::kWs || scheme == Scheme::kWss; }
   bool operator==(const Listener&) const = default;
 };

@@ -30,7 +30,8 @@ constexpr std::string_view kRoles =
     "\"CN=a,OU=b\"=read has a name with a comma";
 constexpr std::string_view kStrategies =
     "NAME=STRATEGY,NAME=STRATEGY,..., each name once, or empty";
-constexpr std::string_view kUrls = "listeners as tcp://HOST:PORT, tls://, ws:// or wss://";
+constexpr std::string_view kUrls =
+    "listeners as tcp://HOST:PORT, tls://, ws://, wss://, http:// or https://";
 constexpr std::string_view kMaps = "a list of maps, in a file";
 constexpr std::string_view kEndpoints =
     "http://HOST:PORT or https://HOST:PORT, separated by commas, all with the same scheme";

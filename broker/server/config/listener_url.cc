@@ -19,13 +19,13 @@ struct SchemeRow {
   Scheme scheme;
   uint16_t port;  // when the URL has none
 };
-constexpr SchemeRow kSchemes[] = {{"tcp://", Scheme::kTcp, 1883},
-                                  {"tls://", Scheme::kTls, 8883},
-                                  {"ws://", Scheme::kWs, 8083},
-                                  {"wss://", Scheme::kWss, 8084}};
+constexpr SchemeRow kSchemes[] = {
+    {"tcp://", Scheme::kTcp, 1883},   {"tls://", Scheme::kTls, 8883},
+    {"ws://", Scheme::kWs, 8083},     {"wss://", Scheme::kWss, 8084},
+    {"http://", Scheme::kHttp, 8080}, {"https://", Scheme::kHttps, 8443}};
 constexpr Range kConnections{1, UINT32_MAX};
 constexpr std::string_view kUrlForm =
-    "tcp://HOST:PORT, tls://, ws:// or wss://, for example tcp://127.0.0.1:1883";
+    "tcp://HOST:PORT, tls://, ws://, wss://, http:// or https://, for example tcp://127.0.0.1:1883";
 constexpr std::string_view kName = "1..64 characters";
 constexpr std::string_view kTlsVersions[] = {"1.2", "1.3"};
 constexpr std::string_view kClientCertificates[] = {"none", "optional", "required"};
@@ -104,7 +104,8 @@ constexpr Field RecordBytesField() {
 constexpr Field kListenerFields[] = {
     {.name = "url",
      .help = "Where to listen. IPv6 in brackets (`tcp://[::1]:1883`); port 0 lets the system pick; "
-             "without a port it is 1883 for tcp, 8883 for tls, 8083 for ws, 8084 for wss.",
+             "without a port it is 1883 for tcp, 8883 for tls, 8083 for ws, 8084 for wss, 8080 for "
+             "http, 8443 for https.",
      .allowed = kUrlForm,
      .usual = "required",
      .set = [](const Field&, std::string_view text,
@@ -176,7 +177,7 @@ constexpr Field kListenerFields[] = {
     Text<&Listener::cert_files>(
         "cert_file", kFile,
         "PEM: the certificate and those that lead to its authority. "
-        "Several files: chosen by SNI and key type, the first is the default.")
+        "Several files: chosen by SNI and key type, the first is the default. https needs it, too.")
         .Usually("required for tls and wss")
         .Reloads(),
     Text<&Listener::key_files>("key_file", kFile, "PEM: the private key; as many as cert_file.")
@@ -219,10 +220,11 @@ constexpr Field kListenerFields[] = {
         .Reloads(),
     Text<&Listener::origins>(
         "origins", "origins, https://app.example, or *",
-        "Web pages that may connect. Clients that are no browsers send no origin and may.")
+        "Web pages that may connect. Clients that are no browsers send no origin and may. "
+        "On http and https, `*` allows no page.")
         .Reloads(),
     Text<&Listener::forwarded_from>("forwarded_from", "addresses and ranges, 192.0.2.0/24",
-                                    "WebSocket: HTTP proxies whose X-Forwarded-For names the "
+                                    "WebSocket and HTTP: proxies whose X-Forwarded-For names the "
                                     "client, for bans, rates and rules.",
                                     AreRanges)
         .Reloads(),

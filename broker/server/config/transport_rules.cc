@@ -15,9 +15,10 @@ void CheckTransport(const Listener& listener, Problems* problems) {
                         !listener.ciphers.empty() || !listener.ciphersuites.empty() ||
                         listener.tls_record_bytes != 0;
   if (!listener.tls() && (files || settings))
-    refuse("certificates and TLS settings are for tls:// and wss:// only");
-  if (!listener.websocket() && listener.origins != Listener().origins)
-    problems->warnings.push_back(at + "origins has no effect: it is for ws:// and wss://");
+    refuse("certificates and TLS settings are for tls://, wss:// and https:// only");
+  if (!listener.websocket() && !listener.http() && listener.origins != Listener().origins)
+    problems->warnings.push_back(
+        at + "origins has no effect: it is for ws://, wss://, http:// and https://");
   if (!psk && !listener.psk_hint.empty()) refuse("psk_hint needs psk_file");
   if (!listener.tls()) return;
   if (listener.cert_files.empty() &&

@@ -18,7 +18,7 @@ net::TlsOptions TlsOptionsOf(const config::Listener& listener, PresharedKeysPtr 
   options.ciphers = listener.ciphers;
   options.ciphersuites = listener.ciphersuites;
   options.resumption = listener.session_resumption;
-  options.alpn = listener.websocket() ? "http/1.1" : "mqtt";
+  options.alpn = listener.websocket() || listener.http() ? "http/1.1" : "mqtt";
   options.preshared_keys = std::move(keys);
   options.psk_hint = listener.psk_hint;
   options.record_bytes = listener.tls_record_bytes;

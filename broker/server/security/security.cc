@@ -77,12 +77,17 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
   }
   door.rates = previous == nullptr ? std::make_shared<auth::ConnectionRates>() : previous->rates;
   door.rate_options = {listener.connection_rate, listener.connection_rate_per_source};
+  if (listener.websocket() || listener.http())
+    door.forwarded_from = *ParseRanges(listener.forwarded_from);
+  if (listener.http())
+    door.http = std::make_shared<const http::ListenerOptions>(
+        http::ListenerOptions{listener.origins, door.forwarded_from});
   if (listener.websocket()) {
     net::WebSocketOptions options;
     options.max_message_bytes = listener.max_message_bytes;
     options.paths = listener.paths;
     options.origins = listener.origins;
-    options.forwarded_from = *ParseRanges(listener.forwarded_from);
+    options.forwarded_from = door.forwarded_from;
     door.websocket = std::make_shared<const net::WebSocketOptions>(std::move(options));
   }
   if (listener.tls()) {
@@ -420,8 +425,8 @@ std::shared_ptr<const Security::Door> Security::DoorOf(size_t listener) const {
 shard::clients::MakeTransport Security::TransportOf(size_t listener) {
   const std::shared_ptr<const Door> now = DoorOf(listener);
   // Which layers there are does not change while the node runs.
-  if (now == nullptr ||
-      (now->tls == nullptr && now->websocket == nullptr && now->proxy_from.empty()))
+  if (now == nullptr || (now->tls == nullptr && now->websocket == nullptr && now->http == nullptr &&
+                         now->proxy_from.empty()))
     return {};
   return [this, listener](int fd) {
     const std::shared_ptr<const Door> door = DoorOf(listener);
@@ -431,6 +436,8 @@ shard::clients::MakeTransport Security::TransportOf(size_t listener) {
       transport = net::MakeTlsTransport(door->tls, std::move(transport), fd);
     if (door->websocket != nullptr)
       transport = net::MakeWebSocketTransport(door->websocket, std::move(transport), fd);
+    if (door->http != nullptr)
+      transport = http::MakeHttpTransport(door->http, std::move(transport), fd);
     return transport;
   };
 }

@@ -34,6 +34,7 @@
 #include "broker/net/websocket.h"
 #include "broker/server/config/config.h"
 #include "broker/server/config/node_rules.h"
+#include "broker/server/http_listener/http_transport.h"
 #include "broker/server/logins/external_logins.h"
 #include "broker/server/security/expiries.h"
 #include "broker/shard/clients/listeners.h"
@@ -96,14 +97,12 @@ class Security final : public shard::clients::ConnectionFilter {
     std::shared_ptr<const net::TlsContext> tls;              // null: no TLS
     PresharedKeysPtr preshared_keys;                         // null: none
     std::shared_ptr<const net::WebSocketOptions> websocket;  // null: no WebSocket
+    std::shared_ptr<const http::ListenerOptions> http;       // null: no HTTP
+    std::vector<AddressRange> forwarded_from;                // of either
     std::vector<AddressRange> proxy_from;                    // empty: no PROXY header
     // The client's address is not the socket's, and shows later.
-    bool IsForwarder(const IpBytes& peer) const {
-      return websocket != nullptr && AnyContains(websocket->forwarded_from, peer);
-    }
-    bool proxied() const {
-      return !proxy_from.empty() || (websocket != nullptr && !websocket->forwarded_from.empty());
-    }
+    bool IsForwarder(const IpBytes& peer) const { return AnyContains(forwarded_from, peer); }
+    bool proxied() const { return !proxy_from.empty() || !forwarded_from.empty(); }
     std::shared_ptr<auth::ConnectionRates> rates;  // kept over reloads
     auth::ConnectionRates::Options rate_options;
   };

@@ -6,6 +6,7 @@
 
 #include "broker/mqtt/codec.h"
 #include "broker/net/tcp_options.h"
+#include "broker/session/http_ids.h"
 #include "broker/shard/clients/resumption.h"
 #include "broker/shard/kernel/sockets.h"
 #include "broker/shard/topology/connected_users.h"
@@ -27,11 +28,15 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
   std::string& client_id = login.grant.client_id;
   const std::string& tenant = login.grant.tenant;
   if (client_id.empty())
-    client_id = connect.client_id.empty() ? NewClientId(tenant)
+    client_id = connect.client_id.empty() ? NewClientId(tenant, connection.http)
                                           : tenants::WholeClientId(tenant, connect.client_id);
   const PartitionId partition = PartitionOf(client_id, env_.options.partitions);
   if (!lifecycle_.Allows(connection, connect, terms, login.grant)) return;
   Arrival arrival{connection, connect, bytes, std::move(login), partition};
+  if (session::IsHttpId(arrival.login.grant.client_id) != connection.http)
+    return Refuse(arrival, ReasonCode::kClientIdentifierNotValid,
+                  connection.http ? "the credentials fix a client id, which HTTP cannot have"
+                                  : "client ids that begin with $http- are the broker's own");
   if (arrival.login.grant.asks_about_topics && env_.ClusterVersion() < kTopicQuestionsVersion)
     return Refuse(arrival, ReasonCode::kServerUnavailable,
                   "acl_url needs cluster version 4; run `skeinmqctl cluster finalize`");
@@ -101,11 +106,12 @@ bool Admission::CountToUser(const Arrival& arrival) {
 
 // 128 unpredictable bits, so that nobody can take over a client that was given its id. One that
 // this shard owns, if it owns any: then no other node has to be asked.
-std::string Admission::NewClientId(std::string_view tenant) {
+std::string Admission::NewClientId(std::string_view tenant, bool http) {
   const bool owns_any = cluster_.ServesAnyHere();
   for (;;) {
     char text[40];
-    std::snprintf(text, sizeof text, "auto-%016llx%016llx",
+    std::snprintf(text, sizeof text, "%s%016llx%016llx",
+                  http ? session::kHttpIdPrefix.data() : "auto-",
                   static_cast<unsigned long long>(env_.ports.random()),
                   static_cast<unsigned long long>(env_.ports.random()));
     std::string id = tenants::WholeClientId(tenant, text);

@@ -97,7 +97,7 @@ class Admission final : public Module,
   }
   // False: the connection is refused, because its user gives way at a bound of connections.
   bool CountToUser(const Arrival& arrival);
-  std::string NewClientId(std::string_view tenant);
+  std::string NewClientId(std::string_view tenant, bool http);
   void AllowSleep(const Connection& connection, uint16_t keep_alive);
   void Place(Arrival* arrival);
   // Returns true if the CONNECT now waits for answers about its own or its predecessor's topics.

@@ -30,8 +30,10 @@ void Backlogs::Recount(Connection& connection) {
   Forget(connection);
 }
 
-uint64_t BacklogOf(const SessionTable& sessions, const Connection& connection) {
+uint64_t BacklogOf(const SessionTable& sessions, const ConnectionTable& connections,
+                   const Connection& connection) {
   uint64_t bytes = connection.out.bytes() + connection.partial.capacity();
+  if (connection.http) bytes += connections.TransportOf(connection)->buffered_bytes();
   if (connection.auth != nullptr) bytes += connection.auth->packet.capacity();
   if (connection.aliases != nullptr) {
     for (const std::string& topic : connection.aliases->inbound)
@@ -48,7 +50,7 @@ uint64_t BacklogOf(const SessionTable& sessions, const Connection& connection) {
 void Backlogs::End(uint64_t least) {
   for (ConnectionSlot slot = 0; slot < connections_.slots(); ++slot) {
     Connection& connection = connections_[slot];
-    if (!connection.open() || BacklogOf(sessions_, connection) < least) continue;
+    if (!connection.open() || BacklogOf(sessions_, connections_, connection) < least) continue;
     if (connection.session != kNoSession &&
         !quota_.LosesBacklogs(sessions_[connection.session].holder()))
       continue;

@@ -15,7 +15,8 @@
 namespace skein::shard::clients {
 
 // Bytes in memory for the client, and of it.
-uint64_t BacklogOf(const SessionTable& sessions, const Connection& connection);
+uint64_t BacklogOf(const SessionTable& sessions, const ConnectionTable& connections,
+                   const Connection& connection);
 
 class Backlogs : private Uses<Env, ConnectionTable, SessionTable, TimerWheel, Quota> {
  public:

@@ -22,11 +22,11 @@ class ClientEvents : private Uses<Env, ConnectionTable, SessionTable> {
 
   // Both of a connection with a session.
   void Connected(const Connection& connection) {
-    if (env_.options.client_events) [[unlikely]]
+    if (env_.options.client_events && !connection.http) [[unlikely]]
       TellConnected(connection);
   }
   void Disconnected(const Connection& connection, EndReason why) {
-    if (env_.options.client_events) [[unlikely]]
+    if (env_.options.client_events && !connection.http) [[unlikely]]
       TellDisconnected(connection, why);
   }
 

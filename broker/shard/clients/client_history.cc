@@ -46,6 +46,7 @@ std::shared_ptr<const session::LastSeen> ClientHistory::Arrive(const Connection&
 }
 
 void ClientHistory::Depart(const Connection& connection, EndReason why, std::string_view detail) {
+  if (connection.http) return;
   session::Session& session = sessions_[connection.session];
   session::LastSeen seen = LastSeenOf(connection, session);
   seen.disconnected_at = env_.now;
@@ -55,13 +56,16 @@ void ClientHistory::Depart(const Connection& connection, EndReason why, std::str
   session.last_seen = session::PackedLastSeen(seen);
 }
 
+// Callers by HTTP come and go with their requests, and would push the devices out of the history.
 void ClientHistory::NoteConnected(const Connection& connection, const session::Session& session,
                                   std::string_view reason) {
+  if (connection.http) return;
   Add(EventKind::kConnected, connection, session.client_id(), session.user_name(), reason);
 }
 
 void ClientHistory::NoteLeft(const Connection& connection, const session::Session& session,
                              bool orderly, std::string_view reason) {
+  if (connection.http) return;
   const ClientEvent& event =
       Add(EventKind::kDisconnected, connection, session.client_id(), session.user_name(), reason);
   CountEnd(session, event, orderly);

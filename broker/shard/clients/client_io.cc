@@ -47,6 +47,7 @@ ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
 
 void ClientIo::Release(Connection& connection) {
   backlogs_.Forget(connection);
+  if (connection.http) deadlines_.Forget(connection);
   connection.out.Clear(connections_.chunks);
   wheel_.Cancel(&connection.timer);
   connections_.Free(connection);
@@ -58,6 +59,7 @@ Connection& ClientIo::Open(int fd, std::unique_ptr<net::Transport> transport, ui
   connection.fd = fd;
   connection.listener = listener;
   connection.internal = env_.options.listeners[listener].internal;
+  connection.http = fd >= 0 && env_.options.listeners[listener].http;
   connection.last_activity = env_.now;
   if (login != nullptr) {
     connection.resumes = login->resume_hops > 0;
@@ -231,7 +233,8 @@ void ClientIo::Read(Connection& connection) {
   if (transport == nullptr || connection.generation != generation) return;
   if (connection.state == Connection::State::kDead || connection.state == Connection::State::kMoved)
     return;
-  if (transport->wants_write() != connection.write_armed) connections_.MarkDirty(connection);
+  if (connection.http || transport->wants_write() != connection.write_armed)
+    connections_.MarkDirty(connection);
   if (transport->has_input() && !connection.read_again) ReadLater(connection);
 }
 
@@ -269,7 +272,8 @@ void ClientIo::OnReadFailed(Connection& connection, const net::IoResult& result)
   if (result.status == net::IoStatus::kError) LogTransportFailure(connection);
   const net::Transport* const transport = TransportOf(connection);
   const bool failed = transport != nullptr && !transport->failure().empty();
-  OnGone(connection, failed ? EndCause::kTransportError : EndCause::kLost);
+  if (failed) return OnGone(connection, EndCause::kTransportError);
+  OnGone(connection, connection.http ? EndCause::kDisconnect : EndCause::kLost);
 }
 
 // Counts and logs a client that broke the protocol of its transport.
@@ -309,6 +313,7 @@ bool ClientIo::Settle(Connection& connection) {
     lifecycle_.OnTransportClosed(connection);
     return false;
   }
+  if (connection.http && !AdvanceHttp(connection, transport)) return true;
   if (!connection.open()) {
     SettleLingering(connection, transport);
     return connection.may_linger || !connection.write_shut;
@@ -316,6 +321,23 @@ bool ClientIo::Settle(Connection& connection) {
   if (had_output) OnDrained(connection);
   UpdateInterest(connection, transport);
   return true;
+}
+
+[[gnu::noinline]] bool ClientIo::AdvanceHttp(Connection& connection, net::Transport* transport) {
+  using Next = net::Transport::Progress::Next;
+  if (!connection.open()) return true;
+  const net::Transport::Progress progress = transport->Advance(env_.now);
+  if (progress.next == Next::kGoOn) {
+    deadlines_.Set(connection, progress.deadline);
+    return true;
+  }
+  connection.session == kNoSession ? lifecycle_.Linger(connection)
+                                   : lifecycle_.OnDisconnect(connection, {});
+  if (progress.next == Next::kEnd) return true;
+  listeners_.users().Forget(connection.fd, connection.listener);
+  ConnectionTable::Departure again{connection.slot, {}, {}, nullptr};
+  Readmit(&again);
+  return false;
 }
 
 // A connection with output is dirty, so Settle() later writes what remains.

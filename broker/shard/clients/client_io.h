@@ -17,6 +17,7 @@
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/listeners.h"
 #include "broker/shard/clients/packet_reader.h"
+#include "broker/shard/clients/transport_deadlines.h"
 #include "broker/shard/kernel/sockets.h"
 #include "broker/shard/publish/deliverer.h"
 
@@ -52,6 +53,12 @@ class ClientIo
   // announces such input.
   void ReadAgain();
   bool has_unread() const { return !read_again_.empty(); }
+  // Has the connections settled whose transports' deadlines have come.
+  void RunDeadlines() {
+    while (deadlines_.next() <= env_.now)
+      connections_.MarkDirty(connections_[deadlines_.TakeNext()]);
+  }
+  TimeMs next_deadline() const { return deadlines_.next(); }
 
   // Writes the output, then shuts down or watches the socket as the connection's state requires.
   // Returns false if the caller must close the connection.
@@ -92,6 +99,8 @@ class ClientIo
   bool ReadOnce(Connection& connection, net::Transport* transport, size_t wanted, size_t* left);
   void ReadLater(Connection& connection);
   bool Write(Connection& connection, net::Transport* transport);
+  // Returns false if another client has taken the place of the connection.
+  bool AdvanceHttp(Connection& connection, net::Transport* transport);
   void EndHandshake(Connection& connection);
   void ForgetHandshake(const Connection& connection);
   void SettleLingering(Connection& connection, net::Transport* transport);
@@ -108,6 +117,7 @@ class ClientIo
   Listeners& listeners_;
   const std::unique_ptr<char[]> read_buffer_;
   std::vector<SlotAndGeneration> read_again_;
+  TransportDeadlines deadlines_;
   std::unordered_map<ConnectionSlot, OpenHandshakes::Entry> open_handshakes_;  // this shard's
 };
 

@@ -6,6 +6,7 @@
 // the shard. Limits: kRecheckSlice certificates a turn.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -61,11 +62,14 @@ class Clients final : public Module,
   // After a reload: closes the connections whose certificates are revoked, over the next turns.
   void RecheckCertificates() { recheck_next_ = 0; }
   // Returns true if certificates remain to be checked in the next turn.
-  bool OnTurn() override { return recheck_next_ != kAllChecked && RecheckSome(); }
+  bool OnTurn() override {
+    io_.RunDeadlines();
+    return recheck_next_ != kAllChecked && RecheckSome();
+  }
 
   // --- output
   bool OnDurable(session::Lsn /*durable*/) override { return relays_.RunRouter(); }
-  TimeMs NextWake() const override { return relays_.next_at(); }
+  TimeMs NextWake() const override { return std::min(relays_.next_at(), io_.next_deadline()); }
   void Move();
   // Writes or closes the connections of ConnectionTable::dirty. That may make some of them dirty
   // again.

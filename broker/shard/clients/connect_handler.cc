@@ -146,6 +146,7 @@ auth::ConnectRequest ConnectHandler::MakeRequest(const Connection& connection,
   request.listener = listener.name;
   request.listener_allows_anonymous = listener.allow_anonymous;
   request.version = connection.version;
+  request.http = connection.http;
   request.address = peer.address;
   request.certificate = peer.certificate;
   request.psk_identity = peer.psk_identity;

@@ -131,6 +131,9 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   // The connection has left its session. detail: of `why`, for operators.
   void Detach(Connection& connection, EndReason why, bool want_will, std::string_view detail = {});
 
+  // Closes a connection that has no session, once its output is written.
+  void Linger(Connection& connection);
+
  private:
   std::optional<mqtt::Error> WhyNotNow(const Connection& connection, const mqtt::Connect& connect,
                                        const auth::Grant& grant);
@@ -145,7 +148,6 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   void Attach(Connection& connection, session::Session* session, const mqtt::Connect& connect,
               const session::ConnectGrant& terms, const auth::Grant& grant, Gate* gate);
   session::Session* Resume(const std::string& client_id, bool clean_start, Gate* gate);
-  void Linger(Connection& connection);
   void NoteBegin(const Connection& connection);
 
   Access& access_;

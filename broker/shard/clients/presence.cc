@@ -7,6 +7,7 @@
 #include "broker/base/time_text.h"
 #include "broker/routing/topic.h"
 #include "broker/session/connector_ids.h"
+#include "broker/session/http_ids.h"
 #include "broker/shard/clients/client_events.h"
 
 namespace skein::shard::clients {
@@ -42,7 +43,9 @@ Presence::Online* Presence::Find(PartitionId partition, const std::string& clien
 
 void Presence::Connected(const Who& who, std::string_view user_name, const ClientOrigin& origin,
                          bool session_present) {
-  if (!Reports(who.partition) || session::IsConnectorId(who.client_id)) return;
+  if (!Reports(who.partition) || session::IsConnectorId(who.client_id) ||
+      session::IsHttpId(who.client_id))
+    return;
   Online* const before = Find(who.partition, who.client_id);
   if (before != nullptr && who.claim != 0 && before->claim == who.claim) {
     before->doubtful = before->taken = false;

@@ -51,7 +51,8 @@ void PublishHandler::Skip(Connection& connection, const mqtt::Frame& frame) {
 // A step before there is a message.
 void PublishHandler::Trace(const Connection& connection, const Session& session, trace::Step step,
                            std::string_view why) {
-  if (step == trace::Step::kReceived) tracing_.NamePublisher(session.token(), session.client_id());
+  if (step == trace::Step::kReceived)
+    tracing_.NamePublisher(session.token(), {session.client_id(), session.user_name()});
   if (!tracing_.follows()) return;
   if (step == trace::Step::kReceived) tracing_.NextSerial();
   trace::Detail detail;
@@ -270,7 +271,7 @@ void PublishHandler::RefuseCostly(Connection& connection, Session& session) {
 
 void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {
   env_.stats.refusals[static_cast<uint8_t>(reason)].Add();
-  if (publish_.qos == Qos::kAtMostOnce) return;
+  if (publish_.qos == Qos::kAtMostOnce) return TellFateOfQos0(connection, reason);
   if (publish_.qos == Qos::kExactlyOnce && connection.v5()) {
     sessions_[connection.session].inbound().Forget(publish_.packet_id);
   }
@@ -283,7 +284,13 @@ void PublishHandler::RefuseFull(Connection& connection, Session& session, DropRe
   if (tracing_.on()) Trace(connection, session, trace::Step::kDropped, DropText(reason));
   diagnostics_.NoteDenial(&connection, {ProblemKind::kPublishDenied, session.client_id(),
                                         session.user_name(), publish_.topic, DropText(reason)});
-  if (publish_.qos != Qos::kAtMostOnce) RefuseForNow(connection, session);
+  if (publish_.qos != Qos::kAtMostOnce) return RefuseForNow(connection, session);
+  TellFateOfQos0(connection, ReasonCode::kQuotaExceeded);
+}
+
+// MQTT has no answer to QoS 0, but each HTTP request needs one.
+void PublishHandler::TellFateOfQos0(Connection& connection, ReasonCode reason) {
+  if (connection.http) promises_.Ack(connection, {}, PacketType::kPuback, /*id=*/0, reason);
 }
 
 bool PublishHandler::IsBehindRefusal(Connection& connection, Session& session) {
@@ -333,10 +340,10 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
   if (publish_.qos == Qos::kAtMostOnce) {
-    const bool matched = dispatcher_.Publish(message, nullptr).matched;
+    if (dispatcher_.Publish(message, nullptr).matched) return;
     // What is retained is not lost.
-    if (!matched && !publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
-    return;
+    if (!publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
+    return TellFateOfQos0(connection, ReasonCode::kNoMatchingSubscribers);
   }
   const bool once = publish_.qos == Qos::kExactlyOnce;
   Dispatcher::Options options;

@@ -96,6 +96,7 @@ class PublishHandler final : public Module,
   void RefusePublish(Connection& connection, mqtt::ReasonCode reason, const char* rule);
   void RefuseCostly(Connection& connection, session::Session& session);
   void RefuseFlood(Connection& connection);
+  void TellFateOfQos0(Connection& connection, mqtt::ReasonCode reason);
   void AnswerRefused(Connection& connection, mqtt::ReasonCode reason);
   void Trace(const Connection& connection, const session::Session& session, trace::Step step,
              std::string_view why);

@@ -92,7 +92,7 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
 
 void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::Grant& grant,
                                      Gate* connack) {
-  if (connection.internal || connection.resumes) return;
+  if (connection.internal || connection.resumes || connection.http) return;
   Session& session = sessions_[connection.session];
   for (const AutoFilter& each : AutoFiltersOf(env_.options.auto_subscribe, grant)) {
     env_.steps += kStepsAFilter;

@@ -55,7 +55,8 @@ void Timers::OnConnectionTimer(Connection& connection) {
       if (lifecycle_.logins().Of(connection).expires_at <= env_.WallNow()) {
         return lifecycle_.Close(connection, EndCause::kCredentialsExpired);
       }
-      if (connection.keep_alive == 0) return lifecycle_.ScheduleTimer(connection);
+      if (connection.keep_alive == 0 || connection.http)
+        return lifecycle_.ScheduleTimer(connection);
       TimeMs next = connection.last_activity + connection.keep_alive * TimeMs{1500};
       if (next <= env_.now && connection.read_paused) next = reader_.ExcusedUntil(connection);
       if (next > env_.now) {

@@ -65,6 +65,21 @@ std::string AdviceOnFrom(const Env& env, const SubscriptionTable& subscriptions,
   return AdviceOnMissed(prefix, *queue);
 }
 
+std::string AdviceOnName(const Env& env, std::string_view prefix, std::string_view group) {
+  const routing::ParsedFilter parsed = routing::ParseFilter(group);
+  if (tenants::OwnGroupName(parsed.share_name) != "$queue") return {};
+  const std::string_view typed = parsed.topic_filter.substr(prefix.size());
+  const size_t slash = typed.find('/');
+  for (const DeclaredQueue& queue : env.options.queues) {
+    if (!prefix.empty() && !tenants::OwnsQueue(prefix, queue)) continue;
+    if (slash != typed.npos && typed.substr(slash + 1) == queue.from.substr(prefix.size()))
+      return "no queue has this name: subscribe to " + FilterToJoin(prefix, queue.Group());
+    if (slash == typed.npos && !parsed.wildcard)
+      return "no declared queue has this name: see `skeinmqctl queues list`";
+  }
+  return {};
+}
+
 std::string AdviceOnPause(const Env& env, std::string_view group) {
   const DeclaredQueue* const queue = FindByGroup(env.options, group);
   if (queue == nullptr || !queue->paused) return {};

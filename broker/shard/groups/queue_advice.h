@@ -27,6 +27,10 @@ std::string AdviceOnFrom(const Env& env, std::string_view prefix, std::string_vi
 std::string AdviceOnFrom(const Env& env, const SubscriptionTable& subscriptions,
                          const session::Session& member, std::string_view group);
 
+// Returns advice if the group comes from "$queue/NAME" or "$queue/NAME/FROM", and no declared queue
+// fits; else nothing. EMQX 5's "$queue/FILTER" is told from these by its levels and wildcards.
+std::string AdviceOnName(const Env& env, std::string_view prefix, std::string_view group);
+
 // Returns advice if the group is that of a paused queue; else nothing.
 std::string AdviceOnPause(const Env& env, std::string_view group);
 

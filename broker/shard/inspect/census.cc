@@ -18,6 +18,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   work.Merge(other.work);
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
+  dead_letters += other.dead_letters;
   queued_bytes += other.queued_bytes;
   quota_bytes = std::max(quota_bytes, other.quota_bytes);
   quota_used_bytes += other.quota_used_bytes;
@@ -87,6 +88,9 @@ void Census::Count(const Session& session, const ShardState& state) {
     figures_.queued_bytes += outbound->queued_bytes();
   }
   figures_.queued_messages += waiting;
+  // The second session of a connector or a queue has its dead letters.
+  if (session::PartitionKey(session.client_id()).size() < session.client_id().size())
+    figures_.dead_letters += waiting;
   if (!session.of_dead_letters())  // they wait for an operator, and have their own alert
     figures_.queued_since = std::min(figures_.queued_since, session.queued_since());
   const session::QueueNotes* const notes = session.notes_if_any();

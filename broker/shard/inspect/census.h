@@ -29,6 +29,7 @@ struct CensusFigures {
   Kind durable;
   uint64_t shared_subscriptions = 0;  // of those
   uint64_t queued_messages = 0;
+  uint64_t dead_letters = 0;  // of those
   uint64_t queued_bytes = 0;
   uint64_t quota_bytes = 0;               // of the node, as it is configured
   uint64_t quota_used_bytes = 0;          // shard 0 counts the node's large payloads
@@ -47,6 +48,8 @@ struct CensusFigures {
   // Changes of this node's routes that a node has not applied yet; the greatest of its shards.
   std::map<NodeNumber, uint64_t> lag;
 
+  // Dead letters wait for an operator, and for no client.
+  uint64_t backlog() const { return queued_messages - dead_letters; }
   void Merge(const CensusFigures& other);
   void Add(DroppingClient client);
 };

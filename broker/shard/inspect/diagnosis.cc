@@ -60,6 +60,7 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
     case ProblemKind::kCheckFailed:
     case ProblemKind::kDeadLetter:
     case ProblemKind::kExpired:
+    case ProblemKind::kRejecting:
       return remembered;
     case ProblemKind::kForeignPrefix:
       return remembered || (login.connected && !reconnected);
@@ -139,6 +140,8 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
     case ProblemKind::kExpired:
       return absl::StrCat(Counted(problem.count, "message"), " for it expired before delivery",
                           causes);
+    case ProblemKind::kRejecting:
+      return absl::StrCat("It rejected ", Counted(problem.count, "message"), causes);
   }
   return {};
 }

@@ -82,6 +82,8 @@ std::vector<Incident> StarvationOf(const ShardState& state, const Session& sessi
     if (state.subscriptions.IsPlain(filter)) continue;
     const routing::SharedGroup& group = state.subscriptions.GroupAt(filter);
     std::string why = groups::AdviceOnFrom(state.env, state.subscriptions, session, group.text());
+    if (why.empty())
+      why = groups::AdviceOnName(state.env, state.env.tenants.PrefixOf(session), group.text());
     if (why.empty() && !groups::IsWorker(state.subscriptions.At(handle)))
       why = workers->WhyQos0Starves(group);
     if (why.empty() && session.of_client()) why = groups::AdviceOnPause(state.env, group.text());

@@ -62,10 +62,15 @@ Withdrawal::State Withdrawals::End(session::Session* session, const session::Sto
   if (entry.released ||
       MessageId(session->key, entry.sequence, *entry.message) != withdrawal.message_id)
     return State::kNotQueued;
+  return EndEntry(session, entry, withdrawal.force);
+}
+
+Withdrawal::State Withdrawals::EndEntry(session::Session* session,
+                                        const session::StoredDelivery& entry, bool force) {
   if (stored_.EndIfWaiting(session, entry, queues::Fate::Withdrawn())) return State::kWithdrawn;
   if (session->connected() && !IsHeldResend(session, entry)) return State::kSent;
   if (entry.packet_id == 0) return State::kNotQueued;  // on its way to a worker, or dropped
-  if (!withdrawal.force) return State::kNeedsForce;
+  if (!force) return State::kNeedsForce;
   stored_.EndSent(session, entry, queues::Fate::Withdrawn(/*sent=*/true));
   return State::kWithdrawn;
 }

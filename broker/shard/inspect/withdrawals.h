@@ -50,6 +50,9 @@ class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
   bool IsDone(const Withdrawal& withdrawal) const {
     return withdrawal.state != State::kReading && withdrawal.lsn <= journal_.durable();
   }
+  // Withdraws a message of a page that is not stale. Returns the withdrawal's final state.
+  Withdrawal::State EndEntry(session::Session* session, const session::StoredDelivery& entry,
+                             bool force);
 
  private:
   using State = Withdrawal::State;

@@ -132,6 +132,7 @@ struct Connection {
   bool output_held : 1 = false;      // its messages wait, see Session::demoted
   bool rights_changed : 1 = false;   // so its edge has to return its permit
   bool unwatched : 1 = false;        // runner: the socket was reset while it awaited answers
+  bool http : 1 = false;             // see ListenerInfo::http
   bool asks_about_topics = false;    // as its session does
   bool resumes = false;              // the client has had its CONNACK, see Resumption
   // A PUBLISH was refused and the client may not know yet. It would repeat that one after a

@@ -58,6 +58,7 @@ class Core : private Parts {
   const partition::Copies& copies() const { return copies_; }
   inspect::OperatorDesk& desk() { return desk_; }
   receipts::Withdrawals& withdrawals() { return withdrawals_; }
+  inspect::PendingScans& pending_scans() { return pending_scans_; }
   inspect::DeadLetterSweeps& dead_letter_sweeps() { return dead_letter_sweeps_; }
   catalog::CatalogKeeper& catalog_keeper() { return catalog_; }
   publish::HintQueue& hints() { return hints_; }

@@ -30,6 +30,7 @@
 #include "broker/shard/groups/share_picker.h"
 #include "broker/shard/inspect/dead_letter_sweeps.h"
 #include "broker/shard/inspect/operator_desk.h"
+#include "broker/shard/inspect/pending_scans.h"
 #include "broker/shard/inspect/withdrawals.h"
 #include "broker/shard/jobs/ack_deadlines.h"
 #include "broker/shard/jobs/backlog_receiver.h"
@@ -168,6 +169,7 @@ class Parts {
                                   ordered_workers_.OnRoom(*worker);
                                 }};
   receipts::Withdrawals withdrawals_{uses_, &stored_, &deliverer_};
+  inspect::PendingScans pending_scans_{uses_, &withdrawals_, &receipts_, &deliverer_};
   inspect::DeadLetterSweeps dead_letter_sweeps_{uses_, &stored_, &deliverer_};
   groups::Alarm groups_alarm_;  // of GroupTurns
   groups::Workers workers_{uses_};

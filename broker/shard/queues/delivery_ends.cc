@@ -65,6 +65,8 @@ using session::Session;
 // A queue without a session reports the drops at a bound once for each cut.
 [[gnu::always_inline]] inline void DeliveryEnds::Diagnose(const Ended& ended, const Fate& fate) {
   if (fate.reason == DropReason::kExpired) DiagnoseExpiry(ended);
+  if (fate.answer != nullptr && mqtt::IsError(fate.answer->reason))
+    DiagnoseRejection(ended, *fate.answer);
   if (fate.reason == DropReason::kRejected || fate.kind == Fate::Kind::kDeadLetter)
     DiagnoseFailedJob(ended, fate);
   if ((!fate.bound && !fate.is_problem) || ended.messages == 0) return;
@@ -78,6 +80,17 @@ using session::Session;
     seat->Count(tenants::kDropped, ended.messages);
   if (fate.is_problem)
     diagnostics_.NoteLoss(ended.at.client_id, ended.user(), fate.reason, ended.messages);
+}
+
+// A rejected job is a failed job.
+[[gnu::noinline]] void DeliveryEnds::DiagnoseRejection(const Ended& ended, const mqtt::Ack& ack) {
+  if (ended.message == nullptr || !ended.at.group.empty() || ended.session == nullptr ||
+      !ended.session->of_client())
+    return;
+  std::string why(mqtt::ReasonCodeName(ack.reason));
+  if (!ack.reason_string.empty()) why.append(", ").append(ack.reason_string);
+  diagnostics_.Note(
+      {ProblemKind::kRejecting, ended.at.client_id, ended.user(), {}, why, ended.message->topic()});
 }
 
 [[gnu::noinline]] void DeliveryEnds::DiagnoseExpiry(const Ended& ended) {

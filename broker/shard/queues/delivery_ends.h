@@ -55,7 +55,7 @@ class DeliveryEnds : private Uses<Env, Journal, Tracing, Diagnostics> {
   [[gnu::always_inline]] void EndAnswered(const Connection& connection, session::Session& session,
                                           InFlight* sent, const mqtt::Ack& ack) {
     const Connection* const puback = ack.type == mqtt::PacketType::kPuback ? &connection : nullptr;
-    if (observes_answers_ || tracing_.on()) [[unlikely]]
+    if (observes_answers_ || tracing_.on() || mqtt::IsError(ack.reason)) [[unlikely]]
       return EndObserved(puback, session, sent, ack);
     RecordFinished(puback, session, session.outbound().Discard(sent));
   }
@@ -107,6 +107,7 @@ class DeliveryEnds : private Uses<Env, Journal, Tracing, Diagnostics> {
   void Record(const Ended& ended, const Fate& fate);
   void Count(const Ended& ended, const Fate& fate);
   void Diagnose(const Ended& ended, const Fate& fate);
+  void DiagnoseRejection(const Ended& ended, const mqtt::Ack& ack);
   void DiagnoseExpiry(const Ended& ended);
   void DiagnoseFailedJob(const Ended& ended, const Fate& fate);
   void Trace(const Ended& ended, const Fate& fate);

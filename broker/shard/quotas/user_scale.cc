@@ -32,7 +32,8 @@ uint64_t UserScale::MemoryOf(const session::Session& session) const {
   }
   if (session.asks_about_topics) bytes += session.principal->answers->bytes();
   if (session.connected())
-    bytes += kConnectionBytes + clients::BacklogOf(sessions_, connections_[session.connection]);
+    bytes += kConnectionBytes +
+             clients::BacklogOf(sessions_, connections_, connections_[session.connection]);
   return bytes;
 }
 

@@ -120,4 +120,9 @@ mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
                               .received_at = now});
 }
 
+std::vector<std::string> MarksOfReceipts(std::string_view topic, std::string_view correlation) {
+  return {"\"topic\":" + JsonText(Json(topic)),
+          "\"correlation_base64\":" + JsonText(Json(Base64(correlation)))};
+}
+
 }  // namespace skein::shard::receipts

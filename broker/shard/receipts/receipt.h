@@ -55,6 +55,8 @@ inline bool MayHaveIt(const Position& position, const Ending& ending) {
 
 mqtt::MessagePtr MakeReceipt(std::string_view id, const Position& position,
                              const mqtt::Message& message, const Ending& ending, TimeMs now);
+// Texts that all receipts of that publish contain, and no other receipt contains all of.
+std::vector<std::string> MarksOfReceipts(std::string_view topic, std::string_view correlation);
 inline bool IsReceipt(const mqtt::Message& message) {
   return message.from_broker() && message.topic().starts_with(kTopicRoot);
 }

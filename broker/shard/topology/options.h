@@ -39,6 +39,7 @@ struct ListenerInfo {
   bool mounts_response_topic = true;  // of its clients that have a tenant
   std::string tenant = {};            // of all its clients; empty: their credentials may name one
   uint32_t tcp_keep_alive = 0;        // seconds between the probes of an idle connection; 0: none
+  bool http = false;  // its transport makes a client for each caller (docs/adr/0072)
 };
 
 // What is the same for a broker and for each of its shards.

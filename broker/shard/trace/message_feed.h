@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -27,11 +28,16 @@ struct FedMessage {
 };
 
 struct FeedPage {
-  std::vector<FedMessage> messages = {};  // oldest first
-  uint64_t last = 0;                      // pass this as `after` to the next Read()
-  uint64_t lost = 0;                      // between `after` and the first message
-  bool interrupted = false;               // `after` is from an earlier feed
+  std::vector<FedMessage> messages = {};        // oldest first
+  uint64_t last = 0;                            // pass this as `after` to the next Read()
+  uint64_t lost = 0;                            // between `after` and the first message
+  bool interrupted = false;                     // `after` is from an earlier feed
+  std::map<std::string, uint64_t> counts = {};  // of a feed with marks, since it began
 };
+
+// A feed with marks keeps no messages. It counts those whose payload contains each mark, by the
+// last level of their topics. That is the outcome of a receipt.
+using FeedMarks = std::vector<std::string>;
 
 class MessageFeed final : public Watch {
  public:
@@ -41,17 +47,22 @@ class MessageFeed final : public Watch {
   static constexpr size_t kMaxBytes = 4u << 20;
 
   // Numbers begin above those of any earlier feed.
-  explicit MessageFeed(TimeMs now) : start_(static_cast<uint64_t>(now) << 16), last_(start_) {}
+  explicit MessageFeed(TimeMs now, FeedMarks marks = {})
+      : marks_(std::move(marks)), start_(static_cast<uint64_t>(now) << 16), last_(start_) {}
 
-  void OnPublished(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+  void OnPublished(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher,
                    std::string_view filter) override;
   // A new reader has no `after`, and gets only the place where it begins.
   FeedPage Read(std::optional<uint64_t> after) const;
 
  private:
+  void Count(const mqtt::Message& message);
+
+  const FeedMarks marks_;
   const uint64_t start_;
   mutable Mutex mutex_;
   std::deque<FedMessage> messages_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, uint64_t> counts_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t last_ ABSL_GUARDED_BY(mutex_);
 };
@@ -68,7 +79,7 @@ class MessageFeeds {
     std::shared_ptr<const MessageFeed> feed;  // null: kMaxFeeds is reached
     bool changed = false;                     // the shards need new targets
   };
-  Lease Renew(const std::string& filter, TimeMs now);
+  Lease Renew(const std::string& filter, TimeMs now, const FeedMarks& marks = {});
 
   // Appends the feeds that run.
   void AddTargets(TimeMs now, Targets* targets) const;
@@ -81,7 +92,7 @@ class MessageFeeds {
   };
 
   mutable Mutex mutex_;
-  std::map<std::string, Leased> by_filter_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::pair<std::string, FeedMarks>, Leased> by_filter_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::trace

@@ -19,16 +19,16 @@ size_t WatchedBytes(const WatchedTopic& topic) {
 
 }  // namespace
 
-WatchedMessage WatchedMessage::Of(const mqtt::Message& message, TimeMs now,
-                                  std::string_view publisher, size_t most_payload,
-                                  size_t most_properties) {
+WatchedMessage WatchedMessage::Of(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher,
+                                  size_t most_payload, size_t most_properties) {
   WatchedMessage watched{0,
                          now,
                          message.qos(),
                          message.retain(),
                          message.payload().size(),
                          std::string(message.payload().substr(0, most_payload))};
-  watched.client_id = publisher;
+  watched.client_id = publisher.client_id;
+  watched.user_name = publisher.user_name;
   if (message.properties().size() <= most_properties) watched.properties = message.properties();
   watched.expiry_seconds = message.expiry_seconds();
   return watched;
@@ -36,14 +36,14 @@ WatchedMessage WatchedMessage::Of(const mqtt::Message& message, TimeMs now,
 
 size_t WatchedMessage::EstimateBytes() const {
   constexpr size_t kEscapedBytes = 6;  // of a control character
-  return kWatchOverheadBytes + payload.size() + client_id.size() +
+  return kWatchOverheadBytes + payload.size() + client_id.size() + user_name.size() +
          (properties ? kEscapedBytes * properties->size() : 0);
 }
 
-void TopicWatch::Add(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+void TopicWatch::Add(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher,
                      size_t payload_bytes) {
   WatchedMessage watched =
-      WatchedMessage::Of(message, now, client_id, payload_bytes, kPayloadBytes);
+      WatchedMessage::Of(message, now, publisher, payload_bytes, kPayloadBytes);
   MutexLock lock(mutex_);
   if (const auto found = index_.find(message.topic()); found != index_.end()) {
     bytes_ -= WatchedBytes(*found->second);

@@ -24,7 +24,7 @@
 namespace skein::trace {
 
 struct WatchedMessage {
-  static WatchedMessage Of(const mqtt::Message& message, TimeMs now, std::string_view publisher,
+  static WatchedMessage Of(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher,
                            size_t most_payload, size_t most_properties);
   // Its size in memory, and as JSON.
   size_t EstimateBytes() const;
@@ -36,6 +36,7 @@ struct WatchedMessage {
   size_t payload_bytes = 0;
   std::string payload;         // the first kPayloadBytes
   std::string client_id = {};  // of the publisher; empty: it is not known
+  std::string user_name = {};
   // As mqtt::Message has them; nothing: they are larger than kPayloadBytes.
   std::optional<std::string> properties = {};
   uint32_t expiry_seconds = mqtt::Message::kNoExpiry;
@@ -65,11 +66,11 @@ class TopicWatch final : public Watch {
   // Numbers begin above those of any earlier watch, so a reader's `after` stays valid.
   explicit TopicWatch(TimeMs now) : last_(static_cast<uint64_t>(now) << 16) {}
 
-  void OnPublished(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+  void OnPublished(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher,
                    std::string_view filter) override {
-    Add(message, now, client_id, filter == message.topic() ? kOneTopicPayloadBytes : kPayloadBytes);
+    Add(message, now, publisher, filter == message.topic() ? kOneTopicPayloadBytes : kPayloadBytes);
   }
-  void Add(const mqtt::Message& message, TimeMs now, std::string_view client_id = {},
+  void Add(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher = {},
            size_t payload_bytes = kPayloadBytes);
   // The topics that have messages with a number above `after`, with only those messages.
   TopicChanges Read(uint64_t after) const;

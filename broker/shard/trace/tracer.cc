@@ -94,13 +94,13 @@ void Tracer::Client(TimeMs now, Step step, std::string_view filter, const Detail
 
 void Tracer::Published(TimeMs now, const mqtt::Message& message) {
   if (!Runs(now)) return;
-  const std::string* const publisher = publishers_.Find(message.publisher());
+  const auto* const named = publishers_.Find(message.publisher());
+  const mqtt::Origin publisher =
+      named != nullptr ? mqtt::Origin{named->first, named->second} : message.origin();
   for (const Target& target : *targets_) {
     if (target.watch != nullptr && now < target.ends_at &&
         routing::TopicMatchesFilter(message.topic(), target.filter))
-      target.watch->OnPublished(message, now,
-                                publisher != nullptr ? *publisher : message.origin().client_id,
-                                target.filter);
+      target.watch->OnPublished(message, now, publisher, target.filter);
   }
 }
 

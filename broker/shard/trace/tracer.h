@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/base/recent_map.h"
@@ -79,9 +80,11 @@ class Tracer {
   void Message(TimeMs now, Step step, const mqtt::Message& message, const Detail& detail);
   void Topic(TimeMs now, Step step, std::string_view topic, const Detail& detail);
   void Client(TimeMs now, Step step, std::string_view filter, const Detail& detail);
-  // Needs on(). A message knows its publisher only by Session::token(); watches show the client id.
-  void NamePublisher(uint64_t token, std::string_view client_id) {
-    publishers_.Touch(token) = client_id;
+  // Needs on(). A message knows its publisher only by Session::token(); watches show the names.
+  void NamePublisher(uint64_t token, const mqtt::Origin& names) {
+    auto& [client_id, user_name] = publishers_.Touch(token);
+    client_id = names.client_id;
+    user_name = names.user_name;
   }
   // Needs on(). Gives the message that has just arrived a new serial().
   void NextSerial() {
@@ -110,7 +113,7 @@ class Tracer {
   bool metered_ = false;
   bool observes_packets_ = false;
   uint64_t serial_ = 0;
-  RecentMap<uint64_t, std::string> publishers_{kNamedPublishers};
+  RecentMap<uint64_t, std::pair<std::string, std::string>> publishers_{kNamedPublishers};
 };
 
 // Names a message, the same on all nodes: by Message::publisher_and_serial(), topic and payload.

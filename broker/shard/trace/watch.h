@@ -14,8 +14,8 @@ class Watch {
  public:
   virtual ~Watch() = default;
 
-  // client_id: of the publisher; empty: it is not known. filter: the watched one.
-  virtual void OnPublished(const mqtt::Message& message, TimeMs now, std::string_view client_id,
+  // filter: the watched one.
+  virtual void OnPublished(const mqtt::Message& message, TimeMs now, mqtt::Origin publisher,
                            std::string_view filter) = 0;
 };
 

@@ -95,9 +95,9 @@
   {{- else if and .config.crl_file (not .config.client_ca_file) -}}
     {{- fail (printf "listeners.%s: a crl needs a clientCa" $name) -}}
   {{- else if and .tls (not .config.cert_file) -}}
-    {{- fail (printf "listeners.%s.tls: needs the scheme tls or wss" $name) -}}
-  {{- else if and (or .ingress .httpRoute) (not (and (eq .scheme "ws") (dig "service" "enabled" true .))) -}}
-    {{- fail (printf "listeners.%s: ingress and httpRoute need the scheme ws, and the listener's Service" $name) -}}
+    {{- fail (printf "listeners.%s.tls: needs the scheme tls, wss or https" $name) -}}
+  {{- else if and (or .ingress .httpRoute) (not (and (has .scheme (list "ws" "http")) (dig "service" "enabled" true .))) -}}
+    {{- fail (printf "listeners.%s: ingress and httpRoute need the scheme ws or http, and the listener's Service" $name) -}}
   {{- end -}}
 {{- end -}}
 {{- range $name, $_ := .Values.services -}}

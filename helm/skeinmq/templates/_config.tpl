@@ -10,7 +10,7 @@ with `config`, its entry of the configuration, and `certificates`, which is clie
 {{- $_ := set $mq "authenticators" (include "skeinmq.authenticators" . | fromYamlArray) -}}
 {{- $_ = set $mq "listeners" dict -}}
 {{- range $name, $listener := deepCopy .Values.listeners }}{{ if .enabled -}}
-  {{- if and (has .scheme (list "tls" "wss")) (or (not (.options).psk_file) (hasKey . "tls")) -}}
+  {{- if and (has .scheme (list "tls" "wss" "https")) (or (not (.options).psk_file) (hasKey . "tls")) -}}
     {{- $common := pick $.Values.clientTls "clientCa" "crl" | deepCopy -}}
     {{- /* The common revocation list is not that of another authority. */ -}}
     {{- if hasKey (dig "tls" "clientCa" dict .) "secret" }}{{ $_ = set $common.crl "secret" "" }}{{ end -}}
@@ -185,7 +185,7 @@ client_certificates: {{ ternary "required" "optional" .clientCa.required }}
 crl_file: /etc/skeinmq/crl-{{ $.name }}/{{ .crl.key }}
   {{- end }}
 {{- end }}
-{{- with and (eq .listener.scheme "ws") .root.Values.trustedProxies }}
+{{- with and (has .listener.scheme (list "ws" "http")) .root.Values.trustedProxies }}
 forwarded_from: {{ toJson . }}
 {{- end }}
 {{- end -}}

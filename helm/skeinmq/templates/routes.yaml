@@ -1,9 +1,9 @@
-{{- /* The dashboard and WebSocket listeners behind an HTTP proxy. */}}
+{{- /* The dashboard, and WebSocket and HTTP listeners behind an HTTP proxy. */}}
 {{- include "skeinmq.objects" (list . "skeinmq.routes.yaml") -}}
 {{- define "skeinmq.routes.yaml" -}}
 {{- range $name, $target := merge (dict "admin" .Values.admin) .mq.listeners }}
 {{- $service := print $.mq.name "-" $name }}
-{{- $paths := dig "options" "paths" (list (ternary "/" "/mqtt" (eq $name "admin"))) . | default (list "/") }}
+{{- $paths := dig "options" "paths" (list (ternary "/" "/mqtt" (or (eq $name "admin") (eq (toString .scheme) "http")))) . | default (list "/") }}
 {{- if dig "ingress" "host" "" $target }}
 ---
 apiVersion: networking.k8s.io/v1

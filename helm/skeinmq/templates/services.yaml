@@ -44,6 +44,8 @@ spec:
       targetPort: {{ . }}
       {{- if eq (toString $listener.scheme) "ws" }}
       appProtocol: kubernetes.io/ws
+      {{- else if has (toString $listener.scheme) (list "http" "https") }}
+      appProtocol: {{ $listener.scheme }}
       {{- else if and (eq . "admin") (eq $mq.adminScheme "https") }}
       appProtocol: https
       {{- end }}

@@ -21,8 +21,11 @@ UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "disk_free_bytes", "di
 MEASURED = {"p50", "p99", "cpu_seconds_total"}
 # Lists that are sorted by the clocks of several threads.
 UNORDERED = {"events", "problems", "traces"}
-# Texts that name all parameters of an operation, or all methods of a path.
-ENUMERATION = re.compile(r"there is no parameter '\w*'|only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
+# Texts that name all parameters or fields of an operation, all kinds of problems, or all methods of a path.
+ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'; allowed: |kind: one of |"
+                         r"only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
+# Wrong figures of a release: the field, what it was, and what it must be. Each has a line in docs/reference/release-changes.md.
+CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
 
 
 def kind_of(value):
@@ -111,6 +114,8 @@ def lists_more(old, new):
 
 def differences(old, new, known, path=""):
     """A field of `new` that `old` lacks is an addition, unless it is `known`: then the release left it out on purpose."""
+    if isinstance(old, int):
+        old = CORRECTED.get((path, old), old)
     if isinstance(old, dict) and isinstance(new, dict):
         for name in {**old, **new}:
             below = f"{path}.{name}".lstrip(".")

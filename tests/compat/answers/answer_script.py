@@ -244,6 +244,10 @@ def withdraw_from_a_connector(ask):
              "DELETE connectors/none/queue?id=<id>", id=ask("GET clients/$connector%2Fheld/queue")["messages"][0]["id"])
 
 
+def follow_a_publish(ask):
+    ask.each("GET pending?id=none", "DELETE pending?id=none", "GET receipt-counts?id=none&topic=unheard")
+
+
 def vary_readings(ask):
     pages = "prefix=a&limit=1&cursor=YQ"
     for path, parameters in {
@@ -369,7 +373,7 @@ def of_one_node(ask):
     prepare(ask)
     vary_readings(ask)
     change(ask)
-    for part in (withdraw_from_a_connector, vary_changes_of_messages, vary_changes_of_users, vary_changes_of_the_node):
+    for part in (withdraw_from_a_connector, follow_a_publish, vary_changes_of_messages, vary_changes_of_users, vary_changes_of_the_node):
         part(ask)
 
 

@@ -14,6 +14,7 @@ import { rootOf } from "../../../broker/admin/dashboard/src/lib/place";
 import { linesOf, rangeOf } from "../../../broker/admin/dashboard/src/lib/plot";
 import { rateOf, ratesOfAll, ratesOfNode, worstLatency } from "../../../broker/admin/dashboard/src/lib/rates";
 import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/route";
+import { commandTopic, filtersOfDevice, forAllDevices } from "../../../broker/admin/dashboard/src/lib/device_topics";
 import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
 import { TenantScope, WHOLE_CLUSTER } from "../../../broker/admin/dashboard/src/lib/tenant_scope";
@@ -307,4 +308,12 @@ test("a quota is exact in a form, and a wrong one is named", () => {
   }
   assert.equal(quotaText(connections, 1024), "1024");
   for (const text of ["-1", "1.5", "1KiB", "1e3", "1 000"]) assert.throws(() => parseQuota(connections, text), /Connections: enter/);
+});
+
+test("a device's topics are those with its name as a level", () => {
+  assert.equal(forAllDevices("fleet/pump//pump-1", ["pump", ""]), "fleet/+//pump-1");
+  assert.deepEqual(filtersOfDevice(["pump", "pump", "a/b", "#", "$SYS", ""]), ["pump/#", "+/pump/#", "+/+/pump/#"]);
+  assert.equal(commandTopic(["all/config", "down/pump/#", "fleet/pump/commands"], ["pump"]), "fleet/pump/commands");
+  assert.equal(commandTopic(["all/config", "down/pump/#"], ["pump"]), "down/pump/");
+  assert.equal(commandTopic(["all/config"], ["pump"]), "");
 });

@@ -33,7 +33,8 @@ class FakeTraces final : public Traces {
   absl::StatusOr<trace::TopicChanges> WatchTopics(const std::string&, uint64_t) override {
     return trace::TopicChanges();
   }
-  absl::StatusOr<trace::FeedPage> ReadFeed(const std::string&, std::optional<uint64_t>) override {
+  absl::StatusOr<trace::FeedPage> ReadFeed(const std::string&, std::optional<uint64_t>,
+                                           const trace::FeedMarks&) override {
     return trace::FeedPage();
   }
 

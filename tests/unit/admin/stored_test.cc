@@ -53,6 +53,10 @@ class FakeStoredQueues final : public StoredMessages, public WorkQueues {
   absl::Status Withdraw(const std::string&, const std::string&, bool) override {
     return absl::NotFoundError("there is none");
   }
+  absl::StatusOr<inspect::PendingReport> ScanPending(size_t,
+                                                     const inspect::PendingQuery&) override {
+    return absl::NotFoundError("there is none");
+  }
   absl::Status RemoveRetained(const std::vector<std::string>&) override { return absl::OkStatus(); }
 
   absl::StatusOr<inspect::WorkQueueReport> Report(const inspect::WorkQueueQuery&) override {

@@ -1,6 +1,7 @@
 #include "broker/admin/operations/messages.h"
 
 #include "absl/strings/escaping.h"
+#include "broker/admin/operations/pending.h"
 #include "broker/admin/operations/traces.h"
 #include "tests/unit/skeinmqctl/fake_node.h"
 
@@ -61,6 +62,24 @@ TEST(MessageCommandsTest, PublishWaitPublishesNothingIfNoReceiptCanCome) {
               HasSubstr("client pump is on a node of an older release"));
   EXPECT_EQ(node.Run({"publish", "t", "--wait"}).code, kExitRefused);
   EXPECT_TRUE(published.empty());
+}
+
+TEST(MessageCommandsTest, PublishWaitFollowsAFleetThatIsSlowToQueue) {
+  FakeNode node;
+  ops::Pending pending;
+  pending.waiting = 100'000;
+  node.Answer<ops::ExplainTopic>({ExplanationWithReceiver(true)});
+  node.Answer<ops::CountReceipts>({ops::ReceiptCounts()});
+  node.Answer<ops::ListPending>({pending});
+  node.Answer<ops::PublishMessage>({absl::UnavailableError("there is no acknowledgement yet"),
+                                    absl::UnavailableError("too many questions wait already")});
+  const std::vector<std::string> command = {"publish", "t", "--wait", "--summary", "--timeout=1"};
+  const CommandResult slow = node.Run(command);
+  EXPECT_EQ(slow.out, "100000 waiting\n");
+  EXPECT_THAT(slow.err, HasSubstr("has not confirmed the publish"));
+  const CommandResult refused = node.Run(command);
+  EXPECT_EQ(refused.out, "");
+  EXPECT_EQ(refused.code, kExitProblem);
 }
 
 TEST(MessageCommandsTest, SubscribeGoesOnAfterTheLastAnswer) {

@@ -23,11 +23,13 @@ import { ExplainScreen } from "./screens/explain";
 import { LiveScreen } from "./screens/live";
 import { OverviewScreen } from "./screens/overview";
 import { PartitionsScreen } from "./screens/partitions";
+import { PendingScreen } from "./screens/pending";
 import { ProblemsScreen } from "./screens/problems";
 import { QueueScreen, QueuesScreen } from "./screens/queues";
 import { RetainedScreen } from "./screens/retained";
 import { RolesScreen } from "./screens/roles";
 import { RotationScreen } from "./screens/rotation";
+import { RulesScreen } from "./screens/rules";
 import { SqlScreen } from "./screens/sql";
 import { SubscriptionsScreen } from "./screens/subscriptions";
 import { TenantScreen, TenantsScreen } from "./screens/tenants";
@@ -82,7 +84,11 @@ function Screen({ route, history, error }: { route: Route; history: History; err
     case "queues":
       return route.id ? <QueueScreen key={route.id} route={route} name={tenant.wholeGroup(route.id)} /> : <QueuesScreen />;
     case "connectors":
-      return route.id ? <ConnectorScreen name={route.id} /> : <ConnectorsScreen />;
+      return route.id ? <ConnectorScreen name={route.id} list="connectors" /> : <ConnectorsScreen />;
+    case "rules":
+      return route.id ? <ConnectorScreen name={route.id} list="rules" /> : <RulesScreen />;
+    case "pending":
+      return <PendingScreen route={route} />;
     case "config":
       return <ConfigScreen route={route} />;
     default:

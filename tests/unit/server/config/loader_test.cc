@@ -288,14 +288,15 @@ authentication:
 )");
   sources_.file = file_;
   Load(sources_, &problems_);
-  EXPECT_THAT(problems_.errors,
-              UnorderedElementsAre(
-                  "listener 'no-cert': cert_file and key_file are missing",
-                  "listener 'plain': certificates and TLS settings are for tls:// and wss:// only",
-                  "listener 'uneven': cert_file and key_file must name as many files",
-                  "listener 'uneven': crl_file needs client certificates",
-                  "listener 'nobody': there is no authenticator 'users'; known: file",
-                  "authentication 'file': file is missing"));
+  EXPECT_THAT(
+      problems_.errors,
+      UnorderedElementsAre("listener 'no-cert': cert_file and key_file are missing",
+                           "listener 'plain': certificates and TLS settings are for tls://, wss:// "
+                           "and https:// only",
+                           "listener 'uneven': cert_file and key_file must name as many files",
+                           "listener 'uneven': crl_file needs client certificates",
+                           "listener 'nobody': there is no authenticator 'users'; known: file",
+                           "authentication 'file': file is missing"));
 }
 
 TEST_F(LoadTest, SettingsThatDoNothingAreNotTakenSilently) {
@@ -306,11 +307,10 @@ listeners:
 )");
   sources_.file = file_;
   Load(sources_, &problems_);
-  EXPECT_THAT(problems_.errors,
-              ElementsAre("listener 'plain': certificates and TLS settings are for tls:// and "
-                          "wss:// only",
-                          "listener 'web': certificates and TLS settings are for tls:// and "
-                          "wss:// only"));
+  EXPECT_THAT(problems_.errors, ElementsAre("listener 'plain': certificates and TLS settings are "
+                                            "for tls://, wss:// and https:// only",
+                                            "listener 'web': certificates and TLS settings are for "
+                                            "tls://, wss:// and https:// only"));
 }
 
 TEST_F(LoadTest, AuthenticatorsThatKnowNobodyAreWarnings) {

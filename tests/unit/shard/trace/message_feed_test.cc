@@ -4,11 +4,14 @@
 
 #include <string>
 
+#include "broker/shard/receipts/receipt.h"
+
 namespace skein::trace {
 namespace {
 
 void FeedWith(MessageFeed* feed, const std::string& payload) {
-  feed->OnPublished(*mqtt::Message::Make({.topic = "t", .payload = payload}), 1'000, "c", "#");
+  feed->OnPublished(*mqtt::Message::Make({.topic = "t", .payload = payload}), 1'000, {"c", ""},
+                    "#");
 }
 
 TEST(MessageFeedTest, EachMessageIsEitherReadOrCountedAsLost) {
@@ -61,6 +64,24 @@ TEST(MessageFeedsTest, OnlyIdleFeedsGiveWay) {
   feeds.AddTargets(MessageFeeds::kLeaseMs, &targets);
   ASSERT_EQ(targets.size(), 1u);
   EXPECT_EQ(targets[0].filter, "more");
+}
+
+TEST(MessageFeedTest, MarksCountTheReceiptsOfOnePublishWithoutABound) {
+  using namespace shard::receipts;
+  MessageFeed feed(1'000, MarksOfReceipts("all/config", "v1"));
+  const auto end = [&feed](std::string_view topic, const std::string& id, const Ending& ending) {
+    const std::string correlation = std::string("\x09\x00\x02", 3) + id;
+    const mqtt::MessagePtr command =
+        mqtt::Message::Make({.topic = topic, .properties = correlation});
+    feed.OnPublished(*MakeReceipt("id", {{}, "pump"}, *command, ending, 1'000), 1'000, {}, "#");
+  };
+  for (int i = 0; i < 20'000; ++i)
+    end("all/config", "v1", {});
+  end("all/config", "v1", EndingOf(DropReason::kExpired));
+  end("all/config", "v2", {});
+  end("all/config/reply", "v1", {});
+  const std::map<std::string, uint64_t> counts = {{"acknowledged", 20'000}, {"expired", 1}};
+  EXPECT_EQ(feed.Read(std::nullopt).counts, counts);
 }
 
 }  // namespace

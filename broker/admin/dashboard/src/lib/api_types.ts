@@ -698,6 +698,50 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/pending": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Durable clients for which a publish still waits
+         * @description For each page, every node reads its queues for about half a second.
+         */
+        get: operations["listPending"];
+        put?: never;
+        post?: never;
+        /**
+         * Withdraw a publish from all durable clients
+         * @description Repeat it with `cursor` until `next` is null.
+         */
+        delete: operations["withdrawPending"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/receipt-counts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Count the receipts of a publish
+         * @description The first request begins the count on all nodes, so make it before the publish. The count ends 15 to 30 s after the last request.
+         */
+        get: operations["countReceipts"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/rules/try": {
         parameters: {
             query?: never;
@@ -1496,6 +1540,7 @@ export interface components {
             sessions: number;
             subscriptions: number;
             retained_messages: number;
+            /** @description Without dead letters. */
             queued_messages: number;
             /** @description PUBLISH from clients since the node started; the other totals likewise. */
             messages_in_total: number;
@@ -1530,6 +1575,7 @@ export interface components {
             sessions: number;
             subscriptions: number;
             retained_messages: number;
+            /** @description Without dead letters. */
             queued_messages: number;
             /** @description PUBLISH from clients since the node started; the other totals likewise. */
             messages_in_total: number;
@@ -1738,7 +1784,7 @@ export interface components {
         };
         Problem: {
             /** @enum {unknown} */
-            kind: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired";
+            kind: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired" | "rejecting";
             /** @description For people. It quotes the client, and its wording may change. */
             text: string;
             /** @description Times; for `dropped`, messages; for `throttled`, seconds. */
@@ -1980,6 +2026,8 @@ export interface components {
              */
             qos?: 0 | 1 | 2;
             retain?: boolean;
+            /** @description Names the publish for /api/v1/pending. It becomes the Correlation Data. */
+            id?: string;
             expiry_seconds?: number;
             payload_is_utf8?: boolean;
             content_type?: string;
@@ -2237,6 +2285,48 @@ export interface components {
             /** @description Ask again: one request removes 5000. */
             more: boolean;
         };
+        PendingClient: {
+            client_id: string;
+            connected: boolean;
+            /** @description The client has not acknowledged the message, but may have it. */
+            sent: boolean;
+            /** @description As the client's queue lists it. */
+            message_id: string;
+            topic: string;
+            /** Format: date-time */
+            received_at: string | null;
+        };
+        /** @description The figures are of this page. Add up all pages, also empty ones. */
+        Pending: {
+            /** @description Clients that have not acknowledged it. After a withdrawal: those that were sent it, so that it stays. */
+            waiting: number;
+            /** @description Of those. */
+            offline: number;
+            /** @description Messages that this request has removed. */
+            withdrawn: number;
+            /** @description Queues that were left out, since they are moving to another node. */
+            unread: number;
+            /** @description In no order. */
+            clients: components["schemas"]["PendingClient"][];
+            /** @description The cursor of the next page; null: this is the last one. */
+            next: string | null;
+            /** @description Nodes that did not answer within two seconds: what only they know is missing. */
+            silent_nodes: string[];
+        };
+        ReceiptsOfNode: {
+            node: string;
+            /** @description It changes when the node's count begins anew. */
+            count_id: number;
+            /** @description Receipts by their outcome. */
+            outcomes: {
+                [key: string]: number;
+            };
+        };
+        ReceiptCounts: {
+            nodes: components["schemas"]["ReceiptsOfNode"][];
+            /** @description Nodes that did not answer within two seconds: what only they know is missing. */
+            silent_nodes: string[];
+        };
         SqlTrialRequest: {
             topic: string;
             payload?: string;
@@ -2247,6 +2337,8 @@ export interface components {
              */
             qos?: 0 | 1 | 2;
             retain?: boolean;
+            /** @description Names the publish for /api/v1/pending. It becomes the Correlation Data. */
+            id?: string;
             expiry_seconds?: number;
             payload_is_utf8?: boolean;
             content_type?: string;
@@ -2323,6 +2415,8 @@ export interface components {
              */
             qos?: 0 | 1 | 2;
             retain?: boolean;
+            /** @description Names the publish for /api/v1/pending. It becomes the Correlation Data. */
+            id?: string;
             expiry_seconds?: number;
             payload_is_utf8?: boolean;
             content_type?: string;
@@ -2615,6 +2709,8 @@ export interface components {
             time: string | null;
             /** @description Of the publisher; null: it is not known. */
             client_id?: string | null;
+            /** @description Of the publisher; null: it is anonymous, or not known. */
+            username?: string | null;
             /** @description null: they are larger than 1024 bytes in a watch of topics, or else than 64 KiB. */
             properties?: components["schemas"]["MessageProperties"] | null;
             /** @enum {unknown} */
@@ -2647,6 +2743,8 @@ export interface components {
             time: string | null;
             /** @description Of the publisher; null: it is not known. */
             client_id?: string | null;
+            /** @description Of the publisher; null: it is anonymous, or not known. */
+            username?: string | null;
             /** @description null: they are larger than 1024 bytes in a watch of topics, or else than 64 KiB. */
             properties?: components["schemas"]["MessageProperties"] | null;
             /** @enum {unknown} */
@@ -2873,11 +2971,17 @@ export interface components {
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
         };
+        FurtherDocument: {
+            document: string;
+            source?: string;
+        };
         DefinitionDocument: {
             /** @description YAML or JSON with the lists connectors, checks, queues, receipts and stamps; at most 1 MiB. */
             document: string;
             /** @description Names the document in errors. */
             source?: string;
+            /** @description More documents of the same change. A name may stand in only one. */
+            further?: components["schemas"]["FurtherDocument"][];
         };
         DefinitionChange: {
             /** @enum {unknown} */
@@ -3569,6 +3673,10 @@ export type DeadLetters = components['schemas']['DeadLetters'];
 export type RetainedMessage = components['schemas']['RetainedMessage'];
 export type Retained = components['schemas']['Retained'];
 export type Removed = components['schemas']['Removed'];
+export type PendingClient = components['schemas']['PendingClient'];
+export type Pending = components['schemas']['Pending'];
+export type ReceiptsOfNode = components['schemas']['ReceiptsOfNode'];
+export type ReceiptCounts = components['schemas']['ReceiptCounts'];
 export type SqlTrialRequest = components['schemas']['SqlTrialRequest'];
 export type SqlRow = components['schemas']['SqlRow'];
 export type SqlTrial = components['schemas']['SqlTrial'];
@@ -3627,6 +3735,7 @@ export type Definition = components['schemas']['Definition'];
 export type DefinitionTarget = components['schemas']['DefinitionTarget'];
 export type DefinitionsOfNode = components['schemas']['DefinitionsOfNode'];
 export type Definitions = components['schemas']['Definitions'];
+export type FurtherDocument = components['schemas']['FurtherDocument'];
 export type DefinitionDocument = components['schemas']['DefinitionDocument'];
 export type DefinitionChange = components['schemas']['DefinitionChange'];
 export type DefinitionChanges = components['schemas']['DefinitionChanges'];
@@ -6685,6 +6794,210 @@ export interface operations {
             };
         };
     };
+    listPending: {
+        parameters: {
+            query?: {
+                /** @description Rows from each node. 0: only count, with fewer pages. */
+                limit?: number;
+                /** @description The id of the publish, which is its Correlation Data as a text. */
+                id?: string;
+                /** @description Only topics that match this topic filter. It or `id` is needed. */
+                filter?: string;
+                /** @description Only clients whose id begins so. */
+                prefix?: string;
+                /** @description `next` of the page before. */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Pending"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    withdrawPending: {
+        parameters: {
+            query?: {
+                /** @description Also from offline clients that were sent it, and may have it. */
+                force?: boolean;
+                /** @description The id of the publish, which is its Correlation Data as a text. */
+                id?: string;
+                /** @description Only topics that match this topic filter. It or `id` is needed. */
+                filter?: string;
+                /** @description Only clients whose id begins so. */
+                prefix?: string;
+                /** @description `next` of the page before. */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Pending"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    countReceipts: {
+        parameters: {
+            query: {
+                /** @description The id of the publish, which is its Correlation Data as a text. */
+                id: string;
+                /** @description Of the publish. */
+                topic: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReceiptCounts"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Sixteen other filters or publishes are being followed. */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
     tryRule: {
         parameters: {
             query?: never;
@@ -6934,7 +7247,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description Only clients with such a problem. */
-                kind?: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired";
+                kind?: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired" | "rejecting";
                 /** @description A part of the client id or the user name, ignoring ASCII case; or an IP address, a CIDR range, or the beginning of an address. */
                 search?: string;
                 /** @description Clients. */

@@ -59,4 +59,5 @@ export const PROBLEM_KINDS = new Map<Problem["kind"], string>([
   ["dead_letter", "Dead letters"],
   ["job_failed", "Jobs failed"],
   ["expired", "Messages expired"],
+  ["rejecting", "Rejects messages"],
 ]);

@@ -3,20 +3,24 @@ import type { ComponentChildren } from "preact";
 import { ask, bodyOfError } from "../lib/api";
 import type { ClientDetail, LastSeen, MissingClient, Problem as ClientProblem, Subscription } from "../lib/api_types";
 import { useAllowed } from "../lib/caller";
+import { commandTopic } from "../lib/device_topics";
 import { ago, bytes, count, duration, expiry, moment, plural } from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { endReason } from "../lib/reasons";
 import { hashOf } from "../lib/route";
-import { tenantOfId, useTenant } from "../lib/tenant_scope";
+import { tenantOfId, TenantScope, useTenant } from "../lib/tenant_scope";
 import { ConfirmButton } from "../ui/confirm";
+import { FormButton } from "../ui/form_dialog";
 import { OwnGroup, OwnTopic, OwnUser } from "../ui/own_names";
 import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title } from "../ui/parts";
 import { Below } from "../ui/table";
 import { BanOrLift } from "./bans";
 import { RecentCommands } from "./client_commands";
 import { Traffic } from "./client_traffic";
+import { LastValues } from "./client_values";
 import { EventTable } from "./events";
 import { ProblemSentences } from "./problems";
+import { PublishForm } from "./publish_form";
 import { ClientQueue } from "./session_queue";
 
 const EVENTS = 20;
@@ -213,8 +217,13 @@ export function ClientScreen({ id }: { id: string }) {
   const username = data?.username ?? data?.last_seen?.username;
   const tenant = useTenant();
   const mayTrace = useAllowed("POST traces");
+  const its = new TenantScope(tenantOfId(id));
+  const names = [its.ownId(id), its.ownUser(username ?? "")];
+  const filters = client?.subscription_list?.filter((each) => !each.share).map((each) => tenant.ownTopic(each.filter)) ?? [];
+  const command = (close: () => void) => <PublishForm command to={commandTopic(filters, names)} close={close} sent={refresh} />;
   const actions = (
     <div class="row">
+      {client && <FormButton needs="POST publish" label="Send a command" form={command} />}
       {mayTrace && <a class="button" href={hashOf("trace", null, { client: id })}>Trace</a>}
       <BanOrLift clientId={id} username={username} />
       {client && <Actions client={client} changed={refresh} />}
@@ -240,6 +249,7 @@ export function ClientScreen({ id }: { id: string }) {
           <ClientQueue id={id} connected={client.connected} />
         </>
       )}
+      {data && its.name === tenant.name && <LastValues id={id} names={names} prefix={tenant.topicPrefix} />}
       {data && <RecentCommands commands={data.commands} />}
       <h2>Events</h2>
       <RecentEvents id={id} />

@@ -15,13 +15,14 @@ import { ProblemTable, useProblems } from "./problems";
 const PAGE = 50;
 
 // An offline client's row has what was last known of it.
-const COLUMNS: Column<Client>[] = [
+const columnsOf = (faulty: Set<string>): Column<Client>[] => [
   { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
   {
     title: "State", class: "words",
     cell: (row) => (
       <>
-        <Pill>{row.connected ? "connected" : "offline"}</Pill>
+        <Pill tone={faulty.has(row.client_id) ? "warn" : undefined}>{row.connected ? "connected" : "offline"}</Pill>
+        <Below>{faulty.has(row.client_id) && "has a problem"}</Below>
         <Below>{ago(row.connected_at ?? row.last_seen?.disconnected_at)}</Below>
         <Below>{row.last_seen && endReason(row.last_seen.reason)}</Below>
       </>
@@ -95,6 +96,7 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
     order: optionOf(ORDERS, order) || undefined, connected: connected ? connected === "true" : undefined,
   };
   const { data, error } = usePoll(`clients ${filters} ${cursor}`, (signal) => ask("GET clients", { parameters, signal }), 2_000);
+  const faulty = new Set(useProblems({ search, limit: 1_000 }).data?.clients.map((each) => each.client_id));
   return (
     <>
       <Title>Clients</Title>
@@ -106,7 +108,7 @@ export function ClientsScreen({ route, nodes }: { route: Route; nodes: string[] 
         <Empty>No session matches.{search && <> <a href={hashOf("clients", search)}>When was {search} last seen?</a></>}</Empty>
       )}
       {data && data.clients.length > 0 && (
-        <Table cards label="Clients" columns={COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />
+        <Table cards label="Clients" columns={columnsOf(faulty)} rows={data.clients} keyOf={(row) => row.client_id} />
       )}
       {data && order && <p class="quiet">A sorted list shows the top {PAGE}, and leaves out clients whose count is 0.</p>}
       {data && <Pages cursors={cursors} next={data.next} turn={setCursors} />}

@@ -11,6 +11,7 @@ import { Empty, Facts, Loading, Pill, Problem, Silent, Title, type Tone } from "
 import { MessageRows, StoredMessages } from "../ui/stored_messages";
 import { NameLink, Table, type Column } from "../ui/table";
 import { DeadLetterAction } from "./dead_letters";
+import { EditDefinition, useStored } from "./definitions";
 import { ConnectorQueue } from "./session_queue";
 
 const TONES: Record<Connector["state"], Tone> = {
@@ -28,7 +29,13 @@ const oldestOf = (row: Connector) => (row.oldest_seconds ? duration(row.oldest_s
 const delayOf = (row: Connector): [string, string][] =>
   row.delay_seconds ? [["Delay", duration(row.delay_seconds)], ["Next due", moment(row.next_due_at)]] : [];
 
-const State = ({ row }: { row: Connector }) => (row.untried ? <Pill>untried</Pill> : <Pill tone={TONES[row.state]}>{row.state}</Pill>);
+// Only these bring messages from another system.
+const receives = (row: Connector) => row.type === "mqtt" || row.type === "kafka" || row.received > 0;
+
+export const errorOf = (row: Connector) => (isStuck(row) ? row.last_error : row.warning);
+
+export const State = ({ row }: { row: Connector }) =>
+  (row.untried ? <Pill>untried</Pill> : <Pill tone={TONES[row.state]}>{row.state}</Pill>);
 
 const COLUMNS: Column<Connector>[] = [
   { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("connectors", row.name)} name={row.name} /> },
@@ -36,11 +43,11 @@ const COLUMNS: Column<Connector>[] = [
   { title: "State", cell: (row) => <State row={row} /> },
   { title: "Sent", number: true, cell: (row) => count(row.sent) },
   { title: "Rows", number: true, wide: true, cell: (row) => count(row.rows) },
-  { title: "Received", number: true, wide: true, cell: (row) => count(row.received) },
+  { title: "Received", number: true, wide: true, cell: (row) => (receives(row) ? count(row.received) : null) },
   { title: "Queued", number: true, cell: (row) => count(row.queued_messages) },
   { title: "Oldest", number: true, wide: true, cell: oldestOf },
   { title: "Dead letters", number: true, cell: (row) => count(row.dead_letters) },
-  { title: "Error", class: "words", cell: (row) => (isStuck(row) ? row.last_error : row.warning) },
+  { title: "Error", class: "words", cell: errorOf },
 ];
 
 export function ConnectorsScreen() {
@@ -117,14 +124,25 @@ function DeadLetters({ name, changed }: { name: string; changed: () => void }) {
   );
 }
 
-export function ConnectorScreen({ name }: { name: string }) {
+export function ConnectorScreen({ name, list }: { name: string; list: "connectors" | "rules" }) {
   const { data, error, refresh } = usePoll(`connector ${name}`, (signal) =>
     ask("GET connectors/{name}", { parameters: { name }, signal }));
   const mayTry = useAllowed("POST rules/try");
+  const { stored, refresh: reread } = useStored("connectors", name);
+  const actions = data && (
+    <div class="row">
+      {stored && <EditDefinition stored={stored} saved={reread} />}
+      <Actions row={data} changed={refresh} />
+    </div>
+  );
+  // With the name, Save changes this rule.
+  const trial: Record<string, string> = stored
+    ? { kind: "connectors", name }
+    : { select: data?.select ?? "", topic: data?.topics?.[0] ?? "" };
   return (
     <>
-      <a class="back" href={hashOf("connectors")}>All connectors</a>
-      <Title aside={data && <Actions row={data} changed={refresh} />}><span class="mono break">{name}</span></Title>
+      <a class="back" href={hashOf(list)}>All {list}</a>
+      <Title aside={actions}><span class="mono break">{name}</span></Title>
       <Problem error={error} />
       {!data && !error && <Loading />}
       {data && (
@@ -146,7 +164,7 @@ export function ConnectorScreen({ name }: { name: string }) {
                 ["Oldest", oldestOf(data)],
                 ["Sent", count(data.sent)],
                 ...(typeof data.rows === "number" ? [["Rows", count(data.rows)] as [string, string]] : []),
-                ["Received", count(data.received)],
+                ...(receives(data) ? [["Received", count(data.received)] as [string, string]] : []),
                 ["Filtered", count(data.filtered)],
                 ["Retried", count(data.retried)],
                 ["Dropped or expired", count(data.dropped + data.expired)],
@@ -157,7 +175,7 @@ export function ConnectorScreen({ name }: { name: string }) {
           </div>
           {data.sql && <><h2>SQL</h2><pre class="panel rules">{data.sql}</pre></>}
           {data.select && <><h2>Rule</h2><pre class="panel rules">{data.select}</pre></>}
-          {data.select && mayTry && <a href={hashOf("sql", null, { select: data.select, topic: data.topics?.[0] ?? "" })}>Try it</a>}
+          {data.select && mayTry && <a href={hashOf("sql", null, trial)}>Try it</a>}
           <h2>Waiting messages</h2>
           {data.node
             ? <ConnectorQueue name={name} connected={data.state !== "paused" && !data.delay_seconds} />

@@ -4,7 +4,7 @@ import type { Definition } from "../lib/api_types";
 import { saveDefinition, type Fields } from "../lib/definitions";
 import { useTenant } from "../lib/tenant_scope";
 import { FormDialog } from "../ui/form_dialog";
-import { Check, Choice, Field } from "../ui/parts";
+import { Check, Choice, Field, TextArea } from "../ui/parts";
 
 // A topic filter may contain a comma or a space, so one field holds one filter.
 const listOf = (value: unknown): string[] => [value ?? []].flat().map(String);
@@ -18,16 +18,17 @@ function guessResults(select: string): string {
 
 interface SqlProps {
   isRule: boolean;
-  sql: string;
-  topic: string;
+  sql?: string; // as it was tried; without it, the form has a field for it
+  topic?: string;
   stored?: Definition;
   close: () => void;
   saved: () => void;
 }
 
-export function SqlForm({ isRule, sql, topic, stored, close, saved }: SqlProps) {
+export function SqlForm({ isRule, sql: tried, topic = "", stored, close, saved }: SqlProps) {
   const old = stored?.fields ?? {};
   const [name, setName] = useState(stored?.name ?? "");
+  const [sql, setSql] = useState(tried ?? String(old.select ?? old.require ?? ""));
   const [filter, setFilter] = useState(listOf(isRule ? old.from : old.topics)[0] ?? topic);
   const [results, setResults] = useState(listOf(old.publish_to)[0] ?? guessResults(sql));
   const [action, setAction] = useState(String(old.action ?? (stored ? "refuse" : "count")));
@@ -41,10 +42,13 @@ export function SqlForm({ isRule, sql, topic, stored, close, saved }: SqlProps) 
     saved();
     return done;
   };
+  const title = `${tried === undefined ? "Edit" : "Save"} ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`;
   return (
-    <FormDialog title={`Save ${stored?.name ?? (isRule ? "as a rule" : "as a check")}`} action="Save" submit={submit} close={close}>
+    <FormDialog title={title} action="Save" submit={submit} close={close}>
       {!stored && <Field id="name" label="Name" value={name} onInput={setName} mono required />}
       <Field id="filter" label="Messages on" value={filter} onInput={setFilter} mono required />
+      {!stored && !/[+#]/.test(filter) && <p class="quiet small">This is one topic. Write + for a level that differs between devices.</p>}
+      {tried === undefined && <TextArea id="saved-sql" label={isRule ? "Statement" : "Condition"} value={sql} onInput={setSql} rows={6} />}
       {isRule && publishes && <Field id="results" label="May publish to" value={results} onInput={setResults} mono required />}
       {!isRule && (
         <Choice

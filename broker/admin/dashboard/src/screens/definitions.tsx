@@ -11,6 +11,7 @@ import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Check, Empty, Loading, Pill, Problem, Silent, TextArea, Title, type Tone } from "../ui/parts";
 import { Table, type Column } from "../ui/table";
+import { SqlForm } from "./definition_forms";
 
 const CHANGE = "POST definition-changes";
 const DELETE = "DELETE definitions/{kind}/{name}";
@@ -60,6 +61,15 @@ function Editor({ stored, close, saved }: { stored?: Definition; close: () => vo
       {current?.changes.map((change) => <Diff key={`${change.kind}/${change.name}`} change={change} />)}
     </FormDialog>
   );
+}
+
+// A rule that republishes and a check have a form. Other definitions are edited as YAML.
+export function EditDefinition({ stored, saved, small }: { stored: Definition; saved: () => void; small?: boolean }) {
+  const isRule = stored.fields?.type === "republish";
+  const form = (close: () => void) => (isRule || stored.kind === "checks"
+    ? <SqlForm isRule={isRule} stored={stored} close={close} saved={saved} />
+    : <Editor stored={stored} close={close} saved={saved} />);
+  return <FormButton needs={PUT_DEFINITION} label="Edit" small={small} form={form} />;
 }
 
 function Actions({ row, changed }: { row: Definition; changed: () => void }) {

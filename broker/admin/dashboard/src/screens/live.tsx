@@ -10,39 +10,14 @@ import { replaceQuery, type Route } from "../lib/route";
 import { filled } from "../lib/stored_messages";
 import { useTenant } from "../lib/tenant_scope";
 import { PauseButton } from "../ui/age";
-import { FormButton, FormDialog } from "../ui/form_dialog";
-import { Check, Choice, Empty, Field, Loading, Problem, Silent, TextArea, Title } from "../ui/parts";
+import { FormButton } from "../ui/form_dialog";
+import { Empty, Field, Loading, Problem, Silent, Title } from "../ui/parts";
 import { TopicTree } from "../ui/topic_tree";
 import { LiveTopicPanel } from "./live_topic";
+import { PublishForm } from "./publish_form";
 
 const RETAINED = 1_000; // that the tree begins with
 const ACTIVE_MS = 3_000;
-const LEVELS = { "0": 0, "1": 1, "2": 2 } as const;
-const QOS: [keyof typeof LEVELS, string][] = [["0", "0"], ["1", "1"], ["2", "2"]];
-
-function PublishForm({ to, close }: { to: string; close: () => void }) {
-  const tenant = useTenant();
-  const [topic, setTopic] = useState(to);
-  const [payload, setPayload] = useState("");
-  const [qos, setQos] = useState<keyof typeof LEVELS>("1");
-  const [retain, setRetain] = useState(false);
-  const submit = async () => {
-    const refusal = tenant.topicError(topic);
-    if (refusal) throw refusal;
-    const body = { topic: tenant.wholeTopic(topic), payload, qos: LEVELS[qos], retain };
-    const answer = await ask("POST publish", { body });
-    return `Published to ${topic}${answer.no_subscriber ? "; no subscription matches" : ""}.`;
-  };
-  return (
-    <FormDialog title="Publish a message" action="Publish" submit={submit} close={close}>
-      <Field id="pub-topic" label="Topic" value={topic} onInput={setTopic} mono required />
-      <TextArea id="pub-payload" label="Payload" value={payload} onInput={setPayload} />
-      <Choice id="pub-qos" label="QoS" value={qos} onInput={setQos} options={QOS} />
-      <Check label="Retain" checked={retain} onInput={setRetain} />
-    </FormDialog>
-  );
-}
-
 // The messages of a topic or a branch. The badge is lit while messages arrive.
 function activity(topics: LiveTopic[]) {
   const messages = topics.reduce((sum, topic) => sum + topic.count, 0);

@@ -58,6 +58,7 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
   const query = { topic: useTenant().wholeTopic(topic.topic) };
   const message = chosen ?? topic.messages[0];
   if (!message) return null;
+  const publisher = { client: message.client_id ?? "", username: message.username ?? "" };
   const before = topic.messages.find((_, index) => topic.messages[index - 1] === message);
   const listed = topic.count > 0 ? topic.messages.slice(0, MAX_MESSAGES) : [];
   return (
@@ -67,7 +68,7 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
         {message.client_id && <span class="quiet break">from <ClientLink id={message.client_id} /></span>}
         <a href={hashOf("explain", null, query)}>Who gets it?</a>
         {mayTrace && <a href={hashOf("trace", null, query)}>Trace it</a>}
-        {mayTry && <a href={hashOf("sql", null, query)}>Try SQL</a>}
+        {mayTry && <a href={hashOf("sql", null, { ...query, ...publisher })}>Try SQL</a>}
       </p>
       <Payload
         data={decodeBase64(message.payload_base64)} size={message.payload_bytes} before={before && decodeBase64(before.payload_base64)}

@@ -49,17 +49,21 @@ function ratesOf(samples: Sample[], name: string, total: Total): (number | null)
   });
 }
 
-function State({ queue }: { queue: WorkQueue }) {
+// A queue whose workers keep up is empty at most moments.
+function State({ queue, samples }: { queue: WorkQueue; samples: Sample[] }) {
+  const rates = ratesOf(samples, queue.name, "done_total").slice(-2).filter((each) => each !== null);
   if (!queue.settings) return <Pill tone="warn">not declared</Pill>;
   if (!queue.owner) return <Pill tone="bad">unavailable</Pill>;
   if (queue.paused) return <Pill tone="warn">paused</Pill>;
-  if (!queue.waiting && !queue.assigned && !queue.running) return <Pill tone="plain">idle</Pill>;
+  if (!queue.waiting && !queue.assigned && !queue.running && !rates.some(Boolean)) {
+    return <Pill tone="plain">{rates.length > 0 ? "idle" : "empty"}</Pill>;
+  }
   return queue.workers ? <Pill tone="good">working</Pill> : <Pill tone="bad">no workers</Pill>;
 }
 
 const columnsOf = (samples: Sample[], tenant: TenantScope): Column<WorkQueue>[] => [
   { title: "Name", head: true, cell: (row) => <NameLink href={hashOf("queues", row.name)} name={tenant.ownGroup(row.name)} /> },
-  { title: "State", cell: (row) => <State queue={row} /> },
+  { title: "State", cell: (row) => <State queue={row} samples={samples} /> },
   { title: "Workers", number: true, cell: (row) => count(row.workers) },
   { title: "Waiting", number: true, cell: (row) => count(row.waiting) },
   { title: "Assigned", number: true, cell: (row) => count(row.assigned) },
@@ -209,7 +213,7 @@ export function QueueScreen({ name, route }: { name: string; route: Route }) {
           <div class="panel">
             <Facts
               rows={[
-                ["State", <State key="state" queue={data} />],
+                ["State", <State key="state" queue={data} samples={data.samples} />],
                 ["Workers subscribe to", <span key="filter" class="mono break">{filter}</span>],
                 ["Keeps each key's order", data.ordered ? "yes" : "no"],
                 ["Stored on", data.owner ?? "–"],

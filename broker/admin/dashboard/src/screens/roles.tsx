@@ -5,13 +5,15 @@ import type { Role } from "../lib/api_types";
 import { plural } from "../lib/format";
 import { useCursors, usePoll } from "../lib/poll";
 import { hashOf } from "../lib/route";
-import { EXAMPLE_RULES, rulesOfText, rulesText } from "../lib/rules";
+import { rulesOfText, rulesText } from "../lib/rules";
 import { ConfirmButton } from "../ui/confirm";
 import { FormButton, FormDialog } from "../ui/form_dialog";
 import { Empty, Field, Loading, Problem, TextArea, Title } from "../ui/parts";
 import { Pages } from "../ui/table";
+import { FIRST_RULE, RuleList, rulesOfForm } from "./role_rules";
 
 const PAGE = 50;
+const MOST_IN_FORM = 50; // rules
 
 async function roleExists(name: string): Promise<boolean> {
   const { roles } = await ask("GET roles", { parameters: { prefix: name, limit: 1 } });
@@ -36,13 +38,15 @@ function Loss({ preview: { users, lost } }: { preview: Preview }) {
 function RoleForm({ role, close, done }: { role?: Role; close: () => void; done: () => void }) {
   const [opened] = useState(role); // the revision that the operator saw
   const [name, setName] = useState(role?.name ?? "");
-  const [rules, setRules] = useState(role ? rulesText(role.rules) : EXAMPLE_RULES);
+  const [list, setList] = useState(role?.rules ?? [FIRST_RULE]);
+  const [yaml, setYaml] = useState(list.length > MOST_IN_FORM ? rulesText(list) : null); // null: the form is shown
+  const rules = yaml ?? rulesText(list);
   const [note, setNote] = useState(role?.note ?? "");
   const [preview, setPreview] = useState<Preview>();
   const warned = preview?.text === rules;
   const submit = async () => {
     if (!opened && (await roleExists(name))) throw new Error(`There is a role ${name} already. Edit it, or choose another name.`);
-    const request = { body: { rules: rulesOfText(rules), note }, revision: opened?.revision ?? 0 };
+    const request = { body: { rules: yaml === null ? rulesOfForm(list) : rulesOfText(yaml), note }, revision: opened?.revision ?? 0 };
     if (opened && !warned && rules !== rulesText(opened.rules)) {
       const { users, lost = null } = await ask("PUT roles/{name}", { ...request, parameters: { name, dry_run: true } });
       if (users > 0 && lost?.length !== 0) {
@@ -60,7 +64,16 @@ function RoleForm({ role, close, done }: { role?: Role; close: () => void; done:
       submit={submit} close={close}
     >
       {!opened && <Field id="name" label="Role name" value={name} onInput={setName} mono required />}
-      <TextArea id="rules" label="Rules" value={rules} onInput={setRules} rows={8} />
+      {yaml !== null && <TextArea id="rules" label="Rules" value={yaml} onInput={setYaml} rows={8} />}
+      {yaml === null && (
+        <>
+          <RuleList rules={list} change={setList} />
+          <div class="row">
+            <button type="button" class="button" onClick={() => setList([...list, { allow: [], topics: [""] }])}>Add a rule</button>
+            <button type="button" class="button" onClick={() => setYaml(rules)}>Use YAML</button>
+          </div>
+        </>
+      )}
       <p class="quiet small">The first rule that matches decides; the rest is denied. %u is the user name, %c the client id.</p>
       <Field id="note" label="Note" value={note} onInput={setNote} />
       {warned && <Loss preview={preview} />}

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { ask } from "../lib/api";
 import type { Definition, SqlRow, SqlTrial, SqlTrialRequest } from "../lib/api_types";
 import { PUT_DEFINITION } from "../lib/definitions";
+import { forAllDevices } from "../lib/device_topics";
 import { compareTimes } from "../lib/format";
 import { asText, decodeBase64, preview } from "../lib/payload";
 import { usePoll } from "../lib/poll";
@@ -70,7 +71,8 @@ function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
     if (bytes.length < message.payload_bytes || !properties) {
       return { note: `The message on ${topic} is too large to watch. Without wildcards, the limit is 64 KiB.` };
     }
-    const body = { ...sql, ...properties, topic, payload_base64, qos, retain, client_id: message.client_id ?? "" };
+    const publisher = { client_id: message.client_id ?? "", user_name: message.username ?? "" };
+    const body = { ...sql, ...properties, ...publisher, topic, payload_base64, qos, retain };
     const trial = await ask("POST rules/try", { body });
     return { note: `${topic} ${asText(bytes) ?? preview(bytes)}`, trial };
   }, 2_000);
@@ -99,20 +101,22 @@ function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definit
   const whole = tenant.wholeFilter(topic);
   const [live, setLive] = useState(Boolean(watched));
   const [payload, setPayload] = useState('{"temperature": 85}');
-  const [client, setClient] = useState("");
+  const [client, setClient] = useState(tenant.ownId(route.query.client));
+  const [user, setUser] = useState(tenant.ownUser(route.query.username));
   const [shown, setShown] = useState<{ trial?: SqlTrial; error?: unknown; watch?: { sql: Sql; filter: string } }>({});
   const run = (event: Event) => {
     event.preventDefault();
     const sql = kind === "select" ? { select: text } : { require: text };
-    const sample = { topic: whole, payload, client_id: tenant.wholeId(client) };
+    const sample = { topic: whole, payload, client_id: tenant.wholeId(client || user), user_name: tenant.wholeUser(user) };
     if (live) setShown({ watch: { sql, filter: whole } });
     else ask("POST rules/try", { body: { ...sql, ...sample } }).then((trial) => setShown({ trial }), (error) => setShown({ error }));
   };
+  const fleet = tenant.wholeFilter(forAllDevices(topic, [client, user]));
   const form = (close: () => void) =>
-    <SqlForm isRule={kind === "select"} sql={text} topic={whole} stored={stored} close={close} saved={saved} />;
+    <SqlForm isRule={kind === "select"} sql={text} topic={fleet} stored={stored} close={close} saved={saved} />;
   return (
     <>
-      <a class="back" href={hashOf("connectors")}>All connectors</a>
+      <a class="back" href={hashOf("rules")}>All rules</a>
       <Title aside={<FormButton needs={PUT_DEFINITION} label="Save" form={form} />}>Try SQL</Title>
       <p class="quiet">What {stored?.name ?? "a rule or a check"} would do with a message. Nothing is published until you save it.</p>
       {tenant.name && <p class="quiet break">SQL reads and returns whole names. It sees this topic as <code>{whole}</code>.</p>}
@@ -120,6 +124,7 @@ function SqlTrialForm({ route, stored, saved }: { route: Route; stored?: Definit
         {!stored && <Choice id="kind" label="Kind" value={kind} onInput={setKind} options={KINDS} />}
         <Field id="topic" label={live ? "Topic filter" : "Topic"} value={topic} onInput={setTopic} mono required />
         {!live && <Field id="client" label="Client id (optional)" value={client} onInput={setClient} mono />}
+        {!live && <Field id="user" label="User name (optional)" value={user} onInput={setUser} mono />}
         <div class="form-wide">
           <TextArea id="sql" label={kind === "select" ? "Statement" : "Condition"} value={text} onInput={setText} />
         </div>

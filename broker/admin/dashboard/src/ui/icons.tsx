@@ -17,6 +17,8 @@ const PATHS: Record<string, string> = {
   topics: "M3 10h3l2-5.5 4 11 2-5.5h3",
   explain: "M7.5 7.5a2.5 2.5 0 1 1 3.7 2.2c-.8.5-1.2 1-1.2 2M10 14.8v.1M10 17.5a7.5 7.5 0 1 0 0-15 7.5 7.5 0 0 0 0 15Z",
   queues: "M3 5v10M7 5v10M11 10h6M14 7l3 3-3 3",
+  pending: "M10 17a7 7 0 1 0 0-14 7 7 0 0 0 0 14ZM10 6v4l2.8 1.8",
+  rules: "M3 4h14l-5.3 6.3v5l-3.4 1.7v-6.7Z",
   connectors: "M3 7h13M13 4l3 3-3 3M17 13H4M7 10l-3 3 3 3",
   partitions: "M3.5 3.5h5.5v5.5H3.5ZM11 3.5h5.5v5.5H11ZM3.5 11h5.5v5.5H3.5ZM11 11h5.5v5.5H11Z",
   config: "M3 6h8M15 6h2M3 14h2M9 14h8M13 8a2 2 0 1 0 0-4 2 2 0 0 0 0 4ZM7 16a2 2 0 1 0 0-4 2 2 0 0 0 0 4Z",

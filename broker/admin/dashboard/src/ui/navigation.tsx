@@ -23,6 +23,8 @@ const GROUPS: Record<string, Entry[]> = {
   Messages: [
     ["live", "Live topics", "GET retained"],
     ["retained", "Retained", "GET retained"],
+    ["pending", "Pending", "GET pending"],
+    ["rules", "Rules", "GET connectors"],
     ["queues", "Work queues", "GET queues"],
     ["topics", "Try topics", "GET overview"],
     ["explain", "Explain", "GET explain"],
@@ -41,7 +43,7 @@ const GROUPS: Record<string, Entry[]> = {
   ],
 };
 
-// Connectors links to the last two, because a longer menu would not fit a laptop's screen.
+// Rules and Connectors link to the last two, because a longer menu would not fit a laptop's screen.
 export const SCREENS = Object.values(GROUPS).flat()
   .concat([["sql", "Try SQL", "POST rules/try"], ["definitions", "Definitions", "GET definitions"]]);
 

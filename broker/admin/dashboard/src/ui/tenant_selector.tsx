@@ -10,7 +10,9 @@ import { FormDialog } from "./form_dialog";
 import { Empty, Field, Loading, Pill, Problem, Title } from "./parts";
 
 const OFFERED = 8;
-const NARROWED = ["clients", "problems", "subscriptions", "events", "live", "retained", "queues", "explain", "trace", "users", "bans"];
+const NARROWED = [
+  "clients", "problems", "subscriptions", "events", "live", "retained", "pending", "queues", "explain", "trace", "users", "bans",
+];
 
 function isNarrowed({ screen, id, query }: Route): boolean {
   if (screen === "roles" || screen === "tenants") return id !== null; // a password rotation, or one tenant

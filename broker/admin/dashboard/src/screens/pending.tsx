@@ -1,0 +1,124 @@
+// The clients for which a publish still waits: their number, the first of them, and its withdrawal from all.
+import { ask } from "../lib/api";
+import type { Pending, PendingClient } from "../lib/api_types";
+import { count, moment, plural } from "../lib/format";
+import { useCursors, usePoll, useSettled } from "../lib/poll";
+import { replaceQuery, type Route } from "../lib/route";
+import { useTenant } from "../lib/tenant_scope";
+import { ConfirmButton } from "../ui/confirm";
+import { FormButton } from "../ui/form_dialog";
+import { OwnTopic } from "../ui/own_names";
+import { Empty, Facts, Field, Loading, Pill, Problem, Silent, Title } from "../ui/parts";
+import { ClientLink, Pages, Table, type Column } from "../ui/table";
+import { PublishForm } from "./publish_form";
+
+const PAGE = 50; // rows from each node
+const EVERY_MS = 3_000;
+
+interface Query {
+  id: string;
+  filter: string;
+  prefix: string;
+}
+
+const COLUMNS: Column<PendingClient>[] = [
+  { title: "Client id", head: true, cell: (row) => <ClientLink id={row.client_id} /> },
+  { title: "State", cell: (row) => <Pill>{row.connected ? "connected" : "offline"}</Pill> },
+  { title: "Message", cell: (row) => (row.sent ? "sent, not acknowledged" : "not sent") },
+  { title: "Topic", class: "words", cell: (row) => <span class="mono"><OwnTopic name={row.topic} /></span> },
+  { title: "Published", wide: true, class: "nowrap", cell: (row) => moment(row.received_at) },
+];
+
+async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
+  const sum = { waiting: 0, offline: 0, withdrawn: 0, unread: 0, silent: [] as string[] };
+  let cursor = "";
+  do {
+    const page = await read(cursor);
+    for (const figure of ["waiting", "offline", "withdrawn", "unread"] as const) sum[figure] += page[figure];
+    sum.silent = [...new Set([...sum.silent, ...page.silent_nodes])];
+    cursor = page.next ?? "";
+  } while (cursor);
+  return sum;
+}
+
+async function withdrawFromAll(query: Query): Promise<string> {
+  const { withdrawn, waiting, unread, silent } = await sumOfPages((cursor) => ask("DELETE pending", { parameters: { ...query, cursor } }));
+  const late = waiting > 0 ? ` It is too late for ${plural(waiting, "client")}: the message has been sent.` : "";
+  const missed = unread > 0 || silent.length > 0 ? " Some queues could not be read: try again." : "";
+  return `Withdrew ${plural(withdrawn, "message")}.${late}${missed}`;
+}
+
+// A page may be empty although more follow.
+async function readClients(query: Query, cursor: string, signal: AbortSignal) {
+  let page = await ask("GET pending", { parameters: { ...query, cursor, limit: PAGE }, signal });
+  while (page.clients.length === 0 && page.next) {
+    page = await ask("GET pending", { parameters: { ...query, cursor: page.next, limit: PAGE }, signal });
+  }
+  return { ...page, clients: page.clients.sort((a, b) => a.client_id.localeCompare(b.client_id, "en", { numeric: true })) };
+}
+
+function Clients({ query }: { query: Query }) {
+  const [cursors, setCursors] = useCursors("");
+  const cursor = cursors.at(-1) ?? "";
+  const { data, error } = usePoll(`pending clients ${cursor}`, (signal) => readClients(query, cursor, signal), EVERY_MS);
+  if (!data) return error ? <Problem error={error} /> : <Loading />;
+  return (
+    <>
+      {data.clients.length === 0
+        ? <Empty>There are no more clients.</Empty>
+        : <Table cards label="Clients" columns={COLUMNS} rows={data.clients} keyOf={(row) => row.client_id} />}
+      <Pages cursors={cursors} next={data.next} turn={setCursors} />
+    </>
+  );
+}
+
+function Progress({ query }: { query: Query }) {
+  const { data, error, refresh } = usePoll("pending", (signal) =>
+    sumOfPages((cursor) => ask("GET pending", { parameters: { ...query, cursor, limit: 0 }, signal })), EVERY_MS);
+  if (!data) return error ? <Problem error={error} /> : <Loading />;
+  const facts: [string, string][] = [
+    ["Waits for", plural(data.waiting, "client")], ["Offline", count(data.offline)], ["Connected", count(data.waiting - data.offline)],
+  ];
+  return (
+    <>
+      <Problem error={error} />
+      <Silent nodes={data.silent} />
+      {data.unread > 0 && <div class="notice notice-warn" role="status">Left out while they move: {plural(data.unread, "queue")}.</div>}
+      {data.waiting === 0 && <Empty>No such message waits for a client with a durable session.</Empty>}
+      {data.waiting > 0 && (
+        <>
+          <div class="panel"><Facts rows={facts} /></div>
+          <ConfirmButton
+            needs="DELETE pending" label="Withdraw from all" question={`Withdraw it from ${plural(data.waiting, "client")}?`}
+            text="Clients that have not been sent it will not get it. A retained copy stays. This cannot be undone."
+            act={() => withdrawFromAll(query)} done={refresh}
+          />
+          <Clients query={query} />
+        </>
+      )}
+    </>
+  );
+}
+
+export function PendingScreen({ route }: { route: Route }) {
+  const tenant = useTenant();
+  const { id = "", filter = "" } = route.query;
+  const own = tenant.ownTopic(filter);
+  const query = { id: useSettled(id.trim()), filter: tenant.wholeFilter(useSettled(own)), prefix: tenant.idPrefix };
+  const form = (close: () => void) => <PublishForm command to="" close={close} sent={(sent) => replaceQuery(route, { id: sent })} />;
+  return (
+    <>
+      <Title aside={<FormButton needs="POST publish" label="Send a command" primary form={form} />}>Pending messages</Title>
+      <form class="filters" role="search" aria-label="Pending messages" onSubmit={(event) => event.preventDefault()}>
+        <Field id="publish" label="Id of the publish" value={id} onInput={(value) => replaceQuery(route, { id: value, filter })} mono />
+        <Field
+          id="filter" label="Topic filter" value={own} mono
+          onInput={(value) => replaceQuery(route, { id, filter: tenant.wholeTopic(value) })}
+        />
+      </form>
+      {query.id || query.filter
+        ? <Progress key={JSON.stringify(query)} query={query} />
+        : <Empty>Enter the id of a publish or a topic filter, to see which clients still lack that message.</Empty>}
+    </>
+  );
+}

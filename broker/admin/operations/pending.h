@@ -1,0 +1,108 @@
+// The operations that follow one publish through the queues of a fleet. Thread: values.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/admin/operations/common.h"
+
+namespace skein::ops {
+
+inline constexpr char kAboutPublishId[] =
+    "The id of the publish, which is its Correlation Data as a text.";
+
+struct PendingQuery {
+  SKEIN_REQUEST(PendingQuery);
+  SKEIN_FIELD(std::string, id, kAboutPublishId);
+  SKEIN_FIELD(std::string, filter,
+              "Only topics that match this topic filter. It or `id` is needed.");
+  SKEIN_FIELD(std::string, prefix, "Only clients whose id begins so.");
+  SKEIN_FIELD(std::string, cursor, "`next` of the page before.");
+};
+
+struct PendingClient {
+  SKEIN_OBJECT(PendingClient);
+  SKEIN_FIELD(std::string, client_id, "", {.holds = Holds::kClientId});
+  SKEIN_FIELD(bool, connected);
+  SKEIN_FIELD(bool, sent, "The client has not acknowledged the message, but may have it.");
+  SKEIN_FIELD(std::string, message_id, "As the client's queue lists it.");
+  SKEIN_FIELD(std::string, topic, "", {.holds = Holds::kTopic});
+  SKEIN_FIELD(Nullable<Time>, received_at);
+};
+
+struct Pending : Page, FromAllNodes {
+  SKEIN_OBJECT(Pending, "The figures are of this page. Add up all pages, also empty ones.");
+  SKEIN_FIELD(uint64_t, waiting,
+              "Clients that have not acknowledged it. After a withdrawal: those that were sent it, "
+              "so that it stays.");
+  SKEIN_FIELD(uint64_t, offline, "Of those.");
+  SKEIN_FIELD(uint64_t, withdrawn, "Messages that this request has removed.");
+  SKEIN_FIELD(uint64_t, unread,
+              "Queues that were left out, since they are moving to another node.");
+  SKEIN_FIELD(std::vector<PendingClient>, clients, "In no order.");
+  SKEIN_INHERIT(Page, FromAllNodes);
+};
+
+struct ListPending : Operation {
+  SKEIN_OPERATION(
+      ListPending, .method = "GET", .path = "/api/v1/pending", .tag = "messages",
+      .summary = "Durable clients for which a publish still waits",
+      .description = "For each page, every node reads its queues for about half a second.");
+  struct Parameters : PendingQuery {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD_OR(size_t, limit, kDefaultRows,
+                   "Rows from each node. 0: only count, with fewer pages.", {.most = kMostRows});
+    SKEIN_INHERIT(PendingQuery);
+  };
+  using Nodes = PartsOf<Pending>;
+  using Answer = Pending;
+};
+
+struct WithdrawPending : Operation {
+  SKEIN_OPERATION(WithdrawPending, .method = "DELETE", .path = "/api/v1/pending",
+                  .role = Role::kOperate, .tag = "messages",
+                  .summary = "Withdraw a publish from all durable clients",
+                  .description = "Repeat it with `cursor` until `next` is null.");
+  struct Parameters : PendingQuery {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(bool, force, "Also from offline clients that were sent it, and may have it.");
+    SKEIN_INHERIT(PendingQuery);
+  };
+  using Nodes = PartsOf<Pending>;
+  using Answer = Pending;
+};
+
+struct ReceiptsOfNode {
+  SKEIN_OBJECT(ReceiptsOfNode);
+  SKEIN_FIELD(std::string, node);
+  SKEIN_FIELD(uint64_t, count_id, "It changes when the node's count begins anew.");
+  SKEIN_FIELD(Map<uint64_t>, outcomes, "Receipts by their outcome.");
+};
+
+struct ReceiptCounts : FromAllNodes {
+  SKEIN_OBJECT(ReceiptCounts);
+  SKEIN_FIELD(std::vector<ReceiptsOfNode>, nodes);
+  SKEIN_INHERIT(FromAllNodes);
+};
+
+struct CountReceipts : Operation {
+  SKEIN_OPERATION(CountReceipts, .method = "GET", .path = "/api/v1/receipt-counts",
+                  .role = Role::kOperate, .tag = "messages",
+                  .summary = "Count the receipts of a publish",
+                  .description =
+                      "The first request begins the count on all nodes, so make it before the "
+                      "publish. The count ends 15 to 30 s after the last request.",
+                  .statuses = {{429, "Sixteen other filters or publishes are being followed."}});
+  struct Parameters {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(std::string, id, kAboutPublishId, {.required = true});
+    SKEIN_FIELD(std::string, topic, "Of the publish.", {.required = true});
+  };
+  using Nodes = PartsOf<ReceiptCounts>;
+  using Answer = ReceiptCounts;
+};
+
+}  // namespace skein::ops

@@ -1,0 +1,165 @@
+#include "broker/server/http_listener/exchange.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "broker/base/base64.h"
+#include "broker/base/check.h"
+#include "broker/base/json_reader.h"
+#include "broker/base/json_text.h"
+#include "broker/mqtt/client_codec.h"
+#include "broker/server/http_listener/emqx_api.h"
+
+namespace skein::http {
+namespace {
+
+// At most one packet of each kind is unanswered.
+constexpr PacketId kPublishPacketId = 1;
+constexpr PacketId kSubscribePacketId = 2;
+constexpr PacketId kUnsubscribePacketId = 3;
+
+Response AnswerToPlainPublish(const Publication& message, bool matched) {
+  nlohmann::json body = {{"no_subscriber", !matched}};
+  if (!message.id.empty()) body["id"] = message.id;
+  return {matched ? 200 : 202, JsonText(body)};
+}
+
+}  // namespace
+
+void KeptFilters::Use(const std::string& filter, std::string* packets) {
+  std::erase(filters_, filter);
+  filters_.push_back(filter);
+  if (filters_.size() <= kMost) return;
+  mqtt::EncodeUnsubscribe({kUnsubscribePacketId, {}, {filters_.front()}}, mqtt::ProtocolVersion::k5,
+                          packets);
+  filters_.erase(filters_.begin());
+}
+
+Exchange::Exchange(Route route, PublishCall call, KeptFilters* kept, std::string* packets)
+    : route_(route), call_(std::move(call)), packets_(*packets) {
+  call_.waits() ? Subscribe(kept) : PublishNext();
+}
+
+// Also to a filter that is kept: that changes no route, and the access rules may have changed.
+void Exchange::Subscribe(KeptFilters* kept) {
+  constexpr uint8_t kNoRetainedMessages = 2;
+  mqtt::Subscribe packet{.packet_id = kSubscribePacketId};
+  const auto add = [&](const std::string& filter) {
+    if (filter.empty()) return;
+    kept->Use(filter, &packets_);
+    packet.entries.push_back({.filter = filter,
+                              .qos = Qos::kAtLeastOnce,
+                              .no_local = true,
+                              .retain_handling = kNoRetainedMessages});
+  };
+  add(request().response_topic);
+  add(call_.receipts);
+  mqtt::EncodeSubscribe(packet, mqtt::ProtocolVersion::k5, &packets_);
+  awaited_ = Awaited::kSuback;
+}
+
+// With QoS 0 the broker tells an HTTP client only of a failure, and the PINGRESP follows that.
+void Exchange::PublishNext() {
+  Publication& message = call_.messages[reasons_.size()];
+  message.AppendPacket(kPublishPacketId, &packets_);
+  std::string().swap(message.payload);
+  if (message.qos == Qos::kAtMostOnce) packets_.append(mqtt::kPingreqPacket);
+  awaited_ = Awaited::kAcknowledgement;
+}
+
+std::optional<Response> Exchange::OnPacket(const mqtt::Frame& frame) {
+  using mqtt::PacketType;
+  if (frame.type == PacketType::kSuback) return OnSuback(frame);
+  if (awaited_ != Awaited::kAcknowledgement) return std::nullopt;
+  if (frame.type == PacketType::kPingresp) return OnAcknowledged(std::exchange(qos0_reason_, {}));
+  if (frame.type != PacketType::kPuback && frame.type != PacketType::kPubrec) return std::nullopt;
+  const auto reason = static_cast<mqtt::ReasonCode>(frame.body.size() > 2 ? frame.body[2] : 0);
+  if (call_.messages[reasons_.size()].qos == Qos::kAtMostOnce) {
+    qos0_reason_ = reason;
+    return std::nullopt;
+  }
+  if (frame.type == PacketType::kPubrec && !mqtt::IsError(reason)) {
+    char pubrel[mqtt::kMaxAckSize];
+    packets_.append(pubrel, mqtt::EncodeAck(PacketType::kPubrel, kPublishPacketId, {},
+                                            mqtt::ProtocolVersion::k5, pubrel));
+  }
+  return OnAcknowledged(reason);
+}
+
+std::optional<Response> Exchange::OnSuback(const mqtt::Frame& frame) {
+  awaited_ = Awaited::kNothing;
+  PacketId id = 0;
+  std::vector<mqtt::ReasonCode> reasons;
+  SKEIN_CHECK(!mqtt::DecodeReasons(frame, mqtt::ProtocolVersion::k5, &id, &reasons));
+  for (size_t i = 0; i < reasons.size(); ++i) {
+    if (!mqtt::IsError(reasons[i])) continue;
+    const std::string& filter = i == 0 && call_.reply ? request().response_topic : call_.receipts;
+    return RefusalOf(
+        route_, reasons[i],
+        "nothing was published, since the subscription to '" + filter + "' is refused");
+  }
+  PublishNext();
+  return std::nullopt;
+}
+
+std::optional<Response> Exchange::OnAcknowledged(mqtt::ReasonCode reason) {
+  awaited_ = Awaited::kNothing;
+  reasons_.push_back(reason);
+  if (reasons_.size() < call_.messages.size()) {
+    PublishNext();
+    return std::nullopt;
+  }
+  if (route_ != Route::kTopics) return EmqxResponse(route_, call_.messages, reasons_);
+  if (early_) return std::move(early_);
+  if (mqtt::IsError(reason))
+    return RefusalOf(route_, reason, "the publish to '" + request().topic + "' is refused");
+  const bool matched = reason != mqtt::ReasonCode::kNoMatchingSubscribers;
+  if (!call_.waits()) return AnswerToPlainPublish(request(), matched);
+  if (matched) return std::nullopt;
+  return Refusal(route_, 404, "no subscription matches '" + request().topic + "'");
+}
+
+std::optional<Response> Exchange::OnMessage(const mqtt::Publish& message) {
+  if (awaited_ == Awaited::kSuback || message.retain || early_) return std::nullopt;
+  std::optional<Response> response;
+  if (call_.reply && message.topic == request().response_topic) {
+    if (call_.reply->Accepts(message.properties.correlation_data, message.payload))
+      response = {200, std::string(message.payload), std::string(message.properties.content_type)};
+  } else if (!call_.receipts.empty() &&
+             message.topic.starts_with(call_.receipts.substr(0, call_.receipts.size() - 1))) {
+    response = OnReceipt(message.payload);
+  }
+  if (settled()) return response;
+  early_ = std::move(response);
+  return std::nullopt;
+}
+
+// A rule's result may have the same Correlation Data, so the topic counts, too.
+std::optional<Response> Exchange::OnReceipt(std::string_view payload) {
+  const absl::StatusOr<nlohmann::json> receipt = ReadJson(payload, {.payload = true});
+  if (!receipt.ok() || !receipt->is_object() ||
+      TextMember(*receipt, "correlation_base64") != Base64(request().id) ||
+      TextMember(*receipt, "topic") != request().topic)
+    return std::nullopt;
+  const std::string outcome = TextMember(*receipt, "outcome");
+  device_has_it_ = outcome == "acknowledged";
+  if (device_has_it_ && call_.reply) return std::nullopt;
+  return Response{device_has_it_ ? 200 : outcome == "expired" ? 504 : 502, std::string(payload)};
+}
+
+Response Exchange::OnTimeout() const {
+  if (early_) return *early_;
+  if (awaited_ == Awaited::kSuback)
+    return Refusal(route_, 503, "nothing was published: the subscription was not granted in time");
+  if (route_ != Route::kTopics)
+    return Refusal(route_, 503, "no acknowledgement in time; messages may have been published");
+  const char* const why = !settled()    ? "the broker has not acknowledged the publish in time"
+                          : call_.reply ? "no reply came in time"
+                                        : "no receipt came in time; a receipt needs a durable "
+                                          "session, and a topic that is named under `receipts`";
+  nlohmann::json body = {{"error", why}, {"id", request().id}};
+  if (!call_.receipts.empty()) body["acknowledged"] = device_has_it_;
+  return {504, JsonText(body)};
+}
+
+}  // namespace skein::http

@@ -1,0 +1,133 @@
+#include "broker/shard/inspect/pending_scans.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/mqtt/client_codec.h"
+#include "broker/routing/topic.h"
+
+namespace skein::shard::inspect {
+namespace {
+
+bool MayHavePending(const session::Session& session, const PendingQuery& query) {
+  const session::Outbound* const outbound = session.outbound_if_any();
+  const bool holds_any = session.has_queued() || (outbound != nullptr && outbound->in_flight() > 0);
+  return holds_any && session.recorded() && session.of_client() &&
+         session.client_id().starts_with(query.id_prefix);
+}
+
+// An expired message is not sent any more, unless it has been sent before.
+bool IsPending(const session::StoredDelivery& entry, const PendingQuery& query, TimeMs now) {
+  if (!entry.message || entry.released) return false;
+  const mqtt::Message& message = *entry.message;
+  return (entry.packet_id != 0 || !message.expired(now)) &&
+         (query.filter.empty() || routing::TopicMatchesFilter(message.topic(), query.filter)) &&
+         (query.id.empty() || mqtt::PropertiesOf(message).correlation_data == query.id);
+}
+
+}  // namespace
+
+Question::Left PendingScans::Step(const PendingQuery& query,
+                                  const std::shared_ptr<PendingReport>& report) {
+  scans_.remove_if([](const Scan& each) { return each.report.use_count() == 1; });
+  auto scan = std::ranges::find(scans_, report, &Scan::report);
+  if (scan == scans_.end())
+    scan = scans_.insert(scan, {query, report, env_.now + query.patience_ms, query.from});
+  Collect(&*scan);
+  const bool goes_on = (HasTime(*scan) || !scan->begun) && !IsFull(*scan) &&
+                       !(query.withdraws && receipts_.congested());
+  if (goes_on && scan->next.slot < sessions_.slots() && scan->visits.size() < kQueuesAtOnce) {
+    BeginVisits(&*scan);
+    return Question::Left::kMore;
+  }
+  for (Visit& visit : scan->visits) {
+    if (goes_on) walker_.Resume(&visit.walk);
+  }
+  if (goes_on && !scan->visits.empty() && scan->visits.front().walk.over())
+    return Question::Left::kMore;
+  if ((goes_on && !scan->visits.empty()) || !Finish(&*scan)) return Question::Left::kWaits;
+  scans_.erase(scan);
+  return Question::Left::kNothing;
+}
+
+bool PendingScans::IsFull(const Scan& scan) const {
+  return scan.query.rows > 0 && scan.report->rows.size() >= scan.query.rows;
+}
+
+void PendingScans::BeginVisits(Scan* scan) {
+  scan->begun = true;
+  const size_t end = std::min<size_t>(sessions_.slots(), scan->next.slot + kSlotsAStep);
+  for (; scan->next.slot < end && scan->visits.size() < kQueuesAtOnce; ++scan->next.slot) {
+    const session::Session* const session = sessions_.At(scan->next.slot);
+    const uint64_t from = std::exchange(scan->next.sequence, 0);
+    if (session == nullptr || !MayHavePending(*session, scan->query)) continue;
+    Visit& visit = scan->visits.emplace_back();
+    visit.walk.Reset(*session, std::max(from, queues::FirstQueued(*session)),
+                     session->last_sequence());
+    visit.walk.visit = [this, scan, &visit](session::Session* queue, const auto& entry) {
+      return Examine(scan, &visit, queue, entry);
+    };
+    walker_.Resume(&visit.walk);
+  }
+}
+
+queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session::Session* session,
+                                              const session::StoredDelivery& entry) {
+  using Next = queues::QueueWalk::Step;
+  using State = receipts::Withdrawal::State;
+  if (std::exchange(visit->moved_on, true) && !HasTime(*scan)) return Next::kPause;
+  if (!IsPending(entry, scan->query, env_.now)) return Next::kNext;
+  if (scan->query.withdraws) {
+    const State state = withdrawals_.EndEntry(session, entry, scan->query.force);
+    if (state == State::kWithdrawn) {
+      ++scan->report->withdrawn;
+      scan->lsn = journal_.last();
+    }
+    if (state == State::kWithdrawn || state == State::kNotQueued) return Next::kNext;
+  }
+  visit->row = {session->client_id(),
+                receipts::MessageId(session->key, entry.sequence, *entry.message),
+                std::string(entry.message->topic()),
+                entry.message->received_at(),
+                session->connected(),
+                entry.packet_id != 0};
+  return scan->query.withdraws ? Next::kNext : Next::kFinish;
+}
+
+void PendingScans::Collect(Scan* scan) {
+  while (!scan->visits.empty() && scan->visits.front().walk.over() && !IsFull(*scan)) {
+    Report(&scan->visits.front(), scan);
+    scan->visits.pop_front();
+  }
+}
+
+void PendingScans::Report(Visit* visit, Scan* scan) {
+  PendingReport& report = *scan->report;
+  if (visit->walk.state == queues::QueueWalk::State::kInterrupted)
+    report.unread += sessions_.Find(visit->walk.session) != nullptr ? 1 : 0;
+  if (!visit->row) return;
+  ++report.clients;
+  report.offline += visit->row->connected ? 0 : 1;
+  if (scan->query.rows > 0) report.rows.push_back(*std::move(visit->row));
+}
+
+bool PendingScans::Finish(Scan* scan) {
+  const auto reads = [](const Visit& visit) {
+    return visit.walk.state == queues::QueueWalk::State::kReading;
+  };
+  if (scan->lsn > journal_.durable() ||
+      (!IsFull(*scan) && std::ranges::any_of(scan->visits, reads)))
+    return false;
+  if (scan->visits.empty()) {
+    if (scan->next.slot < sessions_.slots()) scan->report->next = scan->next;
+    return true;
+  }
+  // The next scan has to find a row again that the report has no room for.
+  Visit& first = scan->visits.front();
+  const bool again = first.row && IsFull(*scan);
+  scan->report->next = {first.walk.session.slot, again ? 0 : first.walk.cursor.next()};
+  if (!again) Report(&first, scan);
+  return true;
+}
+
+}  // namespace skein::shard::inspect

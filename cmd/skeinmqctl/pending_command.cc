@@ -1,0 +1,141 @@
+// `skeinmqctl pending`: the clients for which a publish still waits.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <memory>
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "broker/routing/topic.h"
+#include "cmd/skeinmqctl/message_lists.h"
+#include "cmd/skeinmqctl/publish_wait.h"
+#include "cmd/skeinmqctl/question.h"
+
+namespace skein::ctl {
+namespace {
+
+struct PendingLine {
+  std::string id;
+  std::string filter;
+  bool force = false;
+  bool yes = false;
+};
+
+// Returns the sum of all pages, without their rows. goes_on(page) may end it by returning false.
+template <class Op>
+std::optional<ops::Pending> AskAllPending(AskedNode& node, typename Op::Parameters query,
+                                          auto goes_on) {
+  ops::Pending all;
+  do {
+    const auto page = node.Ask<Op>({query});
+    if (!page || !goes_on(*page)) return std::nullopt;
+    all.waiting += page->waiting;
+    all.offline += page->offline;
+    all.withdrawn += page->withdrawn;
+    all.unread += page->unread;
+    for (const std::string& silent : page->silent_nodes) {
+      if (std::ranges::count(all.silent_nodes, silent) == 0) all.silent_nodes.push_back(silent);
+    }
+    query.cursor = page->next.value_or("");
+  } while (!query.cursor.empty());
+  return all;
+}
+
+int ReportPendingGaps(AskedNode& node, const ops::Pending& all) {
+  if (!all.silent_nodes.empty())
+    return node.Fail(
+        "the clients of these nodes are missing, which are silent or of an older release: " +
+        CellOf(all.silent_nodes));
+  if (all.unread == 0) return kExitOk;
+  return node.Fail(CountedAs(all.unread, "queue") +
+                   " moved to another node meanwhile; repeat the command");
+}
+
+std::string WaitingText(const ops::Pending& all) {
+  return absl::StrCat("waiting for ", CountedAs(all.waiting, "client"), " (", all.offline,
+                      " offline)");
+}
+
+int CountPendingClients(AskedNode& node, const ops::PendingQuery& query,
+                        const PendingLine& /*line*/) {
+  const auto all = CountPending(node, query, [] { return true; });
+  if (!all) return node.code;
+  node.Print(ops::Encode(*all), WaitingText(*all));
+  return ReportPendingGaps(node, *all);
+}
+
+int ListPendingClients(AskedNode& node, const ops::PendingQuery& query,
+                       const PendingLine& /*line*/) {
+  using Row = ops::PendingClient;
+  std::vector<Row> rows;
+  const auto keep = [&rows](const ops::Pending& page) {
+    rows.insert(rows.end(), page.clients.begin(), page.clients.end());
+    return true;
+  };
+  auto all = AskAllPending<ops::ListPending>(node, {query, ops::kMostRows}, keep);
+  if (!all) return node.code;
+  std::ranges::sort(rows, {}, &Row::client_id);
+  all->clients = std::move(rows);
+  if (!node.json) {
+    PrintTable(node.tenant.InOwnNames(*all).clients,
+               {{"CLIENT", &Row::client_id},
+                {"CONNECTED", &Row::connected},
+                {"SENT", &Row::sent},
+                {"RECEIVED", &Row::received_at},
+                {"TOPIC", &Row::topic}},
+               node.out);
+  }
+  node.Print(node.json ? EscapeControlsInJson(ops::Encode(*all)) : "", WaitingText(*all));
+  return ReportPendingGaps(node, *all);
+}
+
+int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
+                           const PendingLine& line) {
+  if (line.id.empty() && routing::HasWildcard(line.filter) && !line.yes && IsInteractive() &&
+      !Confirm(node, "Withdraw every message under '" + line.filter + "' from all clients on " +
+                         node.server.url + "?"))
+    return node.code;
+  const auto all = AskAllPending<ops::WithdrawPending>(node, {query, line.force},
+                                                       [](const ops::Pending&) { return true; });
+  if (!all) return node.code;
+  node.Print(ops::Encode(*all), CountedAs(all->withdrawn, "message") + " withdrawn");
+  const int code = ReportPendingGaps(node, *all);
+  if (all->waiting == 0) return code;
+  return node.Fail(
+      absl::StrCat("too late for ", CountedAs(all->waiting, "client"), " (", all->offline,
+                   " offline): it has been sent; --force ends it for those that are offline"));
+}
+
+}  // namespace
+
+std::optional<ops::Pending> CountPending(AskedNode& node, const ops::PendingQuery& query,
+                                         const std::function<bool()>& goes_on) {
+  return AskAllPending<ops::ListPending>(node, {query, 0},
+                                         [&](const ops::Pending&) { return goes_on(); });
+}
+
+void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
+  const auto line = std::make_shared<PendingLine>();
+  CLI::App* const group = AddGroup(app, "pending", "The clients for which a publish still waits");
+  commands->SetScope(group, Scope::kTenant);
+  const auto add = [&](const char* verb, const char* help, auto* run) {
+    CLI::App* const command = commands->Add(group, verb, help, [line, run](AskedNode& node) {
+      if (line->id.empty() && line->filter.empty())
+        return node.Fail("give the id of a publish, or --filter", kExitUsage);
+      if (!node.CheckTopic(line->filter)) return node.code;
+      return run(node, {line->id, node.tenant.Filter(line->filter), node.tenant.IdPrefix()}, *line);
+    });
+    command->add_option("ID", line->id, "The id of the publish, as in `publish --id`");
+    AddOption(command, "--filter", "FILTER", &line->filter,
+              "Only these topics; without ID, all their messages");
+    return command;
+  };
+  add("list", "Show those clients", ListPendingClients);
+  add("count", "Count those clients", CountPendingClients);
+  CLI::App* const withdraw =
+      add("withdraw", "Remove it from the queues of all those clients", WithdrawFromAllClients);
+  withdraw->add_flag("--force", line->force,
+                     "Also if it was sent into a connection that has ended");
+  AddYesFlag(withdraw, &line->yes);
+}
+
+}  // namespace skein::ctl

@@ -1,0 +1,248 @@
+// The test plays both the caller and the broker of one HTTP connection.
+#include "broker/server/http_listener/gateway.h"
+
+#include <gmock/gmock.h>
+
+#include <deque>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/base64.h"
+#include "broker/mqtt/client_codec.h"
+
+namespace skein::http {
+namespace {
+
+using mqtt::PacketType;
+using mqtt::ReasonCode;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+using Next = net::Transport::Progress::Next;
+
+std::string Post(const std::string& target, const std::string& body = "x",
+                 const std::string& headers = "") {
+  return absl::StrCat("POST ", target, " HTTP/1.1\r\n", headers, "Content-Length: ", body.size(),
+                      "\r\n\r\n", body);
+}
+
+class GatewayTest : public ::testing::Test {
+ protected:
+  // The packets for the broker since the last call, as "1 12" for CONNECT and PINGREQ.
+  std::string Packets() {
+    std::string& bytes = kept_.emplace_back(1 << 16, '\0');
+    bytes.resize(gateway_->TakePackets(bytes.data(), bytes.size()));
+    std::string types;
+    for (std::string_view rest = bytes; !rest.empty();) {
+      const mqtt::Frame frame = mqtt::NextFrame(rest, UINT32_MAX).frame;
+      absl::StrAppend(&types, types.empty() ? "" : " ", static_cast<int>(frame.type));
+      if (frame.type == PacketType::kPublish) {
+        EXPECT_FALSE(mqtt::DecodePublish(frame, mqtt::ProtocolVersion::k5, &published_));
+      }
+      rest.remove_prefix(frame.size);
+    }
+    return types;
+  }
+  std::string Output() {
+    std::string output(gateway_->output());
+    gateway_->OnSent(output.size());
+    return output;
+  }
+  void Connack(ReasonCode reason = ReasonCode::kSuccess) {
+    mqtt::Connack packet{.reason = reason};
+    packet.properties.maximum_packet_size = 1'000;
+    packet.properties.Mark(mqtt::PropertyId::kMaximumPacketSize);
+    std::string bytes;
+    mqtt::EncodeConnack(packet, mqtt::ProtocolVersion::k5, &bytes);
+    gateway_->OnMqtt(bytes.append(mqtt::kPingresp));
+  }
+  void Puback(ReasonCode reason = ReasonCode::kSuccess) {
+    gateway_->OnMqtt(std::string("\x40\x03\x00\x01", 4) + static_cast<char>(reason));
+  }
+  void Suback() { gateway_->OnMqtt(std::string("\x90\x04\x00\x02\x00\x01", 6)); }
+  void Deliver(const std::string& topic, const std::string& payload, std::string_view id,
+               bool retain = false) {
+    Publication message;
+    message.topic = topic;
+    message.payload = payload;
+    message.id = id;
+    message.retain = retain;
+    message.content_type = "a\r\nSet-Cookie: b";
+    std::string bytes;
+    message.AppendPacket(9, &bytes);
+    gateway_->OnMqtt(bytes);
+  }
+  void Begin(const std::string& request) {
+    Reset();
+    gateway_->OnHttp(request);
+    ASSERT_EQ(Packets(), "1 12");
+    Connack();
+  }
+  void Ask(const std::string& query, const std::string& body = "x") {
+    Begin(Post("/topics/in?" + query, body));
+    ASSERT_EQ(Packets(), "8");
+    Suback();
+    ASSERT_EQ(Packets(), "3");
+  }
+  void Reset() { gateway_.emplace(options_); }
+  std::string_view id() const { return published_.properties.correlation_data; }
+
+  const std::shared_ptr<const ListenerOptions> options_ =
+      std::make_shared<ListenerOptions>(ListenerOptions{.origins = {"*", "https://app.example"}});
+  std::optional<Gateway> gateway_{options_};
+  std::deque<std::string> kept_;
+  mqtt::Publish published_;
+};
+
+TEST_F(GatewayTest, ARequestMayArriveByteByByte) {
+  for (const char byte :
+       Post("/topics/a%20b/c?retain=true&expiry=1d", "on", "Content-Type: text/plain\r\n"))
+    gateway_->OnHttp({&byte, 1});
+  EXPECT_EQ(Packets(), "1 12");
+  Connack();
+  EXPECT_EQ(Packets(), "3");
+  EXPECT_EQ(published_.topic, "a b/c");
+  EXPECT_EQ(published_.payload, "on");
+  EXPECT_TRUE(published_.retain);
+  EXPECT_EQ(published_.properties.message_expiry_interval, 86'400U);
+  EXPECT_EQ(published_.properties.content_type, "text/plain");
+  EXPECT_EQ(Output(), "");
+  Puback();
+  EXPECT_THAT(Output(), HasSubstr(std::string(id())));
+}
+
+TEST_F(GatewayTest, AWrongHeadIsRefusedBeforeAnyLogin) {
+  const std::pair<std::string, std::string> cases[] = {
+      {Post("/other"), "404"},
+      {"GET /topics/a HTTP/1.1\r\n\r\n", "405"},
+      {"POST /topics/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "411"},
+      {"POST /topics/a HTTP/1.1\r\nContent-Length: -1\r\n\r\n", "400"},
+      {"POST /topics/a HTTP/1.1\r\nContent-Length: 9999999999\r\n\r\n", "413"},
+      {Post("/topics/a", "x", "Content-Length: 0\r\n"), "400"},
+      {Post("/topics/a", "x", "Content-Encoding: gzip\r\n"), "415"},
+      {Post("/topics/a", "x", "Origin: https://other.example\r\n"), "403"},
+      {Post("/topics/a", "x", "Authorization: Digest a\r\n"), "401"},
+      {Post("/topics/a", "x", "A: " + std::string(kMaxHeadBytes, 'a') + "\r\n"), "431"},
+      {"\x10\x0c", "400"}};
+  for (const auto& [request, status] : cases) {
+    Reset();
+    gateway_->OnHttp(request);
+    EXPECT_THAT(Output(), StartsWith("HTTP/1.1 " + status)) << request.substr(0, 80);
+    EXPECT_EQ(Packets(), "");
+    EXPECT_EQ(gateway_->Advance(0).next, Next::kEnd);
+  }
+}
+
+TEST_F(GatewayTest, AWrongCallPublishesNothingAndKeepsTheConnection) {
+  for (const char* target :
+       {"", "a/+", "a/%23", "%ff", "a%00", "a?qos=2", "a?qso=1", "a?qos=1&qos=1",
+        "a?retain=", "a?reply=b/+", "a?reply=b&match=id", "a?match=any", "a?timeout=6m",
+        "a?expiry=0", "a?device=d&qos=0", "a?reply=b&id=1", "a?reply=$share/g/b"}) {
+    Begin(Post(std::string("/topics/") + target));
+    EXPECT_THAT(Output(), StartsWith("HTTP/1.1 400")) << target;
+    EXPECT_EQ(Packets(), "");
+    EXPECT_EQ(gateway_->Advance(0).next, Next::kGoOn);
+  }
+}
+
+TEST_F(GatewayTest, TheBodyIsAskedForOnlyAfterTheLogin) {
+  gateway_->OnHttp("POST /topics/a HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n");
+  EXPECT_EQ(Output(), "");
+  Connack();
+  EXPECT_THAT(Output(), StartsWith("HTTP/1.1 100"));
+  gateway_->Advance(0);
+  gateway_->Advance(Gateway::kIdleMs);
+  EXPECT_THAT(Output(), StartsWith("HTTP/1.1 408"));
+}
+
+TEST_F(GatewayTest, OnlyTheMessageWithItsCorrelationDataIsTheReply) {
+  Ask("reply=out&timeout=1500ms");
+  EXPECT_EQ(published_.properties.response_topic, "out");
+  EXPECT_EQ(published_.properties.message_expiry_interval, 2U);
+  Puback();
+  Deliver("out", "none", "");
+  Deliver("out", "other", "other");
+  Deliver("out", "retained", id(), /*retain=*/true);
+  Deliver("elsewhere", "topic", id());
+  EXPECT_EQ(Output(), "");
+  Deliver("out", "right", id());
+  const std::string response = Output();
+  EXPECT_THAT(response, EndsWith("\r\n\r\nright"));
+  EXPECT_THAT(response, Not(HasSubstr("Cookie")));
+  EXPECT_EQ(Packets(), "4 4 4 4 4");
+}
+
+TEST_F(GatewayTest, AFieldMatchesAReplyWithoutCorrelationData) {
+  Ask("reply=out&match=id", R"({"id": 7})");
+  Deliver("out", R"({"id":"7"})", "");
+  Deliver("out", R"({"id":7})", "of another caller");
+  Deliver("out", R"({"id":7,"ok":1})", "");
+  EXPECT_EQ(Output(), "");  // its PUBACK would be taken for that of the next request
+  Puback();
+  EXPECT_THAT(Output(), EndsWith(R"({"id":7,"ok":1})"));
+}
+
+TEST_F(GatewayTest, AReceiptDecidesOrIsReported) {
+  const auto receipt = [this](const std::string& outcome) {
+    Deliver("$events/receipts/d/" + outcome,
+            absl::StrCat(R"({"topic":"in","outcome":")", outcome, R"(","correlation_base64":")",
+                         Base64(id()), "\"}"),
+            "");
+  };
+  for (const auto& [outcome, status] :
+       {std::pair("acknowledged", "200"), {"withdrawn", "502"}, {"expired", "504"}}) {
+    Ask("device=d");
+    Puback();
+    receipt(outcome);
+    EXPECT_THAT(Output(), StartsWith(std::string("HTTP/1.1 ") + status));
+  }
+  Ask("device=d&reply=out");
+  Puback();
+  receipt("acknowledged");
+  gateway_->Advance(gateway_->Advance(0).deadline);
+  EXPECT_THAT(Output(), HasSubstr(R"("acknowledged":true)"));
+  EXPECT_EQ(gateway_->Advance(kUsualTimeoutMs).next, Next::kGoOn);
+}
+
+TEST_F(GatewayTest, APublishWithoutAnAcknowledgementEndsWithItsConnection) {
+  Ask("reply=out");
+  gateway_->Advance(gateway_->Advance(0).deadline);
+  EXPECT_THAT(Output(), StartsWith("HTTP/1.1 504"));
+  EXPECT_EQ(gateway_->Advance(kUsualTimeoutMs).next, Next::kEnd);
+}
+
+TEST_F(GatewayTest, OtherCredentialsBeginAnotherClient) {
+  Begin(Post("/topics/a", "x", "Authorization: Bearer one\r\n"));
+  Packets();
+  Puback();
+  Output();
+  gateway_->OnHttp(Post("/topics/a"));
+  EXPECT_EQ(Packets(), "");
+  EXPECT_EQ(gateway_->Advance(0).next, Next::kAnotherClient);
+  EXPECT_EQ(Packets(), "1 12");
+  Connack(ReasonCode::kNotAuthorized);
+  EXPECT_THAT(Output(), StartsWith("HTTP/1.1 401"));
+  EXPECT_EQ(Packets(), "");
+}
+
+TEST_F(GatewayTest, TheSeventeenthSubscriptionEndsTheOldest) {
+  Ask("reply=0");
+  for (size_t number = 1; number <= KeptFilters::kMost; ++number) {
+    Puback(ReasonCode::kNoMatchingSubscribers);
+    EXPECT_THAT(Output(), StartsWith("HTTP/1.1 404"));
+    gateway_->OnHttp(Post(absl::StrCat("/topics/in?reply=", number)));
+    EXPECT_EQ(Packets(), number < KeptFilters::kMost ? "8" : "10 8");
+    Suback();
+    Packets();
+  }
+}
+
+TEST_F(GatewayTest, AnIdleConnectionEndsWithoutAResponse) {
+  EXPECT_EQ(gateway_->Advance(5).deadline, 5 + Gateway::kIdleMs);
+  EXPECT_EQ(gateway_->Advance(5 + Gateway::kIdleMs).next, Next::kEnd);
+  EXPECT_EQ(Output(), "");
+}
+
+}  // namespace
+}  // namespace skein::http
