@@ -25,7 +25,7 @@ set -euo pipefail
 # Tools run on this machine; libraries are of the machine that is compiled for.
 tools="cmake ninja-build git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcrypt-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
-  libpq-dev librdkafka-dev libsqlite3-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
+  libpq-dev libprotoc-dev librdkafka-dev libsqlite3-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"
 databases="influxdb pgbouncer postgresql" # the tests start their own; each has a service of that name
 
@@ -97,7 +97,8 @@ packages_of() {
       packages_of lint
       echo python3-jsonschema python3-paho-mqtt python3-venv python3-yaml curl \
         zsh mosquitto mosquitto-clients libpaho-mqtt-dev openssl haproxy etcd-server etcd-client faketime iproute2 iptables \
-        prometheus dpkg-dev file help2man systemd python3-confluent-kafka python3-psycopg2 $databases
+        prometheus dpkg-dev file help2man systemd python3-confluent-kafka python3-psycopg2 $databases \
+        python3-cbor2 python3-msgpack python3-protobuf
       test_tools
       ;;
     etcd) echo etcd-server etcd-client ;;

@@ -87,6 +87,8 @@ inline constexpr uint32_t kDefinitionsVersion = 4;
 inline constexpr uint32_t kTopicQuestionsVersion = 4;
 // From this version on, a delayed will is stored with its WillLogin.
 inline constexpr uint32_t kWillLoginsVersion = 5;
+// From this version on, the catalog has formats.
+inline constexpr uint32_t kFormatsVersion = 5;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -124,6 +126,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kEvenDealVersion, "partitions dealt evenly over nodes and threads"},
     VersionedFeature{kFailingJobsVersion, "max_deliveries and dead letters of declared queues"},
     VersionedFeature{kQueueMarksVersion, "workers that follow a queue whose filter changes"},
+    VersionedFeature{kFormatsVersion, "formats that the admin API makes"},
     VersionedFeature{kWillLoginsVersion, "revocations of delayed wills after a restart or move"},
 };
 

@@ -54,14 +54,15 @@ class JsonBuilder final : public nlohmann::json_sax<nlohmann::json> {
 
   bool null() override { return Add(nullptr); }
   bool boolean(bool value) override { return Add(value); }
-  bool number_integer(int64_t value) override { return Add(value); }
+  bool number_integer(int64_t value) override {
+    return value == 0 && options_.keeps_digits ? AddDigits("-0") : Add(value);
+  }
   bool number_unsigned(uint64_t value) override { return Add(value); }
   bool number_float(double value, const std::string& text) override {
     // The library would round such an integer, which is often an id, as of a SIM card.
     const bool long_integer =
         options_.payload && text.find_first_not_of("-0123456789") == text.npos;
-    if (!long_integer) return Add(value);
-    return Add(nlohmann::json::binary(std::vector<uint8_t>(text.begin(), text.end())));
+    return long_integer || options_.keeps_digits ? AddDigits(text) : Add(value);
   }
   bool string(std::string& value) override { return Add(value); }
   bool binary(binary_t& /*value*/) override { return false; }
@@ -107,6 +108,10 @@ class JsonBuilder final : public nlohmann::json_sax<nlohmann::json> {
     if (!open_.empty() && open_.back()->is_array()) next_ = &open_.back()->emplace_back();
     *next_ = nlohmann::json(value);
     return true;
+  }
+
+  bool AddDigits(const std::string& text) {
+    return Add(nlohmann::json::binary(std::vector<uint8_t>(text.begin(), text.end())));
   }
 
   bool Open(nlohmann::json::value_t kind) {

@@ -26,6 +26,8 @@ struct JsonOptions {
   // any number of keys, the last of duplicate keys counts, and U+0000 ends the text. An integer
   // beyond 64 bits becomes a binary value that holds its digits; print it with ExactJsonText().
   bool payload = false;
+  // So does every number that would be printed with other characters, such as 1.50.
+  bool keeps_digits = false;
 };
 
 absl::StatusOr<nlohmann::json> ReadJson(std::string_view text, const JsonOptions& options = {});

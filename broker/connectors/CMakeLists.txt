@@ -3,7 +3,7 @@ skein_library(connectors_core UNIT adapters
   SOURCES
     blame.cc bridge.cc bridge_routes.cc client.cc crossed_topics.cc dead_letters.cc flow.cc intake.cc line_protocol.cc local_sessions.cc
     message_json.cc pacer.cc placeholder.cc refused_tenants.cc refused_topics.cc retained_sync.cc sink.cc template.cc topic_pattern.cc
-    replay_guard.cc republisher.cc rule.cc selection.cc
+    decoded_payloads.cc replay_guard.cc republisher.cc rule.cc selection.cc
   COLD_SOURCES confidential.cc partial_write.cc remote_subscriptions.cc rule_graph.cc silent_refusals.cc spec.cc statement.cc
   PUBLIC_DEPS skein::base skein::json skein::mqtt absl::flat_hash_map absl::flat_hash_set absl::statusor nlohmann_json::nlohmann_json
     skein::payload skein::rules

@@ -50,17 +50,9 @@ void DeadLetters::Add(const Delivery& delivery, std::string_view reason,
   mqtt::AppendUserProperty("receipt", receipt, &properties);
   mqtt::AppendOrigin(message.origin(), &properties);
   tally_.Add(Outcome::kDead);
-  if (!delivery.replayed && !delivery.inbound) Count(message, text);
+  if (!delivery.replayed && !delivery.inbound) counts_.Add(message, text);
   Keep({topic_, properties.append(message.properties()), message.payload(), Qos::kAtLeastOnce},
        std::move(kept));
-}
-
-void DeadLetters::Count(const mqtt::Message& message, const std::string& reason) {
-  const DeadLetterCounts::key_type publisher(message.origin().client_id, message.client_hash());
-  if (counts_.size() >= kMaxCountedPublishers && !counts_.contains(publisher)) return;
-  DeadLetterCount& count = counts_[publisher];
-  count = {count.letters + 1, std::string(message.origin().user_name), std::string(message.topic()),
-           reason};
 }
 
 void DeadLetters::Keep(const mqtt::Message::Init& letter, std::function<void()> kept) {

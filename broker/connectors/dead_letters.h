@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +17,7 @@
 #include <vector>
 
 #include "broker/connectors/client.h"
+#include "broker/connectors/publisher_counts.h"
 #include "broker/session/connector_ids.h"
 
 namespace skein::connectors {
@@ -30,21 +30,9 @@ struct DeadLetter {
   std::string reason;
 };
 
-// The new dead letters of one publisher, for its diagnosis.
-struct DeadLetterCount {
-  uint64_t letters = 0;
-  // Of the last letter.
-  std::string user_name;
-  std::string topic;
-  std::string reason;
-};
-// By the client id, which is empty without an origin, and Message::client_hash().
-using DeadLetterCounts = std::map<std::pair<std::string, uint32_t>, DeadLetterCount>;
-
 class DeadLetters {
  public:
   static constexpr uint16_t kWindow = 64;
-  static constexpr size_t kMaxCountedPublishers = 1'024;  // between calls of TakeCounts()
 
   DeadLetters(const std::string& connector, Client* session, Tally* tally)
       : topic_(std::string(session::kDeadTopicPrefix) + connector),
@@ -68,7 +56,7 @@ class DeadLetters {
 
   // kept: it is durable, and the message may be acknowledged.
   void Add(const Delivery& delivery, std::string_view reason, std::function<void()> kept);
-  DeadLetterCounts TakeCounts() { return std::exchange(counts_, {}); }
+  PublisherCounts TakeCounts() { return std::exchange(counts_, {}); }
   // The session has sent one.
   void OnLetter(Delivery letter);
   // Of the oldest so many.
@@ -88,7 +76,6 @@ class DeadLetters {
     TimeMs received_at = 0;
   };
 
-  void Count(const mqtt::Message& message, const std::string& reason);
   void RemoveIf(const std::function<bool(const Held&)>& unwanted);
   bool IsChosen(uint64_t sequence) const { return std::ranges::count(chosen_, sequence) > 0; }
   void KeepInQueue(const mqtt::Message& letter, std::function<void()> kept);
@@ -103,7 +90,7 @@ class DeadLetters {
   IsErased is_erased_ = [](std::string_view, TimeMs) { return false; };
   std::deque<Held> first_;
   std::deque<uint64_t> chosen_;  // the last kWindow sequences of ReplayOne() and DropOne()
-  DeadLetterCounts counts_;
+  PublisherCounts counts_;
   std::vector<std::function<void()>> dropped_;  // at most the connector's window
   uint64_t left_ = 0;
   uint64_t moving_ = 0;

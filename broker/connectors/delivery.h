@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "broker/mqtt/message.h"
+#include "broker/rules/formats/decoding.h"
 
 namespace skein::connectors {
 
@@ -27,6 +28,8 @@ struct Delivery {
 
   uint32_t row = 0;                        // from 1, if a Rule has made it
   std::shared_ptr<RowSource> source = {};  // see Selection
+  // While it is with a target that reads JSON. Null: its topic has no format.
+  std::shared_ptr<const rules::Decoded> decoded = {};
 };
 
 // In the order of how much an operator has to care.

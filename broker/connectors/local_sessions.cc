@@ -7,6 +7,8 @@
 #include "absl/algorithm/container.h"
 #include "broker/access/auth/topic_rules.h"
 #include "broker/base/hash.h"
+#include "broker/connectors/decoded_payloads.h"
+#include "broker/connectors/statement.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/session/connector_ids.h"
 
@@ -151,6 +153,14 @@ Delivery LocalSessions::Read(const mqtt::Publish& packet) {
   if (init.received_at >= salted_since_) delivery.id_salt = id_salt_;
   delivery.message = mqtt::Message::Make(init, wants_origin_ ? origin : mqtt::Origin());
   return delivery;
+}
+
+void LocalSessions::NoteUnknownFields(const mqtt::Message& message,
+                                      const rules::UnknownFields& unknown) {
+  if (unknown.count == 0) return;
+  const std::string text = DescribeUnknownFields(unknown);
+  unknown_fields_.Add(message, text);
+  notices_.push_back({Notice::Kind::kUnknownFields, PrintableError(message.topic()) + ": " + text});
 }
 
 void LocalSessions::OnQueueLength(uint64_t messages, TimeMs asked_at) {

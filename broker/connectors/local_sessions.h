@@ -19,6 +19,7 @@
 #include "broker/connectors/replay_guard.h"
 #include "broker/connectors/spec.h"
 #include "broker/connectors/worker.h"
+#include "broker/rules/formats/formats.h"
 
 namespace skein::connectors {
 
@@ -62,6 +63,11 @@ class LocalSessions {
   Notices& notices() { return notices_; }
   Tally& tally() { return tally_; }
   TenantFacts& tenants() { return tenants_; }
+  // The node's; the connector sets them for each turn.
+  rules::Formats& formats() { return formats_; }
+  // Does nothing if there are none.
+  void NoteUnknownFields(const mqtt::Message& message, const rules::UnknownFields& unknown);
+  PublisherCounts TakeUnknownFields() { return std::exchange(unknown_fields_, {}); }
   // How many places of `window` so many messages take. The queue also limits the bytes in flight.
   size_t WindowUse(size_t messages, size_t bytes) const;
   // Subscriptions and notes are durable.
@@ -109,6 +115,8 @@ class LocalSessions {
   Notices notices_;
   ReplayGuard replay_guard_{&notices_};
   TenantFacts tenants_;
+  rules::Formats formats_;
+  PublisherCounts unknown_fields_;
   const std::string note_prefix_;
   std::set<std::string> notes_;
   std::string scratch_;

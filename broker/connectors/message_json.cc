@@ -36,7 +36,7 @@ void MessageArray::AddPayload(const Payload& payload) {
     text_ += JsonString(text);
   }
   // What looks like text with a closing NUL may be binary, so no byte may be lost.
-  if (!readable || text.size() != payload.bytes.size())
+  if (!readable || payload.decoded || text.size() != payload.bytes.size())
     absl::StrAppend(&text_, ",\"payload_base64\":\"", Base64(payload.bytes), "\"");
   if (options_.bytes) absl::StrAppend(&text_, ",\"bytes\":\"", Base64(payload.bytes), "\"");
 }

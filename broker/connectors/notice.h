@@ -18,14 +18,15 @@ struct Notice {
     kCopyMayBeShort,
     kMistypedField,
     kReplayNotRetained,
+    kUnknownFields,
   };
 
   Kind kind;
   std::string text;
 };
-inline constexpr std::array<std::string_view, 7> kNoticeNames = {
-    "session_lost",      "session_shortened", "qos_lowered",        "rate_lowered",
-    "copy_may_be_short", "mistyped_field",    "replay_not_retained"};
+inline constexpr std::array<std::string_view, 8> kNoticeNames = {
+    "session_lost",      "session_shortened", "qos_lowered",         "rate_lowered",
+    "copy_may_be_short", "mistyped_field",    "replay_not_retained", "unknown_fields"};
 
 // LocalSessions collects notices, and the connector takes them after each turn.
 using Notices = std::vector<Notice>;

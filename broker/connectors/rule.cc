@@ -86,7 +86,8 @@ absl::Status Rule::Spread(size_t rows, Trail* trail) const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery, rules::FieldNotes* notes) {
+absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery, rules::FieldNotes* notes,
+                                  const rules::Format* format) {
   const mqtt::Message& message = *delivery.message;
   Trail trail = republishes() ? TrailOf(message) : Trail();
   // A receipt has no origin. The broker has given it the marks of the result that it is about.
@@ -96,7 +97,7 @@ absl::StatusOr<Batch> Rule::Apply(const Delivery& delivery, rules::FieldNotes* n
   if (trail.has_this_rule || trail.rules >= BridgeRoutes::kMaxHops)
     return absl::InvalidArgumentError("it has passed this rule before, or 16 others");
   const absl::StatusOr<std::vector<rules::Row>> rows =
-      query_.Run({message.ToInit(), message.origin(), IdOf(delivery), names_missing_});
+      query_.Run({message.ToInit(), message.origin(), IdOf(delivery), names_missing_, format});
   if (notes != nullptr) *notes = query_.notes();
   RETURN_IF_ERROR(rows.status());
   RETURN_IF_ERROR(Spread(rows->size(), &trail));

@@ -32,7 +32,8 @@ class Rule {
   // A mistake in `select` or `publish_to`. The error begins with the field.
   absl::Status Check() const;
   // Returns all rows, or the reason why the message is a dead letter.
-  absl::StatusOr<Batch> Apply(const Delivery& delivery, rules::FieldNotes* notes = nullptr);
+  absl::StatusOr<Batch> Apply(const Delivery& delivery, rules::FieldNotes* notes = nullptr,
+                              const rules::Format* format = nullptr);
   std::vector<std::string> Warnings() const { return query_.Warnings(); }
 
  private:

@@ -10,7 +10,17 @@
 namespace skein::connectors {
 namespace {
 
-// Returns true if some topic matches both filters.
+bool Feeds(const Spec& writer, const Spec& reader) {
+  return std::ranges::any_of(reader.from, [&writer](const std::string& from) {
+    if (routing::ValidateTopicFilter(from, UINT16_MAX) != routing::FilterError::kOk) return false;
+    const std::string_view read = routing::ParseFilter(from).topic_filter;
+    return std::ranges::any_of(writer.publish_to,
+                               [read](const std::string& to) { return ShareTopics(to, read); });
+  });
+}
+
+}  // namespace
+
 bool ShareTopics(std::string_view first, std::string_view second) {
   const auto is_wildcard = [](std::string_view filter) {
     return filter.starts_with('+') || filter.starts_with('#');
@@ -26,17 +36,6 @@ bool ShareTopics(std::string_view first, std::string_view second) {
   }
   return (a.done() || a.level() == "#") && (b.done() || b.level() == "#");
 }
-
-bool Feeds(const Spec& writer, const Spec& reader) {
-  return std::ranges::any_of(reader.from, [&writer](const std::string& from) {
-    if (routing::ValidateTopicFilter(from, UINT16_MAX) != routing::FilterError::kOk) return false;
-    const std::string_view read = routing::ParseFilter(from).topic_filter;
-    return std::ranges::any_of(writer.publish_to,
-                               [read](const std::string& to) { return ShareTopics(to, read); });
-  });
-}
-
-}  // namespace
 
 RuleGraph::RuleGraph(const std::vector<Spec>& specs) {
   std::vector<const Spec*> rules;

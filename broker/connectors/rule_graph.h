@@ -14,6 +14,9 @@
 
 namespace skein::connectors {
 
+// Returns true if some topic matches both filters.
+bool ShareTopics(std::string_view first, std::string_view second);
+
 class RuleGraph {
  public:
   explicit RuleGraph(const std::vector<Spec>& specs);

@@ -53,7 +53,9 @@ void Selection::Evaluate(Delivery delivery, TimeMs now, Batch* rows) {
     return Acknowledge(delivery, "it expired before the rule ran");
   }
   rules::FieldNotes notes;
-  absl::StatusOr<Batch> made = rule_.Apply(delivery, &notes);
+  absl::StatusOr<Batch> made =
+      rule_.Apply(delivery, &notes, local_.formats().Of(delivery.message->ToInit()));
+  local_.NoteUnknownFields(*delivery.message, notes.unknown);
   if (!notes.mistyped.empty())
     local_.notices().push_back(
         {Notice::Kind::kMistypedField,
@@ -65,6 +67,7 @@ void Selection::Evaluate(Delivery delivery, TimeMs now, Batch* rows) {
   }
   const auto source = std::make_shared<RowSource>(
       RowSource{std::move(delivery), made->size(), SummaryOfRows(*made)});
+  source->noted = notes.unknown.count > 0;
   for (Delivery& row : *made) {
     row.source = source;
     row_bytes_ += row.message->cost() + kRowOverheadBytes;

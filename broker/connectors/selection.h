@@ -20,6 +20,7 @@ struct RowSource {
   size_t unfinished = 0;
   std::string summary = {};  // for traces
   std::string failure = {};  // of the first row that failed
+  bool noted = false;        // see LocalSessions::NoteUnknownFields()
 };
 
 class Selection {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
+#include "broker/connectors/decoded_payloads.h"
 
 namespace skein::connectors {
 namespace {
@@ -23,6 +24,7 @@ Sink::Sink(const Spec& spec, LocalSessions* local, std::vector<std::unique_ptr<C
     : spec_(spec),
       local_(*local),
       batch_(batch),
+      reads_json_(ReadsJson(spec)),
       lanes_(channels.size()),
       blame_(spec, Sink::Subscriptions(), &local->tenants()) {
   if (!spec.select.empty()) selection_ = std::make_unique<Selection>(spec, local);
@@ -99,6 +101,7 @@ void Sink::SendBatch(Lane* lane, TimeMs now) {
     if (FinishIfExpired(next, now)) continue;
     bytes += next.message->cost();
     if (bytes > most_bytes && !batch.empty()) break;
+    bytes += Decode(&next);
     next.singled_out = blame_.HasEvidence(next);
     batch.push_back(std::move(next));
   }
@@ -133,6 +136,7 @@ void Sink::Probe(Lane* lane, Suspects::iterator suspect, size_t index, TimeMs no
   lane->probed = suspect->first;
   lane->probed_index = index;
   lane->under_way = {delivery};
+  Decode(&lane->under_way.front());
   Begin(lane, now);
 }
 
@@ -140,6 +144,21 @@ void Sink::Begin(Lane* lane, TimeMs now) {
   lane->request = blame_.BeginRequest();
   lane->sent_at = now;
   lane->channel->Begin(lane->under_way);
+}
+
+size_t Sink::Decode(Delivery* delivery) {
+  if (!reads_json_) return 0;
+  const Delivery& original = delivery->source ? delivery->source->original : *delivery;
+  delivery->decoded = DecodeRow(local_.formats(), *delivery->message, *original.message);
+  return delivery->decoded ? delivery->decoded->cost : 0;
+}
+
+// Unknown fields are noted once a message, when the target has it.
+void Sink::ForgetDecoded(Delivery* delivery, const Result& result) {
+  const auto decoded = std::exchange(delivery->decoded, nullptr);
+  if (decoded == nullptr || !result.ok()) return;
+  if (delivery->source && std::exchange(delivery->source->noted, true)) return;
+  local_.NoteUnknownFields(*delivery->message, decoded->unknown);
 }
 
 bool Sink::FinishIfExpired(const Delivery& delivery, TimeMs now) {
@@ -154,6 +173,8 @@ bool Sink::FinishIfExpired(const Delivery& delivery, TimeMs now) {
 void Sink::OnResults(Lane* lane, std::vector<Result> results, TimeMs now) {
   Batch batch = std::exchange(lane->under_way, {});
   lane->took_ms = now - lane->sent_at;
+  for (size_t i = 0; reads_json_ && i < batch.size(); ++i)
+    ForgetDecoded(&batch[i], results[i]);
   for (const Result& result : results) {
     // Only a database is asked before a message is found invalid.
     tried_ |= result.verdict != Verdict::kInvalid || spec_.type == Type::kPostgres;

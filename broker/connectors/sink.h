@@ -88,6 +88,9 @@ class Sink final : public Worker {
   bool IsDue(const Lane& lane, const Suspect& suspect, TimeMs now) const;
   void Probe(Lane* lane, Suspects::iterator suspect, size_t index, TimeMs now);
   void Begin(Lane* lane, TimeMs now);
+  // Sets Delivery::decoded, and returns what that has cost.
+  size_t Decode(Delivery* delivery);
+  void ForgetDecoded(Delivery* delivery, const Result& result);
   bool FinishIfExpired(const Delivery& delivery, TimeMs now);
 
   void OnResults(Lane* lane, std::vector<Result> results, TimeMs now);
@@ -113,6 +116,7 @@ class Sink final : public Worker {
   const Spec& spec_;
   LocalSessions& local_;
   const size_t batch_;
+  const bool reads_json_;
   std::vector<Lane> lanes_;
   Blame blame_;
   std::unique_ptr<Selection> selection_;  // with `select`; the lanes then hold rows

@@ -98,8 +98,10 @@ std::optional<std::string_view> UserProperty(const mqtt::Message& message, std::
 absl::StatusOr<const nlohmann::json*> Values::Find(const std::vector<std::string>& path) {
   if (tombstone_) return nullptr;
   if (json_ == nullptr) {
+    const rules::Decoded* const decoded = delivery_.decoded.get();
+    if (decoded != nullptr && !decoded->status.ok()) return decoded->status;
     absl::StatusOr<nlohmann::json> read =
-        ReadJson(PayloadText(delivery_.message->payload()),
+        ReadJson(decoded != nullptr ? decoded->json : PayloadText(delivery_.message->payload()),
                  {.subject = "the payload", .max_bytes = kMaxJsonBytes, .payload = true});
     if (!read.ok()) return read.status();
     json_ = std::make_shared<nlohmann::json>(*std::move(read));
@@ -258,6 +260,11 @@ absl::StatusOr<std::string> Template::RenderLines(Values* values) const {
 bool Template::names_origin() const {
   return absl::c_any_of(
       slots_, [](const Slot& slot) { return slot.name == "client_id" || slot.name == "username"; });
+}
+
+bool Template::reads_fields() const {
+  return absl::c_any_of(
+      slots_, [](const Slot& slot) { return slot.name == "payload" && !slot.path.empty(); });
 }
 
 const char* Template::ObjectionInLine(const Slot& slot, const LinePlace& place) {

@@ -62,6 +62,7 @@ class Template {
   bool is_line_protocol() const { return line_protocol_; }
   bool constant() const { return slots_.empty(); }
   bool names_origin() const;
+  bool reads_fields() const;  // of the payload
   // For `format: lines`: no message can change what the lines of this template consist of. They are
   // JSON if it begins with '{', else line protocol. INVALID_ARGUMENT names value and remedy.
   absl::Status CheckForLines() const;

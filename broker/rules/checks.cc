@@ -46,11 +46,12 @@ Checks Checker::ChecksOf(std::string_view topic) const {
   return covering;
 }
 
-Checker::Verdict Checker::Judge(const Input& input, uint64_t* steps) {
+Checker::Verdict Checker::Judge(Input input, uint64_t* steps) {
   Verdict verdict;
   for (auto& [check, condition] : entries_) {
     if (!check.Covers(input.message.topic)) continue;
     if (!condition) condition = std::make_unique<Query>(Query::Kind::kCondition, check.require);
+    if (input.format == nullptr) input.format = formats_.Of(input.message);
     const absl::Status met = Require(condition.get(), input);
     *steps += condition->steps();
     if (met.ok()) continue;

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/rules/formats/formats.h"
 #include "broker/rules/query.h"
 
 namespace skein::rules {
@@ -47,11 +48,12 @@ class Checker {
   };
 
   void Set(const Checks& checks);
+  void set_formats(const Formats& formats) { formats_ = formats; }
   bool any() const { return !entries_.empty(); }
   bool Covers(std::string_view topic) const;
   Checks ChecksOf(std::string_view topic) const;
   // Adds the cost to *steps.
-  Verdict Judge(const Input& input, uint64_t* steps);
+  Verdict Judge(Input input, uint64_t* steps);
 
  private:
   struct Entry {
@@ -60,6 +62,7 @@ class Checker {
   };
 
   std::vector<Entry> entries_;
+  Formats formats_;
 };
 
 }  // namespace skein::rules

@@ -5,11 +5,8 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
-#include <optional>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "broker/base/absl_view.h"
@@ -22,8 +19,9 @@
 #include "broker/mqtt/utf8.h"
 #include "broker/routing/topic.h"
 #include "broker/rules/budget.h"
+#include "broker/rules/field_functions.h"
+#include "broker/rules/formats/formats.h"
 #include "broker/rules/payload.h"
-#include "broker/rules/portable_sql.h"
 #include "broker/rules/sql_values.h"
 #include "broker/rules/value_functions.h"
 
@@ -31,8 +29,6 @@ namespace skein::rules {
 namespace {
 
 using Json = nlohmann::json;
-
-constexpr size_t kParsedBytesPerStep = 8;
 
 constexpr const char* kSchema =
     "CREATE TABLE messages (id, time, time_ms, n, topic, retain, client_id, username, "
@@ -105,165 +101,18 @@ void ReadHeadColumn(Column column, const Input& input, sqlite3_context* result) 
 
 // --- the functions; a result that is not set is NULL ---
 
-MessageTable& TableOf(sqlite3_context* call) {
-  return *static_cast<MessageTable*>(sqlite3_user_data(call));
-}
-
-// Follows a path such as a.b[0]."PM2.5". Returns null if the value is missing.
-absl::StatusOr<const Json*> FollowPath(const Json* value, std::string_view path) {
-  if (path == "$" || path.starts_with("$.") || path.starts_with("$[")) path.remove_prefix(1);
-  while (!path.empty()) {
-    if (path.starts_with('.')) path.remove_prefix(1);
-    const bool indexed = path.starts_with('[');
-    const bool enclosed = indexed || path.starts_with('"');
-    const size_t end = enclosed ? path.find(indexed ? ']' : '"', 1)
-                                : std::min(path.find_first_of(".["), path.size());
-    const std::string name(enclosed ? path.substr(1, end - 1) : path.substr(0, end));
-    size_t index = 0;
-    if (end == std::string_view::npos || (indexed && !absl::SimpleAtoi(name, &index)))
-      return absl::InvalidArgumentError(kPathHelp);
-    path.remove_prefix(enclosed ? end + 1 : end);
-    if (value == nullptr) continue;
-    if (indexed) {
-      value = value->is_array() && index < value->size() ? &(*value)[index] : nullptr;
-    } else {
-      const auto member = value->find(name);
-      value = member == value->end() ? nullptr : &*member;
-    }
-  }
-  return value;
-}
-
-void NoteOnce(std::string note, std::vector<std::string>* notes) {
-  if (notes->size() < FieldNotes::kMost && std::ranges::count(*notes, note) == 0)
-    notes->push_back(std::move(note));
-}
-
-// A device may have chosen the name.
-std::string ShownName(std::string_view name) {
-  constexpr size_t kLongestName = 80;
-  name = name.substr(0, kLongestName);
-  const bool plain = mqtt::IsUtf8(name) && std::ranges::none_of(name, absl::ascii_iscntrl);
-  return plain ? std::string(name) : absl::CHexEscape(AsAbsl(name));
-}
-
-constexpr size_t kLongestNumber = 64;
-
-// Returns nothing unless the text is wholly a decimal number.
-std::optional<double> NumberIn(std::string_view text) {
-  double value = 0;
-  const bool decimal = text.size() <= kLongestNumber &&
-                       text.find_first_not_of("0123456789+-.eE ") == std::string_view::npos;
-  if (decimal && absl::SimpleAtod(AsAbsl(text), &value) && std::isfinite(value)) return value;
-  return std::nullopt;
-}
-
-// These four return false if they cannot read a field of that type.
-bool SetNumber(sqlite3_context* call, const Json& field) {
-  if (!field.is_number()) return false;
-  const bool huge = field.is_number_unsigned() && field.get<uint64_t>() > INT64_MAX;
-  field.is_number_float() || huge ? sqlite3_result_double(call, field.get<double>())
-                                  : sqlite3_result_int64(call, field.get<int64_t>());
-  return true;
-}
-
-bool SetString(sqlite3_context* call, const Json& field) {
-  if (field.is_string())
-    SetText(call, connectors::WithNulReplaced(field.get_ref<const std::string&>()));
-  return field.is_string();
-}
-
-// Also a boolean, and a text that is wholly a decimal number or names a boolean.
-bool SetAsNumber(sqlite3_context* call, const Json& field) {
-  if (field.is_boolean()) return SetNumber(call, field.get<bool>() ? 1 : 0);
-  if (!field.is_string()) return SetNumber(call, field);
-  const auto& text = field.get_ref<const std::string&>();
-  if (text.size() > kLongestNumber) return false;
-  const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
-  if (word == "true" || word == "false") return SetNumber(call, word == "true" ? 1 : 0);
-  if (int64_t whole = 0; absl::SimpleAtoi(word, &whole)) return SetNumber(call, whole);
-  const std::optional<double> value = NumberIn(word);
-  return value && SetNumber(call, *value);
-}
-
-// Also a number or a boolean, as JSON writes it.
-bool SetAsString(sqlite3_context* call, const Json& field) {
-  if (!field.is_number() && !field.is_boolean()) return SetString(call, field);
-  SetText(call, JsonText(field));
-  return true;
-}
-
-struct FieldReader {
-  bool (*set)(sqlite3_context*, const Json&);
-  const char* otherwise;
-  bool converts;
-};
-constexpr FieldReader kNumberReader = {
-    SetNumber, "number() gives NULL; as_number() also reads quoted numbers and booleans", false};
-constexpr FieldReader kTextReader = {
-    SetString, "text() gives NULL; as_text() also reads numbers and booleans", false};
-constexpr FieldReader kAsNumberReader = {SetAsNumber, "as_number() finds no number in it", true};
-constexpr FieldReader kAsTextReader = {SetAsString, "as_text() gives NULL", true};
-
-// The arguments are (), (path) or (json, path).
-template <const FieldReader& kReader>
-void FieldFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
-  MessageTable& table = TableOf(call);
-  absl::StatusOr<const Json*> found =
-      count == 2 ? table.ParseArgument(TextOf(arguments[0])) : table.ParsePayload();
-  if (!found.ok()) return SetError(call, found.status());
-  const std::string_view path = count > 0 ? TextOf(arguments[count - 1]) : "$";
-  if (path.empty() || !ChargeResult(call, path.size() / kParsedBytesPerStep)) return;
-  Json plain;  // json_each() gives a string without its quotes
-  if (kReader.converts && count == 2 && *found == nullptr &&
-      sqlite3_value_type(arguments[0]) == SQLITE_TEXT) {
-    plain = TextOf(arguments[0]);
-    found = &plain;
-  }
-  found = FollowPath(*found, path);
-  if (!found.ok()) return SetError(call, found.status());
-  const Json* const field = *found;
-  if (field == nullptr || field->is_null()) {
-    if (table.input().names_missing) NoteOnce(ShownName(path), &table.notes().missing);
-  } else if (!kReader.set(call, *field) && !table.input().message.payload.empty()) {
-    const std::string name = count == 0 ? "the payload" : "the field '" + ShownName(path) + "'";
-    NoteOnce(absl::StrCat(name, " is a JSON ", field->type_name(), ", and ", kReader.otherwise),
-             &table.notes().mistyped);
-  }
-}
-
-// Returns null if the value fits its use.
-const char* MisfitOf(sqlite3_value* value, FieldUse use) {
-  const int type = sqlite3_value_type(value);
-  if (type == SQLITE_NULL || (type == SQLITE_TEXT) == (use == FieldUse::kComparedWithText))
-    return nullptr;
-  if (use == FieldUse::kComparedWithText)
-    return " is a number, but is compared with a text; use as_text()";
-  if (use == FieldUse::kComparedWithNumber)
-    return " is a text, but is compared with a number; use as_number()";
-  return NumberIn(TextOf(value)) ? nullptr : " is a text, but is used as a number; use as_number()";
-}
-
-// The arguments are a value, its FieldUse and its name. Returns the value.
-void WatchFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
-  const Budget::Waiver waiver;
-  sqlite3_result_value(call, arguments[0]);
-  const auto use = static_cast<FieldUse>(sqlite3_value_int(arguments[1]));
-  if (const char* const misfit = MisfitOf(arguments[0], use))
-    NoteOnce(ShownName(TextOf(arguments[2])) + misfit, &TableOf(call).notes().mistyped);
-}
-
 void LevelFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
   const int64_t wanted = sqlite3_value_int64(arguments[0]);
   int64_t number = 0;
-  for (routing::LevelIterator it(TableOf(call).input().message.topic); !it.done(); it.Next()) {
+  for (routing::LevelIterator it(MessageTable::Of(call).input().message.topic); !it.done();
+       it.Next()) {
     if (++number == wanted) return SetText(call, it.level());
   }
 }
 
 void PropertyFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
   const std::string_view wanted = TextOf(arguments[0]);
-  std::string_view block = TableOf(call).input().message.properties;
+  std::string_view block = MessageTable::Of(call).input().message.properties;
   for (std::string_view name, value;
        ChargeResult(call, 1) && mqtt::NextUserProperty(&block, &name, &value);) {
     if (name == wanted) return SetText(call, value);
@@ -294,25 +143,39 @@ void MatchFunction(sqlite3_context* call, int count, sqlite3_value** arguments) 
   sqlite3_result_int(call, difference == 0 ? 1 : 0);
 }
 
-constexpr OwnFunction kOwnFunctions[] = {{"as_number", 0, FieldFunction<kAsNumberReader>},
-                                         {"as_number", 1, FieldFunction<kAsNumberReader>},
-                                         {"as_number", 2, FieldFunction<kAsNumberReader>},
-                                         {"as_text", 0, FieldFunction<kAsTextReader>},
-                                         {"as_text", 1, FieldFunction<kAsTextReader>},
-                                         {"as_text", 2, FieldFunction<kAsTextReader>},
-                                         {"number", 0, FieldFunction<kNumberReader>},
-                                         {"number", 1, FieldFunction<kNumberReader>},
-                                         {"number", 2, FieldFunction<kNumberReader>},
-                                         {"text", 0, FieldFunction<kTextReader>},
-                                         {"text", 1, FieldFunction<kTextReader>},
-                                         {"text", 2, FieldFunction<kTextReader>},
-                                         {"skein_watch", 3, WatchFunction},
-                                         {"level", 1, LevelFunction},
-                                         {"property", 1, PropertyFunction},
-                                         {"round", 2, RoundFunction},
-                                         {"glob", 2, MatchFunction<true>},
-                                         {"like", 2, MatchFunction<false>},
-                                         {"like", 3, MatchFunction<false>}};
+// Of the Latin, Greek and Cyrillic letters beyond ASCII, which have two bytes in UTF-8.
+bool HasLetterOfCase(absl::string_view text, bool capital) {
+  for (size_t i = 0; i + 1 < text.size(); ++i) {
+    if ((text[i] & 0xE0) != 0xC0) continue;
+    const int code = ((text[i] & 0x1F) << 6) | (text[i + 1] & 0x3F);
+    const auto within = [code](int first, int last) { return code >= first && code <= last; };
+    const bool odd_capitals = within(u'Ĺ', u'ň') || within(u'Ź', u'ž');
+    if (within(u'Ā', u'ž') && (code % 2 == 1) == (odd_capitals == capital)) return true;
+    if (capital ? within(u'À', u'Þ') || within(u'Α', u'Ω') || within(u'Ѐ', u'Я')
+                : within(u'ß', u'ÿ') || within(u'α', u'ω') || within(u'а', u'џ'))
+      return true;
+  }
+  return false;
+}
+
+// Only a trial names the letters that stay, because a fleet's texts may have them all the time.
+template <bool kUpper>
+void CaseFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
+  const absl::string_view text = AsAbsl(TextOf(arguments[0]));
+  const std::string changed = kUpper ? absl::AsciiStrToUpper(text) : absl::AsciiStrToLower(text);
+  sqlite3_result_text64(call, changed.data(), changed.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+  MessageTable& table = MessageTable::Of(call);
+  if (table.input().names_missing && HasLetterOfCase(text, /*capital=*/!kUpper))
+    FieldNotes::Add("upper() and lower() change only A to Z; use replace() for other letters",
+                    &table.notes().mistyped);
+}
+
+constexpr OwnFunction kOwnFunctions[] = {
+    {"level", 1, LevelFunction},       {"property", 1, PropertyFunction},
+    {"round", 2, RoundFunction},       {"upper", 1, CaseFunction<true>},
+    {"lower", 1, CaseFunction<false>}, {"glob", 2, MatchFunction<true>},
+    {"like", 2, MatchFunction<false>}, {"like", 3, MatchFunction<false>}};
 
 // --- a virtual table with one row ---
 
@@ -374,10 +237,6 @@ constexpr sqlite3_module kOneRowModule = [] {
 
 }  // namespace
 
-bool IsFieldPath(std::string_view path) {
-  return FollowPath(nullptr, path).ok();
-}
-
 std::string WithPlainEscapes(std::string_view json) {
   const size_t escapes = std::ranges::count(json, '\\');
   if (escapes == 0) return std::string(json);
@@ -386,20 +245,29 @@ std::string WithPlainEscapes(std::string_view json) {
                              {{R"(\\)", R"(\\)"}, {R"(\/)", "/"}});
 }
 
+MessageTable& MessageTable::Of(sqlite3_context* call) {
+  return *static_cast<MessageTable*>(sqlite3_user_data(call));
+}
+
 bool MessageTable::AddTo(sqlite3* database) {
   const auto add = [&](const OwnFunction& function) {
     return sqlite3_create_function(database, function.name, function.arguments, SQLITE_UTF8, this,
                                    function.call, nullptr, nullptr) == SQLITE_OK;
   };
-  return std::ranges::all_of(kOwnFunctions, add) && std::ranges::all_of(ValueFunctions(), add) &&
+  return std::ranges::all_of(kOwnFunctions, add) && std::ranges::all_of(FieldFunctions(), add) &&
+         std::ranges::all_of(ValueFunctions(), add) &&
          sqlite3_create_module(database, "messages", &kOneRowModule, this) == SQLITE_OK;
 }
 
 void MessageTable::SetInput(const Input* input) {
   input_ = input;
-  if (input != nullptr) notes_ = {};
+  if (input != nullptr) {
+    notes_ = {};
+    failed_steps_ = 0;
+  }
   payload_ = {};
   argument_ = {};
+  decoded_ = {};
 }
 
 absl::Status MessageTable::CheckPayloadSize() const {
@@ -409,12 +277,30 @@ absl::Status MessageTable::CheckPayloadSize() const {
       absl::StrCat("the payload has ", size, " bytes; allowed: ", max_payload_bytes_));
 }
 
+absl::Status MessageTable::Decode() {
+  const mqtt::Message::Init& message = input_->message;
+  Decoded decoded = input_->format->Decode(message.topic, message.payload, max_payload_bytes_);
+  // The parser is charged for the JSON. A fault keeps its reason, however much it has cost.
+  const size_t unwritten = decoded.status.ok() ? decoded.cost - decoded.json.size() : 0;
+  Budget::Charge((message.payload.size() + unwritten) / kParsedBytesPerStep);
+  failed_steps_ = decoded.status.ok() ? 0 : decoded.cost / kParsedBytesPerStep;
+  decoded_ = std::move(decoded.json);
+  notes_.unknown = std::move(decoded.unknown);
+  return decoded.status;
+}
+
+std::string_view MessageTable::PayloadAsText() const {
+  return input_->format != nullptr ? decoded_ : connectors::PayloadText(input_->message.payload);
+}
+
 absl::StatusOr<const Json*> MessageTable::ParsePayload() {
   if (payload_.json != nullptr) return payload_.json.get();
   RETURN_IF_ERROR(CheckPayloadSize());
+  if (input_->format != nullptr) RETURN_IF_ERROR(Decode());
   const std::string_view bytes = input_->message.payload;
-  Budget::Charge(bytes.size() / kParsedBytesPerStep);
-  const std::string_view text = connectors::PayloadText(bytes);
+  Budget::Charge((input_->format != nullptr ? decoded_.size() : bytes.size()) /
+                 kParsedBytesPerStep);
+  const std::string_view text = PayloadAsText();
   absl::StatusOr<Json> json = ReadJson(text, {.subject = "the payload"});
   if (absl::IsOutOfRange(json.status())) return json.status();
   if (!json.ok()) {
@@ -434,8 +320,20 @@ absl::StatusOr<const Json*> MessageTable::ParseArgument(std::string_view text) {
       ReadJson(text, {.subject = "the argument", .max_bytes = max_payload_bytes_});
   if (absl::IsOutOfRange(json.status())) return json.status();
   argument_.text = text;
+  argument_.spelled = nullptr;
   argument_.json = json.ok() ? std::make_shared<const Json>(*std::move(json)) : nullptr;
   return argument_.json.get();
+}
+
+// Few statements need this, and the first parse has been charged.
+const Json* MessageTable::Spelled(bool of_argument) {
+  Parsed& parsed = of_argument ? argument_ : payload_;
+  if (parsed.spelled == nullptr) {
+    const std::string_view text = of_argument ? argument_.text : PayloadAsText();
+    parsed.spelled =
+        std::make_shared<const Json>(ReadJson(text, {.keeps_digits = true}).value_or(Json()));
+  }
+  return parsed.spelled.get();
 }
 
 absl::Status MessageTable::ReadPayloadColumn(sqlite3_context* result) {
@@ -443,8 +341,8 @@ absl::Status MessageTable::ReadPayloadColumn(sqlite3_context* result) {
   if (json == nullptr) return absl::OkStatus();
   std::string& text = payload_.text;
   if (text.empty()) {
-    text = json->is_string() ? WithPlainEscapes(JsonText(*json))
-                             : WithPlainEscapes(connectors::PayloadText(input_->message.payload));
+    text =
+        json->is_string() ? WithPlainEscapes(JsonText(*json)) : WithPlainEscapes(PayloadAsText());
   }
   SetText(result, text);
   sqlite3_result_subtype(result, kJsonSubtype);

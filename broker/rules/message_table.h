@@ -18,10 +18,7 @@ struct sqlite3_context;
 namespace skein::rules {
 
 inline constexpr unsigned kJsonSubtype = 'J';  // json_object() embeds such a text unquoted
-
-// For number() and text().
-bool IsFieldPath(std::string_view path);
-inline constexpr const char* kPathHelp = "a path is written like a.b[0].\"PM2.5\"";
+inline constexpr size_t kParsedBytesPerStep = 8;
 
 // Of valid JSON. SQLite 3.40 does not find a key that has an escape, and ends a text at U+0000.
 std::string WithPlainEscapes(std::string_view json);
@@ -30,6 +27,9 @@ class MessageTable {
  public:
   explicit MessageTable(size_t max_payload_bytes) : max_payload_bytes_(max_payload_bytes) {}
 
+  // Of a function that AddTo() has added.
+  static MessageTable& Of(sqlite3_context* call);
+
   // Adds the table and the functions. Returns false if that fails.
   bool AddTo(sqlite3* database);
   // `input` is valid until the next call. Null frees what was computed.
@@ -37,29 +37,38 @@ class MessageTable {
   const Input& input() const { return *input_; }
   // They last until the next input that is not null.
   FieldNotes& notes() { return notes_; }
+  // Likewise: what a payload that did not decode has cost beside the budget.
+  size_t failed_steps() const { return failed_steps_; }
 
   absl::Status ReadColumn(int column, sqlite3_context* result);
   // Text that is no JSON becomes a JSON string. Returns null for a binary payload.
   absl::StatusOr<const nlohmann::json*> ParsePayload();
   // Parses an argument of a function. Returns null if it is no JSON.
   absl::StatusOr<const nlohmann::json*> ParseArgument(std::string_view text);
-  // True if the statement has read the column `payload`, and got this text.
+  // The result of one of these two again, with JsonOptions::keeps_digits.
+  const nlohmann::json* Spelled(bool of_argument);
+  // True if the statement has read the column `payload` without a format, and got this text.
   bool IsPayloadColumn(std::string_view text) const {
-    return !payload_.text.empty() && text == payload_.text;
+    return input_->format == nullptr && !payload_.text.empty() && text == payload_.text;
   }
 
  private:
   struct Parsed {
     std::string text;
     std::shared_ptr<const nlohmann::json> json;
+    std::shared_ptr<const nlohmann::json> spelled;
   };
 
   absl::Status CheckPayloadSize() const;
+  absl::Status Decode();
+  std::string_view PayloadAsText() const;
   absl::Status ReadPayloadColumn(sqlite3_context* result);
 
   const size_t max_payload_bytes_;
   const Input* input_ = nullptr;
   FieldNotes notes_;
+  std::string decoded_;  // by the input's format
+  size_t failed_steps_ = 0;
   Parsed payload_;
   Parsed argument_;  // the last one
 };

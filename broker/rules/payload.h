@@ -24,6 +24,7 @@ struct Payload {
   std::string_view bytes;
   std::string_view text;  // see PayloadText()
   bool is_json = false;   // `text` is exactly one JSON value
+  bool decoded = false;   // a format has made `text` of the bytes
 };
 
 // Databases cannot store U+0000 in text. This function replaces it with U+FFFD.

@@ -67,6 +67,11 @@ bool HasInfinity(sqlite3_value* value, std::string_view text) {
 
 }  // namespace
 
+void FieldNotes::Add(std::string note, std::vector<std::string>* list) {
+  if (list->size() < kMost && std::ranges::count(*list, note) == 0)
+    list->push_back(std::move(note));
+}
+
 Query::Query(Kind kind, std::string_view sql)
     : sql_(sql),
       bounds_(kind == Kind::kSelect ? kRuleBounds : kCheckBounds),
@@ -179,7 +184,7 @@ absl::StatusOr<std::vector<Row>> Query::Run(const Input& input) {
   table_->SetInput(nullptr);
   // Resetting this counter keeps the budget of the next message independent of this one.
   const size_t instructions = sqlite3_stmt_status(statement_, SQLITE_STMTSTATUS_VM_STEP, 1);
-  steps_ = std::max(budget.steps(), instructions);
+  steps_ = std::max(budget.steps(), instructions) + table_->failed_steps();
   RETURN_IF_ERROR(budget.status());
   RETURN_IF_ERROR(read);
   return rows;

@@ -14,12 +14,14 @@
 
 #include "absl/status/statusor.h"
 #include "broker/mqtt/message.h"
+#include "broker/rules/formats/decoding.h"
 
 struct sqlite3;
 struct sqlite3_stmt;
 
 namespace skein::rules {
 
+class Format;
 class MessageTable;
 
 struct Bounds {
@@ -33,8 +35,9 @@ inline constexpr size_t kMaxRows = 1'000;
 struct Input {
   mqtt::Message::Init message;
   mqtt::Origin origin = {};
-  std::string_view id = {};    // empty in a check
-  bool names_missing = false;  // see FieldNotes
+  std::string_view id = {};        // empty in a check
+  bool names_missing = false;      // in a trial; see FieldNotes
+  const Format* format = nullptr;  // see Formats::Of()
 };
 
 // A member without a value stays as it is in the message.
@@ -51,8 +54,12 @@ struct Row {
 struct FieldNotes {
   static constexpr size_t kMost = 8;  // of each list
 
+  // Adds it once, if the list has room.
+  static void Add(std::string note, std::vector<std::string>* list);
+
   std::vector<std::string> mistyped;  // a sentence for each
   std::vector<std::string> missing;   // paths; only with Input::names_missing
+  UnknownFields unknown;
 };
 
 class Query {

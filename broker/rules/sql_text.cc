@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/mqtt/utf8.h"
-#include "broker/rules/message_table.h"
+#include "broker/rules/field_functions.h"
 #include "broker/rules/sql_tokens.h"
 
 namespace skein::rules {

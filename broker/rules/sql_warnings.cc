@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
+#include "broker/rules/namesakes.h"
 #include "broker/rules/operand_types.h"
 #include "broker/rules/portable_functions.h"
 #include "broker/rules/sql_text.h"
@@ -84,8 +85,6 @@ SqlDoubt DoubtOfToken(Tokens tokens, size_t at, const OperandTypes& types) {
       return "the sign belongs to the JSON, not to its field; write -as_number('name')";
     return DoubtOfKey(LiteralOf(FirstTerm(rest)));
   }
-  if (token == "+" && (LiteralOf(LastOperand(tokens.first(at))) || LiteralOf(FirstTerm(rest))))
-    return "+ adds numbers; join texts with ||";
   if (IsAmong(token, {"payload_base64"}) && !HasAny(tokens, {"coalesce", "ifnull", "is"}))
     return "payload_base64 is NULL for bytes that happen to be UTF-8; write base64(payload_bytes)";
   return DoubtOfCall(token, ArgumentsOf(rest));
@@ -116,8 +115,10 @@ std::vector<std::string> SqlWarnings(std::string_view sql) {
   const std::vector<std::string_view> tokens = Tokenize(sql, &comments);
   if (FindTooDeep(tokens).has_value()) return warnings;
   const OperandTypes types(tokens);
-  for (size_t i = 0; i < tokens.size(); ++i)
-    warn(tokens[i], DoubtOfToken(tokens, i, types));
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    const SqlDoubt doubt = DoubtOfNamesake(tokens, i, types);
+    warn(tokens[i], doubt != nullptr ? doubt : DoubtOfToken(tokens, i, types));
+  }
   for (const VersionDoubt& doubt : VersionDoubts(tokens, types))
     warn(doubt.token, doubt.text);
   for (const std::string_view comment : comments) {

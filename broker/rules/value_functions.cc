@@ -14,6 +14,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/time_text.h"
+#include "broker/rules/time_formats.h"
 
 namespace skein::rules {
 namespace {
@@ -24,7 +25,6 @@ using SqlFault = const char*;  // null: the result is set
 // The years 0 to 9999, which RFC 3339 can write.
 constexpr int64_t kFirstSqlTimeMs = -62'167'219'200'000;
 constexpr int64_t kLastSqlTimeMs = 253'402'300'799'999;
-constexpr size_t kLongestTimeText = 64;
 constexpr size_t kStepsOfTime = 20;
 
 template <SqlFault (*kFunction)(sqlite3_context*, SqlArguments)>
@@ -42,6 +42,18 @@ std::string_view BytesOfValue(sqlite3_value* value) {
 
 void SetBytes(sqlite3_context* call, const std::string& bytes) {
   sqlite3_result_blob64(call, bytes.data(), bytes.size(), SQLITE_TRANSIENT);
+}
+
+// --- texts ---
+
+// SQLite's own removes only blanks, and devices end their lines with CR and LF.
+template <bool kLeft, bool kRight>
+SqlFault TrimWhiteSpace(sqlite3_context* call, SqlArguments arguments) {
+  const absl::string_view whole = AsAbsl(TextOf(arguments[0]));
+  absl::string_view text = kLeft ? absl::StripLeadingAsciiWhitespace(whole) : whole;
+  if (kRight) text = absl::StripTrailingAsciiWhitespace(text);
+  sqlite3_result_text64(call, text.data(), text.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
+  return nullptr;
 }
 
 // --- bytes ---
@@ -120,20 +132,6 @@ std::optional<absl::TimeZone> ZoneOfOffset(SqlArguments arguments) {
   return seconds % kQuarterHour == 0 ? std::optional(absl::FixedTimeZone(seconds)) : std::nullopt;
 }
 
-// The C library would take widths such as %999999Y, and the names of its locale.
-bool IsTimeFormat(std::string_view format) {
-  if (format.size() > kLongestTimeText) return false;
-  for (size_t at = format.find('%'); at != std::string_view::npos; at = format.find('%', at + 2)) {
-    const std::string_view rest = format.substr(at + 1);
-    if (!rest.starts_with("E3S") && !rest.starts_with("Ez") &&
-        rest.find_first_of("YmdHMSFTuwjsz%") != 0)
-      return false;
-  }
-  return true;
-}
-
-constexpr SqlFault kWrongTimeFormat =
-    "a time's format has up to 64 bytes, with %Y %m %d %H %M %S %E3S %F %T %u %w %j %s %z %Ez";
 constexpr SqlFault kWrongOffset = "an offset from UTC is written like '+02:00' or '-03:30'";
 
 SqlFault FormatMillis(sqlite3_context* call, SqlArguments arguments) {
@@ -158,14 +156,17 @@ SqlFault FormatMillis(sqlite3_context* call, SqlArguments arguments) {
 SqlFault ParseMillis(sqlite3_context* call, SqlArguments arguments) {
   const std::optional<absl::TimeZone> zone = ZoneOfOffset(arguments);
   if (!zone) return kWrongOffset;
-  if (arguments.size() > 1 && !IsTimeFormat(TextOf(arguments[1]))) return kWrongTimeFormat;
+  const std::string_view format = arguments.size() > 1 ? TextOf(arguments[1]) : "";
+  if (const SqlFault flaw = FlawOfTimeFormatToRead(format)) return flaw;
   if (!ChargeResult(call, kStepsOfTime)) return nullptr;
-  const std::string_view format = arguments.size() > 1 ? TextOf(arguments[1]) : absl::RFC3339_full;
   const std::string_view text = TextOf(arguments[0]);
   absl::Time time;
-  if (text.size() > kLongestTimeText ||
-      !absl::ParseTime(AsAbsl(format), AsAbsl(text), *zone, &time, nullptr) ||
-      absl::ToUnixMillis(time) < kFirstSqlTimeMs || absl::ToUnixMillis(time) > kLastSqlTimeMs)
+  const bool fits = arguments.size() > 1
+                        ? ReadTime(format, text, *zone, &time)
+                        : text.size() <= kLongestTimeText &&
+                              absl::ParseTime(absl::RFC3339_full, AsAbsl(text), &time, nullptr);
+  if (!fits || absl::ToUnixMillis(time) < kFirstSqlTimeMs ||
+      absl::ToUnixMillis(time) > kLastSqlTimeMs)
     return "parse_time: the text does not fit the format, which is RFC 3339 by default";
   sqlite3_result_int64(call, absl::ToUnixMillis(time));
   return nullptr;
@@ -204,6 +205,9 @@ SqlFault ConvertTime(sqlite3_context* call, SqlArguments arguments) {
 }
 
 constexpr auto kValueFunctions = std::to_array<OwnFunction>({
+    {"trim", 1, CallUnlessNull<TrimWhiteSpace<true, true>>},
+    {"ltrim", 1, CallUnlessNull<TrimWhiteSpace<true, false>>},
+    {"rtrim", 1, CallUnlessNull<TrimWhiteSpace<false, true>>},
     {"base64", 1, CallUnlessNull<EncodeBase64>},
     {"unbase64", 1, CallUnlessNull<DecodeBase64>},
     {"unhex", 1, CallUnlessNull<DecodeHexDigits>},

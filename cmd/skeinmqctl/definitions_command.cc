@@ -8,11 +8,13 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "broker/admin/operations/definitions.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
 #include "broker/server/config/definition_rules.h"
 #include "cmd/skeinmqctl/differences.h"
+#include "cmd/skeinmqctl/formats_command.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
@@ -79,8 +81,22 @@ absl::StatusOr<std::vector<std::string>> DocumentFilesOf(const std::string& path
   return files;
 }
 
+// All documents of a change share one map of paths.
+absl::Status AddProtoFiles(const std::string& file, const std::string& document,
+                           ops::Map<std::string>* all) {
+  ASSIGN_OR_RETURN(const ops::Map<std::string> own, ReadProtoFiles(file, document));
+  for (const auto& [path, text] : own) {
+    if (all->emplace(path, text).first->second != text) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          file, ": ", path, " is another file in an earlier document; rename one of them"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<ops::DefinitionDocument> ReadDocumentFiles(const std::vector<std::string>& paths) {
   std::vector<ops::FurtherDocument> texts;
+  ops::Map<std::string> protos;
   for (const std::string& path : paths) {
     ASSIGN_OR_RETURN(const std::vector<std::string> files, DocumentFilesOf(path));
     for (const std::string& file : files) {
@@ -88,11 +104,14 @@ absl::StatusOr<ops::DefinitionDocument> ReadDocumentFiles(const std::vector<std:
       ASSIGN_OR_RETURN(
           std::string text,
           piped ? std::string(std::istreambuf_iterator<char>(std::cin), {}) : ReadText(file));
+      RETURN_IF_ERROR(AddProtoFiles(file, text, &protos));
       texts.push_back({std::move(text), piped ? "stdin" : file});
     }
   }
-  return ops::DefinitionDocument{
-      texts[0].document, ops::ToAny(texts[0].source), {texts.begin() + 1, texts.end()}};
+  return ops::DefinitionDocument{texts[0].document,
+                                 ops::ToAny(texts[0].source),
+                                 {texts.begin() + 1, texts.end()},
+                                 ops::UnlessEmpty(protos)};
 }
 
 int SendDocument(AskedNode& node, const DefinitionOptions& options, bool dry_run) {
@@ -190,7 +209,9 @@ constexpr DefinitionVerb kDefinitionVerbs[] = {
 // Asks for the kind too, unless `options` has one.
 void AddDefinitionName(CLI::App* command, DefinitionOptions* options) {
   if (options->kind.empty()) {
-    command->add_option("KIND", options->kind, "connectors, checks, queues, receipts or stamps")
+    command
+        ->add_option("KIND", options->kind,
+                     "connectors, checks, queues, receipts, stamps or formats")
         ->required()
         ->check(CLI::IsMember(std::vector<std::string>(config::kDefinitionKinds.begin(),
                                                        config::kDefinitionKinds.end())));
@@ -212,8 +233,8 @@ void AddDocumentCommands(CLI::App* app, NodeCommands* commands) {
       return SendDocument(node, *options, dry_run);
     });
     AddOption(command, "-f,--file", "FILE", &options->files,
-              "YAML with connectors, checks, queues, receipts and stamps, or a folder of such "
-              "files; - for standard input; repeatable")
+              "YAML with definitions, such as connectors or queues, or a folder of such files; - "
+              "for standard input; repeatable")
         ->allow_extra_args()
         ->required();
     AddOwnerOptions(command, options.get());
@@ -231,7 +252,7 @@ void AddDefinitionCommands(CLI::App* app, NodeCommands* commands) {
   AddDocumentCommands(app, commands);
   const auto options = std::make_shared<DefinitionOptions>();
   CLI::App* const group =
-      AddGroup(app, "definitions", "Connectors, checks, queues, receipts and stamps");
+      AddGroup(app, "definitions", "Connectors, checks, queues, receipts, stamps and formats");
   commands->Add(group, "list", "Show those of the files and of the API", ListDefinitions);
   CLI::App* const exporting =
       commands->Add(group, "export", "Print those of the API, as a file for `apply`",

@@ -6,6 +6,7 @@
 #include "absl/time/clock.h"
 #include "cmd/commit.h"
 #include "cmd/skeinmqctl/completion.h"
+#include "cmd/skeinmqctl/formats_command.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/usage.h"
@@ -38,6 +39,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);
   AddRuleCommands(app, commands);
+  AddFormatCommands(app, commands);
   AddDefinitionCommands(app, commands);
   AddSettingsCommands(app, commands);
   AddUserCommands(app, commands);

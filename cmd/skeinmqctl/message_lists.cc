@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "cmd/skeinmqctl/formats_command.h"
 
 namespace skein::ctl {
 namespace {
@@ -61,7 +62,8 @@ bool HasCutPayload(const ops::StoredMessage& message) {
 
 void PrintPayload(AskedNode& node, const ops::StoredMessage& message, bool with_topic) {
   if (!message.topic) return;
-  const std::string payload = PayloadOfStored(message);
+  std::string payload = PayloadOfStored(message);
+  if (with_topic) payload = DecodedOr(node, message.decoded, payload);
   if (with_topic)
     node.out << CellOf(node.tenant.OwnName(ops::Holds::kTopic, *message.topic)) << " ";
   node.out << (isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload);

@@ -53,7 +53,8 @@ std::optional<Answered<typename Op::Answer>> AskAboutMessages(
 
 bool HasCutPayload(const ops::StoredMessage& message);
 
-// with_topic: as the line "TOPIC PAYLOAD"; otherwise only the payload's bytes.
+// with_topic: as the line "TOPIC PAYLOAD", decoded if it has a format; otherwise only the payload's
+// bytes.
 void PrintPayload(AskedNode& node, const ops::StoredMessage& message, bool with_topic);
 
 // It asks for whole payloads only if it has to, because an older release refuses that.

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "absl/strings/escaping.h"
+#include "cmd/skeinmqctl/formats_command.h"
 #include "cmd/skeinmqctl/message_options.h"
 #include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
@@ -92,6 +93,7 @@ int TrySql(AskedNode& node, const SqlTrialOptions& options) {
 
 void PrintSqlTrial(const ops::SqlTrial& trial, std::ostream& out) {
   using Row = ops::SqlRow;
+  if (trial.decoded && trial.decoded->json) PrintDecoded(*trial.decoded, out);
   for (const std::string& warning : trial.warnings.value_or(ops::Texts()))
     out << "warning: " << CellOf(warning) << "\n";
   for (const std::string& field : trial.missing_fields.value_or(ops::Texts()))

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cmd/skeinmqctl/formats_command.h"
 #include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/seconds.h"
@@ -29,8 +30,9 @@ void PrintLiveMessage(AskedNode& node, const ops::LiveMessage& message, const st
   } else if (raw) {
     node.out << (isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload) << "\n";
   } else {
+    const std::string shown = DecodedOr(node, message.decoded, payload);
     node.out << EscapeControls(node.tenant.OwnName(ops::Holds::kTopic, message.topic)) << " "
-             << EscapeControls(payload) << "\n";
+             << EscapeControls(shown) << "\n";
   }
 }
 

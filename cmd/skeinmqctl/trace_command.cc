@@ -17,11 +17,15 @@
 #include "broker/access/tenants/names.h"
 #include "broker/admin/operations/tenants.h"
 #include "broker/admin/operations/traces.h"
+#include "broker/base/base64.h"
+#include "broker/base/read_file.h"
 #include "cmd/skeinmqctl/clients_command.h"
+#include "cmd/skeinmqctl/formats_command.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/rule_trials.h"
 #include "cmd/skeinmqctl/seconds.h"
 #include "cmd/skeinmqctl/table.h"
+#include "cmd/skeinmqctl/terminal_text.h"
 
 namespace skein::ctl {
 namespace {
@@ -68,6 +72,8 @@ void PrintPermission(const char* title, const ops::Nullable<ops::Publisher>& cli
 }
 
 void PrintChecksAndRules(const ops::Explanation& answer, std::ostream& out) {
+  if (answer.format) out << "format     " << CellOf(*answer.format) << "\n";
+  if (answer.decoded) PrintDecoded(*answer.decoded, out);
   for (const ops::ExplainedCheck& check : ops::ValueOrEmpty(answer.checks)) {
     out << "check      " << CellOf(check.name) << " (" << CellOf(check.action) << "): ";
     if (check.trial) {
@@ -122,7 +128,15 @@ void NoteTopicOfTenant(const AskedNode& node, const ops::ExplainTopic::Parameter
             "; add --tenant " + name + " to ask about that topic");
 }
 
-int ExplainTopic(AskedNode& node, ops::ExplainTopic::Parameters query) {
+int ExplainTopic(AskedNode& node, ops::ExplainTopic::Parameters query, const std::string& file) {
+  constexpr size_t kLargestPayload = 4'096;  // it travels in the URL
+  if (!file.empty()) {
+    const absl::StatusOr<std::string> bytes = ReadFile(file);
+    if (!bytes.ok()) return node.Fail(std::string(bytes.status().message()), kExitUsage);
+    if (bytes->size() > kLargestPayload)
+      return node.Fail("--file: allowed: 4096 bytes; `rules try` takes more", kExitUsage);
+    query.payload_base64 = Base64(*bytes);
+  }
   if (!query.topic.starts_with("$share/") && !node.CheckTopic(query.topic)) return node.code;
   if (!node.tenant) NoteTopicOfTenant(node, query);
   query.topic = node.tenant.Topic(query.topic);
@@ -147,6 +161,9 @@ std::string LineOfTraceEvent(const ops::TraceEvent& event) {
   for (const ops::Nullable<std::string>& node : event.nodes)
     words.push_back("node " + node.value_or("?"));
   words.push_back(WhyWithRule(event.why, event.rule));
+  if (event.decoded)
+    words.push_back(
+        EscapeControls(event.decoded->json.value_or(event.decoded->error.value_or(""))));
   return absl::StrJoin(words, "  ");
 }
 
@@ -198,10 +215,11 @@ int TraceMessages(AskedNode& node, ops::NewTrace wanted) {
 
 void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
   const auto explain = std::make_shared<ops::ExplainTopic::Parameters>();
+  const auto file = std::make_shared<std::string>();
   CLI::App* const who = commands->Add(
       app, "explain",
       "Show which clients would get a message published now, and why others would not",
-      [explain](AskedNode& node) { return ExplainTopic(node, *explain); });
+      [explain, file](AskedNode& node) { return ExplainTopic(node, *explain, *file); });
   commands->SetScope(who, Scope::kTenant);
   who->add_option("TOPIC", explain->topic, "The topic of the message, or a filter to subscribe to")
       ->required();
@@ -214,6 +232,8 @@ void AddTraceCommands(CLI::App* app, NodeCommands* commands) {
   who->add_option("--payload-bytes", explain->payload_bytes, "How large it would be (default: 0)");
   who->add_option("--message", explain->payload, "Run the checks and rules on this payload")
       ->type_name("TEXT");
+  AddOption(who, "--file", "FILE", file.get(), "The same for the payload in this file")
+      ->excludes("--message");
   who->add_option("--limit", explain->limit, "Show so many receivers (default: 100)");
 
   const auto trace = std::make_shared<ops::NewTrace>();

@@ -147,6 +147,8 @@ constexpr std::string_view kExamples[] = {
     "rules resume alarms",
     "rules delete alarms",
     "rules try --require 'payload_size<100' --live plant/+/telemetry",
+    "formats try reading --file sample.bin",
+    "formats delete reading",
     "diff -f plant.yaml",
     "apply -f plant.yaml",
     "apply -f rules/ -f queues.yaml",
@@ -177,7 +179,8 @@ constexpr Task kTasks[] = {
      "publish request subscribe retained pending queue withdraw"},
     {"Commands to find out what a device does", "clients subscriptions events explain trace"},
     {"Commands to control access", "users roles tenants bans auth passwd"},
-    {"Commands to process and forward data", "apply diff definitions rules connectors queues"},
+    {"Commands to process and forward data",
+     "apply diff definitions rules formats connectors queues"},
     {"Commands to run the cluster", "cluster top config reload log-level sleep"},
     {"Commands to back up and migrate", "backup restore store import"},
     {"Commands to set up this tool", "contexts completion"}};

@@ -79,6 +79,15 @@ absl::Status CheckRoomForLetter(shard::Broker* broker, const std::string& connec
               : absl::FailedPreconditionError("the connector's queue has no room for it");
 }
 
+void NoteProblems(shard::ProblemKind kind, const std::string& source,
+                  const connectors::PublisherCounts& counts, shard::Core* core) {
+  for (const auto& [publisher, count] : counts.all) {
+    core->state().diagnostics.NoteForPublisher(
+        publisher.second, {kind, publisher.first, count.user_name, source, count.reason,
+                           count.topic, count.messages});
+  }
+}
+
 shard::ConnectorReport ReportOf(const connectors::Status& status) {
   using connectors::State;
   const bool stuck = status.state == State::kRetrying || status.state == State::kFailing;
@@ -182,17 +191,17 @@ std::optional<connectors::ConnectorFacts> ConnectorSet::Look(const std::string& 
   return answered ? *facts : std::nullopt;
 }
 
-void ConnectorSet::Report(const connectors::Spec& connector, connectors::DeadLetterCounts counts) {
-  if (counts.empty() || !broker_->serving()) return;
+void ConnectorSet::Report(const connectors::Spec& connector,
+                          connectors::PublisherCounts dead_letters,
+                          connectors::PublisherCounts unknown_fields) {
+  if ((dead_letters.all.empty() && unknown_fields.all.empty()) || !broker_->serving()) return;
   const std::string source =
       (connector.type == connectors::Type::kRepublish ? "rule " : "connector ") + connector.name;
   const auto question = std::make_shared<shard::inspect::Question>(
-      [source, counts = std::move(counts)](shard::Core* core) {
-        for (const auto& [publisher, count] : counts) {
-          core->state().diagnostics.NoteForPublisher(
-              publisher.second, {shard::ProblemKind::kDeadLetter, publisher.first, count.user_name,
-                                 source, count.reason, count.topic, count.letters});
-        }
+      [source, dead = std::move(dead_letters),
+       unknown = std::move(unknown_fields)](shard::Core* core) {
+        NoteProblems(shard::ProblemKind::kDeadLetter, source, dead, core);
+        NoteProblems(shard::ProblemKind::kUnknownFields, source, unknown, core);
         return shard::inspect::Question::Left::kNothing;
       });
   if (broker_->Ask(PartitionOf(connector.name) % broker_->shards(), question))
@@ -257,7 +266,7 @@ absl::StatusOr<connectors::Trial> ConnectorSet::Try(const std::string& name,
   ASSIGN_OR_RETURN(const auto connector, Find(name));
   if (trying_.exchange(true))
     return absl::UnavailableError("another trial is under way; try again");
-  auto trial = connectors::TryMessage(connector->spec(), message->ReceivedAt(Now()));
+  auto trial = connectors::TryMessage(connector->spec(), message->ReceivedAt(Now()), formats());
   trying_ = false;
   return trial;
 }

@@ -55,7 +55,9 @@ class ConnectorSet final : public connectors::Control, private connectors::Host 
   bool serving() const override { return broker_->serving(); }
   Limits limits() const override { return broker_->limits(); }
   std::optional<connectors::ConnectorFacts> Look(const std::string& connector) override;
-  void Report(const connectors::Spec& connector, connectors::DeadLetterCounts counts) override;
+  rules::Formats formats() const override { return broker_->formats(); }
+  void Report(const connectors::Spec& connector, connectors::PublisherCounts dead_letters,
+              connectors::PublisherCounts unknown_fields) override;
   absl::StatusOr<net::Fd> Attach(const std::string& connector) override;
   absl::Status CheckTenant(const mqtt::Message& row) const override {
     return tenants_.CheckResult(row.topic(), row.origin().client_id, row.received_at());

@@ -11,8 +11,10 @@ namespace skein {
 definitions::Keeper::Ports MakeDefinitionPorts(const DefinedParts& parts) {
   constexpr TimeMs kQueuesMs = 1'000;
   definitions::Keeper::Ports ports;
-  ports.redefine = [parts](const config::Config& merged, bool current) {
+  ports.redefine = [parts](const config::Config& merged, const rules::Formats& formats,
+                           bool current) {
     shard::Definitions next = MakeDefinitions(merged);
+    next.formats = formats;
     next.has_all_queues = current || parts.broker->has_all_queues();
     parts.memory->set_limit(next.limits.max_client_memory);
     parts.users->set_limits(

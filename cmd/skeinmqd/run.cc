@@ -286,6 +286,7 @@ Node::Exit Node::Serve(const StoreLayers& layers) {
       {{"cores", uint64_t{process::CpuLimit()}}, {"shards", uint64_t{broker_options_.shards}}});
   broker_options_.has_all_queues =
       options_.config.data_dir.empty() || versions_.current() < kDefinitionsVersion;
+  broker_options_.formats = keeper_.formats();
   broker_ = std::make_unique<shard::Broker>(broker_options_, Ports(layers));
   std::shared_ptr<void> hold = broker_->HoldListeners();
   if (const absl::Status started = Start(); !started.ok()) {

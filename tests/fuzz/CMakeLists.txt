@@ -26,6 +26,11 @@ skein_fuzzer(bridge_fuzzer SOURCES bridge_fuzzer.cc DEPS skein::connectors_core 
 skein_fuzzer(sql_fuzzer SOURCES sql_fuzzer.cc DEPS skein::connectors_core skein::routing CORPUS corpus/sql)
 skein_fuzzer(template_fuzzer SOURCES template_fuzzer.cc DEPS skein::connectors_core CORPUS corpus/template)
 target_compile_options(template_fuzzer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>) # g++ 12 sees it in its own <regex>
+foreach(type Cbor Msgpack Protobuf Sparkplug)
+  string(TOLOWER ${type} name)
+  skein_fuzzer(${name}_fuzzer SOURCES format_fuzzer.cc DEPS skein::formats skein::json CORPUS corpus/${name})
+  target_compile_definitions(${name}_fuzzer PRIVATE FUZZED_FORMAT=k${type})
+endforeach()
 skein_fuzzer(admin_http_fuzzer SOURCES admin_http_fuzzer.cc DEPS skein::admin nlohmann_json::nlohmann_json CORPUS corpus/admin_http)
 skein_fuzzer(http_listener_fuzzer SOURCES http_listener_fuzzer.cc DEPS skein::http_listener CORPUS corpus/http_listener)
 skein_fuzzer(users_fuzzer SOURCES users_fuzzer.cc DEPS skein::admin skein::json skein::user_import skein::user_json CORPUS corpus/users)

@@ -39,7 +39,7 @@ def trials(site, condition, payload):
         "CASE WHEN 1 THEN payload->>'t' END > 80")),
     *((each, '{"t": "fault"}', "is used as a number") for each in (
         "payload->>'t' * 1.8 + 32 > 80", "100 - payload->>'t' > 80", "round(payload->>'t', 1) > 80", "CAST(payload->>'t' AS REAL) > 80",
-        "(SELECT avg(value) FROM json_each(payload))", "(SELECT t / 10 FROM (SELECT payload->>'t' AS t))", "1 AND payload->>'t'")),
+        "(SELECT avg(value) FROM json_each(payload))", "(SELECT t / 10.0 FROM (SELECT payload->>'t' AS t))", "1 AND payload->>'t'")),
     ("payload->>'t' > payload->>'limit'", "{}", "two fields"),
     ("-payload->>'t' * 2", '{"t": 1}', "the sign belongs"),
     ("CASE level(2) WHEN 7 THEN 1 END", "", "a text with a number"),

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/api.h"
+#include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/messages/publish_body.h"
 #include "broker/admin/traces/traces.h"
 #include "broker/base/base64.h"
@@ -22,11 +23,26 @@ ops::SqlTrial SqlTrialOf(const char* result, const absl::Status& status, ops::Te
           .missing_fields = ops::Texts(notes.missing.begin(), notes.missing.end())};
 }
 
+ops::SqlTrial TryWithFormat(const ops::SqlTrialRequest& body, const connectors::Spec& spec,
+                            const mqtt::MessagePtr& message, const rules::Format* format) {
+  ops::SqlTrial trial = SqlTrialOf("passed", absl::OkStatus(), {});
+  if (!body.select.empty()) trial = TrySelect(spec, message, format);
+  if (!body.require.empty()) trial = TryCondition(body.require, *message, format);
+  if (format == nullptr) return trial;
+  trial.decoded = DecodedPayloadOf(*format, message->ToInit());
+  if (body.select.empty() && body.require.empty() && trial.decoded->error) {
+    trial.result = "failed";
+    trial.error = trial.decoded->error;
+  }
+  return trial;
+}
+
 Result<ops::SqlTrial> TryRule(const ApiOptions& api, const Call<ops::TryRule>& call) {
   const ops::SqlTrialRequest& body = call.body;
   RETURN_IF_ERROR(CheckTrialText("select", body.select));
   RETURN_IF_ERROR(CheckTrialText("require", body.require));
-  if (body.select.empty() == body.require.empty())
+  const bool only_decodes = body.select.empty() && !body.format.empty();
+  if (body.select.empty() == body.require.empty() && !only_decodes)
     return Fail(400, "select, require: exactly one of them is needed");
   connectors::Spec spec;
   spec.select = body.select;
@@ -37,27 +53,33 @@ Result<ops::SqlTrial> TryRule(const ApiOptions& api, const Call<ops::TryRule>& c
   }
   ASSIGN_OR_RETURN(mqtt::MessagePtr message, ReadTrialMessage(body));
   message = message->ReceivedAt(api.traces->Now());
-  return body.require.empty() ? TrySelect(spec, message) : TryCondition(body.require, *message);
+  const rules::Formats formats = FormatsOfNode(api);
+  if (body.format.empty()) return TryWithFormat(body, spec, message, formats.Of(message->ToInit()));
+  const rules::Format* const format = formats.Named(body.format);
+  if (format == nullptr) return Fail(404, "format: there is no such format, or it is paused");
+  return TryWithFormat(body, spec, message, format);
 }
 
 }  // namespace
 
-ops::SqlTrial TryCondition(const std::string& sql, const mqtt::Message& message) {
+ops::SqlTrial TryCondition(const std::string& sql, const mqtt::Message& message,
+                           const rules::Format* format) {
   rules::Query condition(rules::Query::Kind::kCondition, sql);
   if (!condition.status().ok())
     return SqlTrialOf("invalid", condition.status(), condition.Warnings());
-  const absl::Status met =
-      rules::Require(&condition, {message.ToInit(), message.origin(), {}, /*names_missing=*/true});
+  const absl::Status met = rules::Require(
+      &condition, {message.ToInit(), message.origin(), {}, /*names_missing=*/true, format});
   return SqlTrialOf(met.ok() ? "passed" : "failed", met, condition.Warnings(), condition.notes());
 }
 
-ops::SqlTrial TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& message) {
+ops::SqlTrial TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& message,
+                        const rules::Format* format) {
   connectors::Rule rule(spec, /*names_missing=*/true);
   if (const absl::Status valid = rule.Check(); !valid.ok())
     return SqlTrialOf("invalid", valid, rule.Warnings());
   rules::FieldNotes notes;
   const absl::StatusOr<connectors::Batch> rows =
-      rule.Apply({.message = message, .id_salt = 1}, &notes);
+      rule.Apply({.message = message, .id_salt = 1}, &notes, format);
   ops::SqlTrial trial =
       SqlTrialOf(rows.ok() ? "rows" : "dead", rows.status(), rule.Warnings(), notes);
   if (!rows.ok()) return trial;

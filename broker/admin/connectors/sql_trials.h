@@ -5,10 +5,14 @@
 
 #include "broker/admin/operations/connectors.h"
 #include "broker/mqtt/message.h"
+#include "broker/rules/formats/formats.h"
 
 namespace skein::admin {
 
-ops::SqlTrial TryCondition(const std::string& sql, const mqtt::Message& message);
-ops::SqlTrial TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& message);
+// format: of the message; may be null.
+ops::SqlTrial TryCondition(const std::string& sql, const mqtt::Message& message,
+                           const rules::Format* format);
+ops::SqlTrial TrySelect(const connectors::Spec& spec, const mqtt::MessagePtr& message,
+                        const rules::Format* format);
 
 }  // namespace skein::admin

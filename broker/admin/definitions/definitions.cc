@@ -185,6 +185,16 @@ absl::StatusOr<definitions::Wish> WishOf(const ops::DefinitionOwner& given) {
   return wish;
 }
 
+// Moves the document's entries into the wish, and returns all warnings about them.
+ops::Texts TakeDocument(UserApi& api, definitions::Document document, definitions::Wish* wish) {
+  wish->wanted = std::move(document.entries);
+  const Entries stored = definitions::EntriesOf(api.users->catalog().table());
+  for (std::string& warning :
+       definitions::WarningsOfFormatChanges(*api.definitions->files(), stored, wish->wanted))
+    document.warnings.push_back(std::move(warning));
+  return std::move(document.warnings);
+}
+
 DefinitionResult ShowChanges(UserApi& api, const definitions::Wish& wish, ops::Texts warnings) {
   if (!api.users->catalog().WaitFor(0))
     return Fail(503, "this node does not know that its definitions are current; try again");
@@ -212,7 +222,8 @@ absl::StatusOr<definitions::Document> ReadAllDocuments(const ApiOptions& api,
     const std::string source =
         text.source.empty() ? "document" : text.source.substr(0, kLongestSource);
     ASSIGN_OR_RETURN(definitions::Document one,
-                     definitions::ReadDocument(source, text.document, *api.definitions->files()));
+                     definitions::ReadDocument(source, text.document, *api.definitions->files(),
+                                               ops::ValueOrEmpty(body.files)));
     for (Entry& entry : one.entries) {
       if (const auto [first, is_new] = source_of.emplace(entry.key(), source); !is_new)
         return absl::InvalidArgumentError(
@@ -231,11 +242,11 @@ DefinitionResult ChangeDefinitions(UserApi& api, const Call<ops::ChangeDefinitio
   if (wish.prune && wish.owner.empty())
     return Fail(400, "prune: it needs an owner, whose entries it deletes");
   ASSIGN_OR_RETURN(definitions::Document document, ReadAllDocuments(api, call.body));
-  wish.wanted = std::move(document.entries);
-  if (call.parameters.dry_run) return ShowChanges(api, wish, std::move(document.warnings));
+  const ops::Texts warnings = TakeDocument(api, std::move(document), &wish);
+  if (call.parameters.dry_run) return ShowChanges(api, wish, warnings);
   return CommitSteps(
       api, call.request, [&](const Entries& stored) { return PlanWish(api, stored, wish); },
-      document.warnings);
+      warnings);
 }
 
 // --- one definition ---
@@ -244,7 +255,8 @@ DefinitionResult ChangeDefinitions(UserApi& api, const Call<ops::ChangeDefinitio
 absl::StatusOr<Entry> EntryInPath(const ApiOptions& api, const ops::OfDefinition& path) {
   RETURN_IF_ERROR(CheckHasDefinitions(api));
   if (!config::IsDefinitionKind(path.kind))
-    return absl::NotFoundError("kind: one of connectors, checks, queues, receipts and stamps");
+    return absl::NotFoundError(
+        "kind: one of connectors, checks, queues, receipts, stamps and formats");
   if (!config::IsNodeId(path.name))
     return absl::InvalidArgumentError("name: allowed: " + std::string(config::kNodeIdAllowed));
   return Entry{path.kind, path.name};
@@ -290,12 +302,12 @@ DefinitionResult PutDefinition(UserApi& api, const Call<ops::PutDefinition>& cal
   ASSIGN_OR_RETURN(const Entry named, EntryInPath(api, call.parameters));
   ASSIGN_OR_RETURN(definitions::Wish wish, WishOf(call.parameters));
   ASSIGN_OR_RETURN(definitions::Document document, DocumentOfBody(api, call.request, named));
-  wish.wanted = std::move(document.entries);
+  const ops::Texts warnings = TakeDocument(api, std::move(document), &wish);
   const auto planner = [&](const Entries& stored) -> absl::StatusOr<Steps> {
     RETURN_IF_ERROR(FindMatching(call.request, stored, named).status());
     return PlanWish(api, stored, wish);
   };
-  return CommitSteps(api, call.request, planner, document.warnings);
+  return CommitSteps(api, call.request, planner, warnings);
 }
 
 DefinitionResult DeleteDefinition(UserApi& api, const Call<ops::DeleteDefinition>& call) {

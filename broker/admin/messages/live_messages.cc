@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "broker/access/auth/topic_rules.h"
 #include "broker/admin/api.h"
+#include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/operations/messages.h"
 #include "broker/admin/traces/traces.h"
 #include "broker/base/base64.h"
@@ -46,6 +48,17 @@ ops::WatchedMessage WatchedMessageOf(const trace::WatchedMessage& message) {
           .retain = message.retain,
           .payload_bytes = message.payload_bytes,
           .payload_base64 = Base64(message.payload)};
+}
+
+// The node that was asked decodes, so that answers between nodes keep their size.
+constexpr size_t kLiveJsonBytes = 32u << 20;
+
+void AddDecoded(const std::string& topic, PayloadViewer* viewer, ops::WatchedMessage* message) {
+  if (!viewer->has_formats()) return;
+  std::string payload;
+  absl::Base64Unescape(message->payload_base64, &payload);
+  message->decoded = viewer->View({.topic = topic, .payload = payload, .retain = message->retain},
+                                  message->payload_bytes);
 }
 
 absl::Status CheckWatchedFilter(const std::string& filter) {
@@ -90,6 +103,11 @@ Result<ops::Topics> WatchAllTopics(const ApiOptions& api, const Call<ops::WatchT
     all.evicted += each.value->evicted;
   }
   all.topics = parts.TakeRows(&ops::WatchTopics::Part::topics);
+  PayloadViewer viewer(api, kLiveJsonBytes);
+  for (ops::WatchedTopic& row : all.topics) {
+    for (ops::WatchedMessage& message : row.messages)
+      AddDecoded(row.topic, &viewer, &message);
+  }
   all.last = AfterText(after);
   all.silent_nodes = parts.silent;
   return all;
@@ -128,6 +146,9 @@ Result<ops::LiveMessages> FollowAllMessages(const ApiOptions& api,
     all.lost += each.value->lost;
   }
   all.messages = parts.TakeRows(&ops::FollowMessages::Part::messages);
+  PayloadViewer viewer(api, kLiveJsonBytes);
+  for (ops::LiveMessage& message : all.messages)
+    AddDecoded(message.topic, &viewer, &message);
   std::ranges::stable_sort(all.messages, {}, [](const ops::LiveMessage& message) {
     return message.time.value_or(ops::Time()).ms;
   });

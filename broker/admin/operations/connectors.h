@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/operations/decoded.h"
 #include "broker/admin/operations/messages.h"
 #include "broker/connectors/spec.h"
 
@@ -166,6 +167,8 @@ struct SqlTrialRequest : TrialMessage {
   SKEIN_INHERIT(TrialMessage);
   SKEIN_FIELD(std::string, select, "", {.problem = "select: a text of at most 65535 bytes"});
   SKEIN_FIELD(std::string, require, "", {.problem = "require: a text of at most 65535 bytes"});
+  SKEIN_FIELD(std::string, format, "Decodes the payload instead of the topic's format.",
+              {.problem = "format: the name of a format"});
   // Null, a single text and an object of texts are taken, too.
   SKEIN_FIELD(Any, publish_to, "", {.documented_as = &TypeOf<Texts>});
 };
@@ -191,13 +194,16 @@ struct SqlTrial {
   SKEIN_FIELD(Newer<Texts>, missing_fields,
               "The paths of up to 8 fields that the SQL has read, and that are missing or null.");
   SKEIN_FIELD(std::vector<SqlRow>, rows);
+  SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "Of the message that was tried.");
 };
 
 struct TryRule : Operation {
   SKEIN_OPERATION(TryRule, .method = "POST", .path = "/api/v1/rules/try", .role = Role::kOperate,
                   .tag = "connectors", .summary = "Run the SQL of a rule or a check on one message",
-                  .description = "Nothing is published. Give either `select` or `require`.",
-                  .statuses = {{200, "It was tried; `result` says how it went."}});
+                  .description =
+                      "Nothing is published. Give either `select` or `require`. With only "
+                      "`format`, the payload is just decoded.",
+                  .statuses = {{200, "It was tried; `result` says how it went."}, {404}});
   using Body = SqlTrialRequest;
   using Answer = SqlTrial;
 };

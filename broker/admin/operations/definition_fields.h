@@ -19,9 +19,9 @@ struct DefinitionFields {
   static constexpr FieldRules kTexts = {
       .schema = R"({"type": ["array", "string"], "items": {"type": "string"}})"};
 
-  SKEIN_FIELD(Any, topics, "Of checks, connectors, receipts, stamps.", kTexts);
-  SKEIN_FIELD(Any, name, "Of checks, connectors, queues, receipts, stamps.", kText);
-  SKEIN_FIELD(Any, type, "Of connectors.", kText);
+  SKEIN_FIELD(Any, topics, "Of checks, connectors, formats, receipts, stamps.", kTexts);
+  SKEIN_FIELD(Any, name, "Of checks, connectors, formats, queues, receipts, stamps.", kText);
+  SKEIN_FIELD(Any, type, "Of connectors, formats.", kText);
   SKEIN_FIELD(Any, target, "Of connectors.", kText);
   SKEIN_FIELD(Any, host, "Of connectors.", kText);
   SKEIN_FIELD(Any, from, "Of connectors, queues.", kTexts);
@@ -56,6 +56,10 @@ struct DefinitionFields {
   SKEIN_FIELD(Any, with, "Of stamps.", kTexts);
   SKEIN_FIELD(Any, require, "Of checks.", kText);
   SKEIN_FIELD(Any, action, "Of checks.", kText);
+  SKEIN_FIELD(Any, proto, "Of formats.", kText);
+  SKEIN_FIELD(Any, imports, "Of formats.",
+              {.schema = R"({"type": "object", "additionalProperties": {"type": "string"}})"});
+  SKEIN_FIELD(Any, message, "Of formats.", kText);
   SKEIN_FIELD(Any, max_messages, "Of queues.", kNumberOrText);
   SKEIN_FIELD(Any, max_bytes, "Of queues.", kNumberOrText);
   SKEIN_FIELD(Any, queue_drop, "Of queues.", kText);

@@ -14,7 +14,7 @@ namespace skein::ops {
 
 // The handlers check it, because an unknown kind is a 404.
 inline constexpr FieldRules kDefinitionKind = {
-    .schema = R"({"enum": ["connectors", "checks", "queues", "receipts", "stamps"]})"};
+    .schema = R"({"enum": ["connectors", "checks", "queues", "receipts", "stamps", "formats"]})"};
 
 struct DefinitionError {
   SKEIN_OBJECT(DefinitionError);
@@ -28,8 +28,9 @@ struct DefinitionHead {
   static constexpr std::string_view kStates[] = {"active", "paused", "shadowed", "failing",
                                                  "deleting"};
   static constexpr std::string_view kFieldsSchema = R"({"type": ["object", "null"],
-      "additionalProperties": {"type": ["string", "integer", "boolean", "array"],
-                               "items": {"type": ["string", "integer", "boolean"]}}})";
+      "additionalProperties": {"type": ["string", "integer", "boolean", "array", "object"],
+                               "items": {"type": ["string", "integer", "boolean"]},
+                               "additionalProperties": {"type": "string"}}})";
   SKEIN_FIELD(std::string, kind, "", kDefinitionKind);
   SKEIN_FIELD(std::string, name);
   SKEIN_FIELD(std::string, source, "", {.one_of = kSources});
@@ -71,10 +72,9 @@ struct Definitions : FromAllNodes {
 };
 
 struct ListDefinitions : Operation {
-  SKEIN_OPERATION(
-      ListDefinitions, .method = "GET", .path = "/api/v1/definitions", .tag = "connectors",
-      .summary = "Connectors, checks, queues, receipts and stamps of the files and the API",
-      .statuses = {{409}});
+  SKEIN_OPERATION(ListDefinitions, .method = "GET", .path = "/api/v1/definitions",
+                  .tag = "connectors", .summary = "The definitions of the files and the API",
+                  .statuses = {{409}});
   // How far the node has come, see definitions::Progress.
   struct Part {
     SKEIN_OBJECT(Part);
@@ -139,8 +139,8 @@ struct FurtherDocument {
 struct DefinitionDocument {
   SKEIN_STRICT_REQUEST(DefinitionDocument);
   SKEIN_FIELD(std::string, document,
-              "YAML or JSON with the lists connectors, checks, queues, receipts and stamps; at "
-              "most 1 MiB.",
+              "YAML or JSON with the lists connectors, checks, queues, receipts, stamps and "
+              "formats; at most 1 MiB.",
               {.required = true,
                .problem = "document: the definitions, as a text in YAML or JSON"});
   // A value that is no text is ignored.
@@ -148,6 +148,9 @@ struct DefinitionDocument {
               {.documented_as = &TypeOf<std::string>});
   SKEIN_FIELD(std::vector<FurtherDocument>, further,
               "More documents of the same change. A name may stand in only one.");
+  SKEIN_FIELD(std::optional<Map<std::string>>, files,
+              "Texts by their paths, for a format whose `proto` is the path of a file.",
+              {.problem = "files: an object of texts"});
 };
 
 struct ChangeDefinitions : Operation {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/admin/operations/common.h"
+#include "broker/admin/operations/decoded.h"
 
 namespace skein::ops {
 
@@ -75,6 +76,7 @@ struct WatchedMessage {
   SKEIN_FIELD(size_t, payload_bytes);
   SKEIN_FIELD(std::string, payload_base64,
               "The first 1024 bytes in a watch of topics, and else the first MiB.");
+  SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "If its topic has a format.");
 };
 
 struct WatchedTopic {

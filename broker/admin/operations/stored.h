@@ -9,6 +9,7 @@
 
 #include "broker/admin/operations/clients.h"
 #include "broker/admin/operations/connectors.h"
+#include "broker/admin/operations/decoded.h"
 
 namespace skein::ops {
 
@@ -43,6 +44,7 @@ struct StoredMessage {
               {.holds = Holds::kClientId});
   SKEIN_FIELD(Nullable<uint64_t>, payload_bytes);
   SKEIN_FIELD(Nullable<std::string>, payload_base64, "The first 1,024 bytes, unless `whole`.");
+  SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "If its topic has a format.");
 };
 
 struct MessagePage {

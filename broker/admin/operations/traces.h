@@ -75,6 +75,8 @@ struct NodeExplanation {
   SKEIN_FIELD(Newer<Nullable<Publisher>>, subscriber, "Whether it may subscribe to `topic`.");
   SKEIN_FIELD(Newer<std::vector<Problem>>, problems, kAboutProblems);
   SKEIN_FIELD(std::optional<Texts>, stamps, "The user properties that this node would stamp.");
+  SKEIN_FIELD(std::optional<std::string>, format, "The name of the topic's format.");
+  SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "With a format and a payload.");
   SKEIN_FIELD(std::optional<std::vector<ExplainedCheck>>, checks);
   SKEIN_FIELD(std::optional<std::string>, refused_by, "A check that refuses `payload`.");
   SKEIN_FIELD(std::optional<std::vector<ExplainedRule>>, rules);
@@ -105,6 +107,7 @@ struct ExplainTopic : Operation {
     SKEIN_FIELD_OR(uint32_t, limit, kDefaultRows, "Receivers.", {.least = 1, .most = kMostRows});
     SKEIN_FIELD(bool, subscribe, "Judge the client only as a subscriber. A wildcard implies it.");
     SKEIN_FIELD(std::optional<std::string>, payload, "The topic's checks and rules are run on it.");
+    SKEIN_FIELD(std::optional<std::string>, payload_base64, "The same for bytes.");
   };
   struct Part : NodeExplanation, WithEvidence {
     SKEIN_OBJECT(Part);
@@ -199,6 +202,7 @@ struct TraceEvent {
   SKEIN_FIELD(Nullable<std::string>, why);
   SKEIN_FIELD(Nullable<std::string>, rule, "Of the access rules, where one decided.");
   SKEIN_FIELD(std::vector<Nullable<std::string>>, nodes, "Other nodes that it is about.");
+  SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "Of `received`, if the topic has a format.");
 };
 
 struct Trace : TraceSummary {

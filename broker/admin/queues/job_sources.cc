@@ -144,7 +144,7 @@ std::string SessionOfQueue(const std::string& name, JobList list) {
 
 Result<ops::JobsOfNode> FindOwnJobs(const ApiOptions& api,
                                     const ops::JobListOperation::Parameters& asked, JobList list) {
-  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(asked, asked.limit));
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(api, asked, asked.limit));
   ASSIGN_OR_RETURN(const JobCursor cursor, ReadJobCursor(asked.cursor));
   OwnJobSources sources(api, asked, list);
   RETURN_IF_ERROR(sources.Survey());

@@ -47,7 +47,7 @@ ops::DeadLetter DeadLetterRowOf(const StoredEntry& entry, const MessageWalk& wal
 Result<ops::DeadLetters> ListOwnDeadLetters(const ApiOptions& api,
                                             const Call<ops::ListDeadLetters>& call) {
   const ops::ListDeadLetters::Parameters& asked = call.parameters;
-  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(asked, asked.limit));
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(api, asked, asked.limit));
   SessionSource source(api, connectors::DeadIdOf(asked.name), asked.id);
   const absl::StatusOr<MessageBatch> page = ReadLetterPage(walk, asked.cursor, &source);
   if (absl::IsNotFound(page.status())) return NoSuchConnector(asked.name);
@@ -64,7 +64,7 @@ Result<ops::ConnectorOrder> OrderOneLetter(const ApiOptions& api, const std::str
                                            const std::string& id, connectors::Order order) {
   ops::QueueQuery query;
   query.id = id;
-  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(query, /*limit=*/1));
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(api, query, /*limit=*/1));
   SessionSource source(api, connectors::DeadIdOf(name), id);
   const absl::StatusOr<MessageBatch> page = ReadLetterPage(walk, "", &source);
   if (absl::IsNotFound(page.status())) return NoSuchConnector(name);

@@ -23,13 +23,14 @@ absl::Status CheckMessageFilter(const std::string& filter, const char* problem) 
   return good ? absl::OkStatus() : absl::InvalidArgumentError(problem);
 }
 
-absl::StatusOr<MessageWalk> MessageWalk::Of(const ops::QueueQuery& query, size_t limit) {
+absl::StatusOr<MessageWalk> MessageWalk::Of(const ApiOptions& api, const ops::QueueQuery& query,
+                                            size_t limit) {
   if (query.filter) {
     RETURN_IF_ERROR(CheckMessageFilter(*query.filter, "filter: a topic filter, as plant/+/temp"));
   }
   if (query.publisher == "") return absl::InvalidArgumentError("publisher: a client id");
   if (query.id == "") return absl::InvalidArgumentError("id: an id, as the list shows it");
-  return MessageWalk(query, limit);
+  return MessageWalk(api, query, limit);
 }
 
 // It looks for one message more than the page takes, so that the last page has no next one.
@@ -77,6 +78,7 @@ void MessageWalk::Fill(const mqtt::Message& message, ops::StoredMessage* row) co
   row->client_id.emplace(ops::OrNull(message.origin().client_id));
   row->payload_bytes = payload.size();
   row->payload_base64 = Base64(query_.whole ? payload : payload.substr(0, kShownPayload));
+  row->decoded = viewer_.View(message.ToInit(), payload.size());
 }
 
 void FillPage(const std::string& cursor, bool unknown_publishers, ops::MessagePage* page) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/operations/stored.h"
 #include "broker/session/store.h"
 
@@ -45,9 +46,11 @@ class MessageWalk {
   static constexpr size_t kMostBatches = 20;
   static constexpr TimeMs kMostWalkMs = 400;
   static constexpr size_t kMostPayloadBytes = 1 << 20;
+  static constexpr size_t kMostJsonBytes = 2 << 20;  // that formats make of a page's payloads
 
   // InvalidArgument: the query is wrong.
-  static absl::StatusOr<MessageWalk> Of(const ops::QueueQuery& query, size_t limit);
+  static absl::StatusOr<MessageWalk> Of(const ApiOptions& api, const ops::QueueQuery& query,
+                                        size_t limit);
 
   absl::StatusOr<MessageBatch> ReadPage(const std::string& after, MessageSource source) const;
 
@@ -58,12 +61,14 @@ class MessageWalk {
   bool narrows() const { return query_.filter || query_.publisher || query_.id; }
 
  private:
-  MessageWalk(ops::QueueQuery query, size_t limit) : query_(std::move(query)), limit_(limit) {}
+  MessageWalk(const ApiOptions& api, ops::QueueQuery query, size_t limit)
+      : query_(std::move(query)), limit_(limit), viewer_(api, kMostJsonBytes) {}
 
   bool Selects(const StoredEntry& entry, bool* unknown_publishers) const;
 
   ops::QueueQuery query_;
   size_t limit_;
+  mutable PayloadViewer viewer_;  // Fill() uses up its room
 };
 
 // Sets what all pages have. cursor: empty if no page follows.

@@ -37,7 +37,7 @@ Result<ops::Retained> ListRetainedMessages(const ApiOptions& api,
   RETURN_IF_ERROR(CheckRetainedFilter(asked.filter));
   ASSIGN_OR_RETURN(const std::string after, PlaceOf(asked.cursor));
   const ops::MessageQuery& query = asked;
-  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of({query}, asked.limit));
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(api, {query}, asked.limit));
   const auto read = [&](const std::string& place, size_t most) {
     return ReadRetainedBatch(api, asked.filter, place, most);
   };

@@ -44,7 +44,7 @@ Result<ops::Queue> ListOwnQueue(const ApiOptions& api, const Call<ops::ListQueue
     after = PlaceInQueue(sequence);
   }
   ASSIGN_OR_RETURN(const MessageWalk walk,
-                   MessageWalk::Of(asked, std::min(asked.limit, ops::kMostQueuedRows)));
+                   MessageWalk::Of(api, asked, std::min(asked.limit, ops::kMostQueuedRows)));
   SessionSource source(api, asked.client_id, asked.id);
   const auto read = [&](const auto& place, size_t most) { return source.Read(place, most); };
   ASSIGN_OR_RETURN(const MessageBatch page, walk.ReadPage(after, read));

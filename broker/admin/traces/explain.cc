@@ -5,8 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "broker/admin/clients/evidence.h"
 #include "broker/admin/connectors/sql_trials.h"
+#include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/operations/traces.h"
 #include "broker/admin/traces/traces.h"
 #include "broker/connectors/rule.h"
@@ -77,19 +79,19 @@ ops::Publisher PermissionOf(const inspect::ExplainPublisher& client, const std::
 
 // payload: the SQL is run on the message.
 void AddTopicChecks(const rules::Checks& all, const mqtt::Message& message, bool payload,
-                    ops::NodeExplanation* answer) {
+                    const rules::Format* format, ops::NodeExplanation* answer) {
   std::vector<ops::ExplainedCheck> checks;
   for (const rules::Check& check : all) {
     checks.push_back({check.name, check.require, std::string(check.action())});
     if (!payload) continue;
-    checks.back().trial = TryCondition(check.require, message);
+    checks.back().trial = TryCondition(check.require, message, format);
     if (check.refuses && checks.back().trial->result != "passed") answer->refused_by = check.name;
   }
   answer->checks = ops::UnlessEmpty(std::move(checks));
 }
 
 void AddTopicRules(const std::vector<connectors::Status>& all, const mqtt::MessagePtr& message,
-                   bool payload, ops::NodeExplanation* answer) {
+                   bool payload, const rules::Format* format, ops::NodeExplanation* answer) {
   std::vector<ops::ExplainedRule> rules;
   for (const connectors::Status& status : all) {
     connectors::Spec spec{.name = status.name, .type = status.type};
@@ -98,7 +100,7 @@ void AddTopicRules(const std::vector<connectors::Status>& all, const mqtt::Messa
     spec.publish_to = status.publish_to;
     if (spec.select.empty() || !connectors::Subscribes(spec, answer->topic)) continue;
     rules.push_back({spec.name, spec.select, spec.publish_to});
-    if (payload && !answer->refused_by) rules.back().trial = TrySelect(spec, message);
+    if (payload && !answer->refused_by) rules.back().trial = TrySelect(spec, message, format);
   }
   answer->rules = ops::UnlessEmpty(std::move(rules));
 }
@@ -110,9 +112,14 @@ void AddChecksAndRules(const ApiOptions& api, const inspect::ExplainQuery& query
   init.received_at = api.traces->Now();
   const mqtt::MessagePtr message =
       mqtt::Message::Make(init, mqtt::Origin{told.publisher.client_id, told.publisher.user_name});
-  AddTopicChecks(told.checks, *message, query.payload.has_value(), answer);
+  const rules::Formats formats = FormatsOfNode(api);
+  const rules::Format* const format =
+      query.payload ? formats.Of(init) : formats.OfTopic(query.topic);
+  if (format != nullptr) answer->format = format->spec().name;
+  if (format != nullptr && query.payload) answer->decoded = DecodedPayloadOf(*format, init);
+  AddTopicChecks(told.checks, *message, query.payload.has_value(), format, answer);
   if (api.connectors != nullptr)
-    AddTopicRules(api.connectors->List(), message, query.payload.has_value(), answer);
+    AddTopicRules(api.connectors->List(), message, query.payload.has_value(), format, answer);
 }
 
 Result<ops::ExplainTopic::Part> ExplainHere(const ApiOptions& api,
@@ -193,12 +200,17 @@ ops::Explanation MergeExplanations(const inspect::ExplainQuery& query,
 }
 
 Result<ops::Explanation> ExplainTopic(const ApiOptions& api, const Call<ops::ExplainTopic>& call) {
-  inspect::ExplainQuery query = ExplainQueryOf(call.parameters);
+  ops::ExplainTopic::Parameters asked = call.parameters;
+  if (const std::optional<std::string> bytes = std::exchange(asked.payload_base64, std::nullopt)) {
+    if (asked.payload || !absl::Base64Unescape(*bytes, &asked.payload.emplace()))
+      return Fail(400, "payload_base64: base64, and not together with payload");
+  }
+  inspect::ExplainQuery query = ExplainQueryOf(asked);
   query.as_publisher = true;
   const Result<ops::ExplainTopic::Part> mine = ExplainHere(api, query);
   if (!mine.has_value()) return mine.ToResponse();
   // Any node can judge a user or a payload, and older releases do not know these parameters.
-  ops::ExplainTopic::Parameters of_others = call.parameters;
+  ops::ExplainTopic::Parameters of_others = asked;
   if (!query.subscribes) of_others.username.clear();
   of_others.payload.reset();
   of_others.payload_bytes = query.payload_bytes;

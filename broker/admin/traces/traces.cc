@@ -7,13 +7,15 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/admin/messages/payload_viewer.h"
 #include "broker/admin/operations/traces.h"
 #include "broker/admin/traces/explain.h"
 
 namespace skein::admin {
 namespace {
 
-constexpr size_t kMostTraceEvents = 1'000;  // of a node, in one answer
+constexpr size_t kMostTraceEvents = 1'000;        // of a node, in one answer
+constexpr size_t kMostTraceJsonBytes = 2u << 20;  // likewise
 constexpr char kNoSuchTrace[] = "there is no such trace";
 
 ops::SharedTrace SharedTraceOf(const trace::Spec& spec, TimeMs now) {
@@ -95,8 +97,14 @@ Result<ops::ReadTraceOfNode::Answer> ReadOwnTrace(const ApiOptions& api,
                                     .last = read->last,
                                     .lost = read->lost,
                                     .done = read->done};
-  for (const trace::Event& event : read->events)
+  PayloadViewer viewer(api, kMostTraceJsonBytes);
+  for (const trace::Event& event : read->events) {
     part.events.push_back(TraceEventOf(event, cluster));
+    if (!event.payload) continue;
+    part.events.back().decoded =
+        viewer.View({.topic = event.topic, .payload = *event.payload, .retain = event.retain},
+                    event.payload_bytes);
+  }
   return part;
 }
 

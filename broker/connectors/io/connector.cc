@@ -80,6 +80,7 @@ class Connector::Life {
     begun_ |= local.settled();
     if (local.queue().output().size() + local.dead().output().size() >= Client::kFullOutput)
       Write();
+    local.formats() = owner_.host_.formats();  // after the read: no message is newer than they are
     more |= begun_ && worker->Run(now, sending && !paused());
     return more || local.dead_letters().has_dropped();
   }
@@ -179,7 +180,7 @@ Result Connector::Serve(const ConnectorFacts& facts) {
     }
     if (now >= look_at) {
       look_at = now + kLookEveryMs;
-      host_.Report(spec_, life.local.dead_letters().TakeCounts());
+      host_.Report(spec_, life.local.dead_letters().TakeCounts(), life.local.TakeUnknownFields());
       if (const std::optional<ConnectorFacts> now_facts = host_.Look(spec_.name)) {
         life.local.OnQueueLength(now_facts->queue.messages, now);
         life.local.tenants().waiting = now_facts->queue.tenants;

@@ -32,8 +32,10 @@ class Host {
   virtual Limits limits() const = 0;
   // Waits for the shard. Nothing: this node does not serve the connector's sessions now.
   virtual std::optional<ConnectorFacts> Look(const std::string& connector) = 0;
-  // Tells that shard whose messages have become dead letters.
-  virtual void Report(const Spec& connector, DeadLetterCounts counts) = 0;
+  virtual rules::Formats formats() const = 0;
+  // Tells that shard whose messages have become dead letters, or have had unknown fields.
+  virtual void Report(const Spec& connector, PublisherCounts dead_letters,
+                      PublisherCounts unknown_fields) = 0;
   // A new connection to that shard.
   virtual absl::StatusOr<net::Fd> Attach(const std::string& connector) = 0;
   // See TenantCheck.

@@ -1,4 +1,5 @@
 #include "broker/connectors/io/http_target.h"
+#include "broker/connectors/decoded_payloads.h"
 
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -174,13 +175,15 @@ HttpTarget::Request HttpTarget::RequestOf(const Batch& batch, std::vector<Result
         spec_.format == Format::kLines ? payload_.RenderLines(&values) : payload_.Render(&values);
     if (payload.ok() && spec_.format == Format::kLines && HasCommentLine(*payload))
       payload = absl::InvalidArgumentError("the line would begin with #, which makes it a comment");
+    const bool decoded = batch[i].decoded != nullptr && EmbedsPayload(spec_);
+    if (decoded && !batch[i].decoded->status.ok()) payload = batch[i].decoded->status;
     if (!payload.ok()) {
       (*results)[i] = {Verdict::kInvalid, std::string(payload.status().message())};
       continue;
     }
     request.sent.push_back(batch[i]);
     if (spec_.format == Format::kJson) {
-      array.Add(batch[i], Payload::Read(*payload));
+      array.Add(batch[i], decoded ? *PayloadOf(batch[i]) : Payload::Read(*payload));
     } else if (spec_.format == Format::kRaw) {
       request.body = *std::move(payload);
     } else if (!payload_.is_line_protocol()) {

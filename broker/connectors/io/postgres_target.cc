@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/connectors/decoded_payloads.h"
+
 namespace skein::connectors {
 
 absl::Status PostgresTarget::Check(const Spec& spec) {
@@ -44,11 +46,14 @@ void PostgresTarget::WritePart(const Batch& batch, End end, std::vector<Result>*
   absl::Status readable;
   size_t next = results->size();
   for (; next < batch.size() && readable.ok(); ++next) {
-    const Payload payload = Payload::Read(batch[next].message->payload());
-    absl::Status checked = statement_.reads_keys() ? payload.CheckObject() : absl::OkStatus();
+    const absl::StatusOr<Payload> payload = PayloadOf(batch[next]);
+    if (!payload.ok() && next > results->size()) break;
+    if (!payload.ok())
+      return results->push_back({Verdict::kInvalid, std::string(payload.status().message())});
+    absl::Status checked = statement_.reads_keys() ? payload->CheckObject() : absl::OkStatus();
     if (!checked.ok() && next > results->size()) break;
     readable = std::move(checked);
-    messages.Add(batch[next], payload);
+    messages.Add(batch[next], *payload);
   }
   Result result = Run(std::move(messages).Finish(), end);
   if (!readable.ok() && result.no_effect)

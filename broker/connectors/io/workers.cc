@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "broker/access/auth/topic_rules.h"
 #include "broker/connectors/bridge.h"
+#include "broker/connectors/decoded_payloads.h"
 #include "broker/connectors/io/http_target.h"
 #include "broker/connectors/io/kafka_source.h"
 #include "broker/connectors/io/kafka_target.h"
@@ -88,17 +89,24 @@ Trial TryRows(const Spec& spec, const absl::StatusOr<Batch>& rows) {
   return trial;
 }
 
-Trial TryRule(const Spec& spec, const Delivery& delivery) {
+Trial TryRule(const Spec& spec, const Delivery& delivery, const rules::Formats& formats) {
   Rule rule(spec);
   rules::FieldNotes notes;
-  Trial trial = TryRows(spec, rule.Apply(delivery, &notes));
+  absl::StatusOr<Batch> rows = rule.Apply(delivery, &notes, formats.Of(delivery.message->ToInit()));
+  if (rows.ok() && ReadsJson(spec) && !rows->empty()) {
+    const auto decoded = DecodeRow(formats, *delivery.message, *delivery.message);
+    for (Delivery& row : *rows)
+      row.decoded = row.message->payload() == delivery.message->payload() ? decoded : nullptr;
+  }
+  Trial trial = TryRows(spec, rows);
   for (const std::vector<std::string>& texts : {rule.Warnings(), notes.mistyped})
     trial.warnings.insert(trial.warnings.end(), texts.begin(), texts.end());
   return trial;
 }
 
-Trial TryDelivery(const Spec& spec, const Delivery& delivery) {
-  if (!spec.select.empty()) return TryRule(spec, delivery);
+Trial TryDelivery(const Spec& spec, Delivery delivery, const rules::Formats& formats) {
+  if (!spec.select.empty()) return TryRule(spec, delivery, formats);
+  if (ReadsJson(spec)) delivery.decoded = DecodeRow(formats, *delivery.message, *delivery.message);
   return spec.type == Type::kPostgres ? PostgresTarget(spec).Try(delivery)
                                       : HttpTarget(spec).Try(delivery);
 }
@@ -156,7 +164,8 @@ std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::
   return std::make_unique<Sink>(spec, local, std::move(channels), kafka ? spec.window : batch);
 }
 
-absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message) {
+absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message,
+                                 const rules::Formats& formats) {
   if (!spec.flaw.empty()) return absl::FailedPreconditionError(spec.flaw);
   if (spec.type != Type::kPostgres && spec.type != Type::kHttp && spec.select.empty())
     return absl::FailedPreconditionError(
@@ -164,7 +173,7 @@ absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message) {
   spec.timeout_ms = std::min(spec.timeout_ms, kTrialMs);
   if (!WantsOrigin(spec)) message = message->From({});
   const Delivery delivery{.message = message, .id_salt = 1};
-  Trial trial = TryDelivery(spec, delivery);
+  Trial trial = TryDelivery(spec, delivery, formats);
   if (!Subscribes(spec, message->topic()))
     trial.warnings.emplace_back(
         "no filter of `from` matches the topic: the connector would not get it");

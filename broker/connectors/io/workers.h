@@ -27,6 +27,7 @@ std::unique_ptr<Worker> MakeWorker(const Spec& spec, LocalSessions* local, net::
 inline constexpr uint32_t kTrialMs = 2'000;
 
 // See Control::Try(). Waits for the target. Needs a spec that has passed.
-absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message);
+absl::StatusOr<Trial> TryMessage(Spec spec, mqtt::MessagePtr message,
+                                 const rules::Formats& formats);
 
 }  // namespace skein::connectors

@@ -21,6 +21,7 @@ constexpr auto kSameEverywhere = std::to_array<const char*>({"auto_subscribe",
                                                              "cluster.min_copies",
                                                              "cluster.rebalance",
                                                              "connectors",
+                                                             "formats",
                                                              "limits.max_retained_bytes",
                                                              "limits.max_retained_messages",
                                                              "limits.max_user_bytes",
@@ -78,11 +79,12 @@ Digests DigestsOf(const Config& config) {
       continue;
     }
     uint64_t sum = 0;
-    const bool first_match_decides = name == "queue_rules" || name == "auto_subscribe";
+    const bool first_match_decides =
+        name == "queue_rules" || name == "auto_subscribe" || name == "formats";
     for (const Pairs& record : Describe(*key.records, config)) {
       const uint64_t hash = HashOfRecord(name, record);
       sum = (first_match_decides ? StableHash(absl::StrCat(sum)) : sum) + hash;
-      if (name == "connectors" || name == "checks" || name == "queues")
+      if (name == "connectors" || name == "checks" || name == "queues" || name == "formats")
         digests[absl::StrCat(name, "[", record.front().second, "]")] = DigestText(hash);
     }
     digests[name] = DigestText(sum);

@@ -20,6 +20,7 @@
 #include "broker/base/queue_rule.h"
 #include "broker/connectors/spec.h"
 #include "broker/net/tcp_options.h"
+#include "broker/rules/formats/formats.h"
 #include "broker/shard/topology/share_strategy.h"
 
 namespace skein::config {
@@ -257,6 +258,18 @@ struct PayloadCheck {
   bool operator==(const PayloadCheck&) const = default;
 };
 
+struct PayloadFormat {
+  std::string name;
+  connectors::Lines topics;
+  rules::FormatType type = rules::FormatType::kProtobuf;
+  std::string proto;
+  rules::ProtoFiles imports;
+  std::string message;
+
+  rules::FormatSpec spec() const { return {name, topics, type, proto, imports, message}; }
+  bool operator==(const PayloadFormat&) const = default;
+};
+
 // What an operator may do; each may what the one before it may.
 enum class AdminRole : uint8_t { kRead, kOperate, kAdmin };
 
@@ -389,6 +402,7 @@ struct Config {
   std::vector<Ban> bans;
   std::vector<StampRule> stamps;
   std::vector<PayloadCheck> checks;
+  std::vector<PayloadFormat> formats;
   std::vector<TopicLimit> topic_limits;
   std::vector<TopicMetric> topic_metrics;
   QueueRules queue_rules;

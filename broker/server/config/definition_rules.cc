@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/connectors/rule_graph.h"
 #include "broker/rules/query.h"
+#include "broker/server/config/formats.h"
 
 namespace skein::config {
 namespace {
@@ -86,6 +87,8 @@ void ReviewDefinitions(const Config& config, Problems* problems) {
     ReviewFilters(place + "topics: ", check.topics, problems);
     ReviewSql(place + "require: ", {Kind::kCondition, check.require}, problems);
   }
+  for (const PayloadFormat& format : config.formats)
+    ReviewFilters("format '" + format.name + "': topics: ", format.topics, problems);
 }
 
 bool IsDefinitionKind(std::string_view key) {
@@ -110,6 +113,8 @@ void CheckDefinitions(const Config& config, Problems* problems) {
   if (!problems->errors.empty()) return;
   CheckTargets(config, problems);
   ReviewDefinitions(config, problems);
+  for (std::string& warning : WarningsOfFormats(config))
+    problems->warnings.push_back(std::move(warning));
   const connectors::RuleGraph graph(config.connectors);
   for (const std::vector<std::string>& cycle : graph.Cycles())
     problems->warnings.push_back("connectors: " + connectors::DescribeCycle(cycle));

@@ -42,6 +42,8 @@ struct Field {
   bool lines = false;
   // Its elements are NAME=WORD, and a map stands for them.
   bool pairs = false;
+  // It is a map of texts with any characters, and a JSON object stands for it.
+  bool texts = false;
   // Of texts: whether it may be this one; of maps: whether a name may.
   bool (*valid)(std::string_view text) = nullptr;
   // Of keys that are a list of maps.

@@ -216,7 +216,7 @@ constexpr Field kKeys[] = {
     Records("admin.tokens", kMaps, &kAdminTokens, "Tokens with less rights, see below.").Reloads(),
     Flag<&Config::admin_definitions>(
         "admin.definitions",
-        "Whether this node's admin API changes connectors, checks, queues, receipts and stamps.")
+        "Whether this node's admin API changes definitions, such as connectors and queues.")
         .Reloads(),
     Word<&Config::metrics>("admin.metrics", kMetricsAccess,
                            "Access to /metrics: without a token, with one, or off."),
@@ -336,6 +336,9 @@ constexpr Field kKeys[] = {
         .Reloads(),
     Records("checks", kMaps, &kChecks,
             "Conditions that the messages of some topics must meet, see below.")
+        .Reloads(),
+    Records("formats", kMaps, &kPayloadFormats,
+            "Topics whose payloads are Protobuf, CBOR, MessagePack or Sparkplug B, see below.")
         .Reloads(),
     Records("topic_limits", kMaps, &kTopicLimits,
             "How much clients may publish to some topics, see below.")

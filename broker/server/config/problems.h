@@ -18,6 +18,7 @@ inline std::string Shown(std::string_view key, std::string_view value) {
   for (const std::string_view url : {".url", ".acl_url", ".superuser_url"}) {
     if (key.ends_with(url) && !key.starts_with("listeners")) return MaskUrlAndPath(value);
   }
+  if (key.starts_with("formats")) return std::string(value);  // a schema's comments have URLs
   const bool url = key.ends_with("url") || value.find("://") != value.npos;
   return url && !key.starts_with("listeners") ? MaskUrl(value) : std::string(value);
 }

@@ -19,6 +19,7 @@ extern const RecordList kBans;
 extern const RecordList kReceipts;
 extern const RecordList kStamps;
 extern const RecordList kChecks;
+extern const RecordList kPayloadFormats;  // in formats.cc
 extern const RecordList kTopicLimits;
 extern const RecordList kTopicMetrics;
 extern const RecordList kDeclaredQueues;

@@ -76,6 +76,8 @@ std::vector<NamedDefinition> DefinitionsWithTopics(const Config& config) {
     all.push_back({"check", {}, check.name, check.topics});
     all.back().texts.push_back(check.require);
   }
+  for (const PayloadFormat& format : config.formats)
+    all.push_back({"format", {}, format.name, format.topics});
   return all;
 }
 
@@ -182,14 +184,18 @@ std::vector<std::string> WarningsOfChecks(const Config& config) {
     });
   };
   std::vector<std::string> warnings;
-  for (const PayloadCheck& check : config.checks) {
-    if (roots.empty() || check.topics.empty() || std::ranges::any_of(check.topics, reaches_tenants))
-      continue;
-    warnings.push_back(absl::StrCat(
-        "check '", check.name, "': its topics lack the tenants' prefix, so it checks no tenant's ",
-        "messages; for those, add '", roots.front(), has_root ? "/+/" : "/", check.topics.front(),
-        "'"));
-  }
+  const auto review = [&](const char* kind, const char* verb, const auto& each) {
+    if (roots.empty() || each.topics.empty() || std::ranges::any_of(each.topics, reaches_tenants))
+      return;
+    warnings.push_back(absl::StrCat(kind, " '", each.name,
+                                    "': its topics lack the tenants' prefix, so it ", verb,
+                                    " no tenant's messages; for those, add '", roots.front(),
+                                    has_root ? "/+/" : "/", each.topics.front(), "'"));
+  };
+  for (const PayloadCheck& check : config.checks)
+    review("check", "checks", check);
+  for (const PayloadFormat& format : config.formats)
+    review("format", "decodes", format);
   return warnings;
 }
 

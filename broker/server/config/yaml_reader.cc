@@ -2,6 +2,7 @@
 #include "broker/server/config/yaml_reader.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <span>
 
@@ -9,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/access/auth/rule_text.h"
 #include "broker/access/auth/yaml_document.h"
+#include "broker/base/json_text.h"
 #include "broker/server/config/definition_rules.h"
 #include "broker/server/config/keys.h"
 #include "broker/server/config/record_lists.h"
@@ -63,8 +65,9 @@ class Reader {
           ": unknown key 'rules'; an SQL rule is an entry of 'connectors' with "
           "'type: republish', and access rules belong to a role or an authorization file");
     } else if (scope_ == YamlScope::kCaller && !IsDefinitionKind(name)) {
-      problems_->errors.push_back(At(place) + ": unknown kind '" + ShownKey(name) +
-                                  "'; allowed: connectors, checks, queues, receipts and stamps");
+      problems_->errors.push_back(
+          At(place) + ": unknown kind '" + ShownKey(name) +
+          "'; allowed: connectors, checks, queues, receipts, stamps and formats");
     } else if (key != nullptr && BelongsInMainFile(*key)) {
       problems_->errors.push_back(At(place) + ": key '" + name + "' belongs in the main file");
     } else if (key != nullptr && key->records != nullptr) {
@@ -209,6 +212,7 @@ class Reader {
         }
       }
     }
+    if (value.IsMap() && field.texts) scalars = ReadTexts(name, value, &text);
     // Of a block scalar (`key: |`).
     if (!field.lines && !name.ends_with(".payload") && text.ends_with('\n')) text.pop_back();
     if (!scalars) {
@@ -222,6 +226,18 @@ class Reader {
     }
   }
 
+  // See Field::texts. Returns false if a value is no text.
+  bool ReadTexts(const std::string& name, const YAML::Node& map, std::string* text) {
+    nlohmann::json texts = nlohmann::json::object();
+    for (const auto& entry : map) {
+      if (!entry.first.IsScalar() || !entry.second.IsScalar()) return false;
+      IsFirst(entry.first, name + "." + Text(entry.first));
+      texts[Text(entry.first)] = Text(entry.second);
+    }
+    *text = JsonText(texts);
+    return true;
+  }
+
   // Looks for what a templating tool or a word processor has left. False: the value is refused.
   bool Review(const std::string& name, const Field& field, const YAML::Node& value,
               const std::string& text) {
@@ -231,7 +247,7 @@ class Reader {
       return false;
     }
     const bool connector = name.starts_with("connectors[") || name.starts_with("targets[");
-    if (IsOneOf(field.name, {"select", "require"})) return true;
+    if (IsOneOf(field.name, {"select", "require", "proto", "imports"})) return true;
     if (connector && IsOneOf(field.name, {"topic", "key", "payload", "headers", "sql"}))
       return true;
     const bool authenticator = name.starts_with("authentication[");

@@ -9,6 +9,7 @@
 #include "broker/base/status.h"
 #include "broker/connectors/rule_graph.h"
 #include "broker/rules/checks.h"
+#include "broker/server/config/formats.h"
 #include "broker/server/definitions/merge.h"
 
 namespace skein::definitions {
@@ -45,6 +46,7 @@ absl::Status CheckCount(const config::Config& files, const ByKey& all, const std
   const std::map<std::string, std::pair<size_t, size_t>> used_of_most = {
       {"connectors", {files.connectors.size(), kMaxConnectors}},
       {"checks", {files.checks.size(), rules::kMaxChecks}},
+      {"formats", {files.formats.size(), rules::kMaxFormats}},
       {"queues", {files.queues.size(), kMaxDeclaredQueues}},
       {"receipts", {0, kMaxFilterLists}},
       {"stamps", {0, kMaxFilterLists}}};
@@ -92,6 +94,27 @@ absl::Status CheckResult(const config::Config& files, ByKey all, const std::vect
   return CheckGraph(GraphOf(files, all), results_before, steps);
 }
 
+config::Config WithFormatsAndConnectors(const config::Config& files, const ByKey& all) {
+  std::vector<Entry> entries;
+  for (const auto& [key, entry] : all) {
+    if (entry.kind == "formats" || entry.kind == "connectors") entries.push_back(entry);
+  }
+  return Merge(files, entries).config;
+}
+
+void WarnOfRetypedFields(const config::PayloadFormat& before, const config::PayloadFormat& after,
+                         std::vector<std::string>* warnings) {
+  if (before.name != after.name || before == after) return;
+  const rules::Schema old_schema = rules::Format(before.spec()).schema();
+  const rules::Schema new_schema = rules::Format(after.spec()).schema();
+  if (old_schema == nullptr || new_schema == nullptr) return;
+  for (const std::string& change : rules::RetypedFields(old_schema, new_schema)) {
+    warnings->push_back(
+        absl::StrCat("format '", after.name, "': ", change,
+                     "; queued messages and older devices still have the old type"));
+  }
+}
+
 }  // namespace
 
 bool Step::EndangersBacklog() const {
@@ -127,6 +150,29 @@ absl::StatusOr<std::vector<Step>> PlanSteps(const config::Config& files,
   }
   RETURN_IF_ERROR(CheckResult(files, std::move(by_key), steps));
   return steps;
+}
+
+std::vector<std::string> WarningsOfFormatChanges(const config::Config& files,
+                                                 const std::vector<Entry>& stored,
+                                                 const std::vector<Entry>& wanted) {
+  ByKey old_entries;
+  for (const Entry& entry : stored)
+    old_entries[entry.key()] = entry;
+  ByKey new_entries = old_entries;
+  for (const Entry& entry : wanted)
+    new_entries[entry.key()] = entry;
+  const auto is_format = [](const auto& each) { return each.second.kind == "formats"; };
+  if (files.formats.empty() && std::ranges::none_of(new_entries, is_format)) return {};
+  const config::Config before = WithFormatsAndConnectors(files, old_entries);
+  const config::Config after = WithFormatsAndConnectors(files, new_entries);
+  std::vector<std::string> warnings = config::WarningsOfFormats(after);
+  for (const std::string& known : config::WarningsOfFormats(before))
+    std::erase(warnings, known);
+  for (const config::PayloadFormat& old_format : before.formats) {
+    for (const config::PayloadFormat& format : after.formats)
+      WarnOfRetypedFields(old_format, format, &warnings);
+  }
+  return warnings;
 }
 
 void AddSteps(const std::vector<Step>& steps, const catalog::Table& table, catalog::Batch* batch) {

@@ -46,9 +46,24 @@ nlohmann::json JsonOfValue(const YAML::Node& value) {
   return json;
 }
 
+// What is stored has the texts of the files.
+absl::Status CompileFormat(rules::FormatSpec spec, const rules::ProtoFiles& proto_files,
+                           nlohmann::json* fields) {
+  const auto read = [&proto_files](const std::string& path) {
+    return proto_files.contains(path) ? std::optional(proto_files.at(path)) : std::nullopt;
+  };
+  if (rules::NamesProtoFile(spec.proto) &&
+      rules::LoadProtoFiles(read, &spec.proto, &spec.imports)) {
+    (*fields)["proto"] = spec.proto;
+    if (!spec.imports.empty()) (*fields)["imports"] = spec.imports;
+  }
+  return rules::Format(std::move(spec)).status();
+}
+
 // read: the document's definitions. The record is number `index` of its kind.
 absl::StatusOr<Entry> EntryOfRecord(const std::string& kind, const YAML::Node& record, size_t index,
-                                    const config::Config& read) {
+                                    const config::Config& read,
+                                    const rules::ProtoFiles& proto_files) {
   nlohmann::json fields = nlohmann::json::object();
   for (const auto& field : record)
     fields[field.first.Scalar()] = JsonOfValue(field.second);
@@ -59,6 +74,8 @@ absl::StatusOr<Entry> EntryOfRecord(const std::string& kind, const YAML::Node& r
   } else if (kind == "checks") {
     if (const std::string flaw = config::FlawOfCheck(read.checks[index]); !flaw.empty())
       return absl::InvalidArgumentError(flaw);
+  } else if (kind == "formats") {
+    RETURN_IF_ERROR(CompileFormat(read.formats[index].spec(), proto_files, &fields));
   }
   Entry entry{kind, {}, JsonText(fields)};
   entry.name = entry.Field("name");
@@ -80,6 +97,13 @@ void EmitScalar(const nlohmann::json& value, YAML::Emitter* out) {
 void EmitField(const std::string& name, const nlohmann::json& value, YAML::Emitter* out) {
   *out << YAML::Key << name << YAML::Value;
   if (!value.is_structured()) return EmitScalar(value, out);
+  if (name == "imports") {
+    *out << YAML::BeginMap;
+    for (const auto& [file, text] : value.items())
+      EmitField(file, text, out);
+    *out << YAML::EndMap;
+    return;
+  }
   *out << YAML::Flow << (value.is_object() ? YAML::BeginMap : YAML::BeginSeq);
   for (const auto& [key, each] : value.items()) {
     if (value.is_object()) *out << YAML::Key << key << YAML::Value;
@@ -91,7 +115,8 @@ void EmitField(const std::string& name, const nlohmann::json& value, YAML::Emitt
 }  // namespace
 
 absl::StatusOr<Document> ReadDocument(const std::string& source, const std::string& text,
-                                      const config::Config& files) {
+                                      const config::Config& files,
+                                      const rules::ProtoFiles& proto_files) {
   if (text.size() > kMaxDocumentBytes)
     return absl::InvalidArgumentError(
         absl::StrCat(source, ": more than ", kMaxDocumentBytes, " bytes; split it"));
@@ -113,7 +138,8 @@ absl::StatusOr<Document> ReadDocument(const std::string& source, const std::stri
   for (const auto& list : *yaml.root) {
     for (size_t i = 0; i < list.second.size(); ++i) {
       const YAML::Node record = list.second[i];
-      absl::StatusOr<Entry> entry = EntryOfRecord(list.first.Scalar(), record, i, read);
+      absl::StatusOr<Entry> entry =
+          EntryOfRecord(list.first.Scalar(), record, i, read, proto_files);
       if (entry.ok() && !keys.insert(entry->key()).second)
         entry = absl::InvalidArgumentError("the name is given twice");
       if (!entry.ok()) {

@@ -21,9 +21,11 @@ struct Document {
   std::vector<std::string> warnings;
 };
 
-// Also compiles the SQL. source: names the text in errors. files: has the targets.
+// Also compiles SQL and schemas. source: names the text in errors. files: has the targets.
+// proto_files: by their paths, for a format whose `proto` names one.
 absl::StatusOr<Document> ReadDocument(const std::string& source, const std::string& text,
-                                      const config::Config& files);
+                                      const config::Config& files,
+                                      const rules::ProtoFiles& proto_files = {});
 
 // Returns the entry as an item of its kind's list, in lines.
 std::string YamlOf(const Entry& entry);

@@ -4,12 +4,16 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/server/config/formats.h"
 #include "broker/server/definitions/merge.h"
 
 namespace skein::definitions {
 
 Keeper::Keeper(catalog::Catalog* catalog, const config::Config& files, Logger* log)
-    : catalog_(*catalog), log_(*log), files_(std::make_shared<const config::Config>(files)) {
+    : catalog_(*catalog),
+      log_(*log),
+      files_(std::make_shared<const config::Config>(files)),
+      formats_(config::FormatsOf(files)) {
   catalog_.AddKind(EntryKind::kDefinition, CheckRoom);
   catalog_.Watch([this](const catalog::Update& update) { OnUpdate(update); });
 }
@@ -96,7 +100,13 @@ void Keeper::Apply(bool for_files) {
   const bool current = catalog_.IsCurrent();
   const catalog::Table table = catalog_.table();
   Merged merged = Merge(*files_.Get(), EntriesOf(table), current);
-  ports_.redefine(merged.config, current);
+  const rules::Formats formats = config::FormatsOf(merged.config, formats_.Get());
+  for (const auto& format : formats.all()) {
+    if (!format->status().ok())
+      merged.flaws["formats/" + format->spec().name] = std::string(format->status().message());
+  }
+  formats_.Set(formats);
+  ports_.redefine(merged.config, formats, current);
   LogNewFlaws(merged.flaws);
   const catalog::Revision revision = RevisionOfDefinitions(table);
   progress_.Set({revision, std::min(progress_.Get().applied, revision), std::move(merged.flaws)});

@@ -38,7 +38,8 @@ class Keeper {
 
   struct Ports {
     // Returns when every shard has them. current: see Definitions::has_all_queues.
-    std::function<void(const config::Config& merged, bool current)> redefine;
+    std::function<void(const config::Config& merged, const rules::Formats& formats, bool current)>
+        redefine;
     // Waits a moment for Broker::AwaitQueues().
     std::function<bool()> await_queues;
     // Waits a moment until the other nodes' shards have the revision, since they add the origin
@@ -62,6 +63,7 @@ class Keeper {
   // See shard::CommonPorts::awaits_definitions.
   bool IsBehind();
   std::shared_ptr<const config::Config> files() const { return files_.Get(); }
+  rules::Formats formats() const { return formats_.Get(); }
   Progress progress() const { return progress_.Get(); }
 
  private:
@@ -76,6 +78,7 @@ class Keeper {
   catalog::Catalog& catalog_;
   Logger& log_;
   Guarded<std::shared_ptr<const config::Config>> files_;
+  Guarded<rules::Formats> formats_;
   Guarded<Progress> progress_;
   std::atomic<uint64_t> updates_{0};   // of the table, which may concern definitions
   std::atomic<uint64_t> followed_{0};  // so many of them have reached the shards

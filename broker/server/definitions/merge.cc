@@ -67,6 +67,7 @@ std::string AddEntry(const Entry& entry, bool confirmed, Merged* merged) {
   }
   if (entry.paused) return {};
   all.receipts.insert(all.receipts.end(), read.receipts.begin(), read.receipts.end());
+  all.formats.insert(all.formats.end(), read.formats.begin(), read.formats.end());
   // A condition that does not compile fails every message, so the check stays closed.
   all.checks.insert(all.checks.end(), read.checks.begin(), read.checks.end());
   return read.checks.empty() ? "" : config::FlawOfCheck(read.checks.front());

@@ -12,6 +12,7 @@
 #include "broker/connectors/io/workers.h"
 #include "broker/server/config/checks.h"
 #include "broker/server/config/definition_rules.h"
+#include "broker/server/config/formats.h"
 
 namespace skein::definitions {
 namespace {
@@ -47,6 +48,7 @@ absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::C
                                                                  const std::string& config_file,
                                                                  const config::Origins& origins) {
   RETURN_IF_ERROR(config::ValidateChecks(config, config_file, origins));
+  RETURN_IF_ERROR(config::ValidateFormats(config, config_file, origins));
   const auto refuse = [&](const char* kind, size_t index, const std::string& name,
                           const absl::Status& why) {
     const std::string record = absl::StrCat(kind, "s[", index, "]");

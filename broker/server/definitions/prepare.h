@@ -24,8 +24,8 @@ struct PreparedConnector {
 // An error begins with the field.
 absl::StatusOr<PreparedConnector> PrepareConnector(connectors::Spec spec,
                                                    const std::string& secrets_dir);
-// The same for all connectors of the files. It also tests `targets` and `checks`. An error names
-// the file, the line and the field.
+// The same for all connectors of the files. It also tests `targets`, `checks` and `formats`. An
+// error names the file, the line and the field.
 absl::StatusOr<std::vector<PreparedConnector>> PrepareConnectors(const config::Config& config,
                                                                  const std::string& config_file,
                                                                  const config::Origins& origins);

@@ -68,6 +68,7 @@ void PublishHandler::Trace(const Connection& connection, const Session& session,
   if (step == trace::Step::kReceived) {
     text = absl::StrCat(publish_.payload.size(), " bytes on listener ",
                         std::string(connections_.ListenerName(connection)));
+    if (env_.options.formats.OfTopic(publish_.topic) != nullptr) detail.payload = publish_.payload;
   } else if (text.empty()) {
     verdict = permissions_.RuleForPublish(permissions_.PrincipalOf(session), publish_.topic,
                                           publish_.retain);

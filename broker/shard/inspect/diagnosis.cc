@@ -61,6 +61,7 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
     case ProblemKind::kDeadLetter:
     case ProblemKind::kExpired:
     case ProblemKind::kRejecting:
+    case ProblemKind::kUnknownFields:
       return remembered;
     case ProblemKind::kForeignPrefix:
       return remembered || (login.connected && !reconnected);
@@ -135,6 +136,8 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
     case ProblemKind::kDeadLetter:
       return absl::StrCat(problem.count, " of its messages became ",
                           problem.count == 1 ? "a dead letter" : "dead letters", causes);
+    case ProblemKind::kUnknownFields:
+      return absl::StrCat(problem.count, " of its messages had fields that were not read", causes);
     case ProblemKind::kJobFailed:
       return absl::StrCat(Counted(problem.count, "job"), " failed at this worker", causes);
     case ProblemKind::kExpired:

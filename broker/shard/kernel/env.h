@@ -117,6 +117,7 @@ struct Env {
       : options(o), limits(o.limits), ports(p), stats(*p.stats), client_log(p.log), now(start) {
     stats.listeners.resize(options.listeners.size());
     checks.Set(options.checks);
+    checks.set_formats(options.formats);
   }
 
   // Only for Core::Redefine(). Returns the definitions that it has replaced.
@@ -124,6 +125,7 @@ struct Env {
     Definitions before = std::exchange(static_cast<Definitions&>(options), next);
     limits = options.limits;
     if (options.checks != before.checks) checks.Set(options.checks);
+    checks.set_formats(options.formats);
     job_counts.Rebase(options.queues, before.queues);
     declared.Reset(options.queues, before.queues);
     return before;

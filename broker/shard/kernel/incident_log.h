@@ -38,12 +38,13 @@ enum class ProblemKind : uint8_t {
   kDeadLetter,   // of a message that the client has published
   kJobFailed,    // at this worker
   kExpired,
-  kRejecting,  // it answers messages with an error code
+  kRejecting,      // it answers messages with an error code
+  kUnknownFields,  // in a payload with a format
 };
 inline constexpr auto kProblemNames = std::to_array<std::string_view>(
     {"login_refused", "takeover", "closed", "reconnect_loop", "subscribe_denied", "publish_denied",
      "stalled", "dropped", "foreign_prefix", "starving", "throttled", "check_failed", "dead_letter",
-     "job_failed", "expired", "rejecting"});
+     "job_failed", "expired", "rejecting", "unknown_fields"});
 
 // What the access rules were asked. kNone: something else has denied the request.
 enum class DeniedAction : uint8_t { kNone, kPublish, kRetain, kWill, kSubscribe };

@@ -76,6 +76,7 @@ class Broker {
 
   // Any thread.
   rules::Checks checks() const { return definitions_.Get()->checks; }
+  rules::Formats formats() const { return definitions_.Get()->formats; }
   TopicMeters topic_meters() const { return definitions_.Get()->topic_meters; }
   bool has_all_queues() const { return definitions_.Get()->has_all_queues; }
   TimeMs Now() const { return shared_.clock.Now(); }

@@ -39,6 +39,7 @@ struct Definitions {
   std::vector<AutoSubscription> auto_subscribe;
   stamps::Stamps stamps;
   rules::Checks checks;
+  rules::Formats formats;
   std::vector<TopicLimit> topic_limits;
   TopicMeters topic_meters;
   // See Receipts. None matches the broker's own topics, so a receipt gets no receipt.

@@ -7,6 +7,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,7 @@ inline std::string_view NameOf(Step step) {
 
 struct Event {
   static constexpr size_t kMostText = 256;
+  static constexpr size_t kMostPayload = 1'024;
 
   uint64_t id = 0;  // counts the events of one trace on one node, from 1
   TimeMs time = 0;
@@ -75,6 +77,9 @@ struct Event {
   std::string why;
   std::string rule;             // of the access rules, where one decided
   std::vector<uint32_t> nodes;  // numbers of the other nodes that it is about
+  // Only of kReceived, on a topic that has a format: the first kMostPayload bytes, and the size.
+  std::optional<std::string> payload;
+  size_t payload_bytes = 0;
 };
 
 }  // namespace skein::trace

@@ -119,6 +119,10 @@ void Tracer::Write(const Target& target, TimeMs now, Step step, std::string_view
   event.why = Cut(detail.why);
   event.rule = Cut(detail.rule);
   event.nodes = detail.nodes;
+  if (detail.payload) {
+    event.payload = detail.payload->substr(0, Event::kMostPayload);
+    event.payload_bytes = detail.payload->size();
+  }
   stats_.trace_events.Add();
   stats_.trace_events_lost.Add(sink_->Write(target.number, std::move(event)));
 }

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,6 +58,7 @@ struct Detail {
   PacketId packet_id = 0;
   uint64_t message = 0;  // see NumberOf(); Message() knows it
   std::vector<uint32_t> nodes = {};
+  std::optional<std::string_view> payload = {};  // see Event
 };
 
 class Tracer {

@@ -34,6 +34,7 @@
 - limits.when_node_full
 {{- if include "skeinmq.imageVersion" . }}
 - bans
+- formats
 - log.level
 - security.flapping_ban
 - security.flapping_connects

@@ -17,6 +17,7 @@ import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/rout
 import { commandTopic, filtersOfDevice, forAllDevices } from "../../../broker/admin/dashboard/src/lib/device_topics";
 import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
+import { birthTopicOf, metricsOf } from "../../../broker/admin/dashboard/src/lib/sparkplug";
 import { TenantScope, WHOLE_CLUSTER } from "../../../broker/admin/dashboard/src/lib/tenant_scope";
 import { parseQuota, QUOTAS, quotaText } from "../../../broker/admin/dashboard/src/lib/tenants";
 import { treeOf } from "../../../broker/admin/dashboard/src/lib/tree";
@@ -316,4 +317,16 @@ test("a device's topics are those with its name as a level", () => {
   assert.equal(commandTopic(["all/config", "down/pump/#", "fleet/pump/commands"], ["pump"]), "fleet/pump/commands");
   assert.equal(commandTopic(["all/config", "down/pump/#"], ["pump"]), "down/pump/");
   assert.equal(commandTopic(["all/config"], ["pump"]), "");
+});
+
+test("only an earlier birth names an alias", () => {
+  const json = '{"group":"g","event":"NDATA","metrics":[{"name":null,"alias":0,"type":null,"value":18446744073709551610,'
+    + '"number":18446744073709551610,"historical":false}]}';
+  const message = { time: "2027-01-01T00:00:01.000Z", decoded: { format: "f", json, error: null, warning: null } };
+  const metrics = [{ name: "offset", alias: 0, type: "Int64", value: 0, number: 0 }];
+  const shown = (time: string) => metricsOf(message, { time, metrics })?.map(({ name, value }) => [name, value]);
+  assert.deepEqual(shown("2027-01-01T00:00:00.000Z"), [["offset", "-6"]]);
+  assert.deepEqual(shown("2027-01-01T00:00:02.000Z"), [[null, "18446744073709551610"]]);
+  assert.equal(birthTopicOf("spBv1.0/g/NDATA/n"), "$sparkplug/certificates/spBv1.0/g/NBIRTH/n");
+  assert.equal(birthTopicOf("spBv1.0/STATE/host"), null);
 });

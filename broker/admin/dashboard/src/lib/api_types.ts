@@ -753,7 +753,7 @@ export interface paths {
         put?: never;
         /**
          * Run the SQL of a rule or a check on one message
-         * @description Nothing is published. Give either `select` or `require`.
+         * @description Nothing is published. Give either `select` or `require`. With only `format`, the payload is just decoded.
          */
         post: operations["tryRule"];
         delete?: never;
@@ -1131,7 +1131,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Connectors, checks, queues, receipts and stamps of the files and the API */
+        /** The definitions of the files and the API */
         get: operations["listDefinitions"];
         put?: never;
         post?: never;
@@ -1784,7 +1784,7 @@ export interface components {
         };
         Problem: {
             /** @enum {unknown} */
-            kind: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired" | "rejecting";
+            kind: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired" | "rejecting" | "unknown_fields";
             /** @description For people. It quotes the client, and its wording may change. */
             text: string;
             /** @description Times; for `dropped`, messages; for `throttled`, seconds. */
@@ -2149,6 +2149,17 @@ export interface components {
             /** @description Nodes that did not answer, or that run an older release. Their workers are missing. */
             silent_nodes: string[];
         };
+        /** @description A payload as the format of its topic reads it. */
+        DecodedPayload: {
+            /** @description Its name. */
+            format: string;
+            /** @description As a text, so that numbers keep all their digits. */
+            json: string | null;
+            /** @description Why `json` is null. */
+            error: string | null;
+            /** @description Names fields that the schema lacks. */
+            warning: string | null;
+        };
         Job: {
             /** @description DELETE /api/v1/clients/{client_id}/queue removes the job from $queue/NAME or $queue/NAME/dead. null: a worker has the job. */
             id: string | null;
@@ -2161,6 +2172,8 @@ export interface components {
             payload_bytes: number | null;
             /** @description The first 1,024 bytes, unless `whole`. */
             payload_base64: string | null;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
             qos: number;
             /** @description The number of its next, current or last delivery. */
             delivery: number;
@@ -2202,6 +2215,8 @@ export interface components {
             payload_bytes: number | null;
             /** @description The first 1,024 bytes, unless `whole`. */
             payload_base64: string | null;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
             /** @enum {unknown} */
             qos: 0 | 1 | 2;
             retain: boolean;
@@ -2245,6 +2260,8 @@ export interface components {
             payload_bytes: number | null;
             /** @description The first 1,024 bytes, unless `whole`. */
             payload_base64: string | null;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
             reason: string;
             /** Format: date-time */
             refused_at: string | null;
@@ -2266,6 +2283,8 @@ export interface components {
             payload_bytes: number | null;
             /** @description The first 1,024 bytes, unless `whole`. */
             payload_base64: string | null;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
             /** @enum {unknown} */
             qos: 0 | 1 | 2;
             /** Format: date-time */
@@ -2351,6 +2370,8 @@ export interface components {
             user_name?: string;
             select?: string;
             require?: string;
+            /** @description Decodes the payload instead of the topic's format. */
+            format?: string;
             publish_to?: string[];
         };
         SqlRow: {
@@ -2374,6 +2395,8 @@ export interface components {
             /** @description The paths of up to 8 fields that the SQL has read, and that are missing or null. */
             missing_fields: string[];
             rows: components["schemas"]["SqlRow"][];
+            /** @description Of the message that was tried. */
+            decoded?: components["schemas"]["DecodedPayload"];
         };
         PartitionCopy: {
             node: string;
@@ -2719,6 +2742,8 @@ export interface components {
             payload_bytes: number;
             /** @description The first 1024 bytes in a watch of topics, and else the first MiB. */
             payload_base64: string;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
         };
         WatchedTopic: {
             topic: string;
@@ -2753,6 +2778,8 @@ export interface components {
             payload_bytes: number;
             /** @description The first 1024 bytes in a watch of topics, and else the first MiB. */
             payload_base64: string;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
             topic: string;
             /** @description That has accepted it. */
             node: string;
@@ -2846,6 +2873,10 @@ export interface components {
             problems: components["schemas"]["Problem"][];
             /** @description The user properties that this node would stamp. */
             stamps?: string[];
+            /** @description The name of the topic's format. */
+            format?: string;
+            /** @description With a format and a payload. */
+            decoded?: components["schemas"]["DecodedPayload"];
             checks?: components["schemas"]["ExplainedCheck"][];
             /** @description A check that refuses `payload`. */
             refused_by?: string;
@@ -2905,6 +2936,8 @@ export interface components {
             rule: string | null;
             /** @description Other nodes that it is about. */
             nodes: (string | null)[];
+            /** @description Of `received`, if the topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
         };
         Trace: {
             id: string;
@@ -2932,7 +2965,7 @@ export interface components {
         };
         Definition: {
             /** @enum {unknown} */
-            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps";
+            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
             name: string;
             /** @enum {unknown} */
             source: "file" | "api";
@@ -2946,7 +2979,9 @@ export interface components {
             revision: number | null;
             /** @description Named as in `DefinitionFields`, each as it was written. Null in a file. */
             fields: {
-                [key: string]: string | number | boolean | (string | number | boolean)[];
+                [key: string]: string | number | boolean | (string | number | boolean)[] | {
+                    [key: string]: string;
+                };
             } | null;
             /** @description The fields, as an item of a list. */
             yaml: string | null;
@@ -2976,16 +3011,20 @@ export interface components {
             source?: string;
         };
         DefinitionDocument: {
-            /** @description YAML or JSON with the lists connectors, checks, queues, receipts and stamps; at most 1 MiB. */
+            /** @description YAML or JSON with the lists connectors, checks, queues, receipts, stamps and formats; at most 1 MiB. */
             document: string;
             /** @description Names the document in errors. */
             source?: string;
             /** @description More documents of the same change. A name may stand in only one. */
             further?: components["schemas"]["FurtherDocument"][];
+            /** @description Texts by their paths, for a format whose `proto` is the path of a file. */
+            files?: {
+                [key: string]: string;
+            };
         };
         DefinitionChange: {
             /** @enum {unknown} */
-            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps";
+            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
             name: string;
             /** @enum {unknown} */
             action: "create" | "change" | "delete" | "pause" | "resume";
@@ -3005,11 +3044,11 @@ export interface components {
         };
         /** @description The fields of an entry of that list in a configuration file. A connector names a target instead of an address, a file or a secret. */
         DefinitionFields: {
-            /** @description Of checks, connectors, receipts, stamps. */
+            /** @description Of checks, connectors, formats, receipts, stamps. */
             topics?: string[] | string;
-            /** @description Of checks, connectors, queues, receipts, stamps. */
+            /** @description Of checks, connectors, formats, queues, receipts, stamps. */
             name?: string;
-            /** @description Of connectors. */
+            /** @description Of connectors, formats. */
             type?: string;
             /** @description Of connectors. */
             target?: string;
@@ -3079,6 +3118,14 @@ export interface components {
             require?: string;
             /** @description Of checks. */
             action?: string;
+            /** @description Of formats. */
+            proto?: string;
+            /** @description Of formats. */
+            imports?: {
+                [key: string]: string;
+            };
+            /** @description Of formats. */
+            message?: string;
             /** @description Of queues. */
             max_messages?: number | string;
             /** @description Of queues. */
@@ -3661,6 +3708,7 @@ export type QueueWorker = components['schemas']['QueueWorker'];
 export type HoldUp = components['schemas']['HoldUp'];
 export type WorkQueue = components['schemas']['WorkQueue'];
 export type WorkQueues = components['schemas']['WorkQueues'];
+export type DecodedPayload = components['schemas']['DecodedPayload'];
 export type Job = components['schemas']['Job'];
 export type Jobs = components['schemas']['Jobs'];
 export type PurgedJobs = components['schemas']['PurgedJobs'];
@@ -7047,6 +7095,15 @@ export interface operations {
                     "application/json": components["schemas"]["Error"];
                 };
             };
+            /** @description There is no such thing. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             /** @description Not now. */
             503: {
                 headers: {
@@ -7247,7 +7304,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description Only clients with such a problem. */
-                kind?: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired" | "rejecting";
+                kind?: "login_refused" | "takeover" | "closed" | "reconnect_loop" | "subscribe_denied" | "publish_denied" | "stalled" | "dropped" | "foreign_prefix" | "starving" | "throttled" | "check_failed" | "dead_letter" | "job_failed" | "expired" | "rejecting" | "unknown_fields";
                 /** @description A part of the client id or the user name, ignoring ASCII case; or an IP address, a CIDR range, or the beginning of an address. */
                 search?: string;
                 /** @description Clients. */
@@ -8405,6 +8462,8 @@ export interface operations {
                 subscribe?: boolean;
                 /** @description The topic's checks and rules are run on it. */
                 payload?: string;
+                /** @description The same for bytes. */
+                payload_base64?: string;
             };
             header?: never;
             path?: never;
@@ -8886,7 +8945,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
                 name: string;
             };
             cookie?: never;
@@ -8993,7 +9052,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
                 name: string;
             };
             cookie?: never;
@@ -9091,7 +9150,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
                 name: string;
             };
             cookie?: never;
@@ -9189,7 +9248,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
                 name: string;
             };
             cookie?: never;

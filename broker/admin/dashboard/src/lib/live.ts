@@ -46,8 +46,9 @@ export function addRows(old: LiveTopics, rows: WatchedTopic[], now: number, pick
 // Retained messages fill in the topics that nothing has been published to yet.
 export function withRetained(topics: LiveTopics, retained: Filled<RetainedMessage>[]): LiveTopic[] {
   const unseen = retained.filter((message) => !topics.has(message.topic));
-  const quiet = unseen.map(({ topic, stored_at, qos, payload_bytes, payload_base64 }) => ({
-    topic, count: 0, changedAt: 0, countByNode: {}, messages: [{ time: stored_at, qos, retain: true, payload_bytes, payload_base64 }],
+  const quiet = unseen.map(({ topic, stored_at, qos, payload_bytes, payload_base64, decoded }) => ({
+    topic, count: 0, changedAt: 0, countByNode: {},
+    messages: [{ time: stored_at, qos, retain: true, payload_bytes, payload_base64, ...(decoded && { decoded }) }],
   }));
   return [...quiet, ...topics.values()];
 }

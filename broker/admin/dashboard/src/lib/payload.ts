@@ -1,4 +1,5 @@
 // Payloads for people: text, JSON or hexadecimal. Pure.
+import type { DecodedPayload } from "./api_types";
 
 export type View = "text" | "json" | "hex";
 
@@ -45,6 +46,16 @@ export function asJson(data: Uint8Array): string | null {
   return indented(text);
 }
 
+// Like JSON.parse(), but an integer that a number could not hold becomes a text.
+export function parseExactly(json: string): unknown {
+  return JSON.parse(json.replace(JSON_TOKEN, (token) => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token)));
+}
+
+// The JSON that a format has made of a payload; null if there is none.
+export function decodedBytes(decoded?: DecodedPayload): Uint8Array | null {
+  return decoded?.json ? new TextEncoder().encode(decoded.json) : null;
+}
+
 // For each line, whether it differs from an earlier payload. If lines were added or removed, only unknown lines count.
 export function changedLines(lines: string[], before: string[]): boolean[] {
   const known = new Set(before);
@@ -87,7 +98,9 @@ export function preview(data: Uint8Array, cut = false): string {
 }
 
 // The same of a payload as the API has it.
-export function previewOf(message: { payload_base64: string; payload_bytes: number }): string {
+export function previewOf(message: { payload_base64: string; payload_bytes: number; decoded?: DecodedPayload }): string {
+  const json = decodedBytes(message.decoded);
+  if (json) return preview(json);
   const data = decodeBase64(message.payload_base64);
   return preview(data, message.payload_bytes > data.length);
 }

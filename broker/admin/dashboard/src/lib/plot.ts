@@ -1,6 +1,7 @@
 // The numbers in a topic's payloads, as lines over time. Pure.
 import type { ShownMessage } from "./live";
 import { asText, decodeBase64 } from "./payload";
+import { labelOf, metricsOf, type Birth } from "./sparkplug";
 
 const MAX_FIELDS = 100;
 const NUMBER = /^\s*([-+]?\d+(?:\.\d+)?(?:e[-+]?\d+)?)(?:\s*[°%]\D{0,3}| \D{1,8})?\s*$/i; // with or without a unit
@@ -19,7 +20,10 @@ function numbersIn(value: unknown, path: string): [string, number][] {
   return Math.abs(number) <= Number.MAX_SAFE_INTEGER ? [[path || "value", number]] : [];
 }
 
-function valueOf(message: ShownMessage): unknown {
+function valueOf(message: ShownMessage, birth?: Birth): unknown {
+  const metrics = metricsOf(message, birth);
+  if (metrics) return Object.fromEntries(metrics.map((metric) => [labelOf(metric), metric.number]));
+  if (message.decoded) return JSON.parse(message.decoded.json ?? "null");
   const data = decodeBase64(message.payload_base64);
   const text = data.length < message.payload_bytes ? null : asText(data);
   try {
@@ -30,10 +34,10 @@ function valueOf(message: ShownMessage): unknown {
 }
 
 // A line for each numeric field, by its path. messages: the newest first.
-export function linesOf(messages: ShownMessage[]): Map<string, Line> {
+export function linesOf(messages: ShownMessage[], birth?: Birth): Map<string, Line> {
   const lines = new Map<string, Line>();
   for (const message of messages) {
-    for (const [field, value] of numbersIn(valueOf(message), "")) {
+    for (const [field, value] of numbersIn(valueOf(message, birth), "")) {
       if (!lines.has(field) && lines.size < MAX_FIELDS) lines.set(field, { times: [], values: [] });
       lines.get(field)?.times.unshift(Date.parse(message.time ?? ""));
       lines.get(field)?.values.unshift(value);

@@ -60,4 +60,5 @@ export const PROBLEM_KINDS = new Map<Problem["kind"], string>([
   ["job_failed", "Jobs failed"],
   ["expired", "Messages expired"],
   ["rejecting", "Rejects messages"],
+  ["unknown_fields", "Unknown fields"],
 ]);

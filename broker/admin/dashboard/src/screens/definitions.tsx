@@ -122,7 +122,7 @@ export function DefinitionsScreen() {
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data?.definitions.length === 0 && <Empty>There are no connectors, checks, queues, receipts or stamps.</Empty>}
+      {data?.definitions.length === 0 && <Empty>There are no connectors, checks, queues, receipts, stamps or formats.</Empty>}
       {!!data?.definitions.length && (
         <Table
           cards label="Definitions" columns={columnsOf(refresh)} rows={data.definitions}

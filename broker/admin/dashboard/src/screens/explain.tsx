@@ -60,6 +60,7 @@ function Verdict({ answer, retain }: { answer: Explanation; retain: boolean }) {
     <div class={`notice notice-${answer.publisher?.allowed === false ? "bad" : doubtful ? "warn" : "good"}`} role="status">
       {answer.publisher && permissionText(answer.publisher, retain ? "publish a retained message" : "publish", tenant)}
       {`${plural(counts[0] ?? 0, "client")} would be sent it, ${counts[1]} would find it in their queue, ${counts[2]} would not get it. `}
+      {answer.format && `Its payload has the format ${answer.format}. `}
       {answer.stamps && `The broker stamps it with ${answer.stamps.join(", ")}. `}
       {answer.retained ? "The topic has a retained message." : "The topic has no retained message."}
     </div>

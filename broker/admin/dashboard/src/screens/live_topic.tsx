@@ -8,16 +8,18 @@ import { MAX_MESSAGES, type LiveTopic, type ShownMessage } from "../lib/live";
 import { decodeBase64, preview, previewOf } from "../lib/payload";
 import { linesOf, rangeOf } from "../lib/plot";
 import { hashOf } from "../lib/route";
+import type { Birth } from "../lib/sparkplug";
 import { useTenant } from "../lib/tenant_scope";
 import { Chart } from "../ui/chart";
 import { OwnTopic } from "../ui/own_names";
 import { Choice, Facts } from "../ui/parts";
 import { Payload } from "../ui/payload";
+import { Metrics, useBirth } from "../ui/sparkplug";
 import { ClientLink } from "../ui/table";
 import { TopicPanel } from "../ui/topic_tree";
 
-function Plot({ messages }: { messages: ShownMessage[] }) {
-  const lines = useMemo(() => [...linesOf(messages)].filter(([, line]) => line.values.length > 1), [messages]);
+function Plot({ messages, birth }: { messages: ShownMessage[]; birth?: Birth }) {
+  const lines = useMemo(() => [...linesOf(messages, birth)].filter(([, line]) => line.values.length > 1), [messages, birth]);
   const [chosen, setChosen] = useState("");
   const shown = lines.find(([name]) => name === chosen) ?? lines[0];
   if (!shown) return null;
@@ -56,6 +58,7 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
   const mayTrace = useAllowed("POST traces");
   const mayTry = useAllowed("POST rules/try");
   const query = { topic: useTenant().wholeTopic(topic.topic) };
+  const birth = useBirth(query.topic);
   const message = chosen ?? topic.messages[0];
   if (!message) return null;
   const publisher = { client: message.client_id ?? "", username: message.username ?? "" };
@@ -70,11 +73,13 @@ export function LiveTopicPanel({ topic, close }: { topic: LiveTopic; close: () =
         {mayTrace && <a href={hashOf("trace", null, query)}>Trace it</a>}
         {mayTry && <a href={hashOf("sql", null, { ...query, ...publisher })}>Try SQL</a>}
       </p>
+      <Metrics message={message} birth={birth} />
       <Payload
         data={decodeBase64(message.payload_base64)} size={message.payload_bytes} before={before && decodeBase64(before.payload_base64)}
+        decoded={message.decoded} decodedBefore={before?.decoded}
       />
       {message.properties !== undefined && <Properties properties={message.properties} />}
-      <Plot messages={topic.messages} />
+      <Plot messages={topic.messages} birth={birth} />
       {listed.length > 0 && <p class="quiet small">The last {listed.length} of {plural(topic.count, "message")}</p>}
       <ul class="messages history" aria-label="History">
         {listed.map((each, index) => (

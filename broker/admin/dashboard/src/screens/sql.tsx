@@ -74,7 +74,7 @@ function LiveTrial({ sql, filter }: { sql: Sql; filter: string }) {
     const publisher = { client_id: message.client_id ?? "", user_name: message.username ?? "" };
     const body = { ...sql, ...properties, ...publisher, topic, payload_base64, qos, retain };
     const trial = await ask("POST rules/try", { body });
-    return { note: `${topic} ${asText(bytes) ?? preview(bytes)}`, trial };
+    return { note: `${topic} ${message.decoded?.json ?? asText(bytes) ?? preview(bytes)}`, trial };
   }, 2_000);
   return (
     <>

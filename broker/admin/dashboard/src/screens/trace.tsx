@@ -24,6 +24,7 @@ const TONES: Record<string, Tone> = {
 
 const subjectOf = ({ client_id, topic }: TraceSummary, tenant: TenantScope) =>
   (client_id ? `client ${tenant.ownId(client_id)}` : `topic ${tenant.ownTopic(topic ?? "")}`);
+const detailOf = ({ rule, decoded }: TraceEvent) => (rule ? `Rule: ${rule}` : decoded?.json ?? decoded?.error);
 const keyOf = (event: TraceEvent) => `${event.node} ${event.id}`;
 const stateOf = (trace: TraceSummary) => (trace.seconds_left > 0 ? `ends in ${duration(trace.seconds_left)}` : "has ended");
 
@@ -70,7 +71,9 @@ export function TracesScreen({ route }: { route: Route }) {
   return (
     <>
       <Title>Trace</Title>
-      <p class="quiet">Each step of real messages, on all nodes: who published, which rule decided, who got it. No payloads.</p>
+      <p class="quiet">
+        Each step of real messages, on all nodes: who published, which rule decided, who got it. No payloads, unless they have a format.
+      </p>
       <StartForm query={route.query} />
       <h2>Traces</h2>
       <Problem error={error} />
@@ -105,7 +108,7 @@ function stepColumns(select: (message: string) => void): Column<TraceEvent>[] {
     },
     { title: "Client id", head: true, cell: (event) => <ClientLink id={event.client_id} /> },
     { title: "Topic", class: "mono words", cell: (event) => event.topic && <OwnTopic name={event.topic} /> },
-    { title: "Why", class: "words", cell: (event) => <>{event.why}{others(event)}<Below>{event.rule && `Rule: ${event.rule}`}</Below></> },
+    { title: "Why", class: "words", cell: (event) => <>{event.why}{others(event)}<Below>{detailOf(event)}</Below></> },
   ];
 }
 

@@ -105,7 +105,7 @@ export function StoredPayload<Message extends StoredMessage>({ source, message, 
   const save = (whole: typeof start) => download(`${topic.replace(/[^\w-]/g, "_").slice(-100)}.bin`, whole);
   return (
     <div class="stored-payload">
-      <Payload data={data} size={payload_bytes} />
+      <Payload data={data} size={payload_bytes} decoded={message.decoded} />
       <Problem error={read?.error} />
       <div class="row">
         {cut && <button type="button" class="button button-small" onClick={() => withWhole()}>Show all</button>}

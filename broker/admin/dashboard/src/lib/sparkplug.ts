@@ -1,0 +1,53 @@
+// The metrics of decoded Sparkplug messages, with the names that a birth gives their aliases. Pure.
+import type { DecodedPayload } from "./api_types";
+import { parseExactly } from "./payload";
+
+const TOPIC = /^(.*\/)?(spBv1\.0\/[^/]+\/[ND])(?:BIRTH|DATA|CMD)(\/[^/]+(?:\/[^/]+)?)$/;
+const SIGNED_BITS: Record<string, number> = { Int8: 8, Int16: 16, Int32: 32, Int64: 64 };
+
+export interface Metric {
+  name: string | null;
+  alias: number | string | null;
+  type: string | null;
+  value: unknown;
+  number: number | string | null;
+}
+
+interface Message {
+  time: string | null;
+  decoded?: DecodedPayload;
+}
+
+export interface Birth {
+  time: string;
+  metrics: Metric[];
+}
+
+export const labelOf = (metric: Metric) => metric.name ?? `alias ${metric.alias}`;
+
+// Where the rule of the manual retains the birth for this topic. Null if it is none of Sparkplug's.
+export function birthTopicOf(topic: string): string | null {
+  const [whole, prefix = "", before, after] = TOPIC.exec(topic) ?? [];
+  return whole && !topic.startsWith("$") ? `$sparkplug/certificates/${prefix}${before}BIRTH${after}` : null;
+}
+
+// A data message may lack the type, without which a negative integer looks like a large one.
+function described(metric: Metric, known: Metric | undefined): Metric {
+  if (!known) return metric;
+  const bits = metric.type === null ? SIGNED_BITS[known.type ?? ""] : undefined;
+  const digits = String(metric.number);
+  const signed = bits && /^\d+$/.test(digits) ? String(BigInt.asIntN(bits, BigInt(digits))) : null;
+  const named = { ...metric, name: metric.name ?? known.name, type: metric.type ?? known.type };
+  return signed === null ? named : { ...named, value: signed, number: signed };
+}
+
+// Null unless a Sparkplug format has decoded the message. A later birth may have other aliases, so it names nothing.
+export function metricsOf({ time, decoded }: Message, birth?: Birth): Metric[] | null {
+  if (!decoded?.json?.startsWith('{"group":')) return null;
+  const { event, metrics } = parseExactly(decoded.json) as { event?: unknown; metrics?: unknown };
+  if (typeof event !== "string" || !Array.isArray(metrics) || !metrics.every((each) => each?.historical !== undefined)) return null;
+  const defined = birth && time && birth.time <= time ? birth.metrics : [];
+  const byAlias = new Map(defined.map((each) => [each.alias, each]));
+  const byName = new Map(defined.map((each) => [each.name, each]));
+  return (metrics as Metric[]).map((each) => described(each, each.alias === null ? byName.get(each.name) : byAlias.get(each.alias)));
+}

@@ -1,0 +1,86 @@
+#include "broker/rules/formats/formats.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/base/json_reader.h"
+#include "broker/routing/topic.h"
+#include "broker/rules/formats/decoders.h"
+#include "broker/rules/formats/protobuf.h"
+
+namespace skein::rules {
+
+Format::Format(FormatSpec spec)
+    : spec_(std::move(spec)),
+      schema_(spec_.type == FormatType::kProtobuf
+                  ? CompileSchema(spec_.proto, spec_.imports, spec_.message)
+                  : Schema()) {}
+
+void Format::Write(std::string_view topic, std::string_view payload, Decoding* out) const {
+  switch (spec_.type) {
+    case FormatType::kProtobuf:
+      return DecodeProtobuf(**schema_, payload, out);
+    case FormatType::kCbor:
+      return DecodeCbor(payload, out);
+    case FormatType::kMsgpack:
+      return DecodeMsgpack(payload, out);
+    case FormatType::kSparkplug:
+      return DecodeSparkplug(topic, payload, out);
+  }
+}
+
+Decoded Format::Decode(std::string_view topic, std::string_view payload, size_t max_bytes) const {
+  Decoding out(payload, kJsonBytesPerByte * max_bytes);
+  if (!status().ok()) {
+    out.Fail({}, std::string(status().message()));
+  } else if (payload.size() > max_bytes) {
+    out.Fail({}, absl::StrCat("it has ", payload.size(), " bytes; allowed: ", max_bytes));
+  } else {
+    Write(topic, payload, &out);
+  }
+  Decoded decoded = std::move(out).Finish();
+  if (decoded.status.ok()) return decoded;
+  const bool json = payload.size() <= max_bytes && payload.starts_with('{') && IsJson(payload);
+  decoded.status = absl::InvalidArgumentError(
+      absl::StrCat("the format '", spec_.name, "' cannot decode the payload: ",
+                   json && status().ok() ? "it is JSON" : decoded.status.message()));
+  return decoded;
+}
+
+Formats::Formats(std::vector<FormatSpec> specs, const Formats& before) {
+  List list;
+  for (FormatSpec& spec : specs) {
+    const auto known = std::ranges::find_if(
+        before.all(), [&spec](const auto& format) { return format->spec() == spec; });
+    list.push_back(known != before.all().end() ? *known
+                                               : std::make_shared<const Format>(std::move(spec)));
+  }
+  if (!list.empty()) list_ = std::make_shared<const List>(std::move(list));
+}
+
+std::span<const std::shared_ptr<const Format>> Formats::all() const {
+  if (list_ == nullptr) return {};
+  return *list_;
+}
+
+const Format* Formats::Named(std::string_view name) const {
+  for (const std::shared_ptr<const Format>& format : all()) {
+    if (format->spec().name == name) return format.get();
+  }
+  return nullptr;
+}
+
+const Format* Formats::OfTopic(std::string_view topic) const {
+  const auto matches = [topic](const std::string& filter) {
+    return routing::TopicMatchesFilter(topic, filter);
+  };
+  for (const std::shared_ptr<const Format>& format : all()) {
+    if (std::ranges::none_of(format->spec().topics, matches)) continue;
+    const bool state = format->spec().type == FormatType::kSparkplug && IsSparkplugState(topic);
+    return state ? nullptr : format.get();
+  }
+  return nullptr;
+}
+
+}  // namespace skein::rules
