@@ -186,9 +186,15 @@ Connection* ClientIo::OfEvent(uint64_t id) const {
   return same ? &connection : nullptr;
 }
 
-bool ClientIo::IsHandshake(uint64_t id) const {
-  const Connection* const connection = OfEvent(id);
-  return connection != nullptr && connection->handshaking;
+std::optional<uint16_t> ClientIo::TakeHandshake(uint64_t id, SocketEvents events) {
+  Connection* const connection = OfEvent(id);
+  if (connection == nullptr || !connection->handshaking) return std::nullopt;
+  if (!events.hung_up) return events.writable ? std::nullopt : std::optional(connection->listener);
+  if (!MayRead(*connection)) return std::nullopt;
+  // Its input can still hold a whole handshake, and a hang-up is reported in every turn.
+  sockets_.Unwatch(connection->fd);
+  connection->unwatched = true;
+  return connection->listener;
 }
 
 void ClientIo::PostponeHandshake(uint64_t id) {
@@ -201,7 +207,7 @@ void ClientIo::PostponeHandshake(uint64_t id) {
 void ClientIo::ContinueHandshake(uint64_t id) {
   Connection* const connection = OfEvent(id);
   if (connection == nullptr || connection->state == Connection::State::kMoved) return;
-  if (!connection->read_armed) connections_.MarkDirty(*connection);
+  if (!connection->read_armed || connection->unwatched) connections_.MarkDirty(*connection);
   Read(*connection);
 }
 

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -44,8 +45,9 @@ class ClientIo
   // id: from the event's EventTag.
   void OnEvent(uint64_t id, SocketEvents events);
   void Read(Connection& connection);
-  // The client has not logged in, and the runner may read its socket later instead.
-  bool IsHandshake(uint64_t id) const;
+  // Returns the listener if the client has not logged in. The runner then calls
+  // ContinueHandshake() later, instead of OnEvent() now.
+  std::optional<uint16_t> TakeHandshake(uint64_t id, SocketEvents events);
   // The socket is not watched for input until ContinueHandshake() has read it.
   void PostponeHandshake(uint64_t id);
   void ContinueHandshake(uint64_t id);

@@ -170,8 +170,9 @@ void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
     const uint64_t id = clients::IdOf(event.tag);
     switch (clients::SourceOf(event.tag)) {
       case clients::EventSource::kClient:
-        if (event.events == EPOLLIN && core_.clients().io().IsHandshake(id)) {
-          handshakes_.Add(id);
+        if (const auto listener =
+                core_.clients().io().TakeHandshake(id, SystemSockets::EventsOf(event.events))) {
+          handshakes_.Add(id, *listener);
           break;
         }
         [[fallthrough]];
