@@ -90,6 +90,16 @@ def test_the_queue_of_a_client(site):
     assert not ctl(site.node(), "queue", "away", "--client", "quiet-own").stderr
 
 
+def test_a_will_is_found_by_its_client(site):
+    site.worker("gone/#", client_id="mourner", clean=False, props=LASTING).disconnect()
+    names = [f"mortal-{number}" for number in range(4)]
+    for name in names:
+        site.join(name, will=wire.will(f"gone/{name}", b"offline", qos=1)).drop()
+    path = "/api/v1/clients/mourner/queue"
+    wait_until(lambda: len(rows_of(site, path)) == len(names), DEADLINE, "all wills are queued")
+    assert [each["topic"] for name in names for each in rows_of(site, path, publisher=name)] == [f"gone/{name}" for name in names]
+
+
 def test_every_node_gives_the_largest_payload_whole(site):
     payload = os.urandom((16 << 20) - 100)
     site.worker("largest", client_id="camera", clean=False, props=LASTING).disconnect()

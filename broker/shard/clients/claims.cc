@@ -231,7 +231,11 @@ void Claims::GiveUp(const Ended& ended) {
   const ClientRelease& release = ended.release;
   unanswered_.Subtract(PayerOf(ended.claim), CostOf(release));
   if (release.will)
-    wills_.PublishWithoutOwner({{}, release.will, release.id, release.ended_at, /*late=*/true});
+    wills_.PublishWithoutOwner({.message = release.will,
+                                .dedup_id = release.id,
+                                .since = release.ended_at,
+                                .late = true,
+                                .client_id = release.client_id});
 }
 
 void Claims::CheckEverything() const {

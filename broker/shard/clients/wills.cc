@@ -103,7 +103,6 @@ void Wills::Publish(session::Session* session) {
   if (const mqtt::MessagePtr message = TakeAllowed(session)) {
     Due due = MakeDue(session->key.partition, session->client_id(), message);
     due.publisher = session->token();
-    due.client_hash = session->client_hash();
     if (permits_.IsRecalled(session->client_id())) {
       if (recorded) Keep(&due);
       if (!recorded) due.key.number = 0;
@@ -183,7 +182,8 @@ mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at, ShardStats* stats) 
   mqtt::Message::Init init = given.ToInit();
   init.received_at = at;
   init.publisher = due.publisher;
-  init.client_hash = due.client_hash;
+  if (!given.from_broker() && !due.client_id.empty())
+    init.client_hash = session::Session::HashOf(due.client_id);
   std::string stamped;
   env_.options.stamps.Apply(given.origin(), &init, &stamped, stats);
   return mqtt::Message::Make(init, given.origin());

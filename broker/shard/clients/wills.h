@@ -45,7 +45,6 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
     bool late = false;           // its client may have been back since
     std::function<void()> done;  // when all subscribers have it, maybe at once; may be empty
     uint64_t publisher = 0;      // the session's token
-    uint32_t client_hash = 0;
     session::Lsn kept_at = {};
     std::string client_id = {};
     // Only of a will of HeldWills.
