@@ -22,7 +22,7 @@ def wait_version(site, version):
         assert (site.folder / name / "FORMAT").read_text().startswith(f"version {version}\n")
     if site.etcd:
         state = site.etcd.values(PREFIX)["state"]
-        assert (state["format"], state.get("cluster_version")) == ((2, None) if version == 1 else (max(3, version), version))
+        assert (state["format"], state.get("cluster_version")) == ((2, None) if version == 1 else (min(max(3, version), 4), version))
 
 
 def finalize(site, code=0):

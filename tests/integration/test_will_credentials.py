@@ -5,10 +5,12 @@ import pathlib
 import tarfile
 
 import pytest
+from admin_client import ask
 from admin_document import api
 from builtin_users import ctl
 from fixed_cluster import Cluster
-from mqtt_client import Client
+from mqtt_client import DEADLINE, Client
+from support.broker import wait_until
 from will_credentials import KINDS, Credentials
 
 pytestmark = pytest.mark.asan
@@ -18,6 +20,7 @@ FIXTURE = pathlib.Path(__file__).resolve().parents[1] / "compat/fixtures/will-lo
 
 def published_wills(node, client_ids):
     """Ends the sessions, which makes their wills due. Returns how many each user has published."""
+    wait_until(lambda: ask(node, "/readyz")[0] == 200, DEADLINE, "all shards serve")
     backend = Client(node.address, 5).handshake()
     backend.subscribe("will/#", qos=1)
     for client_id in client_ids:

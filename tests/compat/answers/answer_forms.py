@@ -3,6 +3,8 @@
 import json
 import re
 
+from support.versions import NEWEST
+
 # What differs between two runs, inside any text.
 PLACEHOLDERS = [(re.compile(pattern), placeholder) for pattern, placeholder in (
     (r"(?!2099)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", "<time>"),
@@ -26,6 +28,8 @@ ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind:
                          r"only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
 # Wrong figures of a release: the field, what it was, and what it must be. Each has a line in docs/reference/release-changes.md.
 CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
+# A new installation has the newest cluster version, which was this one in the recorded release.
+RECORDED_VERSION = 4
 
 
 def kind_of(value):
@@ -112,10 +116,19 @@ def lists_more(old, new):
     return ENUMERATION.match(old) and ENUMERATION.match(new) and set(re.findall(r"\w+", old)) < set(re.findall(r"\w+", new))
 
 
+def expected_now(old, path):
+    if isinstance(old, str):  # a backup's file FORMAT, or its end
+        return old.replace(f"ersion {RECORDED_VERSION}\npartitions ", f"ersion {NEWEST}\npartitions ")
+    if path in ("cluster_version", "newest_cluster_version") and old == RECORDED_VERSION:
+        return NEWEST
+    return CORRECTED.get((path, old), old) if isinstance(old, int) else old
+
+
 def differences(old, new, known, path=""):
     """A field of `new` that `old` lacks is an addition, unless it is `known`: then the release left it out on purpose."""
-    if isinstance(old, int):
-        old = CORRECTED.get((path, old), old)
+    old = expected_now(old, path)
+    if path in ("room.users", "room.roles"):  # they grow with the machine's memory
+        old, new = kind_of(old), kind_of(new)
     if isinstance(old, dict) and isinstance(new, dict):
         for name in {**old, **new}:
             below = f"{path}.{name}".lstrip(".")
