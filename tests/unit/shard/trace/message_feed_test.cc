@@ -67,7 +67,10 @@ TEST(MessageFeedsTest, OnlyIdleFeedsGiveWay) {
 }
 
 TEST(MessageFeedTest, MarksCountTheReceiptsOfOnePublishWithoutABound) {
-  using namespace shard::receipts;
+  using shard::receipts::Ending;
+  using shard::receipts::EndingOf;
+  using shard::receipts::MakeReceipt;
+  using shard::receipts::MarksOfReceipts;
   MessageFeed feed(1'000, MarksOfReceipts("all/config", "v1"));
   const auto end = [&feed](std::string_view topic, const std::string& id, const Ending& ending) {
     const std::string correlation = std::string("\x09\x00\x02", 3) + id;
