@@ -85,7 +85,7 @@ def test_check_config_of_a_bad_file(tmp_path, text, place, wanted):
     (["--set", "limits.nothing=1"], "limits.nothing"),
     (["--set", "no_equals_sign"], "KEY=VALUE"),
     (["--set", "shards=many"], "shards"),
-    (["--listen", "http://127.0.0.1:80"], "tcp://"),
+    (["--listen", "ftp://127.0.0.1:21"], "tcp://"),
     (["--frobnicate"], "--frobnicate"),
     (["--config", "/does/not/exist.yaml"], "/does/not/exist.yaml"),
 ])

@@ -225,7 +225,7 @@ def test_an_empty_file_gets_a_warning(tmp_path, keys):
 
 
 @pytest.mark.parametrize(("listener", "said"), [
-    ("tcp://127.0.0.1:0?psk_file=KEYS", "tls:// and wss:// only"), ("tls://127.0.0.1:0?psk_hint=a", "psk_hint needs psk_file"),
+    ("tcp://127.0.0.1:0?psk_file=KEYS", "tls://, wss:// and https:// only"), ("tls://127.0.0.1:0?psk_hint=a", "psk_hint needs psk_file"),
     ("tls://127.0.0.1:0?psk_file=KEYS&client_ca_file=ca", "cert_file and key_file are missing"),
     ("tls://127.0.0.1:0?psk_file=KEYS.old", "cannot be read"), ("tls://127.0.0.1:0?psk_file=KEYS&psk_hint=" + "a" * 257, "psk_hint: ")],
     ids=range(5))
