@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_cat.h"
 #include "broker/admin/operations/definitions.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
@@ -81,22 +80,8 @@ absl::StatusOr<std::vector<std::string>> DocumentFilesOf(const std::string& path
   return files;
 }
 
-// All documents of a change share one map of paths.
-absl::Status AddProtoFiles(const std::string& file, const std::string& document,
-                           ops::Map<std::string>* all) {
-  ASSIGN_OR_RETURN(const ops::Map<std::string> own, ReadProtoFiles(file, document));
-  for (const auto& [path, text] : own) {
-    if (all->emplace(path, text).first->second != text) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          file, ": ", path, " is another file in an earlier document; rename one of them"));
-    }
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<ops::DefinitionDocument> ReadDocumentFiles(const std::vector<std::string>& paths) {
   std::vector<ops::FurtherDocument> texts;
-  ops::Map<std::string> protos;
   for (const std::string& path : paths) {
     ASSIGN_OR_RETURN(const std::vector<std::string> files, DocumentFilesOf(path));
     for (const std::string& file : files) {
@@ -104,14 +89,14 @@ absl::StatusOr<ops::DefinitionDocument> ReadDocumentFiles(const std::vector<std:
       ASSIGN_OR_RETURN(
           std::string text,
           piped ? std::string(std::istreambuf_iterator<char>(std::cin), {}) : ReadText(file));
-      RETURN_IF_ERROR(AddProtoFiles(file, text, &protos));
-      texts.push_back({std::move(text), piped ? "stdin" : file});
+      ASSIGN_OR_RETURN(const ops::Map<std::string> protos, ReadProtoFiles(file, text));
+      texts.push_back({std::move(text), piped ? "stdin" : file, ops::UnlessEmpty(protos)});
     }
   }
   return ops::DefinitionDocument{texts[0].document,
                                  ops::ToAny(texts[0].source),
                                  {texts.begin() + 1, texts.end()},
-                                 ops::UnlessEmpty(protos)};
+                                 texts[0].files};
 }
 
 int SendDocument(AskedNode& node, const DefinitionOptions& options, bool dry_run) {

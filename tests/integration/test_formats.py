@@ -205,6 +205,18 @@ def test_apply_reads_a_schemas_files_and_diff_warns_of_a_new_type(site, tmp_path
     assert "field 1 of Reading changes from float to double" in site.control("diff", "-f", file, code=1)
 
 
+def test_each_applied_folder_has_its_own_schemas(site, tmp_path):
+    common = {"x": "message Meta { optional sint32 celsius = 1; }", "y": "message Meta { optional uint32 serial = 1; }"}
+    for name, place in (("x", "common.proto"), ("y", "schemas/common.proto")):
+        (tmp_path / name / "schemas").mkdir(parents=True)
+        (tmp_path / name / "f.yaml").write_text(f"formats: [{{name: {name}, topics: [{name}], type: protobuf, proto: schemas/r.proto}}]")
+        (tmp_path / name / "schemas/r.proto").write_text('import "common.proto"; message R { optional Meta m = 1; }')
+        (tmp_path / name / place).write_text(common[name])
+    site.control("apply", "-f", tmp_path / "x", "-f", tmp_path / "y")
+    stored = yaml.safe_load(site.control("definitions", "export"))["formats"]
+    assert {each["name"]: each["imports"]["common.proto"].strip() for each in stored} == common
+
+
 @pytest.mark.parametrize(("fields", "error"), [
     ({"type": "avro"}, "protobuf, cbor, msgpack or sparkplug"), ({"type": "protobuf"}, "'formats[0].proto' is missing"),
     ({"type": "cbor", "proto": "message A {}"}, "is not for the type cbor"), ({"type": "cbor", "topics": ["a/#/b"]}, "topic filters"),

@@ -214,8 +214,9 @@ absl::StatusOr<definitions::Document> ReadAllDocuments(const ApiOptions& api,
                                                        const ops::DefinitionDocument& body) {
   constexpr size_t kLongestSource = 200;
   std::vector<ops::FurtherDocument> texts = body.further;
-  texts.insert(texts.begin(),
-               {body.document, ops::FromJson<std::string>(body.source.json()).value_or("")});
+  texts.insert(
+      texts.begin(),
+      {body.document, ops::FromJson<std::string>(body.source.json()).value_or(""), body.files});
   definitions::Document all;
   std::map<std::string, std::string> source_of;
   for (const ops::FurtherDocument& text : texts) {
@@ -223,7 +224,7 @@ absl::StatusOr<definitions::Document> ReadAllDocuments(const ApiOptions& api,
         text.source.empty() ? "document" : text.source.substr(0, kLongestSource);
     ASSIGN_OR_RETURN(definitions::Document one,
                      definitions::ReadDocument(source, text.document, *api.definitions->files(),
-                                               ops::ValueOrEmpty(body.files)));
+                                               ops::ValueOrEmpty(text.files)));
     for (Entry& entry : one.entries) {
       if (const auto [first, is_new] = source_of.emplace(entry.key(), source); !is_new)
         return absl::InvalidArgumentError(

@@ -134,6 +134,7 @@ struct FurtherDocument {
   SKEIN_STRICT_REQUEST(FurtherDocument);
   SKEIN_FIELD(std::string, document, "", {.required = true});
   SKEIN_FIELD(std::string, source);
+  SKEIN_FIELD(std::optional<Map<std::string>>, files);
 };
 
 struct DefinitionDocument {

@@ -3009,6 +3009,9 @@ export interface components {
         FurtherDocument: {
             document: string;
             source?: string;
+            files?: {
+                [key: string]: string;
+            };
         };
         DefinitionDocument: {
             /** @description YAML or JSON with the lists connectors, checks, queues, receipts, stamps and formats; at most 1 MiB. */
