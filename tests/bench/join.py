@@ -21,6 +21,13 @@ STATUS = b"x" * 100
 BATCH = 100
 
 
+def count_routes(cluster: EtcdCluster, name: str) -> float:
+    try:
+        return value(cluster.nodes[name], "skeinmq_routes")
+    except AssertionError:  # a node that has just started has no such metric yet
+        return 0
+
+
 def topic(device: int, leaf: str) -> str:
     return f"fleet/device-{device:08}/{leaf}"
 
@@ -64,7 +71,7 @@ def routes(options: argparse.Namespace) -> None:
             def learn(name: str) -> float:
                 began = time.monotonic()
                 cluster.start(name)
-                while value(cluster.nodes[name], "skeinmq_routes") < options.routes // 3 // BATCH * 3 * BATCH:
+                while count_routes(cluster, name) < options.routes // 3 // BATCH * 3 * BATCH:
                     time.sleep(0.05)
                 return time.monotonic() - began
 
