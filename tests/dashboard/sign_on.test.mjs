@@ -41,6 +41,8 @@ async function reload(audience = AUDIENCE) {
   await until(() => log.includes("config.reloaded"), "the reload");
 }
 
+const policyOfPage = async () => (await fetch(`${url}/dashboard/`)).headers.get("Content-Security-Policy");
+
 before(async () => {
   await provider.listen();
   configure(AUDIENCE);
@@ -52,6 +54,8 @@ before(async () => {
   proxyUrl = `http://127.0.0.1:${proxy.address().port}`;
   provider.serve(...[url, `${proxyUrl}/removed`, `${proxyUrl}/tools/mq`].map((root) => `${root}/dashboard/`));
   await reload();
+  // A page may ask only the origins that the node has found in the provider's discovery document.
+  await until(async () => (await policyOfPage()).includes(provider.endpoints), "the node knows the provider's endpoints");
   browser = await startBrowser();
 });
 
@@ -115,7 +119,7 @@ test("each role has its buttons, and the log names the person", async () => {
     await until(() => log.includes(`oidc ${name}@example.com`), "the audit line");
     await visit.close();
   }
-  const policy = (await fetch(`${url}/dashboard/`)).headers.get("Content-Security-Policy");
+  const policy = await policyOfPage();
   assert.ok(policy.includes(`connect-src 'self' ${[provider.issuer, provider.endpoints].sort().join(" ")} ws: wss:;`), policy);
   assert.equal(askedAt("/auth")[0].searchParams.get("audience"), AUDIENCE);
 });
