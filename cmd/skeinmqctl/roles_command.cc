@@ -70,7 +70,8 @@ std::optional<ops::RoleFields> FieldsOfRole(AskedNode& node, const UserOptions& 
   const std::optional<ops::UserFields> given = FieldsOfUser(node, role);
   if (given && given->rules)
     return ops::RoleFields{.rules = *given->rules, .note = ops::OrNull(role.note.value_or(""))};
-  if (given) node.Fail("give the rules: --file, --publish, --subscribe or --no-rules", kExitUsage);
+  if (given)
+    node.Fail("give the rules: --file, --publish, --read, --share or --no-rules", kExitUsage);
   return std::nullopt;
 }
 
@@ -132,22 +133,19 @@ absl::StatusOr<ops::RoleFields> EditedRole(const ops::UserRole& role, const Rule
                                            bool grant) {
   std::vector<auth::Rule> rules;
   RETURN_IF_ERROR(AppendRules(ops::ToAny(role.rules), &rules));
-  for (const auto& [actions, filters] : {std::pair(auth::kAnyPublish, &rights.publish),
-                                         std::pair(auth::kAnySubscribe, &rights.subscribe)}) {
-    for (const std::string& filter : *filters) {
-      const users::Right right{actions, auth::WithOurPlaceholders(filter)};
-      ASSIGN_OR_RETURN(rules,
-                       grant ? users::WithRight(rules, right) : users::WithoutRight(rules, right));
-    }
+  for (users::Right& right : RightsOf(rights)) {
+    right.filter = auth::WithOurPlaceholders(right.filter);
+    ASSIGN_OR_RETURN(rules,
+                     grant ? users::WithRight(rules, right) : users::WithoutRight(rules, right));
   }
   return ops::RoleFields{.rules = ops::ToAny(admin::DeclaredRules(rules)), .note = role.note};
 }
 
 // Reads the role again if another caller has changed it meanwhile.
 int EditRole(AskedNode& node, const UserOptions& role, bool grant) {
-  if (role.rules.publish.empty() && role.rules.subscribe.empty())
-    return node.Fail("give the rights: --publish or --subscribe", kExitUsage);
-  if (grant) NoteSubscribeRights(node, role.rules.subscribe);
+  if (RightsOf(role.rules).empty())
+    return node.Fail("give the rights: --publish, --read or --share", kExitUsage);
+  if (grant) NoteSubscribeRights(node, role.rules);
   const std::string what = "role " + auth::Quoted(role.name);
   for (int attempt = 1;; ++attempt) {
     const auto before = node.Ask<ops::GetRole>({{role.name}});
@@ -242,10 +240,7 @@ void AddRoleCommands(CLI::App* app, NodeCommands* commands) {
                                   [grant](AskedNode& node, const RoleLine& given) {
                                     return EditRole(node, given.role, grant);
                                   });
-    AddOption(command, "--publish", "FILTER", &line->role.rules.publish,
-              "To publish there, also retained and as a will; repeatable");
-    AddOption(command, "--subscribe", "FILTER", &line->role.rules.subscribe,
-              "To subscribe there, also in any shared group; repeatable");
+    AddRightFlags(command, &line->role.rules);
   }
   add("delete", "Remove a role that no user has", DeleteRole);
 }

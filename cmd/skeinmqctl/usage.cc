@@ -104,7 +104,7 @@ constexpr std::string_view kExamples[] = {
     "users import emqx.csv --hash sha256 --salt-position suffix --try pump-7",
     "users export --output users.jsonl",
     "roles list",
-    "roles set sensor --publish 'devices/%u/#' --subscribe 'commands/%u/#'",
+    "roles set sensor --publish 'devices/%u/#' --read 'commands/%u/#'",
     "roles set sensor --file sensor.yaml",
     "roles add sensor --publish 'devices/%u/#'",
     "roles grant sensor --publish 'jobs/%u'",

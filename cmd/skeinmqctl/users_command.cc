@@ -22,6 +22,22 @@ namespace {
 
 constexpr std::chrono::seconds kSilencePatience(60);
 
+// typed: "GROUP/FILTER", with or without "$share/".
+users::Right RightOfGroup(std::string_view typed) {
+  constexpr std::string_view kPrefix = "$share/";
+  if (typed.starts_with(kPrefix)) typed.remove_prefix(kPrefix.size());
+  const size_t slash = typed.find('/');
+  return {auth::kAnySubscribe, std::string(slash == typed.npos ? "" : typed.substr(slash + 1)),
+          std::string(typed.substr(0, slash))};
+}
+
+std::string CheckGroupAndFilter(const std::string& typed) {
+  const users::Right right = RightOfGroup(typed);
+  if (right.group == "$queue") return "name a declared queue as NAME/FROM, without $queue/";
+  if (right.group != "" && !right.filter.empty()) return "";
+  return auth::Quoted(typed) + " is not GROUP/FILTER, such as jobs/fleet/+/job";
+}
+
 // Sets the rules if any are given. False: the node's `code` is set.
 bool AddRules(AskedNode& node, const RuleOptions& options, ops::UserFields* fields) {
   absl::StatusOr<std::vector<auth::Rule>> rules = std::vector<auth::Rule>();
@@ -35,15 +51,17 @@ bool AddRules(AskedNode& node, const RuleOptions& options, ops::UserFields* fiel
     for (const std::string& warning : remarks.warnings)
       node.err << "skeinmqctl: warning: " << warning << "\n";
   }
-  for (const auto& [actions, filters] : {std::pair(auth::kAnyPublish, &options.publish),
-                                         std::pair(auth::kAnySubscribe, &options.subscribe)}) {
-    if (filters->empty()) continue;
-    auth::Rule& rule = rules->emplace_back();
-    rule.allow = true;
-    rule.actions = actions;
-    rule.filters = *filters;
+  const size_t from_file = rules->size();
+  for (const users::Right& right : RightsOf(options)) {
+    auth::Rule rule = users::RuleOfRight(right);
+    if (rules->size() > from_file && rules->back().actions == rule.actions &&
+        rules->back().groups == rule.groups) {
+      rules->back().filters.push_back(right.filter);
+    } else {
+      rules->push_back(std::move(rule));
+    }
   }
-  NoteSubscribeRights(node, options.subscribe);
+  NoteSubscribeRights(node, options);
   if (!rules->empty() || options.none) fields->rules = ops::ToAny(admin::DeclaredRules(*rules));
   return true;
 }
@@ -177,17 +195,33 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
 
 }  // namespace
 
-void NoteSubscribeRights(AskedNode& node, const std::vector<std::string>& filters) {
-  for (const std::string& filter : filters) {
+std::vector<users::Right> RightsOf(const RuleOptions& options) {
+  std::vector<users::Right> rights;
+  for (const std::string& filter : options.publish)
+    rights.push_back({auth::kAnyPublish, filter});
+  for (const std::string& filter : options.subscribe)
+    rights.push_back({auth::kAnySubscribe, filter});
+  for (const std::string& filter : options.read)
+    rights.push_back({auth::kSubscribe, filter, ""});
+  for (const std::string& typed : options.share)
+    rights.push_back(RightOfGroup(typed));
+  return rights;
+}
+
+void NoteSubscribeRights(AskedNode& node, const RuleOptions& options) {
+  for (const users::Right& right : RightsOf(options)) {
+    const std::string& filter = right.filter;
+    if (right.actions == auth::kAnyPublish) continue;
     if (filter.starts_with("$queue/")) {
       node.Warn(auth::Quoted(filter) +
-                " lets no worker into a declared queue; allow the topics of its `from`");
-      continue;
+                " lets no worker into a declared queue; allow the topics of its `from` with "
+                "--share NAME/FROM");
+    } else if (!right.group && filter.find("%u") == filter.npos &&
+               filter.find("%c") == filter.npos) {
+      node.err << "skeinmqctl: note: users with this rule can join any shared group on "
+               << auth::Quoted(filter)
+               << " and take its messages; --read allows no group, and --share allows one\n";
     }
-    if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos) continue;
-    node.err << "skeinmqctl: note: users with this rule can join any shared group on "
-             << auth::Quoted(filter)
-             << " and take its messages; {allow: subscribe} in --file grants no groups\n";
   }
 }
 
@@ -213,17 +247,27 @@ void PrintWithRules(std::vector<TextRow> fields, const std::vector<ops::Rule>& r
   }
 }
 
+std::vector<CLI::Option*> AddRightFlags(CLI::App* command, RuleOptions* rules) {
+  return {AddOption(command, "--publish", "FILTER", &rules->publish,
+                    "The right to publish there, also retained and as a will; %u is the user name"),
+          AddOption(command, "--read", "FILTER", &rules->read,
+                    "The right to subscribe there, but in no shared group"),
+          AddOption(command, "--share", "GROUP/FILTER", &rules->share,
+                    "The right to join $share/GROUP/FILTER, as a queue's workers do")
+              ->check(CheckGroupAndFilter),
+          AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
+                    "The right to subscribe there, also in any shared group")};
+}
+
 void AddRuleFlags(CLI::App* command, RuleOptions* rules) {
   auto* const file =
       AddOption(command, "--file", "FILE", &rules->file, "Rules as in acl.yaml; -: standard input");
-  auto* const publish =
-      AddOption(command, "--publish", "FILTER", &rules->publish,
-                "Allow to publish there, also retained and as a will; %u is the user name");
-  auto* const subscribe = AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
-                                    "Allow to subscribe there, also in any shared group");
   file->check(RefuseEmptyValue);
-  command->add_flag("--no-rules", rules->none, "Remove all rules")
-      ->excludes(file, publish, subscribe);
+  const std::vector<CLI::Option*> rights = AddRightFlags(command, rules);
+  auto* const none = command->add_flag("--no-rules", rules->none, "Remove all rules");
+  none->excludes(file);
+  for (CLI::Option* const right : rights)
+    none->excludes(right);
 }
 
 bool FollowsNodeRules(const ops::User& user) {

@@ -8,17 +8,20 @@
 #include <string>
 #include <vector>
 
+#include "broker/access/users/rights.h"
 #include "broker/admin/operations/users.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"
 
 namespace skein::ctl {
 
-// Rules from a file, followed by those of --publish and --subscribe.
+// Rules from a file, followed by those of the flags for rights.
 struct RuleOptions {
   std::string file;  // "-": standard input
   std::vector<std::string> publish;
   std::vector<std::string> subscribe;
+  std::vector<std::string> read;
+  std::vector<std::string> share;  // "GROUP/FILTER"
   bool none = false;
 };
 
@@ -39,10 +42,13 @@ struct UserOptions {
 
 // What users and roles share.
 void AddRuleFlags(CLI::App* command, RuleOptions* rules);
+// --publish, --read, --share and --subscribe, and what they name.
+std::vector<CLI::Option*> AddRightFlags(CLI::App* command, RuleOptions* rules);
+std::vector<users::Right> RightsOf(const RuleOptions& options);
 // The fields that the options give. Nothing: the node's `code` is set.
 std::optional<ops::UserFields> FieldsOfUser(AskedNode& node, const UserOptions& user);
-// Says where --subscribe allows more, or less, than it seems to.
-void NoteSubscribeRights(AskedNode& node, const std::vector<std::string>& filters);
+// Says where a right to subscribe allows more, or less, than it seems to.
+void NoteSubscribeRights(AskedNode& node, const RuleOptions& options);
 void PrintWithRules(std::vector<TextRow> fields, const std::vector<ops::Rule>& rules,
                     std::ostream& out);
 

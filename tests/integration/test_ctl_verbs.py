@@ -41,6 +41,32 @@ def test_grant_and_revoke_keep_the_other_rights(node):
     assert api(node, "/api/v1/roles/device")["note"] == "kept"
 
 
+def test_a_reader_takes_no_jobs_and_a_worker_only_those_of_its_group(node):
+    def may(client):
+        return [may_subscribe(client, each) for each in ("job/+", "$share/jobs/job/+", "$share/other/job/+")]
+
+    assert ctl(node, "roles", "add", "crew", "--read", "job/+").stderr == ""
+    client = log_in(node.devices, "crew", add_user(node, "crew", "--role", "crew"))
+    assert may(client) == [True, False, False]
+    for typed in ("jobs/job/+", "$share/jobs/job/+"):
+        assert ctl(node, "roles", "grant", "crew", "--share", typed).stderr == ""
+    assert may(client) == [True, True, False] and len(rules_of(node, "crew")) == 2
+    ctl(node, "roles", "revoke", "crew", "--read", "job/+")
+    assert may(client) == [False, True, False]
+    ctl(node, "roles", "grant", "crew", "--read", "job/+", "--share", "other/job/+")
+    ctl(node, "roles", "revoke", "crew", "--share", "jobs/job/+")
+    assert may(client) == [True, False, True]
+    assert may(log_in(node.devices, "any", add_user(node, "any", "--share", "*/job/+"))) == [False, True, True]
+    assert "GROUP/FILTER" in ctl(node, "roles", "grant", "crew", "--share", "jobs", code=2).stderr
+
+
+def test_subscribe_still_allows_every_group_and_names_the_narrower_flags(node):
+    assert re.search("--read.*--share", ctl(node, "roles", "add", "wide", "--subscribe", "job/+").stderr)
+    assert may_subscribe(log_in(node.devices, "wide", add_user(node, "wide", "--role", "wide")), "$share/any/job/+")
+    ctl(node, "roles", "revoke", "wide", "--read", "job/+")
+    assert rules_of(node, "wide") == []  # or a later --read would bring the groups back
+
+
 def test_revoke_divides_a_rule(node):
     set_rules(node, "divided", "{allow: all, topics: [a, b], clients: [c]}")
     ctl(node, "roles", "revoke", "divided", "--publish", "a")
@@ -56,6 +82,10 @@ def test_revoke_divides_a_rule(node):
     ("{allow: all, topics: [a]}, {allow: all, users: [ann]}", "revoke --publish a", "a wider rule"),
     ("{allow: all, topics: [a]}", "revoke --publish a --publish typo", "no rule names"),
     ("{deny: retain, topics: [a/#]}", "grant --publish a/b", "an earlier rule denies retain"),
+    ("{deny: share, groups: [jobs]}", "grant --share jobs/a", "an earlier rule denies share"),
+    ("{allow: all, topics: [a]}", "revoke --share jobs/a", "a wider rule"),
+    ("{allow: all, groups: ['j*']}, {allow: all, groups: [jobs], topics: [a]}", "revoke --share jobs/a", "a wider rule"),
+    ("{allow: all, groups: [jobs], topics: [a]}", "revoke --read a", "no rule names"),
     ("{allow: all}", "grant --publish a/#/b", "last level")])
 def test_an_edit_that_would_not_act_changes_nothing(node, rules, typed, said):
     set_rules(node, "stuck", rules)

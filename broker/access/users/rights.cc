@@ -43,12 +43,23 @@ std::vector<auth::Action> SingleActions(uint8_t actions) {
   return list;
 }
 
-auth::Rule RuleOfRight(const Right& right) {
-  auth::Rule rule;
-  rule.allow = true;
-  rule.actions = right.actions;
-  rule.filters = {right.filter};
-  return rule;
+// The rule names exactly the group of a narrowed right.
+bool IsRuleOf(const auth::Rule& rule, const Right& right) {
+  return !right.group || rule.groups == RuleOfRight(right).groups;
+}
+
+// The rule can decide about a subscription that the right is for.
+bool Concerns(const auth::Rule& rule, const Right& right) {
+  if (!right.group) return true;
+  if (right.group->empty()) return rule.groups.empty();
+  if ((rule.actions & auth::kShare) == 0) return false;
+  const auto covers = [](std::string_view pattern, std::string_view name) {
+    return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
+                                  : pattern == name;
+  };
+  return rule.groups.empty() || std::ranges::any_of(rule.groups, [&](const std::string& name) {
+           return covers(name, *right.group) || covers(*right.group, name);
+         });
 }
 
 std::string DescribeRight(const Right& right) {
@@ -57,7 +68,9 @@ std::string DescribeRight(const Right& right) {
     if ((right.actions & (1u << bit)) != 0)
       text.append(text.empty() ? "" : ", ").append(auth::kActionWords[bit]);
   }
-  return text + " on " + auth::Quoted(right.filter);
+  absl::StrAppend(&text, " on ", auth::Quoted(right.filter));
+  if (right.group.value_or("").empty()) return text;
+  return text + " in the group " + auth::Quoted(*right.group);
 }
 
 // What a list says about one action, to a client that meets only the conditions of the rule `like`.
@@ -94,7 +107,8 @@ class ActionJudge {
 uint8_t MissingActions(const RuleList& rules, const Right& right) {
   uint8_t missing = 0;
   for (const auth::Action action : SingleActions(right.actions)) {
-    if (ActionJudge(rules, action).Allows(right.filter) == Extent::kNothing) missing |= action;
+    if (ActionJudge(rules, action, RuleOfRight(right)).Allows(right.filter) == Extent::kNothing)
+      missing |= action;
   }
   return missing;
 }
@@ -102,7 +116,7 @@ uint8_t MissingActions(const RuleList& rules, const Right& right) {
 // Under any rule's conditions.
 bool AllowsSomeOf(const RuleList& rules, const Right& right) {
   for (const auth::Rule& rule : rules) {
-    if (!rule.allow) continue;
+    if (!rule.allow || !Concerns(rule, right)) continue;
     for (const auth::Action action : SingleActions(right.actions & rule.actions)) {
       const auto allowed_by = [&](const RuleList& list) {
         const ActionJudge judge(list, action, rule, false, auth::Grants::kOverlapping);
@@ -140,6 +154,15 @@ void AddLosses(const auth::Rule& rule, const RuleList& before, const RuleList& a
 
 }  // namespace
 
+auth::Rule RuleOfRight(const Right& right) {
+  auth::Rule rule;
+  rule.allow = true;
+  rule.actions = right.actions;
+  rule.filters = {right.filter};
+  if (!right.group.value_or("").empty()) rule.groups = {*right.group};
+  return rule;
+}
+
 absl::StatusOr<RuleList> WithRight(RuleList rules, const Right& right) {
   RETURN_IF_ERROR(auth::AccessRules(false).Add(RuleOfRight(right)));
   if (MissingActions(rules, right) == 0) return rules;
@@ -147,7 +170,7 @@ absl::StatusOr<RuleList> WithRight(RuleList rules, const Right& right) {
   const uint8_t denied = MissingActions(rules, right);
   if (denied == 0) return rules;
   return absl::FailedPreconditionError("an earlier rule denies " +
-                                       DescribeRight({denied, right.filter}));
+                                       DescribeRight({denied, right.filter, right.group}));
 }
 
 absl::StatusOr<RuleList> WithoutRight(const RuleList& rules, const Right& right) {
@@ -156,17 +179,19 @@ absl::StatusOr<RuleList> WithoutRight(const RuleList& rules, const Right& right)
   const auto covered = [&](const std::string& filter) {
     return revoked.Allows(filter) == Extent::kWhole;
   };
+  // A leftover `share` would come back to life with the next right to subscribe.
+  const uint8_t taken = right.group ? auth::kAnySubscribe : right.actions;
   RuleList rest;
   bool found = false;
   for (auth::Rule rule : rules) {
-    if (!rule.allow || (ActionsInEffect(rule) & right.actions) == 0 ||
+    if (!rule.allow || !IsRuleOf(rule, right) || (ActionsInEffect(rule) & right.actions) == 0 ||
         std::ranges::none_of(rule.filters, covered)) {
       rest.push_back(std::move(rule));
       continue;
     }
     found = true;
     auth::Rule reduced = rule;
-    reduced.actions = ActionsInEffect(rule) & ~right.actions;
+    reduced.actions = ActionsInEffect(rule) & ~taken;
     std::erase_if(reduced.filters, [&](const std::string& filter) { return !covered(filter); });
     std::erase_if(rule.filters, covered);
     // A rule without filters would allow every topic.

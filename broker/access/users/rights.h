@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,14 +18,20 @@ namespace skein::users {
 struct Right {
   uint8_t actions = 0;  // bits of auth::Action
   std::string filter;
+  // Narrows the right to one shared group, or with an empty name to ordinary subscriptions.
+  std::optional<std::string> group = {};
 };
+
+// The rule that allows exactly this right.
+auth::Rule RuleOfRight(const Right& right);
 
 // Appends a rule, unless the rules have the right already. Errors: InvalidArgument for a bad
 // filter; FailedPrecondition if an earlier rule denies the whole filter.
 absl::StatusOr<std::vector<auth::Rule>> WithRight(std::vector<auth::Rule> rules,
                                                   const Right& right);
 
-// Takes the actions from every allowed filter that the right's filter covers. Errors:
+// Takes the actions from every allowed filter that the right's filter covers. A narrowed right
+// changes only the rules for just its group, or those without groups. Errors:
 // InvalidArgument for a bad filter; FailedPrecondition if a wider rule would still allow some of
 // it; NotFound if no rule allows it.
 absl::StatusOr<std::vector<auth::Rule>> WithoutRight(const std::vector<auth::Rule>& rules,
