@@ -48,7 +48,8 @@ Publication ReadingOf(uint32_t sensor, uint64_t round) {
   if (sensor == kSensorWithBrokenJson)
     return {.topic = TopicOf(sensor, "telemetry"), .text = R"({"temperature": nan})"};
   if (sensor == kSensorWithWrongTopic) return {.topic = TopicOf(sensor, "data"), .text = json};
-  return {.topic = TopicOf(sensor, "telemetry"), .retain = true, .text = json};
+  // The demo's rule answers each retained normal reading with an empty alarm.
+  return {.topic = TopicOf(sensor, "telemetry"), .retain = sensor == kHotSensor, .text = json};
 }
 
 bool IsAsleep(uint32_t sensor, uint64_t round) {

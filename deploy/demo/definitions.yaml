@@ -3,7 +3,9 @@ connectors:
   - name: alarms
     type: republish
     from: [fleet/+/telemetry]
-    select: SELECT 'alarms/' || level(2) AS topic FROM messages WHERE as_number('temperature') > 80
+    select: |
+      SELECT 'alarms/' || level(2) AS topic, iif(hot, payload, '') AS payload
+      FROM (SELECT *, as_number('temperature') > 80 AS hot FROM messages) WHERE hot OR retain
     publish_to: [alarms/#]
 queues: [{name: jobs, from: fleet/+/job, upgrade_qos0: true}]
 receipts: [{name: commands, topics: [fleet/+/commands]}]

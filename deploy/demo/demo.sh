@@ -47,8 +47,8 @@ start_demo_nodes() {
 
 set_up_fleet() { # PASSWORD
   local sensor
-  demo_ctl roles add device --publish 'fleet/%u/telemetry' --publish 'fleet/%u/job' --subscribe 'fleet/%u/commands'
-  demo_ctl roles add backend --publish 'fleet/+/commands' --subscribe 'fleet/+/telemetry' --subscribe 'fleet/+/job' --subscribe 'alarms/#'
+  demo_ctl roles add device --publish 'fleet/%u/telemetry' --publish 'fleet/%u/job' --read 'fleet/%u/commands'
+  demo_ctl roles add backend --publish 'fleet/+/commands' --read 'fleet/+/telemetry' --read 'alarms/#' --share 'jobs/fleet/+/job'
   {
     echo name,password,roles,client_id
     echo "backend,$1,backend,"
@@ -73,7 +73,8 @@ run_demo() {
   say "The demo is running"
   cat <<TEXT
 
-50 sensors send readings and jobs, and receive commands. sensor-3 runs hot and raises alarms.
+50 sensors send readings and jobs, and receive commands. sensor-3 runs hot now and then: its retained
+alarm comes, and an empty message clears it.
 sensor-41 to sensor-50 sleep half of the time, so their commands wait. Two sensors are faulty:
 sensor-7 sends broken JSON, and sensor-13 publishes on a forbidden topic, for which it gets PUBACK 0x87.
 

@@ -41,7 +41,8 @@ test("a live message becomes an alarm that fires on every node, and its threshol
   const alarms = [];
   pager.on("message", (topic, payload) => alarms.push(`${topic} ${payload}`));
   await pager.subscribeAsync("alarms/#", { qos: 1 });
-  const report = (node, t) => sensors[node].publishAsync(`fleet/sensor-${node}/telemetry`, `{"temperature":${t}}`, { qos: 1 });
+  const report = (node, t, retain = false) =>
+    sensors[node].publishAsync(`fleet/sensor-${node}/telemetry`, `{"temperature":${t}}`, { qos: 1, retain });
 
   const visit = await Visit.open(browser, cluster.url, { hash: "#/live?filter=fleet/%23", viewport: LAPTOP });
   const topic = visit.page.getByRole("button", { name: "telemetry" });
@@ -74,6 +75,10 @@ test("a live message becomes an alarm that fires on every node, and its threshol
   await report(0, 91);
   await until(() => alarms.length > 0, "an alarm");
   assert.deepEqual(alarms, ['alarms/sensor-0 {"temperature":91}']);
+  for (const [temperature, retained] of [[95, 1], [20, 0]]) {
+    await report(0, temperature, true);
+    await until(async () => (await cluster.ask("retained?filter=alarms/%23")).messages.length === retained, `${retained} retained alarms`);
+  }
   assert.ok(clients.every((client) => client.connected));
   await visit.close();
 });

@@ -21,8 +21,10 @@ const KINDS: [string, string][] = [["select", "Rule"], ["require", "Check"]];
 const FAILURES: Record<string, string> = { invalid: "The SQL is wrong", dead: "It would be a dead letter", failed: "It fails the check" };
 
 // For the topic fleet/DEVICE/telemetry below a tenant's prefix.
+// A retained normal reading deletes the alarm that a retained hot one has left.
 const exampleFor = (prefix: string) =>
-  `SELECT '${prefix}alarms/' || level(${prefix.split("/").length + 1}) AS topic\nFROM messages WHERE as_number('temperature') > 80`;
+  `SELECT '${prefix}alarms/' || level(${prefix.split("/").length + 1}) AS topic, iif(hot, payload, '') AS payload\n` +
+  "FROM (SELECT *, as_number('temperature') > 80 AS hot FROM messages)\nWHERE hot OR retain";
 
 // SQL has whole names, so its result may be outside the selected tenant.
 function ResultLink({ row: { topic, payload } }: { row: SqlRow }) {
