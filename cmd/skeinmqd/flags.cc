@@ -141,6 +141,7 @@ bool UseLastGood(std::string why, Options* options) {
   Problems problems;
   Origins origins;
   Config config = Load(sources, &problems, &origins);
+  RefuseEmptyRulesFile(config, origins, &problems);
   if (!problems.errors.empty() || config.definitions_text == options->config.definitions_text)
     return false;
   options->config = std::move(config);
@@ -188,6 +189,7 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
   options->sources = ToSources(line, environment, &problems);
   const size_t usage_errors = problems.errors.size();
   options->config = Load(options->sources, &problems, &options->origins);
+  RefuseEmptyRulesFile(options->config, options->origins, &problems);
   options->warnings = problems.warnings;
   options->repair = line.repair;
   options->skip_absent_files = line.skip_absent_files;

@@ -153,8 +153,19 @@ def test_a_field_in_the_url_and_in_the_map(tmp_path):
 
 @pytest.mark.parametrize("key", ["authorization.file", "admin.token_file"])
 def test_an_empty_path_that_reads_as_a_restriction(tmp_path, key):
-    assert f"warning: key '{key}' (file:1) is empty, so it restricts nothing" in check_config(tmp_path, f'{key}: ""\n')
+    config = f'{key}: ""\nauthorization.allow_without_rules: true\n'
+    assert f"warning: key '{key}' (file:1) is empty, so it restricts nothing" in check_config(tmp_path, config)
     assert "is empty" not in check_config(tmp_path, "shards: 1\n")
+
+
+def test_an_empty_rules_file_key_does_not_open_a_node(tmp_path):
+    assert re.search("error: key 'authorization.file' .* allow_without_rules", check_config(tmp_path, 'authorization.file: ""\n', code=2))
+    started = subprocess.run([program(), "--listen", "tcp://127.0.0.1:0", "--set", "authorization.file="], capture_output=True, text=True,
+                             timeout=DEADLINE, check=False)
+    assert started.returncode == 2 and "'authorization.file'" in started.stderr
+    # Neither gives a right that was not meant: the first allows nothing, and the second is what --print-config writes.
+    check_config(tmp_path, 'authorization.file: ""\ndata_dir: data\nauthentication: [{name: fleet, type: builtin}]\n')
+    check_config(tmp_path, subprocess.run([program(), "--print-config"], capture_output=True, text=True, check=True).stdout)
 
 
 def test_an_indented_revocation_list_counts(tmp_path):

@@ -443,6 +443,17 @@ void AddDefinitions(const Sources& sources, Config* config, Problems* problems, 
 
 }  // namespace
 
+void RefuseEmptyRulesFile(const Config& config, const Origins& origins, Problems* problems) {
+  // With authentication, no rules mean no rights. --print-config writes both keys.
+  if (!problems->emptied.contains("authorization.file") || !config.authentication.empty() ||
+      origins.contains("authorization.allow_without_rules"))
+    return;
+  problems->errors.push_back(
+      "key 'authorization.file' (" + origins.at("authorization.file") +
+      ") is empty, as with an unset variable of a template, so every client could do everything; "
+      "name a file, remove the key, or set allow_without_rules: true beside it");
+}
+
 Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   Config config = DefaultConfig();
   Origins unread;

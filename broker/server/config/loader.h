@@ -43,6 +43,11 @@ using Origins = std::map<std::string, std::string>;
 // be null.
 Config Load(const Sources& sources, Problems* problems, Origins* origins = nullptr);
 
+// For a start: an empty authorization.file is an error where it leaves clients without any
+// restriction, and the configuration does not say so. A reload compares with the running keys
+// instead.
+void RefuseEmptyRulesFile(const Config& config, const Origins& origins, Problems* problems);
+
 // The part of Load() that looks at how the keys fit together.
 void Check(const Config& config, const Origins& origins, Problems* problems);
 
