@@ -81,7 +81,8 @@ bool StopPlan::Step(const CoordinatorView& view, TimeMs now) {
   Logger& log = *options_.log;
   if (node.phase != NodePhase::kServing) return true;  // it has left, or has nothing to hand over
   if (!first_view_) first_view_ = view;
-  if (leaves_ && scale_->ok()) LogIfQueuesExceedQuota();
+  leaves_ |= node.intent == Intent::kLeave;  // `cluster leave` came before the signal
+  if (leaves_ && scale_ && scale_->ok()) LogIfQueuesExceedQuota();
   if (options_.reads_scale && !scale_) return now >= last_deadline_;
   // Pods that `kubectl delete --cascade=orphan` has left behind stay, and take the only copies.
   const bool is_awaited = node.has_heirs && node.store_silent_ms == 0 && now < last_deadline_ &&

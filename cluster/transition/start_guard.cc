@@ -173,7 +173,35 @@ absl::Status StartGuard::GiveUp(const Stranding& stranding, const std::string& l
   return file_.MoveToBackup(saved_to);
 }
 
+// True for the directory of a single node that has stored nothing, as after a package's first
+// start.
+bool StartGuard::IsUnused() const {
+  const std::string& folder = options_.data_dir;
+  if (had_coordinator_ || (last_ && !last_->peers.empty()) || !HasEntry(folder, "FORMAT") ||
+      storage::IsMarkedDamaged(folder) || !storage::CheckNoOutboxPages(folder).ok())
+    return false;
+  if (const absl::StatusOr<Stranding> all = CountAll(); !all.ok() || all->any()) return false;
+  const auto view = storage::StoreView::Open(folder);
+  if (!view.ok()) return false;
+  const absl::StatusOr<storage::RetainedSummary> retained = (*view)->SummarizeRetained();
+  bool in_use = !retained.ok() || retained->messages > 0;
+  const auto note = [&in_use](const session::StoredEntry& entry) {
+    in_use |= entry.name.kind != EntryKind::kCatalogHead &&
+              entry.name.kind != EntryKind::kPresenceNumbers;
+  };
+  (*view)->ForEachEntry(session::kNodeEntries, note);
+  for (session::PartitionId partition = 0; partition < options_.partitions; ++partition)
+    (*view)->ForEachEntry(partition, note);
+  return !in_use;
+}
+
 absl::Status StartGuard::OnForeignDirectory(const std::string& why) {
+  if (IsUnused()) {
+    ASSIGN_OR_RETURN(const std::string saved_to,
+                     storage::SetStoreAside(options_.data_dir, options_.now));
+    options_.log->Log(LogLevel::kInfo, "cluster.store_unused", {{"saved_to", saved_to}});
+    return absl::OkStatus();
+  }
   std::string loss = "all sessions";
   if (HasEntry(options_.data_dir, "FORMAT") && !storage::IsMarkedDamaged(options_.data_dir)) {
     if (const absl::StatusOr<Stranding> all = CountAll(); all.ok()) loss = all->Describe();

@@ -49,7 +49,8 @@ class StartGuard {
   // After Check(); see CoordinatorOptions.
   bool ran_alone() const { return ran_alone_; }
   // The coordinator's cluster would use nothing of the directory; `why` has the cause and the
-  // remedy. Returns OK if the loss is accepted. The node can then join with an empty store.
+  // remedy. Returns OK if the loss is accepted, or if a single node has stored nothing. The node
+  // can then join with an empty store.
   absl::Status OnForeignDirectory(const std::string& why);
   // Warns if cluster.lose_sessions is set, but this start has lost nothing.
   void WarnOfNeedlessConsent() const;
@@ -66,6 +67,7 @@ class StartGuard {
   std::string Remedy() const;
   absl::StatusOr<Stranding> Count(Owners before, Owners after) const;
   absl::StatusOr<Stranding> CountAll() const;
+  bool IsUnused() const;
   absl::Status GiveUp(const Stranding& stranding, const std::string& loss);
   void LogLoss(const std::string& loss, const std::string& saved_to);
 

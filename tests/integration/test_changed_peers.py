@@ -8,6 +8,7 @@ import shutil
 import pytest
 import stored
 from admin_client import ask, control
+from builtin_users import ctl
 from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
 from statefulset import Pods
@@ -197,6 +198,35 @@ def test_a_node_that_gives_up_its_cluster_keeps_its_copies_and_can_form_another(
     assert "was not part of this cluster" in refusal(arrange(site, "etcd"))
     site.settings["cluster.name"] = "other"
     assert count_served(site.start("a").wait_whole().start("c").wait_whole()) == len(DEVICES)
+
+
+@pytest.mark.parametrize("version", [NEWEST - 1, NEWEST])
+def test_a_node_that_ran_alone_and_stores_nothing_joins_a_cluster(site, version):
+    """The Debian package starts each new node alone."""
+    arrange(site, "single", "b").start().wait_whole().stop()
+    site.settings["cluster.version"] = version
+    fill(arrange(site, "etcd", "ab").start("a").wait_whole())
+    site.start("b").wait_whole()
+    assert "cluster.store_unused" in site.nodes["b"].log() and "cluster.sessions_lost" not in site.nodes["b"].log()
+    site.wait("both have the cluster's version", lambda status: status["cluster_version"] == version)
+    assert count_served(site, "b") == len(DEVICES)
+
+
+@pytest.mark.parametrize("command", ["publish state --message on --retain", "roles add device --no-rules"])
+def test_a_node_that_ran_alone_and_stores_something_does_not_join_a_cluster(site, command):
+    arrange(site, "single", "b").start().wait_whole()
+    ctl(site.nodes["b"], *command.split())
+    site.stop()
+    arrange(site, "etcd", "ab").start("a").wait_whole()
+    assert "was not part of this cluster" in refusal(site, "b")
+
+
+def test_a_node_that_is_stopped_while_it_leaves_still_leaves(site):
+    fill(arrange(site, "etcd", "ab").start().wait_whole())
+    ctl(site.nodes["b"], "cluster", "leave")
+    site.stop("b")
+    site.wait("only a is a member", lambda status: len(status["members"]) == 1)
+    assert count_served(site) == len(DEVICES)
 
 
 def test_the_owner_of_all_partitions_may_run_alone_and_return(site):

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from admin_client import ask
+from builtin_users import ctl
 from checked_load.load import Load
 from etcd import Etcd, EtcdCluster
 from mqtt_client import DEADLINE
@@ -176,6 +177,7 @@ def test_who_does_not_belong_is_refused(cluster, tmp_path):
     finally:
         second.stop()
     alone = Broker.start(data_dir=tmp_path / "alone")
+    ctl(alone, "publish", "state", "--message", "on", "--retain")
     alone.process.terminate()
     alone.process.wait(DEADLINE)
     with pytest.raises(BrokerError) as refused:

@@ -126,6 +126,16 @@ TEST_F(StopPlanTest, APodThatIsScaledAwayWaitsUntilItHasLeft) {
   EXPECT_EQ(Plan(Scale{"mq", 2}).intent(), Intent::kStop);
 }
 
+TEST_F(StopPlanTest, ANodeThatWasToldToLeaveFinishesThat) {
+  options_.reads_scale = false;
+  options_.grace_ms = 0;
+  view_.node.intent = Intent::kLeave;
+  view_.node.handed_over = true;
+  EXPECT_EQ(EndOf(StopPlan(options_, 0)), 30'000);
+  view_.node.phase = NodePhase::kEnded;
+  EXPECT_EQ(EndOf(StopPlan(options_, 0)), 0);
+}
+
 TEST_F(StopPlanTest, NobodyWaitsWhenAllStop) {
   StopPlan plan = Plan(Scale{"mq", 2});
   plan.OnScale(Scale{"mq", 0}, 10'000);
