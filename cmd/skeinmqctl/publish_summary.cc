@@ -9,7 +9,6 @@
 #include <ostream>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "broker/base/steady_now.h"
@@ -89,6 +88,11 @@ std::string SummaryLine(const PublishSummary& summary) {
 
 enum class Publication : uint8_t { kConfirmed, kUnconfirmed, kFailed };
 
+bool IsUnconfirmed(const HttpAnswer& answer) {
+  const auto body = ops::Decode<ops::PublishUnavailable>(answer.body);
+  return answer.status == 503 && body.ok() && body->unconfirmed == true;
+}
+
 // A very large fleet can take longer than a node waits for the acknowledgement. The message is then
 // on its way, and can be followed. kFailed: the node's `code` is set.
 Publication PublishToFleet(AskedNode& node, const ops::Publish& message) {
@@ -97,7 +101,7 @@ Publication PublishToFleet(AskedNode& node, const ops::Publish& message) {
     node.Fail(answer.status());
   } else if (answer->status == 200) {
     return Publication::kConfirmed;
-  } else if (answer->status == 503 && absl::StrContains(answer->body, "no acknowledgement yet")) {
+  } else if (IsUnconfirmed(*answer)) {
     node.Warn("the node has not confirmed the publish in time, so the counts may be too low");
     return Publication::kUnconfirmed;
   } else {

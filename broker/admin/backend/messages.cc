@@ -50,7 +50,7 @@ absl::Status Run(shard::Broker* broker, const std::shared_ptr<PublishOrder>& ord
   if (!broker->Ask(0, question))
     return absl::UnavailableError("too many questions wait already; try again");
   if (!question->Await(kShardsMs)) {
-    return absl::UnavailableError(
+    return absl::DeadlineExceededError(
         "there is no acknowledgement yet, it may still come; a node that is not reached may be "
         "why");
   }

@@ -1,7 +1,8 @@
 // The port through which operators publish.
 //
 // Owner: cmd/ implements it. Thread: any of the API's. Errors: Unavailable: not now;
-// ResourceExhausted: a bound is reached.
+// ResourceExhausted: a bound is reached; DeadlineExceeded: the message is on its way, but
+// unconfirmed.
 #pragma once
 
 #include "absl/status/statusor.h"

@@ -9,8 +9,10 @@ namespace {
 Result<ops::Published> PublishMessage(const ApiOptions& api,
                                       const Call<ops::PublishMessage>& call) {
   ASSIGN_OR_RETURN(const PublishBody publish, ReadPublish(call.body));
-  ASSIGN_OR_RETURN(const ops::Published published, api.messages->Publish(publish.init()));
-  return published;
+  const absl::StatusOr<ops::Published> published = api.messages->Publish(publish.init());
+  if (published.ok()) return *published;
+  if (!absl::IsDeadlineExceeded(published.status())) return published.status();
+  return Respond(503, ops::PublishUnavailable{std::string(published.status().message()), true});
 }
 
 }  // namespace

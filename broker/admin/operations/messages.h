@@ -52,12 +52,20 @@ struct Published {
   SKEIN_FIELD(bool, no_subscriber, "No subscription matches.");
 };
 
+struct PublishUnavailable {
+  SKEIN_OBJECT(PublishUnavailable);
+  SKEIN_FIELD(std::string, error);
+  SKEIN_FIELD(std::optional<bool>, unconfirmed,
+              "True: the node has taken the message, but its acknowledgement is late.");
+};
+
 struct PublishMessage : Operation {
   SKEIN_OPERATION(PublishMessage, .method = "POST", .path = "/api/v1/publish",
                   .role = Role::kOperate, .tag = "messages", .summary = "Publish a message",
                   .description =
                       "Answers when a client would have been acknowledged. With QoS 2 subscribers "
-                      "have their exactly once; between nodes a lost link may bring it twice.");
+                      "have their exactly once; between nodes a lost link may bring it twice.",
+                  .statuses = {{503, {}, TypeOf<PublishUnavailable>}});
   using Body = Publish;
   using Answer = Published;
 };

@@ -9,9 +9,10 @@ class FakeMessages final : public Messages {
  public:
   absl::StatusOr<ops::Published> Publish(const mqtt::Message::Init& message) override {
     published = mqtt::Message::Make(message);
-    return ops::Published();
+    return answer;
   }
 
+  absl::StatusOr<ops::Published> answer = ops::Published();
   mqtt::MessagePtr published;
 };
 

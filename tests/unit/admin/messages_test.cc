@@ -63,6 +63,17 @@ TEST_F(MessagesApiTest, PropertiesOfAPublishAreAsOnTheWire) {
                                               13));
 }
 
+TEST_F(MessagesApiTest, AFieldTellsALateAcknowledgementFromAPublishThatWasNotMade) {
+  const auto unconfirmed = [this](const absl::Status& failure) {
+    messages_.answer = failure;
+    const Response response = SendText<ops::PublishMessage>(R"({"topic": "t"})");
+    EXPECT_EQ(response.status, 503);
+    return ops::Decode<ops::PublishUnavailable>(response.body)->unconfirmed;
+  };
+  EXPECT_EQ(unconfirmed(absl::DeadlineExceededError("late")), true);
+  EXPECT_EQ(unconfirmed(absl::UnavailableError("busy")), std::nullopt);
+}
+
 TEST_F(MessagesApiTest, AWrongPublishNamesItsField) {
   const auto error = [this](const char* body) {
     return ErrorOf(SendText<ops::PublishMessage>(body));

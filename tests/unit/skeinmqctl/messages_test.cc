@@ -71,8 +71,8 @@ TEST(MessageCommandsTest, PublishWaitFollowsAFleetThatIsSlowToQueue) {
   node.Answer<ops::ExplainTopic>({ExplanationWithReceiver(true)});
   node.Answer<ops::CountReceipts>({ops::ReceiptCounts()});
   node.Answer<ops::ListPending>({pending});
-  node.Answer<ops::PublishMessage>({absl::UnavailableError("there is no acknowledgement yet"),
-                                    absl::UnavailableError("too many questions wait already")});
+  node.Answer<ops::PublishMessage>({admin::Respond(503, ops::PublishUnavailable{"late", true}),
+                                    absl::UnavailableError("there is no acknowledgement yet")});
   const std::vector<std::string> command = {"publish", "t", "--wait", "--summary", "--timeout=1"};
   const CommandResult slow = node.Run(command);
   EXPECT_EQ(slow.out, "100000 waiting\n");

@@ -2453,6 +2453,11 @@ export interface components {
             /** @description No subscription matches. */
             no_subscriber: boolean;
         };
+        PublishUnavailable: {
+            error: string;
+            /** @description True: the node has taken the message, but its acknowledgement is late. */
+            unconfirmed?: boolean;
+        };
         ClientProblems: {
             client_id: string;
             username: string | null;
@@ -3738,6 +3743,7 @@ export type RecoveryRequest = components['schemas']['RecoveryRequest'];
 export type Recovery = components['schemas']['Recovery'];
 export type Publish = components['schemas']['Publish'];
 export type Published = components['schemas']['Published'];
+export type PublishUnavailable = components['schemas']['PublishUnavailable'];
 export type ClientProblems = components['schemas']['ClientProblems'];
 export type Problems = components['schemas']['Problems'];
 export type Ban = components['schemas']['Ban'];
@@ -7298,7 +7304,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["Error"];
+                    "application/json": components["schemas"]["PublishUnavailable"];
                 };
             };
         };
