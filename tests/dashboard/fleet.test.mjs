@@ -65,11 +65,6 @@ test("messages without a subscriber are no loss", async () => {
 });
 
 test("a device is found by a part of its id or by its address, and the list sorts by queue and traffic", async () => {
-  // A loss shows as the difference from an earlier sample.
-  await until(async () => {
-    const { nodes, silent_nodes } = await cluster.ask("overview?history=true");
-    return silent_nodes.length === 0 && nodes.every((node) => node.history.length > 0 && node.time - node.history[0].time > 3000);
-  }, "each node has samples from before the faults");
   for (const { name, cause } of FAULTS) await cause(fleet, name);
   const busy = fleet.clients.find((client) => client.options.clientId === nameOf(42));
   for (let i = 0; i < 30; i += 1) await busy.publishAsync(`fleet/${nameOf(42)}/telemetry`, String(i), { qos: 1 });
@@ -102,16 +97,10 @@ test("a device is found by a part of its id or by its address, and the list sort
 
 test("each faulty device is found and explained within three clicks", async () => {
   await until(async () => (await cluster.ask("problems")).total >= FAULTS.length, "the cluster knows all faults");
-  // A page asks for the last minutes only when it opens, and a busy node can be silent in that answer.
-  const visit = await until(async () => {
-    const opened = await open("");
-    opened.expect(/404/);
-    await opened.page.getByRole("row", { name: "A queue reached its limit of messages queue_full 4" }).waitFor();
-    if (await opened.page.getByText(/Messages were lost in the last 3 minutes.*4 lost/).count() > 0) return opened;
-    await opened.close();
-    return null;
-  }, "a new page shows the recent loss");
+  const visit = await open("");
   const { page } = visit;
+  visit.expect(/404/);
+  await page.getByRole("row", { name: "A queue reached its limit of messages queue_full 4" }).waitFor();
   await visit.text(/Messages were lost in the last 3 minutes.*4 lost/);
   await visit.pictures("fleet-overview");
   for (const { name, says } of FAULTS) {

@@ -170,6 +170,17 @@ test("charts fill the last row, and a table that goes on is in shadow at the edg
   await visit.close();
 });
 
+test("a node that was silent when the page opened still shows its recent loss", async () => {
+  const [figures, lostAt] = [mock.figures.bind(mock), Date.now() - 10_000];
+  mock.figures = (i, time) => ({ ...figures(i, time), lost_by_reason: i === 2 && time > lostAt ? { queue_full: 4 } : {} });
+  mock.silent = ["mq-2"];
+  const visit = await open("");
+  await visit.text("No answer from mq-2.");
+  mock.silent = [];
+  await visit.text(/Messages were lost in the last 3 minutes.*4 lost/);
+  await visit.close();
+});
+
 test("a node that is silent is named, and the figures say when they are old", async () => {
   const visit = await open("");
   await visit.text("All 3 nodes serve");

@@ -7,7 +7,7 @@ import { reachable } from "../../../broker/admin/dashboard/src/lib/broker";
 import { jsonFile, passwordFile } from "../../../broker/admin/dashboard/src/lib/download";
 import { bytes, count, duration, expiry, latency, moment, plural, rate, short } from "../../../broker/admin/dashboard/src/lib/format";
 import { overdue, pauseAfter } from "../../../broker/admin/dashboard/src/lib/freshness";
-import { NO_HISTORY, remember, SAMPLES, samplesOfDay } from "../../../broker/admin/dashboard/src/lib/history";
+import { lacksPast, NO_HISTORY, remember, SAMPLES, samplesOfDay } from "../../../broker/admin/dashboard/src/lib/history";
 import { addRows, MAX_MESSAGES, MAX_TOPICS } from "../../../broker/admin/dashboard/src/lib/live";
 import { asHex, asJson, asText, bestView, decodeBase64, preview } from "../../../broker/admin/dashboard/src/lib/payload";
 import { rootOf } from "../../../broker/admin/dashboard/src/lib/place";
@@ -284,10 +284,36 @@ test("plots take plain numbers and the numeric fields of JSON", () => {
 });
 
 test("recent loss is counted by reason, and old loss is not", () => {
-  const at = (time: number, lost_by_reason: Record<string, number>) => overview(time, node("a", { lost_by_reason }));
+  const at = (time: number, lost_by_reason: Record<string, number>) => overview(time, node("a", { lost_by_reason, uptime_seconds: 999 }));
   const history = [at(0, { disk_full: 9 }), at(1000, { disk_full: 9, queue_full: 4 })].reduce(remember, NO_HISTORY);
   assert.deepEqual(recentLosses(history.samples), [["queue_full", 4]]);
   assert.deepEqual(recentLosses(remember(history, at(200_000, {})).samples), []);
+});
+
+const losing = (name: string, lost: number, fields: Partial<NodeOverview> = {}) =>
+  node(name, { uptime_seconds: 999, lost_by_reason: { queue_full: lost }, ...fields });
+const lossesAfter = (...answers: Overview[]) => recentLosses(answers.reduce(remember, NO_HISTORY).samples);
+
+test("a loss right after a node's oldest sample is recent", () => {
+  assert.deepEqual(lossesAfter(overview(5000, losing("a", 5, { history: [losing("a", 1, { time: 3500 })] }))), [["queue_full", 4]]);
+});
+
+test("a loss is recent if its node was silent meanwhile, or has just started", () => {
+  const silent = { ...overview(1000), silent_nodes: ["a"] };
+  assert.deepEqual(lossesAfter(overview(0, losing("a", 1)), silent, overview(2000, losing("a", 5))), [["queue_full", 4]]);
+  const young = losing("a", 4, { uptime_seconds: 1 });
+  assert.deepEqual(lossesAfter(overview(0, { ...young, history: [] }), overview(1000, young)), [["queue_full", 4]]);
+  assert.deepEqual(lossesAfter(overview(0, losing("a", 9)), overview(1000, young)), [["queue_full", 4]]);
+});
+
+test("the past is asked for again when a node that was silent about it answers", () => {
+  const [a, b] = [losing("a", 0), losing("b", 4)];
+  const answers = [
+    { ...overview(1000, { ...a, history: [] }), silent_nodes: ["b"] }, { ...overview(2000, a), silent_nodes: ["b"] }, overview(3000, a, b),
+    overview(4000, { ...a, history: [] }, { ...b, history: [losing("b", 0, { time: 500 })] }),
+  ];
+  assert.deepEqual(answers.map((_, i) => lacksPast(answers.slice(0, i + 1).reduce(remember, NO_HISTORY))), [false, false, true, false]);
+  assert.deepEqual(lossesAfter(...answers), [["queue_full", 4]]);
 });
 
 test("a tenant's topics get their prefix and lose it again, and others stay whole", () => {

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ask, onUnauthorized, renewTokensWith, setToken, token } from "./lib/api";
 import type { Caller } from "./lib/api_types";
 import { allows, CallerContext } from "./lib/caller";
-import { NO_HISTORY, remember, type History } from "./lib/history";
+import { lacksPast, NO_HISTORY, remember, type History } from "./lib/history";
 import { endSignOn, finishSignOn, forgetSignOn, renewToken } from "./lib/oidc";
 import { EVERY_MS, usePoll } from "./lib/poll";
 import { useRoute, type Route } from "./lib/route";
@@ -107,20 +107,19 @@ function Forbidden({ caller }: { caller: Caller }) {
 
 // The overview is asked for all the time, whatever the screen.
 function useHistory(allowed: boolean, shown: boolean): { history: History; error: unknown } {
-  const [history, setHistory] = useState<History>(NO_HISTORY);
+  const known = useRef(NO_HISTORY);
   const answered = useRef(-Infinity);
   const { data, error } = usePoll(`overview ${allowed}`, async (signal) => {
     if (!allowed) return null;
     // When the page opens, or comes back from the background, the nodes know what it has missed.
-    const missed = performance.now() - answered.current > GAP_MS;
+    const missed = performance.now() - answered.current > GAP_MS || lacksPast(known.current);
     const overview = await ask("GET overview", { signal, parameters: { history: missed || undefined } });
     answered.current = performance.now();
-    return overview;
+    // Here, because the poll may discard this answer, which `answered` has counted.
+    known.current = remember(known.current, overview);
+    return known.current;
   }, EVERY_MS, shown);
-  useEffect(() => {
-    if (data) setHistory((old) => remember(old, data));
-  }, [data]);
-  return { history, error };
+  return { history: data ?? NO_HISTORY, error };
 }
 
 function Board({ route: asked, signOut }: { route: Route; signOut: (() => void) | null }) {

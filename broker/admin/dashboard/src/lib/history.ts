@@ -22,9 +22,11 @@ export interface History {
   overview: Overview | null; // the last one
   before: Overview | null; // the one before, for the rates of nodes
   samples: Sample[];
+  newest: Moment["nodes"]; // of each node, also of those that are silent now
+  withoutPast: string[]; // the nodes that were silent when the past was asked for
 }
 
-export const NO_HISTORY: History = { overview: null, before: null, samples: [] };
+export const NO_HISTORY: History = { overview: null, before: null, samples: [], newest: [], withoutPast: [] };
 
 // The node as it was `ago` milliseconds before; null: it does not remember that.
 function before(node: NodeOverview, ago: number): NodeOverview | null {
@@ -37,7 +39,9 @@ function before(node: NodeOverview, ago: number): NodeOverview | null {
   const part = (time - from.time) / (to.time - from.time);
   const counters = Object.values(COUNTERS).map((name) =>
     [name, (from[name] ?? 0) + part * ((to[name] ?? 0) - (from[name] ?? 0))]);
-  return { ...node, ...to, ...Object.fromEntries(counters), time };
+  // Losses are whole messages, which count when `to` is reached. Today's uptime says whether all of them are recent.
+  const { lost_by_reason } = from;
+  return { ...node, ...to, ...Object.fromEntries(counters), time, lost_by_reason, uptime_seconds: node.uptime_seconds };
 }
 
 // What /overview would have answered, second by second.
@@ -52,8 +56,13 @@ function past(overview: Overview): Overview[] {
 
 // An answer with history begins anew.
 export function remember(history: History, overview: Overview): History {
-  if (!overview.nodes.some((node) => node.history)) return add(history, overview);
-  return [...past(overview), overview].reduce(add, NO_HISTORY);
+  if (history.overview && !overview.nodes.some((node) => node.history)) return add(history, overview);
+  return [...past(overview), overview].reduce(add, { ...NO_HISTORY, withoutPast: overview.silent_nodes });
+}
+
+// A node whose past is missing answers again.
+export function lacksPast({ overview, withoutPast }: History): boolean {
+  return overview?.nodes.some(({ node }) => withoutPast.includes(node)) ?? false;
 }
 
 // A sample for each minute of an answer of /history.
@@ -68,14 +77,19 @@ export function samplesOfDay(nodes: HistoryOfNode[]): Sample[] {
     }
   }
   const sorted = [...minutes.values()].sort((a, b) => a.time - b.time);
-  return sorted.map((minute, index) => sampleOf(sorted[index - 1] ?? null, minute));
+  return sorted.map((minute, index) => sampleOf(sorted[index - 1] ?? null, minute, []));
 }
 
 function add(history: History, overview: Overview): History {
-  return { overview, before: history.overview, samples: [...history.samples, sampleOf(history.overview, overview)].slice(-SAMPLES) };
+  const sample = sampleOf(history.overview, overview, lossesOf(history.newest, overview));
+  const silent = history.newest.filter(({ node }) => overview.silent_nodes.includes(node));
+  return {
+    overview, before: history.overview, samples: [...history.samples, sample].slice(-SAMPLES),
+    newest: [...overview.nodes, ...silent], withoutPast: history.withoutPast,
+  };
 }
 
-function sampleOf(before: Moment | null, overview: Moment): Sample {
+function sampleOf(before: Moment | null, overview: Moment, losses: Sample["losses"]): Sample {
   return {
     time: overview.time,
     ...ratesOfAll(before, overview),
@@ -85,7 +99,7 @@ function sampleOf(before: Moment | null, overview: Moment): Sample {
     retained: retained(overview),
     queued: total(overview, "queued_messages"),
     memory: total(overview, "memory_bytes"),
-    losses: lossesOf(before, overview),
+    losses,
     ack: worstLatency(overview.nodes, "publish_ack"),
     deliver: worstLatency(overview.nodes, "publish_deliver"),
   };

@@ -1,5 +1,6 @@
 // What happens in a second, told from two answers of /overview. Pure.
 import type { HistoryOfNode, Latency, NodeFigures } from "./api_types";
+import { WINDOW_MS } from "./scale";
 
 // The figures of all nodes at one time.
 export interface Moment {
@@ -58,10 +59,12 @@ export function ratesOfAll(before: Moment | null, after: Moment): Rates {
   return sums;
 }
 
-// The messages that were lost between two answers, by reason. A reason comes once for each node.
-export function lossesOf(before: Moment | null, after: Moment): [string, number][] {
+// The messages that each node has lost since its figures in `before`, by reason. A reason comes once for each node.
+// Without such figures of its process, a node's losses count only if it has started recently.
+export function lossesOf(before: Moment["nodes"], after: Moment): [string, number][] {
   return after.nodes.flatMap((now) => {
-    const old = before?.nodes.find((each) => each.node === now.node)?.lost_by_reason;
+    const known = before.find((each) => each.node === now.node && each.uptime_seconds <= now.uptime_seconds);
+    const old: NodeFigures["lost_by_reason"] = known ? known.lost_by_reason : now.uptime_seconds * 1000 <= WINDOW_MS ? {} : undefined;
     if (!old) return [];
     return Object.entries(now.lost_by_reason ?? {})
       .map(([reason, many]): [string, number] => [reason, many - (old[reason] ?? 0)])
