@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/base/cache_bytes.h"
 #include "broker/server/config/checks.h"
 #include "broker/server/process/process_limits.h"
 
@@ -34,7 +35,7 @@ shard::ListenerInfo InfoOf(const config::Listener& listener) {
 // Without a disk queues and retained messages are in the memory that clients may use, too, and are
 // not to fill it.
 void FitToMemory(bool on_disk, Limits* limits) {
-  if (limits->max_client_memory == 0) limits->max_client_memory = process::MemoryLimit() / 2;
+  limits->max_client_memory = ClientMemoryOf(limits->max_client_memory, process::MemoryLimit());
   if (on_disk) return;
   const uint64_t part = limits->max_client_memory / 4;
   limits->max_total_queued_bytes = std::min(limits->max_total_queued_bytes, part);

@@ -86,8 +86,8 @@ class Server:
         self.server.server_close()
 
 
-def token_of(user):
+def token_of(user, **claims):
     def part(data):
         return base64.urlsafe_b64encode(data).rstrip(b"=")
-    signed = b".".join(part(json.dumps(each).encode()) for each in ({"alg": "HS256"}, {"sub": user, "exp": 4_000_000_000}))
+    signed = b".".join(part(json.dumps(each).encode()) for each in ({"alg": "HS256"}, {"sub": user, "exp": 4_000_000_000, **claims}))
     return signed + b"." + part(hmac.digest(KEY.encode(), signed, hashlib.sha256))

@@ -19,6 +19,7 @@ from support.broker import free_port
 from topic_server import TopicServer
 
 TENANTS = ("hog", "ann", "bob")
+SCHEMES = ("tls", "http")  # also the names of their listeners
 BUSY = 0x89
 FAR_FUTURE = 4_000_000_000
 WEB_QUEUE, TOPIC_QUEUE, QUESTIONS_OF_ONE = 1_000, 20_000, 64  # the broker's constants
@@ -70,9 +71,10 @@ class LoginServers(contextlib.ExitStack):
         fields["small"] = f"authentication=fleet&max_connections={MAX_CONNECTIONS}"
         fields["hog-small"] = f"tenant=hog&authentication=fleet&max_handshakes={MAX_HANDSHAKES}"
         fields["tls"] = "authentication=fleet&cert_file={}&key_file={}".format(*self.tls.files("server"))
+        fields["http"] = "authentication=fleet"
         doors = self.doors.setdefault(port, {name: ("127.0.0.1", free_port()) for name in fields})
         return [word for name, more in fields.items()
-                for word in ("--listen", f"{'tls' if name == 'tls' else 'tcp'}://127.0.0.1:{doors[name][1]}?name={name}&{more}")]
+                for word in ("--listen", f"{name if name in SCHEMES else 'tcp'}://127.0.0.1:{doors[name][1]}?name={name}&{more}")]
 
     def doors_of(self, tenant):
         return self.doors[tenant.address[1]]

@@ -13,6 +13,7 @@ from admin_document import api
 from builtin_users import log_in
 from busy_logins import LoginStorms, log_in_every_way, pbkdf2
 from heavy_user import Hog
+from http_callers import Caller, basic
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
 from support.broker import wait_until
@@ -77,6 +78,7 @@ class BusyTenant(Hog):
     def __init__(self, tenant, doors, random, servers, amounts):
         super().__init__(doors, random)
         self.tenant, self.amounts, self.token = tenant, amounts, make_token(tenant)
+        self.http_port, self.http_login = servers.doors_of(tenant)["http"][1], basic("hog:dev", tenant.password)
         self.held = contextlib.ExitStack()  # what the last deed occupies, until relent()
         add_hashed_user(tenant, "hashed", pbkdf2(300_000))
         add_hashed_user(tenant, "quick", pbkdf2(2_000))
@@ -85,7 +87,8 @@ class BusyTenant(Hog):
                        self.fail_orders, self.be_refused_by_webhook, self.bring_rules, self.fill_sessions, self.fill_subscriptions,
                        self.add_users, self.flood_admin_api, self.flood_transient_back_end, self.outrun_the_disk, self.publish_qos2,
                        self.exceed_topic_rate, self.send_commands, self.burden_sql, self.read_everything, self.remove_retained,
-                       self.be_denied, self.stick_to_members, self.flood_all_partitions]
+                       self.be_denied, self.stick_to_members, self.flood_all_partitions, self.burden_decoder,
+                       self.send_half_a_request, self.wait_for_replies]
 
     def relent(self):
         self.held.close()
@@ -203,6 +206,25 @@ class BusyTenant(Hog):
         payload = json.dumps(list(range(3_000))).encode()
         self.join_until_relenting().send(*[wire.publish(5, "checked", payload)] * (self.amounts.entries // 50))
 
+    def burden_decoder(self, _topic):
+        many_falses = b"\x9f" + b"\xf4" * 100_000 + b"\xff"  # in CBOR; its JSON is six times as long
+        self.join_until_relenting().send(*[wire.publish(5, "packed", many_falses)] * (self.amounts.entries // 50))
+
+    def send_half_a_request(self, _topic):
+        caller = self.held.enter_context(Caller(self.http_port, self.http_login))
+        caller.send("half", bytes(900_000), Content_Length="1000000")
+
+    def wait_for_replies(self, topic):
+        device = self.join_until_relenting()
+        device.subscribe(topic)
+        for number in range(self.amounts.entries // 5):
+            self.held.enter_context(Caller(self.http_port, self.http_login)).send(f"{topic}?reply={topic}/{number}&timeout=5m")
+            device.expect(wire.PUBLISH)
+
+    def replace_wills(self, _topic):
+        """Unlike new wills, these never fill the client memory, at which the tenant is refused."""
+        self.leave_wills("hog/replaced")
+
     def read_everything(self, topic):
         self.stay_away(topic)
         self.held.callback(self.join(topic, lasting=True).close)
@@ -255,11 +277,14 @@ class QuietTenant:
         log_in_every_way(self.tenant, self.servers)
         api(self.tenant.node, USERS, "POST", {"name": "new"}, self.token, 201)
         api(self.tenant.node, f"{USERS}/new", "DELETE", None, self.token)
+        with Caller(self.servers.doors_of(self.tenant)["http"][1], basic(f"{self.tenant.name}:dev", self.tenant.password)) as caller:
+            assert caller.post("nobody").status == 202  # no subscription matches
         self.sent.append(os.urandom(1000))
         with contextlib.closing(self.tenant.join()) as device:
             device.subscribe("nothing")
             for topic in ("metered", "checked", "command"):
                 device.publish(topic, b"[1]", qos=2)
+            device.publish("packed", b"\x81\x01", qos=1)
             device.publish("state", self.sent[-1], qos=1, retain=True)
             device.publish("hook/0", str(len(self.sent)).encode(), qos=1)
             for topic in (*SHARED_TOPICS, "order"):

@@ -6,11 +6,15 @@ import ssl
 import mqtt_wire as wire
 from admin_document import api
 from authenticators import token_of
+from busy_logins import pbkdf2
 from secure import SecureClient, trusting
 
-# The broker's constants.
-LOGINS, WRONG_PASSWORDS, COMPILED_RULES, STICKY_CHOICES, TLS_SESSIONS = 100_000, 10_000, 10_000, 16_384, (32 << 20) // 1_280
-AT_ONCE = 20
+CLIENT_MEMORY = 64 << 20  # of the node
+CACHE_BYTES = CLIENT_MEMORY // 32
+# No cache holds more entries. The divisors are below the size of an entry.
+ADDRESSES, LOGINS, TLS_SESSIONS = CACHE_BYTES // 100, CACHE_BYTES // 400, CACHE_BYTES // 1_280
+COMPILED_RULES, STICKY_CHOICES = 10_000, 16_384
+AT_ONCE, USERS_AT_ONCE = 20, 500
 
 
 def beyond(bound):
@@ -18,14 +22,14 @@ def beyond(bound):
 
 
 class CacheFloods:
-    """`between` is called ten times during each deed, for the other tenants."""
+    """`between` is called at least ten times during each deed, for the other tenants."""
 
     def __init__(self, tenant, servers, between):
         self.tenant, self.servers, self.between, self.doors = tenant, servers, between, servers.doors_of(tenant)
         self.deeds = [self.outgrow_web_answers, self.outgrow_tokens, self.outgrow_wrong_passwords, self.outgrow_compiled_rules,
                       self.outgrow_sticky_choices, self.outgrow_tls_sessions]
 
-    def visit(self, door, numbers, packets_of, context=None):
+    def visit(self, door, numbers, packets_of, context=None, pauses=10):
         """Each visitor has an address of its own. Returns the reason codes of the CONNACKs."""
         reasons = set()
         for first in numbers[::AT_ONCE]:
@@ -36,7 +40,7 @@ class CacheFloods:
                     clients.append(stack.enter_context(contextlib.closing(SecureClient(door, 5, context, source))))
                     clients[-1].send(*packets_of(number))
                 reasons |= {client.expect(wire.CONNACK).reason for client in clients}
-            if first % (len(numbers) // 10) < AT_ONCE:
+            if first % (len(numbers) // pauses) < AT_ONCE:
                 self.between()
         return reasons
 
@@ -45,27 +49,36 @@ class CacheFloods:
         def packets_of(number):
             return [wire.connect(5, f"web/{number}", user="dev", password="right")]
 
-        assert self.visit(self.doors["hog-web"], beyond(LOGINS), packets_of) == {0}
+        assert self.visit(self.doors["hog-web"], beyond(ADDRESSES), packets_of) == {0}
         questions = self.servers.web.logins.asked
         questions.clear()
-        self.visit(self.doors["hog-web"], range(AT_ONCE), packets_of)
+        self.visit(self.doors["hog-web"], range(AT_ONCE), packets_of, pauses=1)
         assert any(body["clientid"] == "web/0" for _, body in questions), "the first answer is still cached"
 
     def outgrow_tokens(self):
-        assert self.visit(self.doors["hog-secret"], beyond(LOGINS), lambda number: [
-            wire.connect(5, "", user="", password=token_of(f"d{number}"))]) == {0}
+        """With their rules, these tokens would fill the client memory."""
+        def packets_of(number):
+            acl = [{"permission": "allow", "action": "all", "topic": f"site/{number}/sensor/{each}/#"} for each in range(40)]
+            return [wire.connect(5, "", user="", password=token_of(f"d{number}", acl=acl))]
+
+        assert self.visit(self.doors["hog-secret"], beyond(LOGINS), packets_of) == {0}
 
     def outgrow_wrong_passwords(self):
-        assert 0 not in self.visit(self.tenant.address, beyond(WRONG_PASSWORDS), lambda number: [
+        assert 0 not in self.visit(self.tenant.address, beyond(LOGINS), lambda number: [
             wire.connect(5, "", user="hog:quick", password=f"wrong/{number}")])
 
     def outgrow_compiled_rules(self):
-        path = "/api/v1/users/hog:dev"
-        for number in beyond(COMPILED_RULES):
-            api(self.tenant.node, path, "PATCH", {"rules": [{"allow": "all", "topics": ["#", f"own/{number}"]}]})
-            self.tenant.join().close()
-            if number % (COMPILED_RULES // 10) == 0:
-                self.between()
+        def name_of(number):
+            return f"hog:ruled{number % USERS_AT_ONCE}"
+
+        quick_hash = pbkdf2(1, "secret")
+        for first in beyond(COMPILED_RULES)[::USERS_AT_ONCE]:
+            numbers = range(first, first + USERS_AT_ONCE)
+            users = [{"name": name_of(number), "tenant": "hog", "password_hashes": [quick_hash],
+                      "rules": [{"allow": "all", "topics": [f"own/{number}"]}]} for number in numbers]
+            api(self.tenant.node, "/api/v1/user-changes", "POST", {"users": users, "existing": "replace"})
+            assert self.visit(self.tenant.address, numbers,
+                              lambda number: [wire.connect(5, "", user=name_of(number), password="secret")], pauses=1) == {0}
 
     def outgrow_sticky_choices(self):
         members = [self.tenant.join() for _ in range(2)]

@@ -30,19 +30,19 @@ from busy_tenant import (
     expect_all,
     webhook_to,
 )
-from cache_floods import CacheFloods
+from cache_floods import CLIENT_MEMORY, CacheFloods
 from connectors import DOCS
 from mqtt_client import DEADLINE
 from persistence import LASTING
 from support.broker import wait_until
-from support.metrics import value
+from support.metrics import Scrape, value
 from targets import WebServer
 from tenants import Tenant, back_end, burst, config_of
 
 pytestmark = [pytest.mark.release, pytest.mark.as_released]
 
 MIB = 1 << 20
-DISK = 400 * MIB
+DISK = 128 * MIB
 LIMITS = {"max_total_queued_bytes": "16MiB", "when_node_full": "drop", "max_client_memory": "192MiB", "max_retained_bytes": "4MiB",
           "max_connector_queued_bytes": "8MiB", "max_sessions": MAX_SESSIONS, "max_subscriptions": MAX_SUBSCRIPTIONS,
           "max_users": MAX_USERS, "max_session_memory": "4MiB", "max_handshake_bytes": "1MiB", "max_waiting_records": 1000,
@@ -50,7 +50,8 @@ LIMITS = {"max_total_queued_bytes": "16MiB", "when_node_full": "drop", "max_clie
 SHARED = {"storage.block_cache_bytes": "1MiB",
           "queues": QUEUES, "presence.events": True, "receipts": [{"topics": ["tenants/+/command"]}],
           "topic_limits": [{"filter": "tenants/+/metered", "publish_rate": 1000}], "shared_subscriptions.strategy": "sticky",
-          "checks": [{"name": "pairs", "topics": ["tenants/+/checked"],
+          "formats": [{"name": "packed", "topics": ["tenants/+/packed"], "type": "cbor"}],
+          "checks": [{"name": "pairs", "topics": ["tenants/+/checked", "tenants/+/packed"],
                       "require": "(SELECT count(*) FROM json_each(payload) AS a, json_each(payload) AS b) > 0"}]}
 SEEDS = range(int(os.environ.get("HEAVY_USER_SEEDS", "3")))
 QUOTAS = [{}, {"max_queued_bytes": 2 * MIB}, {"max_queued_bytes": 2 * MIB, "publish_bytes": 20_000_000, "max_connections": 500}]
@@ -73,10 +74,10 @@ def servers(tmp_path):
 @pytest.fixture
 def configure(monkeypatch, web, servers):
     """Gives each node that starts later all that the tenants share."""
-    def apply(amounts, storage=(), **built_in):
+    def apply(amounts, storage=(), limits=(), **built_in):
         security = {"worker_threads": 1, "worker_queue": amounts.login_queue, "flapping_connects": 1_000_000}
-        config = config_of(limits=LIMITS, connectors=[RULE, webhook_to(web)], authentication=servers.authenticators(**built_in),
-                           security=security, **SHARED, **dict(storage))
+        config = config_of(limits=LIMITS | dict(limits), connectors=[RULE, webhook_to(web)],
+                           authentication=servers.authenticators(**built_in), security=security, **SHARED, **dict(storage))
         monkeypatch.setattr(builtin_users, "arguments_for",
                             lambda folder, port, *_, **more: arguments_for(folder, port, config, **more) + servers.listeners(port))
     return apply
@@ -144,15 +145,16 @@ def test_each_deed_and_then_random_ones_beside_two_quiet_tenants(tmp_path, confi
 
 @pytest.mark.long
 def test_a_tenant_that_overflows_each_cache_costs_another_nothing(tmp_path, configure, servers):
-    configure(HEAVY)
+    configure(HEAVY, limits={"max_client_memory": CLIENT_MEMORY})
     with start_node(tmp_path) as node:
         OrderWorker(node)
         quiet, busy = QuietTenant(Tenant(node, "ann"), servers), Tenant(node, "hog")
         add_hashed_user(busy, "quick", pbkdf2(2_000))
         for deed in CacheFloods(busy, servers, between=quiet.step).deeds:
-            print(deed.__name__)
             deed()
             quiet.step()
+            print(f"after {deed.__name__}: {value(node, 'skeinmq_client_memory_bytes') // MIB:.0f} MiB")
+        assert value(node, "skeinmq_limit_hits_total", limit="max_client_memory") == 0
         expect_all(node, [quiet], "worker", "$queue/jobs")
 
 
@@ -172,12 +174,13 @@ def test_a_tenant_that_writes_more_than_the_disk_holds_costs_another_nothing(tmp
         OrderWorker(node)
         quiet, least_free = QuietTenant(Tenant(node, "ann"), servers), DISK
         with contextlib.closing(BusyTenant(Tenant(node, "hog"), [node.devices], random.Random(0), servers, LIGHT)) as hog:
-            while value(node, "skeinmq_bytes_total", direction="in") < 3 * DISK:
-                hog.step(hog.random.choice([hog.stay_away, hog.retain_much, hog.flood_shared, hog.leave_wills]))
+            while (metrics := Scrape(node))("skeinmq_bytes_total", direction="in") < 3 * DISK:
+                assert metrics("skeinmq_limit_hits_total", limit="max_client_memory") == 0, "the tenant can write no more"
+                hog.step(hog.random.choice([hog.stay_away, hog.retain_much, hog.flood_shared, hog.replace_wills]))
                 least_free = min(least_free, shutil.disk_usage(small_disk).free)
                 quiet.step()
         print(f"at least {least_free // MIB} MiB were free")
-        assert value(node, "skeinmq_limit_hits_total", limit="reserve_bytes") == 0
+        assert value(node, "skeinmq_limit_hits_total", limit="storage_reserve_bytes") == 0
         expect_all(node, [quiet], "worker", "$queue/jobs")
 
 

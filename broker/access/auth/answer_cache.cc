@@ -10,11 +10,17 @@
 
 namespace skein::auth {
 
-AnswerCache::AnswerCache(size_t max_entries)
+AnswerCache::AnswerCache(size_t max_entries, uint64_t most_bytes)
     : max_entries_(max_entries), secret_(32, '\0'), entries_(max_entries) {
   if (RAND_bytes(reinterpret_cast<unsigned char*>(secret_.data()),
                  static_cast<int>(secret_.size())) != 1)
     secret_.clear();
+  SetMostBytes(most_bytes);
+}
+
+void AnswerCache::SetMostBytes(uint64_t bytes) {
+  MutexLock lock(mutex_);
+  entries_.SetMostBytes(bytes);
 }
 
 std::string AnswerCache::KeyOf(std::initializer_list<std::string_view> parts) const {
@@ -41,8 +47,12 @@ std::optional<Decision> AnswerCache::Find(const std::string& key, TimeMs now) {
 
 void AnswerCache::Keep(const std::string& key, const Decision& decision, TimeMs until) {
   if (key.empty() || max_entries_ == 0) return;
+  const Grant& grant = decision.grant;
+  const uint64_t bytes = (2 * key.size()) + decision.detail.size() + grant.user_name.size() +
+                         grant.client_id.size() + grant.tenant.size() +
+                         (grant.rules == nullptr ? 0 : grant.rules->OwnBytes());
   MutexLock lock(mutex_);
-  entries_.Touch(key) = {decision, until};
+  entries_.Touch(key, bytes) = {decision, until};
 }
 
 bool AnswerCache::Knows(const std::string& key) {

@@ -52,6 +52,7 @@ absl::Status Bans::Configure(const Options& options, const std::vector<Ban>& con
   for (auto& [key, ban] : next)
     Put(key, std::move(ban));
   windows_.SetMaximum(options.max_watched);
+  windows_.SetMostBytes(options.max_watched_bytes);
   if (options.flapping_connects == 0) windows_.Clear();
   anybody_.store(!table_.empty());
   watching_.store(options.flapping_connects > 0);
@@ -161,7 +162,7 @@ const char* Bans::NoteConnect(std::string_view client_id, std::string_view user_
   const std::string id(client_id);
   const std::string both = id + '\0' + std::string(user_name);
   MutexLock lock(mutex_);
-  Window& window = windows_.Touch(both);
+  Window& window = windows_.Touch(both, 2 * both.size());
   if (std::abs(now - window.began) >= options_.flapping_window_ms) window = {now, 0};
   if (++window.connects <= options_.flapping_connects) return nullptr;
   windows_.Erase(both);

@@ -50,6 +50,7 @@ class Bans final : public BanList {
   struct Options {
     size_t max_bans = 100'000;
     size_t max_watched = 100'000;
+    uint64_t max_watched_bytes = UINT64_MAX;
     // A client that connects more often than this within the window is banned; 0: none is.
     uint32_t flapping_connects = 0;
     TimeMs flapping_window_ms = 60'000;

@@ -14,6 +14,7 @@ bool Take(Rate& rate, uint32_t per_second, TimeMs now) {
 void ConnectionRates::Configure(const Options& options) {
   MutexLock lock(mutex_);
   options_ = options;
+  sources_.SetMostBytes(options.most_bytes);
   if (options.per_source == 0) sources_.Clear();
 }
 

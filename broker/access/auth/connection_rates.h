@@ -22,6 +22,7 @@ class ConnectionRates {
   struct Options {
     uint32_t all = 0;
     uint32_t per_source = 0;
+    uint64_t most_bytes = UINT64_MAX;  // of the table of sources
   };
 
   // Keeps what was counted.

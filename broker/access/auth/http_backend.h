@@ -37,6 +37,7 @@ struct HttpBackendOptions {
   TimeMs timeout_ms = 5'000;
   TimeMs cache_allowed_ms = 0;  // how long an answer is remembered; 0: not at all
   TimeMs cache_denied_ms = 0;
+  uint64_t cache_bytes = kUnlimitedCache;
   uint32_t breaker_failures = 5;  // within breaker_pause_ms, see breaker.h
   TimeMs breaker_pause_ms = 10'000;
   bool read_tenant =
@@ -88,7 +89,7 @@ class HttpBackend final : public Authenticator,
   std::atomic<bool> warned_of_tenant_ = false;
   std::atomic<TimeMs> next_warning_ = 0;                // of superuser_url
   std::atomic<TimeMs> usual_ms_ = options_.timeout_ms;  // the quickest answer of the last recheck
-  AnswerCache cache_{kCached};
+  AnswerCache cache_{kCached, options_.cache_bytes};
 };
 
 // What an answer says. `user`: of CONNECT. *failed: it is no decision; the back end may be down.

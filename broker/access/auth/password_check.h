@@ -22,6 +22,12 @@ namespace skein::auth {
 // Cached results of password checks. All authenticators share them. They survive reloads, because a
 // changed password has another cache key.
 struct PasswordMemory {
+  // `good` serves all authenticators and spares costly hashes, so it counts as two caches.
+  void SetBytes(uint64_t cache_bytes) {
+    good.SetMostBytes(2 * cache_bytes);
+    bad.SetMostBytes(cache_bytes);
+  }
+
   AnswerCache good{100'000};
   AnswerCache bad{10'000};
 };

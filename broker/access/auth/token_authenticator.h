@@ -30,6 +30,7 @@ struct TokenAuthenticatorOptions {
   std::string tenant_claim = {};  // empty: tokens name no tenant
   // If not empty, only these service accounts get in, and other kinds of token are passed on.
   std::vector<std::string> service_accounts = {};
+  uint64_t cache_bytes = kUnlimitedCache;
 };
 
 // Must be owned by a shared_ptr: a job on the pool keeps the object alive.
@@ -57,7 +58,7 @@ class TokenAuthenticator final : public Authenticator,
   const std::shared_ptr<KeySource> keys_;
   WorkerPool* const pool_;
   const Clocks clocks_;
-  AnswerCache remembered_{kRemembered};
+  AnswerCache remembered_{kRemembered, options_.cache_bytes};
 };
 
 // What the claims of a good token grant, or why not.

@@ -1,5 +1,6 @@
 #include "broker/access/auth/unfinished_clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/access/auth/topic_answers.h"
@@ -15,9 +16,10 @@ PrincipalPtr UnfinishedClients::Extract(const std::string& client_id) {
   return older ? std::move(older.mapped().client) : nullptr;
 }
 
-PrincipalPtr UnfinishedClients::Add(PrincipalPtr client, TimeMs now) {
+PrincipalPtr UnfinishedClients::Add(PrincipalPtr client, TimeMs now, uint64_t most_bytes) {
+  const uint64_t generation_bytes = std::min<uint64_t>(kGenerationBytes, most_bytes / 2);
   if (now - newer_since_ >= 2 * kGenerationMs) newer_.clear();
-  if (now - newer_since_ >= kGenerationMs || newer_bytes_ > kGenerationBytes) {
+  if (now - newer_since_ >= kGenerationMs || newer_bytes_ > generation_bytes) {
     older_ = std::exchange(newer_, {});
     newer_bytes_ = 0;
     newer_since_ = now;

@@ -23,7 +23,8 @@ class UnfinishedClients {
 
   // Replaces the entry with that client id. Returns the replaced one if it is of an earlier
   // connection with the same user, credential, address and listener; otherwise null.
-  PrincipalPtr Add(PrincipalPtr client, TimeMs now);
+  // most_bytes: of both generations.
+  PrincipalPtr Add(PrincipalPtr client, TimeMs now, uint64_t most_bytes = 2 * kGenerationBytes);
   // Does nothing if the entry is of another connection.
   void Remove(const Principal& client);
   void RemoveIf(const std::function<bool(const Principal&)>& matches);

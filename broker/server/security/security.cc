@@ -60,7 +60,8 @@ Security::Security(const config::Config& config, catalog::Catalog* catalog, Logg
       bans_(std::make_shared<auth::Bans>(clocks_.wall)),
       users_(std::make_shared<users::Directory>(
           catalog, users::FitToMemory({config.max_users, config.max_user_bytes}, memory_bytes))),
-      external_(config.worker_queue, log, clocks_) {}
+      external_(config.worker_queue, log, clocks_),
+      memory_bytes_(memory_bytes) {}
 
 Security::~Security() = default;
 
@@ -76,7 +77,7 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
     door.proxy_from.push_back(*range);
   }
   door.rates = previous == nullptr ? std::make_shared<auth::ConnectionRates>() : previous->rates;
-  door.rate_options = {listener.connection_rate, listener.connection_rate_per_source};
+  door.rate_options = {listener.connection_rate, listener.connection_rate_per_source, cache_bytes_};
   if (listener.websocket() || listener.http())
     door.forwarded_from = *ParseRanges(listener.forwarded_from);
   if (listener.http())
@@ -93,8 +94,9 @@ absl::StatusOr<Security::Door> Security::MakeDoor(const config::Listener& listen
   if (listener.tls()) {
     const net::TlsContext* const old = previous == nullptr ? nullptr : previous->tls.get();
     ASSIGN_OR_RETURN(door.preshared_keys, auth::ReadPskFile(listener.psk_file, &remarks_));
-    ASSIGN_OR_RETURN(door.tls,
-                     net::TlsContext::Load(TlsOptionsOf(listener, door.preshared_keys), old));
+    net::TlsOptions options = TlsOptionsOf(listener, door.preshared_keys);
+    options.session_cache_bytes = std::min<size_t>(options.session_cache_bytes, cache_bytes_);
+    ASSIGN_OR_RETURN(door.tls, net::TlsContext::Load(options, old));
   }
   return door;
 }
@@ -204,14 +206,17 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeTokens(
     const config::Authenticator& given) {
   ASSIGN_OR_RETURN(std::shared_ptr<auth::KeySource> keys, MakeKeys(given));
   next_keys_[given.name] = keys;
-  return std::make_shared<auth::TokenAuthenticator>(TokenOptionsOf(given), std::move(keys),
-                                                    &workers_, clocks_);
+  auth::TokenAuthenticatorOptions options = TokenOptionsOf(given);
+  options.cache_bytes = cache_bytes_;
+  return std::make_shared<auth::TokenAuthenticator>(std::move(options), std::move(keys), &workers_,
+                                                    clocks_);
 }
 
 absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeHttp(
     const config::Authenticator& given) {
   ASSIGN_OR_RETURN(auth::HttpBackendOptions options, logins::HttpOptionsOf(given));
   ASSIGN_OR_RETURN(options.tls, ReadTls(given));
+  options.cache_bytes = cache_bytes_;
   options.watching = external_.WatchingOf(given);
   return std::make_shared<auth::HttpBackend>(std::move(options), fetcher_, log_, clocks_);
 }
@@ -270,6 +275,7 @@ std::shared_ptr<const Security::Door> Security::KeepDoor(const config::Listener&
 }
 
 Security::Loaded Security::Read(const config::Config& config) {
+  cache_bytes_ = CacheBytesOf(ClientMemoryOf(config.limits.max_client_memory, memory_bytes_));
   Loaded loaded;
   next_keys_.clear();
   next_tls_ = tls_;
@@ -309,7 +315,9 @@ Security::Loaded Security::Read(const config::Config& config) {
 }
 
 absl::Status Security::LoadBans(const config::Config& config) {
-  return bans_->Configure(BanOptionsOf(config), BansOf(config));
+  auth::Bans::Options options = BanOptionsOf(config);
+  options.max_watched_bytes = cache_bytes_;
+  return bans_->Configure(options, BansOf(config));
 }
 
 absl::Status Security::Load(const config::Config& config) {
@@ -340,6 +348,7 @@ std::vector<std::string> Security::Refresh(const config::Config& config) {
 }
 
 void Security::Install(const config::Config& config, Loaded loaded) {
+  passwords_.SetBytes(cache_bytes_);
   external_.Install(config, loaded.authenticators);
   operator_keys_ = std::move(loaded.operator_keys);
   keys_.swap(next_keys_);

@@ -25,6 +25,7 @@
 #include "broker/access/auth/worker_pool.h"
 #include "broker/access/users/directory.h"
 #include "broker/base/address_range.h"
+#include "broker/base/cache_bytes.h"
 #include "broker/base/clocks.h"
 #include "broker/base/log.h"
 #include "broker/net/clock.h"
@@ -167,6 +168,8 @@ class Security final : public shard::clients::ConnectionFilter {
   const std::shared_ptr<users::Directory> users_;
   logins::ExternalLogins external_;
   std::shared_ptr<auth::KeySource> operator_keys_;
+  const uint64_t memory_bytes_;
+  uint64_t cache_bytes_ = kUnlimitedCache;  // of each cache that Read() makes
   auth::Chain chain_{{}};
   auth::RulesPtr rules_;
   Authenticators authenticators_;

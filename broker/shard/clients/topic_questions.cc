@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/base/cache_bytes.h"
 #include "broker/mqtt/codec.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/clients/auto_filters.h"
@@ -107,7 +108,8 @@ void TopicQuestions::AddSubscribes(const Connection& connection, std::string_vie
 bool TopicQuestions::Require(Connection& connection, const auth::PrincipalPtr& client) {
   TopicAnswers& answers = *client->answers;
   if (!answers.Require(questions_, env_.now)) {
-    if (const auth::PrincipalPtr earlier = unfinished_.Add(client, env_.now)) {
+    const uint64_t room = env_.PartOf(CacheBytesOf(env_.limits.max_client_memory));
+    if (const auth::PrincipalPtr earlier = unfinished_.Add(client, env_.now, room)) {
       answers.Inherit(*earlier->answers);
       if (connection.session == kNoSession && answers.IsFull()) answers.KeepOnly(questions_);
       if (answers.Require(questions_, env_.now)) unfinished_.Remove(*client);

@@ -121,6 +121,24 @@ TEST(BreakerTest, FailuresCountWithinATimeAndAsAShare) {
   EXPECT_TRUE(breaker.Answered(true, 1'000)) << "half are not";
 }
 
+TEST(AnswerCacheTest, RulesCountTowardsItsBytes) {
+  auto rules = std::make_shared<AccessRules>(false);
+  AnswerCache cache(1'000, 100 * rules->OwnBytes());
+  const auto count_kept = [&](const Grant& grant) {
+    for (int i = 0; i < 1'000; ++i)
+      cache.Keep(std::to_string(i), Decision::Allow(grant), 1);
+    int kept = 0;
+    for (int i = 0; i < 1'000; ++i)
+      kept += cache.Knows(std::to_string(i)) ? 1 : 0;
+    return kept;
+  };
+  Grant grant;
+  const int without_rules = count_kept(grant);
+  EXPECT_LT(without_rules, 1'000);
+  grant.rules = rules;
+  EXPECT_LT(count_kept(grant), without_rules);
+}
+
 TEST(AnswerCacheTest, RemembersABoundedNumberForATime) {
   AnswerCache cache(2);
   const std::string a = cache.KeyOf({"ab", "c"}), b = cache.KeyOf({"a", "bc"});
