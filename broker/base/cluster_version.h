@@ -85,7 +85,8 @@ inline constexpr uint32_t kLargePropertiesVersion = 4;
 inline constexpr uint32_t kDefinitionsVersion = 4;
 // From this version on, a login can say that a web server is asked about the client's topics.
 inline constexpr uint32_t kTopicQuestionsVersion = 4;
-// From this version on, a delayed will is stored with its WillLogin.
+// From this version on, a will is stored with its WillLogin, and a node stores its
+// CredentialHistory.
 inline constexpr uint32_t kWillLoginsVersion = 5;
 // From this version on, the catalog has formats.
 inline constexpr uint32_t kFormatsVersion = 5;
@@ -127,7 +128,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kFailingJobsVersion, "max_deliveries and dead letters of declared queues"},
     VersionedFeature{kQueueMarksVersion, "workers that follow a queue whose filter changes"},
     VersionedFeature{kFormatsVersion, "formats that the admin API makes"},
-    VersionedFeature{kWillLoginsVersion, "revocations of delayed wills after a restart or move"},
+    VersionedFeature{kWillLoginsVersion, "revocations of wills after a restart, crash or move"},
 };
 
 // What a node tells its peers.

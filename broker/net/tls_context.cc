@@ -339,13 +339,17 @@ uint64_t TlsContext::AnchorOf(ssl_st* connection) const {
   return root == nullptr ? 0 : AnchorOfAuthority(root);
 }
 
-bool TlsContext::Revokes(const WillLogin& login) const {
+const std::vector<uint64_t>& TlsContext::anchors() const {
+  return impl_->anchors;
+}
+
+bool TlsContext::Revokes(uint64_t anchor, std::span<const uint64_t> revocation_ids) const {
   const auto listed = [this](uint64_t id) {
     return std::ranges::binary_search(impl_->revoked_ids, id);
   };
-  if (std::ranges::any_of(login.revocation_ids, listed)) return true;
-  if (login.anchor == 0 || (!IsAnchorOfKey(login.anchor) && impl_->trusted.empty())) return false;
-  return !std::ranges::binary_search(impl_->anchors, login.anchor);
+  if (std::ranges::any_of(revocation_ids, listed)) return true;
+  if (anchor == 0 || (!IsAnchorOfKey(anchor) && impl_->trusted.empty())) return false;
+  return !std::ranges::binary_search(impl_->anchors, anchor);
 }
 
 ssl_st* TlsContext::NewConnection() const {

@@ -17,13 +17,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/base/pem_texts.h"
 #include "broker/base/preshared_keys.h"
-#include "broker/base/will_login.h"
 #include "broker/net/tls_record_size.h"
 
 struct ssl_st;
@@ -85,8 +85,10 @@ class TlsContext {
   // Returns a hash of what has vouched for the client: its pre-shared key, or the key of its root
   // authority. Returns 0 if the client has shown neither a key nor a certificate.
   uint64_t AnchorOf(ssl_st* connection) const;
-  // Revokes() for a connection that has ended.
-  bool Revokes(const WillLogin& login) const;
+  // Those that vouch for a client now.
+  const std::vector<uint64_t>& anchors() const;
+  // Revokes() for a connection that has ended. revocation_ids: see CertificateIdentity.
+  bool Revokes(uint64_t anchor, std::span<const uint64_t> revocation_ids) const;
 
   // Of each kind of file, the first that expires; of revocation lists their next update.
   const TlsExpiry& expiry() const;

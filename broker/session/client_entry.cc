@@ -3,6 +3,7 @@
 #include <charconv>
 #include <string_view>
 
+#include "broker/session/will_login_codec.h"
 #include "skein/entries/v1/entries.pb.h"
 
 namespace skein::session {
@@ -36,6 +37,7 @@ std::string EncodeClientEntry(const ClientEntry& entry) {
   value.set_up_to(entry.up_to);
   if (entry.edge) value.set_edge(*entry.edge);
   if (entry.due != kNever) value.set_due_ms(entry.due);
+  if (entry.login != nullptr) value.set_login(EncodeWillLogin(*entry.login));
   return value.SerializeAsString();
 }
 
@@ -50,7 +52,8 @@ std::optional<ClientEntry> DecodeClientEntry(PartitionId partition, const Stored
                      value.up_to(),
                      stored.message,
                      value.has_edge() ? std::optional(value.edge()) : std::nullopt,
-                     value.has_due_ms() ? value.due_ms() : kNever};
+                     value.has_due_ms() ? value.due_ms() : kNever,
+                     DecodeWillLogin(value.login())};
 }
 
 std::string LegacyNameOf(const ClientEntry& entry) {

@@ -24,6 +24,7 @@ struct ClientEntry {
   mqtt::MessagePtr will = {};
   std::optional<uint32_t> edge = {};  // the node of the connection; none: the one that wrote this
   TimeMs due = kNever;
+  WillLoginPtr login = {};  // with a claim, or if it is held; from cluster version 5 on
 };
 
 // The value of its PutEntry.

@@ -44,8 +44,8 @@ inline constexpr uint32_t kExpiryNever =
 struct Will {
   mqtt::MessagePtr message;
   uint32_t delay_seconds = 0;
-  bool trusted = false;                         // see WillRecord
-  std::shared_ptr<const WillLogin> login = {};  // only of a delayed will
+  bool trusted = false;  // see WillRecord
+  WillLoginPtr login = {};
   uint64_t watch = 0;  // 0: no shard watches its login, see WillLogins. It is not stored.
   uint16_t watch_shard = 0;
 };

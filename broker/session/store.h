@@ -59,7 +59,7 @@ struct WillRecord {
   uint32_t delay_seconds = 0;
   // Rules that came with the credentials had a say, so they were asked at CONNECT for good.
   bool trusted = false;
-  std::shared_ptr<const WillLogin> login = {};  // from cluster version 5 on
+  WillLoginPtr login = {};  // from cluster version 5 on
 };
 
 // --- records -------------------------------------------------------------------------------------

@@ -5,6 +5,7 @@
 
 #include "broker/access/auth/claim_rules.h"
 #include "broker/access/tenants/names.h"
+#include "broker/session/will_login_codec.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
 #include "cluster/wire/routes.h"
@@ -59,7 +60,8 @@ bool DecodeClaim(const v1::ClientClaim& in, Mail* mail) {
                                          {},
                                          in.any_session(),
                                          in.served(),
-                                         {in.address(), in.listener(), in.node()}},
+                                         {in.address(), in.listener(), in.node()},
+                                         session::DecodeWillLogin(in.will_login())},
                       mail);
 }
 
@@ -103,6 +105,8 @@ std::unique_ptr<auth::Decision> LoginOf(const v1::Login& in) {
   login->grant.owns_client_id = in.owns_client_id();
   login->grant.tenant = in.tenant();
   login->grant.asks_about_topics = in.asks_about_topics();
+  if (const WillLoginPtr sent = session::DecodeWillLogin(in.credential()))
+    login->grant.credential = sent->credential;
   login->resume_hops = static_cast<uint8_t>(in.resume_hops());
   login->resume_will = in.resume_will();
   return login;

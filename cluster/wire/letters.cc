@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/base/check.h"
+#include "broker/session/will_login_codec.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/routes.h"
 #include "skein/cluster/v1/peer.pb.h"
@@ -125,6 +126,7 @@ struct Encoder {
     out.set_listener(claim.origin.listener);
     out.set_node(claim.origin.node);
     if (claim.will) Put(*claim.will, out.mutable_will());
+    if (claim.will_login) out.set_will_login(session::EncodeWillLogin(*claim.will_login));
   }
   void operator()(shard::ClientRelease& release) const {
     v1::ClientRelease& out = *letter.mutable_client_release();
@@ -180,6 +182,7 @@ struct Encoder {
     out->set_any_session(login.grant.any_session);
     out->set_expires_at(login.grant.expires_at);
     out->set_proof(login.grant.proof);
+    out->set_credential(session::EncodeWillLogin({.credential = login.grant.credential}));
     const auth::Account& account = login.grant.account;
     out->set_owns_client_id(login.grant.owns_client_id);
     out->set_tenant(login.grant.tenant);

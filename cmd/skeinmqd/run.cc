@@ -113,6 +113,10 @@ class Node {
     RETURN_IF_ERROR(stores_.RaiseFormat(version));
     return guard_->Record(version);
   }
+  void KeepCredentialHistory() {
+    if (versions_.current() >= kWillLoginsVersion)
+      security_.KeepHistoryIn(options_.config.data_dir);
+  }
   Exit Fail(std::string_view event, const absl::Status& status, int code) {
     log_.Log(LogLevel::kError, event, {{"error", status}});
     return code;
@@ -223,6 +227,7 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
     // A store that was set aside since the start has begun again at the first format.
     const absl::Status saved = RaiseStore(versions_.current());
     guard_->WarnOfNeedlessConsent();
+    KeepCredentialHistory();
     return saved.ok() ? Exit() : Fail("store.failed", saved, ExitCode::kExitRuntime);
   }
   stores_.Stop();
@@ -352,6 +357,7 @@ int Node::WaitForStop() {
     sys.Tick();
     admin_.node().Tick();
     versions_.Tick();
+    KeepCredentialHistory();
     ShowExpiries();
     if (cluster_ != nullptr && cluster_->Tick()) return 0;
     const bool changed = options_.config.reload_watch && reloader_.FilesChanged();

@@ -3,10 +3,10 @@
 
 #include <variant>
 
+#include "broker/session/will_login_codec.h"
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/last_seen_codec.h"
 #include "storage/log/message_codec.h"
-#include "storage/log/will_login_codec.h"
 
 namespace skein::storage {
 namespace {
@@ -27,7 +27,8 @@ struct Encode {
     connected->mutable_will()->set_delay_seconds(body.will->delay_seconds);
     connected->mutable_will()->set_user_name(body.user_name);
     connected->mutable_will()->set_trusted(body.will->trusted);
-    if (body.will->login) EncodeWillLogin(*body.will->login, connected->mutable_will());
+    if (body.will->login)
+      connected->mutable_will()->set_login(session::EncodeWillLogin(*body.will->login));
   }
   void operator()(const session::Disconnected& body) const {
     v1::Disconnected* disconnected = out->mutable_disconnected();

@@ -1,10 +1,10 @@
 // A row between memory, its form on disk and what recovery yields.
 #include <climits>
 
+#include "broker/session/will_login_codec.h"
 #include "skein/storage/v1/state.pb.h"
 #include "storage/log/last_seen_codec.h"
 #include "storage/log/message_codec.h"
-#include "storage/log/will_login_codec.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/session_row.h"
 
@@ -134,7 +134,7 @@ bool RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->will.reset();
   if (v1::Will will; !row.will.empty() && ParseProto(row.will, &will)) {
     image->will = session::WillRecord{DecodeMessage(will.message()), will.delay_seconds(),
-                                      will.trusted(), DecodeWillLogin(will)};
+                                      will.trusted(), session::DecodeWillLogin(will.login())};
     // A row of the first format version had the name with the will only.
     if (image->user_name.empty()) image->user_name = will.user_name();
   }

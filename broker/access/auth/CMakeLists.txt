@@ -1,7 +1,7 @@
 skein_library(auth UNIT core
   SOURCES access_rules.cc bans.cc connection_rates.cc topic_answers.cc
   COLD_SOURCES
-    psk_authenticator.cc psk_file.cc service_accounts.cc
+    credential_history.cc psk_authenticator.cc psk_file.cc service_accounts.cc
     acl_file.cc answer_cache.cc catalog_bans.cc certificate_authenticator.cc chain.cc claim_rules.cc fetcher.cc http_backend.cc
     key_source.cc password_check.cc password_file.cc password_hash.cc rule_text.cc rules_file.cc scram_conversation.cc scram_credential.cc
     scram_file.cc token.cc token_authenticator.cc token_keys.cc user_lines.cc vernemq_acl.cc worker_pool.cc yaml_document.cc

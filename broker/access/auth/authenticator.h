@@ -90,6 +90,7 @@ struct Grant {
   bool tenant_ignored = false;
   uint8_t ignored_fields = 0;      // see ignored_fields.h
   bool asks_about_topics = false;  // set by the Chain; see Authenticator::AuthorityOf()
+  Credential credential = {};      // for the will; the Chain sets its authenticator and proof
   // Made by the shard that serves such a client. They do not leave that shard.
   std::shared_ptr<TopicAnswers> answers = {};
 };
@@ -170,6 +171,12 @@ struct Decision {
   }
 };
 
+enum class Revocation : uint8_t {
+  kNone,
+  kCredential,  // the password or the authenticator is gone
+  kTls,         // the certificate, its authority or the pre-shared key
+};
+
 // Delivers a later answer. May be called after the connection is gone.
 using Done = std::function<void(Decision)>;
 
@@ -201,18 +208,29 @@ class Authenticator {
     return false;
   }
 
-  // Returns the ProofOf() the user's entry in a file of the listener, or 0. Any thread.
-  virtual uint64_t StoredProofOf(std::string_view /*listener*/, std::string_view /*user_name*/) {
-    return 0;
-  }
+  // Visits each user of its file, with the ProofOf() the user's entry.
+  using VisitEntry = std::function<void(std::string_view user_name, uint64_t proof)>;
+  virtual void ForEachEntry(const VisitEntry& /*visit*/) const {}
 
   // Nobody can log in as this user any more. An authenticator without a list of its users cannot
   // tell, unless the user is known to come from such a list (`listed`). Any thread.
   virtual bool IsRemoved(std::string_view /*user_name*/, bool listed) { return listed; }
 
-  // The TLS rules of the listener with this index revoke the login's certificate or key. Any
-  // thread.
-  virtual bool IsRevokedByTls(uint16_t /*listener*/, const WillLogin& /*login*/) { return false; }
+  // --- for the login of a will, which any node may have granted. own_name: without the tenant.
+
+  // Any thread.
+  virtual Revocation RevocationOf(std::string_view /*own_name*/, const WillLogin& /*login*/) {
+    return Revocation::kNone;
+  }
+
+  // Rechecks a login with a Credential::question, beginning at once. Returns null if this node
+  // lacks its authenticator. Any thread.
+  virtual std::shared_ptr<const WatchedLogin> WatchAgain(std::string_view /*own_name*/,
+                                                         const Credential& /*credential*/) {
+    return nullptr;
+  }
+
+  // --- who is asked about topics
 
   // Returns the ProofOfAuthenticator() of the one for which that login StillHolds(), or 0. Any
   // thread.

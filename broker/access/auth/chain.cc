@@ -171,6 +171,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
     if (decision.grant.ignored_fields != 0) options_->on_ignored_fields(decision.grant);
     if (decision.grant.tenant_ignored)
       decision.grant.proof = WithTenantIgnored(decision.grant.proof);
+    decision.grant.credential.proof = decision.grant.proof;
     if (const ClientCertificate* const certificate = request_.get().certificate)
       decision.grant.rules = WithCommonName(decision.grant.rules, certificate->common_name);
     return decision;
@@ -178,6 +179,7 @@ class Walk : public std::enable_shared_from_this<Walk> {
 
   void NameAuthenticator(Grant* grant) const {
     const uint64_t own = ProofIn(*options_, *list_[next_ - 1]);
+    grant->credential.authenticator = own;
     grant->proof = grant->proof == 0 ? own : MarkIfAsking(*options_, own, grant->proof);
     // A built-in user's rights change while it is connected, and a tenant's token can set them.
     const bool brings_rights = !grant->account && (grant->superuser || grant->rules != nullptr);
@@ -249,6 +251,22 @@ const char* SettleTenant(const ConnectRequest& request, Grant* grant) {
   return nullptr;
 }
 
+std::vector<CredentialHistory::Key> CredentialKeysOf(const ChainOptions& options) {
+  std::vector<CredentialHistory::Key> keys;
+  std::set<const Authenticator*> visited;
+  for (const auto& [listener, authenticators] : options.listeners) {
+    for (const std::shared_ptr<Authenticator>& each : authenticators) {
+      const uint64_t own = ProofIn(options, *each);
+      keys.push_back(CredentialHistory::KeyOf(listener, own));
+      if (!visited.insert(each.get()).second) continue;
+      each->ForEachEntry([&](std::string_view user_name, uint64_t proof) {
+        keys.push_back(CredentialHistory::KeyOf(user_name, MarkIfAsking(options, own, proof)));
+      });
+    }
+  }
+  return keys;
+}
+
 Chain::Chain(ChainOptions options)
     : options_(std::make_shared<const ChainOptions>(std::move(options))) {}
 
@@ -260,17 +278,6 @@ bool Chain::StillHolds(std::string_view listener, std::string_view user_name, ui
   const std::shared_ptr<const ChainOptions> options = options_.Get();
   if (proof == kAnonymousProof) return !options->closed_to_anonymous.contains(listener);
   return FindAuthenticator(*options, listener, user_name, proof) != nullptr;
-}
-
-uint64_t Chain::StoredProofOf(std::string_view listener, std::string_view user_name) {
-  const std::shared_ptr<const ChainOptions> options = options_.Get();
-  const auto found = options->listeners.find(listener);
-  if (found == options->listeners.end()) return 0;
-  user_name = tenants::OwnUserName(TenantOfListener(*options, listener), user_name);
-  for (const std::shared_ptr<Authenticator>& each : found->second) {
-    if (const uint64_t proof = each->StoredProofOf(listener, user_name)) return proof;
-  }
-  return 0;
 }
 
 bool Chain::IsRemoved(std::string_view user_name, bool listed) {
@@ -313,9 +320,42 @@ std::shared_ptr<TopicAuthority> Chain::AuthorityOf(uint64_t proof) {
   return found == options->authorities.end() ? nullptr : found->second;
 }
 
-bool Chain::IsRevokedByTls(uint16_t listener, const WillLogin& login) {
+Revocation Chain::RevocationOf(std::string_view own_name, const WillLogin& login) {
   const std::shared_ptr<const ChainOptions> options = options_.Get();
-  return options->is_revoked_by_tls && options->is_revoked_by_tls(listener, login);
+  const auto has_had = [&](std::string_view name, uint64_t proof) {
+    return proof != 0 && options->history->Knows(CredentialHistory::KeyOf(name, proof));
+  };
+  const uint64_t proof = login.credential.proof;
+  const bool known = has_had(login.listener, login.credential.authenticator) &&
+                     (!IsOfStoredCredential(proof) || has_had(own_name, proof));
+  const uint64_t anchor = has_had(login.listener, login.anchor) ? login.anchor : 0;
+  const auto judge = [&](std::string_view listener) {
+    if (known && FindAuthenticator(*options, listener, own_name, proof) == nullptr)
+      return Revocation::kCredential;
+    const auto tls = options->tls.find(listener);
+    const bool revoked = tls != options->tls.end() && tls->second(anchor, login.revocation_ids);
+    return revoked ? Revocation::kTls : Revocation::kNone;
+  };
+  if (options->listeners.contains(login.listener)) return judge(login.listener);
+  Revocation found = Revocation::kNone;
+  for (const auto& [listener, authenticators] : options->listeners) {
+    const Revocation here = judge(listener);
+    if (here == Revocation::kNone) return here;
+    found = std::max(found, here);
+  }
+  return found;
+}
+
+std::shared_ptr<const WatchedLogin> Chain::WatchAgain(std::string_view own_name,
+                                                      const Credential& credential) {
+  const std::shared_ptr<const ChainOptions> options = options_.Get();
+  for (const auto& [listener, authenticators] : options->listeners) {
+    for (const std::shared_ptr<Authenticator>& each : authenticators) {
+      if (ProofIn(*options, *each) == credential.authenticator)
+        return each->WatchAgain(own_name, credential);
+    }
+  }
+  return nullptr;
 }
 
 std::optional<Rights> Chain::RightsOf(std::string_view user_name) {

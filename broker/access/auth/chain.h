@@ -15,10 +15,12 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "broker/access/auth/authenticator.h"
+#include "broker/access/auth/credential_history.h"
 #include "broker/base/mutex.h"
 
 namespace skein::auth {
@@ -65,9 +67,13 @@ struct ChainOptions {
   bool user_name_is_client_id = false;      // a proven user name must be the client id
   bool require_client_id = false;           // the broker assigns none
   bool session_keeps_user = true;           // nobody is given the session of another user
-  // See Authenticator::IsRevokedByTls(). Empty: no listener has TLS.
-  std::function<bool(uint16_t, const WillLogin&)> is_revoked_by_tls;
+  // By listener: returns true if its TLS rules revoke the anchor, or one of the revocation ids.
+  std::map<std::string, std::function<bool(uint64_t, std::span<const uint64_t>)>, std::less<>> tls;
+  std::shared_ptr<const CredentialHistory> history = std::make_shared<CredentialHistory>();
 };
+
+// Returns the keys of the listeners' authenticators, and of the entries in their files.
+std::vector<CredentialHistory::Key> CredentialKeysOf(const ChainOptions& options);
 
 class Chain final : public Authenticator {
  public:
@@ -79,13 +85,15 @@ class Chain final : public Authenticator {
                  std::unique_ptr<Exchange>* exchange) override;
   // By any authenticator that the listener has now.
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
-  uint64_t StoredProofOf(std::string_view listener, std::string_view user_name) override;
   // For all authenticators of all listeners. Without any, nothing is known about users.
   bool IsRemoved(std::string_view user_name, bool listed) override;
   uint64_t AuthenticatorOf(std::string_view listener, std::string_view user_name,
                            uint64_t proof) override;
   uint64_t OnlyAuthenticatorOf(std::string_view listener, bool built_in) override;
-  bool IsRevokedByTls(uint16_t listener, const WillLogin& login) override;
+  // By the login's listener. If this node has none of that name, any listener can keep it valid.
+  Revocation RevocationOf(std::string_view own_name, const WillLogin& login) override;
+  std::shared_ptr<const WatchedLogin> WatchAgain(std::string_view own_name,
+                                                 const Credential& credential) override;
   std::shared_ptr<TopicAuthority> AuthorityOf(uint64_t proof) override;
   // By ChainOptions::accounts.
   std::optional<Rights> RightsOf(std::string_view user_name) override;

@@ -90,6 +90,7 @@ class LoginWatch : public std::enable_shared_from_this<LoginWatch> {
   // kSuspectsTurnMs.
   static constexpr TimeMs kSlackMs = 250;
   static constexpr TimeMs kSuspectsTurnMs = 1'000;
+  static constexpr TimeMs kLongAgo = -1;  // a login that was asked about then is due at once
 
   struct Login {
     std::string user_name;
@@ -155,7 +156,7 @@ class LoginWatch : public std::enable_shared_from_this<LoginWatch> {
   Lane slow_ ABSL_GUARDED_BY(mutex_);
   size_t failing_ ABSL_GUARDED_BY(mutex_) = 0;  // entries whose last answer was an error
   TimeMs interval_ms_ ABSL_GUARDED_BY(mutex_) = 0;
-  TimeMs hurried_at_ ABSL_GUARDED_BY(mutex_) = -1;
+  TimeMs hurried_at_ ABSL_GUARDED_BY(mutex_) = kLongAgo;
   TimeMs suspects_asked_at_ ABSL_GUARDED_BY(mutex_) = 0;
   TimeMs caught_up_at_ ABSL_GUARDED_BY(mutex_) = clocks_.steady();
   uint32_t last_phase_ ABSL_GUARDED_BY(mutex_) = 0;

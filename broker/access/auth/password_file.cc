@@ -81,14 +81,14 @@ std::string_view PasswordFile::Keep(std::string_view text) {
   return {copy, text.copy(copy, text.size())};
 }
 
-bool PasswordFile::StillHolds(std::string_view listener, std::string_view user_name,
-                              uint64_t proof) {
-  return StoredProofOf(listener, user_name) == proof;
+bool PasswordFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
+  const auto found = users_.find(user_name);
+  return found != users_.end() && ProofOf(found->second) == proof;
 }
 
-uint64_t PasswordFile::StoredProofOf(std::string_view, std::string_view user_name) {
-  const auto found = users_.find(user_name);
-  return found == users_.end() ? 0 : ProofOf(found->second);
+void PasswordFile::ForEachEntry(const VisitEntry& visit) const {
+  for (const auto& [user_name, text] : users_)
+    visit(user_name, ProofOf(text));
 }
 
 bool PasswordFile::IsRemoved(std::string_view user_name, bool) {

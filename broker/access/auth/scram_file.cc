@@ -125,13 +125,14 @@ ScramCredential ScramFile::DecoyOf(std::string_view user) const {
   return decoy;
 }
 
-bool ScramFile::StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) {
-  return StoredProofOf(listener, user_name) == proof;
+bool ScramFile::StillHolds(std::string_view, std::string_view user_name, uint64_t proof) {
+  const auto found = users_.find(std::string(user_name));
+  return found != users_.end() && found->second.proof == proof;
 }
 
-uint64_t ScramFile::StoredProofOf(std::string_view, std::string_view user_name) {
-  const auto found = users_.find(std::string(user_name));
-  return found == users_.end() ? 0 : found->second.proof;
+void ScramFile::ForEachEntry(const VisitEntry& visit) const {
+  for (const auto& [user_name, user] : users_)
+    visit(user_name, user.proof);
 }
 
 bool ScramFile::IsRemoved(std::string_view user_name, bool) {

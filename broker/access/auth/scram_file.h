@@ -50,7 +50,7 @@ class ScramFile final : public Authenticator {
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;
   bool StillHolds(std::string_view listener, std::string_view user_name, uint64_t proof) override;
-  uint64_t StoredProofOf(std::string_view listener, std::string_view user_name) override;
+  void ForEachEntry(const VisitEntry& visit) const override;
   bool IsRemoved(std::string_view user_name, bool listed) override;
 
   size_t size() const { return users_.size(); }

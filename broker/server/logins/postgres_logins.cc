@@ -163,10 +163,11 @@ Decision PostgresLogins::CheckPassword(const Attempt& attempt, LoginRow row, con
   if (!stored.empty()) {
     decoy_.Set(stored.front().hash);
     // The watch begins before the hash, which may wait for long.
-    row.grant.watched =
-        options_.watching.watch->Add({row.grant.user_name, LoginQuery::QuestionOf(attempt.names),
-                                      row.fingerprint, row.grant.expires_at},
-                                     attempt.begun_at);
+    row.grant.credential = {.question = LoginQuery::QuestionOf(attempt.names),
+                            .fingerprint = row.fingerprint};
+    row.grant.watched = options_.watching.watch->Add(
+        {row.grant.user_name, row.grant.credential.question, row.fingerprint, row.grant.expires_at},
+        attempt.begun_at);
   } else {
     if (auto decoy = decoy_.Get()) stored.push_back({*std::move(decoy), 1, /*decoy=*/true});
     refusal.why = row.refusal;
@@ -186,6 +187,13 @@ Decision PostgresLogins::CheckPassword(const Attempt& attempt, LoginRow row, con
     return digest != 0 ? Decision::Allow(grant) : refusal;
   };
   return options_.check.Run(request, std::move(stored), decide, done);
+}
+
+std::shared_ptr<const auth::WatchedLogin> PostgresLogins::WatchAgain(std::string_view own_name,
+                                                                     const Credential& credential) {
+  return options_.watching.watch->Add(
+      {std::string(own_name), credential.question, credential.fingerprint},
+      auth::LoginWatch::kLongAgo);
 }
 
 auth::ServerPace::Verdict PostgresLogins::JudgeWait(TimeMs since, TimeMs now) {

@@ -45,6 +45,8 @@ class PostgresLogins final : public auth::Authenticator,
 
   auth::Decision Begin(const auth::ConnectRequest& request, const Done& done,
                        std::unique_ptr<auth::Exchange>* exchange) override;
+  std::shared_ptr<const auth::WatchedLogin> WatchAgain(std::string_view own_name,
+                                                       const Credential& credential) override;
   size_t largest_batch() const override { return 1'000; }
   // One query. It ends at the first row that fails or takes too long.
   Answers AskAgain(std::span<const std::string> questions, auth::Patience patience) override;

@@ -335,6 +335,7 @@ absl::Status Security::Load(const config::Config& config) {
     if (log_ != nullptr) log_->Log(LogLevel::kWarn, "config.warning", {{"text", warning}});
   }
   Install(config, std::move(loaded));
+  KeepHistoryIn(history_dir_);
   return absl::OkStatus();
 }
 
@@ -344,6 +345,7 @@ std::vector<std::string> Security::Refresh(const config::Config& config) {
   for (const absl::Status& mistake : loaded.mistakes)
     mistakes.emplace_back(mistake.message());
   Install(config, std::move(loaded));
+  KeepHistoryIn(history_dir_);
   return mistakes;
 }
 
@@ -366,7 +368,6 @@ void Security::Install(const config::Config& config, Loaded loaded) {
     AddExpiry(expiry, "listeners[" + name + "].", &expiries_, "client_ca_file");
   }
   auth::ChainOptions chain;
-  chain.is_revoked_by_tls = std::bind_front(&Security::RevokesLogin, this);
   chain.bans = bans_;
   chain.accounts = users_;
   chain.accounts_ask_about_topics = absl::c_none_of(config.authentication, [](const auto& each) {
@@ -383,8 +384,9 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   for (const config::Listener& listener : config.listeners) {
     if (!listener.tenant.empty()) chain.tenants[listener.name] = listener.tenant;
     if (!listener.allow_anonymous) chain.closed_to_anonymous.insert(listener.name);
+    auto& authenticators = chain.listeners[listener.name];
     for (const std::string& name : listener.authentication)
-      chain.listeners[listener.name].push_back(loaded.authenticators.at(name));
+      authenticators.push_back(loaded.authenticators.at(name));
   }
   for (const config::Authenticator& each : config.authentication) {
     chain.proofs[loaded.authenticators.at(each.name).get()] = logins::ProofOf(each);
@@ -402,6 +404,7 @@ void Security::Install(const config::Config& config, Loaded loaded) {
   rules_ = std::move(loaded.rules.node);
   users_->set_access_config(AccessConfigOf(config, rules_));
   rule_files_ = std::move(loaded.rules.files);
+  NoteCredentials(config, loaded, &chain);
   chain_.Replace(std::move(chain));
   authenticators_ = std::move(loaded.authenticators);
   MutexLock lock(mutex_);
@@ -470,9 +473,27 @@ bool Security::Revoked(uint16_t listener, const net::Transport& client) {
   return door != nullptr && door->tls != nullptr && client.RevokedBy(*door->tls);
 }
 
-bool Security::RevokesLogin(uint16_t listener, const WillLogin& login) {
-  const std::shared_ptr<const Door> door = DoorOf(listener);
-  return door != nullptr && door->tls != nullptr && door->tls->Revokes(login);
+void Security::NoteCredentials(const config::Config& config, const Loaded& loaded,
+                               auth::ChainOptions* chain) {
+  std::vector<auth::CredentialHistory::Key> keys = auth::CredentialKeysOf(*chain);
+  for (size_t i = 0; i < loaded.doors.size(); ++i) {
+    const std::shared_ptr<const net::TlsContext>& tls = loaded.doors[i]->tls;
+    if (tls == nullptr) continue;
+    const std::string& listener = config.listeners[i].name;
+    chain->tls[listener] = [tls](uint64_t anchor, auto ids) { return tls->Revokes(anchor, ids); };
+    for (const uint64_t anchor : tls->anchors())
+      keys.push_back(auth::CredentialHistory::KeyOf(listener, anchor));
+  }
+  history_->SetPresent(std::move(keys));
+  chain->history = history_;
+}
+
+void Security::KeepHistoryIn(const std::string& data_dir) {
+  history_dir_ = data_dir;
+  if (data_dir.empty()) return;
+  const absl::Status kept = history_->KeepIn(data_dir + "/credential-history");
+  if (!std::exchange(history_fails_, !kept.ok()) && !kept.ok() && log_ != nullptr)
+    log_->Log(LogLevel::kWarn, "credential_history.failed", {{"error", kept}});
 }
 
 }  // namespace skein::security

@@ -66,6 +66,9 @@ class Security final : public shard::clients::ConnectionFilter {
   }
   // About once a second, by main: keys that are to be fetched again, a clock that was set.
   void Tick();
+  // Reads the history of credentials from the data directory, and writes it there after each
+  // change. It logs an error, and tries again at the next call. On main.
+  void KeepHistoryIn(const std::string& data_dir);
   // Any thread.
   TimeMs clock_ahead() const { return clock_watch_.ahead(); }
 
@@ -121,7 +124,9 @@ class Security final : public shard::clients::ConnectionFilter {
 
   Loaded Read(const config::Config& config);
   void Install(const config::Config& config, Loaded loaded);
-  bool RevokesLogin(uint16_t listener, const WillLogin& login);
+  // Gives the chain the listeners' TLS rules, and adds all of its credentials to the history.
+  void NoteCredentials(const config::Config& config, const Loaded& loaded,
+                       auth::ChainOptions* chain);
   // The listener's revocation lists and pre-shared keys act also when its own certificates cannot
   // be read.
   static std::shared_ptr<const Door> KeepDoor(const config::Listener& listener,
@@ -168,6 +173,10 @@ class Security final : public shard::clients::ConnectionFilter {
   const std::shared_ptr<users::Directory> users_;
   logins::ExternalLogins external_;
   std::shared_ptr<auth::KeySource> operator_keys_;
+  const std::shared_ptr<auth::CredentialHistory> history_ =
+      std::make_shared<auth::CredentialHistory>();
+  std::string history_dir_;  // empty: the history is only in memory
+  bool history_fails_ = false;
   const uint64_t memory_bytes_;
   uint64_t cache_bytes_ = kUnlimitedCache;  // of each cache that Read() makes
   auth::Chain chain_{{}};

@@ -131,10 +131,17 @@ void Admission::Claim(Arrival* arrival) {
   if (arrival->connect.will.has_value() &&
       !claims_.MayTakeWill(tenants::HolderOf(grant.client_id, grant.user_name)))
     return Refuse(*arrival, ReasonCode::kServerBusy, "too many wills wait to be published");
-  claims_.Open(arrival->connection,
-               {arrival->partition, 0, grant.client_id, grant.user_name, env_.now,
-                lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),
-                grant.any_session, false, OriginOf(*this, arrival->connection)});
+  ClientClaim claim{arrival->partition,
+                    0,
+                    grant.client_id,
+                    grant.user_name,
+                    env_.now,
+                    lifecycle_.AllowedWill(arrival->connection, arrival->connect, grant),
+                    grant.any_session,
+                    false,
+                    OriginOf(*this, arrival->connection)};
+  if (claim.will) claim.will_login = lifecycle_.LoginOfClaim(arrival->connection, grant);
+  claims_.Open(arrival->connection, std::move(claim));
   Wait(arrival, Awaited::kClaim, env_.now + kClaimPatienceMs);
 }
 

@@ -43,6 +43,7 @@ struct ClaimEntry {
   bool will_allowed = false;  // by the edge, when the connection ended
   bool overtaken = false;     // a later connection has been served, so no will may follow
   bool will_sent = false;
+  WillLoginPtr will_login = {};
 
   bool holds() const { return state <= State::kGranted; }
   bool ended() const { return state >= State::kEnding; }

@@ -98,6 +98,7 @@ void ClientRegistry::OnRedefined(const Definitions& before) {
 void ClientRegistry::KeepWill(const ClientClaim& claim, Entry* entry) {
   if (!claim.will || entry->will) return;
   entry->will = claim.will;
+  entry->will_login = claim.will_login;
   if (entry->persisted == 0) entry->persisted = wills_.Persist(claim, entry->edge.node());
 }
 
@@ -205,7 +206,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   if (due && held_wills_.Applies(partition, release.why)) {
     entry.state = State::kEnding;
     if (!IsOvertaken(partition, place))
-      held_wills_.Hold(partition, release.client_id, entry.user_name, release.will, release.id);
+      held_wills_.Hold(partition, release.client_id, entry.user_name, release.will,
+                       entry.will_login, release.id);
   } else if (due) {
     entry.will = release.will;
     entry.will_allowed = true;
@@ -228,13 +230,14 @@ void ClientRegistry::End(PartitionId partition, Place place, bool late) {
   Entry& entry = place->second;
   entry.state = State::kEnding;
   if (entry.will && !entry.will_allowed &&
-      !wills_.IsAllowed(place->first, entry.user_name, *entry.will))
+      !wills_.IsAllowed(place->first, entry.user_name, *entry.will, entry.will_login))
     DropWill(partition, &entry);
   if (!entry.will) return SendWill(partition, place, late);
   entry.will = WillForChecks(env_, entry.will, {place->first, entry.user_name});
   if (entry.will->retain()) {
-    persisted_.MarkDue({partition, entry.id, place->first, {}, 0, entry.will}, entry.edge.node(),
-                       entry.persisted, entry.ended_at);
+    ClientClaim claim{partition, entry.id, place->first, entry.user_name, 0, entry.will};
+    claim.will_login = entry.will_login;
+    persisted_.MarkDue(claim, entry.edge.node(), entry.persisted, entry.ended_at);
   }
   // An edge may have lost its patience meanwhile, and its claim may be unread or yet to come.
   const bool delayed = entry.will_allowed &&
@@ -294,7 +297,7 @@ void ClientRegistry::EndFound(PartitionId partition) {
     EndFound(found);
   for (const PersistedWills::Found& found : persisted_.ListUnretained(partition)) {
     const auto will = WillForChecks(env_, found.will, {found.client_id, found.user_name});
-    if (wills_.IsAllowed(found.client_id, found.user_name, *found.will))
+    if (wills_.IsAllowed(found.client_id, found.user_name, *found.will, found.login))
       wills_.RetainLate({{}, will, 0, found.ended_by});
   }
   waits_ |= persisted_.any_found();
@@ -322,8 +325,10 @@ void ClientRegistry::EndFound(const PersistedWills::Found& found) {
   entry.ended_at = found.ended_by;
   entry.persisted = found.key.number;
   entry.overtaken = found.succeeded;
+  entry.user_name = found.user_name;
+  entry.will_login = found.login;
   const auto will = WillForChecks(env_, found.will, {found.client_id, found.user_name});
-  if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will)) {
+  if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will, found.login)) {
     EndPersisted(partition, &entry);
   } else if (persisted_.IsSuperseded(found)) {
     wills_.RetainLate({{}, will, 0, found.ended_by});

@@ -20,15 +20,20 @@ void HeldWills::Hold(session::Session* session) {
   if (session->will == nullptr) return;
   const TimeMs delay_ms = TimeMs{1'000} * session->will->delay_seconds;
   if (session->durable() && delay_ms >= env_.options.hold_wills_ms) return;
-  if (mqtt::MessagePtr will = wills_.TakeAllowed(session))
-    Hold(session->key.partition, session->client_id(), session->user_name(), std::move(will));
+  WillLoginPtr login = session->will->login;
+  if (mqtt::MessagePtr will = wills_.TakeAllowed(session)) {
+    Hold(session->key.partition, session->client_id(), session->user_name(), std::move(will),
+         std::move(login));
+  }
 }
 
 void HeldWills::Hold(PartitionId partition, const std::string& client_id,
-                     std::string_view user_name, mqtt::MessagePtr will, ClaimId claim) {
+                     std::string_view user_name, mqtt::MessagePtr will, WillLoginPtr login,
+                     ClaimId claim) {
   Wills::Due due = wills_.MakeDue(partition, client_id, std::move(will));
   due.held_until = env_.now + env_.options.hold_wills_ms;
   due.user_name = user_name;
+  due.login = std::move(login);
   if (claim != 0) due.dedup_id = due.claim = claim;
   wills_.Keep(&due);
   Add(std::move(due));
@@ -74,7 +79,7 @@ void HeldWills::PublishDue() {
       if (env_.now < each.second.held_until) return false;
       Wills::Due due = each.second;
       due.late = true;
-      if (wills_.IsAllowed(due.client_id, due.user_name, *due.message)) {
+      if (wills_.IsAllowed(due.client_id, due.user_name, *due.message, due.login)) {
         wills_.Publish(std::move(due));
       } else {
         wills_.persisted().End(due.key);

@@ -27,7 +27,8 @@ class HeldWills final : public Module,
   // Both need Applies(). A session keeps a will whose own delay is longer.
   void Hold(session::Session* session);
   void Hold(session::PartitionId partition, const std::string& client_id,
-            std::string_view user_name, mqtt::MessagePtr will, ClaimId claim = 0);
+            std::string_view user_name, mqtt::MessagePtr will, WillLoginPtr login,
+            ClaimId claim = 0);
   // The client has returned.
   void Drop(session::PartitionId partition, const std::string& client_id,
             const std::string& user_name);

@@ -182,22 +182,21 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   session->access_epoch = permissions_.epoch();
   if (session->will != nullptr) wills_.logins().OnWillEnd(*session->will);
   if (!connection.resumes) session->will.reset();
-  std::optional<session::WillRecord> will;
-  if (const session::Will* const kept = session->will.get())
-    will = {kept->message, kept->delay_seconds, kept->trusted};
   const mqtt::MessagePtr given = WillOf(env_, connection, connect, grant.tenant);
   if (given && access_.MayPublishWill(*session, given->topic(), given->retain())) {
-    will = {
-        publish::WithOrigin(env_, given, grant.client_id, grant.user_name),
-        connect.will->properties.will_delay_interval,
-        grant.rules != nullptr || grant.asks_about_topics || (grant.account && grant.superuser)};
-    session->will = std::make_unique<session::Will>(
-        session::Will{will->message, will->delay_seconds, will->trusted});
+    const uint32_t delay_seconds = connect.will->properties.will_delay_interval;
+    session->will = std::make_unique<session::Will>(session::Will{
+        publish::WithOrigin(env_, given, grant.client_id, grant.user_name), delay_seconds,
+        grant.rules != nullptr || grant.asks_about_topics || (grant.account && grant.superuser)});
+    if (claims_.IdOf(connection) == 0)  // a claim has its own
+      session->will->login =
+          access_.LoginOf(connection, grant, delay_seconds > 0 && session->durable());
   }
-  if (will && will->delay_seconds > 0 && session->durable()) {
-    session->will->login = access_.LoginOf(connection, *session);
-    if (env_.ClusterVersion() >= kWillLoginsVersion) will->login = session->will->login;
-    wills_.logins().OnConnected(connection, grant, session);
+  std::optional<session::WillRecord> will;
+  if (const session::Will* const kept = session->will.get()) {
+    will = {kept->message, kept->delay_seconds, kept->trusted, env_.Storable(kept->login)};
+    if (kept->delay_seconds > 0 && session->durable())
+      wills_.logins().OnConnected(connection, grant, session);
   }
   journal_.Record(*session,
                   session::Connected{grant.client_id, terms.expiry_seconds, session->version,

@@ -22,6 +22,7 @@ session::ClientEntry PersistedWills::EntryOf(const ClientClaim& claim, NodeNumbe
   session::ClientEntry entry{
       EntryKind::kWill, {claim.partition, number}, claim.client_id, claim.id, claim.user_name};
   entry.will = claim.will;
+  entry.login = claim.will_login;
   if (edge != env_.options.node) entry.edge = edge;
   return entry;
 }
@@ -33,7 +34,8 @@ void PersistedWills::Persist(const session::Session& session) {
             .key = {session.key.partition, journal_.NewKeyNumber()},
             .client_id = session.client_id(),
             .user_name = std::string(session.user_name()),
-            .will = session.will->message},
+            .will = session.will->message,
+            .login = session.will->login},
            session.will->trusted,
            session.principal == nullptr ? 0 : session.principal->account.id});
 }
@@ -54,9 +56,9 @@ void PersistedWills::Write(const Record& record) {
     entries_.Put(entry);
     return;
   }
-  journal_.Append(entry.key, session::Connected{entry.client_id, 0, 5,
-                                                session::WillRecord{entry.will, 0, record.trusted},
-                                                entry.user_name, record.account});
+  const session::WillRecord will{entry.will, 0, record.trusted, env_.Storable(entry.login)};
+  journal_.Append(entry.key,
+                  session::Connected{entry.client_id, 0, 5, will, entry.user_name, record.account});
 }
 
 void PersistedWills::WriteDeferred() {
@@ -95,6 +97,7 @@ void PersistedWills::Restore(const session::ClientEntry& entry) {
   found.edge = static_cast<NodeNumber>(entry.edge.value_or(kNoNode));
   found.found_at = env_.now;
   found.user_name = entry.user_name;
+  found.login = entry.login;
   EstimateEnd(entry.due, &found);
   found_[entry.key.partition].emplace(found.client_id, found);
 }

@@ -42,6 +42,7 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
     bool succeeded = false;      // a later connection of the client has been served
     bool retained = false;       // the will was stored as retained before its delivery
     std::string user_name = {};  // empty also where release 25255be has recorded the will
+    WillLoginPtr login = {};
   };
 
   PersistedWills(Uses uses, ClientEntries* entries)

@@ -39,14 +39,6 @@ void RestorePrincipal(tenants::Seats* seats, const session::SessionImage& image,
   session->principal = std::make_shared<const auth::Principal>(std::move(client));
 }
 
-std::shared_ptr<const WillLogin> RestoreLogin(const Env& env, const session::SessionImage& image) {
-  const std::shared_ptr<const WillLogin>& stored = image.will->login;
-  if (stored == nullptr || stored->node == env.options.node) return stored;
-  WillLogin login = *stored;
-  env.BindToOwnFiles(image.user_name, &login);
-  return std::make_shared<const WillLogin>(std::move(login));
-}
-
 void RestorePacketId(const Env& env, const session::SessionImage& image, Session* session) {
   if (image.next_packet_id != 0) session->recorded_packet_id = image.next_packet_id;
   session->SetNextPacketId(
@@ -267,7 +259,8 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     session.will->message = image.will->message;
     session.will->delay_seconds = image.will->delay_seconds;
     session.will->trusted = image.will->trusted;
-    session.will->login = RestoreLogin(env_, image);
+    session.will->login = image.will->login;
+    wills_.logins().OnRestored(&session);
     // Its client may be back before BeginRestored().
     session.will_due =
         image.disconnected_at != kNever

@@ -10,9 +10,15 @@ namespace skein::shard::clients {
 namespace {
 
 // No relay's id has the highest bit.
-uint64_t LoginOfLocal(const Connection& connection) {
-  return (uint64_t{1} << 63) | (uint64_t{connection.generation} << 32) | connection.slot;
+uint64_t LoginOfLocal(uint32_t generation, uint32_t slot) {
+  return (uint64_t{1} << 63) | (uint64_t{generation} << 32) | slot;
 }
+
+uint64_t LoginOfLocal(const Connection& connection) {
+  return LoginOfLocal(connection.generation, connection.slot);
+}
+
+constexpr uint32_t kSlotOfRestored = UINT32_MAX;  // no connection has it
 
 }  // namespace
 
@@ -49,6 +55,21 @@ void WillLogins::OnConnected(const Connection& connection, const auth::Grant& gr
     will.watch_shard = cluster_.self().index();
     entries_[will.watch] = {grant.watched, std::move(watch)};
   }
+}
+
+void WillLogins::OnRestored(session::Session* session) {
+  session::Will& will = *session->will;
+  if (will.login == nullptr || will.login->credential.question.empty()) return;
+  Login login = env_.ports.authenticator->WatchAgain(
+      tenants::OwnUserName(session->tenant_name(), session->user_name()), will.login->credential);
+  if (login == nullptr) return;
+  will.watch = LoginOfLocal(++restored_, kSlotOfRestored);
+  will.watch_shard = cluster_.self().index();
+  entries_[will.watch] = {
+      std::move(login),
+      {will.watch, session->client_id(), will.message->received_at(), will.delay_seconds},
+      /*ended_at=*/env_.now,
+      env_.now + kAskMs};
 }
 
 void WillLogins::OnDisconnected(const Connection& connection) {

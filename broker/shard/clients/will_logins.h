@@ -1,8 +1,9 @@
 // Ends a delayed will when a web server or a database revokes the login that gave it.
 //
-// Purpose: only the node that has had the client's socket can repeat the login's question
-// (docs/adr/0049). So its shard keeps the login while the will waits, wherever the session is by
-// then, and reports a revocation until the session's owner has answered. Thread: confined to the
+// Purpose: the node that has had the client's socket repeats the login's question (docs/adr/0049).
+// So its shard keeps the login while the will waits, wherever the session is by then, and reports a
+// revocation until the session's owner has answered. That node may be gone when a session is
+// loaded, so the shard that loads it repeats a database's question, too. Thread: confined to the
 // shard. Limits: one entry for each such login with a delayed will; kSlice of them a turn.
 #pragma once
 
@@ -46,6 +47,8 @@ class WillLogins final
   // The durable session has a delayed will of this connection.
   void OnConnected(const Connection& connection, const auth::Grant& grant,
                    session::Session* session);
+  // The session has been loaded with a will.
+  void OnRestored(session::Session* session);
   void OnDisconnected(const Connection& connection);
   // Call before a will is published or discarded.
   void OnWillEnd(const session::Will& will);
@@ -75,6 +78,7 @@ class WillLogins final
   uint64_t next_ = 0;                  // of the pass; 0: none is under way
   uint32_t seen_epoch_ = 0;            // Permissions::epoch(), which a revocation changes
   TimeMs pass_at_ = 0;
+  uint32_t restored_ = 0;          // counts the logins of OnRestored()
   std::deque<uint64_t> reported_;  // revoked logins, which are reported in turn
   TimeMs repeat_at_ = kNever;
 };

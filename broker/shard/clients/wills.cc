@@ -93,7 +93,8 @@ Wills::Due Wills::DueOf(const session::ClientEntry& entry) {
           .client_id = entry.client_id,
           .user_name = entry.user_name,
           .held_until = static_cast<TimeMs>(entry.up_to),
-          .claim = entry.claim};
+          .claim = entry.claim,
+          .login = entry.login};
 }
 
 void Wills::Publish(session::Session* session) {
@@ -243,7 +244,8 @@ void Wills::Keep(Due* due) {
                                .user_name = due->user_name,
                                .up_to = static_cast<uint64_t>(due->held_until),
                                .will = due->message,
-                               .due = due->since});
+                               .due = due->since,
+                               .login = due->login});
 }
 
 void Wills::EndBehind(const Gate& gate, const Due& due) {

@@ -51,6 +51,7 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
     std::string user_name = {};
     TimeMs held_until = 0;
     ClaimId claim = 0;  // of a transient client, whose edge may repeat the will under this id
+    WillLoginPtr login = {};
   };
 
   Wills(Uses uses, Access* access, publish::Dispatcher* dispatcher, publish::AckTracker* tracker,
@@ -80,8 +81,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   mqtt::MessagePtr TakeAllowed(session::Session* session);
   // Of a transient client whose own node could not ask.
   bool IsAllowed(const std::string& client_id, const std::string& user_name,
-                 const mqtt::Message& will) {
-    return access_.MayPublishWillOf(client_id, user_name, will);
+                 const mqtt::Message& will, const WillLoginPtr& login) {
+    return access_.MayPublishWillOf(client_id, user_name, will, login);
   }
   // A will that is due now, under a new key. Keep() stores it.
   Due MakeDue(session::PartitionId partition, const std::string& client_id, mqtt::MessagePtr will);

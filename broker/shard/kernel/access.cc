@@ -19,6 +19,11 @@ uint8_t WillActions(bool retain) {
   return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
 }
 
+// Such a login is judged by its entry, not by its name: a new user may not have reached this node.
+bool IsOfFileEntry(const WillLoginPtr& login) {
+  return login != nullptr && auth::IsOfStoredCredential(login->credential.proof);
+}
+
 Termination EndOfOutdated(uint64_t proof, bool among_tenants) {
   if (auth::IsOfStoredCredential(proof)) return Termination::Of(EndCause::kPasswordChanged);
   if (proof == auth::kAnonymousProof) return Termination::Of(EndCause::kAnonymousRefused);
@@ -244,33 +249,30 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
   return CheckPublish(Of(session), WillActions(retain), topic, connection);
 }
 
-std::shared_ptr<const WillLogin> Access::LoginOf(const Connection& connection,
-                                                 const Session& session) const {
-  WillLogin login{env_.options.listeners[connection.listener].name};
-  env_.BindToOwnFiles(session.user_name(), &login);
+WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& grant,
+                             bool delayed) const {
+  WillLogin login{.credential = {grant.credential.authenticator, grant.credential.proof}};
+  if (delayed) login.credential = grant.credential;
   if (const net::Transport* const transport = connections_.TransportOf(connection)) {
     login.anchor = transport->anchor();
-    // The client's edge may have read a new key or authority before this node.
-    if (env_.ports.authenticator->IsRevokedByTls(connection.listener, login)) login.anchor = 0;
     if (transport->certificate() != nullptr)
       login.revocation_ids = transport->certificate()->revocation_ids;
   }
+  if (login.credential.authenticator == 0 && login.anchor == 0 && login.revocation_ids.empty())
+    return nullptr;
+  login.listener = env_.options.listeners[connection.listener].name;
   return std::make_shared<const WillLogin>(std::move(login));
 }
 
-const char* Access::WhyRevoked(const Session& session, const WillLogin& login) const {
-  const auto& listeners = env_.options.listeners;
-  const auto listener = std::ranges::find(listeners, login.listener, &ListenerInfo::name);
-  if (listener == listeners.end()) return nullptr;  // it is another node's
-  auth::Authenticator& logins = *env_.ports.authenticator;
-  if (logins.IsRevokedByTls(static_cast<uint16_t>(listener - listeners.begin()), login))
-    return "the certificate or the key has been revoked";
-  const bool holds =
-      login.proof == 0 || login.proof == logins.StoredProofOf(login.listener, session.user_name());
-  return holds ? nullptr : Termination::Of(EndCause::kPasswordChanged).text;
+const char* Access::WhyRevoked(std::string_view own_name, const WillLoginPtr& login) const {
+  if (login == nullptr) return nullptr;
+  const auth::Revocation revocation = env_.ports.authenticator->RevocationOf(own_name, *login);
+  if (revocation == auth::Revocation::kNone) return nullptr;
+  if (revocation == auth::Revocation::kTls) return "the certificate or the key has been revoked";
+  return EndOfOutdated(login->credential.proof, env_.tenants.used()).text;
 }
 
-const char* Access::WhyRevoked(const Session& session) const {
+const char* Access::WhyRevoked(const Session& session, const WillLoginPtr& login) const {
   auth::Authenticator& logins = *env_.ports.authenticator;
   if (logins.IsReserved(session.client_id(), session.user_name())) return auth::kClientIdReserved;
   if (session.user_name().empty()) return nullptr;
@@ -278,16 +280,19 @@ const char* Access::WhyRevoked(const Session& session) const {
   if (client.proof != 0 && !logins.StillHolds(client.listener, client.user_name, client.proof))
     return EndOfOutdated(client.proof, env_.tenants.used()).text;
   if (auth::IsOfStoredCredential(client.proof)) return nullptr;
-  if (!client.account) return logins.IsRemoved(client.user_name, false) ? kUserRemoved : nullptr;
+  if (!client.account) {
+    if (IsOfFileEntry(login) || (login != nullptr && login->anchor != 0)) return nullptr;
+    return logins.IsRemoved(client.user_name, false) ? kUserRemoved : nullptr;
+  }
   const auth::Standing standing = StandingOf(session);
   return standing.revoked() ? standing.why : nullptr;
 }
 
 const char* Access::WhyVoid(const Session& session, const session::Will& will) const {
-  if (const char* const why = WhyRevoked(session)) return why;
+  if (const char* const why = WhyRevoked(session, will.login)) return why;
   // A connected client is judged by the node that has its socket.
   if (will.login != nullptr && !session.connected()) {
-    if (const char* const why = WhyRevoked(session, *will.login)) return why;
+    if (const char* const why = WhyRevoked(Of(session).own_user_name(), will.login)) return why;
   }
   const TimeMs given_at = will.message->received_at();
   const Principal* const client = session.principal.get();
@@ -356,14 +361,17 @@ void Access::DropWill(Session& session) {
 }
 
 bool Access::MayPublishWillOf(const std::string& client_id, const std::string& user_name,
-                              const mqtt::Message& will) {
+                              const mqtt::Message& will, const WillLoginPtr& login) {
   Principal client{client_id, user_name};
   env_.tenants.Confine(&client);
+  if (const char* const why = WhyRevoked(client.own_user_name(), login))
+    return RefuseWill(client, will, why);
   if (const char* const why = env_.tenants.WhyVoid(client, will.received_at()))
     return RefuseWill(client, will, why);
   if (user_name.empty()) return true;
   auth::Authenticator& logins = *env_.ports.authenticator;
   const std::optional<auth::Rights> rights = logins.RightsOf(user_name);
+  if (!rights && IsOfFileEntry(login)) return true;
   if (!rights) return !logins.IsRemoved(user_name, false) || RefuseWill(client, will, kUserRemoved);
   if (rights->disabled) return RefuseWill(client, will, auth::kUserDisabled);
   if (will.received_at() < rights->passwords_since)

@@ -81,18 +81,18 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
                        const Connection& connection);
   // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
-  // For a delayed will, which outlives its connection.
-  std::shared_ptr<const WillLogin> LoginOf(const Connection& connection,
-                                           const session::Session& session) const;
+  // For the connection's will. delayed: the will can wait for a database's answer.
+  WillLoginPtr LoginOf(const Connection& connection, const auth::Grant& grant, bool delayed) const;
   // Logs why the session's will ends, and removes it from the disk.
   void DropWillFor(session::Session& session, const char* why);
   // The will that has come due. That of a revoked login is dropped, trusted or not.
   bool MayPublishDueWill(session::Session& session, const session::Will& will);
   // The answer about the topic of the session's will has changed.
   void DropWillIfDenied(session::Session& session);
-  // MayPublishDueWill() for a transient client whose node has failed: only its names are known.
+  // MayPublishDueWill() for a transient client whose node has failed: only its names and its
+  // login are known.
   bool MayPublishWillOf(const std::string& client_id, const std::string& user_name,
-                        const mqtt::Message& will);
+                        const mqtt::Message& will, const WillLoginPtr& login);
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
 
@@ -124,12 +124,12 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
                      std::string_view group) const;
   auth::Standing StandingOf(const session::Session& session) const;
   bool LacksMemoryFor(const session::Session& session, const auth::Rights& rights) const;
-  // Null: the session's login holds, as far as this node knows.
-  const char* WhyRevoked(const session::Session& session) const;
+  // Null: the session's login holds, as far as this node knows. login: of its will.
+  const char* WhyRevoked(const session::Session& session, const WillLoginPtr& login) const;
   // The same; a session from the disk does not know its password, but its will knows its time.
   const char* WhyVoid(const session::Session& session, const session::Will& will) const;
-  // The same for what an offline session's will remembers.
-  const char* WhyRevoked(const session::Session& session, const WillLogin& login) const;
+  // The same for what a will remembers. own_name: without the tenant.
+  const char* WhyRevoked(std::string_view own_name, const WillLoginPtr& login) const;
   void DropRevokedWill(session::Session& session);
   void ReviewTransientWill(session::Session& session);
   // On disk and on other nodes, too: whoever finds it there may not be able to tell any more.

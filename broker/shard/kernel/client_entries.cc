@@ -4,10 +4,11 @@
 
 namespace skein::shard::clients {
 
-session::Lsn ClientEntries::Put(const session::ClientEntry& entry) {
+session::Lsn ClientEntries::Put(session::ClientEntry entry) {
   if (!WritesEntries()) return PutSession(entry);
   if (as_sessions_[entry.key.partition].erase(entry.key.number) > 0)
     journal_.Append(entry.key, session::Ended{});
+  entry.login = env_.Storable(entry.login);
   return journal_.Append({entry.key.partition, 0},
                          session::PutEntry{entry.kind, EntryKeyOf(entry.key.number),
                                            EncodeClientEntry(entry), entry.will});

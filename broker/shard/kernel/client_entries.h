@@ -18,7 +18,7 @@ class ClientEntries : private Uses<Env, Partitions, Journal> {
   explicit ClientEntries(Uses uses) : Uses(uses) {}
 
   // Both return the LSN of the last record. Put() replaces a value of the same key.
-  session::Lsn Put(const session::ClientEntry& entry);
+  session::Lsn Put(session::ClientEntry entry);
   session::Lsn Erase(EntryKind kind, const session::SessionKey& key);
 
   // The partition that is being loaded stores this value as a session.

@@ -173,10 +173,9 @@ struct Env {
     return proof != 0 &&
            !ports.authenticator->StillHolds(options.listeners[listener].name, user_name, proof);
   }
-  // Makes the login depend on the user's present entry in this node's password files.
-  void BindToOwnFiles(std::string_view user_name, WillLogin* login) const {
-    login->node = options.node;
-    login->proof = ports.authenticator->StoredProofOf(login->listener, user_name);
+  // Returns the login as it may be stored: below its cluster version, null.
+  WillLoginPtr Storable(const WillLoginPtr& login) const {
+    return login != nullptr && ClusterVersion() >= kWillLoginsVersion ? login : nullptr;
   }
 
   // Only Redefine() changes these two. No pointer into them may outlive a turn.

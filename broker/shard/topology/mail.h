@@ -352,6 +352,7 @@ struct ClientClaim {
   bool any_session = false;  // see auth::Grant
   bool served = false;       // it has its CONNACK
   ClientOrigin origin = {};
+  WillLoginPtr will_login = {};
 };
 
 // The connection has ended, and what it has published is with its subscribers.

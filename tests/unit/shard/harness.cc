@@ -51,6 +51,7 @@ auth::Decision ScriptedAuthenticator::Begin(const auth::ConnectRequest& request,
   grant.user_name = user;
   grant.superuser = user == "root";
   grant.proof = user.empty() ? 0 : 1;
+  if (!user.empty()) grant.credential = {auth::ProofOfAuthenticator("scripted"), grant.proof};
   if (user == "token") {
     grant.rules = token_rules;
     grant.expires_at = token_expires_at;

@@ -84,12 +84,17 @@ class ScriptedAuthenticator final : public auth::Authenticator {
     return user_name != removed_user;
   }
   bool IsRemoved(std::string_view user_name, bool) override { return user_name == removed_user; }
+  auth::Revocation RevocationOf(std::string_view user_name, const WillLogin& login) override {
+    const bool gone = user_name == removed_user || login.credential.proof == revoked_proof;
+    return gone ? auth::Revocation::kCredential : auth::Revocation::kNone;
+  }
 
   std::vector<Done> answers;  // of those that asked for time
   std::shared_ptr<const auth::AccessRules> token_rules;
   TimeMs token_expires_at = kNever;
   std::vector<std::shared_ptr<auth::WatchedLogin>> watched;  // of the user "watched", in turn
   std::string removed_user;                                  // since the last reload
+  uint64_t revoked_proof = 0;  // only wills notice it; each user has the proof 1
 };
 
 class Node : private Placement {

@@ -60,6 +60,14 @@ TEST_P(HeldWillTest, ItEndsWithItsUser) {
   EXPECT_FALSE(node().Retains(2, "state"));
 }
 
+TEST_P(HeldWillTest, ItEndsWithItsCredentialAtTheNextOwner) {
+  DrainTheEdge();
+  MoveThePartition();
+  node().authenticator().revoked_proof = 1;
+  Play("wait 8000\nwait 2500\nwait 60000");
+  EXPECT_FALSE(node().Retains(2, "state"));
+}
+
 TEST_P(HeldWillTest, ItMovesWithItsPartition) {
   DrainTheEdge();
   MoveThePartition();

@@ -1,0 +1,30 @@
+#include "broker/session/will_login_codec.h"
+
+#include "skein/entries/v1/entries.pb.h"
+
+namespace skein::session {
+
+std::string EncodeWillLogin(const WillLogin& login) {
+  entries::v1::WillLogin out;
+  out.set_listener(login.listener);
+  out.set_authenticator(login.credential.authenticator);
+  out.set_proof(login.credential.proof);
+  out.set_question(login.credential.question);
+  out.set_fingerprint(login.credential.fingerprint);
+  out.set_anchor(login.anchor);
+  out.mutable_revocation_ids()->Add(login.revocation_ids.begin(), login.revocation_ids.end());
+  return out.SerializeAsString();
+}
+
+WillLoginPtr DecodeWillLogin(const std::string& bytes) {
+  if (bytes.empty()) return nullptr;
+  entries::v1::WillLogin in;
+  if (!in.ParseFromString(bytes)) return nullptr;
+  return std::make_shared<const WillLogin>(
+      WillLogin{in.listener(),
+                {in.authenticator(), in.proof(), in.question(), in.fingerprint()},
+                in.anchor(),
+                {in.revocation_ids().begin(), in.revocation_ids().end()}});
+}
+
+}  // namespace skein::session
