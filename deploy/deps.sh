@@ -11,6 +11,7 @@
 #         package  what makes and tries a Debian package
 #         demo     mosquitto_sub and mosquitto_pub for a first try
 #         tutorial what docs/getting-started.md needs beside the broker
+#         site     what deploy/site/build.sh needs
 #         quick    what tests/run.sh --quick needs on top of build
 #         lint     the linters; only on Debian 12, for their versions are fixed
 #         test     the same for all lanes of tests/run.sh
@@ -84,6 +85,7 @@ packages_of() {
     package) echo dpkg-dev file help2man mosquitto-clients python3-minimal $test_libraries ;;
     demo) echo mosquitto-clients ;;
     tutorial) echo etcd-server mosquitto-clients openssl postgresql ;;
+    site) echo ca-certificates python3-venv ;;
     quick)
       echo ccache git mold patch procps $test_libraries python3 python3-pytest python3-pytest-timeout python3-pytest-xdist
       [[ $system != debian-12 ]] || echo clang-format-14 # for tests/tidy

@@ -297,6 +297,7 @@ run_merge_lane() {
     lint)
       test_build release
       start_lint
+      step "the manual's site" - "$root/deploy/site/build.sh"
       test_lint -k "not slow"
       finish_lint
       ;;

@@ -1,4 +1,5 @@
 # A tag vX.Y.Z is tested, built and signed by deploy/release.sh, and published on ghcr.io and with the release.
+# Its manual is published on GitHub Pages.
 name: Release
 
 on:
@@ -51,3 +52,26 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh release create "$VERSION" --verify-tag --title "SkeinMQ ${VERSION#v}" --notes-file build/dist/release-notes.md build/dist/*
+
+  manual:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: read
+      pages: write
+      id-token: write  # the identity that deploys
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: deploy/deps.sh install site
+      - run: deploy/site/build.sh "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/"
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: build/site
+      - id: deploy
+        uses: actions/deploy-pages@v4

@@ -1,4 +1,4 @@
-// How a connector reads payloads that have a format (docs/reference/formats.md).
+// How a connector reads payloads that have a format (docs/payload-formats.md).
 //
 // Purpose: a message is decoded each time that it goes to its target, so a changed format also
 // applies to what is queued. Thread: the connector's.

@@ -1,4 +1,4 @@
-// Keeps a replayed dead letter from replacing newer retained state (docs/reference/replays.md).
+// Keeps a replayed dead letter from replacing newer retained state (docs/connectors.md).
 //
 // Purpose: a replay keeps its RETAIN flag only if it is known to be the newest state. Otherwise it
 // is delivered without the flag, and with a notice. Thread: the connector's. Life cycle: that of

@@ -35,12 +35,12 @@ config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
   shards: 2
   log: {level: info, format: json}
-# -- A key that reloads replaces no pod (docs/reference/chart.md#what-replaces-pods). Images up to e8d8298 need false. `auto` is off only if the tag has no version from 0.2.0 on, and pods run that image without it.
+# -- A key that reloads replaces no pod (docs/kubernetes.md#what-replaces-pods). Older images may need false (docs/upgrading.md). `auto` is off only if the tag has no version from 0.2.0 on, and pods run that image without it.
 configReload: auto
 # -- Tenants by name, with the fields of `tenants.list`: `{acme: {max_connections: 5000}}`.
 tenants: {}
 # The check reads every Secret that exists. It skips the files of a missing Secret, and those that other containers or volumes bring
-# (docs/reference/chart.md#the-configuration-check).
+# (docs/kubernetes.md#the-configuration-check).
 configCheck:
   # -- Before an install or an upgrade a pod runs the image on the configuration; a mistake fails the command.
   enabled: true
@@ -63,7 +63,7 @@ listeners:
     # Authenticators by name; default: `users` and those of auth.authenticators. []: none, see allow_anonymous.
     # authentication: [users]
     # More fields of the listener (docs/reference/configuration.md), for example {allow_anonymous: true, max_connections: 20000}.
-    # With `psk_file` (docs/reference/small-devices.md), the listener has a certificate only if it has the field `tls`.
+    # With `psk_file` (docs/certificates.md), the listener has a certificate only if it has the field `tls`.
     options: {}
     service:
       enabled: true
@@ -83,7 +83,7 @@ listeners:
   ws: {enabled: false, scheme: ws, port: 8083}
   # -- MQTT over WebSocket and TLS.
   wss: {enabled: false, scheme: wss, port: 8084}
-  # -- Applications publish and ask devices by HTTP, as MQTT users (docs/reference/http.md).
+  # -- Applications publish and ask devices by HTTP, as MQTT users (docs/http.md).
   http: {enabled: false, scheme: http, port: 8080}
   # -- The same over TLS.
   https: {enabled: false, scheme: https, port: 8443}
@@ -137,7 +137,7 @@ auth:
   mountUsers: false
   # -- Users and roles that `skeinmqctl users` and the API manage at run time (docs/users.md), asked last. Needs persistence.
   builtin: false
-  # -- Service accounts whose pods log in with a projected token (docs/reference/chart.md#service-accounts): `NAME` in this namespace, `NAMESPACE/NAME` or `NAMESPACE/*`.
+  # -- Service accounts whose pods log in with a projected token (docs/kubernetes.md#service-accounts): `NAME` in this namespace, `NAMESPACE/NAME` or `NAMESPACE/*`.
   serviceAccounts: []
   # -- The audience of those tokens.
   audience: skeinmq
@@ -377,7 +377,7 @@ networkPolicy:
     services: []
     # -- More egress rules, for the targets of connectors and authenticators.
     extra: []
-# -- `istio` or `linkerd`, if it injects sidecars (docs/reference/chart.md#service-meshes).
+# -- `istio` or `linkerd`, if it injects sidecars (docs/kubernetes.md#service-meshes).
 serviceMesh: ""
 
 extraEnv: []

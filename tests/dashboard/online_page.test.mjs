@@ -1,4 +1,4 @@
-// The web page and the rule of docs/reference/fleet.md, as they are printed there: against a real node.
+// The web page and the rule of docs/presence.md, as they are printed there: against a real node.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -8,8 +8,8 @@ import { after, before, test } from "node:test";
 import { Broker, mqtt } from "./broker.mjs";
 import { startBrowser, until } from "./browser.mjs";
 
-const MANUAL = readFileSync(new URL("../../docs/reference/fleet.md", import.meta.url), "utf8");
-const [, RULE] = MANUAL.match(/```yaml\n(connectors:\n {2}- name: online\n.*?)```/s);
+const MANUAL = readFileSync(new URL("../../docs/presence.md", import.meta.url), "utf8");
+const [, RULE] = MANUAL.match(/```yaml\n(connectors:\n {2}- name: online\n {4}type: republish\n.*?)```/s);
 const [, PAGE] = MANUAL.match(/```html\n(.*?)```/s);
 
 const broker = new Broker(["presence: {events: true}"]);

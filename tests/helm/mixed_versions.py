@@ -226,7 +226,7 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
 
 @pytest.mark.only_if(NEEDS_FULL_STOP)
 def test_all_nodes_stop_and_start_with_all_that_they_had(tmp_path):
-    stop, start = commands_of("From 43dda70 with Helm", ROOT / "docs/reference/release-changes.md")
+    stop, start = commands_of("From 43dda70 with Helm", ROOT / "docs/upgrading.md")
     with installed(tmp_path) as release:
         running = release.world.members(BROKER)
         release.paste("! helm upgrade mq ./helm/skeinmq --reuse-values && ! helm upgrade mq ./helm/skeinmq --reset-then-reuse-values\n")

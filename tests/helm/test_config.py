@@ -56,7 +56,7 @@ def test_logins_from_a_database_and_single_sign_on(tmp_path):
 
 
 def test_the_manuals_listener_with_preshared_keys(tmp_path):
-    page = (CHART.parents[1] / "docs/reference/small-devices.md").read_text()
+    page = (CHART.parents[1] / "docs/certificates.md").read_text()
     (values := tmp_path / "values.yaml").write_text(page.split("### With Helm")[1].split("```")[1].removeprefix("yaml"))
     documents = render("-f", str(CHART / "ci/single-values.yaml"), "-f", str(values))
     plain, keyed = (each for each in definitions_of(documents)["listeners"] if each["name"] in ("mqtt", "psk"))

@@ -20,7 +20,7 @@ KEY = "ab" * 16
 
 
 def documents_for(folder, web):
-    page = (CHART.parents[1] / "docs/reference/small-devices.md").read_text()
+    page = (CHART.parents[1] / "docs/certificates.md").read_text()
     values = yaml.safe_load(page.split("### With Helm")[1].split("```")[1].removeprefix("yaml"))
     values["auth"]["authenticators"].append(web.authenticator())
     values["config"] = {"auto_subscribe": [{"client_id": "sensor-*", "topics": ["fleet/%c/commands"]}]}

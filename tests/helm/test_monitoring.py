@@ -344,8 +344,10 @@ def test_panels_that_show_0_without_data_ask_for_metrics_that_exist():
 
 def test_the_alert_for_dropped_messages_names_the_client_and_the_limit(tmp_path):
     labels = {"namespace": "iot", "job": "mq", "client_id": "archive", "limit": "max_total_queued_bytes", "severity": "warning"}
+    rules = [rule for group in yaml.safe_load((CHART / "monitoring/alerts.yaml").read_text())["groups"] for rule in group["rules"]]
+    (description,) = [rule["annotations"]["description"] for rule in rules if rule["alert"] == "SkeinMQQueueDrops"]
     annotations = {"summary": "Acknowledged messages for archive are dropped at limits.max_total_queued_bytes",
-                   "runbook_url": "docs/monitoring.md#skeinmqqueuedrops"}
+                   "runbook_url": "docs/reference/alerts.md#skeinmqqueuedrops", "description": description}
     series = f'skeinmq_client_dropped_messages{{{WHO},client_id="archive",limit="max_total_queued_bytes"}}'
     test = {"interval": "1m", "input_series": [{"series": series, "values": "1x5"}],
             "alert_rule_test": [{"eval_time": "1m", "alertname": "SkeinMQQueueDrops",

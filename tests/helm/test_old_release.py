@@ -65,7 +65,7 @@ def commands_in(text):
 def test_running_nodes_are_not_upgraded_and_the_commands_are_those_of_the_manual(release, program, arguments):
     said = release.refusal(*arguments, *NEW_IMAGE, program=program)
     assert "cannot be upgraded pod by pod" in said and "another image.tag" not in said
-    manual = "".join(commands for commands, _ in blocks(chapter(ROOT / "docs/reference/release-changes.md", "From 43dda70 with Helm")))
+    manual = "".join(commands for commands, _ in blocks(chapter(ROOT / "docs/upgrading.md", "From 43dda70 with Helm")))
     printed = [each.replace(" -n iot", "").replace("CHART", "./helm/skeinmq") for each in commands_in(said)]
     assert printed == re.findall(r"^(?:kubectl|helm) .*$", manual, re.M)
 

@@ -83,7 +83,7 @@ test "$(pid)" = 0
 
 
 def test_the_steps_from_43dda70_keep_a_queue_and_make_a_backup(run):
-    run(QUEUE + commands_of("From 43dda70", page=ROOT / "docs/reference/release-changes.md") + TAKE)
+    run(QUEUE + commands_of("From 43dda70", page=ROOT / "docs/upgrading.md") + TAKE)
 
 
 @pytest.mark.parametrize("of_43dda70, cluster", [(True, True), (True, False), (False, True)])

@@ -111,4 +111,4 @@ def test_the_manual_has_the_quotas_of_these_values() -> None:
     quotas = [definitions_of(render(*PRODUCTION, "--set", f"cluster.copies={copies}"))["limits"]["max_total_queued_bytes"]
               for copies in (2, 3)]
     row = " | ".join(f"{int(quota.removesuffix('MiB')) / 1024:.0f} GiB" for quota in quotas)
-    assert f"on a volume of 32 GiB | {row} |" in (CHART.parents[1] / "docs/reference/chart.md").read_text()
+    assert f"on a volume of 32 GiB | {row} |" in (CHART.parents[1] / "docs/kubernetes.md").read_text()

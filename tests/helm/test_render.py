@@ -180,7 +180,7 @@ def commands_of(*paths):
 def test_helm_commands_of_the_documents_can_be_rendered():
     """Those of "Install" in kubernetes.md are carried out, see test_readme.py."""
     root = CHART.parents[1]
-    pages = (root / "README.md", root / "docs" / "kubernetes.md", root / "docs/reference/release-changes.md", CHART / "README.md")
+    pages = (root / "README.md", root / "docs" / "kubernetes.md", root / "docs/upgrading.md", CHART / "README.md")
     text = "\n".join(path.read_text() for path in pages)
     commands = re.findall(r"^ *(helm (?:install|upgrade) mq \./helm/skeinmq.*)$", text.replace("\\\n", ""), re.M)
     assert len(commands) >= 5
@@ -275,7 +275,7 @@ def test_headers_are_in_no_config_map_and_a_canary_is_in_the_stateful_set():
 
 
 def test_values_of_the_documents_are_taken(tmp_path):
-    text = "".join((CHART.parents[1] / page).read_text() for page in ("docs/kubernetes.md", "docs/reference/chart.md"))
+    text = (CHART.parents[1] / "docs/kubernetes.md").read_text()
     blocks = re.findall(r"```yaml\n(.*?)```", text, re.S)
     assert blocks
     for block in blocks:

@@ -18,16 +18,23 @@ from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING, Node
 from support.broker import free_port, program, sanitized, wait_until
+from support.terminal import chapter
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 TOPICS = 7
 ROOMY = {"limits.max_queued_messages": 1_000_000, "limits.max_queued_bytes": "1GiB"}
 
 
+def blocks_of(page, language):
+    """`page` is a file of the manual, or one of its chapters: "rules.md#Raise an alarm"."""
+    name, _, heading = page.partition("#")
+    text = chapter(DOCS / name, heading) if heading else (DOCS / name).read_text()
+    return re.findall(rf"^```{language}\n(.*?)^```", text, re.M | re.S)
+
+
 def example(page, number=0, **changes):
     """The connector in a YAML block of the documents."""
-    block = re.findall(r"^```yaml\n(.*?)^```", (DOCS / page).read_text(), re.M | re.S)[number]
-    return {**yaml.safe_load(block)["connectors"][0], **changes}
+    return {**yaml.safe_load(blocks_of(page, "yaml")[number])["connectors"][0], **changes}
 
 
 def write_config(folder, connectors, **more):

@@ -53,13 +53,13 @@ def freeze(process):
 
 def table_of_the_manual(number):
     """The tutorial's table has the number 0, and those of the recipes follow."""
-    text = (DOCS / "getting-started.md").read_text() + (DOCS / "reference/postgres-recipes.md").read_text()
+    text = (DOCS / "getting-started.md").read_text() + (DOCS / "postgres.md").read_text()
     return re.findall(r"^CREATE TABLE .*?;", text, re.M | re.S)[number]
 
 
 def connector_of_the_manual(number, **fields):
     """The connector for that table. `fields` replace its target."""
-    connector = example("reference/postgres-recipes.md", number - 1) if number else example("postgres.md")
+    connector = example("postgres.md", number)
     del connector["target"]
     return {**connector, "type": "postgres", **fields}
 

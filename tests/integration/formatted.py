@@ -1,10 +1,8 @@
 """Formats for tests, as the manual has them, and a database."""
 
-import re
-
 import pytest
 import yaml
-from connectors import DOCS
+from connectors import blocks_of
 from databases import Postgres, Schema
 
 READING = bytes.fromhex("0d0000ac411007")  # 21.5 degrees, serial 7
@@ -14,10 +12,6 @@ EACH_TYPE = [{"name": "reading", "topics": ["protobuf"], "type": "protobuf", "me
               "proto": 'syntax = "proto3";\nimport "unit.proto";\nmessage Reading { float temperature = 1; Unit unit = 2; }\n',
               "imports": {"unit.proto": 'syntax = "proto3";\nenum Unit { CELSIUS = 0; }\n'}},
              *({"name": kind, "topics": [kind], "type": kind} for kind in ("cbor", "msgpack", "sparkplug"))]
-
-
-def blocks_of(page, language):
-    return re.findall(rf"^```{language}\n(.*?)^```", (DOCS / page).read_text(), re.M | re.S)
 
 
 def definitions_of(page, number=0):

@@ -14,7 +14,7 @@ import pytest
 import yaml
 from authenticators import Server
 from builtin_users import BAD_CLIENT_ID, BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, address_for_users, answer_to, ctl, log_in
-from connectors import DOCS
+from connectors import blocks_of
 from databases import PASSWORD, PgBouncer, Postgres, Schema
 from login_tables import ACL_QUERY, QUERY, Devices, LoginNode, config_of
 from mqtt_client import DEADLINE, Client
@@ -25,8 +25,7 @@ from support.metrics import value, wait_value
 
 pytestmark = pytest.mark.tsan
 
-EMQX, EMQX_PBKDF2, VERNEMQ, GO_AUTH = map(
-    yaml.safe_load, re.findall(r"```yaml\n(.*?)```", (DOCS / "reference/database-logins.md").read_text(), re.S))
+EMQX, EMQX_PBKDF2, VERNEMQ, GO_AUTH = map(yaml.safe_load, blocks_of("database-logins.md#Tables of other brokers", "yaml"))
 
 
 @pytest.fixture(scope="module")

@@ -59,8 +59,8 @@ def first_block(page, language):
 
 
 def follow_certificates(terminal):
-    found = blocks((DOCS / "certificates.md").read_text())
-    assert len(found) == 3 and found[-1][1], "the page ends with a result"
+    found = blocks((DOCS / "certificates.md").read_text().partition("\n## Renew")[0])
+    assert len(found) == 3 and found[-1][1], "the recipe ends with a result"
     terminal.paste("set -e\n", PATIENCE)
     for commands, output in found:
         terminal.paste(commands, PATIENCE)

@@ -1,9 +1,8 @@
-"""A command to a fleet is followed and withdrawn, and the other recipes of docs/reference/fleet.md."""
+"""A command to a fleet is followed and withdrawn, and the other recipes of docs/commands.md."""
 
 import concurrent.futures
 import contextlib
 import json
-import pathlib
 import re
 
 import connectors
@@ -20,8 +19,6 @@ from tenants import Tenant, config_of
 
 pytestmark = pytest.mark.release
 
-PAGE = "reference/fleet.md"
-TEXT = (pathlib.Path(__file__).resolve().parents[2] / "docs" / PAGE).read_text()
 DURABLE = {"clean": False, "props": LASTING}
 
 
@@ -117,7 +114,7 @@ def test_wait_sums_up_the_receipts(site, name):
 
 def test_wait_takes_more_than_a_thousand_devices(tmp_path):
     with Site(tmp_path, "single") as single:
-        enrol(single.restart(re.findall(r"^```yaml\n(.*?)^```", TEXT, re.M | re.S)[0]), "all", 1001)
+        enrol(single.restart(connectors.blocks_of("commands.md#Configure a fleet", "yaml")[0]), "all", 1001)
         done = ctl(single.node(), "publish", "all/config", "{}", "--wait", "--timeout", "1", "--id", "v1", code=1)
         assert done.stdout == "1001 waiting (1001 offline)\n"
         single.restart("{}")
@@ -135,8 +132,8 @@ def test_a_tenant_sees_and_withdraws_only_its_own(tmp_path):
 
 
 def test_postgresql_keeps_the_outcomes(tmp_path):
-    table, query = re.findall(r"^```sql\n(.*?)^(?:GRANT|```)", TEXT, re.M | re.S)
-    connector = connectors.example(PAGE, 1, type="postgres")
+    table, query = (each.partition("GRANT")[0] for each in connectors.blocks_of("postgres.md", "sql") if "outcomes" in each)
+    connector = connectors.example("postgres.md", -1, type="postgres")
     del connector["target"]
     with Postgres() as server:
         db = Schema(server)
@@ -156,7 +153,7 @@ def test_postgresql_keeps_the_outcomes(tmp_path):
 
 
 def test_a_late_subscriber_learns_who_is_online(tmp_path):
-    with connectors.Site(tmp_path, connectors.example(PAGE, 2), presence={"events": True}) as single:
+    with connectors.Site(tmp_path, connectors.example("presence.md", -1), presence={"events": True}) as single:
         single.wait(state="running")
         single.join("stays/1")
         leaves = single.join("leaves")

@@ -1,4 +1,4 @@
-"""Formats (docs/reference/formats.md), with payloads from Python's protobuf, cbor2 and msgpack."""
+"""Formats (docs/payload-formats.md), with payloads from Python's protobuf, cbor2 and msgpack."""
 
 import base64
 import contextlib
@@ -27,7 +27,7 @@ from targets import WebServer
 
 pytestmark = pytest.mark.asan
 
-FORMAT = definitions_of("reference/formats.md")
+FORMAT = definitions_of("payload-formats.md")
 TOPIC = "fleet/sensor-1/telemetry"
 HOT = bytes.fromhex("0d0000aa42")  # 85 degrees
 COPY = {"name": "copy", "type": "republish", "from": ["fleet/#"], "select": "SELECT 'json' AS topic, payload FROM messages",

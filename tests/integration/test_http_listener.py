@@ -1,4 +1,4 @@
-"""Applications publish and ask devices by HTTP, as MQTT users (docs/reference/http.md). One node."""
+"""Applications publish and ask devices by HTTP, as MQTT users (docs/http.md). One node."""
 
 import concurrent.futures
 import contextlib
@@ -22,7 +22,7 @@ from tenants import Tenant, config_of
 
 pytestmark = pytest.mark.asan
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/http.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/http.md"
 CONFIG = config_of(receipts=[{"topics": ["fleet/+/commands"]}], presence={"events": True}, limits={"max_packet_size": 300_000},
                    checks=[{"name": "short", "topics": ["fleet/checked"], "require": "payload_size < 3"}],
                    auto_subscribe=[{"user_name": "backend", "topics": ["fleet/auto"]}])

@@ -1,4 +1,4 @@
-"""Webhooks with `format: lines` against Debian's InfluxDB: docs/influxdb.md."""
+"""Webhooks with `format: lines` against Debian's InfluxDB: docs/webhooks.md."""
 
 import signal
 import subprocess

@@ -1,6 +1,6 @@
 """A large payload exists once a node: in memory, on disk, between copies and in quotas.
 
-QUEUES_FULL_SIZE=1 (tests/run.sh --all) sends 3 MB to 5,000 devices; -s prints the figures in docs/reference/costs.md."""
+QUEUES_FULL_SIZE=1 (tests/run.sh --all) sends 3 MB to 5,000 devices; -s prints the figures in docs/benchmarks.md."""
 
 import os
 import shutil

@@ -40,13 +40,11 @@ def join(broker, client_id="", lasting=False, **fields):
     return Client(broker.address, 5).handshake(client_id, clean=not lasting, props=LASTING if lasting else [], **fields)
 
 
-def test_every_metric_is_documented_and_every_documented_one_is_there(broker):
+def test_a_plain_node_names_every_metric_of_the_reference(broker):
     wait_until(lambda: "listener.ready" in broker.log(), DEADLINE, "the node has started")  # its port is open a moment earlier
     text = fetch(broker)
     table = DOCUMENT.read_text().split("## All metrics")[1].split("\n## ")[0]
-    assert names(text) == set(re.findall(r"^\| `(\w+)` \| [cgh] \|", table, re.M))
-    kinds = dict(re.findall(r"^\| `(\w+)` \| ([cgh]) \|", table, re.M))
-    assert kinds == {name: kind[0] for name, kind in re.findall(r"^# TYPE (\w+) (\w)", text, re.M)}
+    assert names(text) == set(re.findall(r"^\| `(\w+)` \|", table, re.M))
 
 
 def test_promtool_finds_nothing(broker):

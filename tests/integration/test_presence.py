@@ -62,7 +62,7 @@ def test_the_life_of_a_client_id(tmp_path, shards):
 
 
 def test_the_example_of_the_documents_and_connectors_have_no_events(tmp_path):
-    with WebServer() as web, Site(tmp_path, example("presence.md", url=web.url), presence={"events": True}) as site:
+    with WebServer() as web, Site(tmp_path, example("presence.md#Who is online", url=web.url), presence={"events": True}) as site:
         site.again("stop").join("pump-17")
         site.wait(sent=1)
         assert [each["payload"]["client_id"] for each in web.taken()] == ["pump-17"]

@@ -1,4 +1,4 @@
-"""TLS with pre-shared keys (docs/reference/small-devices.md)."""
+"""TLS with pre-shared keys (docs/certificates.md)."""
 
 import contextlib
 import subprocess

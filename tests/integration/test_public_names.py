@@ -19,7 +19,7 @@ sys.path.append(str(LISTS))
 
 import public_names  # noqa: E402  (the path above is needed first)
 
-CHANGES = "docs/reference/release-changes.md"
+CHANGES = "docs/upgrading.md"
 RELEASES = {file.stem: json.loads(file.read_text()) for file in sorted(LISTS.glob("*.json"))}
 KINDS = sorted({kind for release in RELEASES.values() for kind in release["names"]})
 # One default in other words.

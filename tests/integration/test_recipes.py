@@ -82,12 +82,12 @@ def test_the_recipes_for_messages_work_together(reader: Reader) -> None:
     shown = json.loads(printed("json", page("receipts.md"))[0])
     assert receipt == {**shown, **{field: receipt[field] for field in ("id", "received_at", "time")}}
 
-    *tables, hypertable = printed("sql", page("reference/postgres-recipes.md"))
+    *tables, hypertable = printed("sql", page("postgres.md"))
     assert "timescaledb" in hypertable
     reader.save("tables.sql", "".join(tables))
     reader.merge("presence: {events: true}")
     reader.run("psql fleet -v ON_ERROR_STOP=1 -f tables.sql; skeinmqctl reload")
-    for name in ("rules.md", "stamps.md", "postgres.md", "reference/rule-recipes.md", "reference/postgres-recipes.md"):
+    for name in ("rules.md", "stamps.md", "postgres.md"):
         reader.apply(*printed("yaml", page(name)))
     reader.follow(page("postgres.md"))
 
@@ -96,10 +96,39 @@ def test_the_recipes_for_messages_work_together(reader: Reader) -> None:
     assert '{"temperature":86,"by":"sensor-1"}' in reader.run("backend sub -i backend-1 -c -t 'alarms/#' -C 1")
     for row in ("sensor-1|86", "acme:sensor-1|18"):
         reader.until("psql fleet -Atc 'SELECT device, celsius FROM readings'", row)
+    reader.run("skeinmqctl publish fleet/sensor-1/commands --message reboot --wait & sensor sub -t fleet/sensor-1/commands -C 1; wait $!")
     for table in re.findall(r"CREATE TABLE (\w+)", "".join(tables)):
         reader.until(f"psql fleet -Atc 'TABLE {table}'", "sensor-1")
     assert not any(each["dead"] for each in json.loads(reader.run("skeinmqctl --json connectors list"))["connectors"])
     assert "tenant 'acme' deleted" in reader.run(re.search(r"`(skeinmqctl tenants delete .*?)`", page("tenants.md"))[1])
+
+
+def test_the_recipes_for_state_and_presence(reader: Reader) -> None:
+    state = page("presence.md", "Keep each device's last state")
+    reader.follow(state)
+    reader.merge("presence: {events: true}")
+    reader.run("skeinmqctl reload")
+    reader.apply(*printed("yaml", state), *printed("yaml", page("presence.md", "Show on a web page who is online")))
+    reader.run(f"sensor pub {READING % 23}")
+    reader.until(re.search(r"`(skeinmqctl retained show .*?)`", state)[1] + " || true", '"temperature": 23')
+
+    online = "echo online: $(skeinmqctl retained list online/sensor-1 | grep -c online/sensor-1)"
+    reader.run("sensor sub -t fleet/sensor-1/commands -C 1 >/dev/null &")
+    reader.until(online, "online: 1")
+    reader.run("backend pub -t fleet/sensor-1/commands -m sleep; wait $!")
+    reader.until(online, "online: 0")
+
+
+def test_the_recipes_for_commands(reader: Reader) -> None:
+    reader.follow(page("commands.md", "Ask a device"))
+    schedule = page("commands.md", "Schedule a command")
+    reader.apply(*printed("yaml", schedule))
+    reader.follow(schedule)
+    fleet = page("commands.md", "Configure a fleet")
+    reader.follow(fleet.partition("```yaml")[0])
+    reader.until("skeinmqctl pending count config-42", "waiting for 0 clients")
+    new_device = 'client sub -u sensor-2 -P "$(skeinmqctl users add sensor-2 --role device)" -t all/config -C 1'
+    assert '{"interval": 60}' in reader.run(new_device)
 
 
 def test_the_recipes_for_access_work_together(reader: Reader) -> None:
@@ -133,11 +162,11 @@ def test_the_recipes_for_access_work_together(reader: Reader) -> None:
 
 @pytest.mark.as_released  # the builds with sanitizers have no dashboard
 def test_the_dashboard_answers_and_the_other_settings_are_valid(reader: Reader) -> None:
-    assert "<title>SkeinMQ" in reader.run("curl -fsS " + re.search(r"<(http://.*?)>", page("dashboard.md"))[1])
+    assert "<title>SkeinMQ" in reader.run("curl -fsS " + re.search(r"<(http://.*?)>", page("monitoring.md"))[1])
     reader.run(RESTART.splitlines()[0])  # a running broker would call the examples' hosts
 
-    for name in ("bridge.md", "webhooks.md", "influxdb.md", "kafka.md", "presence.md", "queues.md", "clients.md"):
-        for block in printed("yaml", page(name)):
+    for name in ("bridge.md", "webhooks.md", "influxdb.md", "kafka.md", "presence.md#Who is online", "queues.md", "clients.md"):
+        for block in printed("yaml", page(*name.split("#"))):
             for secret in re.findall(r"\$\{secret:(.*?)\}", block):
                 reader.save(f"secrets/{secret}", "whsec_" + "A" * 32)
             if not block.startswith(" "):
@@ -151,7 +180,7 @@ def test_the_dashboard_answers_and_the_other_settings_are_valid(reader: Reader) 
 
 
 def test_the_dashboard_has_the_screens_that_its_page_names() -> None:
-    rows = re.findall(r"^\| (.+?) \|", page("dashboard.md", "Screens"), re.M)[2:]
+    rows = re.findall(r"^\| (.+?) \|", page("monitoring.md", "Dashboard"), re.M)[2:]
     source = (ROOT / "broker/admin/dashboard/src/ui/navigation.tsx").read_text()
     menu = re.findall(r'^ +\["\w+", "(.+?)", "GET \w+"\],$', source, re.M)
     assert "Overview" in menu

@@ -29,7 +29,7 @@ def test_everything_is_there(fixture, tmp_path):
         if "version3" in facts:
             stored_version3.configure(site)
         site.start()
-        if fixture == "43dda70/etcd-backup":  # as docs/reference/release-changes.md says
+        if fixture == "43dda70/etcd-backup":  # as docs/upgrading.md says
             site.wait("all have started", lambda status: sum(each["state"] == "active" for each in status["members"]) == 3)
             control("recover", "--lose-newer", "--server", site.nodes["a"].admin_url())
         stored.check_all(site.wait_whole(), facts, web)

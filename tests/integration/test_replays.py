@@ -1,4 +1,4 @@
-"""A replayed dead letter replaces no newer retained state (docs/reference/replays.md)."""
+"""A replayed dead letter replaces no newer retained state (docs/connectors.md)."""
 
 import base64
 import contextlib

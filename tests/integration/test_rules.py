@@ -13,7 +13,7 @@ import mqtt_wire as wire
 import pytest
 import yaml
 from admin_document import api
-from connectors import DOCS, Cluster, Collector, Numbers, Site, example, wait_for, write_config
+from connectors import DOCS, Cluster, Collector, Numbers, Site, blocks_of, example, wait_for, write_config
 from mqtt_client import DEADLINE
 from republish_rules import TOPIC, listener, reasons, rule
 from support.broker import program, wait_until
@@ -22,8 +22,8 @@ from targets import WebServer
 pytestmark = pytest.mark.asan
 
 ALARMS = example("rules.md")
-RECIPES = [block for page in ("rules.md", "reference/rule-recipes.md")
-           for block in re.findall(r"^```yaml\n(connectors.*?)^```", (DOCS / page).read_text(), re.MULTILINE | re.DOTALL)]
+RECIPES = [block for page in ("rules.md", "commands.md", "payload-formats.md", "migration.md")
+           for block in blocks_of(page, "yaml") if "\n# in: " in block]
 SPLIT = "SELECT 'out/' || key AS topic, value AS payload FROM messages, json_each(payload)"
 
 
@@ -34,7 +34,7 @@ def id_of(message):
 
 @pytest.mark.parametrize("block", RECIPES, ids=lambda block: re.search(r"name: (.*)", block)[1])
 def test_each_recipe_gives_the_bytes_of_its_page(tmp_path, block):
-    assert len(RECIPES) == 13
+    assert len(RECIPES) == 10
     (each,) = yaml.safe_load(block)["connectors"]
     messages, results = (re.findall(rf"# {way}: +(\S+) (.*)", block) for way in ("in", "out"))
     with Site(tmp_path, each) as site:
@@ -192,13 +192,11 @@ def recipe(name):
 
 
 def test_recipes_make_no_value_of_a_deletion(tmp_path):
-    with Site(tmp_path, recipe("fahrenheit"), {**recipe("states"), "from": ["other"]}) as site:
+    with Site(tmp_path, recipe("fahrenheit")) as site:
         backend, device = listener(site, "fahrenheit/sensor-1"), site.guest()
         for payload in (b'{"temperature": 0}', b""):
             device.publish(TOPIC, payload, 1, retain=True)
-        device.publish("other", b"", 1, retain=True)
         assert [backend.take().payload for _ in range(2)] == [b'{"temperature":32.0}', b""]
-        site.wait("states", filtered=1)
         assert api(site.running, "/api/v1/retained", filter="#")["messages"] == []
 
 

@@ -1,4 +1,4 @@
-"""Small records and session ids, for devices with a small TLS stack (docs/reference/small-devices.md)."""
+"""Small records and session ids, for devices with a small TLS stack (docs/certificates.md)."""
 
 import mqtt_wire as wire
 import pytest

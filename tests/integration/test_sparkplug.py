@@ -1,4 +1,4 @@
-"""The format `sparkplug` and the recipes of docs/reference/sparkplug.md, with payloads that pysparkplug has written."""
+"""The format `sparkplug` and the recipes of docs/payload-formats.md, with payloads that pysparkplug has written."""
 
 import base64
 import json
@@ -6,14 +6,14 @@ import json
 import pytest
 import sparkplug_payloads
 from admin_document import api
-from connectors import Site
+from connectors import Site, blocks_of
 from definitions import apply, wait_for_catalog
-from formatted import blocks_of, db, definitions_of, postgres, target_of  # noqa: F401  (fixtures)
+from formatted import db, definitions_of, postgres, target_of  # noqa: F401  (fixtures)
 from sparkplug_payloads import TIME_MS, VALUES
 
 pytestmark = pytest.mark.asan
 
-PAGE = "reference/sparkplug.md"
+PAGE = "payload-formats.md#Sparkplug B"
 PAYLOADS = sparkplug_payloads.load()
 FORMAT, RECIPE, ALARM = (definitions_of(PAGE, number) for number in range(3))
 

@@ -1,4 +1,4 @@
-"""`topic_metrics` (docs/reference/metrics.md): messages and bytes for the listed filters, and for no other topics."""
+"""`topic_metrics` (docs/monitoring.md): messages and bytes for the listed filters, and for no other topics."""
 
 import contextlib
 import subprocess

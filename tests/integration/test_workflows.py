@@ -18,7 +18,7 @@ JOBS = {f"{file.stem}/{name}": job for file in sorted((ROOT / ".github/workflows
 NEEDS = {
     r"\bmvn ": {"maven"}, r"\bcurl ": {"curl"}, r"\bmosquitto_[ps]ub ": {"mosquitto-clients"}, r"\bbuildah ": {"buildah"},
     r"\bcosign ": {"cosign"}, r"\boras ": {"oras"}, r"\bcpack ": {"cmake", "dpkg-dev", "file", "help2man"},
-    r"pytest .*tests/integration": {"python3-pytest", "python3-yaml", "haproxy", "postgresql"}}
+    r" -m venv ": {"python3-venv"}, r"pytest .*tests/integration": {"python3-pytest", "python3-yaml", "haproxy", "postgresql"}}
 # Scripts that install their own groups of deploy/deps.sh.
 INSTALLS = {r"tests/run\.sh --quick": "build quick", r"tests/run\.sh (?!--quick)": "build test", r"deploy/quickstart\.sh": "build demo"}
 OF_THE_RUNNER = {"curl", "buildah"}  # outside a container

@@ -46,7 +46,7 @@ def test_the_volumes_move_to_another_class_by_the_manual(release: Release) -> No
     assert "would start empty" in release.upgrade("fullnameOverride=broker", fails=True)
     follow(release, release.upgrade(f"persistence.storageClass={storage_class}", fails=True))
     assert "do not use `helm rollback`" in release.upgrade(f"persistence.storageClass={storage_class}")
-    steps = re.search(r"### Another StorageClass.*?```sh\n(.*?)```", (ROOT / "docs/reference/chart.md").read_text(), re.S)[1]
+    steps = re.search(r"### Another StorageClass.*?```sh\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.S)[1]
     for number in range(3):
         follow(release, steps.replace(f"{NAME}-0", f"{NAME}-{number}"))
     assert release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.storageClassName}").split() == [storage_class] * 3

@@ -1,4 +1,4 @@
-"""A back end logs in with its projected token, as docs/reference/chart.md says."""
+"""A back end logs in with its projected token, as docs/kubernetes.md says."""
 
 import json
 import re
@@ -8,7 +8,7 @@ import yaml
 from api import ROOT, until
 from release import NAME, Release
 
-SECTION = (ROOT / "docs/reference/chart.md").read_text().split("## Service accounts")[1].split("\n## ")[0]
+SECTION = (ROOT / "docs/kubernetes.md").read_text().split("## Service accounts")[1].split("\n## ")[0]
 VALUES = yaml.safe_load(re.search(r"```yaml\n(.*?)```", SECTION, re.S)[1])
 VOLUME = yaml.safe_load(re.search(r"this volume:\n\n(.*?)\n\n", SECTION, re.S)[1])
 

@@ -17,7 +17,7 @@ SKIPPED_FOLDERS = {".git", "build", "node_modules", "__pycache__", "corpus", ".p
 TEXT = (".md", ".h", ".cc", ".py", ".sh", ".cmake", ".txt", ".ts", ".tsx", ".mjs", ".html", ".yaml", ".yml", ".json", ".proto",
         ".service", ".tpl")
 NAMES = {"Dockerfile", "run"}
-UNCHECKED = {"links.py", "links_test.py", "package-lock.json"}  # two of them name pages that are not there
+UNCHECKED = {"links.py", "links_test.py", "tidy_test.py", "package-lock.json"}  # three of them name pages that are not there
 
 MARKDOWN_LINK = re.compile(r"\]\(([^()\s]+)\)")
 HTML_LINK = re.compile(r'\b(?:href|src|srcset)="([^"\s]+)"')

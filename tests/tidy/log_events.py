@@ -1,4 +1,4 @@
-"""docs/reference/log-events.md has a row for each event that the source logs as a warning or an error, with that level, and for no other.
+"""broker/base/log_events.toml explains each event that the source logs as a warning or an error, and no other.
 
     python3 tests/tidy/log_events.py ROOT
 
@@ -14,8 +14,9 @@ import collections
 import pathlib
 import re
 import sys
+import tomllib
 
-PAGE = "docs/reference/log-events.md"
+CATALOG = "broker/base/log_events.toml"
 PASSES_ON = "broker/shard/kernel/env.h"  # its Log() is a short name, whose callers are checked
 FOLDERS = ("broker", "cluster", "cmd", "storage")
 LOUD = {"kWarn": "warn", "kError": "error"}
@@ -25,7 +26,6 @@ TOKEN = re.compile(rf"{STRING}|'(?:[^'\\\n]|\\.)'|//[^\n]*|/\*.*?\*/|[(){{}}\[\]
 CALL = re.compile(r"(?:\.|->)\s*Log\(|(?<![\w:.>])Log\((?=\s*(?:skein::)?LogLevel::)")
 LEVEL = r"(?:skein::)?LogLevel::(k\w+)"
 NAME = r'"([\w.]+)"'
-ROW = re.compile(r"\| `([\w.]+)` \|([^|]*)\|(.*)\|(.*)\|$")
 
 
 def start_failures(root):
@@ -111,36 +111,43 @@ def calls(root):
             yield path, before.count("\n") + 1, events_of(root, path, level, name, before)
 
 
+def levels(root):
+    """By name, the levels at which an event can be logged."""
+    logged = collections.defaultdict(set)
+    for _, _, events in calls(root):
+        for name, level in events or ():
+            logged[name].add(level)
+    return {name: [level for level in LOUD.values() if level in found] for name, found in logged.items()}
+
+
+def catalog(root):
+    """By subject and name, the meaning and the remedy of each event."""
+    return tomllib.loads((root / CATALOG).read_text(encoding="utf-8"))
+
+
 def violations(root):
     root = pathlib.Path(root)
-    logged, places = collections.defaultdict(set), {}
+    places = {}
     for path, line, events in calls(root):
         if events is None:
             yield path, line, "the event's name is computed: use literals, or add the call to COMPUTED_NAMES of tests/tidy/log_events.py"
-        for name, level in events or ():
-            logged[name].add(level)
+        for name, _ in events or ():
             places.setdefault(name, (path, line))
     listed = set()
-    for line, text in enumerate((root / PAGE).read_text(encoding="utf-8").splitlines(), 1):
-        if not (row := ROW.match(text)):
-            continue
-        name, levels, meaning, remedy = (cell.strip() for cell in row.groups())
-        wanted = ", ".join(level for level in LOUD.values() if level in logged.get(name, ()))
+    for name, entry in (each for subject in catalog(root).values() for each in subject.items()):
         if name in listed:
-            yield PAGE, line, f"{name} is listed twice"
-        elif not wanted:
-            yield PAGE, line, f"{name} is no warning or error of the source"
-        elif levels != wanted:
-            yield PAGE, line, f"{name} is logged as {wanted}"
-        elif not meaning or not remedy:
-            yield PAGE, line, f"{name} needs its meaning and what to do"
+            yield CATALOG, 1, f"{name} is listed twice"
+        elif name not in places:
+            yield CATALOG, 1, f"{name} is no warning or error of the source"
+        elif not entry.get("meaning") or not entry.get("remedy"):
+            yield CATALOG, 1, f"{name} needs its meaning and its remedy"
         listed.add(name)
-    for name in sorted(logged.keys() - listed):
-        yield *places[name], f"{name} has no row in {PAGE}"
+    for name in sorted(places.keys() - listed):
+        yield *places[name], f"{name} has no entry in {CATALOG}"
 
 
 def main(given):
-    if len(given) != 1 or not pathlib.Path(given[0], PAGE).is_file():
+    if len(given) != 1 or not pathlib.Path(given[0], CATALOG).is_file():
         print(__doc__, file=sys.stderr)
         return 2
     found = list(violations(given[0]))

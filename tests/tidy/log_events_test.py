@@ -1,4 +1,4 @@
-"""log_events.py finds each kind of difference between the source and the page."""
+"""log_events.py finds each kind of difference between the source and the catalog of events."""
 
 import pathlib
 import tempfile
@@ -6,20 +6,20 @@ import unittest
 
 import log_events
 
-MISSING = " has no row in docs/reference/log-events.md"
+MISSING = " has no entry in broker/base/log_events.toml"
 
 
-def row(name, levels="warn", remedy="Act."):
-    return f"| `{name}` | {levels} | It happened. | {remedy} |\n"
+def row(name, subject="Storage", remedy="Act."):
+    return f'[{subject}."{name}"]\nmeaning = "It happened."\nremedy = "{remedy}"\n'
 
 
-def check(source, page="", path="broker/a.cc", more=()):
+def check(source, catalog="", path="broker/a.cc", more=(), ask=None):
     with tempfile.TemporaryDirectory() as root:
-        for name, text in [(path, source), (log_events.PAGE, page), *more]:
+        for name, text in [(path, source), (log_events.CATALOG, catalog), *more]:
             file = pathlib.Path(root, name)
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text)
-        return [text for _, _, text in log_events.violations(root)]
+        return ask(pathlib.Path(root)) if ask else [text for _, _, text in log_events.violations(root)]
 
 
 class LogEvents(unittest.TestCase):
@@ -35,9 +35,8 @@ class LogEvents(unittest.TestCase):
 
     def test_a_wrong_row(self):
         source = 'log_.Log(LogLevel::kWarn, "a.b");'
-        self.assertEqual(check(source, row("a.b", "error")), ["a.b is logged as warn"])
-        self.assertEqual(check(source, row("a.b", remedy="")), ["a.b needs its meaning and what to do"])
-        self.assertEqual(check(source, row("a.b") * 2), ["a.b is listed twice"])
+        self.assertEqual(check(source, row("a.b", remedy="")), ["a.b needs its meaning and its remedy"])
+        self.assertEqual(check(source, row("a.b") + row("a.b", "Links")), ["a.b is listed twice"])
 
     def test_one_condition_chooses_level_and_name(self):
         self.assertEqual(check('log_.Log(ok ? LogLevel::kInfo : LogLevel::kError, ok ? "a.good" : "a.bad");'), ["a.bad" + MISSING])
@@ -53,7 +52,7 @@ class LogEvents(unittest.TestCase):
 
     def test_a_level_that_is_not_known_counts_as_both(self):
         source = 'void F() {\n  const LogLevel level = LogLevel::kInfo;\n}\nvoid G(LogLevel level) { log_.Log(level, "a.b"); }'
-        self.assertEqual(check(source, row("a.b")), ["a.b is logged as warn, error"])
+        self.assertEqual(check(source, ask=log_events.levels), {"a.b": ["warn", "error"]})
 
     def test_a_computed_name_that_is_not_known(self):
         for name in ("event", '"a." + state', 'ok ? "a.b" : other'):

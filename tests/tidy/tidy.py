@@ -24,7 +24,11 @@ MAX_FILE_LINES = 500
 MAX_FUNCTION_LINES = 70
 MAX_CPP_COLUMNS = 100
 MAX_TEXT_COLUMNS = 140
-MAX_MANUAL_WORDS = 28_000
+MAX_MANUAL_WORDS = {"users": 42_000, "developers": 32_000}
+FOR_DEVELOPERS = ("docs/internals", "docs/adr")
+# Look-up tables that tests/manual/generate.py and tests/conformance/report.py write. Every other page counts.
+GENERATED_PAGES = {f"docs/reference/{name}.md" for name in (
+    "alerts", "api", "command-line", "configuration", "conformance", "log-events", "metrics", "reason-codes", "values")}
 PARTS = "broker/shard/node/parts.h"
 BACKWARD_REFERENCES = 17  # from a part of the shard to one that is declared later. This number may only fall.
 
@@ -294,10 +298,15 @@ def check_format(root, paths):
 
 
 def check_manual(root):
-    """The manual's length, as `cat docs/*.md | wc -w` counts it."""
-    words = sum(len(page.read_bytes().split()) for page in root.glob("docs/*.md"))
-    if words > MAX_MANUAL_WORDS:
-        yield "docs", 1, f"docs/*.md has {words} words; allowed: {MAX_MANUAL_WORDS}"
+    """The length of README and of the written pages, as `wc -w` counts it."""
+    words = dict.fromkeys(MAX_MANUAL_WORDS, 0)
+    for page in (*root.glob("README.md"), *root.glob("docs/**/*.md")):
+        path = page.relative_to(root).as_posix()
+        if path not in GENERATED_PAGES:
+            words["developers" if any(inside(path, folder) for folder in FOR_DEVELOPERS) else "users"] += len(page.read_bytes().split())
+    for readers, allowed in MAX_MANUAL_WORDS.items():
+        if words[readers] > allowed:
+            yield "docs", 1, f"the pages for {readers} have {words[readers]} words; allowed: {allowed}"
 
 
 def violations(root):

@@ -62,13 +62,15 @@ class TidyTest(unittest.TestCase):
             self.write(f"broker/admin/dashboard/src/lib/{name}", "//\n" * 501)
         self.expect("lib/types.ts:1: 501 lines")
 
-    def test_the_manual_has_a_limit_of_words_and_the_reference_has_none(self):
-        self.write("docs/users.md", "word\n" * (tidy.MAX_MANUAL_WORDS - 1))
-        self.write("docs/rules.md", "word\n")
-        self.write("docs/reference/sql.md", "word\n")
+    def test_every_written_page_counts_and_no_generated_one(self):
+        self.write("docs/users.md", "word\n" * (tidy.MAX_MANUAL_WORDS["users"] - 2))
+        self.write("docs/adr/0001-a.md", "word\n" * tidy.MAX_MANUAL_WORDS["developers"])
+        for name in ("README.md", "docs/reference/sql.md", "docs/reference/metrics.md"):
+            self.write(name, "word\n")
         self.expect()
-        self.write("docs/rules.md", "two words\n")
-        self.expect("docs/*.md has 28001 words; allowed: 28000")
+        self.write("docs/elsewhere/more.md", "word\n")
+        self.write("docs/internals/formats.md", "word\n")
+        self.expect("for users have 42001 words; allowed: 42000", "for developers have 32001 words; allowed: 32000")
 
     def test_references_to_later_parts_may_only_fall(self):
         def write_parts(references):

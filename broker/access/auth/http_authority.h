@@ -1,6 +1,6 @@
 // A web server that is asked about a client's right to a topic: the `acl_url` of an authenticator.
 //
-// Purpose: makes the requests, and reads the answers (docs/reference/web-server.md). A failure is
+// Purpose: makes the requests, and reads the answers (docs/web-server.md). A failure is
 // no denial. Thread: Ask() on any shard; answers come on the fetcher's thread. Limits: the fetcher
 // is not that of logins, and tenants and users take turns in it, so invented topics delay no login.
 #pragma once

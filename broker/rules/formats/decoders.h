@@ -1,4 +1,4 @@
-// The decoders of the formats that need no schema (docs/reference/formats.md).
+// The decoders of the formats that need no schema (docs/payload-formats.md).
 //
 // Purpose: each writes its whole payload as one JSON value. Thread: pure. Limits: those of
 // Decoding; a declared length allocates nothing.

@@ -1,4 +1,4 @@
-// A Protobuf message as JSON, by its descriptor (docs/reference/formats.md).
+// A Protobuf message as JSON, by its descriptor (docs/payload-formats.md).
 //
 // Purpose: reads as libprotobuf does, except that a known field with another wire type is a fault.
 // Thread: pure. Limits: those of Decoding.

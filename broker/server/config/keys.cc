@@ -395,7 +395,7 @@ constexpr Field kKeys[] = {
                                 "takes effect by itself; SIGHUP does it in any case."),
     Word<&Config::share_strategy>(
         "shared_subscriptions.strategy", shard::kShareStrategyNames,
-        "Which member of a shared group gets a message (docs/clients.md); the same on every node."),
+        "Which member of a shared group gets a message (docs/work-queues.md); same on every node."),
     Text<&Config::share_groups>("shared_subscriptions.groups", kStrategies,
                                 "Groups, by share name, with a strategy of their own.", IsShareName)
         .Of(shard::kShareStrategyNames),

@@ -1,4 +1,4 @@
-# A start for production. docs/reference/chart.md#values-for-production says what these values need, and what they cost.
+# A start for production. docs/kubernetes.md#values-for-production says what these values need, and what they cost.
 # Every acknowledged message is on two disks, also while a pod restarts.
 replicaCount: 3
 cluster: {copies: 3, minCopies: 2}

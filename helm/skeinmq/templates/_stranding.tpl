@@ -3,7 +3,7 @@
 {{/* Pods find their volumes by name, so a renamed release would start empty. Every release has a Service NAME-peers. */}}
 {{- define "skeinmq.checkName" -}}
 {{- $mq := .mq -}}
-{{- $move := "To move the sessions, restore a backup into a new release (docs/reference/chart.md#rename-or-move-a-release)." -}}
+{{- $move := "To move the sessions, restore a backup into a new release (docs/kubernetes.md#backup-and-uninstall)." -}}
 {{- $label := "app.kubernetes.io/name" -}}
 {{- with and .Release.IsUpgrade (lookup "v1" "Service" $mq.namespace (print $mq.name "-peers")) -}}
   {{- $had := dig "metadata" "labels" $label "" . -}}
@@ -93,6 +93,6 @@
   {{- range $field, $reason := $reasons }}{{ $lines = append $lines (printf "%s.%s: %s" $.path $field $reason) }}{{ end -}}
   {{- if $runs }}{{ $steps = append $steps (printf "kubectl -n %s delete statefulset %s --cascade=orphan" $mq.namespace .name) }}{{ end -}}
   {{- fail (print (join "\n" $lines) "\nNothing was changed. Keep the earlier values, or run these commands, which stop no pod, and then "
-    "repeat this one.\n\n    " (join " &&\n    " $steps) "\n\nSee \"Change the volumes\" in docs/reference/chart.md.") -}}
+    "repeat this one.\n\n    " (join " &&\n    " $steps) "\n\nSee \"Change the volumes\" in docs/kubernetes.md.") -}}
 {{- end -}}
 {{- end -}}

@@ -166,7 +166,7 @@ This release has no volumes: all sessions and retained messages end with the las
       "; keep theirs, or scale to 0 first (docs/kubernetes.md):\n" (include "skeinmq.stopCommands" $)) -}}
   {{- else if and (ne (toString .name) $.mq.config.cluster.name) $running.set.spec.volumeClaimTemplates -}}
     {{- fail (print "cluster.name: the running nodes have " .name "; keep it, or scale to 0 first, as for another coordinator "
-      "(docs/reference/chart.md):\n" (include "skeinmq.stopCommands" $)) -}}
+      "(docs/kubernetes.md):\n" (include "skeinmq.stopCommands" $)) -}}
   {{- end -}}
 {{- end }}{{ end -}}
 {{- with and .mq.etcd (not (hasKey .mq.stuck .mq.etcd.name)) $running.etcd -}}

@@ -1,7 +1,7 @@
 // Turns names as a tenant's devices see them ("own") into those of the admin API ("whole"), and back.
 //
 // Requests, answers and links have whole names. A screen converts only what it shows and what is typed.
-// Without a tenant every name stays as it is, and so does an empty name. docs/reference/tenants.md has the rules.
+// Without a tenant every name stays as it is, and so does an empty name. docs/tenants.md has the rules.
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 

@@ -1,0 +1,34 @@
+"""Lets MkDocs show pages that are written to be read in the repository."""
+
+import os
+import pathlib
+import posixpath
+import re
+from typing import Any
+
+INDEX = "README.md"
+
+
+def on_config(config: Any) -> None:
+    """The sidebar has the index's headings, and the first link of each entry."""
+    index = pathlib.Path(config.docs_dir, INDEX).read_text(encoding="utf-8")
+    config.nav = [{"Contents": INDEX}]
+    for part in index.split("\n## ")[1:]:
+        entries = re.findall(r"^- \[(.+?)\]\((.+?)\)", part, re.MULTILINE)
+        config.nav.append({part.partition("\n")[0]: [{title: path} for title, path in entries]})
+
+
+def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
+    def to_source(link: re.Match[str]) -> str:
+        path = posixpath.normpath(posixpath.join("docs", posixpath.dirname(page.file.src_uri), link[2]))
+        if path.startswith("docs/"):
+            return link[0]
+        source = os.environ.get("SOURCE_URL")
+        return f"[{link[1]}]({source.rstrip('/')}/{path})" if source else link[1]
+
+    def without_escapes(row: re.Match[str]) -> str:
+        """In a table's code, GitHub needs a backslash before a bar, and MkDocs would show it."""
+        return re.sub(r"`.*?`", lambda code: code[0].replace(r"\|", "|"), row[0])
+
+    markdown = re.sub(r"\[([^\]]*)\]\((\.\./[^)]*)\)", to_source, markdown)
+    return re.sub(r"^\|.*", without_escapes, markdown, flags=re.MULTILINE)
