@@ -38,3 +38,5 @@ def test_getting_started():
         wait_until(lambda: not clone.processes(), PATIENCE, "the tutorial has left no process")
         (log,) = clone.home.glob("*/mq-0.log")
         assert log.read_text().count("listener.ready url=tcp://") == 3, "only the new listener and the cluster need a restart"
+        before_the_cluster = "".join(log.read_text().split("broker.starting")[:3])
+        assert re.findall(r".* (?:WARN|ERROR) .*", before_the_cluster) == []

@@ -167,8 +167,8 @@ def test_one_node_grows_to_three_with_its_queues_and_users(site):
     nodes = {name: install(site, name) for name in NODES}
     nodes["mq-0"].paste("for n in $(seq 30); do mosquitto_sub -c -i device-$n -q 1 -t commands -E; done\n"
                         "mosquitto_pub -q 1 -t commands -m reboot\nskeinmqctl users add pump\n", PATIENCE)
-    (first, _), (other, _) = blocks(chapter(DOCS / "clustering.md", "Grow from one node to three"))
-    for name, commands in zip(NODES, (first, other, other), strict=True):
+    [(commands, _)] = blocks(chapter(DOCS / "clustering.md", "Grow from one node to three"))
+    for name in NODES:
         (site.folder / f"node-{name}.yaml").write_text(for_node(name, first_block("clustering.md", "yaml")))
         nodes[name].paste(for_node(name, commands), 2 * PATIENCE)
     nodes["mq-2"].paste('for n in $(seq 30); do test "$(mosquitto_sub -c -i device-$n -q 1 -t other -C 1)" = reboot; done\n'

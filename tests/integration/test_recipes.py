@@ -92,8 +92,8 @@ def test_the_recipes_for_messages_work_together(reader: Reader) -> None:
     reader.follow(page("postgres.md"))
 
     assert "failed" in reader.run(f"sensor pub -V 5 {READING % 200}")
-    reader.run(f"sensor pub {READING % 86}; acme pub {READING % 18}")
-    assert '{"temperature":86,"by":"sensor-1"}' in reader.run("backend sub -i backend-1 -c -t 'alarms/#' -C 1")
+    reader.run(f"sensor pub {READING % 86} --retain; acme pub {READING % 18}")
+    assert '{"temperature":86,"by":"sensor-1"}' in reader.run("backend sub -t 'alarms/#' -C 1")
     for row in ("sensor-1|86", "acme:sensor-1|18"):
         reader.until("psql fleet -Atc 'SELECT device, celsius FROM readings'", row)
     reader.run("skeinmqctl publish fleet/sensor-1/commands --message reboot --wait & sensor sub -t fleet/sensor-1/commands -C 1; wait $!")

@@ -34,7 +34,7 @@ def id_of(message):
 
 @pytest.mark.parametrize("block", RECIPES, ids=lambda block: re.search(r"name: (.*)", block)[1])
 def test_each_recipe_gives_the_bytes_of_its_page(tmp_path, block):
-    assert len(RECIPES) == 10
+    assert len(RECIPES) == 9
     (each,) = yaml.safe_load(block)["connectors"]
     messages, results = (re.findall(rf"# {way}: +(\S+) (.*)", block) for way in ("in", "out"))
     with Site(tmp_path, each) as site:

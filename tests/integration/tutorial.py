@@ -10,7 +10,7 @@ from support.terminal import Terminal
 
 PAGE = ROOT / "docs/getting-started.md"
 # These only read, and the page says that their answer takes a moment.
-REPEATABLE = re.compile(r"(psql fleet -Atc 'SELECT .*'|skeinmqctl cluster status)\n")
+REPEATABLE = re.compile(r"(psql fleet -Atc 'SELECT .*'|skeinmqctl cluster status|skeinmqctl retained list .*)\n")
 FAILED = "a command failed:"
 
 
@@ -36,6 +36,7 @@ def check(terminal: Terminal, commands: str, shown: list[str]) -> None:
     printed = paste(terminal, commands)
     while REPEATABLE.fullmatch(commands) and not is_shown(shown, printed) and time.monotonic() < end:
         printed = paste(terminal, commands)
+    assert not re.search(r"(?im)^(skeinmqctl: )?(warning|note)\b", printed), f"{commands}warns:\n{printed}"
     assert FAILED not in printed and is_shown(shown or ["..."], printed), f"{commands}printed:\n{printed}but the page shows: {shown}"
 
 
