@@ -13,7 +13,7 @@ import urllib.parse
 import pytest
 import yaml
 from client_driver import clients_folder
-from connectors import DOCS
+from connectors import DOCS, blocks_of
 from mqtt_client import DEADLINE
 from network import Network, why_not
 from support.broker import program, wait_until
@@ -166,6 +166,6 @@ def test_the_page_in_a_browser(developer):
 
 
 def test_the_strategies_are_a_valid_configuration(tmp_path):
-    (tmp_path / "broker.yaml").write_text(printed("yaml")[1])
+    (tmp_path / "broker.yaml").write_text(blocks_of("work-queues.md#Shared groups", "yaml")[0])
     shown = subprocess.run([program(), "--print-config", "--config", tmp_path / "broker.yaml"], capture_output=True, text=True, check=True)
     assert "backend=hash_topic" in yaml.safe_load(shown.stdout)["shared_subscriptions"]["groups"]

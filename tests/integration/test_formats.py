@@ -104,7 +104,7 @@ def test_the_tutorial_needs_only_the_format(tmp_path, db):  # noqa: F811
         backend = site.guest()
         backend.subscribe("alarms/#", qos=1)
         publish_all(site, [(TOPIC, READING), (TOPIC, HOT), ("tenants/acme/" + TOPIC, b"")])
-        assert backend.take(topic="alarms/sensor-1").payload == HOT
+        assert json.loads(backend.take(topic="alarms/sensor-1").payload)["temperature"] == 85
         site.wait("readings", sent=3)
         assert sorted(db.column("SELECT celsius FROM readings")) == [0, 21.5, 85]
 

@@ -77,7 +77,7 @@ def reader() -> Iterator[Reader]:
 def test_the_recipes_for_messages_work_together(reader: Reader) -> None:
     reader.apply(printed("yaml", page("work-queues.md"))[0])
     reader.follow(page("work-queues.md"))
-    reader.follow(page("tenants.md"))
+    reader.follow(page("tenants.md", "Serve all tenants from one back end"))
     receipt = json.loads(reader.follow(page("receipts.md")).splitlines()[-1])
     shown = json.loads(printed("json", page("receipts.md"))[0])
     assert receipt == {**shown, **{field: receipt[field] for field in ("id", "received_at", "time")}}
