@@ -1,5 +1,7 @@
 """Lets MkDocs show pages that are written to be read in the repository."""
 
+import html
+import itertools
 import os
 import pathlib
 import posixpath
@@ -32,3 +34,12 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
 
     markdown = re.sub(r"\[([^\]]*)\]\((\.\./[^)]*)\)", to_source, markdown)
     return re.sub(r"^\|.*", without_escapes, markdown, flags=re.MULTILINE)
+
+
+def on_page_content(content: str, **_: Any) -> str:
+    """Each cell names its column, for the narrow layout of manual.css."""
+    def with_heads(table: re.Match[str]) -> str:
+        heads = itertools.cycle(html.unescape(re.sub(r"<.*?>", "", each)) for each in re.findall(r"<th>(.*?)</th>", table[0]))
+        return re.sub("<td>", lambda _: f'<td data-head="{html.escape(next(heads))}">', table[0])
+
+    return re.sub(r"<table>.*?</table>", with_heads, content, flags=re.DOTALL)

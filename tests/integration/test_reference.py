@@ -82,6 +82,11 @@ def test_each_refusal_that_a_page_names_is_explained() -> None:
     assert named - explained == set()
 
 
-def test_each_adr_is_in_the_index() -> None:
+def test_each_adr_is_in_the_index_and_each_number_in_a_comment_leads_to_one() -> None:
     rows = re.findall(r"^\| \[(\d+)\]\((\S+)\) \|.*\|(.*)\|$", (DOCS / "adr/README.md").read_text(), re.M)
     assert [name for _, name, _ in rows] == sorted(page.name for page in (DOCS / "adr").glob("[0-9]*.md"))
+    known = {int(each) for number, _, absorbed in rows for each in re.findall(r"\d+", f"{number} {absorbed}")}
+    folders = ("broker", "cluster", "cmd", "storage")
+    sources = [file for folder in folders for pattern in ("*.h", "*.cc") for file in (ROOT / folder).rglob(pattern)]
+    cited = {int(number) for file in sources for number in re.findall(r"docs/adr/(\d+)", file.read_text())}
+    assert cited and cited - known == set()
