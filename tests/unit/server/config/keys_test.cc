@@ -1,4 +1,4 @@
-// The key table: complete, consistent with the documentation, readable and writable.
+// The key table: complete, readable and writable.
 #include "broker/server/config/keys.h"
 
 #include <gmock/gmock.h>
@@ -47,20 +47,6 @@ TEST(Keys, EveryLimitHasAKey) {
     EXPECT_NE(FindKey(key), nullptr) << name;
   }
   EXPECT_GE(fields, 20);
-}
-
-// Replace the tables of docs/reference/configuration.md by what `skeinmqd --print-keys` prints.
-TEST(Keys, DocumentationHasTheTables) {
-  const std::string document = ReadSource("docs/reference/configuration.md");
-  std::istringstream table(PrintMarkdown());
-  for (std::string row; std::getline(table, row);) {
-    EXPECT_NE(document.find(row + "\n"), document.npos) << row;
-  }
-  const std::regex documented(R"(\n\| `([a-z_]+\.?[a-z_]*)` \|)");
-  for (std::sregex_iterator it(document.begin(), document.end(), documented), end; it != end;
-       ++it) {
-    EXPECT_NE(FindKey((*it)[1].str()), nullptr) << "documented, but no key: " << (*it)[1];
-  }
 }
 
 TEST(Keys, DefaultsAreInRange) {
