@@ -186,6 +186,11 @@ Connection* ClientIo::OfEvent(uint64_t id) const {
   return same ? &connection : nullptr;
 }
 
+void ClientIo::RunDeadlines() {
+  while (deadlines_.next() <= env_.now)
+    connections_.MarkDirty(connections_[deadlines_.TakeNext()]);
+}
+
 std::optional<uint16_t> ClientIo::TakeHandshake(uint64_t id, SocketEvents events) {
   Connection* const connection = OfEvent(id);
   if (connection == nullptr || !connection->handshaking) return std::nullopt;

@@ -48,6 +48,10 @@ class ClientIo
   // Returns the listener if the client has not logged in. The runner then calls
   // ContinueHandshake() later, instead of OnEvent() now.
   std::optional<uint16_t> TakeHandshake(uint64_t id, SocketEvents events);
+  // A cheap test before TakeHandshake().
+  bool MayBeHandshake(uint64_t id) const {
+    return connections_[static_cast<ConnectionSlot>(id & UINT32_MAX)].handshaking;
+  }
   // The socket is not watched for input until ContinueHandshake() has read it.
   void PostponeHandshake(uint64_t id);
   void ContinueHandshake(uint64_t id);
@@ -56,10 +60,7 @@ class ClientIo
   void ReadAgain();
   bool has_unread() const { return !read_again_.empty(); }
   // Has the connections settled whose transports' deadlines have come.
-  void RunDeadlines() {
-    while (deadlines_.next() <= env_.now)
-      connections_.MarkDirty(connections_[deadlines_.TakeNext()]);
-  }
+  void RunDeadlines();
   TimeMs next_deadline() const { return deadlines_.next(); }
 
   // Writes the output, then shuts down or watches the socket as the connection's state requires.

@@ -63,7 +63,7 @@ class Clients final : public Module,
   void RecheckCertificates() { recheck_next_ = 0; }
   // Returns true if certificates remain to be checked in the next turn.
   bool OnTurn() override {
-    io_.RunDeadlines();
+    if (io_.next_deadline() <= env_.now) io_.RunDeadlines();
     return recheck_next_ != kAllChecked && RecheckSome();
   }
 

@@ -26,7 +26,7 @@ class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable,
 
   bool OnTurn() override {
     const bool more = access_.Recheck();
-    CloseUnwelcome();
+    if (access_.has_findings()) CloseUnwelcome();
     if (!connections_.overflowed.empty()) CloseOverflowed();
     return more;
   }

@@ -294,7 +294,7 @@ void Wills::RunWaiting() {
   waits_ = !parked_.empty() || persisted_.any_deferred();
 }
 
-void Wills::SendParked() {
+[[gnu::noinline]] void Wills::SendParked() {
   parked_.ForEach([this](session::PartitionId partition, Parked& parked) {
     if (!MaySend(partition)) return;
     for (Due& due : std::exchange(parked, {}).wills) {

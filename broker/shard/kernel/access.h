@@ -56,6 +56,7 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
     Termination end;
   };
   std::vector<Unwelcome> TakeUnwelcome() { return std::exchange(unwelcome_, {}); }
+  bool has_findings() const { return !unwelcome_.empty() || !dropped_wills_.empty(); }
   // Transient sessions whose will has ended before it was due. ForcedCloses takes them.
   std::vector<SessionRef> TakeDroppedWills() { return std::exchange(dropped_wills_, {}); }
   // Sessions whose answers from `acl_url` are expired or missing. TopicQuestions takes them.

@@ -119,7 +119,7 @@ void Shard::Turn(int timeout_ms) {
   LookAtMemory();
   Dispatch(events);
   core_.clients().io().ReadAgain();
-  peers_.ReadAgain();
+  if (peers_.has_unread()) peers_.ReadAgain();
   if (!handshakes_.empty()) handshakes_.RunSlice(turn_micros_);
   TakeInbox();
   core_.OnStore();
@@ -170,11 +170,7 @@ void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
     const uint64_t id = clients::IdOf(event.tag);
     switch (clients::SourceOf(event.tag)) {
       case clients::EventSource::kClient:
-        if (const auto listener =
-                core_.clients().io().TakeHandshake(id, SystemSockets::EventsOf(event.events))) {
-          handshakes_.Add(id, *listener);
-          break;
-        }
+        if (core_.clients().io().MayBeHandshake(id) && QueueHandshake(id, event.events)) break;
         [[fallthrough]];
       case clients::EventSource::kRelay:
         core_.OnSocket(event.tag, SystemSockets::EventsOf(event.events));
@@ -186,6 +182,12 @@ void Shard::Dispatch(std::span<const net::EventLoop::Event> events) {
         acceptor_.OnEvent(static_cast<uint16_t>(id));
     }
   }
+}
+
+bool Shard::QueueHandshake(uint64_t id, uint32_t events) {
+  const auto listener = core_.clients().io().TakeHandshake(id, SystemSockets::EventsOf(events));
+  if (listener) handshakes_.Add(id, *listener);
+  return listener.has_value();
 }
 
 void Shard::TakeMail() {

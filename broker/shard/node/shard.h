@@ -95,6 +95,8 @@ class Shard {
 
   // --- what has come
   void Dispatch(std::span<const net::EventLoop::Event> events);
+  // Returns false if the client's event is to be handled at once.
+  bool QueueHandshake(uint64_t id, uint32_t events);
   void TakeMail();
   void TakeInbox();
   void OnPeerEvent(PeerEvent* event);
