@@ -61,6 +61,7 @@ void Client::Connect(ShardId at, bool with_will) {
   if (link_ >= 0) {
     abandoned_.push_back(link_);
     if (accepted_) replaced_ = link_;
+    if (will_) abandoned_wills_.push_back({*will_, link_, unread_});
     node_.link(link_).closes_when_told = true;
     OnClosed();
   }
@@ -244,10 +245,24 @@ void Client::WatchOwner() {
   ungranted_ = connections_;
 }
 
+// A hand-over can end a connection that the client has stopped reading, and hold its will.
+void Client::NoteSentAwayUnheard() {
+  constexpr auto kTakenOver = static_cast<uint8_t>(mqtt::ReasonCode::kSessionTakenOver);
+  for (const auto& [will, link, unread] : abandoned_wills_) {
+    const std::string output = unread + node_.link(link).output;
+    std::string_view bytes = output;
+    while (const auto packet = testing_support::TakeServerPacket(&bytes, ProtocolVersion::k5)) {
+      if (packet->type == PacketType::kDisconnect && packet->reason != kTakenOver)
+        books_.will(will).sent_away = true;
+    }
+  }
+}
+
 void Client::OnConnack(const ServerPacket& packet) {
   if (packet.reason != 0) return;  // it will be closed
   accepted_ = true;
   const Event event = books_.Next();
+  NoteSentAwayUnheard();
   books_.DropHeldWills(number_);
   // The owner may not have heard yet of an older connection that was served without it.
   if (ungranted_ < connections_) {

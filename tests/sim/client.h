@@ -89,6 +89,7 @@ class Client {
   void OnAnswer(const testing_support::ServerPacket& packet);
   void SendAgain();
   void PublishOnReplacedLink();
+  void NoteSentAwayUnheard();
   void OnClosed();
   PacketId NextId() { return next_id_ = static_cast<PacketId>(next_id_ % 60'000 + 1); }
   std::string Encode(const Sending& sending, bool dup) const;
@@ -110,6 +111,12 @@ class Client {
   std::string last_topic_;
   std::optional<size_t> session_;  // in the books
   std::optional<size_t> will_;
+  struct AbandonedWill {
+    size_t will;
+    int link;
+    std::string unread;
+  };
+  std::vector<AbandonedWill> abandoned_wills_;
   int connections_ = 0;
   int ungranted_ = 0;  // the last of them that may have been served without its owner
   TimeMs connect_sent_at_ = 0;
