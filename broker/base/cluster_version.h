@@ -90,6 +90,8 @@ inline constexpr uint32_t kTopicQuestionsVersion = 4;
 inline constexpr uint32_t kWillLoginsVersion = 5;
 // From this version on, the catalog has formats.
 inline constexpr uint32_t kFormatsVersion = 5;
+// From this version on, a partition's log says which retained values its sessions have.
+inline constexpr uint32_t kKnownValuesVersion = 5;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -129,6 +131,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kQueueMarksVersion, "workers that follow a queue whose filter changes"},
     VersionedFeature{kFormatsVersion, "formats that the admin API makes"},
     VersionedFeature{kWillLoginsVersion, "revocations of wills after a restart, crash or move"},
+    VersionedFeature{kKnownValuesVersion, "corrections of retained values after a crash"},
 };
 
 // What a node tells its peers.

@@ -17,6 +17,9 @@ enum class EntryKind : uint8_t {
   kOnline = 1,           // a client whose "connected" event was published
   kPresenceNumbers = 2,  // the highest number reserved for presence events
   kWill = 3,             // a will or a presence event, until its subscribers have it
+  // See shard::retained::KnownValues.
+  kRetainedWatermark = 4,
+  kRetainedTopic = 5,
 
   // The catalog (broker/access/catalog).
   kProposal = 15,     // on one node: a change that waits for the catalog to have an owner
@@ -32,9 +35,14 @@ enum class EntryKind : uint8_t {
   kDefinition = 25,
 };
 
-inline constexpr EntryKind kLastClientKind = EntryKind::kWill;
+inline constexpr EntryKind kLastClientKind = EntryKind::kRetainedTopic;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
 inline constexpr EntryKind kLastCatalogKind = EntryKind::kDefinition;
+
+// Its value is a session::ClientEntry.
+constexpr bool IsClientEntry(EntryKind kind) {
+  return kind <= EntryKind::kWill;
+}
 
 constexpr bool IsCatalogKind(EntryKind kind) {
   return kind >= kFirstCatalogKind && kind <= kLastCatalogKind;
@@ -49,6 +57,10 @@ constexpr std::string_view NameOf(EntryKind kind) {
       return "presence_numbers";
     case EntryKind::kWill:
       return "will";
+    case EntryKind::kRetainedWatermark:
+      return "retained_watermark";
+    case EntryKind::kRetainedTopic:
+      return "retained_topic";
     case EntryKind::kProposal:
       return "proposal";
     case EntryKind::kCatalogHead:

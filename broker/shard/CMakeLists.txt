@@ -8,7 +8,7 @@ skein_library(shard_core UNIT core
     kernel/incident_log.cc kernel/journal.cc kernel/mount.cc kernel/permissions.cc kernel/queue_budgets.cc kernel/queue_reader.cc
     kernel/quota.cc kernel/seats.cc kernel/session_table.cc
     acks/ack_tracker.cc acks/dedup_window.cc
-    retained/outdated_topics.cc retained/retained_feed.cc
+    retained/known_values.cc retained/outdated_topics.cc retained/retained_feed.cc
     queues/connector_holds.cc queues/delivery_ends.cc queues/portions.cc queues/qos0_upgrade.cc queues/queue_trimmer.cc
     queues/stored_queues.cc queues/tenant_caps.cc
     groups/backlog_owners.cc groups/job_copies.cc groups/job_window.cc groups/member_chooser.cc groups/paused_groups.cc
@@ -56,7 +56,7 @@ skein_library(shard_core UNIT core
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     skein::catalog skein::net skein::rules skein::tenants
     absl::btree absl::flat_hash_set absl::node_hash_map
-  DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json)
+  DEPS absl::hash absl::strings absl::time nlohmann_json::nlohmann_json skein::entries_proto)
 
 # Its threads, sockets and clocks.
 skein_library(shard UNIT core

@@ -34,7 +34,11 @@ absl::Status ExportSessions(storage::StoreView& view, const ExportOptions& optio
       });
     });
     view.ForEachEntry(partition, [&](const session::StoredEntry& stored) {
-      if (const auto entry = DecodeClientEntry(partition, stored)) print_entry(*entry);
+      if (!IsClientEntry(stored.name.kind)) {
+        if (!options.client_id) out << PartitionEntryJson(partition, stored);
+      } else if (const auto entry = DecodeClientEntry(partition, stored)) {
+        print_entry(*entry);
+      }
     });
   }
   if (!options.client_id) {

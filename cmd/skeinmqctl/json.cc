@@ -120,6 +120,14 @@ std::string ClientEntryJson(const session::ClientEntry& entry) {
   return JsonLine(json);
 }
 
+std::string PartitionEntryJson(session::PartitionId partition, const session::StoredEntry& entry) {
+  OrderedJson json;
+  json["type"] = NameOf(entry.name.kind);
+  json["partition"] = partition;
+  if (entry.name.kind == EntryKind::kRetainedTopic) json["topic"] = entry.name.key;
+  return JsonLine(json);
+}
+
 std::string CatalogEntryJson(const session::StoredEntry& entry) {
   OrderedJson json;
   json["type"] = NameOf(entry.name.kind);

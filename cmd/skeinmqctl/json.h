@@ -20,6 +20,8 @@ std::string SessionJson(const session::SessionImage& image, bool pretty);
 std::string QueuedJson(const std::string& client_id, const session::StoredDelivery& delivery);
 // Of presence or a will; and of the node's catalog.
 std::string ClientEntryJson(const session::ClientEntry& entry);
+// For the other entries of a partition.
+std::string PartitionEntryJson(session::PartitionId partition, const session::StoredEntry& entry);
 std::string CatalogEntryJson(const session::StoredEntry& entry);
 std::string RetainedJson(const mqtt::Message& message);
 

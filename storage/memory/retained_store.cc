@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "broker/routing/retained_scan.h"
+#include "storage/log/last_writes.h"
 
 namespace skein::storage {
 
@@ -104,6 +105,19 @@ bool MemoryRetainedStore::Sweep(TimeMs now, size_t max_steps) {
     dropped.push_back(Replace(entry, mqtt::MessagePtr()));
   }
   return !expiries_.empty() && expiries_.begin()->first <= now;
+}
+
+std::vector<shard::RetainedWrite> MemoryRetainedStore::TakeLastWrites() {
+  MutexLock lock(mutex_);
+  std::string key;
+  std::vector<mqtt::MessagePtr> removals;
+  tombstones_.ReadAfter(&key, tombstones_.size(), &removals);
+  LastWrites writes;
+  for (const mqtt::MessagePtr& removal : removals)
+    writes.Add(*removal);
+  for (const auto& each : messages_)
+    writes.Add(*each.second);
+  return writes.Take();
 }
 
 mqtt::MessagePtr MemoryRetainedStore::Replace(Messages::iterator entry, mqtt::MessagePtr message) {

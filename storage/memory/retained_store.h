@@ -31,6 +31,7 @@ class MemoryRetainedStore : public StampedRetainedStore {
   std::unique_ptr<shard::RetainedReader> Open(std::string_view topic_filter,
                                               std::function<void()> wake) override;
   bool Sweep(TimeMs now, size_t max_steps) override;
+  std::vector<shard::RetainedWrite> TakeLastWrites() override;
 
  private:
   class Reader;

@@ -53,6 +53,7 @@ absl::Status RocksRetainedStore::Load() {
                                               routing::DecodeRetainedKey(key), "' is damaged",
                                               DamageAdvice({})));
     }
+    loaded_.Add(*message);
     if (message->payload().empty()) {
       SetTombstone(key, message->received_at());
     } else {
@@ -62,6 +63,11 @@ absl::Status RocksRetainedStore::Load() {
   if (each.status().ok()) return absl::OkStatus();
   return absl::DataLossError("reading retained messages: " + each.status().ToString() +
                              ReadAdvice(each.status().ToString()));
+}
+
+std::vector<shard::RetainedWrite> RocksRetainedStore::TakeLastWrites() {
+  MutexLock lock(mutex_);
+  return loaded_.Take();
 }
 
 uint64_t RocksRetainedStore::Hash(std::string_view key) const {

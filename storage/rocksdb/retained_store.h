@@ -32,6 +32,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/routing/retained_scan.h"
+#include "storage/log/last_writes.h"
 #include "storage/log/stamped_retained_store.h"
 #include "storage/rocksdb/divided_map.h"
 
@@ -57,6 +58,7 @@ class RocksRetainedStore : public StampedRetainedStore {
   std::unique_ptr<shard::RetainedReader> Open(std::string_view topic_filter,
                                               std::function<void()> wake) override;
   bool Sweep(TimeMs now, size_t max_steps) override;
+  std::vector<shard::RetainedWrite> TakeLastWrites() override;
 
   // Appends what is retained under the topic now, unless the database has it.
   void Collect(std::string_view topic, rocksdb::WriteBatch* batch);
@@ -136,6 +138,7 @@ class RocksRetainedStore : public StampedRetainedStore {
   std::vector<std::string> expired_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::pair<std::string, uint64_t>> collected_ ABSL_GUARDED_BY(mutex_);
   uint64_t version_ ABSL_GUARDED_BY(mutex_) = 0;
+  LastWrites loaded_ ABSL_GUARDED_BY(mutex_);
 
   std::unique_ptr<RetainedPrefetcher> prefetcher_;
 };

@@ -161,6 +161,7 @@ void SessionManager::AddSubscription(Session& session, std::string_view filter,
   session.shares |= filter.starts_with("$share/");
   env_.stats.subscriptions.Add(1);
   routes_.OnSubscribed(session, id);
+  known_.OnSubscribed(session);
 }
 
 void SessionManager::ReplaceSubscriptions(Session& session, std::string_view filter,

@@ -13,6 +13,7 @@
 #include "broker/shard/jobs/ended_sessions.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/queues/stored_queues.h"
+#include "broker/shard/retained/known_values.h"
 #include "broker/shard/retained/outdated_topics.h"
 #include "broker/shard/route_sync/route_replica.h"
 
@@ -28,7 +29,7 @@ class SessionManager final : public Module,
   SessionManager(Uses uses, queues::StoredQueues* stored, queues::DeliveryEnds* ends,
                  groups::EndedSessions* ended, groups::BacklogOwners* owners,
                  routes::RouteReplica* routes, Wills* wills, Presence* presence,
-                 retained::OutdatedTopics* outdated)
+                 retained::OutdatedTopics* outdated, retained::KnownValues* known)
       : Uses(uses),
         stored_(*stored),
         ends_(*ends),
@@ -37,7 +38,8 @@ class SessionManager final : public Module,
         routes_(*routes),
         wills_(*wills),
         presence_(*presence),
-        outdated_(*outdated) {}
+        outdated_(*outdated),
+        known_(*known) {}
 
   // The connection is over. A transient session ends with it.
   // Its will is due no sooner than `will_waits_until`.
@@ -102,6 +104,7 @@ class SessionManager final : public Module,
   Wills& wills_;
   Presence& presence_;
   retained::OutdatedTopics& outdated_;
+  retained::KnownValues& known_;
   struct Restored {
     SessionRef session;
     bool was_connected = false;

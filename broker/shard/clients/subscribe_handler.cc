@@ -175,6 +175,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     if (entry.filter.starts_with("$share/") && !session.shares) BeginSharing(session, gate);
     env_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
+    known_.OnSubscribed(session);
   }
   if (changed && !subscriptions_.IsPlain(filter)) OnJoined(session, entry, existed);
   if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);

@@ -19,6 +19,7 @@
 #include "broker/shard/kernel/access.h"
 #include "broker/shard/publish/promises.h"
 #include "broker/shard/publish/retained_replay.h"
+#include "broker/shard/retained/known_values.h"
 #include "broker/shard/route_sync/route_replica.h"
 
 namespace skein::shard::clients {
@@ -36,7 +37,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                    groups::EndedSessions* ended, groups::GroupBacklogs* backlogs,
                    groups::Workers* workers, const groups::JobCopies* copies,
                    publish::Promises* promises, Lifecycle* lifecycle,
-                   retained::RetainedReplay* replay)
+                   retained::RetainedReplay* replay, retained::KnownValues* known)
       : Uses(uses),
         access_(*access),
         routes_(*routes),
@@ -46,7 +47,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
         copies_(*copies),
         promises_(*promises),
         lifecycle_(*lifecycle),
-        replay_(*replay) {}
+        replay_(*replay),
+        known_(*known) {}
 
   void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
@@ -98,6 +100,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   publish::Promises& promises_;
   Lifecycle& lifecycle_;
   retained::RetainedReplay& replay_;
+  retained::KnownValues& known_;
   std::map<std::string, TimeMs> next_alias_warning_;  // by queue; empty: all other groups
 };
 

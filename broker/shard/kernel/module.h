@@ -55,6 +55,9 @@ class Module {
   // the broker. RestoreQueue() returns true if the queue is this module's.
   virtual void RestoreEntry(const session::ClientEntry& /*entry*/) {}
   virtual bool RestoreQueue(const session::SessionImage& /*image*/) { return false; }
+  // An entry of a kind that is no ClientEntry.
+  virtual void RestoreStoredEntry(session::PartitionId /*partition*/,
+                                  const session::StoredEntry& /*stored*/) {}
   // Returning true delays OnPartitionLoaded(), while the module reads more from the store.
   virtual bool IsLoading(session::PartitionId /*partition*/) const { return false; }
   // The shard is about to serve the partition.

@@ -91,6 +91,7 @@ void Core::Retire(bool by_plan) {
 
 void Core::Beat() {
   feed_.Sweep();
+  corrections_.Beat();
   clients_.io().CloseDisplaced();
   cluster_events_.Beat();
 }

@@ -88,7 +88,8 @@ class Parts {
         state_.journal, timers_, dismissals_, surplus_, corrections_, fanout_, replay_, feed_,
         anti_entropy_, holds_,
         // Partitions arrive and leave before the modules run that have waited for them.
-        copies_, handover_, window_, hints_, job_copies_, ended_, lender_, borrower_, declared_,
+        copies_, handover_, window_, known_values_, hints_, job_copies_, ended_, lender_, borrower_,
+        declared_,
         // These publish. After a restart, stored wills go out before presence and sessions act.
         publish_handler_, wills_, held_wills_, pending_receipts_, presence_, manager_,
         ordered_queues_, ordered_workers_, group_backlogs_, puller_, groups_,
@@ -147,7 +148,8 @@ class Parts {
         lifecycle_.SendAway(connection, EndCause::kJobsNotStored);
       }};
   queues::ConnectorHolds holds_{uses_, [this](session::Session& queue) { deliverer_.Pump(queue); }};
-  retained::OutdatedTopics outdated_{uses_};
+  retained::KnownValues known_values_{uses_};
+  retained::OutdatedTopics outdated_{uses_, &known_values_};
   publish::Deliverer deliverer_{uses_,
                                 &access_,
                                 &sender_,
@@ -196,9 +198,9 @@ class Parts {
                                     }};
   groups::PausedGroups paused_{uses_, &owners_, &tracker_, &groups_alarm_};
   groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
-  publish::Fanout fanout_{uses_,    &deliverer_, &tracker_, &chooser_,
-                          &owners_, &workers_,   &report_,  &outdated_};
-  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &window_};
+  publish::Fanout fanout_{uses_,     &deliverer_, &tracker_,  &chooser_,     &owners_,
+                          &workers_, &report_,    &outdated_, &known_values_};
+  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &known_values_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_, &outdated_};
   publish::JobSearch search_{uses_, &window_};
@@ -236,8 +238,8 @@ class Parts {
   groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
   queues::FullDeadLetters full_letters_{uses_, &portions_, &routes_, &report_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_letters_};
-  clients::SessionManager manager_{uses_,    &stored_, &ends_,     &ended_,   &owners_,
-                                   &routes_, &wills_,  &presence_, &outdated_};
+  clients::SessionManager manager_{uses_,    &stored_, &ends_,     &ended_,    &owners_,
+                                   &routes_, &wills_,  &presence_, &outdated_, &known_values_};
   groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
                                      if (worker.asks_about_topics) questions_.RenewStanding(worker);
                                      deliverer_.Pump(worker);
@@ -271,8 +273,8 @@ class Parts {
   TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &ended_};
   retained::RetainedReplay replay_{uses_, &deliverer_, &outdated_};
   clients::SubscribeHandler subscribe_handler_{
-      uses_,     &access_,     &routes_,   &ended_,     &group_backlogs_,
-      &workers_, &job_copies_, &promises_, &lifecycle_, &replay_};
+      uses_,        &access_,   &routes_,    &ended_,  &group_backlogs_, &workers_,
+      &job_copies_, &promises_, &lifecycle_, &replay_, &known_values_};
   clients::TopicQuestions questions_{uses_, &access_, &lifecycle_, &deliverer_,
                                      &subscribe_handler_};
   clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,

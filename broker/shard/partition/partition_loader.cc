@@ -84,6 +84,11 @@ void PartitionLoader::Sort(session::SessionImage& image) {
 
 void PartitionLoader::Sort(PartitionId partition, const session::StoredEntry& stored) {
   if (!journal_.MayWrite(partition)) return;
+  if (!IsClientEntry(stored.name.kind)) {
+    for (Module* const module : modules_)
+      module->RestoreStoredEntry(partition, stored);
+    return;
+  }
   const std::optional<session::ClientEntry> entry = DecodeClientEntry(partition, stored);
   SKEIN_CHECK(entry.has_value()) << "an entry of partition " << partition << " cannot be read";
   entries_.FoundEntry();

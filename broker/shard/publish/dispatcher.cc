@@ -158,7 +158,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     outcome.retained_full = !kept;
     if (kept) {
       forwarder_.planner().PlanRetained(kept->received_at());
-      feed_.NotePublished(*kept, options.dedup);
+      feed_.NotePublished(*kept);
       feed_.ReportIfRaced(kept);
       feed_.NoteSkipped(kept->topic(), plan.skipped);
     }

@@ -50,7 +50,8 @@ bool Fanout::Match(const mqtt::Message& message) {
 
 bool Fanout::Deliver(Publication* publication, const Asker& asker, const PartitionSet& unserved) {
   if (receivers_ == 0) return false;
-  if (publication->message->retain() && cluster_.has_others()) [[unlikely]]
+  const bool retained = publication->message->retain() && cluster_.has_others();
+  if (retained) [[unlikely]]
     NoteRetained(*publication);
   if (sliced_) {
     StartJob(*publication, asker, unserved);
@@ -65,8 +66,15 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
     for (const Target& target : merged_.targets)
       DeliverTarget(publication, merged_, target);
   }
+  if (retained) [[unlikely]]
+    NoteGiven(*publication);
   if (publication->dedup.id != 0) deliverer_.Remember(publication);
   return true;
+}
+
+[[gnu::noinline]] void Fanout::NoteGiven(const Publication& publication) {
+  if (publication.dedup.id == 0) return known_.OnDelivered(*publication.message, publication.scope);
+  known_.OnDeliveredOnce(*publication.message, publication.given);
 }
 
 [[gnu::noinline]] void Fanout::NoteRetained(const Publication& publication) {
@@ -75,7 +83,18 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
     // The other partitions get it now, which matters only if it is not the stored value.
     if (env_.ports.retained->Holds(*publication.message)) return;
   }
-  outdated_.OnDelivered(publication.message, publication.scope, publication.dedup.repeated);
+  const mqtt::Message& message = *publication.message;
+  const bool listed =
+      outdated_.OnDelivered(publication.message, publication.scope, publication.dedup.repeated);
+  if (!listed || !known_.IsOld(message.topic()) || !outdated_.IsOvertaken(message)) return;
+  const auto receivers = retained::OutdatedTopics::Receivers::Of(publication.scope);
+  for (const auto* subscribers : matches_.plain) {
+    for (const routing::Subscriber& subscriber : *subscribers) {
+      const Session& session = sessions_[subscriber.session];
+      if (session.recorded() && receivers.Has(session))
+        known_.Doubt(message.topic(), session.key.partition);
+    }
+  }
 }
 
 bool Fanout::DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups) {
@@ -299,6 +318,7 @@ void Fanout::RunSlice(Job* job, size_t end) {
   images_.Begin(false);
   for (; job->next < end; ++job->next)
     DeliverTarget(&publication, *job->list, targets[job->next]);
+  if (job->message->retain()) NoteGiven(publication);
   deliverer_.Remember(&publication);
 }
 

@@ -23,6 +23,7 @@
 #include "broker/shard/publish/deliverer.h"
 #include "broker/shard/publish/publication.h"
 #include "broker/shard/queues/drop_report.h"
+#include "broker/shard/retained/known_values.h"
 #include "broker/shard/retained/outdated_topics.h"
 
 namespace skein::shard::publish {
@@ -37,7 +38,7 @@ class Fanout final : public Module,
 
   Fanout(Uses uses, Deliverer* deliverer, AckTracker* tracker, groups::MemberChooser* chooser,
          groups::BacklogOwners* owners, groups::Workers* workers, queues::DropReport* report,
-         retained::OutdatedTopics* outdated)
+         retained::OutdatedTopics* outdated, retained::KnownValues* known)
       : Uses(uses),
         deliverer_(*deliverer),
         tracker_(*tracker),
@@ -45,7 +46,8 @@ class Fanout final : public Module,
         owners_(*owners),
         workers_(*workers),
         report_(*report),
-        outdated_(*outdated) {}
+        outdated_(*outdated),
+        known_(*known) {}
 
   // Finds the subscribers. True: it takes more than this turn to serve them, so who waits for it
   // has to be named to Deliver().
@@ -121,7 +123,9 @@ class Fanout final : public Module,
   void RunSomeJobs();
   routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
   routing::Fullness FullnessFor(const routing::SharedGroup& group, uint64_t cost);
+  // Before and after a message with the retain flag is delivered.
   void NoteRetained(const Publication& publication);
+  void NoteGiven(const Publication& publication);
   bool DeliverToSomeGroups(Publication* publication, std::vector<std::string>* groups);
   // False: no member here can have it.
   bool DeliverToGroup(Publication* publication, routing::SharedGroup* group);
@@ -146,6 +150,7 @@ class Fanout final : public Module,
   groups::Workers& workers_;
   queues::DropReport& report_;
   retained::OutdatedTopics& outdated_;
+  retained::KnownValues& known_;
   ImageCache images_;
   routing::SubscriptionTable::Matches matches_;
   size_t receivers_ = 0;  // of the plain ones

@@ -6,7 +6,31 @@
 
 namespace skein::shard::retained {
 
+void RetainedCorrections::OnStart() {
+  restored_until_ = env_.ports.progress->recent_writes.Restore(env_.ports.retained);
+}
+
+void RetainedCorrections::Beat() {
+  if (outdated_.sweep_at() <= env_.now) outdated_.Sweep();
+  if (to_review_.empty() && !known_.Beat())
+    outdated_.WarnOfForgotten("topics that were delivered once");
+}
+
+void RetainedCorrections::BeginStop() {
+  outdated_.BeginStop();
+  completes_ = cluster_.clustered();
+}
+
+void RetainedCorrections::CompleteAll() {
+  completes_ = false;
+  for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
+    if (cluster_.IsServedHere(partition) && !HasFailed(partition))
+      known_.Complete(partition, kNoNode);
+  }
+}
+
 void RetainedCorrections::HandOver(session::PartitionId partition, NodeNumber heir) {
+  known_.Complete(partition, heir);
   for (const std::string& topic : outdated_.ListOwedTo(partition)) {
     mail_.Post(cluster_.ShardAt(heir, partition), RetainedOwed{partition, topic});
     moving_[partition].insert(topic);
@@ -15,11 +39,16 @@ void RetainedCorrections::HandOver(session::PartitionId partition, NodeNumber he
 
 void RetainedCorrections::OnMail(ShardAddress /*from*/, RetainedOwed owed) {
   moving_[owed.partition].insert(std::move(owed.topic));
-  if (cluster_.IsServedHere(owed.partition)) Resume(owed.partition);
+  if (cluster_.IsServedHere(owed.partition)) Adopt(owed.partition);
+}
+
+void RetainedCorrections::Resume(session::PartitionId partition) {
+  known_.Reopen(partition);
+  Adopt(partition);
 }
 
 // The publishes that have waited for the partition come next, and may make a correction needless.
-void RetainedCorrections::Resume(session::PartitionId partition) {
+void RetainedCorrections::Adopt(session::PartitionId partition) {
   const std::set<std::string>* const topics = moving_.Find(partition);
   if (topics == nullptr) return;
   for (const std::string& topic : *topics)
@@ -42,14 +71,20 @@ void RetainedCorrections::OnPeerDown(NodeNumber peer) {
 }
 
 void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
-  Resume(partition);
+  const bool has_failed = known_.Reopen(partition);
+  Adopt(partition);
   std::erase_if(down_at_, [this](const auto& each) {
-    return each.second + RecentWrites::kKeptMs < env_.now;
+    return each.second + RecentWrites::kRecentMs < env_.now;
   });
   if (!down_at_.empty()) to_review_[partition];
   const auto loss = losses_.extract(partition);
-  if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings)
+  if (!has_failed) return;
+  if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings) {
     to_review_[partition] = loss.mapped().at;
+  } else {
+    // In a fixed list, the outboxes have what was published while this node was offline.
+    to_review_[partition] = env_.ports.placement != nullptr ? env_.now : restored_until_;
+  }
 }
 
 absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
@@ -63,8 +98,12 @@ absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
   return connected_at;
 }
 
-// A write after the failure has waited for the partition. A QoS 1 message may be repeated. A QoS 2
-// message or a will may not, unless another client's message can have followed it.
+bool RetainedCorrections::HasFailed(session::PartitionId partition) const {
+  const TimeMs* const owner_lost_at = to_review_.Find(partition);
+  return owner_lost_at != nullptr && *owner_lost_at != 0;
+}
+
+// A write after the failure has waited for the partition.
 bool RetainedCorrections::MayLack(session::PartitionId partition,
                                   const RecentWrites::Write& write) const {
   const TimeMs* const owner_lost_at = to_review_.Find(partition);
@@ -73,44 +112,79 @@ bool RetainedCorrections::MayLack(session::PartitionId partition,
   if (const auto holder = down_at_.find(write.source.held_by);
       holder != down_at_.end() && !cluster_.HasStoppedAsPlanned(holder->first))
     lost_at = std::max(lost_at, holder->second);
-  return write.at <= lost_at + kClockMarginMs &&
-         (write.contested || !window_.Has(write.source.dedup_id, partition));
+  return known_.WatermarkOf(partition) <= write.at && write.at <= lost_at + kClockMarginMs;
+}
+
+template <class Visit>
+void RetainedCorrections::ForEachDurable(std::string_view topic, Visit visit) {
+  subscriptions_.Match(topic, &matches_);
+  for (const routing::Subscribers* const subscribers : matches_.plain) {
+    for (const routing::Subscriber& subscriber : *subscribers) {
+      const session::Session& session = sessions_[subscriber.session];
+      // The store does not say whether a value is the session's own.
+      if (!subscriber.no_local() && session.recorded()) visit(session, subscriber.qos());
+    }
+  }
 }
 
 void RetainedCorrections::ReviewRecentWrites() {
   review_from_ = env_.now + kReviewPauseMs;
   const absl::flat_hash_map<uint64_t, TimeMs> connected_at = TakeCutOff();
   if (connected_at.empty() && to_review_.empty()) return;
-  const RecentWrites::Topics topics =
-      env_.ports.progress->recent_writes.Since(env_.now - RecentWrites::kKeptMs);
+  const TimeMs recent = env_.now - RecentWrites::kRecentMs;
+  const auto since_of = [&](session::PartitionId partition) {
+    return HasFailed(partition) ? std::min(recent, known_.WatermarkOf(partition)) : recent;
+  };
+  TimeMs since = recent;
+  to_review_.ForEach(
+      [&](session::PartitionId id, TimeMs) { since = std::min(since, since_of(id)); });
+  const RecentWrites::Topics topics = env_.ports.progress->recent_writes.Since(since);
   if (!topics.whole) outdated_.WarnOfForgotten("recent writes");
-  routing::SubscriptionTable::Matches matches;
-  for (const auto& [topic, write] : topics.last) {
+  for (const auto& each : topics.last) {
+    const std::string& topic = each.first;
+    const RecentWrites::Write& write = each.second;
     if (env_.tenants.WasDeleted(topic, write.at)) continue;
-    subscriptions_.Match(topic, &matches);
-    for (const routing::Subscribers* const subscribers : matches.plain) {
-      for (const routing::Subscriber& subscriber : *subscribers) {
-        const session::Session& session = sessions_[subscriber.session];
-        // The store does not say whether a value is the session's own.
-        if (subscriber.no_local() || !session.recorded()) continue;
-        if (std::min(write.qos, subscriber.qos()) != Qos::kAtMostOnce) {
-          if (MayLack(session.key.partition, write)) outdated_.OnDoubted(topic, session);
-          continue;
-        }
-        const auto since = connected_at.find(session.token());
-        if (since != connected_at.end() && since->second <= write.at + OutdatedTopics::kQuietMs)
-          outdated_.OnAway(topic, session);
+    ForEachDurable(topic, [&](const session::Session& session, Qos granted) {
+      if (std::min(write.qos, granted) != Qos::kAtMostOnce) {
+        if (MayLack(session.key.partition, write)) outdated_.OnDoubted(topic, session);
+        return;
       }
-    }
+      const auto connected = connected_at.find(session.token());
+      if (connected != connected_at.end() && since_of(session.key.partition) <= write.at &&
+          connected->second <= write.at + OutdatedTopics::kQuietMs)
+        outdated_.OnAway(topic, session);
+    });
   }
-  to_review_.ForEach([this](session::PartitionId id, TimeMs) { to_review_.Erase(id); });
+  ReviewKnownValues();
+  to_review_.ForEach([this](session::PartitionId id, TimeMs) {
+    if (HasFailed(id)) known_.Pause();
+    to_review_.Erase(id);
+  });
+}
+
+// A message can be far older than its delivery, and so can the value that has overtaken it.
+void RetainedCorrections::ReviewKnownValues() {
+  known_.ForEachTopic([this](const std::string& topic, const PartitionSet& partitions) {
+    const TimeMs written_at = env_.ports.retained->WrittenAt(topic);
+    PartitionSet failed;
+    partitions.ForEach([&](session::PartitionId id) {
+      failed.Set(id, HasFailed(id) && written_at <= *to_review_.Find(id) + kClockMarginMs);
+    });
+    if (failed.empty() || written_at == 0) return;
+    ForEachDurable(topic, [&](const session::Session& session, Qos /*granted*/) {
+      if (failed.Has(session.key.partition)) outdated_.OnDoubted(topic, session);
+    });
+  });
 }
 
 bool RetainedCorrections::Run() {
   std::vector<mqtt::MessagePtr> found;
   for (size_t left = kTopicsATurn; left > 0 && !fanout_.congested(); --left) {
     if (reader_ == nullptr) {
-      if (outdated_.next_at() > env_.now) return false;
+      if (outdated_.next_at() > env_.now) {
+        if (completes_) CompleteAll();
+        return false;
+      }
       const std::string* const topic = outdated_.TakeDue();
       if (topic == nullptr) continue;
       topic_ = *topic;
@@ -127,7 +201,7 @@ bool RetainedCorrections::Run() {
 }
 
 void RetainedCorrections::Correct(mqtt::MessagePtr stored) {
-  const std::optional<OutdatedTopics::Entry> entry = outdated_.Finish(topic_);
+  std::optional<OutdatedTopics::Entry> entry = outdated_.Finish(topic_);
   if (!entry || (stored && env_.tenants.IsVoid(*stored))) return;
   if (!stored) {
     // Another node has named the topic, and a comparison has yet to bring its value.
@@ -135,6 +209,7 @@ void RetainedCorrections::Correct(mqtt::MessagePtr stored) {
     stored = mqtt::Message::Make(
         {.topic = topic_, .qos = Qos::kAtLeastOnce, .retain = true, .received_at = env_.now});
   }
+  std::erase_if(entry->doubted, [&](const auto& each) { return known_.Has(*stored, each.first); });
   fanout_.Correct(stored, *entry);
 }
 

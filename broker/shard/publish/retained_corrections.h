@@ -2,7 +2,8 @@
 //
 // Purpose: a correction is a late part of a subscription's replay. It has the retain flag, and an
 // empty payload if the value was deleted. A partition that is handed over takes its topics along.
-// A node that fails cannot, so the next owner looks at the recent writes instead.
+// A node that fails cannot, so whoever loads the partition next holds the recent writes against
+// KnownValues.
 // Thread: confined to the shard. Limits: kTopicsATurn, and one read of the store at a time.
 #pragma once
 
@@ -12,11 +13,12 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/shard/acks/dedup_window.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/publish/fanout.h"
+#include "broker/shard/retained/known_values.h"
 #include "broker/shard/retained/outdated_topics.h"
 
 namespace skein::shard::retained {
@@ -32,22 +34,24 @@ class RetainedCorrections final
   static constexpr TimeMs kClockMarginMs = 100;
 
   RetainedCorrections(Uses uses, OutdatedTopics* outdated, publish::Fanout* fanout,
-                      const publish::DedupWindow* window)
-      : Uses(uses), outdated_(*outdated), fanout_(*fanout), window_(*window) {}
+                      KnownValues* known)
+      : Uses(uses), outdated_(*outdated), fanout_(*fanout), known_(*known) {}
 
+  void OnStart() override;
+  void OnRecovered() override { review_from_ = env_.now; }
   bool OnTurn() override {
     if (ReviewAt() <= env_.now) ReviewRecentWrites();
-    if (outdated_.sweep_at() <= env_.now) outdated_.Sweep();
-    return (reader_ != nullptr || outdated_.next_at() <= env_.now) && Run();
+    return (reader_ != nullptr || outdated_.next_at() <= env_.now || completes_) && Run();
   }
   TimeMs NextWake() const override {
-    return std::min(
-        {ReviewAt(), outdated_.sweep_at(), reader_ != nullptr ? kNever : outdated_.next_at()});
+    return std::min(ReviewAt(), reader_ != nullptr ? kNever : outdated_.next_at());
   }
+  // Call once a second.
+  void Beat();
 
   // A shard that stops queues its corrections without their usual wait.
-  void BeginStop() { outdated_.BeginStop(); }
-  bool idle() const { return reader_ == nullptr && outdated_.next_at() == kNever; }
+  void BeginStop();
+  bool idle() const { return reader_ == nullptr && outdated_.next_at() == kNever && !completes_; }
 
   // Call when the partition is not served any more. If the hand-over fails, call Resume().
   void HandOver(session::PartitionId partition, NodeNumber heir);
@@ -75,21 +79,33 @@ class RetainedCorrections final
   void ReviewRecentWrites();
   // Returns when the connections began that have ended with a node, by their sessions' tokens.
   absl::flat_hash_map<uint64_t, TimeMs> TakeCutOff();
+  void ReviewKnownValues();
+  // Calls visit(session, granted QoS) for the durable subscribers that a review can correct.
+  template <class Visit>
+  void ForEachDurable(std::string_view topic, Visit visit);
+  // Returns true if the partition awaits a review because its last owner has failed.
+  bool HasFailed(session::PartitionId partition) const;
   // For a subscription with QoS 1 or 2.
   bool MayLack(session::PartitionId partition, const RecentWrites::Write& write) const;
+  void Adopt(session::PartitionId partition);
   bool Run();
+  void CompleteAll();
   // stored: null if nothing is retained.
   void Correct(mqtt::MessagePtr stored);
 
   OutdatedTopics& outdated_;
   publish::Fanout& fanout_;
-  const publish::DedupWindow& window_;
+  KnownValues& known_;
   std::map<session::PartitionId, Loss> losses_;  // of partitions that may come here
   std::map<NodeNumber, TimeMs> down_at_;
-  // The partitions of the next review, with Loss::at; 0: their owner has not failed.
+  // The partitions of the next review, with the latest time at which their owner can have failed;
+  // 0: it has not.
   PerPartition<TimeMs> to_review_{partitions_};
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here
-  TimeMs review_from_ = 0;
+  TimeMs review_from_ = kNever;
+  TimeMs restored_until_ = 0;  // see RecentWrites::Restore()
+  bool completes_ = false;     // the shard stops, and has yet to call CompleteAll()
+  routing::SubscriptionTable::Matches matches_;
   std::string topic_;
   std::unique_ptr<RetainedReader> reader_;  // of topic_; it wakes the shard when the disk is read
 };

@@ -1,5 +1,7 @@
 #include "broker/shard/retained/outdated_topics.h"
 
+#include "absl/algorithm/container.h"
+
 namespace skein::shard::retained {
 
 OutdatedTopics::Receivers OutdatedTopics::Receivers::Of(const DeliveryScope* scope) {
@@ -46,7 +48,10 @@ OutdatedTopics::Entry& OutdatedTopics::Postpone(std::string_view topic) {
 void OutdatedTopics::OnMissed(std::string_view topic, const Receivers& subscribed, bool lost) {
   Entry& entry = Postpone(topic);
   entry.missed.Set(subscribed, true);
-  if (lost) entry.lost.Set(subscribed, true);
+  if (!lost) return;
+  entry.lost.Set(subscribed, true);
+  if (known_.IsOld(topic))
+    subscribed.partitions.ForEach([&](session::PartitionId id) { known_.Doubt(topic, id); });
 }
 
 void OutdatedTopics::OnOwed(std::string_view topic, session::PartitionId partition) {
@@ -54,20 +59,23 @@ void OutdatedTopics::OnOwed(std::string_view topic, session::PartitionId partiti
   entry.overtaken.partitions.Remove(partition);
   entry.missed.partitions.Add(partition);
   entry.lost.partitions.Add(partition);
+  if (known_.IsOld(topic)) known_.Doubt(topic, partition);
 }
 
 void OutdatedTopics::NoteIfPassed(std::string_view topic, const session::Session& session) {
   const auto found = entries_.find(topic);
-  if (found != entries_.end() && found->second.last &&
-      !env_.ports.retained->Holds(*found->second.last))
-    OnAway(topic, session);
+  if (found == entries_.end() || !found->second.last ||
+      env_.ports.retained->Holds(*found->second.last))
+    return;
+  OnAway(topic, session);
+  if (session.recorded()) known_.Doubt(topic, session.key.partition);
 }
 
-void OutdatedTopics::OnDelivered(const mqtt::MessagePtr& message, const DeliveryScope* scope,
+bool OutdatedTopics::OnDelivered(const mqtt::MessagePtr& message, const DeliveryScope* scope,
                                  bool repeated) {
   if (!repeated && !MayHaveRaced(*message) && !entries_.contains(message->topic()) &&
       env_.ports.retained->Holds(*message))
-    return;
+    return false;
   Entry& entry = Postpone(message->topic());
   const Receivers receivers = Receivers::Of(scope);
   entry.overtaken.Set(receivers, false);
@@ -81,6 +89,7 @@ void OutdatedTopics::OnDelivered(const mqtt::MessagePtr& message, const Delivery
                 [&](const auto& each) { return receivers.partitions.Has(each.first); });
   entry.overtaken.Set(receivers, true);
   entry.last = message;
+  return true;
 }
 
 void OutdatedTopics::OnSkipped(std::string_view topic, const DeliveryScope* scope) {
@@ -88,8 +97,13 @@ void OutdatedTopics::OnSkipped(std::string_view topic, const DeliveryScope* scop
 }
 
 void OutdatedTopics::OnResent(const mqtt::Message& message, const session::Session& session) {
-  if (IsOvertaken(message))
-    Postpone(message.topic()).resent.emplace(session.key.partition, session.token());
+  if (!IsOvertaken(message)) return;
+  Postpone(message.topic()).resent.emplace(session.key.partition, session.token());
+  const auto takes_qos2 = [this](const auto& subscription) {
+    return subscriptions_.options(subscription.second).qos == Qos::kExactlyOnce;
+  };
+  if (absl::c_any_of(session.subscriptions, takes_qos2))
+    known_.Doubt(message.topic(), session.key.partition);
 }
 
 bool OutdatedTopics::IsAway(const session::Session& session) const {

@@ -3,7 +3,7 @@
 // Purpose: a subscriber is left with an outdated value if the node had missed a write, or if an
 // older message has reached the subscriber after a newer one. The stored value is often just
 // behind, so a topic is due only after kQuietMs without a message. RetainedCorrections then sends
-// that value (docs/adr/0067). Thread: confined to the shard. Limits: one entry a topic.
+// that value (docs/adr/0058). Thread: confined to the shard. Limits: one entry a topic.
 #pragma once
 
 #include <deque>
@@ -15,10 +15,11 @@
 #include <utility>
 
 #include "broker/shard/kernel/services.h"
+#include "broker/shard/retained/known_values.h"
 
 namespace skein::shard::retained {
 
-class OutdatedTopics : private Uses<Env, ConnectionTable> {
+class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
  public:
   static constexpr TimeMs kQuietMs = 1'000;
   // A client notices a frozen node only by its keep alive, which may be 20 minutes.
@@ -58,7 +59,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
     bool IsOwedTo(session::PartitionId partition) const;
   };
 
-  explicit OutdatedTopics(Uses uses) : Uses(uses) {}
+  OutdatedTopics(Uses uses, KnownValues* known) : Uses(uses), known_(*known) {}
 
   // Returns true if a subscription may have begun on this node while the publish was under way. Its
   // route was too late for the publish, and its replay too early for the new value.
@@ -73,12 +74,15 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   void OnReplayed(const mqtt::Message& stored, const session::Session& session) {
     if (!entries_.empty()) NoteIfPassed(stored.topic(), session);
   }
-  // A publish with the retain flag goes to the subscribers in `scope`; null: to all.
-  void OnDelivered(const mqtt::MessagePtr& message, const DeliveryScope* scope, bool repeated);
+  // A publish with the retain flag goes to the subscribers in `scope`; null: to all. Returns true
+  // if the topic is listed.
+  bool OnDelivered(const mqtt::MessagePtr& message, const DeliveryScope* scope, bool repeated);
   // Instead of that for a repeated publish that subscribers have had. It is retained again, so it
   // may replace a value that they have had since.
   void OnSkipped(std::string_view topic, const DeliveryScope* scope);
 
+  // Returns true if the store has a newer value of the message's topic.
+  bool IsOvertaken(const mqtt::Message& message) const;
   // A QoS 1 message with the retain flag is sent again. Only a QoS 2 message can have passed it.
   void OnResent(const mqtt::Message& message, const session::Session& session);
   // Returns true if the durable session's client is expected soon: a planned step or a node's
@@ -135,10 +139,10 @@ class OutdatedTopics : private Uses<Env, ConnectionTable> {
   void Park(std::string_view topic, const session::Session& session);
   void Unpark(const session::Session& session);
   void NoteIfPassed(std::string_view topic, const session::Session& session);
-  bool IsOvertaken(const mqtt::Message& message) const;
   void ReviewLast(Entry* entry) const;
   bool IsDue(const Entry& entry) const { return stopping_ || env_.now >= entry.due_at; }
 
+  KnownValues& known_;
   Entries entries_;
   std::deque<std::pair<TimeMs, Entries::iterator>> order_;  // all but the one from TakeDue()
   CutOff cut_off_;

@@ -19,7 +19,9 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
   if (!Merge(change.message, change.repair)) return;
   journal_.AppendRetained(change.message);
-  env_.ports.progress->recent_writes.Add(*change.message, {.published = !change.announced});
+  // The old values that a comparison brings push out no recent write.
+  if (change.message->received_at() + RecentWrites::kRecentMs >= env_.now)
+    env_.ports.progress->recent_writes.Add(*change.message, {.published = !change.announced});
   if (!missed) return;
   ReportMissed(change.message, IsLost(*change.message));
   ReportToNextOwners(change.message->topic());
@@ -124,7 +126,7 @@ session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish&
   } else {
     if (cluster_.unserved()) env_.Routes()->Match(stamped->topic(), &matches_);
     const bool held = cluster_.unserved() && !ListUnserved().empty();
-    NotePublished(*stamped, publish.dedup, held ? from.node() : kNoNode);
+    NotePublished(*stamped, held ? from.node() : kNoNode);
   }
   if (cluster_.IsPartnerOf(from)) ReportIfRaced(publish.message);
   return asks_for_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;

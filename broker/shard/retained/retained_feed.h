@@ -44,9 +44,8 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
     if (outdated_.MayHaveRaced(*message)) ReportMissed(message, /*lost=*/false);
   }
   // A publish that this node has retained, with the time under which it is kept.
-  void NotePublished(const mqtt::Message& kept, const DedupId& dedup,
-                     NodeNumber held_by = kNoNode) {
-    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, {dedup.id, held_by});
+  void NotePublished(const mqtt::Message& kept, NodeNumber held_by = kNoNode) {
+    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, {held_by});
   }
   // These partitions were not served, and have missed a retained message for good. Their next
   // owners are told.

@@ -1,19 +1,31 @@
 #include "broker/shard/topology/recent_writes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
+#include <vector>
 
 namespace skein::shard {
 
-void RecentWrites::Add(const mqtt::Message& message, Source source) {
-  const TimeMs at = message.received_at();
-  Entry entry{std::string(message.topic()), {at, source, message.client_hash(), message.qos()}};
+TimeMs RecentWrites::Restore(RetainedStore* store) {
   const MutexLock lock(mutex_);
-  // The old values that a comparison brings push out no recent write.
-  if (!entries_.empty() && at + kKeptMs < entries_.back().write.at) return;
+  if (restored_until_ != kNever) return restored_until_;
+  for (RetainedWrite& write : store->TakeLastWrites())
+    Append({std::move(write.topic), {.at = write.at, .qos = write.qos}});
+  return restored_until_ = last_at_;
+}
+
+void RecentWrites::Add(const mqtt::Message& message, Source source) {
+  Entry entry{std::string(message.topic()), {message.received_at(), source, message.qos()}};
+  const MutexLock lock(mutex_);
+  Append(std::move(entry));
+}
+
+void RecentWrites::Append(Entry entry) {
+  last_at_ = std::max(last_at_, entry.write.at);
   bytes_ += entry.bytes();
   entries_.push_back(std::move(entry));
-  for (; bytes_ > kMostBytes || entries_.front().write.at + kKeptMs < at; entries_.pop_front()) {
+  for (; bytes_ > kMostBytes; entries_.pop_front()) {
     bytes_ -= entries_.front().bytes();
     forgotten_until_ = std::max(forgotten_until_, entries_.front().write.at);
   }
@@ -21,20 +33,23 @@ void RecentWrites::Add(const mqtt::Message& message, Source source) {
 
 RecentWrites::Topics RecentWrites::Since(TimeMs since) const {
   Topics topics;
-  std::deque<Entry> entries;  // a copy, so that the other shards do not wait for the map
+  std::vector<Entry> entries;  // a copy, so that the other shards do not wait for the map
   {
     const MutexLock lock(mutex_);
-    entries = entries_;
+    std::copy_if(entries_.begin(), entries_.end(), std::back_inserter(entries),
+                 [since](const Entry& entry) { return entry.write.at >= since; });
     topics.whole = forgotten_until_ < since;
   }
   for (auto& [topic, write] : entries) {
-    if (write.at < since) continue;
     Write& last = topics.last.try_emplace(std::move(topic), write).first->second;
-    const bool contested = last.contested || last.client_hash != write.client_hash;
     if (write.at > last.at) last = write;
-    last.contested = contested;
   }
   return topics;
+}
+
+TimeMs RecentWrites::last_at() const {
+  const MutexLock lock(mutex_);
+  return last_at_;
 }
 
 }  // namespace skein::shard

@@ -48,8 +48,15 @@ class RetainedReader {
   size_t examined_ = 0;
 };
 
+struct RetainedWrite {
+  std::string topic;
+  TimeMs at = 0;
+  Qos qos = Qos::kAtMostOnce;
+};
+
 class RetainedStore {
  public:
+  static constexpr size_t kLastWritesBytes = size_t{8} << 20;
   // The pace at which expired messages are dropped, and deleted from the disk.
   static constexpr size_t kExpiredASecond = 20'000;
 
@@ -85,6 +92,9 @@ class RetainedStore {
   virtual TimeMs RemovedBy(std::string_view topic) const = 0;
   // Reads the removals that are remembered, as messages without a payload. No read is pending.
   virtual std::unique_ptr<RetainedReader> OpenRemovals() const = 0;
+  // Call once, before any write. Returns the newest writes and removals that the store has from
+  // earlier processes, about kLastWritesBytes of them, the oldest first.
+  virtual std::vector<RetainedWrite> TakeLastWrites() = 0;
   // Of all that is retained or was removed, as of the last full minute or a later one that was
   // asked for before. Takes no walk over the messages.
   virtual RetainedDigest Digest(TimeMs now) = 0;

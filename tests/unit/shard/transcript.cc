@@ -106,6 +106,12 @@ const char* NameOf(PacketType type) {
   return kNames[static_cast<size_t>(type)];
 }
 
+void BeatAndSettle(Node& cluster) {
+  for (NodeNumber node = 0; node < cluster.nodes(); ++node)
+    cluster.Beat(node);
+  cluster.Settle();
+}
+
 }  // namespace
 
 std::string Describe(const ServerPacket& packet) {
@@ -321,6 +327,8 @@ void Transcript::PlayStage(const Words& words) {
     node_.Step();
   } else if (what == "wait") {
     node_.Advance(Number(second));
+  } else if (what == "beat") {
+    BeatAndSettle(node_);
   } else if (what == "sneak") {
     node_.Sneak(Number(second));
   } else if (what == "crash") {
@@ -348,11 +356,7 @@ void Transcript::PlayStage(const Words& words) {
   } else if (what == "part" || what == "join") {
     const auto a = static_cast<NodeNumber>(Number(second));
     const auto b = static_cast<NodeNumber>(Number(words[2]));
-    if (what == "part") {
-      node_.Part(a, b);
-    } else {
-      node_.Join(a, b);
-    }
+    what == "part" ? node_.Part(a, b) : node_.Join(a, b);
     node_.Settle();
   } else if (what == "stop") {
     node_.Stop();

@@ -13,6 +13,7 @@
 //   step | wait MS | crash | stop       one tick; time passes; the process dies; it shuts down
 //   crash N | revive N | part A B | join A B   one node of a cluster; the link between two
 //   sneak MS                            time passes, but no timer has been looked at yet
+//   beat                                what each shard does once a second
 //   answer allow|deny                   the authenticator that asked for time answers
 //
 // Words of CONNECT: v31 v311 v5, id=, keep (clean start 0), keepalive=, expiry=, rm=, max=, alias=,

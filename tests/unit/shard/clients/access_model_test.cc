@@ -283,6 +283,7 @@ class Scene {
     if (Chance(70)) Reload();
     if (Chance(30)) {
       node_.Crash();
+      repeats_retained_ = node_.nodes() > 1;
       Connect("root");
     }
     const Arrivals after = Expected();
@@ -327,6 +328,10 @@ class Scene {
     if (packet.qos != Qos::kAtMostOnce)
       answer(packet.qos == Qos::kAtLeastOnce ? PacketType::kPuback : PacketType::kPubrec);
     const std::vector<uint32_t> ids = packet.Numbers(PropertyId::kSubscriptionIdentifier);
+    if (packet.retain && repeats_retained_) {
+      EXPECT_TRUE(ids.empty() && MayHave(user, packet.topic)) << user << " " << packet.topic;
+      return;
+    }
     if (ids.empty()) {
       got->insert(user + " " + packet.topic);
       return;
@@ -341,6 +346,7 @@ class Scene {
   PlainRules file_;
   PlainRules token_;
   std::map<std::string, Client> clients_;
+  bool repeats_retained_ = false;  // a cluster has crashed; no SUBSCRIBE follows
   int suback_ = -1;
   size_t arrived_ = 0;
   size_t withheld_ = 0;

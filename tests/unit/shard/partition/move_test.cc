@@ -322,6 +322,7 @@ TEST_F(MoveTest, TheTakerDiesAndNothingIsLost) {
     copy @s1 2
     hold disk
     give @s1 2
+    disk
     p> publish 2 t two q1
     crash 2
     release disk

@@ -44,6 +44,20 @@ class FailoverCorrectionsTest : public ::testing::Test {
       d< connack present
     )" + then);
   }
+  void CrashAllAndReturn(const std::string& then) {
+    Play(R"(
+      crash
+      wait 1000
+      wait 1000
+      d> connect id=@d2 keep expiry=9000 keepalive=0 at=0
+      d< connack present
+    )" + then);
+  }
+  // Time passes with the shards' beats.
+  void Run(int seconds) {
+    for (int second = 0; second < seconds; ++second)
+      Play("wait 1000\nbeat");
+  }
   // Node 2 has sent its client's publish to the other nodes, but has not queued it.
   void RetainUnfinished(const std::string& payload, Qos qos, uint64_t dedup_id) {
     for (const ShardId to : {ShardId{0}, ShardId{1}}) {
@@ -99,6 +113,65 @@ TEST_F(FailoverCorrectionsTest, AnUnfinishedDeletionReachesTheSubscriber) {
 TEST_F(FailoverCorrectionsTest, ACorrectionThatWasNotDueYetOutlivesItsNode) {
   RetainCrossing();
   FailAndReturn("d< publish c/1 second q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, ACorrectionThatWasNotDueYetOutlivesAllNodes) {
+  RetainCrossing();
+  CrashAllAndReturn("d< publish c/1 second q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, AnUnfinishedPublishOutlivesAllNodes) {
+  RetainUnfinished("new", Qos::kExactlyOnce, 7);
+  Play("wait 200");
+  CrashAllAndReturn("d< publish c/1 new q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, AValueThatWasLearnedLateOutlivesAllNodes) {
+  const mqtt::MessagePtr old = mqtt::Message::Make({.topic = "c/1",
+                                                    .payload = "old",
+                                                    .qos = Qos::kAtLeastOnce,
+                                                    .retain = true,
+                                                    .received_at = node().now()});
+  Play("p> publish 1 other x q1 retain\np< puback 1 0x10");
+  Run(20);
+  node().Bring(0, 2, RetainedChange{old, /*repair=*/true});
+  node().Settle();
+  CrashAllAndReturn("d< publish c/1 old q1 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, ASecondCrashBeforeTheCorrectionLosesNothing) {
+  RetainCrossing();
+  Play("crash\nwait 500");
+  CrashAllAndReturn("d< publish c/1 second q2 #20001 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, ACrashOfAllNodesRepeatsNoQos2Message) {
+  const std::string once = R"(
+    p> publish 1 c/1 once q2 retain
+    p< pubrec 1
+    d< publish c/1 once q2 #1
+    d> pubrec 1
+    d< pubrel 1
+    d> pubcomp 1
+  )";
+  Play(once);
+  CrashAllAndReturn("wait 5000");
+  Run(30);  // the watermark passes the message, and its topic is not listed any more
+  CrashAllAndReturn("wait 5000");
+}
+
+TEST_F(FailoverCorrectionsTest, APlannedStopOfAllNodesRepeatsNoValue) {
+  Play(R"(
+    p> publish 1 c/1 new q1 retain
+    p< puback 1
+    d< publish c/1 new q1 #1
+    d> puback 1
+    p drops
+    q drops
+    d drops
+    stop
+  )");
+  CrashAllAndReturn("wait 5000");
 }
 
 TEST_F(FailoverCorrectionsTest, AStoppingNodeQueuesTheCorrectionsThatAreNotDueYet) {
@@ -158,10 +231,9 @@ TEST_F(FailoverCorrectionsTest, NeitherAnOldValueNorTheSessionsOwnIsRepeated) {
     p< puback 1
     d< publish c/1 old q1 #1
     d> puback 1
-    wait 20000
-    d> publish 1 own mine q1 retain
-    d< puback 1
   )");
+  Run(20);
+  Play("d> publish 1 own mine q1 retain\nd< puback 1");
   FailAndReturn("wait 5000");
 }
 

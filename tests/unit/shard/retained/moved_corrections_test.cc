@@ -240,6 +240,7 @@ TEST(LostCorrectionsTest, ASubscriberGetsTheQos0ValuesThatWereLostWithItsNode) {
       p> publish - c/deleted value retain
       d< publish c/deleted value
       wait 20000
+      beat
       p> publish 1 queued value q2 retain
       p< pubrec 1
       d< publish queued value q2 #1
@@ -275,7 +276,7 @@ TEST_F(MovedCorrectionsTest, WhatAnOfflineSubscriberHasMissedMovesWithItAndEndsA
          std::string(late ? " present" : ""));
     Play("d> subscribe 1 c/2 rh=1\nd< suback 1 0x00\ncrash 1\nd< closed\nrevive 1\nwait 1000");
     Play("p> publish - c/2 missed retain\nwait 1000\nwait 1000");
-    Play(late ? "wait 2000000" : "give @d2 0\nwait 1000\nwait 60000");
+    Play(late ? "wait 2000000\nbeat" : "give @d2 0\nwait 1000\nwait 60000");
     Play("d> connect id=@d2 keep expiry=9000 at=0\nd< connack present");
     Play(late ? "wait 1000\nwait 5000" : "wait 1000\nd< publish c/2 missed retain\nd drops");
   }
