@@ -71,7 +71,7 @@ void Books::JudgeWillOrder(const SessionBook& book, const std::string& payload) 
   // The broker takes an abandoned CONNECT that comes late for the client's newest.
   if (will == wills_.end() || !will->served) return;
   if (book.hinted || will->closed < wills_unserved_) return;
-  if (will->overtaken && links_are_slow_) return;
+  if ((will->overtaken || will->owner_cut_off) && links_are_slow_) return;
   const auto newest = book.last_connection.find(will->publisher);
   if (newest != book.last_connection.end() && newest->second > will->connection)
     Broken(book.client_id + " got will " + payload + " after a message of a later connection");

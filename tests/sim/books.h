@@ -65,15 +65,16 @@ struct SessionBook {
 
 struct WillBook {
   std::string payload;
-  Event accepted = kNotYet;  // CONNACK
-  Event closed = kNotYet;    // the client lost the connection, or left it
-  bool durable = false;      // its session is: no fault excuses its loss
-  bool taken_back = false;   // DISCONNECT 0x00 was carried out
-  bool served = false;       // the client has read its CONNACK
-  bool sent_away = false;    // the broker has ended the connection
-  bool overtaken = false;    // the next connection was served without waiting for the will
-  bool awaited = false;      // a later connection has waited for it, so none can overtake it
-  int publisher = 0;         // as in Publication
+  Event accepted = kNotYet;    // CONNACK
+  Event closed = kNotYet;      // the client lost the connection, or left it
+  bool durable = false;        // its session is: no fault excuses its loss
+  bool taken_back = false;     // DISCONNECT 0x00 was carried out
+  bool served = false;         // the client has read its CONNACK
+  bool sent_away = false;      // the broker has ended the connection
+  bool overtaken = false;      // the next connection was served without waiting for the will
+  bool awaited = false;        // a later connection has waited for it, so none can overtake it
+  bool owner_cut_off = false;  // its edge has waited in vain for the link to the owner
+  int publisher = 0;           // as in Publication
   int connection = 0;
 };
 

@@ -182,6 +182,7 @@ void Client::OnClosed() {
     if (leaving_ && !will.taken_back) will.accepted = kNotYet;  // nobody knows
     will.sent_away = sent_away_;
     will.closed = books_.Next();
+    if (!durable_) closed_wills_.push_back({*will_, edge_, node_.now()});
     will_.reset();
   }
   if (!durable_ && session_) {
@@ -196,7 +197,20 @@ void Client::OnClosed() {
   asked_.clear();
 }
 
+// An edge publishes a will itself if the owner has not confirmed it, and stays out of reach. It
+// cannot know whether the owner has granted a later connection.
+void Client::WatchClosedWills() {
+  for (const auto& [will, edge, closed_at] : closed_wills_) {
+    if (!node_.Lives(static_cast<shard::NodeNumber>(edge * node_.nodes() / node_.shards())))
+      continue;
+    const auto& state = node_.core(edge).state();
+    books_.will(will).owner_cut_off |= node_.now() - closed_at >= state.env.limits.hold_ms &&
+                                       !state.cluster.IsOwnerUp(node_.PartitionOf(id_));
+  }
+}
+
 void Client::Turn(size_t acknowledge) {
+  WatchClosedWills();
   if (link_ < 0) return;
   if (!accepted_) WatchOwner();
   shard::Link& link = node_.link(link_);

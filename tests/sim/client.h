@@ -84,6 +84,7 @@ class Client {
   void OnPacket(const testing_support::ServerPacket& packet);
   // An edge serves a transient client without the owner's word if that is late or cannot come.
   void WatchOwner();
+  void WatchClosedWills();
   void OnConnack(const testing_support::ServerPacket& packet);
   void OnPublish(const testing_support::ServerPacket& packet);
   void OnAnswer(const testing_support::ServerPacket& packet);
@@ -117,6 +118,12 @@ class Client {
     std::string unread;
   };
   std::vector<AbandonedWill> abandoned_wills_;
+  struct ClosedWill {
+    size_t will;
+    ShardId edge;
+    TimeMs closed_at;
+  };
+  std::vector<ClosedWill> closed_wills_;  // of transient connections
   int connections_ = 0;
   int ungranted_ = 0;  // the last of them that may have been served without its owner
   TimeMs connect_sent_at_ = 0;
