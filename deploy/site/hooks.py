@@ -9,6 +9,7 @@ import re
 from typing import Any
 
 INDEX = "README.md"
+FOR_DEVELOPERS = ("adr/", "internals/")
 
 
 def on_config(config: Any) -> None:
@@ -32,6 +33,8 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
         """In a table's code, GitHub needs a backslash before a bar, and MkDocs would show it."""
         return re.sub(r"`.*?`", lambda code: code[0].replace(r"\|", "|"), row[0])
 
+    if page.file.src_uri.startswith(FOR_DEVELOPERS):
+        page.meta["search"] = {"boost": 0.2}  # a search lists the users' pages first
     markdown = re.sub(r"\[([^\]]*)\]\((\.\./[^)]*)\)", to_source, markdown)
     return re.sub(r"^\|.*", without_escapes, markdown, flags=re.MULTILINE)
 

@@ -12,7 +12,7 @@ validation:
 theme:
   name: material
   custom_dir: theme
-  font: false  # no request to another server
+  font: false  # so only pages with a Mermaid diagram ask another server (unpkg.com)
   features: [content.code.copy, navigation.footer, navigation.top, search.highlight]
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default, primary: indigo}
