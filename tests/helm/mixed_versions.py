@@ -198,7 +198,8 @@ def go_back_in_vain(release):
 @pytest.mark.only_if(not NEEDS_FULL_STOP)  # 43dda70 is not upgraded node by node
 @pytest.mark.parametrize("coordinator, finalize", [("kubernetes", "value"), ("etcd", "command")])
 def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, finalize):
-    backup, upgrade, rollback, by_command, by_value = commands_of("Upgrade, and change the configuration")
+    backup, upgrade, rollback = commands_of("Upgrade, and change the configuration")
+    by_command, by_value = commands_of("Finalize with Helm", ROOT / "docs/upgrading.md")
     with installed(tmp_path, "" if coordinator == "kubernetes" else f"--set coordinator={coordinator}") as release:
         release.paste(backup)
         release.paste("".join(f"skeinmqctl store verify --data-dir backups/*/{BROKER}-{number}\n" for number in range(3)))
