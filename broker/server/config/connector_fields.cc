@@ -167,7 +167,8 @@ constexpr std::array kTargetFields = {
     Text<&Spec::name>("name", kNodeIdAllowed, "As connectors name it.", IsNodeId)
         .Usually("required"),
     Word<&Spec::type>("type", connectors::kTypeNames,
-                      "Not republish. A target of type kafka also serves kafka_consumer.")
+                      "republish is refused, because a rule needs no target. A target of type "
+                      "kafka also serves kafka_consumer.")
         .Usually("required"),
     ConnectorField("url").Usually("required but for Kafka"),
     Text<&Spec::hosts>("hosts", "a list of host names, or of *.DOMAIN",
