@@ -21,6 +21,7 @@ CMAKE = r"""#!/bin/sh
 echo "cmake $*"
 [ "$1" = --build ] || exit 0
 case $* in *skeinmqctl*) [ ! -p "$HOME/slow" ] || exit "$(cat "$HOME/slow")" ;; esac
+[ ! -e "$2/cmd/skeinmqd/skeinmqd" ] || exit 0 # a program that is being written cannot be started
 mkdir -p "$2/cmd/skeinmqd"
 printf '#!/bin/sh\n[ "$1" != --version ] || exit 0\necho serving\nexec sleep 600\n' >"$2/cmd/skeinmqd/skeinmqd"
 chmod +x "$2/cmd/skeinmqd/skeinmqd"
