@@ -15,7 +15,7 @@ using session::PartitionId;
 
 namespace {
 
-constexpr size_t kOverheadBytes = 80;  // of a listed topic
+constexpr size_t kListedTopicBytes = 80;  // of a listed topic
 
 uint64_t ContentOf(const mqtt::Message& message) {
   return StableHash(message.payload()) | 1;
@@ -137,12 +137,12 @@ bool KnownValues::List(std::string_view topic, const Value& value) {
       values, [&value](const Value& each) { return each.partition == value.partition; });
   if (known != values.end()) return std::exchange(*known, value).content != value.content;
   values.push_back(value);
-  bytes_ += topic.size() + kOverheadBytes;
+  bytes_ += topic.size() + kListedTopicBytes;
   return true;
 }
 
 void KnownValues::EraseEntry(std::string_view topic, PartitionId partition) {
-  bytes_ -= topic.size() + kOverheadBytes;
+  bytes_ -= topic.size() + kListedTopicBytes;
   if (journal_.MayWrite(partition))
     journal_.Append({partition, 0}, session::EraseEntry{EntryKind::kRetainedTopic, topic});
 }
