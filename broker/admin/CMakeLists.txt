@@ -13,7 +13,7 @@ skein_library(admin UNIT core
     settings/backups.cc settings/settings.cc
     sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc
     stored/dead_letters.cc stored/message_walk.cc stored/owner.cc stored/pending.cc stored/retained.cc
-    stored/session_queues.cc stored/session_source.cc
+    stored/session_queues.cc stored/session_source.cc stored/streams.cc
     tenants/tenant_tokens.cc tenants/tenants.cc
     traces/explain.cc traces/traces.cc
     users/rotations.cc users/user_batch.cc users/user_import.cc users/user_values.cc users/user_writer.cc users/users.cc

@@ -92,6 +92,8 @@ inline constexpr uint32_t kWillLoginsVersion = 5;
 inline constexpr uint32_t kFormatsVersion = 5;
 // From this version on, a partition's log says which retained values its sessions have.
 inline constexpr uint32_t kKnownValuesVersion = 5;
+// From this version on, there are streams, their readers, and the right `history`.
+inline constexpr uint32_t kStreamsVersion = 5;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -132,6 +134,7 @@ inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kFormatsVersion, "formats that the admin API makes"},
     VersionedFeature{kWillLoginsVersion, "revocations of wills after a restart, crash or move"},
     VersionedFeature{kKnownValuesVersion, "corrections of retained values after a crash"},
+    VersionedFeature{kStreamsVersion, "streams"},
 };
 
 // What a node tells its peers.

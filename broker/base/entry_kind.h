@@ -20,6 +20,7 @@ enum class EntryKind : uint8_t {
   // See shard::retained::KnownValues.
   kRetainedWatermark = 4,
   kRetainedTopic = 5,
+  kStreamMark = 6,  // see session::StreamMark
 
   // The catalog (broker/access/catalog).
   kProposal = 15,     // on one node: a change that waits for the catalog to have an owner
@@ -35,7 +36,7 @@ enum class EntryKind : uint8_t {
   kDefinition = 25,
 };
 
-inline constexpr EntryKind kLastClientKind = EntryKind::kRetainedTopic;
+inline constexpr EntryKind kLastClientKind = EntryKind::kStreamMark;
 inline constexpr EntryKind kFirstCatalogKind = EntryKind::kBan;
 inline constexpr EntryKind kLastCatalogKind = EntryKind::kDefinition;
 
@@ -61,6 +62,8 @@ constexpr std::string_view NameOf(EntryKind kind) {
       return "retained_watermark";
     case EntryKind::kRetainedTopic:
       return "retained_topic";
+    case EntryKind::kStreamMark:
+      return "stream_mark";
     case EntryKind::kProposal:
       return "proposal";
     case EntryKind::kCatalogHead:

@@ -19,13 +19,8 @@ uint64_t HashOf(std::string_view text, uint64_t seed = 0) {
 
 // Some topic fits both filters.
 bool Overlap(std::string_view one, std::string_view other) {
-  routing::LevelIterator a(routing::ParseFilter(one).topic_filter);
-  routing::LevelIterator b(routing::ParseFilter(other).topic_filter);
-  for (;; a.Next(), b.Next()) {
-    if ((!a.done() && a.level() == "#") || (!b.done() && b.level() == "#")) return true;
-    if (a.done() || b.done()) return a.done() && b.done();
-    if (a.level() != b.level() && a.level() != "+" && b.level() != "+") return false;
-  }
+  return routing::FiltersOverlap(routing::ParseFilter(one).topic_filter,
+                                 routing::ParseFilter(other).topic_filter);
 }
 
 mqtt::SubscribeEntry EntryOf(const TopicPattern::Side& side, Qos qos, int retain_handling) {

@@ -1,6 +1,8 @@
 // See topic.h.
 #include "broker/routing/topic.h"
 
+#include <algorithm>
+
 namespace skein::routing {
 namespace {
 
@@ -67,6 +69,28 @@ bool TopicMatchesFilter(std::string_view topic, std::string_view topic_filter) {
     name.Next();
   }
   return name.done();
+}
+
+bool TopicMatchesAny(std::string_view topic, std::span<const std::string> topic_filters) {
+  return std::ranges::any_of(topic_filters, [topic](const std::string& filter) {
+    return TopicMatchesFilter(topic, filter);
+  });
+}
+
+bool FilterCovers(std::string_view outer, std::string_view inner) {
+  for (LevelIterator level(inner), wide(outer); !level.done() && !wide.done();
+       level.Next(), wide.Next()) {
+    if (level.level() == "#" && wide.level() != "#") return false;
+  }
+  return TopicMatchesFilter(inner, outer);  // a "+" of `inner` then matches only a wildcard
+}
+
+bool FiltersOverlap(std::string_view one, std::string_view other) {
+  for (LevelIterator a(one), b(other);; a.Next(), b.Next()) {
+    if ((!a.done() && a.level() == "#") || (!b.done() && b.level() == "#")) return true;
+    if (a.done() || b.done()) return a.done() && b.done();
+    if (a.level() != b.level() && a.level() != "+" && b.level() != "+") return false;
+  }
 }
 
 std::string AsTopicLevel(std::string_view client_id) {

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -50,6 +51,12 @@ ParsedFilter ParseFilter(std::string_view filter);
 // Whether a topic name matches a topic filter (the inner one of a shared subscription). Filters
 // that start with a wildcard do not match topics that start with '$' [MQTT-4.7.2-1].
 bool TopicMatchesFilter(std::string_view topic, std::string_view topic_filter);
+
+bool TopicMatchesAny(std::string_view topic, std::span<const std::string> topic_filters);
+
+// Whether every topic that matches `inner` matches `outer`, and whether some topic matches both.
+bool FilterCovers(std::string_view outer, std::string_view inner);
+bool FiltersOverlap(std::string_view one, std::string_view other);
 
 // Walks the levels of a topic or filter from the left: "a//b" is "a", "", "b".
 //

@@ -1,7 +1,7 @@
 // What is known of a queue that has met a bound, or has messages that expire or are retained.
 //
-// Purpose: few sessions need this, so a session makes it at its first use. But for the replays, it
-// begins anew when the session is loaded. Thread: confined to the session's shard.
+// Purpose: few sessions need this, so a session makes it at its first use. But for replays and
+// readers, it begins anew when the session is loaded. Thread: confined to the session's shard.
 #pragma once
 
 #include <algorithm>
@@ -49,6 +49,10 @@ struct QueueNotes {
   uint64_t expired = 0;   // in a connector's queue
 
   RetainedTopics retained;
+  std::vector<StreamReader> readers;
+  // Of a stream: the times of receipt since its last mark.
+  TimeMs lowest = kNever;
+  TimeMs highest = 0;
   std::vector<ReplayMark> replays;  // that go on when the client is back
   SessionKey job_copies;            // of a transient session, see groups::JobCopies
   bool dead_letters_full = false;   // of a declared queue that refuses

@@ -49,6 +49,7 @@ QueueNotes& Session::notes() {
 QueueBounds Session::Bounds(const Limits& limits) const {
   QueueBounds bounds{limits.max_queued_messages, MaxQueuedBytes(limits), Room::kFullBytes,
                      limits.queue_drop == QueueDrop::kOldest};
+  if (of_stream) return {Limits::kAnyMessages, Limits::kAnyBytes};
   if (of_connector()) {
     if (notes_ != nullptr && notes_->cap < limits.max_connector_queued_bytes)
       return {Limits::kAnyMessages, notes_->cap, Room::kConnectorGivesWay, bounds.drops_oldest};
@@ -103,7 +104,7 @@ Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* 
     return bounds.bytes_bound;
   for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {
     const uint64_t needed = each->charged() + cost;
-    if (needed <= each->limit()) continue;
+    if (needed <= each->limit() || of_stream) continue;
     if (message != nullptr && message->has_large_payload() &&
         needed - message->large_payload()->bytes().size() <= each->limit() &&
         each->Counts(*message))

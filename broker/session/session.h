@@ -131,7 +131,7 @@ class Session {
   bool of_connector() const { return IsConnectorId(client_id_); }
   bool of_queue() const { return IsQueueId(client_id_); }
   bool of_dead_letters() const { return IsDeadLettersId(client_id_); }
-  bool of_client() const { return !of_connector() && !of_queue(); }
+  bool of_client() const { return !of_connector() && !of_queue() && !of_stream; }
   bool connected() const { return connection != kOffline; }
   bool durable() const { return expiry_seconds > 0; }
 
@@ -228,6 +228,9 @@ class Session {
 
   QueueNotes& notes();
   const QueueNotes* notes_if_any() const { return notes_.get(); }
+  std::span<const StreamReader> readers() const {
+    return notes_ == nullptr ? std::span<const StreamReader>() : notes_->readers;
+  }
   // Null: no other tenant's message has waited here.
   TenantPortions* portions() const { return notes_ == nullptr ? nullptr : notes_->portions.get(); }
 
@@ -270,6 +273,7 @@ class Session {
   bool had_replay : 1 = false;        // see retained::OutdatedTopics
   bool hid_own_retained : 1 = false;  // No Local has kept its retained message from it
   bool demoted : 1 = false;           // its filters lack answers, see TopicQuestions::OnDemoted()
+  bool of_stream : 1 = false;         // see streams::Keeper, which keeps its bounds
   routing::Fullness fullness = routing::Fullness::kNone;  // as its routes say
   bool in_review = false;                                 // see ShardState::Review()
   uint32_t access_epoch = 0;  // of the rules its subscriptions were judged with

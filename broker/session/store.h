@@ -32,6 +32,7 @@
 #include "broker/session/last_seen.h"
 #include "broker/session/lsn.h"
 #include "broker/session/queue_budget.h"
+#include "broker/session/streams.h"
 
 namespace skein::replication {
 class Logs;
@@ -72,7 +73,9 @@ struct Connected {
   std::string user_name = {};                      // see SessionImage
   uint64_t account = 0;                            // the same
   std::shared_ptr<const LastSeen> last_seen = {};  // from cluster version 2 on
+  bool of_stream = false;                          // from cluster version 5 on
 };
+
 // The connection ended. The will, if still wanted, is due at will_due (kNever: not wanted).
 struct Disconnected {
   TimeMs at = 0;
@@ -88,6 +91,7 @@ struct Subscribed {
   routing::SubscriptionOptions options;
   // See ReplayMark; none: its retained replay is over. From cluster version 2 on.
   std::optional<std::string> replay_after = {};
+  std::string reader = {};  // EncodeStreamReader(); empty: it is none. From cluster version 5 on.
 };
 struct Unsubscribed {
   std::string_view filter;
@@ -184,12 +188,14 @@ struct SessionImage {
   uint64_t account = 0;  // auth::Account::id of a built-in user; 0: it is none
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
+  bool of_stream = false;
   TimeMs disconnected_at = kNever;  // kNever: it was connected when the records end
   PackedLastSeen last_seen;         // of the last Connected or Disconnected, if it had one
   std::optional<WillRecord> will;
   TimeMs will_due = kNever;
   absl::InlinedVector<std::pair<std::string, routing::SubscriptionOptions>, 1> subscriptions;
   std::vector<ReplayMark> replays;
+  std::vector<StreamReader> readers;
   std::vector<InboundTaken> inbound;
   // The queue, sent and waiting: from which sequence on, the highest so far, how many, what they
   // cost. last_sent: no waiting message has a lower sequence; 0 = none was sent.
@@ -219,6 +225,13 @@ struct StoredDelivery {
   bool of_queue = false;  // see Enqueued
 };
 
+// Narrows a read of a stream. A page that is not the last one may be empty.
+struct StreamRange {
+  uint64_t below = 0;       // 0: the queue is no stream
+  std::string filter = {};  // the store may leave out the messages that do not match; empty: none
+  bool backwards = false;   // the newest first; QueuePage::next is then the next `below`
+};
+
 // Asks for the messages of a queue from a sequence on, in ascending order.
 struct QueueRead {
   SessionKey key;
@@ -227,6 +240,7 @@ struct QueueRead {
   uint32_t max_messages = 0;
   uint64_t max_bytes = 0;  // at least one message is given
   Lsn after = {};          // the page shows all of this shard's records up to here
+  StreamRange range = {};
 };
 
 struct QueuePage {

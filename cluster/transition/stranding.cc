@@ -21,7 +21,8 @@ std::string Quantity(uint64_t count, const char* noun) {
 }
 
 bool IsConfiguredQueue(const session::SessionImage& image) {
-  return session::IsConnectorId(image.client_id) || session::IsQueueId(image.client_id);
+  return session::IsConnectorId(image.client_id) || session::IsQueueId(image.client_id) ||
+         image.of_stream;
 }
 
 }  // namespace

@@ -40,7 +40,9 @@ enum class Kind : uint8_t {
   kJobRequest,
   kSentAt,
   kLaneOffer,
-  kLaneReport
+  kLaneReport,
+  kStreamRequest,
+  kStreamPage
 };
 
 // Numbers are gathered, and appended when a text follows.

@@ -9,6 +9,7 @@
 #include "cluster/wire/letters.h"
 #include "cluster/wire/record_bytes.h"
 #include "cluster/wire/record_flags.h"
+#include "cluster/wire/stream_records.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -65,6 +66,14 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
     }
   }
   writer->PutText(message.topic());
+}
+
+// A message that others follow in its record.
+void PutSized(const mqtt::Message& message, TimeMs now, Writer* writer) {
+  writer->Put(FlagsOf(message));
+  writer->Put(static_cast<uint32_t>(message.payload().size()));
+  PutHead(message, now, writer);
+  writer->PutBytes(message.payload());
 }
 
 struct RecordEncoder {
@@ -142,16 +151,23 @@ struct RecordEncoder {
     for (const shard::LaneOffer::Job& job : offer.jobs) {
       PutLentJob(job.name, &writer);
       writer.Put(static_cast<uint8_t>(job.first));
-      writer.Put(FlagsOf(*job.message));
-      writer.Put(static_cast<uint32_t>(job.message->payload().size()));
-      PutHead(*job.message, now, &writer);
-      writer.PutBytes(job.message->payload());
+      PutSized(*job.message, now, &writer);
     }
   }
   void operator()(const shard::LaneReport& report) const {
     Writer writer(out, Kind::kLaneReport, to);
     PutLaneReport(report, &writer);
   }
+  void operator()(const shard::StreamRequest& request) const {
+    Writer writer(out, Kind::kStreamRequest, to);
+    PutStreamRequest(request, &writer);
+  }
+
+  void operator()(const shard::StreamPage& page) const {
+    Writer writer(out, Kind::kStreamPage, to);
+    PutStreamPage(page, &writer, [&](const auto& message) { PutSized(message, now, &writer); });
+  }
+
   void operator()(const shard::GroupAnswer& answer) const {
     Writer writer(out, Kind::kGroupAnswer, to);
     writer.Put(answer.token);
@@ -345,6 +361,12 @@ bool DecodeGroupOffer(Reader* reader, TimeMs now, Mail* mail) {
   return reader->ok() && IsGroup(offer.group) && offer.kind <= shard::GroupOffer::Kind::kAnybody;
 }
 
+mqtt::MessagePtr TakeSized(Reader* reader, TimeMs now) {
+  const auto flags = reader->Take<uint16_t>();
+  if ((flags & kQosBits) > 2) return {};
+  return DecodeMessage(reader, flags, now, reader->Take<uint32_t>());
+}
+
 bool DecodeLaneOffer(Reader* reader, TimeMs now, Mail* mail) {
   shard::LaneOffer& offer = mail->emplace<shard::LaneOffer>();
   offer.queue = reader->TakeText();
@@ -354,9 +376,7 @@ bool DecodeLaneOffer(Reader* reader, TimeMs now, Mail* mail) {
     shard::LaneOffer::Job& job = offer.jobs.emplace_back();
     if (!TakeLentJob(reader, &job.name)) return false;
     job.first = reader->Take<uint8_t>() != 0;
-    const auto flags = reader->Take<uint16_t>();
-    if ((flags & kQosBits) > 2) return false;
-    job.message = DecodeMessage(reader, flags, now, reader->Take<uint32_t>());
+    job.message = TakeSized(reader, now);
     if (!job.message) return false;
   }
   return reader->ok() && IsName(offer.queue);
@@ -426,6 +446,11 @@ Decoded DecodeRecord(std::string_view record, shard::NodeNumber from, uint32_t p
       return judge(DecodeLaneOffer(&reader, now, mail), "lane_offer");
     case Kind::kLaneReport:
       return judge(DecodeLaneReport(&reader, partitions, mail), "lane_report");
+    case Kind::kStreamRequest:
+      return judge(DecodeStreamRequest(&reader, mail), "stream_request");
+    case Kind::kStreamPage:
+      return judge(DecodeStreamPage(&reader, mail, [&] { return TakeSized(&reader, now); }),
+                   "stream_page");
     case Kind::kGroupAnswer:
       return judge(DecodeGroupAnswer(&reader, mail), "group_answer");
     case Kind::kRelayData:

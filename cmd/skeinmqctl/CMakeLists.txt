@@ -6,8 +6,8 @@ skein_library(skeinmqctl_run
     json.cc lists.cc live_messages.cc message_lists.cc message_options.cc node_commands.cc passwd_command.cc password_prompt.cc
     pending_command.cc publish_command.cc publish_summary.cc publish_wait.cc question.cc request_command.cc
     queues_command.cc retained_command.cc roles_command.cc rule_trials.cc seconds.cc selected_tenant.cc
-    settings_command.cc stored_commands.cc subscribe_command.cc table.cc tenants_command.cc terminal_text.cc top_command.cc
-    trace_command.cc usage.cc user_lists.cc users_bulk.cc users_command.cc users_rotation.cc verify_command.cc
+    settings_command.cc stored_commands.cc streams_command.cc subscribe_command.cc table.cc tenants_command.cc terminal_text.cc
+    top_command.cc trace_command.cc usage.cc user_lists.cc users_bulk.cc users_command.cc users_rotation.cc verify_command.cc
   PUBLIC_DEPS skein::admin skein::net_http
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::str_format absl::strings skein::auth

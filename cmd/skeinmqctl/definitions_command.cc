@@ -196,7 +196,7 @@ void AddDefinitionName(CLI::App* command, DefinitionOptions* options) {
   if (options->kind.empty()) {
     command
         ->add_option("KIND", options->kind,
-                     "connectors, checks, queues, receipts, stamps or formats")
+                     "connectors, checks, queues, receipts, stamps, formats or streams")
         ->required()
         ->check(CLI::IsMember(std::vector<std::string>(config::kDefinitionKinds.begin(),
                                                        config::kDefinitionKinds.end())));
@@ -236,8 +236,8 @@ void AddDocumentCommands(CLI::App* app, NodeCommands* commands) {
 void AddDefinitionCommands(CLI::App* app, NodeCommands* commands) {
   AddDocumentCommands(app, commands);
   const auto options = std::make_shared<DefinitionOptions>();
-  CLI::App* const group =
-      AddGroup(app, "definitions", "Connectors, checks, queues, receipts, stamps and formats");
+  CLI::App* const group = AddGroup(
+      app, "definitions", "Connectors, checks, queues, receipts, stamps, formats and streams");
   commands->Add(group, "list", "Show those of the files and of the API", ListDefinitions);
   CLI::App* const exporting =
       commands->Add(group, "export", "Print those of the API, as a file for `apply`",

@@ -35,6 +35,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddSubscribeCommand(app, commands);
   AddRequestCommand(app, commands);
   AddPendingCommands(app, commands);
+  AddStreamCommands(app, commands);
   AddAuthCommands(app, commands);
   AddBanCommands(app, commands);
   AddConnectorCommands(app, commands);

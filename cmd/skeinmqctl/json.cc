@@ -58,7 +58,7 @@ std::string JsonLine(const OrderedJson& json, bool pretty) {
 
 std::string SessionJson(const session::SessionImage& image, bool pretty) {
   OrderedJson json;
-  json["type"] = TypeOfQueue(image.client_id);
+  json["type"] = image.of_stream ? "stream" : TypeOfQueue(image.client_id);
   json["client_id"] = image.client_id;
   json["partition"] = image.key.partition;
   json["number"] = image.key.number;
@@ -76,6 +76,12 @@ std::string SessionJson(const session::SessionImage& image, bool pretty) {
   json["subscriptions"] = OrderedJson::array();
   for (const auto& [filter, options] : image.subscriptions)
     json["subscriptions"].push_back(StoredSubscriptionJson(filter, options));
+  for (const session::StreamReader& reader : image.readers) {
+    OrderedJson& each =
+        json["readers"].emplace_back(StoredSubscriptionJson(reader.key, reader.options));
+    each["stream"] = reader.stream;
+    each["next_sequence"] = reader.position.next;
+  }
   json["inbound_packet_ids"] = OrderedJson::array();
   for (const session::InboundTaken& taken : image.inbound)
     json["inbound_packet_ids"].push_back(taken.packet_id);
@@ -125,6 +131,11 @@ std::string PartitionEntryJson(session::PartitionId partition, const session::St
   json["type"] = NameOf(entry.name.kind);
   json["partition"] = partition;
   if (entry.name.kind == EntryKind::kRetainedTopic) json["topic"] = entry.name.key;
+  if (entry.name.kind == EntryKind::kStreamMark) {
+    const auto mark = session::DecodeStreamMark(entry.value).value_or(session::StreamMark());
+    json["sequence"] = mark.sequence;
+    json["bytes"] = mark.bytes;
+  }
   return JsonLine(json);
 }
 

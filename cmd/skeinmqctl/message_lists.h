@@ -111,12 +111,11 @@ struct ListGaps {
 int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ListGaps& gaps,
                    const MessageListOptions& wanted, size_t rows);
 
-// Asks for the list, and prints it: as JSON, as payloads, or by print(list).
+// Prints what AskMessages() has returned: as JSON, as payloads, or by print(list).
 template <class Op>
-int ShowMessages(AskedNode& node, const typename Op::Parameters& parameters,
-                 const MessageListOptions& wanted, size_t page_rows, auto print) {
+int PrintMessages(AskedNode& node, const std::optional<Answered<typename Op::Answer>>& list,
+                  const MessageListOptions& wanted, size_t page_rows, auto print) {
   using Answer = typename Op::Answer;
-  const auto list = AskMessages<Op>(node, parameters, wanted, page_rows);
   if (!list) return node.code;
   const Answer& answer = *list;
   const size_t rows = list->messages.size();
@@ -138,6 +137,13 @@ int ShowMessages(AskedNode& node, const typename Op::Parameters& parameters,
   if constexpr (requires { list->silent_nodes; } && !std::is_same_v<Op, ops::ListDeadJobs>)
     gaps.silent_nodes = list->silent_nodes;
   return TellRestOfList(node, *list, gaps, wanted, rows);
+}
+
+template <class Op>
+int ShowMessages(AskedNode& node, const typename Op::Parameters& parameters,
+                 const MessageListOptions& wanted, size_t page_rows, auto print) {
+  return PrintMessages<Op>(node, AskMessages<Op>(node, parameters, wanted, page_rows), wanted,
+                           page_rows, print);
 }
 
 // "1 job", "2 jobs".

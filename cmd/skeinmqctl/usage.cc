@@ -59,6 +59,12 @@ constexpr std::string_view kExamples[] = {
     "queues pause jobs",
     "queues resume jobs",
     "queues delete jobs",
+    "streams list",
+    "streams read readings --topic fleet/sensor-1/telemetry --last 100",
+    "streams read readings --since 2h --until 1h --all --payload",
+    "streams replay readings --since 6h --into connector/archive",
+    "streams cancel readings --into connector/archive",
+    "streams delete readings --force",
     "queue pump-7 --limit 5",
     "withdraw pump-7 5c1e0f6b9a7d3e42-17",
     "subscriptions --client pump-7",
@@ -176,7 +182,7 @@ struct Task {
 };
 constexpr Task kTasks[] = {
     {"Commands to send and read messages",
-     "publish request subscribe retained pending queue withdraw"},
+     "publish request subscribe retained streams pending queue withdraw"},
     {"Commands to find out what a device does", "clients subscriptions events explain trace"},
     {"Commands to control access", "users roles tenants bans auth passwd"},
     {"Commands to process and forward data",

@@ -203,6 +203,8 @@ std::vector<users::Right> RightsOf(const RuleOptions& options) {
     rights.push_back({auth::kAnySubscribe, filter});
   for (const std::string& filter : options.read)
     rights.push_back({auth::kSubscribe, filter, ""});
+  for (const std::string& filter : options.history)
+    rights.push_back({auth::kHistory, filter});
   for (const std::string& typed : options.share)
     rights.push_back(RightOfGroup(typed));
   return rights;
@@ -211,7 +213,7 @@ std::vector<users::Right> RightsOf(const RuleOptions& options) {
 void NoteSubscribeRights(AskedNode& node, const RuleOptions& options) {
   for (const users::Right& right : RightsOf(options)) {
     const std::string& filter = right.filter;
-    if (right.actions == auth::kAnyPublish) continue;
+    if (right.actions == auth::kAnyPublish || right.actions == auth::kHistory) continue;
     if (filter.starts_with("$queue/")) {
       node.Warn(auth::Quoted(filter) +
                 " lets no worker into a declared queue; allow the topics of its `from` with "
@@ -255,6 +257,8 @@ std::vector<CLI::Option*> AddRightFlags(CLI::App* command, RuleOptions* rules) {
           AddOption(command, "--share", "GROUP/FILTER", &rules->share,
                     "The right to join $share/GROUP/FILTER, as a queue's workers do")
               ->check(CheckGroupAndFilter),
+          AddOption(command, "--history", "FILTER", &rules->history,
+                    "The right to read its past from a stream; needed besides --read"),
           AddOption(command, "--subscribe", "FILTER", &rules->subscribe,
                     "The right to subscribe there, also in any shared group")};
 }

@@ -22,6 +22,7 @@ struct RuleOptions {
   std::vector<std::string> subscribe;
   std::vector<std::string> read;
   std::vector<std::string> share;  // "GROUP/FILTER"
+  std::vector<std::string> history;
   bool none = false;
 };
 

@@ -75,6 +75,9 @@ shard::Definitions MakeDefinitions(const config::Config& config) {
   made.auto_subscribe = config.auto_subscribe;
   made.queue_rules = connectors::WithConnectorRules(config.queue_rules, config.connectors);
   made.origin_filters = connectors::OriginFilters(config.connectors);
+  made.streams = config.streams;
+  for (const DeclaredStream& stream : config.streams)
+    made.origin_filters.insert(made.origin_filters.end(), stream.from.begin(), stream.from.end());
   made.checks = config::ChecksOf(config);
   made.presence = config.presence_events;
   for (const config::ReceiptRule& rule : config.receipts)

@@ -61,7 +61,8 @@ std::unique_ptr<cluster::StartGuard> MakeStartGuard(const config::Options& optio
   for (const config::ClusterPeer& peer : config.cluster_peers)
     guard.peers.push_back(peer.node);
   guard.has_coordinator = config.coordinator() != nullptr;
-  guard.has_queues = !config.connectors.empty() || !config.queues.empty();
+  guard.has_queues =
+      !config.connectors.empty() || !config.queues.empty() || !config.streams.empty();
   guard.lose_sessions = config.cluster_lose_sessions;
   guard.partitions = broker.partitions;
   guard.now = net::Clock::Wall();

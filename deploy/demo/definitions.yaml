@@ -1,4 +1,4 @@
-# The rule, the queue and the receipts of docs/getting-started.md.
+# The rule, the queue and the receipts of docs/getting-started.md, and the stream of docs/streams.md.
 connectors:
   - name: alarms
     type: republish
@@ -9,3 +9,4 @@ connectors:
     publish_to: [alarms/#]
 queues: [{name: jobs, from: fleet/+/job, upgrade_qos0: true}]
 receipts: [{name: commands, topics: [fleet/+/commands]}]
+streams: [{name: history, from: [fleet/+/telemetry], max_age: 48h, max_bytes: 32MiB}]

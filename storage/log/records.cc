@@ -22,6 +22,7 @@ struct Encode {
     if (body.last_seen) EncodeLastSeen(*body.last_seen, connected->mutable_last_seen());
     connected->set_user_name(body.user_name);
     connected->set_account(body.account);
+    connected->set_of_stream(body.of_stream);
     if (!body.will.has_value()) return;
     EncodeMessage(*body.will->message, connected->mutable_will()->mutable_message());
     connected->mutable_will()->set_delay_seconds(body.will->delay_seconds);
@@ -51,6 +52,7 @@ struct Encode {
     if (body.options.mark != routing::QueueMark::kNone)
       subscribed->set_of_queue(body.options.mark == routing::QueueMark::kWorker);
     if (body.replay_after) subscribed->set_replay_after(*body.replay_after);
+    if (!body.reader.empty()) subscribed->set_reader(body.reader);
   }
   void operator()(const session::Unsubscribed& body) const {
     out->mutable_unsubscribed()->set_filter(body.filter.data(), body.filter.size());

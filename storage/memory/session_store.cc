@@ -23,6 +23,7 @@ struct Apply {
     image.client_id = record.client_id;
     image.user_name = record.user_name;
     image.account = record.account;
+    image.of_stream = record.of_stream;
     image.expiry_seconds = record.expiry_seconds;
     image.version = record.version;
     image.will = record.will;
@@ -47,9 +48,12 @@ struct Apply {
     session.subscriptions[std::string(record.filter)] = record.options;
     session.replays.erase(std::string(record.filter));
     if (record.replay_after) session.replays.emplace(record.filter, *record.replay_after);
+    session.readers.erase(std::string(record.filter));
+    if (!record.reader.empty()) session.readers.emplace(record.filter, record.reader);
   }
   void operator()(const session::Unsubscribed& record) const {
     session.subscriptions.erase(std::string(record.filter));
+    session.readers.erase(std::string(record.filter));
     session.replays.erase(std::string(record.filter));
   }
   void operator()(const session::Enqueued& record) const {
@@ -108,7 +112,13 @@ struct Apply {
 
 SessionImage Describe(const MemorySession& session) {
   SessionImage image = session.image;
-  image.subscriptions.assign(session.subscriptions.begin(), session.subscriptions.end());
+  for (const auto& [filter, options] : session.subscriptions) {
+    if (const auto reader = session.readers.find(filter); reader != session.readers.end()) {
+      image.readers.push_back(session::DecodeStreamReader(filter, options, reader->second).value());
+    } else {
+      image.subscriptions.emplace_back(filter, options);
+    }
+  }
   for (const auto& [filter, after] : session.replays)
     image.replays.push_back({filter, after});
   image.first_sequence =
@@ -212,7 +222,13 @@ session::QueuePage MemorySessionStore::Read(const session::QueueRead& request) c
   if (found == sessions_.end()) return page;
   const std::map<uint64_t, StoredDelivery>& queue = found->second.queue;
   uint64_t bytes = 0;
-  for (auto at = queue.lower_bound(request.from); at != queue.end(); ++at) {
+  const bool backwards = request.range.backwards;
+  auto first = queue.lower_bound(request.from);
+  auto end = request.range.below == 0
+                 ? queue.end()
+                 : queue.lower_bound(std::max(request.from, request.range.below));
+  while (first != end) {
+    const auto at = backwards ? --end : first++;
     const bool full =
         page.entries.size() >= request.max_messages || bytes + at->second.cost > request.max_bytes;
     if (full && !page.entries.empty()) {
@@ -221,7 +237,7 @@ session::QueuePage MemorySessionStore::Read(const session::QueueRead& request) c
     }
     bytes += at->second.cost;
     page.entries.push_back(at->second);
-    page.next = at->first + 1;
+    page.next = backwards ? at->first : at->first + 1;
   }
   return page;
 }

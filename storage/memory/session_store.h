@@ -21,6 +21,7 @@ struct MemorySession {
   session::SessionImage image;  // but for subscriptions and what it says of the queue
   std::map<std::string, routing::SubscriptionOptions> subscriptions;
   std::map<std::string, std::string> replays;         // filter -> session::ReplayMark::after
+  std::map<std::string, std::string> readers;         // filter -> session::Subscribed::reader
   std::map<uint64_t, session::StoredDelivery> queue;  // by sequence; also what is in flight
 };
 

@@ -8,6 +8,7 @@
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/entries.h"
 #include "storage/rocksdb/keys.h"
+#include "storage/rocksdb/topic_index.h"
 
 namespace skein::storage {
 namespace {
@@ -16,6 +17,7 @@ void ApplyConnected(const v1::Connected& connected, SessionRow* row) {
   row->client_id = connected.client_id();
   row->user_name = connected.user_name();
   row->account = connected.account();
+  row->of_stream = connected.of_stream();
   row->expiry_seconds = connected.expiry_seconds();
   row->version = static_cast<uint8_t>(connected.version());
   row->disconnected_at = kNever;
@@ -44,6 +46,7 @@ bool IndexInFrame(uint64_t body, uint64_t sequence, size_t count, size_t* index)
 void FrameApplier::Apply(session::PartitionId partition, uint64_t sequence, const v1::Frame& frame,
                          rocksdb::WriteBatch* batch) {
   uses_.assign(static_cast<size_t>(frame.bodies_size()), 0);
+  frame_ = &frame;
   for (const v1::Record& record : frame.records())
     ApplyRecord(partition, sequence, record, batch);
   KeepBodies(partition, sequence, frame, batch);
@@ -142,14 +145,18 @@ void FrameApplier::ApplyEnqueued(CachedRow* cached, uint64_t sequence, const v1:
                            enqueued.cost(), enqueued.body())) {
     return;
   }
+  const v1::Message* message = &enqueued.message();
   if (enqueued.body() != 0) {
     size_t index = 0;
     if (IndexInFrame(enqueued.body(), sequence, uses_.size(), &index)) {
       ++uses_[index];
+      message = &frame_->bodies(static_cast<int>(index)).message();
     } else {
       bodies_->Add(cached->key.partition, enqueued.body(), 1, /*is_new=*/false);
     }
   }
+  if (cached->row.of_stream)
+    AddToIndex(database_, cached->key, message->topic(), enqueued.sequence(), batch);
   if (enqueued.has_payload())
     payload_uses_->Add(cached->key, enqueued.sequence(), enqueued.payload(), batch);
   enqueued.SerializeToString(&scratch_);

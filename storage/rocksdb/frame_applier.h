@@ -48,8 +48,9 @@ class FrameApplier {
   BodyUses* const bodies_;
   PayloadUses* const payload_uses_;
   Sweeper* const sweeper_;
-  std::vector<uint64_t> uses_;  // how often each body of the current frame was used
-  std::string scratch_;         // a buffer for values
+  const v1::Frame* frame_ = nullptr;  // the current one
+  std::vector<uint64_t> uses_;        // how often each body of the current frame was used
+  std::string scratch_;               // a buffer for values
 };
 
 }  // namespace skein::storage

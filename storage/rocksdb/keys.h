@@ -51,6 +51,7 @@ enum class StateKind : uint8_t {
   kBodyUses = 'B',      // + body number: how many queue entries still use it
   kGarbage = 'E',       // + session number: what is left to sweep of a session, ended or not
   kSubscription = 'F',  // + session number + filter
+  kTopicIndex = 'H',    // + session number + segment + topic + 0 + sequence; see topic_index.h
   kPayloadUse = 'L',    // + session number + sequence: that message's large payload
   kEntry = 'N',         // + EntryKind + key: state of the broker itself; also in kNoPartition
   kPayload = 'P',       // + digest, in kNoPartition: where its bytes are

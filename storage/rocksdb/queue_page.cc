@@ -11,12 +11,14 @@
 
 #include <rocksdb/db.h>
 
+#include "broker/base/status.h"
 #include "skein/storage/v1/record.pb.h"
 #include "storage/log/message_codec.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
 #include "storage/rocksdb/parse_proto.h"
 #include "storage/rocksdb/payload_store.h"
+#include "storage/rocksdb/topic_index.h"
 
 namespace skein::storage {
 namespace {
@@ -24,6 +26,7 @@ namespace {
 // Over a longer run of messages that are not queued any more the iterator jumps.
 constexpr uint64_t kMaxSkip = 16;
 constexpr uint64_t kMostReserved = 1'024;  // entries of a page
+constexpr int kMostSegments = 64;          // of a stream, for one page
 
 class PageReader {
  public:
@@ -37,6 +40,7 @@ class PageReader {
 
  private:
   absl::Status ReadEntries();
+  absl::Status ReadRange();
   // Into enqueued_. False: it is damaged.
   bool ParseEntry(const rocksdb::Slice& value);
   absl::Status AddEntry(uint64_t sequence, const rocksdb::Slice& value);
@@ -72,7 +76,7 @@ absl::Status PageReader::Read() {
   page_->entries.clear();
   page_->next = request_.from;
   page_->end = true;
-  if (absl::Status status = ReadEntries(); !status.ok()) return status;
+  RETURN_IF_ERROR(request_.range.below == 0 ? ReadEntries() : ReadRange());
   return ReadBodies();
 }
 
@@ -108,6 +112,44 @@ absl::Status PageReader::ReadEntries() {
   }
   if (each->status().ok()) return absl::OkStatus();
   return absl::DataLossError("reading a queue: " + each->status().ToString());
+}
+
+absl::Status PageReader::ReadRange() {
+  const bool backwards = request_.range.backwards;
+  uint64_t from = std::max(request_.from, queue_.first_sequence);
+  uint64_t below = std::min(request_.range.below, queue_.last_sequence + 1);
+  const Key end = QueueKey(request_.key, below);
+  const rocksdb::Slice bound = AsSlice(end);
+  rocksdb::ReadOptions options = options_;
+  options.iterate_upper_bound = &bound;
+  options.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> each(
+      database_->db()->NewIterator(options, database_->family(Family::kQueue)));
+  const auto pass = [&](const Interval& run) {
+    backwards ? below = run.first : from = run.last + 1;
+  };
+  for (int segments = 0; from < below && !Full() && segments < kMostSegments; ++segments) {
+    const uint64_t segment = (backwards ? below - 1 : from) / kSegment * kSegment;
+    const Interval part{std::max(from, segment), std::min(below, segment + kSegment) - 1};
+    const size_t most = request_.max_messages - page_->entries.size();
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> sequences,
+                     SelectByIndex(database_, options.snapshot, request_, part, most));
+    size_t taken = 0;
+    for (; taken < sequences.size() && !Full(); ++taken) {
+      const uint64_t sequence = sequences[taken];
+      const Key key = QueueKey(request_.key, sequence);
+      if (!backwards && each->Valid()) each->Next();
+      if (!each->Valid() || each->key() != AsSlice(key)) each->Seek(AsSlice(key));
+      if (!each->status().ok()) return absl::DataLossError(each->status().ToString());
+      if (each->Valid() && each->key() == AsSlice(key))
+        RETURN_IF_ERROR(AddEntry(sequence, each->value()));
+      pass({sequence, sequence});
+    }
+    if (taken == sequences.size() && taken < most) pass(part);
+  }
+  page_->next = backwards ? below : from;
+  page_->end = from >= below;
+  return absl::OkStatus();
 }
 
 // ParseProto() would free the entry's message and its strings, only to allocate them again.

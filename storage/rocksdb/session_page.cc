@@ -71,6 +71,13 @@ void ReadSubscriptions(const Database& database, uint64_t number, KindScan* subs
     options.retain_handling = static_cast<uint8_t>(subscribed.retain_handling());
     options.identifier = subscribed.identifier();
     options.left = subscribed.left();
+    if (!subscribed.reader().empty()) {
+      auto reader =
+          session::DecodeStreamReader(subscriptions->rest(), options, subscribed.reader());
+      database.CheckRow(reader.has_value(), "a stream's reader");
+      image->readers.push_back(*std::move(reader));
+      continue;
+    }
     if (subscribed.has_of_queue())
       options.mark =
           subscribed.of_queue() ? routing::QueueMark::kWorker : routing::QueueMark::kOtherGroup;

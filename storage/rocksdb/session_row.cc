@@ -113,6 +113,7 @@ void SessionRow::End() {
   left.garbage = std::move(garbage);
   left.doomed = std::move(doomed);
   left.may_share_bodies = may_share_bodies;
+  left.of_stream = of_stream;  // its index is still to be deleted
   for (const Interval& run :
        QueuedRuns(queue.first_sequence, queue.last_sequence, /*with_sent=*/true)) {
     left.garbage.Add(run.first, run.last);

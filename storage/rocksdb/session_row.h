@@ -78,6 +78,7 @@ struct SessionRow {
   uint64_t account = 0;
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
+  bool of_stream = false;
   PacketId next_packet_id = 0;
   TimeMs disconnected_at = kNever;
   std::string last_seen;  // serialized v1.LastSeen; empty: none

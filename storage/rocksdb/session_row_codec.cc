@@ -38,6 +38,7 @@ void EncodeRow(const SessionRow& row, std::string* value) {
   out.set_client_id(row.client_id);
   if (!row.user_name.empty()) out.set_user_name(row.user_name);
   out.set_account(row.account);
+  out.set_of_stream(row.of_stream);
   out.set_expiry_seconds(row.expiry_seconds);
   out.set_version(row.version);
   if (row.disconnected_at != kNever) out.set_disconnected_at_ms(row.disconnected_at);
@@ -81,6 +82,7 @@ bool DecodeRow(std::string_view value, SessionRow* row) {
   row->client_id.assign(in.client_id());
   row->user_name.assign(in.user_name());
   row->account = in.account();
+  row->of_stream = in.of_stream();
   row->expiry_seconds = in.expiry_seconds();
   row->version = static_cast<uint8_t>(in.version());
   row->disconnected_at = in.has_disconnected_at_ms() ? in.disconnected_at_ms() : kNever;
@@ -122,6 +124,7 @@ bool RowToImage(const SessionRow& row, session::SessionImage* image) {
   image->client_id.assign(row.client_id);
   image->user_name.assign(row.user_name);
   image->account = row.account;
+  image->of_stream = row.of_stream;
   image->expiry_seconds = row.expiry_seconds;
   image->version = row.version;
   image->disconnected_at = row.disconnected_at;

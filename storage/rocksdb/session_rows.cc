@@ -8,6 +8,7 @@
 
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/keys.h"
+#include "storage/rocksdb/topic_index.h"
 
 namespace skein::storage {
 namespace {
@@ -121,6 +122,8 @@ void SessionRows::WriteRow(CachedRow* cached, rocksdb::WriteBatch* batch) {
   cached->row.DoomUnshared();
   WriteDoomed(cached, batch);
   const bool live = cached->life == RowLife::kLive;
+  if (!live && std::exchange(cached->row.of_stream, false))
+    TrimIndex(database_, cached->key, {0, UINT64_MAX - 1}, batch);
   const bool garbage = cached->life == RowLife::kEnded || !cached->row.garbage.empty();
   const Key live_key = RowKey(cached->key, StateKind::kSession);
   const Key garbage_key = RowKey(cached->key, StateKind::kGarbage);
@@ -143,6 +146,7 @@ void SessionRows::WriteRow(CachedRow* cached, rocksdb::WriteBatch* batch) {
 void SessionRows::WriteDoomed(CachedRow* cached, rocksdb::WriteBatch* batch) {
   rocksdb::ColumnFamilyHandle* family = database_->family(Family::kQueue);
   for (const Interval& run : cached->row.doomed.intervals()) {
+    if (cached->row.of_stream) TrimIndex(database_, cached->key, run, batch);
     if (run.count() > kMaxSingleDeletes) {
       batch->DeleteRange(family, AsSlice(QueueKey(cached->key, run.first)),
                          AsSlice(QueueKey(cached->key, run.last + 1)));

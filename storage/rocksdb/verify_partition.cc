@@ -114,6 +114,11 @@ void PartitionVerifier::CheckState(std::string_view key, std::string_view value)
       return CheckGarbage(parsed->number, value);
     case StateKind::kPayloadUse:
       return CheckPayloadUse(key, value);
+    case StateKind::kTopicIndex:
+      // Segment, topic, U+0000 and sequence.
+      if (parsed->rest.size() < 18 || parsed->rest[parsed->rest.size() - 9] != '\0')
+        Problem(absl::StrCat("the index of stream ", parsed->number, " is damaged"));
+      return;
     case StateKind::kSubscription: {
       ++report_.subscriptions;
       subscribers_.insert(parsed->number);

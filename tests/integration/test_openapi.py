@@ -50,7 +50,7 @@ def test_a_definition_has_the_fields_of_the_configuration_except_a_targets():
     def fields(lists):
         return set(re.findall(rf"^\| `(?:{lists})\[\]\.(\w+)`", keys, re.M))
 
-    expected = fields("connectors|checks|queues|receipts|stamps|formats") - (fields("targets") - {"name", "type"})
+    expected = fields("connectors|checks|queues|receipts|stamps|formats|streams") - (fields("targets") - {"name", "type"})
     assert set(SCHEMAS["DefinitionFields"].get("properties", ())) == expected
 
 

@@ -27,6 +27,7 @@ def single_node(nowhere: str) -> dict[str, object]:
         "topic_metrics": [{"filter": "in"}],
         "checks": [{"name": action, "action": action, "topics": ["in"], "require": "1"} for action in ("refuse", "count")],
         "queues": [{"name": "queue", "from": "in"}],
+        "streams": [{"name": "stream", "from": ["in"], "max_bytes": "1MiB"}],
         "connectors": [{"name": "rule", "type": "republish", "from": ["in"], "select": "SELECT 'out' AS topic FROM messages",
                         "publish_to": ["out"]}],
     }

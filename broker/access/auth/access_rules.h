@@ -45,6 +45,7 @@ enum Action : uint8_t {
   // To be given a message, whatever the subscription; asked besides kSubscribe. Only roles,
   // built-in users and dynamic security have such rules, and where none applies it is allowed.
   kReceive = 32,
+  kHistory = 64,  // to read from a stream; asked besides kSubscribe
 };
 // What other brokers call publishing and subscribing.
 inline constexpr uint8_t kAnyPublish = kPublish | kRetain | kWill;

@@ -150,7 +150,7 @@ std::string FlawOfRuleFilter(const Rule& rule, std::string_view filter) {
   if (!rule.literal) return FlawOfFilter(filter);
   if (filter.find("%u") != filter.npos || filter.find("%c") != filter.npos)
     return "has a placeholder, which a literal rule does not replace; remove 'literal'";
-  if (filter.find_first_of("+#") != filter.npos && (rule.actions & (kSubscribe | kShare)) == 0)
+  if (filter.find_first_of("+#") != filter.npos && (rule.actions & (kAnySubscribe | kHistory)) == 0)
     return "is compared as text, and no client publishes to a wildcard; remove 'literal'";
   return FlawOfText(filter);
 }

@@ -198,7 +198,8 @@ class YamlRules {
         } else if (word == "all") {
           actions |= kAllActions;
         } else {
-          Refuse(item, "key '" + key + "': allowed: publish, retain, will, subscribe, share, " +
+          Refuse(item, "key '" + key +
+                           "': allowed: publish, retain, will, subscribe, share, history, " +
                            (list_.has_value() ? "receive, all" : "all"));
         }
       }

@@ -42,9 +42,9 @@ absl::StatusOr<RulesPtr> ParseRules(const std::string& file, const std::string& 
 absl::StatusOr<std::vector<Rule>> ParseRuleList(const std::string& file, const std::string& yaml,
                                                 Remarks* remarks = nullptr);
 
-// "publish", "retain", "will", "subscribe", "share", "receive", by the number of the Action's bit.
-inline constexpr std::string_view kActionWords[] = {"publish",   "retain", "will",
-                                                    "subscribe", "share",  "receive"};
+// By the number of the Action's bit. "all" stands for the first five.
+inline constexpr std::string_view kActionWords[] = {"publish", "retain",  "will",   "subscribe",
+                                                    "share",   "receive", "history"};
 
 // `topic`, `user` and `pattern` as in mosquitto.conf(5): lines before the first `user` are for
 // anonymous clients, those after it for that user, patterns for everybody. A client's `topic` lines

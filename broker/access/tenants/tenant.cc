@@ -46,7 +46,7 @@ Figures Tenant::figures() const {
   sum[kSessions] = sessions;
   const MutexLock lock(mutex_);
   for (const auto& [shard, part] : parts_) {
-    sum[kQueuedBytes] += part.queued;
+    sum[kQueuedBytes] += part.queued + part.in_streams;
     for (size_t i = 0; i < kCounters; ++i)
       sum[i] += part.counters[i].value();
   }
@@ -76,6 +76,18 @@ Tenant::Queues Tenant::ReportQueues(ShardId shard, uint64_t bytes, uint64_t inhe
   const uint64_t level = RoomyLevel(most);
   if (known && counted < level) own.exempt -= std::min(own.exempt, level - counted);
   return {0, counted <= level};
+}
+
+uint64_t Tenant::ReportStreams(ShardId shard, uint64_t bytes) {
+  const uint64_t most = quota(Quota::kQueuedBytes);
+  const MutexLock lock(mutex_);
+  parts_[shard].in_streams = bytes;
+  uint64_t all = 0;
+  for (const auto& [id, part] : parts_) {
+    if (part.in_streams > bytes) return 0;  // that shard is first
+    all += part.queued + part.in_streams;
+  }
+  return most == 0 || all <= most ? 0 : std::min(bytes, all - most);
 }
 
 bool Tenant::StaysRoomy(ShardId shard, uint64_t bytes) const {

@@ -51,7 +51,7 @@ inline constexpr auto kFigures = std::to_array<FigureField>({
     {"quota_hits", "Times that a quota of the tenant has acted."},
     {"connections", "Connected clients of the tenant that this node serves."},
     {"sessions", "Sessions of the tenant."},
-    {"queued_bytes", "Bytes of the tenant's messages in durable queues."},
+    {"queued_bytes", "Bytes of the tenant's messages in durable queues, and of its streams."},
     {"retained_bytes", "Bytes that the tenant's clients have retained; the same on all nodes."},
 });
 using Figures = std::array<uint64_t, kFigures.size()>;
@@ -97,6 +97,9 @@ class Tenant {
   // since the last call. Those count only as far as there is room, so a change of owner cuts no
   // queue.
   Queues ReportQueues(ShardId shard, uint64_t bytes, uint64_t inherited);
+  // Takes the bytes of a shard's streams, which get only the room that the queues leave. Returns
+  // how many of them that shard has to free.
+  uint64_t ReportStreams(ShardId shard, uint64_t bytes);
   // Returns true if the node would still be roomy with so many bytes in that shard's queues.
   bool StaysRoomy(ShardId shard, uint64_t bytes) const;
   struct Survey {
@@ -114,6 +117,7 @@ class Tenant {
   struct Part {
     Counters counters;
     uint64_t queued = 0;
+    uint64_t in_streams = 0;
     uint64_t exempt = 0;  // of `queued`
     Survey survey;        // known only while the tenant is over its quota
   };

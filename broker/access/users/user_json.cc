@@ -36,7 +36,8 @@ absl::Status ReadJsonRule(const Json& json, auth::Rule* rule) {
     } else if (found != std::end(auth::kActionWords)) {
       rule->actions |= static_cast<uint8_t>(1u << (found - auth::kActionWords));
     } else {
-      fields.Refuse(verb, "allowed: publish, retain, will, subscribe, share, receive, all");
+      fields.Refuse(verb,
+                    "allowed: publish, retain, will, subscribe, share, history, receive, all");
     }
   }
   fields.ReadCondition("topics", &rule->filters);

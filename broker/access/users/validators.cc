@@ -22,14 +22,22 @@ absl::Status CheckUserRoom(const catalog::Change& change, const std::optional<ca
                                                    ") is reached; raise it on all nodes"));
 }
 
-bool NamesGroups(const catalog::Change& change) {
-  const auto any_in = [](const auto& entry) {
-    return entry && std::ranges::any_of(
-                        entry->rules, [](const auth::Rule& rule) { return !rule.groups.empty(); });
+bool HasRule(const catalog::Change& change, bool (*test)(const auth::Rule&)) {
+  const auto any_in = [test](const auto& entry) {
+    return entry && std::ranges::any_of(entry->rules, test);
   };
   if (!change.value.has_value()) return false;
   if (change.kind == EntryKind::kRole) return any_in(DecodeRole(change.key, *change.value));
   return change.kind == EntryKind::kUser && any_in(DecodeUser(change.key, *change.value));
+}
+
+bool NamesGroups(const catalog::Change& change) {
+  return HasRule(change, [](const auth::Rule& rule) { return !rule.groups.empty(); });
+}
+
+bool NamesHistory(const catalog::Change& change) {
+  return HasRule(change,
+                 [](const auth::Rule& rule) { return (rule.actions & auth::kHistory) != 0; });
 }
 
 // Cluster version 3 knows no name inside a level, and fewer hashes.
@@ -120,6 +128,7 @@ catalog::Batch WithNeededVersion(catalog::Batch batch) {
   if (std::ranges::any_of(batch.changes, IsOfTokens)) batch.cluster_version = kTenantTokensVersion;
   if (std::ranges::any_of(batch.changes, HasForeignForm))
     batch.cluster_version = kForeignFormsVersion;
+  if (std::ranges::any_of(batch.changes, NamesHistory)) batch.cluster_version = kStreamsVersion;
   return batch;
 }
 

@@ -14,6 +14,7 @@
 #include "broker/server/definitions/merge.h"
 #include "broker/session/connector_ids.h"
 #include "broker/session/queue_ids.h"
+#include "broker/session/streams.h"
 
 namespace skein::admin {
 namespace {
@@ -25,6 +26,7 @@ constexpr int kPeersShardsMs = 2'000;
 
 // Of its queue, and of its dead letters.
 std::vector<std::string> SessionIdsOf(const Entry& entry) {
+  if (entry.kind == "streams") return {session::StreamIdOf(entry.name)};
   const std::string id =
       std::string(entry.kind == "queues" ? session::kQueueIdPrefix : session::kConnectorIdPrefix) +
       entry.name;

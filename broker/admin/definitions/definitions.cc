@@ -116,6 +116,11 @@ absl::Status CheckBacklogs(const ApiOptions& api, const Steps& steps) {
     if (!step.EndangersBacklog()) continue;
     ASSIGN_OR_RETURN(const uint64_t messages, CountBacklog(api, step.entry()));
     if (messages == 0) continue;
+    if (step.entry().kind == "streams") {
+      return absl::FailedPreconditionError(absl::StrCat(
+          step.entry().key(), " holds ", messages, " messages, ",
+          step.after ? "and would keep less" : "which would be lost", "; use --force"));
+    }
     return absl::FailedPreconditionError(absl::StrCat(
         step.entry().key(), " holds ", messages, " messages or dead letters, which would ",
         step.after ? "follow the change" : "be lost", "; let them drain, or use --force"));
@@ -257,7 +262,7 @@ absl::StatusOr<Entry> EntryInPath(const ApiOptions& api, const ops::OfDefinition
   RETURN_IF_ERROR(CheckHasDefinitions(api));
   if (!config::IsDefinitionKind(path.kind))
     return absl::NotFoundError(
-        "kind: one of connectors, checks, queues, receipts, stamps and formats");
+        "kind: one of connectors, checks, queues, receipts, stamps, formats and streams");
   if (!config::IsNodeId(path.name))
     return absl::InvalidArgumentError("name: allowed: " + std::string(config::kNodeIdAllowed));
   return Entry{path.kind, path.name};
@@ -343,6 +348,8 @@ DefinitionResult SetConnectorPaused(UserApi& api, const Request& request, const 
 template <class Op, bool kPaused>
 DefinitionResult SetDefinitionPaused(UserApi& api, const Call<Op>& call) {
   ASSIGN_OR_RETURN(const Entry named, EntryInPath(api, call.parameters));
+  if (named.kind == "streams")
+    return Fail(409, "a stream cannot be paused, since it would have a gap");
   if (named.kind == "connectors") return SetConnectorPaused(api, call.request, named.name, kPaused);
   return CommitSteps(api, call.request, [&](const Entries& stored) -> absl::StatusOr<Steps> {
     ASSIGN_OR_RETURN(const Entry before, FindToChange(api, call.request, stored, named));

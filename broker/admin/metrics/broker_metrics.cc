@@ -131,6 +131,27 @@ void AddDeclaredQueues(const shard::inspect::CensusFigures& census, TimeMs now, 
   }
 }
 
+void AddStreams(const shard::inspect::CensusFigures& census, TimeMs now, Sheet* sheet) {
+  using Stream = shard::streams::Figures;
+  const auto set = [&](Family family, auto value) {
+    for (const Stream& stream : census.streams)
+      family.Set({{"stream", stream.name}}, std::invoke(value, stream));
+  };
+  set(sheet->Gauge("skeinmq_stream_messages", "Messages in a stream of this node."),
+      &Stream::messages);
+  set(sheet->Gauge("skeinmq_stream_bytes", "Bytes of those messages."), &Stream::bytes);
+  set(sheet->Gauge("skeinmq_stream_max_bytes", "The stream's max_bytes."), &Stream::max_bytes);
+  set(sheet->Gauge("skeinmq_stream_oldest_age_seconds", "How far back the stream reaches."),
+      [now](const Stream& stream) { return AgeInSeconds(stream.oldest_at, now); });
+  set(sheet->Gauge("skeinmq_stream_readers", "Connected readers and replays, on any node."),
+      &Stream::readers);
+  set(sheet->Gauge("skeinmq_stream_lag_messages", "Messages behind the slowest of them."),
+      &Stream::lag);
+  set(sheet->Counter("skeinmq_stream_readers_passed_total",
+                     "Times that a reader has lost messages to retention or a restore."),
+      &Stream::readers_passed);
+}
+
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
   const shard::inspect::CensusFigures& census = figures.census;
   const std::array<std::pair<std::string, const shard::inspect::CensusFigures::Kind*>, 2> kinds = {
@@ -180,6 +201,7 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
                "How long the oldest of them has waited, about; at most since the start.",
                AgeInSeconds(census.queued_since, figures.now));
   AddDeclaredQueues(census, figures.now, sheet);
+  AddStreams(census, figures.now, sheet);
   sheet->Gauge("skeinmq_inflight_messages", "QoS 1 and 2 messages sent and not acknowledged.",
                census.inflight_messages);
   sheet->Gauge("skeinmq_retained_messages", "Retained messages; each node has them all.",

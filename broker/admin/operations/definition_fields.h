@@ -20,11 +20,12 @@ struct DefinitionFields {
       .schema = R"({"type": ["array", "string"], "items": {"type": "string"}})"};
 
   SKEIN_FIELD(Any, topics, "Of checks, connectors, formats, receipts, stamps.", kTexts);
-  SKEIN_FIELD(Any, name, "Of checks, connectors, formats, queues, receipts, stamps.", kText);
+  SKEIN_FIELD(Any, name, "Of checks, connectors, formats, queues, receipts, stamps, streams.",
+              kText);
   SKEIN_FIELD(Any, type, "Of connectors, formats.", kText);
   SKEIN_FIELD(Any, target, "Of connectors.", kText);
   SKEIN_FIELD(Any, host, "Of connectors.", kText);
-  SKEIN_FIELD(Any, from, "Of connectors, queues.", kTexts);
+  SKEIN_FIELD(Any, from, "Of connectors, queues, streams.", kTexts);
   SKEIN_FIELD(Any, qos, "Of connectors.", kNumber);
   SKEIN_FIELD(Any, queue_qos0, "Of connectors, queues.", kFlag);
   SKEIN_FIELD(Any, window, "Of connectors, queues.", kNumber);
@@ -61,12 +62,14 @@ struct DefinitionFields {
               {.schema = R"({"type": "object", "additionalProperties": {"type": "string"}})"});
   SKEIN_FIELD(Any, message, "Of formats.", kText);
   SKEIN_FIELD(Any, max_messages, "Of queues.", kNumberOrText);
-  SKEIN_FIELD(Any, max_bytes, "Of queues.", kNumberOrText);
+  SKEIN_FIELD(Any, max_bytes, "Of queues, streams.", kNumberOrText);
   SKEIN_FIELD(Any, queue_drop, "Of queues.", kText);
   SKEIN_FIELD(Any, when_full, "Of queues.", kText);
   SKEIN_FIELD(Any, upgrade_qos0, "Of queues.", kFlag);
   SKEIN_FIELD(Any, max_deliveries, "Of queues.", kNumberOrText);
   SKEIN_FIELD(Any, ack_deadline, "Of queues.", kNumberOrText);
+  SKEIN_FIELD(Any, max_age, "Of streams.", kNumberOrText);
+  SKEIN_FIELD(Any, tenant, "Of streams.", kText);
 };
 
 }  // namespace skein::ops

@@ -14,7 +14,9 @@ namespace skein::ops {
 
 // The handlers check it, because an unknown kind is a 404.
 inline constexpr FieldRules kDefinitionKind = {
-    .schema = R"({"enum": ["connectors", "checks", "queues", "receipts", "stamps", "formats"]})"};
+    .schema =
+        R"({"enum": ["connectors", "checks", "queues", "receipts", "stamps", "formats",
+                     "streams"]})"};
 
 struct DefinitionError {
   SKEIN_OBJECT(DefinitionError);
@@ -140,8 +142,8 @@ struct FurtherDocument {
 struct DefinitionDocument {
   SKEIN_STRICT_REQUEST(DefinitionDocument);
   SKEIN_FIELD(std::string, document,
-              "YAML or JSON with the lists connectors, checks, queues, receipts, stamps and "
-              "formats; at most 1 MiB.",
+              "YAML or JSON with the lists connectors, checks, queues, receipts, stamps, formats "
+              "and streams; at most 1 MiB.",
               {.required = true,
                .problem = "document: the definitions, as a text in YAML or JSON"});
   // A value that is no text is ignored.

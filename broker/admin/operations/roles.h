@@ -56,7 +56,7 @@ struct LongPageQuery {
 };
 
 inline constexpr std::string_view kRuleActions[] = {"publish", "retain",  "will", "subscribe",
-                                                    "share",   "receive", "all"};
+                                                    "share",   "receive", "all",  "history"};
 
 // It is strict also in an answer: a rule that lost an unknown condition would allow more.
 struct Rule {

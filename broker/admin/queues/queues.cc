@@ -187,6 +187,7 @@ void AddQueueRoutes(const ApiOptions& api, Router* router) {
   AddDeadLetterRoutes(api, router);
   AddRetainedRoutes(api, router);
   AddPendingRoutes(api, router);
+  AddStreamRoutes(api, router);
 }
 
 }  // namespace skein::admin

@@ -9,6 +9,7 @@
 namespace skein::admin {
 
 void AddSessionQueueRoutes(const ApiOptions& api, Router* router);
+void AddStreamRoutes(const ApiOptions& api, Router* router);
 void AddDeadLetterRoutes(const ApiOptions& api, Router* router);
 void AddPendingRoutes(const ApiOptions& api, Router* router);
 void AddRetainedRoutes(const ApiOptions& api, Router* router);

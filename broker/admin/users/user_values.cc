@@ -12,7 +12,7 @@ ops::Texts WordsOfActions(uint8_t actions) {
   ops::Texts words;
   if ((actions & auth::kAllActions) == auth::kAllActions) {
     words.emplace_back("all");
-    actions &= auth::kReceive;
+    actions &= auth::kReceive | auth::kHistory;
   }
   for (size_t bit = 0; bit < std::size(auth::kActionWords); ++bit) {
     if ((actions & (1u << bit)) != 0) words.emplace_back(auth::kActionWords[bit]);

@@ -35,6 +35,7 @@ constexpr auto kSameEverywhere = std::to_array<const char*>({"auto_subscribe",
                                                              "shared_subscriptions.queue_prefix",
                                                              "shared_subscriptions.strategy",
                                                              "stamps",
+                                                             "streams",
                                                              "targets",
                                                              "tenants.list",
                                                              "tenants.root"});
@@ -84,7 +85,8 @@ Digests DigestsOf(const Config& config) {
     for (const Pairs& record : Describe(*key.records, config)) {
       const uint64_t hash = HashOfRecord(name, record);
       sum = (first_match_decides ? StableHash(absl::StrCat(sum)) : sum) + hash;
-      if (name == "connectors" || name == "checks" || name == "queues" || name == "formats")
+      if (name == "connectors" || name == "checks" || name == "queues" || name == "formats" ||
+          name == "streams")
         digests[absl::StrCat(name, "[", record.front().second, "]")] = DigestText(hash);
     }
     digests[name] = DigestText(sum);

@@ -15,6 +15,7 @@
 #include "broker/access/tenants/spec.h"
 #include "broker/base/auto_subscription.h"
 #include "broker/base/declared_queue.h"
+#include "broker/base/declared_stream.h"
 #include "broker/base/limits.h"
 #include "broker/base/log.h"
 #include "broker/base/queue_rule.h"
@@ -421,6 +422,7 @@ struct Config {
   uint32_t share_qos0_after = shard::kQos0AfterSeconds;
   bool queue_prefix = true;
   std::vector<DeclaredQueue> queues;
+  std::vector<DeclaredStream> streams;
   std::string tenants_root{tenants::kDefaultRoot};
   std::vector<tenants::Spec> tenant_list;
   std::string tenants_file;  // Load() reads tenant_list from it

@@ -7,6 +7,7 @@
 #include "broker/connectors/rule_graph.h"
 #include "broker/rules/query.h"
 #include "broker/server/config/formats.h"
+#include "broker/server/config/streams.h"
 
 namespace skein::config {
 namespace {
@@ -87,6 +88,8 @@ void ReviewDefinitions(const Config& config, Problems* problems) {
     ReviewFilters(place + "topics: ", check.topics, problems);
     ReviewSql(place + "require: ", {Kind::kCondition, check.require}, problems);
   }
+  for (const DeclaredStream& stream : config.streams)
+    ReviewFilters("stream '" + stream.name + "': from: ", stream.from, problems);
   for (const PayloadFormat& format : config.formats)
     ReviewFilters("format '" + format.name + "': topics: ", format.topics, problems);
 }
@@ -112,6 +115,7 @@ void CheckDefinitions(const Config& config, Problems* problems) {
   CheckTopicMetrics(config, problems);
   if (!problems->errors.empty()) return;
   CheckTargets(config, problems);
+  CheckStreams(config, problems);
   ReviewDefinitions(config, problems);
   for (std::string& warning : WarningsOfFormats(config))
     problems->warnings.push_back(std::move(warning));

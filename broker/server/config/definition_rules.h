@@ -1,7 +1,7 @@
 // How the definitions of a configuration fit together, and where they may stand.
 //
-// Purpose: a definition is a connector, a check, a declared queue, a receipt, a stamp or a format.
-// The same rules hold for those of the files and of the catalog. Thread: pure.
+// Purpose: a definition is a connector, a check, a declared queue, a receipt, a stamp, a format or
+// a stream. The same rules hold for those of the files and of the catalog. Thread: pure.
 #pragma once
 
 #include <array>
@@ -16,8 +16,8 @@
 namespace skein::config {
 
 // Their keys.
-inline constexpr std::array<std::string_view, 6> kDefinitionKinds = {
-    "connectors", "checks", "queues", "receipts", "stamps", "formats"};
+inline constexpr std::array<std::string_view, 7> kDefinitionKinds = {
+    "connectors", "checks", "queues", "receipts", "stamps", "formats", "streams"};
 bool IsDefinitionKind(std::string_view key);
 // Returns true if the key may stand in definitions_file. The keys that say who may log in or
 // administer may not, because that file can have other authors than the main file.

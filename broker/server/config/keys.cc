@@ -350,6 +350,9 @@ constexpr Field kKeys[] = {
         "queues", kMaps, &kDeclaredQueues,
         "Work queues, which keep jobs even without a worker; the same on every node. See below.")
         .Reloads(),
+    Records("streams", kMaps, &kStreams,
+            "Streams, which keep the past of some topics; the same on every node. See below.")
+        .Reloads(),
     Records("queue_rules", kMaps, &kQueueRules,
             "Bounds of the queues of some users or clients, see below. The first rule that matches "
             "a session applies.")

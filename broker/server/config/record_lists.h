@@ -23,6 +23,7 @@ extern const RecordList kPayloadFormats;  // in formats.cc
 extern const RecordList kTopicLimits;
 extern const RecordList kTopicMetrics;
 extern const RecordList kDeclaredQueues;
+extern const RecordList kStreams;  // in streams.cc
 extern const RecordList kTenantList;
 extern const RecordList kQueueRules;
 extern const RecordList kAutoSubscriptions;

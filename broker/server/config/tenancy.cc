@@ -13,6 +13,7 @@
 #include "broker/connectors/topic_pattern.h"
 #include "broker/routing/topic.h"
 #include "broker/session/connector_ids.h"
+#include "broker/session/streams.h"
 
 namespace skein::config {
 namespace {
@@ -62,6 +63,8 @@ std::vector<NamedDefinition> DefinitionsWithTopics(const Config& config) {
   std::vector<NamedDefinition> all;
   for (const DeclaredQueue& queue : config.queues)
     all.push_back({"queue", session::kQueueIdPrefix, queue.name, {queue.from}});
+  for (const DeclaredStream& stream : config.streams)
+    all.push_back({"stream", session::kStreamIdPrefix, stream.name, stream.from});
   for (const connectors::Spec& spec : config.connectors) {
     std::vector<std::string> texts = {spec.topic, spec.select, spec.sql};
     texts.insert(texts.end(), spec.from.begin(), spec.from.end());

@@ -67,7 +67,7 @@ class Reader {
     } else if (scope_ == YamlScope::kCaller && !IsDefinitionKind(name)) {
       problems_->errors.push_back(
           At(place) + ": unknown kind '" + ShownKey(name) +
-          "'; allowed: connectors, checks, queues, receipts, stamps and formats");
+          "'; allowed: connectors, checks, queues, receipts, stamps, formats and streams");
     } else if (key != nullptr && BelongsInMainFile(*key)) {
       problems_->errors.push_back(At(place) + ": key '" + name + "' belongs in the main file");
     } else if (key != nullptr && key->records != nullptr) {

@@ -11,6 +11,7 @@
 #include "broker/rules/checks.h"
 #include "broker/server/config/formats.h"
 #include "broker/server/definitions/merge.h"
+#include "nlohmann/json.hpp"
 
 namespace skein::definitions {
 namespace {
@@ -48,6 +49,7 @@ absl::Status CheckCount(const config::Config& files, const ByKey& all, const std
       {"checks", {files.checks.size(), rules::kMaxChecks}},
       {"formats", {files.formats.size(), rules::kMaxFormats}},
       {"queues", {files.queues.size(), kMaxDeclaredQueues}},
+      {"streams", {files.streams.size(), kMaxStreams}},
       {"receipts", {0, kMaxFilterLists}},
       {"stamps", {0, kMaxFilterLists}}};
   auto [used, most] = used_of_most.at(kind);
@@ -102,6 +104,22 @@ config::Config WithFormatsAndConnectors(const config::Config& files, const ByKey
   return Merge(files, entries).config;
 }
 
+// Returns true if the stream keeps less afterwards.
+bool Shortens(const Entry& before, const Entry& after) {
+  config::Config any_root;
+  const auto read = [&any_root](const Entry& entry) {
+    nlohmann::json fields = nlohmann::json::parse(entry.fields, nullptr, false);
+    if (fields.is_object()) fields.erase("tenant");
+    return Merge(any_root, {{entry.kind, entry.name, fields.dump()}}).config.streams;
+  };
+  const std::vector<DeclaredStream> old = read(before);
+  const std::vector<DeclaredStream> next = read(after);
+  // An age of 0 stands for the longest.
+  return !old.empty() && !next.empty() &&
+         (next[0].max_bytes < old[0].max_bytes ||
+          next[0].max_age_seconds - 1 < old[0].max_age_seconds - 1);
+}
+
 void WarnOfRetypedFields(const config::PayloadFormat& before, const config::PayloadFormat& after,
                          std::vector<std::string>* warnings) {
   if (before.name != after.name || before == after) return;
@@ -123,6 +141,7 @@ bool Step::EndangersBacklog() const {
     return before->Field(field) != after->Field(field);
   };
   if (after->kind == "queues") return changes("from");
+  if (after->kind == "streams") return Shortens(*before, *after);
   return after->kind == "connectors" && (changes("type") || changes("target") || changes("host"));
 }
 

@@ -13,6 +13,7 @@
 #include "broker/base/status.h"
 #include "broker/server/config/checks.h"
 #include "broker/server/config/definition_rules.h"
+#include "broker/server/config/streams.h"
 #include "broker/server/config/yaml_reader.h"
 #include "broker/server/definitions/merge.h"
 #include "broker/server/definitions/prepare.h"
@@ -74,6 +75,9 @@ absl::StatusOr<Entry> EntryOfRecord(const std::string& kind, const YAML::Node& r
   } else if (kind == "checks") {
     if (const std::string flaw = config::FlawOfCheck(read.checks[index]); !flaw.empty())
       return absl::InvalidArgumentError(flaw);
+  } else if (kind == "streams") {
+    const std::string flaw = config::FlawOfStream(read.streams[index], read.tenants_root);
+    if (!flaw.empty()) return absl::InvalidArgumentError(flaw);
   } else if (kind == "formats") {
     RETURN_IF_ERROR(CompileFormat(read.formats[index].spec(), proto_files, &fields));
   }
@@ -123,6 +127,8 @@ absl::StatusOr<Document> ReadDocument(const std::string& source, const std::stri
   config::Config read;
   read.targets = files.targets;
   read.secrets_dir = files.secrets_dir;
+  read.tenants_root = files.tenants_root;
+  const config::Config without_definitions = read;
   config::Problems problems;
   config::ReadYaml(source, text, &read, &problems, nullptr, config::YamlScope::kCaller);
   if (problems.emptied.contains(source))
@@ -151,8 +157,7 @@ absl::StatusOr<Document> ReadDocument(const std::string& source, const std::stri
     }
   }
   // The nodes read what is stored, so that form has to pass, too.
-  const Merged stored =
-      Merge({.targets = files.targets, .secrets_dir = files.secrets_dir}, document.entries);
+  const Merged stored = Merge(without_definitions, document.entries);
   if (!stored.flaws.empty()) return absl::InvalidArgumentError(stored.flaws.begin()->second);
   return document;
 }

@@ -57,6 +57,7 @@ void BeginBatch(const catalog::Table& table, catalog::Batch* batch) {
 
 void PutEntry(const Entry& entry, catalog::Batch* batch) {
   if (entry.kind == "formats") batch->cluster_version = kFormatsVersion;
+  if (entry.kind == "streams") batch->cluster_version = kStreamsVersion;
   const nlohmann::json value = {{"fields", nlohmann::json::parse(entry.fields, nullptr, false)},
                                 {"owner", entry.owner},
                                 {"paused", entry.paused},

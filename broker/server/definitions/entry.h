@@ -28,8 +28,10 @@ struct Entry {
   catalog::Revision revision = 0;
 
   std::string key() const { return kind + "/" + name; }
-  // Connectors and queues have a backlog, and dead letters.
-  bool has_sessions() const { return kind == "connectors" || kind == "queues"; }
+  // Connectors and queues have a backlog, and dead letters. Streams have messages.
+  bool has_sessions() const {
+    return kind == "connectors" || kind == "queues" || kind == "streams";
+  }
   // Returns a field that is one text; else nothing.
   std::string Field(const std::string& field) const;
 

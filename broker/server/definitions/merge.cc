@@ -7,6 +7,7 @@
 #include "broker/server/config/checks.h"
 #include "broker/server/config/definition_rules.h"
 #include "broker/server/config/keys.h"
+#include "broker/server/config/streams.h"
 #include "broker/server/config/targets.h"
 #include "broker/server/config/yaml_reader.h"
 
@@ -60,6 +61,12 @@ std::string AddEntry(const Entry& entry, bool confirmed, Merged* merged) {
     queue.paused = entry.paused;
     queue.unconfirmed = !confirmed;
     all.queues.push_back(std::move(queue));
+  }
+  for (DeclaredStream& stream : read.streams) {
+    if (std::string flaw = config::FlawOfStream(stream, all.tenants_root); !flaw.empty())
+      return flaw;
+    stream.unconfirmed = !confirmed;
+    all.streams.push_back(std::move(stream));
   }
   for (config::StampRule& stamp : read.stamps) {
     if (entry.paused) stamp.with.clear();

@@ -22,6 +22,12 @@ QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
     rule.upgrade_qos0 = queue.upgrade_qos0;
     all.emplace_back(QueueRule(rule)).client_id += session::kDeadLettersSuffix;
   }
+  for (const DeclaredStream& stream : env_.options.streams) {
+    QueueRule& rule = all.emplace_back();
+    rule.client_id = session::StreamIdOf(stream.name);
+    rule.when_full = QueueRule::WhenFull::kDrop;
+    rule.queue_qos0 = true;
+  }
   all.insert(all.end(), rules.begin(), rules.end());
   return all;
 }
@@ -32,7 +38,29 @@ void DeclaredQueues::OnRecovered() {
            {{"text", "declared queues keep no jobs until `skeinmqctl cluster finalize`"}});
 }
 
+void DeclaredQueues::ProvideStreams(PartitionId partition) {
+  for (const DeclaredStream& stream : env_.options.streams) {
+    const std::string client_id = session::StreamIdOf(stream.name);
+    if (stream.unconfirmed || clients::PartitionOf(client_id, env_.options.partitions) != partition)
+      continue;
+    Session* const known = sessions_.Find(client_id);
+    if (known != nullptr && known->of_stream) continue;
+    if (env_.ClusterVersion() < kStreamsVersion) {
+      if (!std::exchange(owes_streams_, true))
+        env_.Log(LogLevel::kWarn, "stream.awaits_finalize",
+                 {{"text", "streams keep no messages until `skeinmqctl cluster finalize`"}});
+      poll_at_ = std::min(poll_at_, env_.now + kVersionPollMs);
+      continue;
+    }
+    // An earlier release let a client have this id.
+    if (known != nullptr) manager_.End(*known, SessionEndCause::kCleanStart);
+    Create(client_id, partition);
+    env_.Log(LogLevel::kInfo, "stream.declared", {{"stream", stream.name}});
+  }
+}
+
 void DeclaredQueues::Provide(PartitionId partition) {
+  ProvideStreams(partition);
   for (const DeclaredQueue& queue : env_.options.queues) {
     if (queue.unconfirmed ||
         clients::PartitionOf(ClientIdOf(queue), env_.options.partitions) != partition)
@@ -47,7 +75,8 @@ void DeclaredQueues::Provide(PartitionId partition) {
 }
 
 void DeclaredQueues::OnRedefined(const Definitions& before) {
-  if (before.queues == env_.options.queues && before.has_all_queues == env_.options.has_all_queues)
+  if (before.queues == env_.options.queues && before.streams == env_.options.streams &&
+      before.has_all_queues == env_.options.has_all_queues)
     return;
   for (const DeclaredQueue& old : before.queues) {
     const std::string group = old.Group();
@@ -58,20 +87,28 @@ void DeclaredQueues::OnRedefined(const Definitions& before) {
       if (worker.of_client()) NoteFollowing(&worker, group, group);
     }
   }
-  for (PartitionId id = env_.options.id; id < env_.options.partitions; id += env_.options.count) {
-    if (cluster_.IsMine(id)) postponed_.Add(id);
-  }
+  PostponeAll();
   ReviewSessions({});
   poll_at_ = env_.now;
 }
 
+void DeclaredQueues::PostponeAll() {
+  for (PartitionId id = env_.options.id; id < env_.options.partitions; id += env_.options.count) {
+    if (cluster_.IsMine(id)) postponed_.Add(id);
+  }
+}
+
 void DeclaredQueues::ProvidePostponed() {
+  if (owes_streams_ && env_.ClusterVersion() >= kStreamsVersion) {
+    owes_streams_ = false;
+    PostponeAll();
+  }
   PartitionSet served;
   PartitionSet(postponed_).ForEach([&](PartitionId partition) {
     if (enabled() && cluster_.IsServedHere(partition)) served.Add(partition);
     if (served.Has(partition) || !cluster_.IsMine(partition)) postponed_.Remove(partition);
   });
-  poll_at_ = postponed_.empty() ? kNever : env_.now + kVersionPollMs;
+  poll_at_ = postponed_.empty() && !owes_streams_ ? kNever : env_.now + kVersionPollMs;
   if (served.empty()) return;
   served.ForEach([this](PartitionId partition) { Provide(partition); });
   ReviewSessions(served);
@@ -80,7 +117,7 @@ void DeclaredQueues::ProvidePostponed() {
 void DeclaredQueues::ReviewSessions(const PartitionSet& partitions) {
   sessions_.ForEach([&](Session& session) {
     if (session.recorded() && !partitions.Has(session.key.partition)) return;
-    if (session.of_queue()) return manager_.ReviewExpiry(session);
+    if (session.of_queue() || session.of_stream) return manager_.ReviewExpiry(session);
     if (!session.shares || !session.of_client()) return;
     manager_.FollowQueues(session);
     if (session.connected()) pump_(session);
@@ -131,12 +168,20 @@ Session& DeclaredQueues::Create(const std::string& client_id, PartitionId partit
   journal_.SkipEarlierKeyNumbers();
   session::SessionImage image;
   image.key = {partition, journal_.NewKeyNumber()};
-  image.client_id = image.user_name = client_id;
+  image.client_id = client_id;
+  image.of_stream = !session::IsQueueId(client_id);
+  if (!image.of_stream) image.user_name = client_id;  // no user's bound holds for a stream
   image.expiry_seconds = session::kExpiryNever;
   image.version = 5;
   image.disconnected_at = env_.now;
-  journal_.Append(
-      image.key, session::Connected{client_id, image.expiry_seconds, image.version, {}, client_id});
+  journal_.Append(image.key, session::Connected{client_id,
+                                                image.expiry_seconds,
+                                                image.version,
+                                                {},
+                                                image.user_name,
+                                                0,
+                                                {},
+                                                image.of_stream});
   journal_.Append(image.key, session::Disconnected{env_.now, image.expiry_seconds, kNever});
   return manager_.Restore(image);
 }

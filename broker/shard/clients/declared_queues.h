@@ -4,8 +4,8 @@
 // module makes that member before its partition is served, and keeps its subscription as declared.
 // Its jobs reach the workers as the backlog of any offline member does. When the declarations
 // change, each partition's queues and workers follow as soon as it is served. SessionManager
-// expires a queue that is no longer declared. Thread: confined to the shard. Limits:
-// kMaxDeclaredQueues.
+// expires a queue that is no longer declared. The sessions of streams are made here, too. Thread:
+// confined to the shard. Limits: kMaxDeclaredQueues.
 #pragma once
 
 #include <functional>
@@ -54,7 +54,9 @@ class DeclaredQueues final
 
  private:
   bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
+  void PostponeAll();
   void ProvidePostponed();
+  void ProvideStreams(session::PartitionId partition);
   // For the transient sessions, and those of these partitions.
   void ReviewSessions(const PartitionSet& partitions);
   // Once the cluster version allows it, records which of the loaded sessions are workers.
@@ -66,6 +68,7 @@ class DeclaredQueues final
   const std::function<void(session::Session&)> pump_;
   PartitionSet postponed_;  // their queues wait for the cluster version, or until they are served
   TimeMs poll_at_ = kNever;
+  bool owes_streams_ = false;  // they wait for the cluster version
   bool owes_marks_ = !env_.options.queues.empty();
 };
 

@@ -96,9 +96,10 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   grant.user_name);
     return false;
   }
-  if (session::IsQueueId(grant.client_id)) {
+  if (session::IsQueueId(grant.client_id) ||
+      grant.client_id.starts_with(session::kStreamIdPrefix)) {
     RefuseConnect(connection, ReasonCode::kClientIdentifierNotValid,
-                  "client ids below $queue/ are the broker's own", grant.client_id,
+                  "client ids below $queue/ and $stream/ are the broker's own", grant.client_id,
                   grant.user_name);
     return false;
   }
@@ -290,7 +291,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
   history_.NoteConnected(connection, *session, present ? "session present" : "");
   env_.Log(LogLevel::kDebug, "client.connected",
            {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
-  if (!env_.options.auto_subscribe.empty()) auto_subscribe_(connection, grant, &gate);
+  auto_subscribe_(connection, grant, &gate);
   if (claims_.IdOf(connection) == 0)
     presence_.Connected({session->key.partition, client_id}, session->user_name(),
                         OriginOf(*this, connection), present);

@@ -78,6 +78,8 @@ void SessionManager::NoteIfCutOff(const Session& session) {
 }
 
 bool SessionManager::IsUndeclaredQueue(const Session& session) const {
+  if (session.of_stream)
+    return FindStream(env_.options.streams, session::StreamNameOf(session.client_id())) == nullptr;
   return session.of_queue() && groups::FindDeclared(env_.options, session.client_id()) == nullptr;
 }
 
@@ -137,6 +139,7 @@ void SessionManager::Forget(Session& session) {
 void SessionManager::Free(Session& session) {
   wheel_.Cancel(&session.timer());
   if (session.of_client()) env_.stats.sessions.Add(-1);
+  if (session.of_stream) streams_.OnEnded(session);
   env_.tenants.Bind(&session, {});
   sessions_.Erase(session);
 }
@@ -220,13 +223,14 @@ void SessionManager::RestoreLeft(Session& session, const std::string& filter,
 
 Session& SessionManager::Restore(session::SessionImage& image) {
   Session& session = sessions_.Create(image.client_id, image.key.partition);
+  session.of_stream = image.of_stream;
   if (session.of_client()) env_.stats.sessions.Add(1);
   session.expiry_seconds = image.expiry_seconds;
   session.version = image.version;
   session.rules_unknown = true;
   session.key = image.key;
   session.connected_at = std::min(image.disconnected_at, env_.now);
-  if (!session.of_queue()) session.last_seen = TakeLastSeen(image, env_.now);
+  if (!session.of_queue() && !session.of_stream) session.last_seen = TakeLastSeen(image, env_.now);
   journal_.SkipKeyNumbers(image.key.number);
   for (const auto& [filter, options] : image.subscriptions) {
     if (!options.left) RestoreSubscription(session, filter, options);
@@ -250,6 +254,8 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     session.notes().retained.AddAll();
   }
   if (!image.replays.empty()) session.notes().replays = image.replays;
+  if (!image.readers.empty()) session.notes().readers = image.readers;
+  if (session.of_stream || !image.readers.empty()) streams_.OnRestored(&session);
   for (const session::InboundTaken& taken : image.inbound) {
     session::Inbound& inbound = session.inbound();
     session::Inbound::IsRefusal(taken) ? inbound.RestoreRefusal(taken) : inbound.Restore(taken);
@@ -286,6 +292,13 @@ Session& SessionManager::Restore(session::SessionImage& image) {
 void SessionManager::WarnIfUndeclared(const Session& session) const {
   if (!IsUndeclaredQueue(session) || session.of_dead_letters() || !env_.options.has_all_queues)
     return;
+  if (session.of_stream) {
+    return env_.Log(
+        LogLevel::kWarn, "stream.undeclared",
+        {{"stream", session::StreamNameOf(session.client_id())},
+         {"messages", session.waiting_messages()},
+         {"text", "the stream is not in this node's configuration, and ends in 24 hours"}});
+  }
   env_.Log(LogLevel::kWarn, "queue.undeclared",
            {{"queue", session::QueueNameOf(session.client_id())},
             {"messages", session.waiting_messages()},

@@ -16,6 +16,7 @@
 #include "broker/shard/retained/known_values.h"
 #include "broker/shard/retained/outdated_topics.h"
 #include "broker/shard/route_sync/route_replica.h"
+#include "broker/shard/streams/streams.h"
 
 namespace skein::shard::clients {
 
@@ -29,7 +30,8 @@ class SessionManager final : public Module,
   SessionManager(Uses uses, queues::StoredQueues* stored, queues::DeliveryEnds* ends,
                  groups::EndedSessions* ended, groups::BacklogOwners* owners,
                  routes::RouteReplica* routes, Wills* wills, Presence* presence,
-                 retained::OutdatedTopics* outdated, retained::KnownValues* known)
+                 retained::OutdatedTopics* outdated, retained::KnownValues* known,
+                 streams::Streams* streams)
       : Uses(uses),
         stored_(*stored),
         ends_(*ends),
@@ -39,7 +41,8 @@ class SessionManager final : public Module,
         wills_(*wills),
         presence_(*presence),
         outdated_(*outdated),
-        known_(*known) {}
+        known_(*known),
+        streams_(*streams) {}
 
   // The connection is over. A transient session ends with it.
   // Its will is due no sooner than `will_waits_until`.
@@ -69,7 +72,7 @@ class SessionManager final : public Module,
 
   // Moves a worker into the groups that its queues have now. Its jobs stay with it.
   void FollowQueues(session::Session& session);
-  // A queue's session expires only while the queue is not declared.
+  // The session of a queue or a stream expires only while that is not declared.
   void ReviewExpiry(session::Session& queue);
 
   // What a durable session has on the disk counts for its user, whose rule it gets.
@@ -105,6 +108,7 @@ class SessionManager final : public Module,
   Presence& presence_;
   retained::OutdatedTopics& outdated_;
   retained::KnownValues& known_;
+  streams::Streams& streams_;
   struct Restored {
     SessionRef session;
     bool was_connected = false;

@@ -72,28 +72,45 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   absl::InlinedVector<ReasonCode, 8> reasons;
   Gate gate;
   std::vector<Granted> granted;
+  const uint32_t identifier = packet.properties.subscription_identifier;
+  std::string flaw;
+  bool reads = false;
   for (const mqtt::SubscribeEntry& entry : packet.entries) {
-    reasons.push_back(
-        Subscribe(session, entry, packet.properties.subscription_identifier, &gate, &granted));
+    std::string_view& as_typed = typed[reasons.size()];
+    if (auto wish = streams::WishOf(env_, session, as_typed, packet.properties)) {
+      reasons.push_back(AddReader(session, entry, identifier, &gate, &*wish));
+      if (flaw.empty() && connection.problem_information) flaw = std::move(wish->flaw);
+      as_typed = {};
+      reads = true;
+    } else {
+      reasons.push_back(Subscribe(session, entry, identifier, &gate, &granted));
+    }
     if (tracing_.on()) [[unlikely]]
       TraceSubscribe(session, entry, reasons.back());
   }
   for (size_t i = 0; i < typed.size(); ++i) {
-    if (!mqtt::IsError(reasons[i]) && packet.entries[i].filter.starts_with("$share/"))
+    if (!mqtt::IsError(reasons[i]) && !typed[i].empty() &&
+        packet.entries[i].filter.starts_with("$share/"))
       AdviseWorker(session, typed[i], packet.entries[i].filter);
   }
   std::string bytes;
-  mqtt::EncodeSuback({packet.packet_id, std::span(reasons.data(), reasons.size()), {}},
+  constexpr size_t kSubackFraming = 16;
+  if (kSubackFraming + reasons.size() + flaw.size() > connection.maximum_packet_size) flaw.clear();
+  mqtt::EncodeSuback({packet.packet_id, std::span(reasons.data(), reasons.size()), flaw},
                      connection.version, &bytes);
   const uint64_t suback = promises_.Reply(connection, gate, bytes);
+  if (reads) readers_.OnSuback(suback);
   for (const Granted& each : granted)
     replay_.Start(session, each.filter, each.replay, suback);
 }
 
 void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::Grant& grant,
                                      Gate* connack) {
-  if (connection.internal || connection.resumes || connection.http) return;
   Session& session = sessions_[connection.session];
+  if (!session.readers().empty()) readers_.Resume(session);
+  if (env_.options.auto_subscribe.empty() || connection.internal || connection.resumes ||
+      connection.http)
+    return;
   for (const AutoFilter& each : AutoFiltersOf(env_.options.auto_subscribe, grant)) {
     env_.steps += kStepsAFilter;
     const std::string filter = FilterMeantBy(session, each.filter).value_or(each.filter);
@@ -102,7 +119,7 @@ void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::G
     } else if (session.subscriptions.contains(subscriptions_.Find(filter))) {
       // The connection that made the subscription may have ended before other nodes had the route.
       connack->routes = cluster_.route_sequence() + 1;
-    } else {
+    } else if (streams::Readers::Find(session, filter) == nullptr) {
       mqtt::SubscribeEntry entry{filter, each.qos};
       SetBridgeOptions(connection, &entry);
       std::vector<Granted> granted;
@@ -167,6 +184,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
       env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kQuotaExceeded)].Add();
       return Deny(session, entry.filter, ReasonCode::kQuotaExceeded, LimitKey(*limit));
     }
+    if (!session.readers().empty()) readers_.Remove(session, entry.filter);
     const routing::SubscriptionHandle handle =
         subscriptions_.Add(entry.filter, session.slot(), options);
     filter = subscriptions_.filter(handle);
@@ -194,6 +212,39 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
   diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
   granted->push_back({entry.filter, replay});
   return static_cast<ReasonCode>(entry.qos);
+}
+
+ReasonCode SubscribeHandler::AddReader(Session& session, const mqtt::SubscribeEntry& entry,
+                                       uint32_t identifier, Gate* gate, streams::Wish* wish) {
+  session::StreamReader& reader = wish->reader;
+  const auto refuse = [&](ReasonCode reason, std::string_view why) {
+    wish->flaw = std::string(why);
+    return Deny(session, entry.filter, reason, wish->flaw);
+  };
+  if (!wish->flaw.empty()) return refuse(ReasonCode::kTopicFilterInvalid, wish->flaw);
+  if (const std::optional<LimitHit> limit = TooLarge(env_.tenants.PrefixOf(session), reader.filter))
+    return refuse(ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
+  const bool may_subscribe = access_.MaySubscribe(session, reader.filter);
+  if (!may_subscribe || !access_.MayReadHistory(session, reader.filter)) {
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
+    if (may_subscribe) wish->flaw = "reading a stream needs the right `history`";
+    return ReasonCode::kNotAuthorized;
+  }
+  if (session.recorded() && journal_.disk_full())
+    return refuse(ReasonCode::kQuotaExceeded, "the disk is nearly full");
+  if (streams::Readers::Find(session, entry.filter) == nullptr) {
+    if (const std::optional<LimitHit> limit = TooMany(session, entry.filter))
+      return refuse(ReasonCode::kQuotaExceeded, LimitKey(*limit));
+    if (const char* const why = readers_.WhyNoRoom(session, reader.stream))
+      return refuse(ReasonCode::kQuotaExceeded, why);
+    Unsubscribe(session, entry.filter, gate);
+  }
+  reader.key = entry.filter;
+  const Qos qos = std::min(entry.qos, Qos::kAtLeastOnce);
+  reader.options = {.qos = qos, .no_local = entry.no_local, .identifier = identifier};
+  readers_.Add(session, std::move(reader), gate);
+  diagnostics_.incidents.Erase(ProblemKind::kSubscribeDenied, session.client_id(), entry.filter);
+  return static_cast<ReasonCode>(qos);
 }
 
 void SubscribeHandler::Record(Session& session, std::string_view filter,
@@ -350,6 +401,10 @@ void SubscribeHandler::OnUnsubscribe(Connection& connection, const mqtt::Frame& 
 }
 
 ReasonCode SubscribeHandler::Unsubscribe(Session& session, std::string_view filter, Gate* gate) {
+  if (!session.readers().empty() && readers_.Remove(session, filter)) {
+    journal_.Record(session, session::Unsubscribed{filter}, gate);
+    return ReasonCode::kSuccess;
+  }
   const routing::FilterId id = subscriptions_.Find(filter);
   const auto known =
       id == routing::kNoFilter ? session.subscriptions.end() : session.subscriptions.find(id);

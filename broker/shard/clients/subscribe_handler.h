@@ -21,6 +21,8 @@
 #include "broker/shard/publish/retained_replay.h"
 #include "broker/shard/retained/known_values.h"
 #include "broker/shard/route_sync/route_replica.h"
+#include "broker/shard/streams/readers.h"
+#include "broker/shard/streams/wish.h"
 
 namespace skein::shard::clients {
 
@@ -37,7 +39,8 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                    groups::EndedSessions* ended, groups::GroupBacklogs* backlogs,
                    groups::Workers* workers, const groups::JobCopies* copies,
                    publish::Promises* promises, Lifecycle* lifecycle,
-                   retained::RetainedReplay* replay, retained::KnownValues* known)
+                   retained::RetainedReplay* replay, retained::KnownValues* known,
+                   streams::Readers* readers)
       : Uses(uses),
         access_(*access),
         routes_(*routes),
@@ -48,11 +51,13 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
         promises_(*promises),
         lifecycle_(*lifecycle),
         replay_(*replay),
-        known_(*known) {}
+        known_(*known),
+        readers_(*readers) {}
 
   void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
   void OnUnsubscribe(Connection& connection, const mqtt::Frame& frame);
-  // At CONNECT. Subscribes to the filters of `auto_subscribe` that the session lacks.
+  // At CONNECT. Subscribes to the filters of `auto_subscribe` that the session lacks, and lets its
+  // readers of streams go on.
   void AutoSubscribe(const Connection& connection, const auth::Grant& grant, Gate* connack);
   // Returns the filter with its group (groups::GroupMeantBy()) and its tenant's prefix, or nothing
   // if it stands for itself.
@@ -76,6 +81,9 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   std::optional<LimitHit> TooMany(const session::Session& session, std::string_view filter) const;
   mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,
                              uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
+  // Sets the wish's flaw if it refuses for a reason that the client may know.
+  mqtt::ReasonCode AddReader(session::Session& session, const mqtt::SubscribeEntry& entry,
+                             uint32_t identifier, Gate* gate, streams::Wish* wish);
   mqtt::ReasonCode Unsubscribe(session::Session& session, std::string_view filter, Gate* gate);
   void Record(session::Session& session, std::string_view filter,
               const routing::SubscriptionOptions& options, Gate* gate);
@@ -101,6 +109,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   Lifecycle& lifecycle_;
   retained::RetainedReplay& replay_;
   retained::KnownValues& known_;
+  streams::Readers& readers_;
   std::map<std::string, TimeMs> next_alias_warning_;  // by queue; empty: all other groups
 };
 

@@ -81,9 +81,11 @@ void TopicQuestions::AddSubscribe(const Connection& connection, const mqtt::Fram
   mqtt::Subscribe packet;
   if (mqtt::DecodeSubscribe(frame, connection.version, &packet, MostFilters(env_.limits))) return;
   for (const mqtt::SubscribeEntry& entry : packet.entries) {
+    const session::Session& session = sessions_[connection.session];
+    const auto wish = streams::WishOf(env_, session, entry.filter, packet.properties);
     const std::string filter =
-        subscribes_.FilterMeantBy(sessions_[connection.session], entry.filter)
-            .value_or(std::string(entry.filter));
+        wish ? wish->reader.filter
+             : subscribes_.FilterMeantBy(session, entry.filter).value_or(std::string(entry.filter));
     if (routing::ValidateTopicFilter(filter, UINT32_MAX) == routing::FilterError::kOk)
       AddQuestion(QuestionAboutFilter(filter, connection.prefix_bytes));
   }

@@ -16,6 +16,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   add(&transient, other.transient);
   add(&durable, other.durable);
   work.Merge(other.work);
+  streams.insert(streams.end(), other.streams.begin(), other.streams.end());
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
   dead_letters += other.dead_letters;
@@ -71,6 +72,9 @@ bool Census::Step(const ShardState& state, const JobKeepers& keepers) {
 }
 
 void Census::Count(const Session& session, const ShardState& state) {
+  if (session.recorded() && session.budgeted())
+    figures_.partition_bytes[session.key.partition] += session.weight();
+  if (session.of_stream) return;  // nobody waits for its messages
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
   if (!session.of_queue()) ++(session.connected() ? kind.connected : kind.offline);
   kind.subscriptions += session.subscriptions.size();
@@ -78,8 +82,6 @@ void Census::Count(const Session& session, const ShardState& state) {
     for (const auto& [filter, handle] : session.subscriptions)
       figures_.shared_subscriptions += state.subscriptions.text(filter).starts_with("$share/");
   }
-  if (session.recorded() && session.budgeted())
-    figures_.partition_bytes[session.key.partition] += session.weight();
   uint64_t waiting = session.listed_messages();
   figures_.queued_bytes += session.stored.bytes;
   if (const session::Outbound* outbound = session.outbound_if_any()) {

@@ -15,6 +15,7 @@
 #include "broker/shard/inspect/dropping_client.h"
 #include "broker/shard/inspect/work_queue_scan.h"
 #include "broker/shard/kernel/state.h"
+#include "broker/shard/streams/streams.h"
 
 namespace skein::shard::inspect {
 
@@ -25,6 +26,7 @@ struct CensusFigures {
     uint64_t subscriptions = 0;
   };
   WorkQueueReport work;
+  std::vector<streams::Figures> streams;
   Kind transient;
   Kind durable;
   uint64_t shared_subscriptions = 0;  // of those
@@ -60,6 +62,7 @@ class Census {
 
   // True: that was all.
   bool Step(const ShardState& state, const JobKeepers& keepers);
+  void set_streams(std::vector<streams::Figures> all) { figures_.streams = std::move(all); }
   const CensusFigures& figures() const { return figures_; }
 
  private:

@@ -58,7 +58,7 @@ ClientRow RowOf(const Session& session, const ShardState& state) {
   row.user_name = session.user_name();
   row.durable = session.durable();
   row.expiry_seconds = session.expiry_seconds;
-  row.subscriptions = session.subscriptions.size();
+  row.subscriptions = session.subscriptions.size() + session.readers().size();
   row.queued_messages = session.listed_messages();
   row.queue_qos0 = session.queues_qos0();
   row.queued_bytes = QueuedBytesOf(session);
@@ -133,7 +133,7 @@ bool ClientScan::Step(const ShardState& state) {
 
 bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
   if (query_.connected && *query_.connected != session.connected()) return false;
-  if (!session.client_id().starts_with(query_.prefix)) return false;
+  if (!session.client_id().starts_with(query_.prefix) || session.of_stream) return false;
   if (!session.of_client() && query_.prefix.empty() && query_.order != ClientOrder::kQueued)
     return false;
   // The list of "$queue/" is the list of the declared queues.
@@ -200,6 +200,8 @@ size_t SubscriptionScan::Look(const Session& session, const ShardState& state) {
   }
   for (const auto& [filter, handle] : session.subscriptions)
     Add(session, table.text(filter), table.options(handle));
+  for (const session::StreamReader& reader : session.readers())
+    Add(session, reader.key, reader.options);
   return session.subscriptions.size();
 }
 

@@ -29,9 +29,10 @@ OperatorDesk::Result OperatorDesk::EndSession(std::string_view client_id, sessio
   const session::PartitionId partition = session->key.partition;
   Kick(client_id);
   session = sessions_.Find(client_id);  // a transient one has ended with its connection
+  const bool declared = session != nullptr && (session->of_queue() || session->of_stream);
   ordered_.Purge(client_id, [&] {
     if (session != nullptr) manager_.End(*session, SessionEndCause::kDeleted);
-    if (session::IsQueueId(client_id)) declared_.Provide(partition);
+    if (declared) declared_.Provide(partition);
   });
   *lsn = journal_.last();
   return Result::kDone;

@@ -22,7 +22,7 @@ std::shared_ptr<const Withdrawal> Withdrawals::Begin(std::string_view client_id,
                                                      std::string_view message_id, bool force) {
   const auto withdrawal = std::make_shared<Withdrawal>();
   session::Session* const session = sessions_.Find(client_id);
-  if (session == nullptr) {
+  if (session == nullptr || session->of_stream) {
     withdrawal->state = State::kNoSession;
     return withdrawal;
   }

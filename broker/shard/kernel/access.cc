@@ -410,6 +410,14 @@ bool Access::MaySubscribe(Session& session, std::string_view filter) {
   return true;
 }
 
+bool Access::MayReadHistory(const Session& session, std::string_view filter) {
+  const Principal& client = Of(session);
+  const auto [allowed, source] = permissions_.RuleForHistory(client, filter);
+  if (!allowed)
+    Deny(client, &connections_[session.connection], DeniedAction::kSubscribe, filter, source);
+  return allowed;
+}
+
 [[gnu::noinline]] bool Access::CheckDelivery(const Session& session, std::string_view topic,
                                              std::string_view group) const {
   if (session.asks_about_topics && session.connected() &&

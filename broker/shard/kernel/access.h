@@ -96,6 +96,8 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
                         const mqtt::Message& will, const WillLoginPtr& login);
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
+  // The same for the past of that filter, which it needs besides.
+  bool MayReadHistory(const session::Session& session, std::string_view filter);
 
   // A message with this topic may be given to the session; group: that it comes through, or null.
   bool MayReceive(const session::Session& session, std::string_view topic,

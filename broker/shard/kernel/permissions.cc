@@ -58,6 +58,8 @@ std::vector<auth::TopicQuestion> Permissions::StandingQuestionsOf(const Session&
   const size_t prefix_bytes = env_.tenants.PrefixOf(session).size();
   for (const auto& [id, handle] : session.subscriptions)
     questions.push_back(QuestionAboutFilter(subscriptions_.text(id), prefix_bytes));
+  for (const session::StreamReader& reader : session.readers())
+    questions.push_back(QuestionAboutFilter(reader.filter, prefix_bytes));
   if (session.will != nullptr) {
     questions.push_back({auth::TopicQuestion::Action::kPublish,
                          std::string(session.will->message->topic().substr(prefix_bytes))});
@@ -110,6 +112,10 @@ AccessRules::Verdict Permissions::RuleForSubscriber(const Session& session, cons
     if (filter.shared() || !routing::TopicMatchesFilter(topic, filter.topic_filter)) continue;
     verdict = RuleFor(client, auth::kSubscribe, topic, filter.topic_filter);
     if (verdict->allowed) break;
+  }
+  for (const session::StreamReader& reader : session.readers()) {
+    if ((!verdict || !verdict->allowed) && routing::TopicMatchesFilter(topic, reader.filter))
+      verdict = RuleFor(client, auth::kSubscribe, topic, reader.filter);
   }
   return verdict ? *verdict : RuleFor(client, auth::kSubscribe, topic);
 }
@@ -200,6 +206,24 @@ AccessRules::Verdict Permissions::RuleForPublish(const Principal& client, std::s
   const AccessRules::Verdict publish = RuleFor(client, auth::kPublish, topic);
   if (!publish.allowed || !retain) return publish;
   return RuleFor(client, auth::kRetain, topic);
+}
+
+AccessRules::Verdict Permissions::RuleForHistory(const Principal& client, std::string_view filter,
+                                                 std::string_view topic) const {
+  if (client.superuser) return {true, "superuser"};
+  for (const AccessRules* const rules : {client.own_rules.get(), rules_.get()}) {
+    if (rules == nullptr) continue;
+    if (topic.empty()) {
+      const auto [access, source] = rules->CheckFilter(client, auth::kHistory, filter);
+      if (!source.empty()) return {access != auth::Access::kDeny, source};
+    } else if (const Verdict verdict = rules->Check(client, auth::kHistory, topic, filter);
+               !verdict.source.empty()) {
+      return verdict;
+    }
+  }
+  if (rules_ == nullptr && client.own_rules == nullptr && client.answers == nullptr)
+    return {true, {}};
+  return {false, "no rule grants the right `history`"};
 }
 
 AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,

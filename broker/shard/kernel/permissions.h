@@ -73,6 +73,11 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // filter: as in the SUBSCRIBE.
   auth::AccessRules::FilterVerdict RuleForFilter(const auth::Principal& client,
                                                  std::string_view filter) const;
+  // The right `history`, which a reader of a stream needs beside that to subscribe. Where any rule
+  // applies to the client, only a rule grants it: no default does, and no answer of a web server.
+  // topic: of one message that the filter matches; empty: the filter itself is judged.
+  Verdict RuleForHistory(const auth::Principal& client, std::string_view filter,
+                         std::string_view topic = {}) const;
   // Decides whether the session may be given a message, on whatever way: live, from its queue,
   // retained, or through a shared group ("$share/name/filter"; empty: none).
   Verdict RuleForDelivery(const session::Session& session, std::string_view topic,

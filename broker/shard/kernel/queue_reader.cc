@@ -8,13 +8,15 @@
 namespace skein::shard {
 
 void QueueReader::Read(const session::SessionKey& queue, session::Lsn after,
-                       session::QueueCursor* cursor, PageBudget* budget, Handler handler) {
+                       session::QueueCursor* cursor, PageBudget* budget, Handler handler,
+                       session::StreamRange range) {
   SKEIN_CHECK(!cursor->reading() && budget->free_reads > 0);
   --budget->free_reads;
   Pending& read = pending_.try_emplace({queue, ++last_token_}, cursor).first->second;
   read.budget = budget;
   read.handler = std::move(handler);
-  store_->ReadQueue({queue, last_token_, read.from, budget->messages, budget->bytes, after});
+  store_->ReadQueue(
+      {queue, last_token_, read.from, budget->messages, budget->bytes, after, std::move(range)});
 }
 
 // The record of a PUBACK may be deferred (docs/adr/0043). A refill of the client's window begins

@@ -44,7 +44,7 @@ class QueueReader {
   // Reads a queue that has no session. The page shows the records up to `after`. A later Deliver()
   // moves the cursor behind the page and calls the handler. The budget must have a free read.
   void Read(const session::SessionKey& queue, session::Lsn after, session::QueueCursor* cursor,
-            PageBudget* budget, Handler handler);
+            PageBudget* budget, Handler handler, session::StreamRange range = {});
   // The same for a session's queue. The page shows no message that the client has acknowledged.
   void Read(const session::Session& session, session::Lsn after, session::QueueCursor* cursor,
             PageBudget* budget, Handler handler);

@@ -166,8 +166,9 @@ std::optional<inspect::CensusFigures> Broker::TakeCensus(TimeMs patience) const 
   for (const auto& shard : shared_.shards) {
     Asked& asked = all.emplace_back();
     asked.question = std::make_shared<inspect::Question>([census = asked.census](Core* core) {
-      return census->Step(core->state(), core->job_keepers()) ? inspect::Question::Left::kNothing
-                                                              : inspect::Question::Left::kMore;
+      if (!census->Step(core->state(), core->job_keepers())) return inspect::Question::Left::kMore;
+      census->set_streams(core->streams().figures());
+      return inspect::Question::Left::kNothing;
     });
     if (!shard->Ask(asked.question)) return std::nullopt;
   }

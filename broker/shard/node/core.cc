@@ -190,6 +190,7 @@ void Core::CarryOut() {
     clients_.Flush();
     Commit();
   }
+  if (streams_.OnTurnEnd()) more_work_ = true;
 }
 
 void Core::Commit() {

@@ -68,6 +68,7 @@
 #include "broker/shard/route_sync/route_check.h"
 #include "broker/shard/route_sync/route_replica.h"
 #include "broker/shard/route_sync/table_sender.h"
+#include "broker/shard/streams/streams.h"
 
 namespace skein::shard {
 
@@ -100,8 +101,8 @@ class Parts {
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, will_logins_, own_mail_, questions_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
-        tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_letters_, full_queues_,
-        clients_, drain_);
+        streams_, tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_letters_,
+        full_queues_, clients_, drain_);
   }
 
   // Gives the mail to each module that has an OnMail() for its kind.
@@ -238,8 +239,10 @@ class Parts {
   groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
   queues::FullDeadLetters full_letters_{uses_, &portions_, &routes_, &report_};
   queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_letters_};
-  clients::SessionManager manager_{uses_,    &stored_, &ends_,     &ended_,    &owners_,
-                                   &routes_, &wills_,  &presence_, &outdated_, &known_values_};
+  streams::Streams streams_{uses_, &access_, &stored_, &deliverer_, &fanout_, &tracker_, &owners_};
+  clients::SessionManager manager_{uses_,      &stored_,       &ends_,   &ended_,
+                                   &owners_,   &routes_,       &wills_,  &presence_,
+                                   &outdated_, &known_values_, &streams_};
   groups::DeclaredQueues declared_{uses_, &manager_, [this](session::Session& worker) {
                                      if (worker.asks_about_topics) questions_.RenewStanding(worker);
                                      deliverer_.Pump(worker);
@@ -274,7 +277,7 @@ class Parts {
   retained::RetainedReplay replay_{uses_, &deliverer_, &outdated_};
   clients::SubscribeHandler subscribe_handler_{
       uses_,        &access_,   &routes_,    &ended_,  &group_backlogs_, &workers_,
-      &job_copies_, &promises_, &lifecycle_, &replay_, &known_values_};
+      &job_copies_, &promises_, &lifecycle_, &replay_, &known_values_,   &streams_.readers()};
   clients::TopicQuestions questions_{uses_, &access_, &lifecycle_, &deliverer_,
                                      &subscribe_handler_};
   clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,

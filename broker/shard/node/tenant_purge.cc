@@ -39,8 +39,13 @@ void TenantPurge::Begin(Core* core) {
   phase_ = Phase::kSessions;
 }
 
-// A declared queue of the tenant is only emptied: the desk makes it anew.
+// A declared queue or a stream of the tenant is only emptied: the desk makes it anew.
 bool TenantPurge::IsOfTenant(const Env& env, const session::Session& session) const {
+  if (session.of_stream) {
+    const auto* const stream =
+        FindStream(env.options.streams, session::StreamNameOf(session.client_id()));
+    return stream != nullptr && stream->tenant == tenant_ && session.has_queued();
+  }
   if (const auto* const queue = groups::FindDeclared(env.options, session.client_id()))
     return tenants::OwnsQueue(prefix_, *queue) && session.has_queued();
   return tenants::TenantOfId(session.client_id()) == tenant_;

@@ -289,7 +289,7 @@ void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
 }
 
 void Deliverer::TraceQueued(const Session& session, const mqtt::Message& message) {
-  std::string_view why = "the client is offline";
+  std::string_view why = session.of_stream ? "the stream keeps it" : "the client is offline";
   if (const Connection* const connection = ServingConnection(connections_, session)) {
     why = !HasRoom(*connection, env_.limits) ? "the client does not read fast enough"
           : connection->paused               ? "the client is about to move"

@@ -145,7 +145,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, &plan);
-  outcome.matched = plan.leaves();
+  outcome.matched = plan.leaves() && !plan.only_streams;
   std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages, or is queued
   bool needs_quorum = false;
   if (message->retain() && !options.retained) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/base/absl_view.h"
+#include "broker/routing/topic.h"
 #include "broker/session/job_labels.h"
 #include "broker/shard/groups/queue_names.h"
 
@@ -34,9 +35,25 @@ bool Fanout::AwaitsDisk() const {
   return jobs_.front().message->properties().size() >= kBulkyBytes && journal_.too_many_bytes();
 }
 
+void Fanout::SetTaps(std::vector<Tap> taps) {
+  taps_ = std::move(taps);
+  has_taps_ = !taps_.empty();
+  subscribed_ = true;
+  last_list_.reset();
+}
+
+[[gnu::noinline]] void Fanout::MatchTaps(std::string_view topic) {
+  subscribed_ = !matches_.plain.empty();
+  for (const Tap& tap : taps_) {
+    if (routing::TopicMatchesAny(topic, tap.from)) matches_.plain.push_back(&tap.stream);
+  }
+}
+
 bool Fanout::Match(const mqtt::Message& message) {
   const std::string_view topic = message.topic();
   env_.steps += subscriptions_.Match(topic, &matches_);
+  if (has_taps_) [[unlikely]]
+    MatchTaps(topic);
   receivers_ = 0;
   for (const auto* list : matches_.plain)
     receivers_ += list->size();
@@ -55,7 +72,7 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
     NoteRetained(*publication);
   if (sliced_) {
     StartJob(*publication, asker, unserved);
-    return true;
+    return subscribed_;
   }
   images_.Begin(receivers_ < 3);
   publication->images = &images_;
@@ -69,7 +86,7 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
   if (retained) [[unlikely]]
     NoteGiven(*publication);
   if (publication->dedup.id != 0) deliverer_.Remember(publication);
-  return true;
+  return subscribed_;
 }
 
 [[gnu::noinline]] void Fanout::NoteGiven(const Publication& publication) {
@@ -355,6 +372,7 @@ Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cos
 
 Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
   subscriptions_.Match(topic, &matches_);
+  if (has_taps_) MatchTaps(topic);
   Fullness fullest = Fullness::kNone;
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {

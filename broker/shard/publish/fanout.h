@@ -53,7 +53,7 @@ class Fanout final : public Module,
   // has to be named to Deliver().
   bool Match(const mqtt::Message& message);
   // Gives the message to those that Match() found. If it takes longer, the asker is answered then,
-  // with `unserved`. False: nobody wants it.
+  // with `unserved`. False: no subscriber wants it.
   bool Deliver(Publication* publication, const Asker& asker, const PartitionSet& unserved = {});
   // The same for one member of each shared group. groups: those to serve, null = all that match;
   // those that were served are taken out.
@@ -87,7 +87,15 @@ class Fanout final : public Module,
   // all of their members are here.
   routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
 
+  // A stream of this shard. It has no subscription and no route; Match() adds it to the receivers.
+  struct Tap {
+    std::vector<std::string> from;
+    routing::Subscribers stream;
+  };
+  void SetTaps(std::vector<Tap> taps);
+
   // Of the last Match().
+  bool has_receivers() const { return receivers_ > 0; }
   const routing::SubscriptionTable::Matches& matches() const { return matches_; }
   bool PassesQueues(std::string_view group) { return workers_.PassesQueues(group); }
 
@@ -121,6 +129,7 @@ class Fanout final : public Module,
   // Needs a job.
   bool AwaitsDisk() const;
   void RunSomeJobs();
+  void MatchTaps(std::string_view topic);
   routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
   routing::Fullness FullnessFor(const routing::SharedGroup& group, uint64_t cost);
   // Before and after a message with the retain flag is delivered.
@@ -153,8 +162,11 @@ class Fanout final : public Module,
   retained::KnownValues& known_;
   ImageCache images_;
   routing::SubscriptionTable::Matches matches_;
-  size_t receivers_ = 0;  // of the plain ones
-  bool sliced_ = false;   // the same match
+  size_t receivers_ = 0;    // of the plain ones
+  bool sliced_ = false;     // the same match
+  bool subscribed_ = true;  // some of them are no streams
+  bool has_taps_ = false;
+  std::vector<Tap> taps_;
   TargetList merged_;
   uint64_t stamp_ = 0;
 

@@ -210,7 +210,8 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   if (!mail.groups.empty()) asker = PassOn(&mail, asker, std::exchange(unserved, {}));
   if (!mail.scope.empty()) {
     publication.scope = mail.scope.all ? nullptr : &mail.scope;
-    const bool matched = fanout_.Deliver(&publication, asker, unserved);
+    // The sender knows whether a message is only for streams.
+    const bool matched = fanout_.Deliver(&publication, asker, unserved) || fanout_.has_receivers();
     if (matched && sliced) return;
     if (!matched && receipts_.Covers(*mail.message)) receipts_.EndUnmatched(mail, &window_, &gate);
   }
@@ -413,6 +414,10 @@ void Forwarder::RouteHint(const HintQueue::Hint& hint) {
     if (is_in_pass(to))
       planner_.PartFor(cluster_.ShardOf(to)).scope.partitions.Add(ClusterMap::PartitionOf(to));
   }
+  planner_.StreamsOf(*hint.message).ForEach([&](session::PartitionId partition) {
+    if (hint.target.unrouted.Has(partition))
+      planner_.PartFor(cluster_.OwnerShard(partition)).scope.partitions.Add(partition);
+  });
   for (const routing::RouteTable::SharedRoute* route : matches_.shared) {
     const auto share = absl::c_find_if(
         route->shares, [&](const auto& each) { return is_in_pass(each.destination); });

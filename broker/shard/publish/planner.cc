@@ -41,6 +41,8 @@ Planner::Plan& Planner::MakePlan(const mqtt::Message& message, bool node_only) {
     PlanUnservedQueues(message);
   for (const routing::RouteTable::SharedRoute* route : matches_.shared)
     PlanGroup(*route, message);
+  if (!env_.options.streams.empty()) [[unlikely]]
+    PlanStreams(message, node_only);
   if (cluster_.keeps_unrouted() && !node_only) {
     const bool queues_qos0 = cluster_.routes_missing().Intersects(cluster_.queuing_qos0());
     plan_.queues_qos0 |= queues_qos0;
@@ -64,9 +66,32 @@ void Planner::PlanUnservedQueues(const mqtt::Message& message) {
   }
 }
 
+PartitionSet Planner::StreamsOf(const mqtt::Message& message) const {
+  PartitionSet partitions;
+  for (const DeclaredStream& stream : env_.options.streams) {
+    if (routing::TopicMatchesAny(message.topic(), stream.from) &&
+        env_.ClusterVersion() >= kStreamsVersion)
+      partitions.Add(
+          clients::PartitionOf(session::StreamIdOf(stream.name), env_.options.partitions));
+  }
+  return partitions;
+}
+
+[[gnu::noinline]] void Planner::PlanStreams(const mqtt::Message& message, bool node_only) {
+  plan_.only_streams = !plan_.leaves();
+  StreamsOf(message).ForEach([&](PartitionId partition) {
+    if (!cluster_.clustered()) {
+      PartFor(cluster_.OwnerShard(partition)).scope.transient = true;
+    } else if (!node_only || cluster_.IsMine(partition)) {
+      PlanPartition(partition, message);
+    }
+  });
+}
+
 void Planner::PlanUnrouted() {
   cluster_.routes_missing().ForEach([this](PartitionId partition) {
     plan_.unrouted = true;
+    plan_.only_streams = false;
     plan_.held.Remove(partition);  // by a route that is known, though not all are
     plan_.all_here &= !cluster_.IsHere(partition);
   });

@@ -50,9 +50,10 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
     std::vector<HoldQueue::Group> held_groups;
     PartitionSet skipped;  // not served, and QoS 0 does not wait for them
 
-    bool starved = false;      // a partition with subscribers has too few copies
-    bool unrouted = false;     // it is kept for ClusterMap::routes_missing()
-    bool queues_qos0 = false;  // a destination may queue a QoS 0 message
+    bool starved = false;       // a partition with subscribers has too few copies
+    bool unrouted = false;      // it is kept for ClusterMap::routes_missing()
+    bool queues_qos0 = false;   // a destination may queue a QoS 0 message
+    bool only_streams = false;  // it leaves for no subscriber
 
     // Resets what MakePlan() sets; `parts` keeps its memory.
     void Clear() {
@@ -64,7 +65,7 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
       held.Clear();
       held_groups.clear();
       skipped.Clear();
-      starved = unrouted = queues_qos0 = false;
+      starved = unrouted = queues_qos0 = only_streams = false;
     }
     bool leaves() const { return !parts.empty() || waits() || unrouted; }
     bool waits() const { return !held.empty() || !held_groups.empty(); }
@@ -102,6 +103,8 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   // Plans a job for the ordered queue in that partition. Another shard gets it as a part of its
   // own.
   void PlanQueue(session::PartitionId partition, std::string_view group);
+  // The partitions of the streams that keep a message. Every node knows them without routes.
+  PartitionSet StreamsOf(const mqtt::Message& message) const;
   // True if the message is held while the partition is not served.
   bool WaitsFor(session::PartitionId partition, const mqtt::Message& message) const {
     return message.qos() != Qos::kAtMostOnce || cluster_.queuing_qos0().Has(partition);
@@ -112,6 +115,7 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   void PlanGroup(const routing::RouteTable::SharedRoute& route, const mqtt::Message& message);
   void PlanUnservedQueues(const mqtt::Message& message);
   void PlanUnrouted();
+  void PlanStreams(const mqtt::Message& message, bool node_only);
 
   Fanout& fanout_;
   const HoldQueue& hold_;

@@ -44,7 +44,7 @@ tenants::Seat& Portions::SeatAt(uint32_t number) {
 // A job of a queue that refuses must not be dropped, and a worker without the queue's rule cannot
 // refuse it.
 bool Portions::HasPortionFor(const Session& session, const routing::ShareRef* group) const {
-  if (session.tenant != 0 || !session.recorded()) return false;
+  if (session.tenant != 0 || !session.recorded() || session.of_stream) return false;
   const DeclaredQueue* const queue = group == nullptr ? nullptr : env_.declared.Of(*group);
   return queue == nullptr || queue->when_full != QueueRule::WhenFull::kRefuse ||
          !session.of_client() || session.Bounds(env_.limits).refuses;
@@ -143,6 +143,7 @@ void Portions::CountLater(Session* session) {
 }
 
 void Portions::OnRestored(Session* session) {
+  if (session->of_stream) return;
   if (session->tenant == 0 && (!session->of_client() || SubscribesToTenants(*session, {})))
     CountLater(session);
 }

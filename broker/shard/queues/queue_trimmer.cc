@@ -27,6 +27,7 @@ bool IsNodeQuota(Room bound) {
 }  // namespace
 
 TimeMs QueueTrimmer::SweepDue(const Session& session, bool thorough) {
+  if (session.of_stream) return kNever;  // its readers skip what has expired
   const StoredQueue::Expiries expiries = session.stored.expiries;
   const bool unknown = expiries == StoredQueue::Expiries::kUnknown ||
                        (thorough && expiries == StoredQueue::Expiries::kNoneAtHead);

@@ -28,6 +28,11 @@ void StoredQueues::Add(Session* session, session::Delivery&& delivery) {
   delivery.portion = portions_.Open(*session, *delivery.message, &delivery.share);
   if (!MustStore(*session)) return Enqueue(session, std::move(delivery));
   if (delivery.portion != 0) Portions::OnStored(*session, delivery);
+  if (session->of_stream) [[unlikely]] {
+    session::QueueNotes& notes = session->notes();
+    notes.lowest = std::min(notes.lowest, delivery.message->received_at());
+    notes.highest = std::max(notes.highest, delivery.message->received_at());
+  }
   StoredQueue& stored = session->stored;
   if (stored.messages == 0) {
     stored.cursor.Seek(delivery.sequence);
@@ -72,6 +77,20 @@ bool StoredQueues::DropOldest(Session* session, session::Room bound) {
   fate.why = "the oldest message of the queue, which is full: limits.queue_drop is oldest";
   stored.removed_lsn = stored.last_lsn = ends_.EndUnread(*session, 1, record, fate);
   return true;
+}
+
+void StoredQueues::DropBelow(Session* stream, uint64_t below, uint64_t cost,
+                             std::optional<session::Room> bound) {
+  StoredQueue& stored = stream->stored;
+  const session::DroppedOldest record{below, below - stored.oldest, cost};
+  stored.messages -= std::min(stored.messages, record.messages);
+  stream->UncountStored(stored.messages == 0 ? stored.bytes : std::min(cost, stored.bytes));
+  SkipTo(stream, below);
+  if (bound) {
+    ends_.EndUnread(*stream, record.messages, record, Fate::AtBound(*bound));
+  } else {
+    journal_.Record(*stream, record, nullptr);
+  }
 }
 
 void StoredQueues::Remove(Session* session, const session::StoredDelivery& entry) {

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "broker/shard/kernel/services.h"
@@ -54,6 +55,9 @@ class StoredQueues : private Uses<Env, Journal> {
   // reading it.
   bool DropOldest(session::Session* session, session::Room bound);
 
+  // A stream's messages below that sequence go unread. bound: the quota that they go for, if any.
+  void DropBelow(session::Session* stream, uint64_t below, uint64_t cost,
+                 std::optional<session::Room> bound);
   // A message that is in the store only, as a page has shown it, moves to another queue.
   void Remove(session::Session* session, const session::StoredDelivery& entry);
   // The same for a message below FirstStored(), but the caller appends Completed later.

@@ -171,7 +171,7 @@ void QuotaEnforcer::Weigh(const Session& session) {
   const UserKey user = UserOf(session);
   scale_.Weigh(session, user, &holdings_);
   const uint64_t bytes = session.held_bytes();
-  if ((of_clients() && !session.budgeted()) || bytes == 0) return;
+  if ((of_clients() && !session.budgeted()) || bytes == 0 || session.of_stream) return;
   Queue queue{{session.slot(), session.token()}, 0, user, bytes, session.weight()};
   if (const session::Outbound* const outbound = session.outbound_if_any())
     queue.sent = outbound->bytes() - outbound->queued_bytes();
@@ -229,6 +229,7 @@ void QuotaEnforcer::Choose(const Holdings& node) {
   cut_ = false;
   if (of_clients()) scale_.Judge(node);
   LiftCapsOfLesserUsers(node, most.dropping_bytes);
+  if (budgets_.node().streams().bytes > budgets_.quota() / kStepsOfQuota) queues_.clear();
   if (of_clients()) EvictSome(node, most.dropping_bytes);
   const bool node_drops = env_.limits.when_node_full == WhenNodeFull::kDrop;
   const uint64_t step = budgets_.quota() / kStepsOfQuota;

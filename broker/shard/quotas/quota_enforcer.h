@@ -6,9 +6,9 @@
 // which acts like a queue bound, and are cut down to it. A queue that refuses is only capped. A
 // portion of a shared queue counts as a queue of its tenant. Sent messages cannot be cut. If they
 // are most of a user's bytes and the node is far over its quota, the sessions with the most sent
-// bytes are evicted. The same rounds serve UserScale. Thread: confined to the shard. Limits: kSlice
-// sessions a turn; a round cuts a sixteenth of a queue at most, and sizes within a sixteenth count
-// as equal.
+// bytes are evicted. No queue is cut while streams can give way. The same rounds serve UserScale.
+// Thread: confined to the shard. Limits: kSlice sessions a turn; a round cuts a sixteenth of a
+// queue at most, and sizes within a sixteenth count as equal.
 //
 // A second instance keeps the connectors' quota. There each queue counts as a user, none refuses,
 // and no session is evicted. It sweeps only before its rounds.

@@ -29,7 +29,8 @@ Ending EndingOfAnswer(bool error);
 bool WantsReceipt(const std::vector<std::string>& filters, const mqtt::Message& message);
 // A connector's acknowledgement says nothing of its target: it acknowledges dead letters, too.
 inline bool GivesReceipts(const session::Session& session) {
-  return session.recorded() && !session.of_connector() && !session.of_dead_letters();
+  return session.recorded() && !session.of_connector() && !session.of_dead_letters() &&
+         !session.of_stream;
 }
 
 // Names a stored message in its receipt and in the admin API. Every owner computes the same id.

@@ -11,6 +11,7 @@
 
 #include "broker/base/auto_subscription.h"
 #include "broker/base/declared_queue.h"
+#include "broker/base/declared_stream.h"
 #include "broker/base/limits.h"
 #include "broker/base/queue_rule.h"
 #include "broker/base/rate.h"
@@ -33,7 +34,8 @@ struct TopicLimit {
 struct Definitions {
   Limits limits;  // only those that config::Field::reloads may differ from the first ones
   std::vector<DeclaredQueue> queues;
-  // False until the catalog is known to be current. A queue that is missing above may be in it.
+  std::vector<DeclaredStream> streams;
+  // False until the catalog is known to be current. What is missing above may be in it.
   bool has_all_queues = true;
   QueueRules queue_rules;
   std::vector<AutoSubscription> auto_subscribe;

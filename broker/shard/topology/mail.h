@@ -26,6 +26,7 @@
 #include "broker/shard/topology/partition_set.h"
 #include "broker/shard/topology/retained_digest.h"
 #include "broker/shard/topology/shard_address.h"
+#include "broker/shard/topology/stream_mail.h"
 
 namespace skein::shard {
 
@@ -482,13 +483,15 @@ struct CatalogMail {
   std::string bytes;
 };
 
-using Mail = std::variant<
-    std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset, RouteReady,
-    RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange, RetainedDigestMail,
-    RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange, CopiedFrame, CopiedState, CopyAnswer,
-    ClientClaim, ClientRelease, ClaimAnswer, RollCall, RoutesKnown, RouteMarker, GroupOffer,
-    GroupAnswer, PayloadWanted, PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace,
-    RouteEnlistment, RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
-    LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport, WillWatch, WillCheck>;
+using Mail =
+    std::variant<std::unique_ptr<MovedConnection>, RouteChange, RouteApplied, RouteReset,
+                 RouteReady, RouteDigest, RouteAsk, ForwardedPublish, PublishDone, RetainedChange,
+                 RetainedDigestMail, RelayOpen, RelayData, RelayCredit, RelayEnd, RowChange,
+                 CopiedFrame, CopiedState, CopyAnswer, ClientClaim, ClientRelease, ClaimAnswer,
+                 RollCall, RoutesKnown, RouteMarker, GroupOffer, GroupAnswer, PayloadWanted,
+                 PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
+                 RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
+                 LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport, WillWatch,
+                 WillCheck, StreamRequest, StreamPage>;
 
 }  // namespace skein::shard

@@ -70,6 +70,20 @@ NodeQueues::Usage NodeQueues::OthersThan(ShardId shard) const {
   return sum;
 }
 
+void NodeQueues::PublishStreams(ShardId shard, const Streams& streams) {
+  seats_[shard].stream_bytes.store(streams.bytes, std::memory_order_relaxed);
+  seats_[shard].largest_stream.store(streams.largest, std::memory_order_relaxed);
+}
+
+NodeQueues::Streams NodeQueues::streams() const {
+  Streams all;
+  for (const Seat& seat : seats_) {
+    all.bytes += seat.stream_bytes.load(std::memory_order_relaxed);
+    all.largest = std::max(all.largest, seat.largest_stream.load(std::memory_order_relaxed));
+  }
+  return all;
+}
+
 std::map<uint32_t, uint64_t> NodeQueues::largest_partitions() const {
   const MutexLock lock(mutex_);
   return largest_partitions_;

@@ -47,6 +47,14 @@ class NodeQueues {
   uint64_t used() const { return OthersThan(kNoSeat).bytes + payloads_->bytes(); }
   const std::shared_ptr<session::NodePayloads>& payloads() const { return payloads_; }
 
+  // What streams can give up for the quota. They do so before any queue is cut.
+  struct Streams {
+    uint64_t bytes = 0;
+    uint64_t largest = 0;
+  };
+  void PublishStreams(ShardId shard, const Streams& streams);
+  Streams streams() const;
+
   // What a user holds on all shards. The account lasts while a shard refers to it.
   std::shared_ptr<session::NodeAccount> AccountOf(const std::string& user);
   // What the outboxes of all shards hold.
@@ -90,6 +98,8 @@ class NodeQueues {
   struct alignas(64) Seat {
     std::atomic<uint64_t> bytes{0};
     std::atomic<uint64_t> message_bytes{0};
+    std::atomic<uint64_t> stream_bytes{0};
+    std::atomic<uint64_t> largest_stream{0};
     std::function<void()> wake;
   };
 

@@ -287,6 +287,17 @@ groups:
             `skeinmqctl queues dead NAME` shows why the jobs failed. Fix the cause, and then replay or drop them. See
             docs/work-queues.md#watch-a-queue.
           runbook_url: docs/reference/alerts.md#skeinmqworkqueuedeadletters
+      - alert: SkeinMQStreamReaderPassed
+        expr: |-
+          sum by (namespace, job, stream) (increase(skeinmq_stream_readers_passed_total[10m]) > 0
+            or (skeinmq_stream_readers_passed_total > 0 unless skeinmq_stream_readers_passed_total offset 10m))
+        labels: {severity: warning}
+        annotations:
+          summary: A reader of stream {{ $labels.stream }} has lost messages to retention
+          description: >-
+            Retention removed messages before a reader had them. The log event `stream.reader_passed` names the reader. Raise the
+            stream's `max_bytes` or `max_age`, or make the reader faster. See docs/streams.md#limits.
+          runbook_url: docs/reference/alerts.md#skeinmqstreamreaderpassed
       - alert: SkeinMQTenantAtQuota
         expr: sum by (namespace, job, tenant) (rate(skeinmq_tenant_quota_hits_total[5m])) > 0
         for: 15m

@@ -42,6 +42,7 @@
 - security.require_client_id
 - security.session_keeps_user
 - security.user_name_is_client_id
+- streams
 - topic_metrics
 {{- end }}
 {{- if .mq.trusted }}

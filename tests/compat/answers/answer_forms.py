@@ -23,9 +23,9 @@ UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "disk_free_bytes", "di
 MEASURED = {"p50", "p99", "cpu_seconds_total"}
 # Lists that are sorted by the clocks of several threads.
 UNORDERED = {"events", "problems", "traces"}
-# Texts that name all parameters or fields of an operation, all methods of a path, or all kinds of problems or definitions.
+# Texts that name all parameters or fields of an operation, all methods of a path, or all kinds of problems, definitions or actions.
 ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind: one of |\S+ unknown kind '\w*'|"
-                         r"only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
+                         r"rule \d+: \w+: allowed: publish, |only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
 # Wrong figures of a release: the field, what it was, and what it must be. Each has a line in docs/upgrading.md.
 CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
 # A new installation has the newest cluster version, which was this one in the recorded release.

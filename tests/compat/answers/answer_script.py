@@ -248,6 +248,11 @@ def follow_a_publish(ask):
     ask.each("GET pending?id=none", "DELETE pending?id=none", "GET receipt-counts?id=none&topic=unheard")
 
 
+def look_for_a_stream(ask):
+    ask.each("GET streams", "GET streams/none/messages", "POST streams/none/replays?into=queue/none&since=1h",
+             "DELETE streams/none/replays?into=queue/none")
+
+
 def vary_readings(ask):
     pages = "prefix=a&limit=1&cursor=YQ"
     for path, parameters in {
@@ -373,7 +378,8 @@ def of_one_node(ask):
     prepare(ask)
     vary_readings(ask)
     change(ask)
-    for part in (withdraw_from_a_connector, follow_a_publish, vary_changes_of_messages, vary_changes_of_users, vary_changes_of_the_node):
+    for part in (withdraw_from_a_connector, follow_a_publish, vary_changes_of_messages, vary_changes_of_users, vary_changes_of_the_node,
+                 look_for_a_stream):
         part(ask)
 
 

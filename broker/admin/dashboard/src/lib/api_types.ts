@@ -742,6 +742,67 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/streams": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The streams, with their size and their readers' lag */
+        get: operations["listStreams"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/streams/{name}/messages": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The messages of a stream
+         * @description An index serves the levels of `filter` before its first wildcard.
+         */
+        get: operations["listStreamMessages"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/streams/{name}/replays": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Refill one connector or queue from a stream
+         * @description The answer comes when the replay begins. It covers what the stream has then, waits while the target is full, and survives a failover.
+         */
+        post: operations["replayStream"];
+        /**
+         * End a replay
+         * @description What it has put into the target's queue stays there.
+         */
+        delete: operations["cancelStreamReplay"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/rules/try": {
         parameters: {
             query?: never;
@@ -2346,6 +2407,72 @@ export interface components {
             /** @description Nodes that did not answer within two seconds: what only they know is missing. */
             silent_nodes: string[];
         };
+        StreamReplay: {
+            /** @description connector/NAME or queue/NAME. */
+            into: string;
+            /** @description Messages of the stream that it has still to look at. */
+            left: number;
+        };
+        Stream: {
+            name: string;
+            /** @description Empty: the stream is no longer declared. */
+            from: string[];
+            tenant: string | null;
+            max_bytes: number;
+            /** @description 0: none. */
+            max_age_seconds: number;
+            /** @description The node that serves the stream. While it is null, so are the figures. */
+            owner: string | null;
+            messages: number | null;
+            bytes: number | null;
+            /**
+             * Format: date-time
+             * @description When its oldest message was received.
+             */
+            oldest_at: string | null;
+            /** @description Connected readers, and replays. */
+            readers: number | null;
+            /** @description Messages behind the slowest of them, matching or not. */
+            lag: number | null;
+            /** @description Those that are under way. */
+            replays: components["schemas"]["StreamReplay"][];
+        };
+        Streams: {
+            streams: components["schemas"]["Stream"][];
+            /** @description Nodes that did not answer within two seconds: what only they know is missing. */
+            silent_nodes: string[];
+        };
+        StreamMessage: {
+            /** @description Its sequence, which MQTT 5 readers get as stream-sequence. */
+            id: string;
+            /** @description null only in a client's queue: the client has the message, and only its handshake is not over. */
+            topic: string | null;
+            /** @description Of its publisher. null: the broker has not recorded it. */
+            client_id?: string | null;
+            payload_bytes: number | null;
+            /** @description The first 1,024 bytes, unless `whole`. */
+            payload_base64: string | null;
+            /** @description If its topic has a format. */
+            decoded?: components["schemas"]["DecodedPayload"];
+            /**
+             * @description As it was published.
+             * @enum {unknown}
+             */
+            qos: 0 | 1 | 2;
+            /** Format: date-time */
+            received_at: string;
+        };
+        StreamMessages: {
+            messages: components["schemas"]["StreamMessage"][];
+            /** @description The cursor of the next page; null: this is the last one. A short or empty page may have a next one. Absent: a node of an older release has answered. */
+            next?: string | null;
+            /** @description true: `publisher` has left out messages whose publisher is not recorded. */
+            unknown_publishers?: boolean;
+        };
+        StreamReplayOrder: {
+            /** @description The node of the target. */
+            node: string;
+        };
         SqlTrialRequest: {
             topic: string;
             payload?: string;
@@ -2970,7 +3097,7 @@ export interface components {
         };
         Definition: {
             /** @enum {unknown} */
-            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
+            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats" | "streams";
             name: string;
             /** @enum {unknown} */
             source: "file" | "api";
@@ -3019,7 +3146,7 @@ export interface components {
             };
         };
         DefinitionDocument: {
-            /** @description YAML or JSON with the lists connectors, checks, queues, receipts, stamps and formats; at most 1 MiB. */
+            /** @description YAML or JSON with the lists connectors, checks, queues, receipts, stamps, formats and streams; at most 1 MiB. */
             document: string;
             /** @description Names the document in errors. */
             source?: string;
@@ -3032,7 +3159,7 @@ export interface components {
         };
         DefinitionChange: {
             /** @enum {unknown} */
-            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
+            kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats" | "streams";
             name: string;
             /** @enum {unknown} */
             action: "create" | "change" | "delete" | "pause" | "resume";
@@ -3054,7 +3181,7 @@ export interface components {
         DefinitionFields: {
             /** @description Of checks, connectors, formats, receipts, stamps. */
             topics?: string[] | string;
-            /** @description Of checks, connectors, formats, queues, receipts, stamps. */
+            /** @description Of checks, connectors, formats, queues, receipts, stamps, streams. */
             name?: string;
             /** @description Of connectors, formats. */
             type?: string;
@@ -3062,7 +3189,7 @@ export interface components {
             target?: string;
             /** @description Of connectors. */
             host?: string;
-            /** @description Of connectors, queues. */
+            /** @description Of connectors, queues, streams. */
             from?: string[] | string;
             /** @description Of connectors. */
             qos?: number;
@@ -3136,7 +3263,7 @@ export interface components {
             message?: string;
             /** @description Of queues. */
             max_messages?: number | string;
-            /** @description Of queues. */
+            /** @description Of queues, streams. */
             max_bytes?: number | string;
             /** @description Of queues. */
             queue_drop?: string;
@@ -3148,6 +3275,10 @@ export interface components {
             max_deliveries?: number | string;
             /** @description Of queues. */
             ack_deadline?: number | string;
+            /** @description Of streams. */
+            max_age?: number | string;
+            /** @description Of streams. */
+            tenant?: string;
         };
         /** @description A tenant, with the figures of all nodes. */
         Tenant: {
@@ -3350,8 +3481,8 @@ export interface components {
             bytes: number;
         };
         Rule: {
-            allow?: ("publish" | "retain" | "will" | "subscribe" | "share" | "receive" | "all")[];
-            deny?: ("publish" | "retain" | "will" | "subscribe" | "share" | "receive" | "all")[];
+            allow?: ("publish" | "retain" | "will" | "subscribe" | "share" | "receive" | "all" | "history")[];
+            deny?: ("publish" | "retain" | "will" | "subscribe" | "share" | "receive" | "all" | "history")[];
             topics?: string[];
             /** @description The rule applies only to the shared groups and declared queues of these names. Needs cluster version 3. */
             groups?: string[];
@@ -3733,6 +3864,12 @@ export type PendingClient = components['schemas']['PendingClient'];
 export type Pending = components['schemas']['Pending'];
 export type ReceiptsOfNode = components['schemas']['ReceiptsOfNode'];
 export type ReceiptCounts = components['schemas']['ReceiptCounts'];
+export type StreamReplay = components['schemas']['StreamReplay'];
+export type Stream = components['schemas']['Stream'];
+export type Streams = components['schemas']['Streams'];
+export type StreamMessage = components['schemas']['StreamMessage'];
+export type StreamMessages = components['schemas']['StreamMessages'];
+export type StreamReplayOrder = components['schemas']['StreamReplayOrder'];
 export type SqlTrialRequest = components['schemas']['SqlTrialRequest'];
 export type SqlRow = components['schemas']['SqlRow'];
 export type SqlTrial = components['schemas']['SqlTrial'];
@@ -7055,6 +7192,302 @@ export interface operations {
             };
         };
     };
+    listStreams: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Streams"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    listStreamMessages: {
+        parameters: {
+            query?: {
+                /** @description Rows of a page. */
+                limit?: number;
+                newest_first?: boolean;
+                /** @description Only topics that match this topic filter. */
+                filter?: string;
+                /** @description Only the message with this id. */
+                id?: string;
+                /** @description `next` of the page before. */
+                cursor?: string;
+                /** @description Only messages of this client id. */
+                publisher?: string;
+                /** @description Whole payloads. A page then ends after about 1 MiB. */
+                whole?: boolean;
+                /** @description Only messages from this time on: a duration before now such as 6h, an RFC 3339 time, or microseconds since 1970. */
+                since?: string;
+                /** @description Only messages up to this time; as `since`. */
+                until?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StreamMessages"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description There is no such thing. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    replayStream: {
+        parameters: {
+            query: {
+                /** @description Only topics that match this topic filter. */
+                filter?: string;
+                /** @description connector/NAME or queue/NAME. */
+                into: string;
+                /** @description Only messages from this time on: a duration before now such as 6h, an RFC 3339 time, or microseconds since 1970. */
+                since?: string;
+                /** @description Only messages up to this time; as `since`. */
+                until?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StreamReplayOrder"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description There is no such thing. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The target cannot take it, or has such a replay. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    cancelStreamReplay: {
+        parameters: {
+            query: {
+                /** @description connector/NAME or queue/NAME. */
+                into: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StreamReplayOrder"];
+                };
+            };
+            /** @description The request is wrong, and why. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description A token or a certificate is needed. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The role is too small, or the request comes from another web site. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description There is no such thing. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description Not now. */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
     tryRule: {
         parameters: {
             query?: never;
@@ -8954,7 +9387,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats" | "streams";
                 name: string;
             };
             cookie?: never;
@@ -9061,7 +9494,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats" | "streams";
                 name: string;
             };
             cookie?: never;
@@ -9159,7 +9592,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats" | "streams";
                 name: string;
             };
             cookie?: never;
@@ -9257,7 +9690,7 @@ export interface operations {
                 "If-Match"?: string;
             };
             path: {
-                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats";
+                kind: "connectors" | "checks" | "queues" | "receipts" | "stamps" | "formats" | "streams";
                 name: string;
             };
             cookie?: never;

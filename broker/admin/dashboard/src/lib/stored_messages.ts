@@ -1,11 +1,11 @@
 // Reads a list of stored messages: one page, or the whole payload of one message.
-import type { DeadLetter, Job, Jobs, QueuedMessage, RetainedMessage } from "./api_types";
+import type { DeadLetter, Job, Jobs, QueuedMessage, RetainedMessage, StreamMessage } from "./api_types";
 import { decodeBase64 } from "./payload";
 import type { ParametersOf } from "./requests";
 
 const MAX_REQUESTS = 5; // for one page
 
-export type StoredMessage = QueuedMessage | Job | DeadLetter | RetainedMessage;
+export type StoredMessage = QueuedMessage | Job | DeadLetter | RetainedMessage | StreamMessage;
 
 export type MessageQuery = Pick<ParametersOf<"GET queues/{name}/dead">, "cursor" | "limit" | "filter" | "publisher" | "id" | "whole">;
 

@@ -16,6 +16,7 @@ import { Empty, Facts, Loading, Pill, Problem, Scroll, Silent, Title } from "../
 import { Below } from "../ui/table";
 import { BanOrLift } from "./bans";
 import { RecentCommands } from "./client_commands";
+import { History } from "./client_history";
 import { Traffic } from "./client_traffic";
 import { LastValues } from "./client_values";
 import { EventTable } from "./events";
@@ -250,6 +251,7 @@ export function ClientScreen({ id }: { id: string }) {
         </>
       )}
       {data && its.name === tenant.name && <LastValues id={id} names={names} prefix={tenant.topicPrefix} />}
+      {data && its.name === tenant.name && <History names={names} prefix={tenant.topicPrefix} />}
       {data && <RecentCommands commands={data.commands} />}
       <h2>Events</h2>
       <RecentEvents id={id} />

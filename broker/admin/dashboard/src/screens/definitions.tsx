@@ -83,7 +83,7 @@ function Actions({ row, changed }: { row: Definition; changed: () => void }) {
     <div class="row">
       {!!mayTry && <a class="button button-small" href={hashOf("sql", null, { kind: row.kind, name: row.name })}>Try SQL</a>}
       <FormButton needs={CHANGE} label="Edit" small form={(close) => <Editor stored={row} close={close} saved={changed} />} />
-      {row.kind !== "connectors" && (
+      {row.kind !== "connectors" && row.kind !== "streams" && (
         <ConfirmButton
           needs={toggle} label={label} question={`${label} ${row.name}?`} text={effect}
           danger={false} small done={changed}
@@ -122,7 +122,7 @@ export function DefinitionsScreen() {
       <Problem error={error} />
       <Silent nodes={data?.silent_nodes} />
       {!data && !error && <Loading />}
-      {data?.definitions.length === 0 && <Empty>There are no connectors, checks, queues, receipts, stamps or formats.</Empty>}
+      {data?.definitions.length === 0 && <Empty>There are no connectors, checks, queues, receipts, stamps, formats or streams.</Empty>}
       {!!data?.definitions.length && (
         <Table
           cards label="Definitions" columns={columnsOf(refresh)} rows={data.definitions}

@@ -18,7 +18,7 @@ import { Metrics, useBirth } from "../ui/sparkplug";
 import { ClientLink } from "../ui/table";
 import { TopicPanel } from "../ui/topic_tree";
 
-function Plot({ messages, birth }: { messages: ShownMessage[]; birth?: Birth }) {
+export function Plot({ messages, birth }: { messages: ShownMessage[]; birth?: Birth }) {
   const lines = useMemo(() => [...linesOf(messages, birth)].filter(([, line]) => line.values.length > 1), [messages, birth]);
   const [chosen, setChosen] = useState("");
   const shown = lines.find(([name]) => name === chosen) ?? lines[0];

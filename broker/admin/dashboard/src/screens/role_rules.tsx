@@ -5,7 +5,7 @@ import { Check, Choice, TextArea } from "../ui/parts";
 
 type Action = NonNullable<Rule["allow"]>[number];
 
-const ACTIONS: Action[] = ["publish", "subscribe", "retain", "will", "share", "receive", "all"];
+const ACTIONS: Action[] = ["publish", "subscribe", "retain", "will", "share", "receive", "all", "history"];
 const EFFECTS: ["allow" | "deny", string][] = [["allow", "Allow"], ["deny", "Deny"]];
 
 export const FIRST_RULE: Rule = { allow: ["publish", "subscribe"], topics: ["devices/%u/#"] };

@@ -1,0 +1,131 @@
+// The operations about streams. Thread: values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/admin/operations/common.h"
+#include "broker/admin/operations/stored.h"
+
+namespace skein::ops {
+
+struct OfStream {
+  SKEIN_REQUEST(OfStream);
+  SKEIN_FIELD(std::string, name);
+};
+
+struct StreamReplay {
+  SKEIN_OBJECT(StreamReplay);
+  SKEIN_FIELD(std::string, into, "connector/NAME or queue/NAME.");
+  SKEIN_FIELD(uint64_t, left, "Messages of the stream that it has still to look at.");
+};
+
+struct Stream {
+  SKEIN_OBJECT(Stream);
+  SKEIN_FIELD(std::string, name);
+  SKEIN_FIELD(Texts, from, "Empty: the stream is no longer declared.");
+  SKEIN_FIELD(Nullable<std::string>, tenant);
+  SKEIN_FIELD(uint64_t, max_bytes);
+  SKEIN_FIELD(uint32_t, max_age_seconds, "0: none.");
+  SKEIN_FIELD(Nullable<std::string>, owner,
+              "The node that serves the stream. While it is null, so are the figures.");
+  SKEIN_FIELD(Nullable<uint64_t>, messages);
+  SKEIN_FIELD(Nullable<uint64_t>, bytes);
+  SKEIN_FIELD(Nullable<Time>, oldest_at, "When its oldest message was received.");
+  SKEIN_FIELD(Nullable<uint64_t>, readers, "Connected readers, and replays.");
+  SKEIN_FIELD(Nullable<uint64_t>, lag, "Messages behind the slowest of them, matching or not.");
+  SKEIN_FIELD(std::vector<StreamReplay>, replays, "Those that are under way.");
+};
+
+struct Streams : FromAllNodes {
+  SKEIN_OBJECT(Streams);
+  SKEIN_FIELD(std::vector<Stream>, streams);
+  SKEIN_INHERIT(FromAllNodes);
+};
+
+struct ListStreams : Operation {
+  SKEIN_OPERATION(ListStreams, .method = "GET", .path = "/api/v1/streams", .tag = "messages",
+                  .summary = "The streams, with their size and their readers' lag");
+  using Nodes = PartsOf<Streams>;
+  using Answer = Streams;
+};
+
+struct StreamPeriod {
+  SKEIN_REQUEST(StreamPeriod);
+  SKEIN_FIELD(std::optional<std::string>, since,
+              "Only messages from this time on: a duration before now such as 6h, an RFC 3339 "
+              "time, or microseconds since 1970.");
+  SKEIN_FIELD(std::optional<std::string>, until, "Only messages up to this time; as `since`.");
+};
+
+struct StreamMessage : StoredMessage {
+  SKEIN_OBJECT(StreamMessage);
+  SKEIN_FIELD(std::string, id, "Its sequence, which MQTT 5 readers get as stream-sequence.");
+  SKEIN_INHERIT(StoredMessage);
+  SKEIN_FIELD(uint8_t, qos, "As it was published.", kZeroToTwo);
+  SKEIN_FIELD(Time, received_at);
+};
+
+struct StreamMessages : MessagePage {
+  SKEIN_OBJECT(StreamMessages);
+  SKEIN_FIELD(std::vector<StreamMessage>, messages);
+  SKEIN_INHERIT(MessagePage);
+};
+
+struct ListStreamMessages : Operation {
+  SKEIN_OPERATION(
+      ListStreamMessages, .method = "GET", .path = "/api/v1/streams/{name}/messages",
+      .tag = "messages", .summary = "The messages of a stream",
+      .description = "An index serves the levels of `filter` before its first wildcard.",
+      .statuses = {{404}});
+  struct Parameters : OfStream, QueueQuery, StreamPeriod {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD_OR(size_t, limit, kDefaultRows, "Rows of a page.", {.least = 1, .most = kMostRows});
+    SKEIN_FIELD(bool, newest_first);
+    SKEIN_INHERIT(OfStream, QueueQuery, StreamPeriod);
+  };
+  using Nodes = PartsOf<StreamMessages>;
+  using Answer = StreamMessages;
+};
+
+struct OfStreamReplay {
+  SKEIN_REQUEST(OfStreamReplay);
+  SKEIN_FIELD(std::string, name);
+  SKEIN_FIELD(std::string, into, "connector/NAME or queue/NAME.", {.required = true});
+};
+
+struct StreamReplayOrder {
+  SKEIN_OBJECT(StreamReplayOrder);
+  SKEIN_FIELD(std::string, node, "The node of the target.");
+};
+
+struct ReplayStream : Operation {
+  SKEIN_OPERATION(ReplayStream, .method = "POST", .path = "/api/v1/streams/{name}/replays",
+                  .role = Role::kOperate, .tag = "messages",
+                  .summary = "Refill one connector or queue from a stream",
+                  .description =
+                      "The answer comes when the replay begins. It covers what the stream has "
+                      "then, waits while the target is full, and survives a failover.",
+                  .statuses = {{404}, {409, "The target cannot take it, or has such a replay."}});
+  struct Parameters : OfStreamReplay, StreamPeriod {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(std::optional<std::string>, filter, "Only topics that match this topic filter.");
+    SKEIN_INHERIT(OfStreamReplay, StreamPeriod);
+  };
+  using Nodes = PartsOf<StreamReplayOrder>;
+  using Answer = StreamReplayOrder;
+};
+
+struct CancelStreamReplay : Operation {
+  SKEIN_OPERATION(CancelStreamReplay, .method = "DELETE", .path = "/api/v1/streams/{name}/replays",
+                  .role = Role::kOperate, .tag = "messages", .summary = "End a replay",
+                  .description = "What it has put into the target's queue stays there.",
+                  .statuses = {{404}});
+  using Parameters = OfStreamReplay;
+  using Nodes = PartsOf<StreamReplayOrder>;
+  using Answer = StreamReplayOrder;
+};
+
+}  // namespace skein::ops

@@ -1,0 +1,163 @@
+// Lists streams and their messages, and begins and ends replays.
+//
+// Purpose: what is below /api/v1/streams; any node answers for the whole cluster. Thread: any of
+// the API's.
+#include "broker/admin/operations/streams.h"
+
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "broker/admin/api.h"
+#include "broker/admin/nodes.h"
+#include "broker/admin/stored/message_walk.h"
+#include "broker/admin/stored/owner.h"
+#include "broker/admin/stored/routes.h"
+#include "broker/admin/stored/stream_source.h"
+#include "broker/base/typed_text.h"
+#include "broker/session/connector_ids.h"
+
+namespace skein::admin {
+namespace {
+
+constexpr char kNoStreams[] = "this node has no streams";
+
+// "connector/NAME" is the session "$connector/NAME".
+absl::StatusOr<std::string> TargetOfReplay(const std::string& into) {
+  const std::string id = "$" + into;
+  if ((session::IsConnectorId(id) || session::IsQueueId(id)) && session::PartitionKey(id) == id)
+    return id;
+  return absl::InvalidArgumentError("into: connector/NAME or queue/NAME");
+}
+
+absl::StatusOr<session::StreamReader::Replay> ReadPeriod(const ops::StreamPeriod& period) {
+  const TimeMs now = absl::ToUnixMillis(absl::Now());
+  const auto since = session::ParseOffset(period.since.value_or("earliest"), now);
+  const auto until = session::ParseOffset(period.until.value_or("latest"), now);
+  if (!since || !until) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(since ? "until" : "since", ": ", session::kOffsetsAllowed));
+  }
+  if (*since > *until) return absl::InvalidArgumentError("since: it is later than `until`");
+  return session::StreamReader::Replay{*since, *until};
+}
+
+Result<ops::Streams> ListOwnStreams(const ApiOptions& api, const Call<ops::ListStreams>& /*call*/) {
+  if (api.streams == nullptr) return ops::Streams();
+  ASSIGN_OR_RETURN(const StreamSource::Report report, api.streams->Survey());
+  std::map<std::string, ops::Stream> rows;
+  for (const DeclaredStream& each : report.declared)
+    rows[each.name] = {
+        {}, each.from, ops::OrNull(each.tenant), each.max_bytes, each.max_age_seconds};
+  for (const shard::streams::Figures& each : report.served) {
+    ops::Stream& row = rows[each.name];
+    row.owner = api.node->name();
+    row.messages = each.messages;
+    row.bytes = each.bytes;
+    row.oldest_at = ops::TimeOrNull(each.oldest_at);
+    row.readers = each.readers;
+    row.lag = each.lag;
+  }
+  for (const auto& each : report.replays)
+    rows[each.stream].replays.push_back({each.target.substr(1), each.left});
+  ops::Streams all;
+  for (auto& [name, row] : rows)
+    all.streams.emplace_back(std::move(row)).name = name;
+  return all;
+}
+
+Result<ops::Streams> ListAllStreams(const ApiOptions& api, const Call<ops::ListStreams>& call) {
+  PartsFor<ops::ListStreams> parts = GatherParts(api, call, ListOwnStreams(api, call));
+  parts.CountFailuresAsSilent();
+  std::map<std::string, ops::Stream> rows;
+  for (ops::Stream& part : parts.TakeRows(&ops::Streams::streams)) {
+    ops::Stream& row = rows[part.name];
+    if (row.name.empty() || part.owner) std::swap(row, part);
+    row.replays.insert(row.replays.end(), part.replays.begin(), part.replays.end());
+  }
+  ops::Streams all;
+  all.silent_nodes = parts.silent;
+  for (auto& [name, row] : rows)
+    all.streams.push_back(std::move(row));
+  return all;
+}
+
+// A message's place is its sequence.
+Result<ops::StreamMessages> ListOwnStreamMessages(const ApiOptions& api,
+                                                  const Call<ops::ListStreamMessages>& call) {
+  const ops::ListStreamMessages::Parameters& asked = call.parameters;
+  ASSIGN_OR_RETURN(const MessageWalk walk, MessageWalk::Of(api, asked, asked.limit));
+  ASSIGN_OR_RETURN(const auto period, ReadPeriod(asked));
+  const uint64_t only = ParseDigits(asked.id.value_or("")).value_or(0);
+  if (asked.id && only == 0) return Fail(400, "id: the sequence of a message");
+  if (!asked.cursor.empty() && !ParseDigits(asked.cursor))
+    return Fail(400, "cursor: not one of this API's");
+  if (api.streams == nullptr) return Fail(404, kNoStreams);
+  const auto read = [&](const std::string& after, size_t most) -> absl::StatusOr<MessageBatch> {
+    if (after == asked.cursor) most = asked.id ? 1 : asked.limit + 1;
+    ASSIGN_OR_RETURN(
+        const auto look,
+        api.streams->Read(
+            asked.name,
+            {asked.filter.value_or(""), period.since, period.until, asked.newest_first && !asked.id,
+             asked.id ? only - 1 : ParseDigits(after).value_or(0), static_cast<uint32_t>(most)}));
+    MessageBatch batch;
+    for (const session::StoredDelivery& each : look->messages)
+      batch.entries.push_back(
+          {std::to_string(each.sequence), each.message, std::to_string(each.sequence)});
+    if (!look->end && !asked.id) batch.next = std::to_string(look->read_to);
+    return batch;
+  };
+  ASSIGN_OR_RETURN(const MessageBatch page, walk.ReadPage(asked.cursor, read));
+  ops::StreamMessages answer;
+  for (const StoredEntry& entry : page.entries) {
+    ops::StreamMessage& row = answer.messages.emplace_back();
+    walk.Fill(*entry.message, &row);
+    row.id = entry.id;
+    row.qos = static_cast<uint8_t>(entry.message->qos());
+    row.received_at = *ops::TimeOrNull(entry.message->received_at());
+  }
+  FillPage(page.next.value_or(""), page.unknown_publishers, &answer);
+  return answer;
+}
+
+Result<ops::StreamReplayOrder> BeginOwnReplay(const ApiOptions& api,
+                                              const Call<ops::ReplayStream>& call) {
+  const ops::ReplayStream::Parameters& asked = call.parameters;
+  ASSIGN_OR_RETURN(const std::string target, TargetOfReplay(asked.into));
+  session::StreamReader replay{.stream = asked.name, .filter = asked.filter.value_or("")};
+  ASSIGN_OR_RETURN(replay.replay, ReadPeriod(asked));
+  if (asked.filter) {
+    RETURN_IF_ERROR(CheckMessageFilter(replay.filter, "filter: a topic filter, as plant/+/temp"));
+  }
+  if (!asked.since) return Fail(400, "since: it is required; `earliest` replays everything");
+  if (api.streams == nullptr) return Fail(404, kNoStreams);
+  RETURN_IF_ERROR(api.streams->BeginReplay(target, replay));
+  return ops::StreamReplayOrder{api.node->name()};
+}
+
+Result<ops::StreamReplayOrder> CancelOwnReplay(const ApiOptions& api,
+                                               const Call<ops::CancelStreamReplay>& call) {
+  ASSIGN_OR_RETURN(const std::string target, TargetOfReplay(call.parameters.into));
+  if (api.streams == nullptr) return Fail(404, kNoStreams);
+  RETURN_IF_ERROR(api.streams->CancelReplay(target, call.parameters.name));
+  return ops::StreamReplayOrder{api.node->name()};
+}
+
+template <class Op, auto kPart>
+void AddOwnersRoute(const ApiOptions& api, Router* router) {
+  router->Add<Op>(&api, kPart, AnswerOfOwner<Op, kPart>);
+}
+
+}  // namespace
+
+void AddStreamRoutes(const ApiOptions& api, Router* router) {
+  router->Add<ops::ListStreams>(&api, ListOwnStreams, ListAllStreams);
+  AddOwnersRoute<ops::ListStreamMessages, ListOwnStreamMessages>(api, router);
+  AddOwnersRoute<ops::ReplayStream, BeginOwnReplay>(api, router);
+  AddOwnersRoute<ops::CancelStreamReplay, CancelOwnReplay>(api, router);
+}
+
+}  // namespace skein::admin

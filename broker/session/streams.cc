@@ -1,0 +1,81 @@
+#include "broker/session/streams.h"
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "broker/base/typed_text.h"
+#include "skein/entries/v1/entries.pb.h"
+
+namespace skein::session {
+
+std::string EncodeStreamMark(const StreamMark& mark) {
+  entries::v1::StreamMark out;
+  out.set_sequence(mark.sequence);
+  out.set_life(mark.life);
+  out.set_bytes(mark.bytes);
+  out.set_lowest_ms(mark.lowest);
+  out.set_highest_ms(mark.highest);
+  out.set_closed_at_ms(mark.closed_at);
+  return out.SerializeAsString();
+}
+
+std::optional<StreamMark> DecodeStreamMark(const std::string& value) {
+  entries::v1::StreamMark in;
+  if (!in.ParseFromString(value)) return std::nullopt;
+  return StreamMark{in.sequence(),  in.life(),       in.bytes(),
+                    in.lowest_ms(), in.highest_ms(), in.closed_at_ms()};
+}
+
+std::string EncodeStreamReader(const StreamReader& reader) {
+  entries::v1::StreamReader out;
+  out.set_stream(reader.stream);
+  out.set_filter(reader.filter);
+  out.set_offset(reader.offset);
+  out.set_life(reader.position.life);
+  out.set_next(reader.position.next);
+  out.set_since_ms(reader.position.since);
+  out.set_missed(reader.missed);
+  if (reader.replay) {
+    out.mutable_replay()->set_since_ms(reader.replay->since);
+    out.mutable_replay()->set_until_ms(reader.replay->until);
+    out.mutable_replay()->set_end(reader.replay->end);
+  }
+  return out.SerializeAsString();
+}
+
+std::optional<StreamReader> DecodeStreamReader(std::string_view key,
+                                               const routing::SubscriptionOptions& options,
+                                               const std::string& value) {
+  entries::v1::StreamReader in;
+  if (!in.ParseFromString(value)) return std::nullopt;
+  StreamReader reader{std::string(key), options, in.stream(), in.filter(), in.offset()};
+  reader.position = {in.life(), in.next(), in.since_ms()};
+  reader.missed = in.missed();
+  if (in.has_replay())
+    reader.replay = {in.replay().since_ms(), in.replay().until_ms(), in.replay().end()};
+  return reader;
+}
+
+std::optional<TimeMs> ParseOffset(std::string_view text, TimeMs now) {
+  constexpr size_t kLongest = 40;
+  // A smaller number is meant as seconds, milliseconds or a sequence, and would read everything.
+  constexpr uint64_t kLeastMicros = 100'000'000'000'000;
+  if (text == "earliest") return 0;
+  if (text == "latest") return kNever;
+  if (text.empty() || text.size() > kLongest || text[0] < '0' || text[0] > '9') return std::nullopt;
+  if (const std::optional<uint64_t> micros = ParseDigits(text)) {
+    if (*micros != 0 && *micros < kLeastMicros) return std::nullopt;
+    return static_cast<TimeMs>(*micros / 1'000);
+  }
+  std::string whole(text);
+  if (absl::Time time; absl::ParseTime(absl::RFC3339_full, whole, &time, nullptr))
+    return std::max<TimeMs>(absl::ToUnixMillis(time), 0);
+  const bool days =
+      whole.ends_with('d') && whole.find_first_not_of("0123456789.") == text.size() - 1;
+  if (days) whole.back() = 'h';
+  absl::Duration ago;
+  if (!absl::ParseDuration(whole, &ago)) return std::nullopt;
+  return now - std::min(now, absl::ToInt64Milliseconds(days ? ago * 24 : ago));
+}
+
+}  // namespace skein::session

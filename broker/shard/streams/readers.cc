@@ -1,0 +1,261 @@
+#include "broker/shard/streams/readers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/routing/topic.h"
+#include "broker/shard/streams/server.h"
+#include "broker/shard/topology/partition_of.h"
+
+namespace skein::shard::streams {
+
+using session::Session;
+using session::StreamReader;
+
+// --- readers come and go ---
+
+StreamReader* Readers::Find(Session& session, std::string_view key) {
+  if (session.readers().empty()) return nullptr;
+  std::vector<StreamReader>& readers = session.notes().readers;
+  const auto found = std::ranges::find(readers, key, &StreamReader::key);
+  return found == readers.end() ? nullptr : &*found;
+}
+
+const char* Readers::WhyNoRoom(const Session& session, const std::string& stream) const {
+  if (session.readers().size() >= kMaxOfSession) return "a session has 100 readers at most";
+  const auto count = counts_.find(stream);
+  const bool full = count != counts_.end() && count->second >= kMaxReaders;
+  return full ? "a stream has 1,000 readers at most" : nullptr;
+}
+
+void Readers::Add(Session& session, StreamReader reader, Gate* gate) {
+  const StreamReader* const known = Find(session, reader.key);
+  if (known != nullptr && known->offset == reader.offset &&
+      FindStream(env_.options.streams, known->stream) != nullptr) {
+    reader.stream = known->stream;
+    reader.position = known->position;
+    reader.missed = known->missed;
+  }
+  Remove(session, reader.key);
+  StreamReader& added = session.notes().readers.emplace_back(std::move(reader));
+  Active& active = Activate(session, &added);
+  Record(session, added, &active);
+  if (session.recorded()) gate->lsn = journal_.last();
+  if (added.replay) return;
+  just_added_.push_back(added.id);
+  if (added.position.life != 0) return;
+  const bool first = gate->publication == kNoPublication;
+  const PublicationId number = first ? tracker_.Open({}, 0) : gate->publication;
+  active.gate = tracker_.Await(number);
+  if (first) tracker_.Leave(number, gate);
+}
+
+void Readers::OnSuback(uint64_t ordinal) {
+  for (const uint64_t id : std::exchange(just_added_, {})) {
+    if (const auto found = active_.find(id); found != active_.end()) found->second.suback = ordinal;
+  }
+}
+
+bool Readers::Remove(Session& session, std::string_view key) {
+  const StreamReader* const reader = Find(session, key);
+  if (reader == nullptr) return false;
+  Rest(reader->id);
+  std::vector<StreamReader>& readers = session.notes().readers;
+  readers.erase(readers.begin() + (reader - readers.data()));
+  return true;
+}
+
+void Readers::Resume(Session& session) {
+  for (StreamReader& reader : session.notes().readers) {
+    Rest(reader.id);
+    Activate(session, &reader);
+  }
+}
+
+Readers::Active& Readers::Activate(Session& session, StreamReader* reader) {
+  reader->id = ++last_id_;
+  ++counts_[reader->stream];
+  Active& active =
+      active_[reader->id] = {{session.slot(), session.token()}, reader->key, reader->stream};
+  active.added_at = env_.now;
+  Ask(*reader, &active);
+  return active;
+}
+
+void Readers::Rest(uint64_t id) {
+  auto node = active_.extract(id);
+  if (node.empty()) return;
+  Active& active = node.mapped();
+  OpenGate(&active);
+  mail_.Post(active.asked, StreamRequest{StreamRequest::Kind::kLeave, id, active.stream});
+  if (--counts_[active.stream] == 0) counts_.erase(active.stream);
+}
+
+void Readers::OpenGate(Active* active) {
+  if (active->gate.token != kNoToken)
+    tracker_.Answer(std::exchange(active->gate, {}), journal_.last(), /*refused=*/false);
+}
+
+void Readers::Record(Session& session, const StreamReader& reader, Active* active) {
+  active->recorded_at = env_.now;
+  active->unrecorded = false;
+  if (!session.recorded()) return;
+  journal_.Record(session,
+                  session::Subscribed{reader.key, reader.options, {}, EncodeStreamReader(reader)},
+                  nullptr);
+}
+
+void Readers::EndReplay(Session& session, const StreamReader& reader, const char* why) {
+  env_.Log(LogLevel::kInfo, "stream.replay_ended",
+           {{"stream", reader.stream}, {"into", session.client_id()}, {"text", why}});
+  journal_.Record(session, session::Unsubscribed{reader.key}, nullptr);
+  Remove(session, std::string(reader.key));
+}
+
+// --- pages ---
+
+ShardAddress Readers::OwnerOf(const std::string& stream) const {
+  return cluster_.OwnerShard(
+      clients::PartitionOf(session::StreamIdOf(stream), env_.options.partitions));
+}
+
+void Readers::Ask(const StreamReader& reader, Active* active) {
+  const DeclaredStream* const stream = FindStream(env_.options.streams, reader.stream);
+  const ShardAddress owner = OwnerOf(reader.stream);
+  active->asked = stream != nullptr && cluster_.IsUp(owner) ? owner : ShardAddress();
+  active->asked_at = env_.now;
+  if (stream == nullptr) return;
+  StreamRequest request{StreamRequest::Kind::kRead, reader.id, reader.stream, reader.filter,
+                        reader.position};
+  if (active->given) {
+    request.kind = StreamRequest::Kind::kRenew;
+    request.from = active->page.next;
+  }
+  mail_.Post(owner, std::move(request));
+}
+
+void Readers::OnPage(StreamPage page) {
+  const auto found = active_.find(page.reader);
+  if (found == active_.end() || found->second.given) return;
+  Active& active = found->second;
+  Session* const session = sessions_.Find(active.session);
+  StreamReader* const reader = session == nullptr ? nullptr : Find(*session, active.key);
+  if (reader == nullptr || page.asked != reader->position) return;
+  if (page.status == StreamPage::Status::kUnavailable) {
+    active.asked = {};
+  } else if (page.status == StreamPage::Status::kOk) {
+    active.page = std::move(page);
+    active.given = 0;
+    with_page_.push_back(found->first);
+  } else if (!std::exchange(active.warned, true)) {
+    OpenGate(&active);
+    if (env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session->client_id()}, env_.now))
+      env_.Log(LogLevel::kWarn, "stream.too_many_readers",
+               {{"stream", reader->stream}, {"client_id", session->client_id()}});
+  }
+}
+
+bool Readers::Run() {
+  const std::pair before(left_, with_page_.size());
+  for (size_t readers = with_page_.size(); readers > 0; --readers) {
+    if (left_ <= 0) return true;
+    const uint64_t id = with_page_.front();
+    with_page_.pop_front();
+    if (HandOn(id)) with_page_.push_back(id);
+  }
+  return before != std::pair(left_, with_page_.size());
+}
+
+void Readers::NoteMissed(const Session& session, StreamReader* reader, uint64_t missed) {
+  reader->missed = std::max({reader->missed + missed, reader->missed, missed});  // it saturates
+  if (!env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session.client_id()}, env_.now))
+    return;
+  env_.Log(LogLevel::kWarn, "stream.reader_passed",
+           {{"stream", reader->stream},
+            {"client_id", session.client_id()},
+            {"missed", missed == StreamReader::kUnknown ? "unknown" : std::to_string(missed)}});
+}
+
+bool Readers::HandOn(uint64_t id) {
+  const auto found = active_.find(id);
+  Session* const session = found == active_.end() ? nullptr : sessions_.Find(found->second.session);
+  if (session == nullptr) return false;
+  if (!cluster_.Serves(session->key)) return true;
+  Active& active = found->second;
+  StreamReader& reader = *Find(*session, active.key);
+  StreamPage& page = active.page;
+  if (!page.entries.empty() && !reader.replay && session->connected()) {
+    const Connection& connection = connections_[session->connection];
+    if (connection.held != nullptr && connection.held->Waits(active.suback)) return true;
+  }
+  if (page.missed > 0) NoteMissed(*session, &reader, page.missed);
+  if (reader.replay && reader.replay->end == 0) reader.replay->end = page.end;
+  const size_t before = *active.given;
+  for (size_t& at = *active.given; at < page.entries.size() && left_ > 0; ++at, --left_) {
+    const StreamPage::Entry& entry = page.entries[at];
+    const bool given = reader.replay ? entry.sequence >= reader.replay->end ||
+                                           feeder_.Refill(*session, reader, entry)
+                                     : feeder_.GiveToClient(*session, &reader, entry);
+    if (!given) break;
+    reader.position = {page.next.life, entry.sequence + 1};
+  }
+  const bool moved = *active.given > before || page.asked.life == 0 || page.missed > 0;
+  if (*active.given == page.entries.size()) {
+    active.unrecorded |= std::exchange(reader.position, page.next) != page.next;
+    active.given.reset();
+    page = {};
+  }
+  if (reader.replay && reader.position.next >= reader.replay->end) {
+    EndReplay(*session, reader, reader.missed > 0 ? "retention has passed it" : "it is complete");
+    return false;
+  }
+  if (moved) Record(*session, reader, &active);
+  OpenGate(&active);
+  if (!active.given) Ask(reader, &active);
+  return active.given.has_value();
+}
+
+void Readers::Tick() {
+  for (auto each = active_.begin(); each != active_.end();)
+    Review((each++)->first);
+}
+
+void Readers::Review(uint64_t id) {
+  constexpr TimeMs kRecordEveryMs = 10'000;  // a position that has moved past others' messages
+  Active& active = active_.at(id);
+  Session* const session = sessions_.Find(active.session);
+  if (session == nullptr) return Rest(id);
+  StreamReader& reader = *Find(*session, active.key);
+  const bool gone = !reader.replay && !session->connected();
+  // The stream does not answer, so "latest" has to be told by the clock.
+  if (gone || env_.now >= active.added_at + StreamRequest::kRepeatMs || active.warned) {
+    if (reader.position.since == kNever && !active.given) {
+      reader.position.since = active.added_at;
+      active.asked = {};
+      Record(*session, reader, &active);
+    }
+    OpenGate(&active);
+  }
+  if (active.unrecorded && (gone || env_.now >= active.recorded_at + kRecordEveryMs))
+    Record(*session, reader, &active);
+  if (gone) return Rest(id);
+  if (reader.replay && env_.options.has_all_queues && cluster_.Serves(session->key) &&
+      FindStream(env_.options.streams, reader.stream) == nullptr)
+    return EndReplay(*session, reader, "its stream is no longer declared");
+  if (active.asked != OwnerOf(reader.stream) || !cluster_.IsUp(active.asked) ||
+      env_.now >= active.asked_at + StreamRequest::kRepeatMs)
+    Ask(reader, &active);
+}
+
+std::vector<Readers::Progress> Readers::replays() {
+  std::vector<Progress> all;
+  for (const auto& [id, active] : active_) {
+    Session* const session = sessions_.Find(active.session);
+    if (session == nullptr || session->of_client()) continue;
+    const StreamReader& reader = *Find(*session, active.key);
+    all.push_back({reader.stream, session->client_id(), reader.replay->end - reader.position.next});
+  }
+  return all;
+}
+
+}  // namespace skein::shard::streams

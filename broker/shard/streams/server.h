@@ -1,0 +1,70 @@
+// Answers the readers of this shard's streams, and operators' looks into them.
+//
+// Purpose: a request is answered with the next page that has a matching message. Readers near the
+// end share one read; each other one has reads of its own, which use the store's index. Thread:
+// confined to the shard. Limits: kMaxReaders and three reads at a time for each stream; kLooks.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/shard/kernel/services.h"
+#include "broker/shard/streams/stream.h"
+
+namespace skein::shard::streams {
+
+inline constexpr size_t kMaxReaders = 1'000;
+
+// What an operator wants to see of a stream.
+struct LookQuery {
+  std::string filter = {};  // empty: all messages
+  TimeMs since = 0;
+  TimeMs until = kNever;
+  bool backwards = false;
+  uint64_t after = 0;  // the look goes on behind this sequence, in its direction; 0: it begins
+  uint32_t limit = 0;  // of the messages that it reads
+};
+
+struct Look {
+  std::vector<session::StoredDelivery> messages;
+  bool done = false;
+  uint64_t read_to = 0;  // the next LookQuery::after
+  bool end = false;
+  session::QueueCursor cursor;
+};
+
+class Server : private Uses<Env, ClusterMap, Journal, Postbox> {
+ public:
+  static constexpr uint32_t kPageMessages = 256;
+  static constexpr size_t kLooks = 16;
+
+  Server(Uses uses, StreamsByName* streams) : Uses(uses), streams_(*streams) {}
+
+  void OnRequest(ShardAddress from, const StreamRequest& request);
+  // Begins the reads that have become possible. Returns false if there were none.
+  bool Run();
+  // Answers the requests that have waited for long, and forgets silent readers.
+  void Tick();
+
+  // Returns null if the stream is not served here, or too many look already.
+  std::shared_ptr<Look> LookInto(std::string_view name, const LookQuery& query);
+
+ private:
+  // Returns true if the puller's position has changed, which is its answer then.
+  bool Relocate(Stream* stream, Puller* puller);
+  void Answer(const Stream& stream, Puller* puller, StreamPage page = {});
+  void BeginReads(Stream* stream);
+  void Read(Stream* stream, session::QueueCursor* cursor, uint64_t from, Puller* only);
+  // The page has the puller's messages below `next`.
+  void Serve(Stream* stream, Puller* puller, const CursorPage& page, uint64_t next);
+  bool Shows(const mqtt::Message& message, std::string_view filter) const;
+
+  StreamsByName& streams_;
+  PageBudget pages_{.messages = kPageMessages, .bytes = uint64_t{128} << 10};
+  PageBudget looks_{.bytes = uint64_t{4} << 20, .free_reads = kLooks};
+  uint64_t turns_ = 0;
+};
+
+}  // namespace skein::shard::streams

@@ -1,0 +1,116 @@
+#include "broker/shard/streams/streams.h"
+
+#include <algorithm>
+
+#include "broker/routing/topic.h"
+
+namespace skein::shard::streams {
+
+void Streams::Wake() {
+  used_ = true;
+  tick_at_ = env_.now;
+}
+
+void Streams::OnRedefined(const Definitions& before) {
+  if (before.streams == env_.options.streams) return;
+  keeper_.SetTaps();
+  Wake();
+}
+
+void Streams::OnRestored(session::Session* session) {
+  Wake();
+  if (session->of_stream) return keeper_.Add(session);
+  if (!session->of_client()) readers_.Resume(*session);
+}
+
+[[gnu::noinline]] bool Streams::Run() {
+  keeper_.Run();
+  if (env_.now >= tick_at_) {
+    tick_at_ = env_.now + kTickMs;
+    keeper_.KeepTenantsQuotas();
+    server_.Tick();
+    readers_.Tick();
+  }
+  readers_.BeginTurn();
+  return Advance();
+}
+
+// At the end of a turn, more may be durable, and the clients' output has been written.
+[[gnu::noinline]] bool Streams::Advance() {
+  keeper_.OnDurable(journal_.durable());
+  const bool read = server_.Run();
+  return readers_.Run() || read;
+}
+
+absl::Status Streams::BeginReplay(const std::string& target, session::StreamReader replay) {
+  const DeclaredStream* const stream = FindStream(env_.options.streams, replay.stream);
+  session::Session* const session = sessions_.Find(target);
+  if (env_.ClusterVersion() < kStreamsVersion)
+    return absl::FailedPreconditionError("streams wait for `skeinmqctl cluster finalize`");
+  if (stream == nullptr) return absl::NotFoundError("there is no such stream");
+  if (session == nullptr || !session->recorded() || session->subscriptions.empty())
+    return absl::NotFoundError("there is no such connector or queue, or it takes no messages");
+  if (!cluster_.Serves(session->key)) return absl::UnavailableError("the target is moving");
+  if (session->rule != nullptr && session->rule->republishes) {
+    return absl::FailedPreconditionError(
+        "this rule publishes its results, so a replay would fire other rules and alarms again");
+  }
+  const auto takes_some = [&](const auto& each) {
+    const std::string_view taken =
+        routing::ParseFilter(subscriptions_.text(each.first)).topic_filter;
+    return (replay.filter.empty() || routing::FiltersOverlap(replay.filter, taken)) &&
+           std::ranges::any_of(stream->from, [taken](const std::string& from) {
+             return routing::FiltersOverlap(from, taken);
+           });
+  };
+  if (std::ranges::none_of(session->subscriptions, takes_some))
+    return absl::FailedPreconditionError("the target's `from` matches none of these topics");
+  replay.key = ReplayKeyOf(replay.stream);
+  if (Readers::Find(*session, replay.key) != nullptr)
+    return absl::FailedPreconditionError("a replay of this stream into this target is under way");
+  replay.position.since = replay.replay->since;
+  Gate unused;
+  readers_.Add(*session, std::move(replay), &unused);
+  return absl::OkStatus();
+}
+
+absl::Status Streams::CancelReplay(const std::string& target, const std::string& stream) {
+  session::Session* const session = sessions_.Find(target);
+  if (session != nullptr && !cluster_.Serves(session->key))
+    return absl::UnavailableError("the target is moving");
+  const std::string key = ReplayKeyOf(stream);
+  if (session == nullptr || !readers_.Remove(*session, key))
+    return absl::NotFoundError("no replay of this stream into this target is under way");
+  journal_.Record(*session, session::Unsubscribed{key}, nullptr);
+  return absl::OkStatus();
+}
+
+std::vector<Figures> Streams::figures() const {
+  std::vector<Figures> all;
+  for (const auto& [name, stream] : streams_) {
+    if (!stream.served()) continue;
+    const DeclaredStream* const declared = FindStream(env_.options.streams, name);
+    const session::StoredQueue& stored = stream.session.stored;
+    all.push_back({name, stored.messages, stored.bytes, declared ? declared->max_bytes : 0,
+                   stream.marks.size() > 1 ? stream.marks[1].lowest : stream.session.notes().lowest,
+                   stream.pullers.size(), 0, stream.readers_passed});
+    for (const auto& [key, puller] : stream.pullers) {
+      const uint64_t next =
+          puller.asks ? puller.at.next : std::max(puller.asked.next, stream.oldest());
+      all.back().lag = std::max(all.back().lag, stream.end - std::min(stream.end, next));
+    }
+  }
+  return all;
+}
+
+void Streams::CheckInvariants() const {
+  for (const auto& [name, stream] : streams_) {
+    const session::Session& session = stream.session;
+    SKEIN_CHECK(stream.marks.front().sequence == stream.oldest() &&
+                stream.oldest() + session.stored.messages == session.last_sequence() + 1 &&
+                stream.closed_bytes <= session.stored.bytes)
+        << "the marks of stream " << name << " contradict its queue";
+  }
+}
+
+}  // namespace skein::shard::streams

@@ -1,0 +1,78 @@
+#include "broker/shard/streams/wish.h"
+
+#include <algorithm>
+
+#include "broker/base/typed_text.h"
+#include "broker/mqtt/codec.h"
+#include "broker/routing/topic.h"
+#include "broker/shard/kernel/mount.h"
+
+namespace skein::shard::streams {
+namespace {
+
+constexpr std::string_view kSincePrefix = "$share/$since:";
+
+// Sets the reader's stream and filter. name: of the stream, if the client has given one. Returns
+// the flaw, if any.
+std::string ChooseStream(const Env& env, const session::Session& session,
+                         std::optional<std::string_view> name, std::string_view filter,
+                         session::StreamReader* reader) {
+  const std::string_view prefix = env.tenants.PrefixOf(session);
+  reader->filter = std::string(prefix).append(filter.empty() ? "#" : filter);
+  const auto fits = [&](const std::string& from) {
+    return name
+               ? (filter.empty() && prefix.empty()) || routing::FiltersOverlap(from, reader->filter)
+               : routing::FilterCovers(from, reader->filter);
+  };
+  for (const DeclaredStream& stream : env.options.streams) {
+    if ((name && *name != stream.name) || std::ranges::none_of(stream.from, fits)) continue;
+    reader->stream = stream.name;
+    if (filter.empty() && stream.from.size() == 1 && stream.from[0].starts_with(prefix))
+      reader->filter = stream.from[0];
+    return {};
+  }
+  return name ? "no stream of this name keeps such topics"
+              : "no single stream keeps all topics of this filter";
+}
+
+}  // namespace
+
+std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
+                           const mqtt::Properties& properties) {
+  if (env.options.streams.empty() || session.of_connector()) return std::nullopt;
+  std::optional<std::string_view> offset;
+  mqtt::ForEachUserProperty(properties, [&offset](std::string_view key, std::string_view value) {
+    if (key == "stream-offset") offset = value;
+  });
+  std::optional<std::string_view> name;
+  std::string_view filter = typed;
+  if (typed.starts_with(kSincePrefix)) {
+    filter.remove_prefix(kSincePrefix.size());
+    offset = TakeField(&filter, '/');
+  } else if (typed.starts_with(session::kStreamIdPrefix)) {
+    filter.remove_prefix(session::kStreamIdPrefix.size());
+    name = TakeField(&filter, '/');
+    offset = offset.value_or("latest");
+  }
+  if (!offset) return std::nullopt;
+
+  Wish wish;
+  const std::optional<TimeMs> since = session::ParseOffset(*offset, env.now);
+  if (!since) {
+    wish.flaw = std::string("the offset is not valid; allowed: ") + session::kOffsetsAllowed;
+  } else if (filter.starts_with("$share/") || session::IsQueueId(filter)) {
+    wish.flaw = "a shared group cannot read a stream";
+  } else if (!(name && filter.empty()) &&
+             routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk) {
+    wish.flaw = "the filter is not valid";
+  } else if (env.ClusterVersion() < kStreamsVersion) {
+    wish.flaw = "streams wait for `skeinmqctl cluster finalize`";
+  } else {
+    wish.flaw = ChooseStream(env, session, name, filter, &wish.reader);
+    wish.reader.offset = *offset;
+    wish.reader.position.since = *since;
+  }
+  return wish;
+}
+
+}  // namespace skein::shard::streams

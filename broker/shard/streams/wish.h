@@ -1,0 +1,28 @@
+// Whether a SUBSCRIBE asks for a stream, and for which.
+//
+// Purpose: knows the three ways to ask: the user property `stream-offset`, the prefix
+// "$share/$since:OFFSET/", and EMQX's "$stream/NAME". Thread: confined to the shard. Limits: linear
+// in the filters of the declared streams.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/mqtt/properties.h"
+#include "broker/session/session.h"
+#include "broker/shard/kernel/env.h"
+
+namespace skein::shard::streams {
+
+struct Wish {
+  session::StreamReader reader;  // without key and options
+  std::string flaw = {};         // why it cannot be granted, for the client
+};
+
+// typed: the filter as the client has sent it. Returns nothing for an ordinary subscription, which
+// every one is while no stream is declared.
+std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
+                           const mqtt::Properties& properties);
+
+}  // namespace skein::shard::streams
