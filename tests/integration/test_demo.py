@@ -37,6 +37,7 @@ def test_it_shows_what_it_promises_and_leaves_no_process(clone: FreshClone, node
     wait_until(lambda: {each["client_id"] for each in ask(clone, "problems")["clients"]} == {"sensor-7", "sensor-13"}, PATIENCE,
                "exactly two sensors are faulty")
     wait_until(lambda: ask(clone, "queues")["queues"][0]["done_total"] > 0, PATIENCE, "a worker has done a job")
+    wait_until(lambda: ask(clone, "streams/history/messages?filter=fleet/sensor-1/telemetry")["messages"], PATIENCE, "a sensor has a past")
     receipt = tutorial.paste(second, "build/quickstart/cmd/skeinmqctl/skeinmqctl subscribe '$events/receipts/#' --count 1\n")
     assert '"outcome":"acknowledged"' in receipt
 
@@ -81,4 +82,5 @@ def test_it_ends_if_the_broker_does_not_start(clone: FreshClone, nodes: int) -> 
 def test_its_definitions_are_those_of_the_tutorial() -> None:
     page = tutorial.PAGE.read_text()
     taught = re.findall(r"^cat >alarms.yaml <<EOF\n(.*?)^EOF", page, re.M | re.S) + re.findall(r"^echo '(.*)' >\w+\.yaml", page, re.M)
+    taught += re.findall(r"^```yaml\n(.*?)^```", (ROOT / "docs/streams.md").read_text(), re.M | re.S)
     assert yaml.safe_load("\n".join(taught)) == yaml.safe_load((ROOT / "deploy/demo/definitions.yaml").read_text())

@@ -131,6 +131,15 @@ def test_the_recipes_for_commands(reader: Reader) -> None:
     assert '{"interval": 60}' in reader.run(new_device)
 
 
+def test_the_recipes_for_streams(reader: Reader) -> None:
+    reader.apply(*printed("yaml", page("streams.md")))
+    reader.follow(page("streams.md").partition("## Replay yesterday")[0])
+    rows = "psql fleet -Atc 'SELECT device, celsius FROM readings'"
+    reader.until(rows, "sensor-1|23.5")
+    reader.follow(page("streams.md", "Replay yesterday"))
+    reader.until(rows, "sensor-1|23.5")
+
+
 def test_the_recipes_for_access_work_together(reader: Reader) -> None:
     reader.follow(page("users.md", "Add a fleet"))
     login = """-u sensor-2 -P "$(sed -n 's/^sensor-2,//p' devices.csv)" -t fleet/sensor-2/telemetry -m 1"""
