@@ -262,9 +262,9 @@ run_sim() { # SECONDS
   say "first seed $seed"
   local options
   for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --tenants --leavers --outage --catalog \
-    --power-cut; do
+    --power-cut --streams; do
     # shellcheck disable=SC2086
-    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 10) / 11))" --seed "$seed" $options
+    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 11) / 12))" --seed "$seed" $options
   done
 }
 

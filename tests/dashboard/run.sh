@@ -45,4 +45,5 @@ node --test --test-concurrency="$(nproc)" --test-reporter=spec --test-reporter-d
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
   "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs" \
   "$here/queues.test.mjs" "$here/definitions.test.mjs" "$here/tenants.test.mjs" "$here/device_page.test.mjs" \
-  "$here/stored_messages.test.mjs" "$here/commands.test.mjs" "$here/online_page.test.mjs" "$here/formats.test.mjs"
+  "$here/stored_messages.test.mjs" "$here/commands.test.mjs" "$here/online_page.test.mjs" "$here/formats.test.mjs" \
+  "$here/history.test.mjs"

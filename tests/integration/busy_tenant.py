@@ -88,7 +88,7 @@ class BusyTenant(Hog):
                        self.add_users, self.flood_admin_api, self.flood_transient_back_end, self.outrun_the_disk, self.publish_qos2,
                        self.exceed_topic_rate, self.send_commands, self.burden_sql, self.read_everything, self.remove_retained,
                        self.be_denied, self.stick_to_members, self.flood_all_partitions, self.burden_decoder,
-                       self.send_half_a_request, self.wait_for_replies]
+                       self.send_half_a_request, self.wait_for_replies, self.flood_stream, self.read_the_past]
 
     def relent(self):
         self.held.close()
@@ -111,6 +111,16 @@ class BusyTenant(Hog):
     def flood_shared(self, _topic):
         size = self.random.choice([100, 15_000, 200_000])
         self.flood(self.random.choice(SHARED_TOPICS), size, total=min(2_000_000, 300 * size))
+
+    def flood_stream(self, _topic):
+        self.flood("past", 15_000, total=2_000_000)
+
+    def read_the_past(self, _topic):
+        filters = [(f"$share/$since:{1 + number}h/past", 1) for number in range(100)]
+        for _ in range(self.amounts.entries // 50):
+            self.held.callback((reader := self.join(props=[(wire.RECEIVE_MAXIMUM, 1)])).close)
+            reader.send(wire.subscribe(5, 1, filters))
+            reader.expect_suback()
 
     def publish_and_leave(self, _topic):
         for _ in range(20):

@@ -48,6 +48,7 @@ LIMITS = {"max_total_queued_bytes": "16MiB", "when_node_full": "drop", "max_clie
           "max_users": MAX_USERS, "max_session_memory": "4MiB", "max_handshake_bytes": "1MiB", "max_waiting_records": 1000,
           "max_last_seen_bytes": "64KiB", "max_outbox_bytes": "1MiB", "max_held_bytes": "1MiB", "max_loop_lag_ms": "1h"}
 SHARED = {"storage.block_cache_bytes": "1MiB",
+          "streams": [{"name": "past", "from": ["tenants/+/past"], "max_bytes": "1MiB"}],
           "queues": QUEUES, "presence.events": True, "receipts": [{"topics": ["tenants/+/command"]}],
           "topic_limits": [{"filter": "tenants/+/metered", "publish_rate": 1000}], "shared_subscriptions.strategy": "sticky",
           "formats": [{"name": "packed", "topics": ["tenants/+/packed"], "type": "cbor"}],

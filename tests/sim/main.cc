@@ -1,7 +1,7 @@
 // skein_sim: runs simulated clusters until one breaks a promise.
 //
 //   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
-//             [--route-stream] [--payloads] [--receipts] [--tenants] [--leavers]
+//             [--route-stream] [--payloads] [--receipts] [--tenants] [--leavers] [--streams]
 //   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
 //   skein_sim --power-cut [--seed N] [--runs N] [--seconds N] [--trace]
 //   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
@@ -145,7 +145,8 @@ int main(int argc, char** argv) {
       {"--payloads", &options.payloads}, {"--route-stream", &options.route_stream},
       {"--catalog", &catalog},           {"--outage", &outage},
       {"--receipts", &options.receipts}, {"--tenants", &options.tenants},
-      {"--leavers", &options.leavers},   {"--power-cut", &power_cut}};
+      {"--leavers", &options.leavers},   {"--streams", &options.streams},
+      {"--power-cut", &power_cut}};
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     if (const auto found = switches.find(option); found != switches.end()) {

@@ -62,6 +62,16 @@ TEST(SimTest, NothingCrossesBetweenTenants) {
   EXPECT_EQ(seen, (std::set<std::string>{"alias", "repeated", "retained", "shared", "will"}));
 }
 
+TEST(SimTest, ReadersOfAStreamGetExactlyWhatIsStored) {
+  std::set<std::string> seen;
+  for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 12); ++seed) {
+    World world({.seed = seed, .calm = 12, .streams = true});
+    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--streams --calm 12 --seed " << seed;
+    seen.insert(world.history().seen().begin(), world.history().seen().end());
+  }
+  EXPECT_TRUE(seen.contains("gap") && seen.contains("repeat") && seen.contains("unsorted"));
+}
+
 TEST(SimTest, NoQos2JobRepeatsWhileMembersLeave) {
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 16); ++seed) {
     EXPECT_EQ(World({.seed = seed, .leavers = true}).Run(), std::vector<std::string>{})

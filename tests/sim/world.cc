@@ -54,6 +54,7 @@ World::World(const WorldOptions& options)
   };
   if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, &books_, options_.seed);
   if (options_.tenants) tenancy_ = std::make_unique<Tenancy>(&machines_, &books_, options_.seed);
+  if (options_.streams) history_ = std::make_unique<History>(&machines_, &books_, options_.seed);
   if (HasBacklog(options_)) {
     backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
                                          /*session_expiry_s=*/UINT32_MAX, pass);
@@ -158,6 +159,7 @@ void World::Step() {
   }
   if (commands_ != nullptr) commands_->Step();
   if (tenancy_ != nullptr) tenancy_->Step();
+  if (history_ != nullptr) history_->Step();
   Traffic();
   if (OneIn(2)) machines_.TickMembership();
   for (NodeNumber node = 0; node < nodes(); ++node) {
@@ -249,6 +251,7 @@ void World::ClientActs() {
     case 0:
       return client.Publish("s/0", qos, false, false);
     case 1: {
+      if (options_.streams) return;  // the judges of retained values assume true clocks
       node_->Sneak(1);
       return client.Publish(TopicOf("r", Chance(2)), qos, true, OneIn(3));
     }
@@ -366,6 +369,7 @@ void World::Rest(int ticks) {
     }
     if (requests_ != nullptr) requests_->Turn();
     if (commands_ != nullptr) commands_->Rest();
+    if (history_ != nullptr) history_->Rest();
     if (options_.mutation == Mutation::kTwoOwners) {
       node_->Step();  // two owners pass messages to and fro without end
     } else {
@@ -435,6 +439,7 @@ void World::Judge() {
   for (const std::string& wrong : node_->CompareRoutes())
     books_.Broken(wrong);
   if (commands_ != nullptr) commands_->Judge();
+  if (history_ != nullptr) history_->Judge();
   if (!options_.presence) return;
   std::set<std::string> online;
   for (const auto& client : clients_) {

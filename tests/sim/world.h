@@ -17,6 +17,7 @@
 #include "tests/sim/books.h"
 #include "tests/sim/client.h"
 #include "tests/sim/commands.h"
+#include "tests/sim/history.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/requests.h"
 #include "tests/sim/tenancy.h"
@@ -34,6 +35,7 @@ class World {
   const Books& books() const { return books_; }
   const Commands& commands() const { return *commands_; }
   const Tenancy& tenancy() const { return *tenancy_; }
+  const History& history() const { return *history_; }
   int faults() const { return faults_; }
   shard::NodeNumber nodes() const { return node_->nodes(); }
   const shard::StreamedLinks& streamed() const { return node_->streamed(); }
@@ -75,6 +77,7 @@ class World {
   std::unique_ptr<WorkQueue> work_queue_;  // the same
   std::unique_ptr<Commands> commands_;     // the same
   std::unique_ptr<Tenancy> tenancy_;       // the same
+  std::unique_ptr<History> history_;       // the same
   std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
   Event last_fault_ = 0;
   int faults_ = 0;

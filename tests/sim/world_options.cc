@@ -4,6 +4,7 @@
 
 #include "tests/sim/backlog.h"
 #include "tests/sim/commands.h"
+#include "tests/sim/history.h"
 #include "tests/sim/tenancy.h"
 
 namespace skein::sim {
@@ -33,7 +34,7 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
 
 bool HasBacklog(const WorldOptions& world) {
   return world.seed % 17 < 4 && world.mutation == Mutation::kNone && !world.receipts &&
-         !world.tenants;
+         !world.tenants && !world.streams;
 }
 
 bool HasWorkQueue(const WorldOptions& world) {
@@ -56,6 +57,7 @@ Machines::Options MachinesOf(const WorldOptions& world) {
   options.presence = world.presence;
   if (world.receipts) Commands::Configure(&options);
   if (world.tenants) Tenancy::Configure(&options);
+  if (world.streams) History::Configure(seed, &options);
   options.route_stream = world.route_stream;
   options.payloads = world.payloads;
   options.order_bug = OrderBugOf(world.mutation);

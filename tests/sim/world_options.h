@@ -56,6 +56,7 @@ struct WorldOptions {
   bool receipts = false;  // Commands are sent, and judged
   bool leavers = false;   // clients publish many QoS 2 jobs, and often leave their shared group
   bool tenants = false;   // Tenancy runs beside the other clients
+  bool streams = false;   // History runs beside them, and nodes restart with wrong clocks
   // Routes and mail overtake each other between nodes; without faults, Requests are judged. Else
   // routes are mail, and each pair of shards has its own pace.
   bool route_stream = false;

@@ -14,7 +14,7 @@ import { rootOf } from "../../../broker/admin/dashboard/src/lib/place";
 import { linesOf, rangeOf } from "../../../broker/admin/dashboard/src/lib/plot";
 import { rateOf, ratesOfAll, ratesOfNode, worstLatency } from "../../../broker/admin/dashboard/src/lib/rates";
 import { hashOf, parseRoute } from "../../../broker/admin/dashboard/src/lib/route";
-import { commandTopic, filtersOfDevice, forAllDevices } from "../../../broker/admin/dashboard/src/lib/device_topics";
+import { commandTopic, filtersInStream, filtersOfDevice, forAllDevices } from "../../../broker/admin/dashboard/src/lib/device_topics";
 import { rulesText } from "../../../broker/admin/dashboard/src/lib/rules";
 import { ceiling, nearest, positionOf, runs } from "../../../broker/admin/dashboard/src/lib/scale";
 import { birthTopicOf, metricsOf } from "../../../broker/admin/dashboard/src/lib/sparkplug";
@@ -339,6 +339,8 @@ test("a quota is exact in a form, and a wrong one is named", () => {
 
 test("a device's topics are those with its name as a level", () => {
   assert.equal(forAllDevices("fleet/pump//pump-1", ["pump", ""]), "fleet/+//pump-1");
+  assert.deepEqual(filtersInStream(["fleet/+/up", "log/#", "other"], ["pump"]), ["fleet/pump/up", "log/pump/#", "log/+/pump/#"]);
+  assert.deepEqual(filtersInStream(["tenants/+/+/up", "fleet/+/up"], ["pump"], "tenants/acme/"), ["tenants/acme/pump/up"]);
   assert.deepEqual(filtersOfDevice(["pump", "pump", "a/b", "#", "$SYS", ""]), ["pump/#", "+/pump/#", "+/+/pump/#"]);
   assert.equal(commandTopic(["all/config", "down/pump/#", "fleet/pump/commands"], ["pump"]), "fleet/pump/commands");
   assert.equal(commandTopic(["all/config", "down/pump/#"], ["pump"]), "down/pump/");

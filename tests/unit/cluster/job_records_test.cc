@@ -32,6 +32,22 @@ TEST(JobRecordsTest, ARequestArrivesWhole) {
   EXPECT_TRUE(got.group == "$share/g/t" && got.jobs == 7 && got.suspects == 2);
 }
 
+TEST(StreamRecordsTest, ARequestAndItsPageArriveWhole) {
+  const session::StreamPosition from{7, 8, kNever};
+  const auto request = std::get<shard::StreamRequest>(
+      OverALink(shard::StreamRequest{shard::StreamRequest::Kind::kRenew, 3, "s", "t/+", from}));
+  EXPECT_TRUE(request.kind == shard::StreamRequest::Kind::kRenew && request.reader == 3);
+  EXPECT_TRUE(request.stream == "s" && request.filter == "t/+" && request.from == from);
+  shard::StreamPage sent{.reader = 3, .asked = from, .next = {7, 10}, .missed = 1, .end = 11};
+  sent.entries = {{8, 500, mqtt::Message::Make({.topic = "t/a", .payload = "one"})},
+                  {9, 400, mqtt::Message::Make({.topic = "t/b", .payload = ""})}};
+  const auto page = std::get<shard::StreamPage>(OverALink(sent));
+  EXPECT_TRUE(page.asked == from && page.next == sent.next && page.missed == 1 && page.end == 11);
+  ASSERT_EQ(page.entries.size(), 2U);
+  EXPECT_EQ(page.entries[0].message->payload(), "one");
+  EXPECT_TRUE(page.entries[1].sequence == 9 && page.entries[1].time == 400);
+}
+
 TEST(JobRecordsTest, AnEdgesStallArrives) {
   EXPECT_TRUE(std::get<shard::RelayCredit>(OverALink(shard::RelayCredit{.stalled = true})).stalled);
 }

@@ -62,6 +62,7 @@ struct NodeOptions {
   TimeMs hold_wills_ms = 0;
   TimeMs defer_acks_ms = 0;
   std::vector<DeclaredQueue> queues;
+  std::vector<DeclaredStream> streams;
   bool payloads = false;  // frames and snapshots name some, see JournalPayloads
   bool vary_packet_ids = true;
   size_t table_slice = ShardOptions().table_slice;
@@ -324,6 +325,7 @@ class Node : private Placement {
   bool woken_ = false;                                                   // some shard by another
   Definitions definitions_{.limits = options_.limits,
                            .queues = options_.queues,
+                           .streams = options_.streams,
                            .queue_rules = options_.queue_rules,
                            .topic_limits = options_.topic_limits,
                            .receipt_filters = options_.receipt_filters,

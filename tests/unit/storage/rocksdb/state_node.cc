@@ -152,13 +152,14 @@ session::SessionImage StateNode::Session(uint64_t session) {
 }
 
 session::QueuePage StateNode::Read(uint64_t session, uint64_t from, uint32_t max_messages,
-                                   uint64_t max_bytes) {
+                                   uint64_t max_bytes, session::StreamRange range) {
   session::QueueRead request;
   request.key = KeyOf(session);
   request.token = 42;
   request.from = from;
   request.max_messages = max_messages;
   request.max_bytes = max_bytes;
+  request.range = std::move(range);
   session::QueuePage page;
   const absl::Status status = states_->ReadPage(request, &page);
   EXPECT_TRUE(status.ok()) << std::string(status.message());

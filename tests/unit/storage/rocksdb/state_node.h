@@ -64,7 +64,7 @@ class StateNode {
   std::vector<session::SessionImage> Sessions();
   session::SessionImage Session(uint64_t session);
   session::QueuePage Read(uint64_t session, uint64_t from = 1, uint32_t max_messages = 1'000'000,
-                          uint64_t max_bytes = UINT64_MAX);
+                          uint64_t max_bytes = UINT64_MAX, session::StreamRange range = {});
   // The keys and values of a family, with those of a prefix only.
   std::map<std::string, std::string> Family(Family family, std::string_view prefix = {});
 

@@ -1,0 +1,284 @@
+// What a client gets that reads a stream, and who may.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/access/auth/access_rules.h"
+#include "broker/access/tenants/deletions.h"
+#include "broker/access/tenants/registry.h"
+#include "broker/base/time_text.h"
+#include "tests/unit/shard/held_mail.h"
+#include "tests/unit/shard/streams/stream_scene.h"
+#include "tests/unit/shard/transcript.h"
+
+namespace skein::shard::streams {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+std::shared_ptr<const auth::AccessRules> Granting(
+    const std::vector<std::pair<uint8_t, std::string>>& rights, bool literal = false) {
+  auto rules = std::make_shared<auth::AccessRules>(false);
+  for (const auto& [actions, filter] : rights) {
+    auth::Rule rule;
+    rule.allow = true;
+    rule.actions = actions;
+    rule.filters = {filter};
+    rule.literal = literal;
+    rule.source = "acl.yaml:1";
+    EXPECT_TRUE(rules->Add(rule).ok());
+  }
+  return rules;
+}
+
+std::string ReasonOfSuback(const StreamClient& client) {
+  const auto* const reason = client.suback()->Find(mqtt::PropertyId::kReasonString);
+  return reason == nullptr ? "" : reason->text;
+}
+
+NodeOptions WithStreamOnThreeNodes() {
+  NodeOptions options = WithStream();
+  options.nodes = 3;
+  options.copies = 2;
+  return options;
+}
+
+TEST(StreamOffsetTest, HasSeveralForms) {
+  constexpr TimeMs kNow = 1'800'000'000'000;
+  const std::vector<std::pair<const char*, std::optional<TimeMs>>> cases = {
+      {"earliest", 0},
+      {"latest", kNever},
+      {"90s", kNow - 90'000},
+      {"1h30m", kNow - 5'400'000},
+      {"2d", kNow - 172'800'000},
+      {"99999999h", 0},
+      {"2027-01-15T09:00:00+01:00", kNow},
+      {"1800000000000000", kNow},
+      {"1800000000", std::nullopt},  // seconds would read everything
+      {"2027-01-15", std::nullopt},
+      {"-2h", std::nullopt},
+      {"2 h", std::nullopt},
+      {"yesterday", std::nullopt},
+      {"", std::nullopt}};
+  for (const auto& [text, time] : cases)
+    EXPECT_EQ(session::ParseOffset(text, kNow), time) << text;
+}
+
+TEST(StreamReadersTest, AnyVersionGetsThePastAndThenThePresent) {
+  Transcript t(WithStream());
+  t.Play(R"(
+    p> connect v311
+    p< connack
+    p> publish - t/a one + publish - t/b other + publish - t/a two retain
+    r> connect v311
+    r< connack
+    r> subscribe 1 $share/$since:1h/t/a
+    r< suback 1 0x00
+    r< publish t/a one
+    r< publish t/a two
+    p> publish - t/a three
+    r< publish t/a three
+    r> unsubscribe 2 $share/$since:1h/t/a
+    r< unsuback 2
+    p> publish - t/a four
+  )");
+}
+
+TEST(StreamReadersTest, AStreamIsNoSubscriber) {
+  NodeOptions options = WithStream();
+  options.shards = 2;
+  options.receipt_filters = {"t/+"};
+  StreamScene scene(options);
+  StreamClient auditor(&scene.node(), {.id = "auditor"});
+  scene.Connect(&auditor);
+  scene.Subscribe(&auditor, "$events/receipts/+/no_subscriber");
+  for (const ShardId shard : {ShardId{0}, ShardId{1}})
+    EXPECT_THAT(scene.Publish({"t/a", 1, shard}), IsEmpty()) << "PUBACK 0x10";
+  EXPECT_EQ(scene.Dropped(DropReason::kNoSubscriber), 2U);
+  EXPECT_EQ(scene.ReadAll(&auditor).size(), 2U);
+  EXPECT_EQ(scene.Past("t/+"), Numbers(1, 2));
+}
+
+TEST(StreamReadersTest, AnOffsetSelectsByTimeAndEachReaderGetsEverything) {
+  StreamScene scene(WithStream());
+  scene.Publish({"t/a", 1'500, 0, {}, 8});
+  scene.node().Advance(60'000);
+  const std::string then = TimeText(scene.node().now());
+  scene.Publish({"t/b", 600, 0, {}, 8});
+  scene.node().Advance(60'000);
+  scene.Publish({"t/a", 2, 0, {}, 8});
+  EXPECT_EQ(scene.Past("t/+"), Numbers(1, 2'102));
+  EXPECT_EQ(scene.Past("t/+", then), Numbers(1'501, 2'102));
+  EXPECT_EQ(scene.Past("t/a", "90s"), Numbers(2'101, 2'102));
+  EXPECT_EQ(scene.Past("$stream/past/t/b"), Numbers(1'501, 2'100));
+  EXPECT_THAT(scene.Past("t/+", "latest"), IsEmpty());
+}
+
+TEST(StreamReadersTest, AWrongWishGetsItsCauseAndChangesNothing) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
+  scene.Connect(&reader);
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a"), 2);
+  const std::vector<std::array<std::string, 3>> cases = {
+      {"t/a", "yesterday", "the offset is not valid"},
+      {"$share/$since:/t/a", "", "the offset is not valid"},
+      {"t/#", "1h", "no single stream"},
+      {"$share/g/t/a", "1h", "shared group"},
+      {"$stream/other/t/a", "", "no stream of this name"}};
+  for (const auto& [filter, offset, cause] : cases) {
+    EXPECT_EQ(scene.Subscribe(&reader, filter, offset), 0x8F) << filter;
+    EXPECT_THAT(ReasonOfSuback(reader), HasSubstr(cause));
+  }
+  scene.Publish({"t/a", 1});
+  EXPECT_THAT(scene.ReadNumbers(&reader), ElementsAre(1));
+  EXPECT_THAT(scene.node().session("r")->readers(), IsEmpty());
+}
+
+TEST(StreamReadersTest, WithoutAStreamAnOffsetMeansNothing) {
+  StreamScene scene(NodeOptions{});
+  StreamClient reader(&scene.node(), {.id = "r"});
+  scene.Connect(&reader);
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "yesterday"), 2);
+}
+
+TEST(StreamReadersTest, StreamsWaitForTheClusterVersion) {
+  NodeOptions options = WithStream();
+  options.cluster_version = kStreamsVersion - 1;
+  StreamScene scene(options);
+  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
+  scene.Connect(&reader);
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "1h"), 0x8F);
+  EXPECT_THAT(ReasonOfSuback(reader), HasSubstr("cluster finalize"));
+  EXPECT_EQ(scene.node().session("$stream/past"), nullptr);
+  EXPECT_THAT(scene.warnings(), testing::Contains(HasSubstr("stream.awaits_finalize")));
+}
+
+TEST(StreamReadersTest, TheSameOffsetKeepsADurableReadersPositionOverACrash) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
+  scene.Publish({"t/a", 30});
+  scene.Connect(&reader);
+  scene.Subscribe(&reader, "t/a", "earliest");
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 30));
+  reader.Drop();
+  scene.Publish({"t/a", 30});
+  EXPECT_FALSE(scene.node().session("r")->has_queued());
+  scene.node().Crash();
+  scene.Connect(&reader);
+  scene.Subscribe(&reader, "t/a", "earliest");
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(31, 60));
+  scene.Subscribe(&reader, "t/a", "1h");
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 60));
+}
+
+TEST(StreamReadersTest, AnExpiredMessageIsSkipped) {
+  StreamScene scene(WithStream());
+  scene.Publish({"t/a", 1, 0, 5});
+  scene.Publish({"t/a", 1, 0, 500});
+  scene.node().Advance(6'000);
+  EXPECT_THAT(scene.Past("t/a"), ElementsAre(2));
+}
+
+TEST(StreamReadersTest, NeitherPublisherNorReaderHearsOfAMessageThatACopyLacks) {
+  StreamScene scene(WithStreamOnThreeNodes());
+  const auto owner = static_cast<ShardId>(scene.node().OwnerOf(scene.stream().key.partition));
+  StreamClient reader(&scene.node(), {.id = "r"});
+  scene.Connect(&reader, owner);
+  scene.Subscribe(&reader, "t/a", "latest");
+  HeldMail held(&scene.node());
+  held.HoldFor<CopyAnswer>(owner);
+  reader.Send(testing_support::EncodePublish(
+      {.topic = "t/a", .payload = "1", .qos = Qos::kAtLeastOnce, .packet_id = 1}));
+  EXPECT_THAT(scene.ReadNumbers(&reader), IsEmpty());
+  EXPECT_THAT(reader.TakePubacks(), IsEmpty());
+  held.Deliver();
+  EXPECT_THAT(scene.ReadNumbers(&reader), ElementsAre(1));
+  EXPECT_EQ(reader.TakePubacks().size(), 1U);
+}
+
+TEST(StreamReadersTest, AReaderFollowsItsStreamToAnotherNode) {
+  StreamScene scene(WithStreamOnThreeNodes());
+  const session::PartitionId partition = scene.stream().key.partition;
+  const auto other = static_cast<NodeNumber>((scene.node().OwnerOf(partition) + 2) % 3);
+  StreamClient reader(&scene.node(), {.id = "r"});
+  scene.Publish({"t/a", 600, other, {}, 8});
+  scene.Connect(&reader, other);
+  scene.Subscribe(&reader, "t/a", "earliest");
+  scene.node().Give(partition, other);
+  scene.Pass(1'000);
+  scene.Publish({"t/a", 5, other});
+  EXPECT_EQ(scene.node().OwnerOf(partition), other);
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 605));
+}
+
+TEST(StreamReadersTest, AStreamHasAThousandReadersAtMost) {
+  StreamScene scene(WithStream());
+  std::deque<StreamClient> clients;
+  for (size_t i = 0; i <= kMaxReaders; ++i) {
+    if (i % Readers::kMaxOfSession == 0) {
+      clients.push_back({&scene.node(), {.id = "r" + std::to_string(i)}});
+      scene.Connect(&clients.back());
+    }
+    ASSERT_EQ(scene.Subscribe(&clients.back(), "t/" + std::to_string(i), "1h"),
+              i < kMaxReaders ? 1 : 0x97);
+  }
+  EXPECT_THAT(ReasonOfSuback(clients.back()), HasSubstr("1,000 readers"));
+  clients.front().Drop();
+  scene.Pass(200);
+  EXPECT_EQ(scene.Subscribe(&clients.back(), "t/a", "1h"), 1);
+}
+
+TEST(StreamRightsTest, AllDoesNotIncludeHistory) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r"});
+  scene.Connect(&reader);
+  scene.node().SetRules(Granting({{auth::kAllActions, "#"}}));
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "1h"), 0x87);
+  EXPECT_THAT(ReasonOfSuback(reader), HasSubstr("`history`"));
+  scene.node().SetRules(Granting({{auth::kHistory, "#"}}));
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "1h"), 0x87);
+  scene.node().SetRules(Granting({{auth::kSubscribe | auth::kHistory, "#"}}));
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "1h"), 1);
+}
+
+TEST(StreamRightsTest, EachMessageIsJudgedByTodaysRules) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
+  scene.Connect(&reader);
+  scene.Subscribe(&reader, "t/+", "earliest");
+  reader.Drop();
+  scene.Publish({"t/sold", 2});
+  scene.Publish({"t/own", 2});
+  scene.node().SetRules(Granting({{auth::kAllActions, "#"}, {auth::kHistory, "t/own"}}));
+  scene.Connect(&reader);
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(3, 4));
+}
+
+TEST(StreamRightsTest, ALiteralRuleGrantsTheMessagesOfItsFilter) {
+  StreamScene scene(WithStream());
+  scene.Publish({"t/a", 2});
+  scene.node().SetRules(Granting({{auth::kSubscribe | auth::kHistory, "t/+"}}, /*literal=*/true));
+  EXPECT_EQ(scene.Past("t/+"), Numbers(1, 2));
+}
+
+TEST(StreamRightsTest, NobodyReadsWhatADeletedTenantHasSent) {
+  skein::catalog::Catalog catalog;
+  tenants::Registry registry(&catalog);
+  NodeOptions options = WithStream();
+  options.streams[0].from = {"tenants/#"};
+  options.complete = [&](ShardOptions* /*shard*/, Ports* ports) { ports->tenants = &registry; };
+  StreamScene scene(options);
+  scene.Publish({"tenants/acme/a"});
+  scene.Publish({"tenants/zeta/a"});
+  scene.node().Advance(10);
+  skein::catalog::Batch batch;
+  tenants::AddDeletion("acme", scene.node().now(), {}, &batch);
+  catalog.Replace(PlanBatch(batch, {}, catalog.validators(), 1).after);
+  scene.node().Advance(10);
+  scene.Publish({"tenants/acme/a"});
+  EXPECT_EQ(scene.Past("tenants/#"), Numbers(2, 3));
+}
+
+}  // namespace
+}  // namespace skein::shard::streams
