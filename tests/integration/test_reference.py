@@ -25,6 +25,7 @@ QUESTIONS = [
     ("How do I ask a device and get its answer?", "ask a device", "commands.md#ask-a-device"),
     ("How do I configure a fleet?", "configure a fleet", "commands.md#configure-a-fleet"),
     ("How do I schedule a command?", "schedule", "commands.md#schedule-a-command"),
+    ("How do I replay yesterday?", "replay yesterday", "streams.md#replay-yesterday"),
     ("How do I share jobs among several workers?", "workers", "work-queues.md#workers"),
     ("How do I store readings in PostgreSQL?", "PostgreSQL", "postgres.md"),
     ("How do I give each device its own password?", "password", "users.md#add-a-fleet"),
