@@ -18,7 +18,6 @@
 #include "broker/admin/peers.h"
 #include "broker/admin/router.h"
 #include "broker/admin/sign_in/gate.h"
-#include "broker/admin/stored/stream_source.h"
 #include "broker/admin/users/user_writer.h"
 #include "broker/base/log.h"
 #include "broker/connectors/control.h"
@@ -77,7 +76,6 @@ struct ApiOptions {
   // See config::WarningsOfRemains().
   std::function<std::vector<std::string>(const std::string& tenant)> remains_of_tenant = {};
   StoredMessages* stored = nullptr;
-  StreamSource* streams = nullptr;
 };
 
 // The requests about built-in users also share these. Without `users`, each of them answers 409.

@@ -87,7 +87,6 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
       traces_(&node_),
       queues_(&node_),
       stored_(&node_),
-      streams_(&node_),
       metrics_(config),
       merged_(std::make_shared<const config::Config>(config)),
       rebalancer_({{config.cluster_drain_rate, config.cluster_move_wait_ms},
@@ -122,8 +121,7 @@ AdminDoor::AdminDoor(const config::Config& config, connectors::Control* connecto
             [this](const std::string& tenant) {
               return config::WarningsOfRemains(*merged_.Get(), tenant);
             },
-            &stored_,
-            &streams_}),
+            &stored_}),
       dashboard_(admin::DashboardFiles()),
       server_([this](const admin::Request& head) -> admin::Verdict {
         const std::shared_ptr<const admin::Oidc> oidc = api_.gate().oidc();

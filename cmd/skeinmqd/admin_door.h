@@ -11,7 +11,6 @@
 #include "broker/admin/backend/messages.h"
 #include "broker/admin/backend/settings.h"
 #include "broker/admin/backend/stored_messages.h"
-#include "broker/admin/backend/streams.h"
 #include "broker/admin/backend/traces.h"
 #include "broker/admin/backend/work_queues.h"
 #include "broker/admin/cluster/rebalancer.h"
@@ -72,7 +71,6 @@ class AdminDoor {
   admin::AdminTraces traces_;
   admin::AdminWorkQueues queues_;
   admin::AdminStoredMessages stored_;
-  admin::AdminStreams streams_;
   NodeMetrics metrics_;
   Guarded<std::shared_ptr<const config::Config>> merged_;
   admin::Rebalancer rebalancer_;

@@ -155,9 +155,14 @@ def test_a_replay_refills_one_queue_and_raises_no_alarm_again(site: Site) -> Non
     assert "alarms again" in api(node, REPLAYS, "POST", status=409, into=f"connector/{rule['name']}", since="1h")["error"]
     ctl(node, "streams", "replay", "readings", "--since", "1h", "--into", "queue/jobs")
     assert "replay of readings into queue/jobs" in ctl(node, "streams", "list").stdout
-    assert jobs(site.worker(f"$share/jobs/{ALL}"), 500) == list(range(500))
+    worker = site.worker(f"$share/jobs/{ALL}")
+    assert jobs(worker, 500) == list(range(500))
+    worker.disconnect()
     served(node, replays=[], messages=500)
     api(node, REPLAYS, "DELETE", status=404, into="queue/jobs")
+    api(node, REPLAYS, "POST", into="queue/jobs", since="earliest")
+    ctl(node, "streams", "cancel", "readings", "--into", "queue/jobs")
+    served(node, replays=[])
     write(site.join(), range(500, 501))
     watcher.take(payload=b"500")
 

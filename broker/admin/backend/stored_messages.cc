@@ -154,4 +154,63 @@ absl::Status AdminStoredMessages::RemoveRetained(const std::vector<std::string>&
   return AdminMessages(&node_).Remove(topics);
 }
 
+absl::StatusOr<StreamsReport> AdminStoredMessages::SurveyStreams() {
+  const auto step = [](StreamsReport* report, shard::Core* core) {
+    *report = {core->state().env.options.streams, core->streams().figures(),
+               core->streams().readers().replays()};
+    return inspect::Question::Left::kNothing;
+  };
+  ASSIGN_OR_RETURN(const auto parts,
+                   AskShards<StreamsReport>(node_.broker(), StreamsReport(), step));
+  StreamsReport all{parts.front()->declared};
+  for (const auto& part : parts) {
+    all.served.insert(all.served.end(), part->served.begin(), part->served.end());
+    all.replays.insert(all.replays.end(), part->replays.begin(), part->replays.end());
+  }
+  return all;
+}
+
+absl::StatusOr<std::shared_ptr<shard::streams::Look>> AdminStoredMessages::ReadStream(
+    const std::string& name, const shard::streams::LookQuery& query) {
+  struct Reading {
+    bool here = false;
+    std::shared_ptr<shard::streams::Look> look;
+  };
+  const auto step = [name, query](Reading* reading, shard::Core* core) {
+    if (!reading->here) {
+      *reading = {core->state().sessions.Find(session::StreamIdOf(name)) != nullptr,
+                  core->streams().server().LookInto(name, query)};
+    }
+    const bool waits = reading->look != nullptr && !reading->look->done;
+    return waits ? inspect::Question::Left::kWaits : inspect::Question::Left::kNothing;
+  };
+  ASSIGN_OR_RETURN(const auto readings, AskShards<Reading>(node_.broker(), Reading(), step));
+  for (const auto& reading : readings) {
+    if (reading->look != nullptr) return reading->look;
+    if (reading->here) return absl::UnavailableError("the stream is loading or busy; try again");
+  }
+  return absl::NotFoundError("no node serves a stream '" + name +
+                             "'; see `skeinmqctl streams list`");
+}
+
+// All shards but that of the target answer NotFound.
+absl::Status AdminStoredMessages::SetReplay(const std::string& target,
+                                            const session::StreamReader& replay) {
+  struct Order {
+    std::optional<absl::Status> result;
+    session::Lsn lsn = {};
+  };
+  const auto step = [target, replay](Order* order, shard::Core* core) {
+    const shard::Journal& journal = core->state().journal;
+    if (!order->result) *order = {core->streams().SetReplay(target, replay), journal.last()};
+    const bool waits = order->result->ok() && journal.durable() < order->lsn;
+    return waits ? inspect::Question::Left::kWaits : inspect::Question::Left::kNothing;
+  };
+  ASSIGN_OR_RETURN(const auto orders, AskShards<Order>(node_.serving(), Order(), step));
+  for (const auto& order : orders) {
+    if (!absl::IsNotFound(*order->result)) return *order->result;
+  }
+  return *orders.front()->result;
+}
+
 }  // namespace skein::admin

@@ -1,6 +1,6 @@
 // This node's stored messages as the admin API sees them.
 //
-// Purpose: reads queues and withdraws from them by way of the shards, and reads the retained store.
+// Purpose: reaches queues and streams by way of the shards, and reads the retained store.
 // Thread: any of the admin API's. Limits: see shards.h; kReadMs for a batch of retained messages,
 // which a slow disk makes short.
 #pragma once
@@ -28,6 +28,10 @@ class AdminStoredMessages final : public StoredMessages {
   absl::StatusOr<shard::inspect::PendingReport> ScanPending(
       size_t shard, const shard::inspect::PendingQuery& query) override;
   absl::Status RemoveRetained(const std::vector<std::string>& topics) override;
+  absl::StatusOr<StreamsReport> SurveyStreams() override;
+  absl::StatusOr<std::shared_ptr<shard::streams::Look>> ReadStream(
+      const std::string& name, const shard::streams::LookQuery& query) override;
+  absl::Status SetReplay(const std::string& target, const session::StreamReader& replay) override;
 
  private:
   BrokerSource& node_;

@@ -1,4 +1,4 @@
-// The port to the messages that this node stores: its sessions' queues, and retained messages.
+// The port to the messages that this node stores: queues, streams and retained messages.
 //
 // Purpose: reads them a batch at a time, and removes them. Owner: cmd/. Thread: any of the API's.
 // Errors: NotFound: the session is not on this node; Unavailable: not now.
@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "broker/session/store.h"
 #include "broker/shard/inspect/pending_query.h"
+#include "broker/shard/streams/streams.h"
 
 namespace skein::admin {
 
@@ -43,6 +45,12 @@ struct RetainedBatch {
   bool more = false;                       // then `messages` is not empty
 };
 
+struct StreamsReport {
+  std::vector<DeclaredStream> declared;
+  std::vector<shard::streams::Figures> served;
+  std::vector<shard::streams::Readers::Progress> replays;  // whose targets are here
+};
+
 class StoredMessages {
  public:
   virtual ~StoredMessages() = default;
@@ -61,6 +69,12 @@ class StoredMessages {
       size_t shard, const shard::inspect::PendingQuery& query) = 0;
   // Removes what is retained under these topics, as a client would.
   virtual absl::Status RemoveRetained(const std::vector<std::string>& topics) = 0;
+  virtual absl::StatusOr<StreamsReport> SurveyStreams() = 0;
+  virtual absl::StatusOr<std::shared_ptr<shard::streams::Look>> ReadStream(
+      const std::string& name, const shard::streams::LookQuery& query) = 0;
+  // See Streams::SetReplay(). Returns when the change is durable.
+  virtual absl::Status SetReplay(const std::string& target,
+                                 const session::StreamReader& replay) = 0;
 };
 
 }  // namespace skein::admin

@@ -15,7 +15,6 @@
 #include "broker/admin/stored/message_walk.h"
 #include "broker/admin/stored/owner.h"
 #include "broker/admin/stored/routes.h"
-#include "broker/admin/stored/stream_source.h"
 #include "broker/base/typed_text.h"
 #include "broker/session/connector_ids.h"
 
@@ -45,8 +44,8 @@ absl::StatusOr<session::StreamReader::Replay> ReadPeriod(const ops::StreamPeriod
 }
 
 Result<ops::Streams> ListOwnStreams(const ApiOptions& api, const Call<ops::ListStreams>& /*call*/) {
-  if (api.streams == nullptr) return ops::Streams();
-  ASSIGN_OR_RETURN(const StreamSource::Report report, api.streams->Survey());
+  if (api.stored == nullptr) return ops::Streams();
+  ASSIGN_OR_RETURN(const StreamsReport report, api.stored->SurveyStreams());
   std::map<std::string, ops::Stream> rows;
   for (const DeclaredStream& each : report.declared)
     rows[each.name] = {
@@ -94,12 +93,12 @@ Result<ops::StreamMessages> ListOwnStreamMessages(const ApiOptions& api,
   if (asked.id && only == 0) return Fail(400, "id: the sequence of a message");
   if (!asked.cursor.empty() && !ParseDigits(asked.cursor))
     return Fail(400, "cursor: not one of this API's");
-  if (api.streams == nullptr) return Fail(404, kNoStreams);
+  if (api.stored == nullptr) return Fail(404, kNoStreams);
   const auto read = [&](const std::string& after, size_t most) -> absl::StatusOr<MessageBatch> {
     if (after == asked.cursor) most = asked.id ? 1 : asked.limit + 1;
     ASSIGN_OR_RETURN(
         const auto look,
-        api.streams->Read(
+        api.stored->ReadStream(
             asked.name,
             {asked.filter.value_or(""), period.since, period.until, asked.newest_first && !asked.id,
              asked.id ? only - 1 : ParseDigits(after).value_or(0), static_cast<uint32_t>(most)}));
@@ -133,16 +132,16 @@ Result<ops::StreamReplayOrder> BeginOwnReplay(const ApiOptions& api,
     RETURN_IF_ERROR(CheckMessageFilter(replay.filter, "filter: a topic filter, as plant/+/temp"));
   }
   if (!asked.since) return Fail(400, "since: it is required; `earliest` replays everything");
-  if (api.streams == nullptr) return Fail(404, kNoStreams);
-  RETURN_IF_ERROR(api.streams->BeginReplay(target, replay));
+  if (api.stored == nullptr) return Fail(404, kNoStreams);
+  RETURN_IF_ERROR(api.stored->SetReplay(target, replay));
   return ops::StreamReplayOrder{api.node->name()};
 }
 
 Result<ops::StreamReplayOrder> CancelOwnReplay(const ApiOptions& api,
                                                const Call<ops::CancelStreamReplay>& call) {
   ASSIGN_OR_RETURN(const std::string target, TargetOfReplay(call.parameters.into));
-  if (api.streams == nullptr) return Fail(404, kNoStreams);
-  RETURN_IF_ERROR(api.streams->CancelReplay(target, call.parameters.name));
+  if (api.stored == nullptr) return Fail(404, kNoStreams);
+  RETURN_IF_ERROR(api.stored->SetReplay(target, {.stream = call.parameters.name}));
   return ops::StreamReplayOrder{api.node->name()};
 }
 

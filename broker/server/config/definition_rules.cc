@@ -7,7 +7,6 @@
 #include "broker/connectors/rule_graph.h"
 #include "broker/rules/query.h"
 #include "broker/server/config/formats.h"
-#include "broker/server/config/streams.h"
 
 namespace skein::config {
 namespace {

@@ -29,6 +29,9 @@ bool FitsTrustedFile(const Field& key);
 void ReviewDefinitions(const Config& config, Problems* problems);
 // A part of Check().
 void CheckDefinitions(const Config& config, Problems* problems);
+// In streams.cc. The first returns why the stream cannot be declared, or nothing.
+std::string FlawOfStream(const DeclaredStream& stream, const std::string& tenants_root);
+void CheckStreams(const Config& config, Problems* problems);
 
 // Returns "FILE:LINE" of a record such as "checks[2]", or only the main file if that is not known.
 std::string PlaceOfRecord(const Config& config, const std::string& file, const Origins& origins,

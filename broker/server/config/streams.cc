@@ -1,5 +1,4 @@
-#include "broker/server/config/streams.h"
-
+// The key `streams`: its fields, and how a stream fits the rest of a configuration.
 #include <algorithm>
 #include <set>
 
@@ -8,6 +7,7 @@
 #include "broker/access/tenants/names.h"
 #include "broker/base/typed_text.h"
 #include "broker/routing/topic.h"
+#include "broker/server/config/definition_rules.h"
 #include "broker/server/config/record_lists.h"
 #include "broker/session/queue_ids.h"
 #include "broker/session/streams.h"

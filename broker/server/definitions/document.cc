@@ -13,7 +13,6 @@
 #include "broker/base/status.h"
 #include "broker/server/config/checks.h"
 #include "broker/server/config/definition_rules.h"
-#include "broker/server/config/streams.h"
 #include "broker/server/config/yaml_reader.h"
 #include "broker/server/definitions/merge.h"
 #include "broker/server/definitions/prepare.h"

@@ -7,7 +7,6 @@
 #include "broker/server/config/checks.h"
 #include "broker/server/config/definition_rules.h"
 #include "broker/server/config/keys.h"
-#include "broker/server/config/streams.h"
 #include "broker/server/config/targets.h"
 #include "broker/server/config/yaml_reader.h"
 

@@ -20,11 +20,6 @@
 
 namespace skein::shard::streams {
 
-// The key of a replay in its target's session.
-inline std::string ReplayKeyOf(std::string_view stream) {
-  return std::string("$replay/").append(stream);
-}
-
 class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable> {
  public:
   static constexpr size_t kMaxOfSession = 100;

@@ -42,15 +42,23 @@ void Streams::OnRestored(session::Session* session) {
   return readers_.Run() || read;
 }
 
-absl::Status Streams::BeginReplay(const std::string& target, session::StreamReader replay) {
+absl::Status Streams::SetReplay(const std::string& target, session::StreamReader replay) {
   const DeclaredStream* const stream = FindStream(env_.options.streams, replay.stream);
   session::Session* const session = sessions_.Find(target);
+  if (session != nullptr && !cluster_.Serves(session->key))
+    return absl::UnavailableError("the target is moving");
+  replay.key = "$replay/" + replay.stream;
+  if (!replay.replay) {
+    if (session == nullptr || !readers_.Remove(*session, replay.key))
+      return absl::NotFoundError("no replay of this stream into this target is under way");
+    journal_.Record(*session, session::Unsubscribed{replay.key}, nullptr);
+    return absl::OkStatus();
+  }
   if (env_.ClusterVersion() < kStreamsVersion)
     return absl::FailedPreconditionError("streams wait for `skeinmqctl cluster finalize`");
   if (stream == nullptr) return absl::NotFoundError("there is no such stream");
   if (session == nullptr || !session->recorded() || session->subscriptions.empty())
     return absl::NotFoundError("there is no such connector or queue, or it takes no messages");
-  if (!cluster_.Serves(session->key)) return absl::UnavailableError("the target is moving");
   if (session->rule != nullptr && session->rule->republishes) {
     return absl::FailedPreconditionError(
         "this rule publishes its results, so a replay would fire other rules and alarms again");
@@ -65,23 +73,11 @@ absl::Status Streams::BeginReplay(const std::string& target, session::StreamRead
   };
   if (std::ranges::none_of(session->subscriptions, takes_some))
     return absl::FailedPreconditionError("the target's `from` matches none of these topics");
-  replay.key = ReplayKeyOf(replay.stream);
   if (Readers::Find(*session, replay.key) != nullptr)
     return absl::FailedPreconditionError("a replay of this stream into this target is under way");
   replay.position.since = replay.replay->since;
   Gate unused;
   readers_.Add(*session, std::move(replay), &unused);
-  return absl::OkStatus();
-}
-
-absl::Status Streams::CancelReplay(const std::string& target, const std::string& stream) {
-  session::Session* const session = sessions_.Find(target);
-  if (session != nullptr && !cluster_.Serves(session->key))
-    return absl::UnavailableError("the target is moving");
-  const std::string key = ReplayKeyOf(stream);
-  if (session == nullptr || !readers_.Remove(*session, key))
-    return absl::NotFoundError("no replay of this stream into this target is under way");
-  journal_.Record(*session, session::Unsubscribed{key}, nullptr);
   return absl::OkStatus();
 }
 

@@ -54,10 +54,9 @@ class Streams final : public Module,
   void OnRestored(session::Session* session);
   void OnEnded(const session::Session& stream) { keeper_.Remove(stream); }
 
-  // target: the client id of a connector or a declared queue of this shard. Both are done when the
-  // journal's last record is durable.
-  absl::Status BeginReplay(const std::string& target, session::StreamReader replay);
-  absl::Status CancelReplay(const std::string& target, const std::string& stream);
+  // Begins a replay, or cancels that of its stream if it has no period. target: the client id of a
+  // connector or a declared queue. It is done when the journal's last record is durable.
+  absl::Status SetReplay(const std::string& target, session::StreamReader replay);
 
   bool OnTurn() override { return used_ && Run(); }
   // In the place of OnDurable(), which would cost a shard without streams three tests a turn.

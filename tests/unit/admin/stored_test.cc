@@ -58,6 +58,14 @@ class FakeStoredQueues final : public StoredMessages, public WorkQueues {
     return absl::NotFoundError("there is none");
   }
   absl::Status RemoveRetained(const std::vector<std::string>&) override { return absl::OkStatus(); }
+  absl::StatusOr<StreamsReport> SurveyStreams() override { return StreamsReport(); }
+  absl::StatusOr<std::shared_ptr<shard::streams::Look>> ReadStream(
+      const std::string&, const shard::streams::LookQuery&) override {
+    return absl::NotFoundError("there is none");
+  }
+  absl::Status SetReplay(const std::string&, const session::StreamReader&) override {
+    return absl::NotFoundError("there is none");
+  }
 
   absl::StatusOr<inspect::WorkQueueReport> Report(const inspect::WorkQueueQuery&) override {
     return report;

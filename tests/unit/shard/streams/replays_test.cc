@@ -24,7 +24,7 @@ class StreamReplayTest : public testing::Test {
     scene_.Pass(1'000);
   }
   absl::Status Begin(const std::string& target, session::StreamReader::Replay period = {}) {
-    absl::Status status = streams().BeginReplay(target, {.stream = "past", .replay = period});
+    absl::Status status = streams().SetReplay(target, {.stream = "past", .replay = period});
     scene_.node().Settle();
     return status;
   }
@@ -66,7 +66,7 @@ TEST_F(StreamReplayTest, GoesOnAfterACrash) {
 
 TEST_F(StreamReplayTest, StaysCancelledAfterACrash) {
   ASSERT_TRUE(Begin("$queue/jobs").ok());
-  EXPECT_TRUE(streams().CancelReplay("$queue/jobs", "past").ok());
+  EXPECT_TRUE(streams().SetReplay("$queue/jobs", {.stream = "past"}).ok());
   scene_.node().Settle();
   scene_.node().Crash();
   scene_.Pass(1'000);
