@@ -1,6 +1,7 @@
 #include "storage/rocksdb/topic_index.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <numeric>
 #include <string>

@@ -11,10 +11,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "broker/admin/api.h"
+#include "broker/admin/cluster/node.h"
 #include "broker/admin/nodes.h"
 #include "broker/admin/stored/message_walk.h"
 #include "broker/admin/stored/owner.h"
 #include "broker/admin/stored/routes.h"
+#include "broker/admin/stored/stored_messages.h"
 #include "broker/base/typed_text.h"
 #include "broker/session/connector_ids.h"
 

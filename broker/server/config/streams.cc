@@ -7,6 +7,7 @@
 #include "broker/access/tenants/names.h"
 #include "broker/base/typed_text.h"
 #include "broker/routing/topic.h"
+#include "broker/server/config/cluster_peers.h"
 #include "broker/server/config/definition_rules.h"
 #include "broker/server/config/record_lists.h"
 #include "broker/session/queue_ids.h"
