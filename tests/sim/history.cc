@@ -67,6 +67,7 @@ void History::AddReader(bool auditor) {
   readers_.push_back({{&node_, options}, "h/+"});
   if (auditor) return;
   Reader& reader = readers_.back();
+  reader.stored_before = stored_.empty() ? 0 : stored_.rbegin()->first;
   if (!small_ && OneIn(2)) reader.filter = absl::StrCat("h/", random_() % 3);
   // No clock is so far behind that this time would lie in the future.
   const auto past = static_cast<uint64_t>(std::max<TimeMs>(node_.now() - began_ - 2'000, 1));
@@ -181,8 +182,9 @@ void History::JudgeStream(const Reader& auditor) {
 void History::JudgeReader(const Reader& reader) {
   const std::string& id = reader.client.options().id;
   const uint64_t first = reader.got.empty() ? UINT64_MAX : reader.got.front().sequence;
-  // A reader from `latest` may begin earlier than it has to.
+  // A reader that has reached the stream's end gets all that is stored later, however old it is.
   const auto begins = [&](const Message& message) {
+    if (message.sequence == first && first > reader.stored_before) return true;
     if (reader.since != kNever) return message.time >= TimeText(reader.since);
     return message.sequence >= first || std::stoul(message.payload) > reader.sent_before;
   };

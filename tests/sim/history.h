@@ -45,6 +45,7 @@ class History {
     bool subscribes = true;
     bool ended = false;
     size_t sent_before = SIZE_MAX;  // messages that were published before its first SUBACK
+    uint64_t stored_before = 0;     // the highest sequence that anybody had seen when it came
     std::vector<Message> got = {};  // without repeats
     Event connected = 0;
     std::map<uint64_t, Event> got_at = {};  // by sequence: when that connection began
