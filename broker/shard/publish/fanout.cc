@@ -103,13 +103,19 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
   const mqtt::Message& message = *publication.message;
   const bool listed =
       outdated_.OnDelivered(publication.message, publication.scope, publication.dedup.repeated);
-  if (!listed || !known_.IsOld(message.topic()) || !outdated_.IsOvertaken(message)) return;
+  const bool doubts = listed && known_.IsOld(message.topic()) && outdated_.IsOvertaken(message);
+  // A message that must not be repeated takes the place of a missed one with QoS 0.
+  const bool replaces =
+      publication.dedup.id != 0 && outdated_.has_parked() && !outdated_.IsOvertaken(message);
+  if (!doubts && !replaces) return;
   const auto receivers = retained::OutdatedTopics::Receivers::Of(publication.scope);
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {
       const Session& session = sessions_[subscriber.session];
-      if (session.recorded() && receivers.Has(session))
-        known_.Doubt(message.topic(), session.key.partition);
+      if (!session.recorded() || !receivers.Has(session)) continue;
+      if (doubts) known_.Doubt(message.topic(), session.key.partition);
+      if (replaces && std::min(message.qos(), subscriber.qos()) != Qos::kAtMostOnce)
+        outdated_.OnQueued(message.topic(), session);
     }
   }
 }
@@ -281,8 +287,10 @@ void Fanout::Correct(const mqtt::MessagePtr& stored, const retained::OutdatedTop
     for (routing::Subscriber subscriber : *subscribers) {
       Session& session = sessions_[subscriber.session];
       const bool qos2 = may_be_qos2 && subscriber.qos() == Qos::kExactlyOnce;
+      const bool given = session.recorded() && subscriber.qos() != Qos::kAtMostOnce &&
+                         known_.Has(*stored, session.key.partition);
       if (subscriber.retain_handling() == 2 ||
-          !entry.IsOwedTo(session, subscriber.no_local(), qos2))
+          !entry.IsOwedTo(session, {subscriber.no_local(), qos2, given}))
         continue;
       if (!cluster_.Serves(session.key)) continue;  // see RetainedCorrections::HandOver()
       if (outdated_.IsAway(session) &&

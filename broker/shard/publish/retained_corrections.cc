@@ -24,8 +24,12 @@ void RetainedCorrections::BeginStop() {
 void RetainedCorrections::CompleteAll() {
   completes_ = false;
   for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
-    if (cluster_.IsServedHere(partition) && !HasFailed(partition))
-      known_.Complete(partition, kNoNode);
+    if (!cluster_.IsServedHere(partition) || HasFailed(partition)) continue;
+    // What waits for offline sessions ends with the process, so the next one has to review it.
+    const std::set<std::string> parked = outdated_.ListParked(partition);
+    for (const std::string& topic : parked)
+      known_.Suspect(topic, partition);
+    if (parked.empty()) known_.Complete(partition, kNoNode);
   }
 }
 
@@ -209,7 +213,6 @@ void RetainedCorrections::Correct(mqtt::MessagePtr stored) {
     stored = mqtt::Message::Make(
         {.topic = topic_, .qos = Qos::kAtLeastOnce, .retain = true, .received_at = env_.now});
   }
-  std::erase_if(entry->doubted, [&](const auto& each) { return known_.Has(*stored, each.first); });
   fanout_.Correct(stored, *entry);
 }
 

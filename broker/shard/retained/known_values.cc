@@ -34,7 +34,8 @@ bool KnownValues::Reopen(PartitionId partition) {
   Part* const part = parts_.Find(partition);
   if (part == nullptr) return false;
   if (part->watermark == kNever) {
-    if (env_.ClusterVersion() >= kKnownValuesVersion) SetWatermark(partition, env_.now - kLagMs);
+    if (env_.ClusterVersion() >= kKnownValuesVersion)
+      SetWatermark(partition, env_.now - kFirstLagMs);
     return false;
   }
   if (!std::exchange(part->complete, false)) return true;
@@ -116,6 +117,11 @@ void KnownValues::OnDelivered(const mqtt::Message& message, const DeliveryScope*
   if (values.empty()) topics_.erase(found);
 }
 
+void KnownValues::OnReplayed(const mqtt::Message& stored, PartitionId partition) {
+  const uint64_t listed = ListedContent(stored.topic(), partition);
+  if (listed != kUnknownContent && listed != ContentOf(stored)) Doubt(stored.topic(), partition);
+}
+
 void KnownValues::Put(std::string_view topic, PartitionId partition, uint64_t content) {
   if (WatermarkOf(partition) == kNever || !journal_.MayWrite(partition)) return;
   if (bytes_ > kMostBytes) {
@@ -160,11 +166,17 @@ void KnownValues::UnlistIf(const std::function<bool(const Value&)>& is_over) {
   if (topics_.empty()) topics_.rehash(0);
 }
 
+uint64_t KnownValues::ListedContent(std::string_view topic, PartitionId partition) const {
+  const auto found = topics_.find(AsAbsl(topic));
+  if (found == topics_.end()) return kUnknownContent;
+  const auto listed = absl::c_find_if(
+      found->second, [partition](const Value& value) { return value.partition == partition; });
+  return listed == found->second.end() ? kUnknownContent : listed->content;
+}
+
 bool KnownValues::Has(const mqtt::Message& message, PartitionId partition) const {
-  const auto found = topics_.find(AsAbsl(message.topic()));
-  return found != topics_.end() && absl::c_any_of(found->second, [&](const Value& value) {
-           return value.partition == partition && value.content == ContentOf(message);
-         });
+  const uint64_t listed = ListedContent(message.topic(), partition);
+  return listed != kUnknownContent && listed == ContentOf(message);
 }
 
 void KnownValues::ForEachTopic(const Visit& visit) const {

@@ -22,6 +22,8 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
  public:
   // A watermark is kLagMs old when it is written. By then a value has been delivered or corrected.
   static constexpr TimeMs kLagMs = 10'000;
+  // Nobody knows what the sessions were given before the first one, so that lags only so much.
+  static constexpr TimeMs kFirstLagMs = 1'000;
   static constexpr TimeMs kAdvanceMs = 5'000;
   static constexpr size_t kMostBytes = size_t{32} << 20;
 
@@ -36,9 +38,15 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   void OnDeliveredOnce(const mqtt::Message& message, const PartitionSet& partitions);
   // Any other message with the retain flag. scope: null means all partitions.
   void OnDelivered(const mqtt::Message& message, const DeliveryScope* scope);
+  // One session of the partition gets the stored value.
+  void OnReplayed(const mqtt::Message& stored, session::PartitionId partition);
   // The partition's sessions may lack the stored value, whatever they were given before.
   void Doubt(std::string_view topic, session::PartitionId partition) {
     Put(topic, partition, kUnknownContent);
+  }
+  // The sessions may lack the stored value, unless it is the last that they were given.
+  void Suspect(std::string_view topic, session::PartitionId partition) {
+    Put(topic, partition, ListedContent(topic, partition));
   }
   // Returns true if a watermark may pass the topic's value before it is corrected.
   bool IsOld(std::string_view topic) const {
@@ -81,6 +89,7 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
     TimeMs listed_at;
   };
 
+  uint64_t ListedContent(std::string_view topic, session::PartitionId partition) const;
   void Begin(session::PartitionId partition);
   void SetWatermark(session::PartitionId partition, TimeMs watermark);
   void Put(std::string_view topic, session::PartitionId partition, uint64_t content);

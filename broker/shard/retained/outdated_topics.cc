@@ -14,15 +14,16 @@ void OutdatedTopics::Receivers::Set(const Receivers& these, bool included) {
   these.partitions.ForEach([&](session::PartitionId id) { partitions.Set(id, included); });
 }
 
-bool OutdatedTopics::Entry::IsOwedTo(const session::Session& session, bool no_local,
-                                     bool qos2) const {
+bool OutdatedTopics::Entry::IsOwedTo(const session::Session& session,
+                                     Subscription subscription) const {
   const Sessions::value_type it{session.key.partition, session.token()};
   // The store does not say who has published its value, which may be the session's own.
   const bool has_older = overtaken.Has(session) || passed.Has(session);
   const bool crossed = has_older || skipped.Has(session) || resent.contains(it);
-  if (crossed && no_local && session.hid_own_retained) return false;
-  if (has_older || away.contains(it) || doubted.contains(it) || (qos2 && resent.contains(it)))
-    return true;
+  if (crossed && subscription.no_local && session.hid_own_retained) return false;
+  if (has_older || (subscription.qos2 && resent.contains(it))) return true;
+  if (subscription.given) return false;
+  if (away.contains(it) || doubted.contains(it)) return true;
   // A durable session gets a missed publish from its queue or an outbox, unless it has subscribed
   // later or a replay has followed.
   return missed.Has(session) &&
@@ -51,7 +52,7 @@ void OutdatedTopics::OnMissed(std::string_view topic, const Receivers& subscribe
   if (!lost) return;
   entry.lost.Set(subscribed, true);
   if (known_.IsOld(topic))
-    subscribed.partitions.ForEach([&](session::PartitionId id) { known_.Doubt(topic, id); });
+    subscribed.partitions.ForEach([&](session::PartitionId id) { known_.Suspect(topic, id); });
 }
 
 void OutdatedTopics::OnOwed(std::string_view topic, session::PartitionId partition) {
@@ -59,7 +60,7 @@ void OutdatedTopics::OnOwed(std::string_view topic, session::PartitionId partiti
   entry.overtaken.partitions.Remove(partition);
   entry.missed.partitions.Add(partition);
   entry.lost.partitions.Add(partition);
-  if (known_.IsOld(topic)) known_.Doubt(topic, partition);
+  if (known_.IsOld(topic)) known_.Suspect(topic, partition);
 }
 
 void OutdatedTopics::NoteIfPassed(std::string_view topic, const session::Session& session) {
@@ -129,9 +130,13 @@ void OutdatedTopics::WarnOfForgotten(std::string_view list) {
   env_.Log(LogLevel::kWarn, "retained.corrections_forgotten", {{"full", list}});
 }
 
-void OutdatedTopics::Park(std::string_view topic, const session::Session& session) {
+size_t OutdatedTopics::ParkedBytesOf(std::string_view topic) {
   constexpr size_t kOverheadBytes = 200;  // of a session's first topic
-  const size_t bytes = topic.size() + kOverheadBytes;
+  return topic.size() + kOverheadBytes;
+}
+
+void OutdatedTopics::Park(std::string_view topic, const session::Session& session) {
+  const size_t bytes = ParkedBytesOf(topic);
   if (parked_bytes_ + bytes > kMostParkedBytes)
     return WarnOfForgotten("topics of offline subscribers");
   Parked& parked =
@@ -141,6 +146,14 @@ void OutdatedTopics::Park(std::string_view topic, const session::Session& sessio
   parked.topics.emplace(topic);
   parked.bytes += bytes;
   parked_bytes_ += bytes;
+}
+
+void OutdatedTopics::OnQueued(std::string_view topic, const session::Session& session) {
+  const auto parked = parked_.find({session.key.partition, session.token()});
+  if (parked == parked_.end() || parked->second.topics.erase(std::string(topic)) == 0) return;
+  parked->second.bytes -= ParkedBytesOf(topic);
+  parked_bytes_ -= ParkedBytesOf(topic);
+  if (parked->second.topics.empty()) parked_.erase(parked);
 }
 
 void OutdatedTopics::Unpark(const session::Session& session) {
@@ -167,11 +180,16 @@ void OutdatedTopics::OnNodeLost(const session::Session& session) {
                        session.last_seen.Unpack().connected_at);
 }
 
-std::set<std::string> OutdatedTopics::ListOwedTo(session::PartitionId partition) const {
+std::set<std::string> OutdatedTopics::ListParked(session::PartitionId partition) const {
   std::set<std::string> topics;
   for (auto each = parked_.lower_bound({partition, 0});
        each != parked_.end() && each->first.first == partition; ++each)
     topics.insert(each->second.topics.begin(), each->second.topics.end());
+  return topics;
+}
+
+std::set<std::string> OutdatedTopics::ListOwedTo(session::PartitionId partition) const {
+  std::set<std::string> topics = ListParked(partition);
   for (const auto& [topic, entry] : entries_) {
     if (!entry.IsOwedTo(partition)) continue;
     Entry reviewed = entry;

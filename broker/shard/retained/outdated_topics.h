@@ -54,8 +54,13 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
     mqtt::MessagePtr last;  // null: `overtaken` is empty
     TimeMs due_at = 0;
 
-    // qos2: the session may have got the stored value with QoS 2.
-    bool IsOwedTo(const session::Session& session, bool no_local, bool qos2) const;
+    // How a subscription stands to the stored value.
+    struct Subscription {
+      bool no_local = false;
+      bool qos2 = false;   // it may have got the value with QoS 2
+      bool given = false;  // its queue has had the value, see KnownValues::Has()
+    };
+    bool IsOwedTo(const session::Session& session, Subscription subscription) const;
     bool IsOwedTo(session::PartitionId partition) const;
   };
 
@@ -73,6 +78,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // A replay sends the stored value, which a delivered message may be about to replace.
   void OnReplayed(const mqtt::Message& stored, const session::Session& session) {
     if (!entries_.empty()) NoteIfPassed(stored.topic(), session);
+    if (session.recorded()) known_.OnReplayed(stored, session.key.partition);
   }
   // A publish with the retain flag goes to the subscribers in `scope`; null: to all. Returns true
   // if the topic is listed.
@@ -90,6 +96,11 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   bool IsAway(const session::Session& session) const;
   // The session has missed a retained message with QoS 0, or may have.
   void OnAway(std::string_view topic, const session::Session& session);
+  // The session's queue gets a later message of the topic.
+  void OnQueued(std::string_view topic, const session::Session& session);
+  bool has_parked() const { return !parked_.empty(); }
+  // Returns the topics that wait for the partition's offline sessions.
+  std::set<std::string> ListParked(session::PartitionId partition) const;
   // A node has failed before the session has had the stored value for certain.
   void OnDoubted(std::string_view topic, const session::Session& session) {
     Postpone(topic).doubted.emplace(session.key.partition, session.token());
@@ -127,6 +138,8 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
 
  private:
   using Entries = std::map<std::string, Entry, std::less<>>;
+
+  static size_t ParkedBytesOf(std::string_view topic);
 
   // The topics that an offline session has missed. They cost no work until its client is back.
   struct Parked {

@@ -42,7 +42,7 @@ RecentWrites::Topics RecentWrites::Since(TimeMs since) const {
   }
   for (auto& [topic, write] : entries) {
     Write& last = topics.last.try_emplace(std::move(topic), write).first->second;
-    if (write.at > last.at) last = write;
+    if (write.at >= last.at) last = write;  // a late will has the time of its status
   }
   return topics;
 }

@@ -107,8 +107,9 @@ const char* NameOf(PacketType type) {
 }
 
 void BeatAndSettle(Node& cluster) {
-  for (NodeNumber node = 0; node < cluster.nodes(); ++node)
-    cluster.Beat(node);
+  for (NodeNumber node = 0; node < cluster.nodes(); ++node) {
+    if (cluster.Lives(node)) cluster.Beat(node);
+  }
   cluster.Settle();
 }
 

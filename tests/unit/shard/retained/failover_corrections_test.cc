@@ -4,6 +4,7 @@
 
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "tests/unit/shard/held_mail.h"
 #include "tests/unit/shard/three_nodes.h"
@@ -53,21 +54,39 @@ class FailoverCorrectionsTest : public ::testing::Test {
       d< connack present
     )" + then);
   }
+  void DeliverOnce() {
+    Play(R"(
+      p> publish 1 c/1 once q2 retain
+      p< pubrec 1
+      d< publish c/1 once q2 #1
+      d> pubrec 1
+      d< pubrel 1
+      d> pubcomp 1
+    )");
+  }
+  // The subscriber's node fails, and the subscriber misses a value with QoS 0 before it is back.
+  void MissQos0() {
+    Play("crash 2\nd< closed");
+    Run(8);
+    Play("p> publish - c/1 missed retain");
+    Run(2);
+  }
   // Time passes with the shards' beats.
   void Run(int seconds) {
     for (int second = 0; second < seconds; ++second)
       Play("wait 1000\nbeat");
   }
   // Node 2 has sent its client's publish to the other nodes, but has not queued it.
-  void RetainUnfinished(const std::string& payload, Qos qos, uint64_t dedup_id) {
-    for (const ShardId to : {ShardId{0}, ShardId{1}}) {
+  void RetainUnfinished(const std::string& payload, Qos qos, uint64_t dedup_id,
+                        const std::vector<ShardId>& receivers = {0, 1}) {
+    for (const ShardId to : receivers) {
       ForwardedPublish publish{.dedup = {dedup_id}, .retained_at = node().now()};
       publish.message = mqtt::Message::Make({.topic = "c/1",
                                              .payload = payload,
                                              .qos = qos,
                                              .retain = true,
                                              .received_at = node().now()});
-      node().Bring(2, to, std::move(publish));
+      node().Bring(to == 2 ? 0 : 2, to, std::move(publish));
     }
     node().Settle();
   }
@@ -146,18 +165,73 @@ TEST_F(FailoverCorrectionsTest, ASecondCrashBeforeTheCorrectionLosesNothing) {
 }
 
 TEST_F(FailoverCorrectionsTest, ACrashOfAllNodesRepeatsNoQos2Message) {
-  const std::string once = R"(
-    p> publish 1 c/1 once q2 retain
-    p< pubrec 1
-    d< publish c/1 once q2 #1
-    d> pubrec 1
-    d< pubrel 1
-    d> pubcomp 1
-  )";
-  Play(once);
+  DeliverOnce();
   CrashAllAndReturn("wait 5000");
   Run(30);  // the watermark passes the message, and its topic is not listed any more
   CrashAllAndReturn("wait 5000");
+}
+
+// Other nodes say so if they retain a will while the partition is between two owners.
+TEST_F(FailoverCorrectionsTest, AQos2ValueThatIsSaidToBeOwedIsNotRepeated) {
+  DeliverOnce();
+  for (const int seconds : {0, 6}) {
+    Run(seconds);
+    node().Bring(0, 2, RetainedOwed{node().PartitionOf(IdOf(2, "d")), "c/1"});
+    Play("wait 10\nwait 1000\nwait 1000");
+  }
+}
+
+TEST_F(FailoverCorrectionsTest, AReplayOfAnotherValueEndsWhatIsKnownOfAQos2Value) {
+  DeliverOnce();
+  Play("d> unsubscribe 3 c/+\nd< unsuback 3 0x00");
+  RetainUnfinished("other", Qos::kAtLeastOnce, 0, {0, 1, 2});
+  Play("d> subscribe 4 c/+ q2\nd< suback 4 0x02\nd< publish c/1 other q1 #2 retain\nd> puback 2");
+  Play("wait 10");
+  RetainUnfinished("once", Qos::kAtLeastOnce, 0, {0, 1, 2});
+  Play("wait 1000\nd< publish c/1 once q1 #3 retain");
+}
+
+TEST_F(FailoverCorrectionsTest, AQueuedQos2ValueReplacesAMissedQos0Value) {
+  MissQos0();
+  Play("p> publish 1 c/1 once q2 retain\np< pubrec 1");
+  Run(30);
+  Play(R"(
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=0
+    d< connack present
+    d< publish c/1 once q2 #20001
+    wait 1000
+    wait 1000
+  )");
+}
+
+TEST_F(FailoverCorrectionsTest, AMissedQos0ValueOutlivesAPlannedStop) {
+  MissQos0();
+  Run(30);
+  Play("p drops\nq drops\nstop");
+  CrashAllAndReturn("wait 1000\nd< publish c/1 missed retain");
+}
+
+TEST_F(FailoverCorrectionsTest, AValueFromBeforeTheFirstSubscriptionIsNotRepeated) {
+  Play(R"(
+    p> publish 1 early once q2 retain
+    p< pubrec 1 0x10
+    wait 2000
+    e> connect id=@e1 keep expiry=9000 keepalive=0 at=1
+    e< connack
+    e> subscribe 1 early q2
+    e< suback 1 0x02
+    e< publish early once q2 #1 retain
+    e> pubrec 1
+    e< pubrel 1
+    e> pubcomp 1
+    wait 1000
+    crash
+    wait 1000
+    wait 1000
+    e> connect id=@e1 keep expiry=9000 keepalive=0 at=1
+    e< connack present
+    wait 5000
+  )");
 }
 
 TEST_F(FailoverCorrectionsTest, APlannedStopOfAllNodesRepeatsNoValue) {
