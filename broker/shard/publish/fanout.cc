@@ -287,14 +287,14 @@ void Fanout::Correct(const mqtt::MessagePtr& stored, const retained::OutdatedTop
     for (routing::Subscriber subscriber : *subscribers) {
       Session& session = sessions_[subscriber.session];
       const bool qos2 = may_be_qos2 && subscriber.qos() == Qos::kExactlyOnce;
+      const bool qos0 = std::min(stored->qos(), subscriber.qos()) == Qos::kAtMostOnce;
       const bool given = session.recorded() && subscriber.qos() != Qos::kAtMostOnce &&
                          known_.Has(*stored, session.key.partition);
       if (subscriber.retain_handling() == 2 ||
-          !entry.IsOwedTo(session, {subscriber.no_local(), qos2, given}))
+          !entry.IsOwedTo(session, {subscriber.no_local(), qos0, qos2, given}))
         continue;
       if (!cluster_.Serves(session.key)) continue;  // see RetainedCorrections::HandOver()
-      if (outdated_.IsAway(session) &&
-          std::min(stored->qos(), subscriber.qos()) == Qos::kAtMostOnce) {
+      if (qos0 && outdated_.IsAway(session)) {
         outdated_.OnAway(stored->topic(), session);
         continue;
       }

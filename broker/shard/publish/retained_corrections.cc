@@ -24,12 +24,8 @@ void RetainedCorrections::BeginStop() {
 void RetainedCorrections::CompleteAll() {
   completes_ = false;
   for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
-    if (!cluster_.IsServedHere(partition) || HasFailed(partition)) continue;
-    // What waits for offline sessions ends with the process, so the next one has to review it.
-    const std::set<std::string> parked = outdated_.ListParked(partition);
-    for (const std::string& topic : parked)
-      known_.Suspect(topic, partition);
-    if (parked.empty()) known_.Complete(partition, kNoNode);
+    if (cluster_.IsServedHere(partition) && !HasFailed(partition))
+      known_.Complete(partition, kNoNode);
   }
 }
 
@@ -75,6 +71,10 @@ void RetainedCorrections::OnPeerDown(NodeNumber peer) {
 }
 
 void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
+  if (known_.HasOutlivedItsOwner(partition)) {
+    for (const SessionRef& each : sessions_.Of(partition))
+      outdated_.OnListLost(sessions_[each.slot]);
+  }
   const bool has_failed = known_.Reopen(partition);
   Adopt(partition);
   std::erase_if(down_at_, [this](const auto& each) {
@@ -92,14 +92,20 @@ void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
 }
 
 absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
-  absl::flat_hash_map<uint64_t, TimeMs> connected_at;
+  absl::flat_hash_map<uint64_t, TimeMs> gaps;
   std::erase_if(outdated_.cut_off(), [&](const auto& each) {
     const auto [partition, token] = each.first;
     const bool served = cluster_.IsServedHere(partition);
-    if (served) connected_at.emplace(token, each.second);
+    const auto [since, only_recent] = each.second;
+    if (served) gaps.emplace(token, only_recent ? std::max(since, RecentSince(partition)) : since);
     return served || !cluster_.IsMine(partition);
   });
-  return connected_at;
+  return gaps;
+}
+
+TimeMs RetainedCorrections::RecentSince(session::PartitionId partition) const {
+  const TimeMs recent = env_.now - RecentWrites::kRecentMs;
+  return HasFailed(partition) ? std::min(recent, known_.WatermarkOf(partition)) : recent;
 }
 
 bool RetainedCorrections::HasFailed(session::PartitionId partition) const {
@@ -133,15 +139,13 @@ void RetainedCorrections::ForEachDurable(std::string_view topic, Visit visit) {
 
 void RetainedCorrections::ReviewRecentWrites() {
   review_from_ = env_.now + kReviewPauseMs;
-  const absl::flat_hash_map<uint64_t, TimeMs> connected_at = TakeCutOff();
-  if (connected_at.empty() && to_review_.empty()) return;
-  const TimeMs recent = env_.now - RecentWrites::kRecentMs;
-  const auto since_of = [&](session::PartitionId partition) {
-    return HasFailed(partition) ? std::min(recent, known_.WatermarkOf(partition)) : recent;
-  };
-  TimeMs since = recent;
+  const absl::flat_hash_map<uint64_t, TimeMs> gaps = TakeCutOff();
+  if (gaps.empty() && to_review_.empty()) return;
+  TimeMs since = kNever;
+  for (const auto& [token, gap_since] : gaps)
+    since = std::min(since, gap_since);
   to_review_.ForEach(
-      [&](session::PartitionId id, TimeMs) { since = std::min(since, since_of(id)); });
+      [&](session::PartitionId id, TimeMs) { since = std::min(since, RecentSince(id)); });
   const RecentWrites::Topics topics = env_.ports.progress->recent_writes.Since(since);
   if (!topics.whole) outdated_.WarnOfForgotten("recent writes");
   for (const auto& each : topics.last) {
@@ -153,10 +157,8 @@ void RetainedCorrections::ReviewRecentWrites() {
         if (MayLack(session.key.partition, write)) outdated_.OnDoubted(topic, session);
         return;
       }
-      const auto connected = connected_at.find(session.token());
-      if (connected != connected_at.end() && since_of(session.key.partition) <= write.at &&
-          connected->second <= write.at + OutdatedTopics::kQuietMs)
-        outdated_.OnAway(topic, session);
+      const auto gap = gaps.find(session.token());
+      if (gap != gaps.end() && gap->second <= write.at) outdated_.OnAway(topic, session);
     });
   }
   ReviewKnownValues();

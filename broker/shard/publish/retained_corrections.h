@@ -77,8 +77,10 @@ class RetainedCorrections final
   }
   // Lists the topics whose last write a session may lack after a node's failure.
   void ReviewRecentWrites();
-  // Returns when the connections began that have ended with a node, by their sessions' tokens.
+  // Returns since when sessions may have missed QoS 0, by their tokens.
   absl::flat_hash_map<uint64_t, TimeMs> TakeCutOff();
+  // A failure concerns no earlier write.
+  TimeMs RecentSince(session::PartitionId partition) const;
   void ReviewKnownValues();
   // Calls visit(session, granted QoS) for the durable subscribers that a review can correct.
   template <class Visit>

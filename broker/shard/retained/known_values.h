@@ -63,6 +63,11 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   // The partition leaves or stops as planned, so its next owner need not send anything again.
   // heir: kNoNode if this node stops.
   void Complete(session::PartitionId partition, NodeNumber heir);
+  // Returns true if the partition has a watermark, and no running owner has handed it to this node.
+  // Call it before Reopen().
+  bool HasOutlivedItsOwner(session::PartitionId partition) const {
+    return WatermarkOf(partition) != kNever && parts_.Find(partition)->heir != env_.options.node;
+  }
   // Call when the partition is loaded, or a hand-over has failed. Returns true if it has a
   // watermark, and its last owner has not completed it.
   bool Reopen(session::PartitionId partition);

@@ -26,8 +26,8 @@ bool OutdatedTopics::Entry::IsOwedTo(const session::Session& session,
   if (away.contains(it) || doubted.contains(it)) return true;
   // A durable session gets a missed publish from its queue or an outbox, unless it has subscribed
   // later or a replay has followed.
-  return missed.Has(session) &&
-         (!session.recorded() || session.had_replay || lost.Has(session) || skipped.Has(session));
+  return missed.Has(session) && (subscription.qos0 || !session.recorded() || session.had_replay ||
+                                 lost.Has(session) || skipped.Has(session));
 }
 
 bool OutdatedTopics::Entry::IsOwedTo(session::PartitionId partition) const {
@@ -177,19 +177,22 @@ void OutdatedTopics::Sweep() {
 void OutdatedTopics::OnNodeLost(const session::Session& session) {
   if (session.subscriptions.empty()) return;
   cut_off_.try_emplace({session.key.partition, session.token()},
-                       session.last_seen.Unpack().connected_at);
+                       Gap{session.last_seen.Unpack().connected_at - kQuietMs, true});
 }
 
-std::set<std::string> OutdatedTopics::ListParked(session::PartitionId partition) const {
+void OutdatedTopics::OnListLost(const session::Session& session) {
+  if (session.subscriptions.empty() || session.connected() || !IsAway(session)) return;
+  const session::LastSeen seen = session.last_seen.Unpack();
+  const TimeMs unnoticed = seen.reason == session::kNodeLost ? RecentWrites::kRecentMs : 0;
+  const TimeMs since = std::max(seen.connected_at, seen.disconnected_at - unnoticed) - kQuietMs;
+  cut_off_.try_emplace({session.key.partition, session.token()}, Gap{since});
+}
+
+std::set<std::string> OutdatedTopics::ListOwedTo(session::PartitionId partition) const {
   std::set<std::string> topics;
   for (auto each = parked_.lower_bound({partition, 0});
        each != parked_.end() && each->first.first == partition; ++each)
     topics.insert(each->second.topics.begin(), each->second.topics.end());
-  return topics;
-}
-
-std::set<std::string> OutdatedTopics::ListOwedTo(session::PartitionId partition) const {
-  std::set<std::string> topics = ListParked(partition);
   for (const auto& [topic, entry] : entries_) {
     if (!entry.IsOwedTo(partition)) continue;
     Entry reviewed = entry;

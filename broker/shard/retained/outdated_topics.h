@@ -57,6 +57,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
     // How a subscription stands to the stored value.
     struct Subscription {
       bool no_local = false;
+      bool qos0 = false;   // it gets the value with QoS 0, which no queue or outbox keeps
       bool qos2 = false;   // it may have got the value with QoS 2
       bool given = false;  // its queue has had the value, see KnownValues::Has()
     };
@@ -99,8 +100,6 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // The session's queue gets a later message of the topic.
   void OnQueued(std::string_view topic, const session::Session& session);
   bool has_parked() const { return !parked_.empty(); }
-  // Returns the topics that wait for the partition's offline sessions.
-  std::set<std::string> ListParked(session::PartitionId partition) const;
   // A node has failed before the session has had the stored value for certain.
   void OnDoubted(std::string_view topic, const session::Session& session) {
     Postpone(topic).doubted.emplace(session.key.partition, session.token());
@@ -114,9 +113,14 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   TimeMs sweep_at() const { return parked_.empty() ? kNever : sweep_at_; }
   // The durable session's connection has ended with a node, which may have had QoS 0 for it.
   void OnNodeLost(const session::Session& session);
-  // Those sessions, with the times at which their connections began. RetainedCorrections takes
-  // them.
-  using CutOff = std::map<Sessions::value_type, TimeMs>;
+  // The session is offline, and what it had missed was listed by a process that has ended.
+  void OnListLost(const session::Session& session);
+  // Those sessions. RetainedCorrections takes them.
+  struct Gap {
+    TimeMs since = 0;
+    bool only_recent = false;  // it has had what came well before the failure
+  };
+  using CutOff = std::map<Sessions::value_type, Gap>;
   CutOff& cut_off() { return cut_off_; }
 
   // A bound is reached, so a subscriber can keep an outdated value.

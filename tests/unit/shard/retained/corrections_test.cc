@@ -352,6 +352,32 @@ TEST_F(CorrectionsTest, ADurableSessionGetsAValueWhosePublishWasLostWithItsNode)
   Play("revive 0\nwait 1000\nd< publish c/2 new q1 #1 retain\nwait 5000");
 }
 
+// No outbox keeps QoS 0.
+TEST_F(CorrectionsTest, ADurableSessionGetsAQos0ValueThatWasOnItsWayToAnEndingNode) {
+  Play(R"(
+    d> connect id=@d2 keep expiry=100 at=4
+    d< connack
+    d> subscribe 1 c/2 q1
+    d< suback 1 0x01
+    d drops
+    wait 10
+  )");
+  {
+    HeldMail lost(&node());
+    lost.Hold([](ShardId from, ShardId to, const Mail&) { return from < 2 && to >= 4; });
+    Play("p> publish - c/2 new retain\nwait 10\ncrash 2");
+    lost.Lose();
+  }
+  Play(R"(
+    revive 2
+    d> connect id=@d2 keep expiry=100 at=4
+    d< connack present
+    wait 1000
+    d< publish c/2 new retain
+    wait 5000
+  )");
+}
+
 TEST_F(CorrectionsTest, NoLocalKeepsASessionsOwnValueFromIt) {
   Play(R"(
     a> connect id=@a2 at=4

@@ -211,6 +211,12 @@ TEST_F(FailoverCorrectionsTest, AMissedQos0ValueOutlivesAPlannedStop) {
   CrashAllAndReturn("wait 1000\nd< publish c/1 missed retain");
 }
 
+TEST_F(FailoverCorrectionsTest, AMissedQos0ValueOutlivesASecondCrash) {
+  MissQos0();
+  Run(30);
+  CrashAllAndReturn("wait 1000\nd< publish c/1 missed retain");
+}
+
 TEST_F(FailoverCorrectionsTest, AValueFromBeforeTheFirstSubscriptionIsNotRepeated) {
   Play(R"(
     p> publish 1 early once q2 retain
