@@ -101,7 +101,7 @@ def measure_device(broker: Broker) -> None:
 
 def p99_beside(broker: Broker, readers: int, seconds: float) -> float:
     command = ["mosquitto_sub", "-p", str(broker.port), "-q", "1", "-t", "$share/$since:earliest/fleet/+"]
-    running = [subprocess.Popen(["nice", "-n", "19", *command], stdout=subprocess.DEVNULL) for _ in range(readers)]
+    running = [subprocess.Popen(["chrt", "--idle", "0", *command], stdout=subprocess.DEVNULL) for _ in range(readers)]
     try:
         served(broker, readers=readers)
         result = result_of(load(broker, "pairs", "--topic", "other", "--rate", 5_000, "--seconds", seconds))
