@@ -125,6 +125,7 @@ def test_a_wrong_offset_or_definition_gets_its_cause_and_changes_nothing(site: S
         assert cause in apply(node, {"streams": [wrong]}, status=400)["error"]
     assert "--force" in apply(node, {"streams": [{**READINGS, "max_age": "1h"}]}, status=409)["error"]
     assert "--force" in api(node, f"{DEFINITIONS}/streams/readings", "DELETE", status=409)["error"]
+    assert "streams delete" in api(node, "/api/v1/clients/%24stream%2Freadings/session", "DELETE", status=400)["error"]
     served(node, messages=3, max_bytes=64 * MIB, max_age_seconds=0, readers=0)
     ctl(node, "streams", "delete", "readings", "--force")
     wait_until(lambda: not api(node, "/api/v1/streams")["streams"], DEADLINE, "the stream is gone")
@@ -218,6 +219,36 @@ def test_a_tenant_pays_for_its_stream_which_gives_way_before_its_queue(tmp_path:
         assert set(burst(acme.join(), [("commands", b"%10000d" % number) for number in range(120)])) == {0}
         served(node, bytes=lambda held: 0 < held < MIB)
         assert read(acme.join("sleeper", lasting=True), 120) == list(range(120))
+
+
+def test_a_replay_leaves_room_in_its_tenants_quota(tmp_path: pathlib.Path) -> None:
+    with start_node(tmp_path, config_of()) as node:
+        acme = Tenant(node, "acme", max_queued_bytes=MIB)
+        apply(node, {"streams": [{**READINGS, "from": [acme.prefix + ALL]}]})
+        acme.leave_queue("sleeper", "commands")
+        assert set(burst(acme.join(), [("commands", b"%10000d" % number) for number in range(60)])) == {0}
+        write(acme.join(), range(300), size=10_000)
+        apply(node, {"queues": [{"name": "jobs", "from": acme.prefix + ALL}]})
+        api(node, REPLAYS, "POST", into="queue/jobs", since="earliest")
+        served(node, replays=lambda replays: not replays or replays[0]["left"] < 300)
+        worker = back_end(node)
+        worker.subscribe(f"$share/jobs/{acme.prefix}{ALL}", qos=1)
+        assert jobs(worker, 300) == list(range(300))
+        assert read(acme.join("sleeper", lasting=True), 60) == list(range(60))
+
+
+def test_one_tenants_readers_leave_places_for_another(tmp_path: pathlib.Path) -> None:
+    with start_node(tmp_path, config_of(streams=[{**READINGS, "from": [f"tenants/+/{ALL}"]}])) as node:
+        acme, zeta = Tenant(node, "acme"), Tenant(node, "zeta")
+        write(zeta.join(), range(1))
+        hogs = [acme.join() for _ in range(10)]
+        for hog in hogs:
+            hog.send(wire.subscribe(5, hog.new_id(), [(topic_of(device), 1) for device in range(100)], since("latest")))
+            assert set(hog.expect_suback().codes) == {1}
+        served(node, readers=1_000)
+        reader = zeta.join()
+        reader.subscribe(ALL, qos=1, props=since("earliest"))
+        assert read(reader, 1) == [0]
 
 
 def test_a_stream_gives_way_at_the_nodes_quota(tmp_path: pathlib.Path) -> None:

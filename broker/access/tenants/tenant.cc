@@ -90,6 +90,14 @@ uint64_t Tenant::ReportStreams(ShardId shard, uint64_t bytes) {
   return most == 0 || all <= most ? 0 : std::min(bytes, all - most);
 }
 
+uint64_t Tenant::stream_bytes() const {
+  const MutexLock lock(mutex_);
+  uint64_t bytes = 0;
+  for (const auto& [id, part] : parts_)
+    bytes += part.in_streams;
+  return bytes;
+}
+
 bool Tenant::StaysRoomy(ShardId shard, uint64_t bytes) const {
   const uint64_t most = quota(Quota::kQueuedBytes);
   if (most == 0) return true;

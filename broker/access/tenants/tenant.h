@@ -102,6 +102,7 @@ class Tenant {
   uint64_t ReportStreams(ShardId shard, uint64_t bytes);
   // Returns true if the node would still be roomy with so many bytes in that shard's queues.
   bool StaysRoomy(ShardId shard, uint64_t bytes) const;
+  uint64_t stream_bytes() const;
   struct Survey {
     uint64_t largest = UINT64_MAX;  // of the queues, each counted up to its cap
     uint64_t beyond_caps = 0;

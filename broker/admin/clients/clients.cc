@@ -8,6 +8,7 @@
 #include "broker/admin/clients/evidence.h"
 #include "broker/admin/clients/last_seen.h"
 #include "broker/admin/clients/subscriptions.h"
+#include "broker/session/streams.h"
 
 namespace skein::admin {
 namespace {
@@ -183,6 +184,8 @@ Result<ops::Disconnected> DisconnectClient(const ApiOptions& api,
 
 Result<ops::DeletedSession> DeleteSession(const ApiOptions& api,
                                           const Call<ops::DeleteSession>& call) {
+  if (call.parameters.client_id.starts_with(session::kStreamIdPrefix))
+    return Fail(400, "this is a stream; `skeinmqctl streams delete` removes it");
   RETURN_IF_ERROR(api.clients->EndSession(call.parameters.client_id));
   return ops::DeletedSession{true};
 }

@@ -235,7 +235,7 @@ ReasonCode SubscribeHandler::AddReader(Session& session, const mqtt::SubscribeEn
   if (streams::Readers::Find(session, entry.filter) == nullptr) {
     if (const std::optional<LimitHit> limit = TooMany(session, entry.filter))
       return refuse(ReasonCode::kQuotaExceeded, LimitKey(*limit));
-    if (const char* const why = readers_.WhyNoRoom(session, reader.stream))
+    if (const char* const why = readers_.WhyNoRoom(session, reader))
       return refuse(ReasonCode::kQuotaExceeded, why);
     Unsubscribe(session, entry.filter, gate);
   }

@@ -86,6 +86,15 @@ bool Feeder::GiveToClient(session::Session& session, session::StreamReader* read
   return true;
 }
 
+bool Feeder::SparesTenant(const mqtt::Message& message) {
+  const uint32_t number = env_.tenants.OfTopic(message.topic());
+  if (number == 0) return true;
+  const tenants::Seat& seat = env_.tenants[number];
+  const uint64_t here = seat.budget == nullptr ? 0 : seat.queued_bytes();
+  return seat.tenant->StaysRoomy(env_.options.id,
+                                 here + seat.tenant->stream_bytes() + message.cost());
+}
+
 bool Feeder::Refill(session::Session& target, const session::StreamReader& reader,
                     const StreamPage::Entry& entry) {
   if (entry.time < reader.replay->since || entry.time > reader.replay->until) return true;
@@ -101,7 +110,8 @@ bool Feeder::Refill(session::Session& target, const session::StreamReader& reade
   const bool busy = target.waiting_messages() >= std::min(kMostWaiting, bounds.messages / 2) ||
                     held > std::min(kMostHeldBytes, bounds.bytes / 2);
   const QueueBudgets& budgets = target.of_connector() ? quota_.connector_budgets : quota_.budgets;
-  if ((target.held_bytes() > 0 && (busy || budgets.over_level())) || journal_.disk_full())
+  if (journal_.disk_full()) return false;
+  if (target.held_bytes() > 0 && (busy || budgets.over_level() || !SparesTenant(*entry.message)))
     return false;
   const mqtt::MessagePtr copy = CopyOf(entry, entry.message->properties());
   if (target.of_connector()) {

@@ -3,7 +3,7 @@
 // Purpose: a client gets the message only when it can be sent at once, so a slow reader holds no
 // queue. A replay puts it into the queue of a connector or a declared queue, and into no other.
 // Thread: confined to the shard. Limits: a replay fills its target up to half of its bounds, and at
-// most to kMostWaiting and kMostHeldBytes.
+// most to kMostWaiting and kMostHeldBytes. Near a quota it adds one message at a time.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +32,9 @@ class Feeder : private Uses<Env, Journal, ConnectionTable, SubscriptionTable, Qu
               const StreamPage::Entry& entry);
 
  private:
+  // Returns true if the message leaves room for the live messages and the streams of its tenant.
+  bool SparesTenant(const mqtt::Message& message);
+
   const clients::Access& access_;
   publish::Deliverer& deliverer_;
   groups::BacklogOwners& owners_;

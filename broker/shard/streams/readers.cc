@@ -5,6 +5,7 @@
 
 #include "broker/routing/topic.h"
 #include "broker/shard/streams/server.h"
+#include "broker/shard/streams/wish.h"
 #include "broker/shard/topology/partition_of.h"
 
 namespace skein::shard::streams {
@@ -21,9 +22,9 @@ StreamReader* Readers::Find(Session& session, std::string_view key) {
   return found == readers.end() ? nullptr : &*found;
 }
 
-const char* Readers::WhyNoRoom(const Session& session, const std::string& stream) const {
+const char* Readers::WhyNoRoom(const Session& session, const StreamReader& reader) const {
   if (session.readers().size() >= kMaxOfSession) return "a session has 100 readers at most";
-  const auto count = counts_.find(stream);
+  const auto count = counts_.find({reader.stream, session.tenant});
   const bool full = count != counts_.end() && count->second >= kMaxReaders;
   return full ? "a stream has 1,000 readers at most" : nullptr;
 }
@@ -74,9 +75,9 @@ void Readers::Resume(Session& session) {
 
 Readers::Active& Readers::Activate(Session& session, StreamReader* reader) {
   reader->id = ++last_id_;
-  ++counts_[reader->stream];
-  Active& active =
-      active_[reader->id] = {{session.slot(), session.token()}, reader->key, reader->stream};
+  ++counts_[{reader->stream, session.tenant}];
+  Active& active = active_[reader->id] = {
+      {session.slot(), session.token()}, reader->key, reader->stream, session.tenant};
   active.added_at = env_.now;
   Ask(*reader, &active);
   return active;
@@ -88,7 +89,8 @@ void Readers::Rest(uint64_t id) {
   Active& active = node.mapped();
   OpenGate(&active);
   mail_.Post(active.asked, StreamRequest{StreamRequest::Kind::kLeave, id, active.stream});
-  if (--counts_[active.stream] == 0) counts_.erase(active.stream);
+  const auto count = counts_.find({active.stream, active.tenant});
+  if (--count->second == 0) counts_.erase(count);
 }
 
 void Readers::OpenGate(Active* active) {
@@ -242,9 +244,24 @@ void Readers::Review(uint64_t id) {
   if (reader.replay && env_.options.has_all_queues && cluster_.Serves(session->key) &&
       FindStream(env_.options.streams, reader.stream) == nullptr)
     return EndReplay(*session, reader, "its stream is no longer declared");
+  if (!reader.replay && FollowSuccessor(*session, &reader)) return;
   if (active.asked != OwnerOf(reader.stream) || !cluster_.IsUp(active.asked) ||
       env_.now >= active.asked_at + StreamRequest::kRepeatMs)
     Ask(reader, &active);
+}
+
+bool Readers::FollowSuccessor(Session& session, StreamReader* reader) {
+  if (!env_.options.has_all_queues || !cluster_.Serves(session.key) ||
+      FindStream(env_.options.streams, reader->stream) != nullptr)
+    return false;
+  const DeclaredStream* const successor = FindCovering(env_, reader->filter);
+  if (successor == nullptr) return false;
+  NoteMissed(session, reader, StreamReader::kUnknown);
+  Rest(reader->id);
+  reader->stream = successor->name;
+  reader->position = {};
+  Record(session, *reader, &Activate(session, reader));
+  return true;
 }
 
 std::vector<Readers::Progress> Readers::replays() {

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/shard/acks/ack_tracker.h"
@@ -31,7 +32,7 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
   // Returns null if the session has no reader with that key.
   static session::StreamReader* Find(session::Session& session, std::string_view key);
   // Returns the limit that one more reader would exceed, or null.
-  const char* WhyNoRoom(const session::Session& session, const std::string& stream) const;
+  const char* WhyNoRoom(const session::Session& session, const session::StreamReader& reader) const;
   // Replaces a reader with that key, but keeps its position if the offset is the same. `gate` waits
   // until the stream has named the position, so that no later message is missed.
   void Add(session::Session& session, session::StreamReader reader, Gate* gate);
@@ -61,6 +62,7 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
     SessionRef session;
     std::string key;
     std::string stream;
+    uint32_t tenant = 0;   // as in Session
     StreamPage page = {};  // is being handed on while `given` has a value
     std::optional<size_t> given = {};
     ShardAddress asked = {};  // none: the last request was refused
@@ -84,11 +86,14 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
   bool HandOn(uint64_t id);
   void EndReplay(session::Session& session, const session::StreamReader& reader, const char* why);
   void Review(uint64_t id);
+  // Returns true if the reader's stream is no longer declared, and it begins another with its
+  // topics.
+  bool FollowSuccessor(session::Session& session, session::StreamReader* reader);
 
   Feeder& feeder_;
   publish::AckTracker& tracker_;
-  std::map<uint64_t, Active> active_;     // by StreamReader::id
-  std::map<std::string, size_t> counts_;  // of those, by stream
+  std::map<uint64_t, Active> active_;                          // by StreamReader::id
+  std::map<std::pair<std::string, uint32_t>, size_t> counts_;  // of those, by stream and tenant
   std::deque<uint64_t> with_page_;
   std::vector<uint64_t> just_added_;
   uint64_t last_id_ = 0;

@@ -6,6 +6,16 @@
 #include "broker/routing/topic.h"
 
 namespace skein::shard::streams {
+namespace {
+
+bool HasPlaceFor(const Stream& stream, const std::string& holder) {
+  if (stream.pullers.size() < kMaxReaders) return true;
+  const auto is_its = [&holder](const auto& each) { return each.second.holder == holder; };
+  return stream.pullers.size() < 2 * kMaxReaders &&
+         static_cast<size_t>(std::ranges::count_if(stream.pullers, is_its)) < kSparedReaders;
+}
+
+}  // namespace
 
 void Server::OnRequest(ShardAddress from, const StreamRequest& request) {
   using Kind = StreamRequest::Kind;
@@ -22,9 +32,12 @@ void Server::OnRequest(ShardAddress from, const StreamRequest& request) {
     stream.pullers.erase(key);
     return;
   }
-  if (stream.pullers.size() >= kMaxReaders && !stream.pullers.contains(key))
-    return refuse(StreamPage::Status::kTooManyReaders);
-  Puller& puller = stream.pullers.try_emplace(key, Puller{from, request.reader}).first->second;
+  if (!stream.pullers.contains(key)) {
+    std::string holder = env_.tenants.HolderOfTopic(request.filter);
+    if (!HasPlaceFor(stream, holder)) return refuse(StreamPage::Status::kTooManyReaders);
+    stream.pullers.emplace(key, Puller{from, request.reader, std::move(holder)});
+  }
+  Puller& puller = stream.pullers.at(key);
   puller.filter = request.filter;
   puller.asked = puller.at = request.from;
   puller.heard_at = env_.now;

@@ -16,6 +16,8 @@
 namespace skein::shard::streams {
 
 inline constexpr size_t kMaxReaders = 1'000;
+// Beyond that, as many places again are for the tenants that have fewer readers than this.
+inline constexpr size_t kSparedReaders = 10;
 
 // What an operator wants to see of a stream.
 struct LookQuery {

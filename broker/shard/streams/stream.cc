@@ -8,7 +8,7 @@ uint64_t Stream::FirstSince(TimeMs since) const {
   const auto stretch = std::find_if(marks.begin() + 1, marks.end(),
                                     [since](const auto& mark) { return mark.highest >= since; });
   const bool none = stretch == marks.end() && session.notes().highest < since;
-  return std::max(oldest(), none ? end : std::min(end, std::prev(stretch)->sequence));
+  return none ? end : std::min(end, std::max(oldest(), std::prev(stretch)->sequence));
 }
 
 uint64_t Stream::EndUntil(TimeMs until) const {
@@ -32,8 +32,10 @@ uint64_t Stream::Locate(session::StreamPosition* position) const {
     }
   }
   position->life = life();
-  if (position->next >= oldest()) return missed;
-  return oldest() - std::exchange(position->next, oldest());
+  // Retention can pass sequences that some copy lacks, and that a failover will use again.
+  const uint64_t first = std::min(oldest(), end);
+  if (position->next >= first) return missed;
+  return first - std::exchange(position->next, first);
 }
 
 }  // namespace skein::shard::streams

@@ -21,6 +21,7 @@ namespace skein::shard::streams {
 struct Puller {
   ShardAddress shard;
   uint64_t reader = 0;
+  std::string holder = {};  // the tenant of its filter, see Seats::HolderOfTopic()
   std::string filter = {};
   session::StreamPosition asked = {};
   session::StreamPosition at = {};  // nothing between the two matches

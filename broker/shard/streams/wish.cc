@@ -1,6 +1,7 @@
 #include "broker/shard/streams/wish.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/base/typed_text.h"
 #include "broker/mqtt/codec.h"
@@ -19,23 +20,38 @@ std::string ChooseStream(const Env& env, const session::Session& session,
                          session::StreamReader* reader) {
   const std::string_view prefix = env.tenants.PrefixOf(session);
   reader->filter = std::string(prefix).append(filter.empty() ? "#" : filter);
-  const auto fits = [&](const std::string& from) {
-    return name
-               ? (filter.empty() && prefix.empty()) || routing::FiltersOverlap(from, reader->filter)
-               : routing::FilterCovers(from, reader->filter);
+  const DeclaredStream* const stream =
+      name ? FindStream(env.options.streams, *name) : FindCovering(env, reader->filter);
+  if (!name && stream == nullptr) return "no single stream keeps all topics of this filter";
+  const auto overlaps = [&](const std::string& from) {
+    return (filter.empty() && prefix.empty()) || routing::FiltersOverlap(from, reader->filter);
   };
-  for (const DeclaredStream& stream : env.options.streams) {
-    if ((name && *name != stream.name) || std::ranges::none_of(stream.from, fits)) continue;
-    reader->stream = stream.name;
-    if (filter.empty() && stream.from.size() == 1 && stream.from[0].starts_with(prefix))
-      reader->filter = stream.from[0];
-    return {};
-  }
-  return name ? "no stream of this name keeps such topics"
-              : "no single stream keeps all topics of this filter";
+  if (name && (stream == nullptr || std::ranges::none_of(stream->from, overlaps)))
+    return "no stream of this name keeps such topics";
+  reader->stream = stream->name;
+  if (filter.empty() && stream->from.size() == 1 && stream->from[0].starts_with(prefix))
+    reader->filter = stream->from[0];
+  return {};
+}
+
+std::pair<uint32_t, uint64_t> ReachOf(const DeclaredStream& stream) {
+  return {stream.max_age_seconds == 0 ? UINT32_MAX : stream.max_age_seconds, stream.max_bytes};
 }
 
 }  // namespace
+
+const DeclaredStream* FindCovering(const Env& env, std::string_view filter) {
+  const auto covers = [filter](const std::string& from) {
+    return routing::FilterCovers(from, filter);
+  };
+  const DeclaredStream* best = nullptr;
+  for (const DeclaredStream& stream : env.options.streams) {
+    if (std::ranges::any_of(stream.from, covers) &&
+        (best == nullptr || ReachOf(stream) > ReachOf(*best)))
+      best = &stream;
+  }
+  return best;
+}
 
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
                            const mqtt::Properties& properties) {

@@ -20,6 +20,10 @@ struct Wish {
   std::string flaw = {};         // why it cannot be granted, for the client
 };
 
+// Returns the stream that keeps all topics of the filter, or null. Of several it is the one with
+// the longest max_age, and then with the largest max_bytes.
+const DeclaredStream* FindCovering(const Env& env, std::string_view filter);
+
 // typed: the filter as the client has sent it. Returns nothing for an ordinary subscription, which
 // every one is while no stream is declared.
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,

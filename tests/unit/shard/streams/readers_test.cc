@@ -172,6 +172,34 @@ TEST(StreamReadersTest, TheSameOffsetKeepsADurableReadersPositionOverACrash) {
   EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 60));
 }
 
+TEST(StreamReadersTest, AShorterStreamHidesNoPast) {
+  StreamScene scene(WithStream(100'000'000, 3'600));
+  scene.Publish({"t/a", 3});
+  scene.node().Redefine([](Definitions* all) {
+    all->streams.insert(all->streams.begin(), {"debug", {"t/#"}, 60, 200'000'000});
+  });
+  scene.Pass(1'000);
+  EXPECT_EQ(scene.Past("t/a"), Numbers(1, 3));
+}
+
+TEST(StreamReadersTest, AReaderFollowsARenamedStreamAndIsToldSo) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
+  scene.Publish({"t/a", 3});
+  scene.Connect(&reader);
+  scene.Subscribe(&reader, "t/a", "earliest");
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 3));
+  reader.Drop();
+  scene.node().Redefine([](Definitions* all) { all->streams[0].name = "renamed"; });
+  scene.Pass(1'000);
+  scene.Publish({"t/a", 2});
+  scene.Connect(&reader);
+  scene.Pass(1'000);
+  const std::vector<StreamClient::Message> got = scene.ReadAll(&reader);
+  ASSERT_EQ(got.size(), 2U);
+  EXPECT_EQ(got[0].missed, "unknown");
+}
+
 TEST(StreamReadersTest, AnExpiredMessageIsSkipped) {
   StreamScene scene(WithStream());
   scene.Publish({"t/a", 1, 0, 5});
