@@ -1,4 +1,4 @@
-"""Each operation on definitions and on declared queues, asked of a cluster with the nodes a, b and c."""
+"""Each operation on definitions, declared queues and streams, asked of a cluster with the nodes a, b and c."""
 
 import mqtt_wire as wire
 from admin_client import ask
@@ -6,6 +6,7 @@ from admin_document import api
 from definitions import DEFINITIONS, apply, listed, wait_for_catalog
 from mqtt_client import DEADLINE
 from mqtt_wire import PUBLISH
+from streams import ALL, MESSAGES, READINGS, REPLAYS, served, write
 from support.broker import wait_until
 
 UNSPECIFIED_ERROR = 0x80
@@ -50,3 +51,20 @@ def fill_list_and_empty(cluster, node):
     assert api(node, f"{path}/waiting", "DELETE")["purged"] == 2
     publisher.close()
     worker.close()
+
+
+def read_and_replay(cluster, node):
+    wait_for_catalog(node)
+    apply(node, {"streams": [READINGS]})
+    served(node)
+    write(cluster.join("a"), range(3))
+    apply(node, {"queues": [{"name": "refill", "from": ALL, "max_messages": 2}]})  # too short for a replay to end
+    wait_until(lambda: ask(node, "/api/v1/queues/refill")[1].get("waiting") == 0, DEADLINE, "the queue is served")
+    for each in cluster.nodes.values():
+        assert [row["messages"] for row in api(each, "/api/v1/streams")["streams"]] == [3]
+        first = api(each, MESSAGES, limit=2)
+        assert [row["id"] for row in first["messages"] + api(each, MESSAGES, cursor=first["next"])["messages"]] == ["1", "2", "3"]
+        for method, repeated in (("POST", 409), ("DELETE", 404)):
+            query = {"into": "queue/refill", **({"since": "earliest"} if method == "POST" else {})}
+            api(each, REPLAYS, method, **query)
+            api(each, REPLAYS, method, status=repeated, **query)

@@ -8,7 +8,7 @@ import pytest
 from admin_client import ask
 from admin_document import ASKED, DOCUMENT, api, quoted
 from catalog_entries import refused
-from definition_requests import define_pause_and_delete, fill_list_and_empty
+from definition_requests import define_pause_and_delete, fill_list_and_empty, read_and_replay
 from fixed_cluster import LASTING, NAMES, Cluster
 from mqtt_client import DEADLINE, Client
 from mqtt_wire import CONNACK, DISCONNECT, PUBLISH
@@ -476,6 +476,10 @@ def test_definitions(cluster, node):
 
 def test_a_declared_queue(cluster, node):
     fill_list_and_empty(cluster, node)
+
+
+def test_a_stream(cluster, node):
+    read_and_replay(cluster, node)
 
 
 def test_a_publish_that_waits_for_nobody(node):
