@@ -15,6 +15,7 @@
 #include "broker/admin/operations/traces.h"
 #include "broker/base/random.h"
 #include "broker/routing/topic.h"
+#include "broker/session/streams.h"
 #include "broker/shard/receipts/receipt.h"
 #include "cmd/skeinmqctl/live_messages.h"
 #include "cmd/skeinmqctl/table.h"
@@ -51,8 +52,11 @@ absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& t
   std::string obstacle =
       "the topic '" + topic +
       "' has no receipts; name it under `receipts` in a file for `skeinmqctl apply`";
+  bool subscribed = false;
   for (const ops::Receiver& row : explanation.receivers) {
     if (!row.client_id) return absl::UnavailableError("some receivers are unknown: " + row.why);
+    if (row.client_id->starts_with(session::kStreamIdPrefix)) continue;
+    subscribed = true;
     const std::string name = row.share
                                  ? "group $share/" + CellOf(row.share) + "/" + CellOf(row.filter)
                                  : "client " + OwnClientText(node, row.client_id);
@@ -64,8 +68,7 @@ absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& t
       obstacle = absl::StrCat(name, ": ", row.why);
     }
   }
-  if (awaited.empty() && !explanation.receivers.empty())
-    return absl::FailedPreconditionError(obstacle);
+  if (awaited.empty() && subscribed) return absl::FailedPreconditionError(obstacle);
   return awaited;
 }
 

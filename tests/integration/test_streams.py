@@ -168,6 +168,15 @@ def test_a_replay_refills_one_queue_and_raises_no_alarm_again(site: Site) -> Non
     watcher.take(payload=b"500")
 
 
+def test_explain_names_a_stream_and_no_publisher_waits_for_it(site: Site) -> None:
+    node = site.node()
+    apply(node, {"receipts": [{"name": "all", "topics": [ALL]}]})
+    served(node)
+    assert "$stream/readings" in ctl(node, "explain", topic_of(1)).stdout
+    assert ctl(node, "publish", topic_of(1), "--wait", code=1).stdout == "no_subscriber\n"
+    served(node, messages=1)
+
+
 def test_a_backup_has_the_stream_and_its_index(site: Site) -> None:
     write(site.join(), range(100), devices=10)
     (made,) = json.loads(ctl(site.node(), "--json", "backup", "whole").stdout)["nodes"]

@@ -227,7 +227,7 @@ ReasonCode SubscribeHandler::AddReader(Session& session, const mqtt::SubscribeEn
   const bool may_subscribe = access_.MaySubscribe(session, reader.filter);
   if (!may_subscribe || !access_.MayReadHistory(session, reader.filter)) {
     env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
-    if (may_subscribe) wish->flaw = "reading a stream needs the right `history`";
+    if (may_subscribe) wish->flaw = streams::kNeedsHistory;
     return ReasonCode::kNotAuthorized;
   }
   if (session.recorded() && journal_.disk_full())

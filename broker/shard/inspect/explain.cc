@@ -13,6 +13,8 @@
 #include "broker/shard/queues/connector_holds.h"
 #include "broker/shard/queues/delivery_policy.h"
 #include "broker/shard/receipts/receipt.h"
+#include "broker/shard/streams/wish.h"
+#include "broker/shard/topology/partition_of.h"
 
 namespace skein::shard::inspect {
 namespace {
@@ -57,6 +59,17 @@ std::string AdviceOnFilter(const ShardState& state, const auth::Principal& clien
   return groups::AdviceOnFrom(state.env, prefix, filter);
 }
 
+// The client may subscribe to the reader's filter.
+void ExplainRightToHistory(const ShardState& state, const auth::Principal& client,
+                           const session::StreamReader& reader, ExplainPublisher* subscriber) {
+  const auto verdict = state.permissions.RuleForHistory(client, reader.filter);
+  subscriber->allowed = verdict.allowed;
+  if (!subscriber->why.empty()) subscriber->why += "; ";
+  subscriber->why += verdict.allowed ? "it reads the stream " + reader.stream
+                                     : std::string(streams::kNeedsHistory);
+  if (!verdict.allowed) subscriber->rule = RuleText(verdict);
+}
+
 // For a QoS 0 message that the group's queue, if it has one, does not upgrade.
 void ExplainQos0Job(const ShardState& state, const Session& member,
                     const routing::SharedGroup& group, ExplainRow* row) {
@@ -87,6 +100,7 @@ bool Explain::Step(const ShardState& state) {
     result_.checks = state.env.checks.ChecksOf(query_.topic);
     message_ = mqtt::Message::Make(init);
     Receivers(state);
+    AddStreams(state);
     if (Speaks(state)) OutOfReach(state);
   }
   if (Speaks(state) && !Retained(state)) return false;
@@ -130,8 +144,10 @@ void Explain::JudgeClient(const ShardState& state) {
   if (!refusal.empty()) publisher.why = refusal;
   result_.subscriber = publisher;
   result_.subscriber.subscribed =
-      session != nullptr && session->subscriptions.contains(
-                                state.subscriptions.Find(SubscriptionFor(state, query_.topic)));
+      session != nullptr &&
+      (session->subscriptions.contains(
+           state.subscriptions.Find(SubscriptionFor(state, query_.topic))) ||
+       std::ranges::count(session->readers(), query_.topic, &session::StreamReader::key) > 0);
   if (!refusal.empty()) return;
   if (!query_.subscribes) JudgePublish(state, client, unknown);
   JudgeSubscribe(state, client, unknown);
@@ -159,8 +175,13 @@ void Explain::JudgePublish(const ShardState& state, const auth::Principal& clien
 
 void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown) {
   ExplainPublisher& subscriber = result_.subscriber;
-  const auto [access, source] =
-      state.permissions.RuleForFilter(client, SubscriptionFor(state, query_.topic));
+  const auto wish = streams::WishOf(state.env, /*prefix=*/"", query_.topic, {});
+  if (wish && !wish->flaw.empty()) {
+    subscriber.why = wish->flaw;
+    return;
+  }
+  const auto [access, source] = state.permissions.RuleForFilter(
+      client, wish ? wish->reader.filter : SubscriptionFor(state, query_.topic));
   subscriber.allowed = access != auth::Access::kDeny;
   if (state.permissions.rules() != nullptr || !source.empty())
     subscriber.rule = RuleText({false, source});
@@ -169,8 +190,12 @@ void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& cli
     subscriber.undecided = true;
     subscriber.why = kNotAsked;
   }
-  if (const std::string advice = AdviceOnFilter(state, client, query_.topic); !advice.empty())
-    subscriber.why += (subscriber.why.empty() ? "" : "; ") + advice;
+  if (wish && subscriber.allowed) {
+    ExplainRightToHistory(state, client, wish->reader, &subscriber);
+    if (!subscriber.allowed) return;
+  }
+  const std::string advice = wish ? "" : AdviceOnFilter(state, client, query_.topic);
+  if (!advice.empty()) subscriber.why += (subscriber.why.empty() ? "" : "; ") + advice;
   if (access == auth::Access::kAllow || subscriber.undecided) return;
   if (!subscriber.why.empty()) subscriber.why += "; ";
   subscriber.why += subscriber.allowed ? "the client gets only the messages that the rules allow it"
@@ -196,6 +221,37 @@ void Explain::Receivers(const ShardState& state) {
           Add(state, subscriber, group);
         }
       });
+}
+
+// A stream has no subscription. Its own shard names it, or the publisher's if no node serves it.
+void Explain::AddStreams(const ShardState& state) {
+  if (state.env.ClusterVersion() < kStreamsVersion) return;
+  const auto matches = [this](const std::string& filter) {
+    return routing::TopicMatchesFilter(query_.topic, filter);
+  };
+  for (const DeclaredStream& stream : state.env.options.streams) {
+    const auto filter = std::ranges::find_if(stream.from, matches);
+    if (filter == stream.from.end()) continue;
+    const std::string id = session::StreamIdOf(stream.name);
+    const session::PartitionId partition = clients::PartitionOf(id, state.env.options.partitions);
+    const bool away = !state.cluster.IsServed(partition);
+    if (!(away ? Speaks(state) : state.sessions.Find(id) != nullptr) || Full()) continue;
+    ExplainRow& row = result_.rows.emplace_back();
+    row.client_id = id;
+    row.node = row.owner = state.cluster.OwnerOf(partition);
+    row.filter = *filter;
+    row.qos = Qos::kAtLeastOnce;
+    row.durable = true;
+    if (away) {
+      JudgeHeld(state, &row);
+    } else if (state.journal.disk_full()) {
+      row.would = Would::kDrop;
+      row.why = DropText(DropReason::kDiskFull);
+    } else {
+      row.would = Would::kQueue;
+      row.why = "the stream keeps it for its readers";
+    }
+  }
 }
 
 bool Explain::IsOwn(const ShardState& state, const routing::Subscriber& subscriber) const {
@@ -396,17 +452,23 @@ void Explain::Away(const ShardState& state, std::string_view filter, uint32_t pa
   row.filter = parsed.topic_filter;
   row.share = parsed.share_name;
   row.durable = true;
-  const uint64_t waiting = state.quota.budgets.node().outbox()->counted();
   if (query_.qos == Qos::kAtMostOnce && !state.cluster.queuing_qos0().Has(partition)) {
     row.would = Would::kDrop;
     row.why = "QoS 0, and the node cannot be reached";
     if (query_.retain) row.why += "; it is kept only behind older messages that wait for that node";
-  } else if (waiting + message_->cost() > state.env.limits.max_outbox_bytes) {
-    row.would = Would::kDrop;
-    row.why = DropText(DropReason::kOutboxFull);
   } else {
-    row.would = Would::kQueue;
-    row.why = "the node cannot be reached: it waits on the disk of the publisher's node";
+    JudgeHeld(state, &row);
+  }
+}
+
+void Explain::JudgeHeld(const ShardState& state, ExplainRow* row) const {
+  const uint64_t waiting = state.quota.budgets.node().outbox()->counted();
+  if (waiting + message_->cost() > state.env.limits.max_outbox_bytes) {
+    row->would = Would::kDrop;
+    row->why = DropText(DropReason::kOutboxFull);
+  } else {
+    row->would = Would::kQueue;
+    row->why = "the node cannot be reached: it waits on the disk of the publisher's node";
   }
 }
 

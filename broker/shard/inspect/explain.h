@@ -113,6 +113,7 @@ class Explain {
   void JudgePublish(const ShardState& state, const auth::Principal& client, bool unknown);
   void JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown);
   void Receivers(const ShardState& state);
+  void AddStreams(const ShardState& state);
   void OutOfReach(const ShardState& state);
   bool Retained(const ShardState& state);
   void Add(const ShardState& state, const routing::Subscriber& subscriber,
@@ -122,6 +123,8 @@ class Explain {
   static void JudgeMember(const ShardState& state, const routing::Subscriber& member,
                           const routing::SharedGroup& group, ExplainRow* row);
   void Away(const ShardState& state, std::string_view filter, uint32_t partition);
+  // For a message that would wait until the receiver's node is back.
+  void JudgeHeld(const ShardState& state, ExplainRow* row) const;
   // The publisher's, without its own messages.
   bool IsOwn(const ShardState& state, const routing::Subscriber& subscriber) const;
   bool Full() {

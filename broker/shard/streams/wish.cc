@@ -15,10 +15,9 @@ constexpr std::string_view kSincePrefix = "$share/$since:";
 
 // Sets the reader's stream and filter. name: of the stream, if the client has given one. Returns
 // the flaw, if any.
-std::string ChooseStream(const Env& env, const session::Session& session,
+std::string ChooseStream(const Env& env, std::string_view prefix,
                          std::optional<std::string_view> name, std::string_view filter,
                          session::StreamReader* reader) {
-  const std::string_view prefix = env.tenants.PrefixOf(session);
   reader->filter = std::string(prefix).append(filter.empty() ? "#" : filter);
   const DeclaredStream* const stream =
       name ? FindStream(env.options.streams, *name) : FindCovering(env, reader->filter);
@@ -55,7 +54,13 @@ const DeclaredStream* FindCovering(const Env& env, std::string_view filter) {
 
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
                            const mqtt::Properties& properties) {
-  if (env.options.streams.empty() || session.of_connector()) return std::nullopt;
+  if (session.of_connector()) return std::nullopt;
+  return WishOf(env, env.tenants.PrefixOf(session), typed, properties);
+}
+
+std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_view typed,
+                           const mqtt::Properties& properties) {
+  if (env.options.streams.empty()) return std::nullopt;
   std::optional<std::string_view> offset;
   mqtt::ForEachUserProperty(properties, [&offset](std::string_view key, std::string_view value) {
     if (key == "stream-offset") offset = value;
@@ -84,7 +89,7 @@ std::optional<Wish> WishOf(const Env& env, const session::Session& session, std:
   } else if (env.ClusterVersion() < kStreamsVersion) {
     wish.flaw = "streams wait for `skeinmqctl cluster finalize`";
   } else {
-    wish.flaw = ChooseStream(env, session, name, filter, &wish.reader);
+    wish.flaw = ChooseStream(env, prefix, name, filter, &wish.reader);
     wish.reader.offset = *offset;
     wish.reader.position.since = *since;
   }

@@ -15,6 +15,8 @@
 
 namespace skein::shard::streams {
 
+inline constexpr std::string_view kNeedsHistory = "reading a stream needs the right `history`";
+
 struct Wish {
   session::StreamReader reader;  // without key and options
   std::string flaw = {};         // why it cannot be granted, for the client
@@ -27,6 +29,9 @@ const DeclaredStream* FindCovering(const Env& env, std::string_view filter);
 // typed: the filter as the client has sent it. Returns nothing for an ordinary subscription, which
 // every one is while no stream is declared.
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
+                           const mqtt::Properties& properties);
+// The same for any client whose topics have that prefix.
+std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_view typed,
                            const mqtt::Properties& properties);
 
 }  // namespace skein::shard::streams

@@ -270,6 +270,63 @@ TEST(ExplainTest, AJobOfAnOrderedQueueEntersTheQueueFirst) {
   EXPECT_THAT(Why(told, "$queue/g"), HasSubstr("until a worker acknowledges it"));
 }
 
+TEST(ExplainTest, AStreamThatKeepsTheTopicIsNamedOnce) {
+  NodeOptions options;
+  options.streams = {{"past", {"log/#", "t/+", "t/x"}, 0, 1'000'000}};
+  Transcript t(options);
+  t.node().Settle();
+  const Explanation told = Ask(&t.node(), About("t/x", Qos::kAtMostOnce));
+  EXPECT_THAT(Rows(told), ElementsAre("$stream/past t/+: queue"));
+  EXPECT_THAT(Why(told, "$stream/past"), HasSubstr("the stream keeps it"));
+  EXPECT_THAT(Rows(Ask(&t.node(), About("other"))), ElementsAre());
+}
+
+TEST(ExplainTest, AReaderOfAStreamIsJudgedAsItsSubscribeWouldBe) {
+  NodeOptions options;
+  options.streams = {{"past", {"t/+"}, 0, 1'000'000}};
+  Transcript t(options);
+  auto rules = std::make_shared<auth::AccessRules>(false);
+  auth::Rule rule;
+  rule.allow = true;
+  rule.source = "acl.yaml:3";
+  rule.actions = auth::kSubscribe;
+  rule.filters = {"t/+"};
+  ASSERT_TRUE(rules->Add(rule).ok());
+  rule.actions = auth::kHistory;
+  rule.filters = {"t/own"};
+  ASSERT_TRUE(rules->Add(rule).ok());
+  t.node().SetRules(rules);
+  t.Play(R"(
+    r> connect id=r
+    r< connack
+    r> subscribe 1 $share/$since:1h/t/own $share/$since:1h/t/sold $share/$since:soon/t/own
+    r< suback 1 0x00 0x87 0x8f
+  )");
+  const auto judged = [&t](const std::string& filter) {
+    return Ask(&t.node(), {.topic = filter, .publisher = "r", .subscribes = true}).subscriber;
+  };
+  EXPECT_TRUE(judged("$share/$since:1h/t/own").allowed);
+  EXPECT_TRUE(judged("$share/$since:1h/t/own").subscribed);
+  EXPECT_TRUE(judged("$stream/past/t/own").allowed);
+  EXPECT_FALSE(judged("$share/$since:1h/t/sold").allowed);
+  EXPECT_THAT(judged("$share/$since:1h/t/sold").why, HasSubstr("`history`"));
+  EXPECT_FALSE(judged("$share/$since:soon/t/own").allowed);
+  EXPECT_THAT(judged("$share/$since:soon/t/own").why, HasSubstr("RFC 3339"));
+}
+
+TEST(ExplainTest, AStreamOutOfReachIsWaitedFor) {
+  NodeOptions options = ThreeNodes();
+  const std::string id = IdOf(1, "$stream/past");
+  options.streams = {{std::string(session::StreamNameOf(id)), {"t/+"}, 0, 1'000'000}};
+  Transcript t(options);
+  t.Play("crash 1");
+  for (const Qos qos : {Qos::kAtMostOnce, Qos::kAtLeastOnce}) {
+    const Explanation told = Ask(&t.node(), About("t/x", qos));
+    EXPECT_THAT(Rows(told), ElementsAre(id + " t/+: queue"));
+    EXPECT_THAT(Why(told, id), HasSubstr("cannot be reached"));
+  }
+}
+
 TEST(ExplainTest, ANodeOutOfReachIsWaitedFor) {
   Transcript t(ThreeNodes());
   t.Play(Script(R"(

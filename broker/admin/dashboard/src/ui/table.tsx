@@ -73,6 +73,7 @@ export function NameLink({ href, name }: { href: string; name: string }) {
 export function ClientLink({ id }: { id: string | null | undefined }) {
   const tenant = useTenant();
   if (!id) return <>–</>;
+  if (id.startsWith("$stream/")) return <span class="mono">{id}</span>;
   const queue = queueOfSession(id);
   if (queue) return <NameLink href={hashOf("queues", queue, tenant.ownGroup(queue) === queue ? { tenant: "" } : {})} name={id} />;
   const connector = id.match(/^\$connector\/([^/]+)/)?.[1];
