@@ -106,10 +106,11 @@ def test_upgraded_ones_wait_for_their_puback(tmp_path, topic, config):
         assert sorted(int(client.take(qos=1).payload) for _ in range(1000)) == list(range(1000))
 
 
-def test_a_stop_during_a_burst_keeps_what_the_node_has_read(tmp_path):
+@pytest.mark.parametrize("limits", [{}, {"fanout_slice": 1}], ids=["at once", "in slices"])
+def test_a_stop_during_a_burst_keeps_what_the_node_has_read(tmp_path, limits):
     """One of the sessions is on the publisher's shard, so it gets all that was read."""
     names = [f"app-{number}" for number in range(6)]
-    with Site(tmp_path, queue_rules=[RULE]) as site:
+    with Site(tmp_path, queue_rules=[RULE], limits=limits) as site:
         for name in names:
             leave(site.join(name))
         source = site.guest()

@@ -46,6 +46,8 @@ class Core : private Parts {
   bool needs_other_shards() const {
     return !borrower_.idle() || (tracker_.size() > 0 && !state_.cluster.queuing_qos0().empty());
   }
+  // A message has not reached all of its receivers here.
+  bool delivering() const { return fanout_.jobs_done() < fanout_.jobs_begun(); }
 
   clients::Clients& clients() { return clients_; }
   groups::EndedSessions& ended_sessions() { return ended_; }

@@ -99,11 +99,14 @@ void Shard::Stop() {
 void Shard::AwaitOtherShards() {
   constexpr int kPollMs = 5;
   const TimeMs deadline = shared_.clock.Now() + 3 * kStopGraceMs;
-  while (core_.needs_other_shards() && shared_.clock.Now() < deadline)
+  while ((core_.needs_other_shards() || !SendHere()) && shared_.clock.Now() < deadline)
     Turn(kPollMs);
   shared_.progress.stopped.fetch_add(1);
   while (shared_.progress.stopped.load() < shared_.shards.size() && shared_.clock.Now() < deadline)
     Turn(kPollMs);
+  Turn(0);  // takes the mail whose sender awaited no answer
+  while (core_.delivering() && shared_.clock.Now() < deadline)
+    Turn(more_work_ ? 0 : kPollMs);
 }
 
 // --- one turn ------------------------------------------------------------------------------------
