@@ -193,6 +193,10 @@ export class Mock {
     }];
   }
 
+  on_streams() {
+    return [200, { streams: [], silent_nodes: [] }];
+  }
+
   on_history() {
     const now = Date.now();
     const dayOf = (i) => Array.from({ length: 1400 }, (_, k) => this.figures(i, now - (1400 - k) * 60_000));
