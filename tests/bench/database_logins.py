@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Logins from PostgreSQL: their rate, the time to revoke, and what is left after many of them.
 
     SKEINMQD=build/release/cmd/skeinmqd/skeinmqd tests/bench/database_logins.py rate|revoke|churn

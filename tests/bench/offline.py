@@ -207,20 +207,12 @@ def rate(report):
 
 
 def bench_offline(options, broker, out):
-    """QoS 1 to 1,000 offline sessions, 100 and more messages each, and one of them drained."""
+    """QoS 1 to 1,000 offline sessions, 100 and more messages each."""
     away(broker, "off", 1000, lambda number: f"off/{number}")
     report = publish(options, broker, "off", 1000, options.messages, 64, 16)
     out["offline_rate"] = rate(report)
     out["offline_cpu_us"] = report["broker_cpu_us"]
     out["offline_disk_bytes"] = report["disk_bytes"]
-    per_session = options.messages // 1000 * 3 // 4  # shards do not serve their publishers at one pace
-    begin, drained = time.monotonic(), 0
-    for number in range(20):
-        wire = Wire(broker.port, f"off-{number}")
-        wire.drain(per_session)
-        wire.leave()
-        drained += per_session
-    out["offline_drain_rate"] = drained / (time.monotonic() - begin)
 
 
 def bench_fanout(options, broker, out):
