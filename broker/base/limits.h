@@ -146,7 +146,8 @@ struct Limits {
   // How long a publish waits in memory, unacknowledged, for durable sessions whose node cannot take
   // it; milliseconds. Then it goes to the disk of the publisher's node and is acknowledged.
   uint32_t hold_ms = 15'000;
-  // Bytes of such publishes. Beyond: they go to the disk at once.
+  // Bytes of such publishes. Beyond: they go to the disk at once, or a shard without a partition
+  // refuses them.
   uint64_t max_held_bytes = 64u << 20;
   // Bytes of messages a node keeps for durable sessions on nodes that cannot be reached. Beyond:
   // their publishers are refused (0x97).

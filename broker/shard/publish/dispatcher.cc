@@ -154,7 +154,8 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
     const mqtt::MessagePtr kept = RetainHere(message, gate);
     needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
     if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
-    if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0()) gate = &unanswered.emplace();
+    if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0(plan))
+      gate = &unanswered.emplace();
     outcome.retained_full = !kept;
     if (kept) {
       forwarder_.planner().PlanRetained(kept->received_at());
@@ -194,7 +195,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
 [[gnu::noinline]] bool Dispatcher::FollowsQos0(const Forwarder::Plan& plan,
                                                const mqtt::Message& message) {
   if (!plan.waits() && !plan.unrouted) return forwarder_.MayAwaitQos0();
-  if (forwarder_.MayHoldQos0()) return true;
+  if (forwarder_.MayHoldQos0(plan)) return true;
   Gate nobody;
   Refuse(message, journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull, &nobody);
   if (env_.client_log.Admits(ClientLog::Kind::kPublish, {}, env_.now))

@@ -56,9 +56,10 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
     CheckUnrouted();
   }
   bool begun() const { return begun_; }
-  // Half of the outbox is left to messages that are acknowledged.
-  bool MayHoldQos0() const {
-    return hints_.HasRoom(env_.limits.max_outbox_bytes / 2, hold_.bytes());
+  // Half of the room is left to messages that are acknowledged.
+  bool MayHoldQos0(const Plan& plan) const {
+    return hints_.HasRoom(env_.limits.max_outbox_bytes / 2, hold_.bytes()) ||
+           planner_.MayWaitWithoutOutbox(plan, env_.PartOf(env_.limits.max_held_bytes) / 2);
   }
   // No Receive Maximum bounds the QoS 0 messages whose answers are awaited, so this function does.
   bool MayAwaitQos0() const;

@@ -157,9 +157,19 @@ std::optional<DropReason> Planner::WhyNoPromise(const Plan& plan,
   if (!plan.waits() && !plan.unrouted) return std::nullopt;
   const uint64_t copies = plan.held.size() + plan.held_groups.size() + (plan.unrouted ? 1 : 0);
   const uint64_t shared = journal_.SharedBytes(message);
-  if (hints_.HasRoom(shared + copies * (message.cost() - shared), hold_.bytes()))
+  const uint64_t bytes = shared + (copies * (message.cost() - shared));
+  if (hints_.HasRoom(bytes, hold_.bytes()) || MayWaitWithoutOutbox(plan, bytes))
     return std::nullopt;
   return journal_.disk_full() ? DropReason::kDiskFull : DropReason::kOutboxFull;
+}
+
+bool Planner::MayWaitWithoutOutbox(const Plan& plan, uint64_t bytes) const {
+  if (hints_.CanKeep() || plan.unrouted) return false;
+  bool soon = true;
+  plan.held.ForEach([&](PartitionId partition) { soon &= cluster_.HasReachableCopy(partition); });
+  for (const HoldQueue::Group& group : plan.held_groups)
+    soon &= cluster_.HasReachableCopy(group.partition);
+  return soon && hold_.bytes() + bytes <= env_.PartOf(env_.limits.max_held_bytes);
 }
 
 bool Planner::LeavesAtOnce(const Plan& plan) const {

@@ -74,6 +74,9 @@ class Planner : private Uses<Env, ClusterMap, Journal> {
   Plan& MakePlan(const mqtt::Message& message, bool node_only);
   // Why the publisher cannot be promised what the plan says; nothing: it can.
   std::optional<DropReason> WhyNoPromise(const Plan& plan, const mqtt::Message& message) const;
+  // A shard that serves no partition has no outbox, as on a node that has just started. It holds
+  // a message of so many bytes through a move or a failover, but not for an offline partition.
+  bool MayWaitWithoutOutbox(const Plan& plan, uint64_t bytes) const;
   // No part of the plan has to wait for an owner or for a slow link.
   bool LeavesAtOnce(const Plan& plan) const;
   // Without the peers that start, a retained message would be on too few disks.

@@ -219,6 +219,12 @@ bool ClusterMap::IsMoving(PartitionId id) const {
   return clustered() && !IsSaidToBeServed(id) && IsOwnerUp(id);
 }
 
+bool ClusterMap::HasReachableCopy(PartitionId id) const {
+  const auto is_up = [this](const replication::Copy& copy) { return IsUp(copy.node); };
+  return IsOwnerUp(id) || (id < rows_.size() &&
+                           std::any_of(rows_[id].in_sync.begin(), rows_[id].in_sync.end(), is_up));
+}
+
 bool ClusterMap::SetRow(PartitionId id, const PartitionRow& row) {
   PartitionView& partition = partitions_[id];
   if (row.epoch <= partition.row.epoch) return false;

@@ -219,6 +219,8 @@ class ClusterMap {
   }
   // Its owner is there and has not begun to serve it, or is about to hand it over.
   bool IsMoving(session::PartitionId id) const;
+  // Its owner or an in-sync copy can be reached, so it is served or soon will be.
+  bool HasReachableCopy(session::PartitionId id) const;
   // A new publication can go there at once; all before it have.
   bool IsOpen(session::PartitionId id) const {
     const PartitionView& partition = partitions_[id];

@@ -1,6 +1,8 @@
 // What is published to durable sessions of a node that is away. See three_nodes.h for the cast.
 #include <gtest/gtest.h>
 
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -166,6 +168,79 @@ TEST(OutboxOrderTest, WhatOneNodeHasKeptStaysTogetherBesideTheQueuesOfAFailedOne
     s< publish t one q1 #2
     s< publish t two q1 #3
   )");
+}
+
+// Node 0 has the even partitions, all on its first shard. The publisher is on its second shard,
+// which has no partition to keep an outbox in, like all shards of a node that has just started.
+class WithoutAnOutboxTest : public ::testing::Test {
+ protected:
+  static NodeOptions Options(NodeNumber copies) {
+    NodeOptions options{.shards = 2, .nodes = 2, .copies = copies};
+    options.queue_rules = {{.queue_qos0 = true}};
+    options.limits.max_held_bytes = 20'000;
+    return options;
+  }
+  static std::string OddId(std::string id) {
+    while (clients::PartitionOf(id, 256) % 2 == 0)
+      id += id.front();
+    return id;
+  }
+  void Begin(NodeNumber copies) {
+    t_.emplace(Options(copies));
+    t_->Play(connect_ + R"(
+      s< connack
+      s> subscribe 1 t q1
+      s< suback 1 0x01
+      s drops
+      p> connect at=1 id=)" +
+             OddId("p") + "\np< connack");
+  }
+  void Play(const std::string& script) { t_->Play(script); }
+
+  const std::string subscriber_ = OddId("s");
+  const std::string connect_ = "s> connect keep expiry=1000 at=0 id=" + subscriber_ + "\n";
+
+ private:
+  std::optional<Transcript> t_;
+};
+
+TEST_F(WithoutAnOutboxTest, PublishesWaitInMemoryWhileAPartitionMoves) {
+  Begin(2);
+  Play("hold table\ngive " + subscriber_ + R"( 0
+    p> publish 1 t one q1
+    p> publish - t two
+    release table
+    p< puback 1
+  )");
+  Play(connect_ + "s< connack present\ns< publish t one q1 #1\ns< publish t two");
+}
+
+TEST_F(WithoutAnOutboxTest, APublishWaitsInMemoryForAFailover) {
+  Begin(2);
+  Play(R"(
+    hold table
+    crash 1
+    p> publish 1 t one q1
+    release table
+    p< puback 1
+  )");
+  Play(connect_ + "s< connack present\ns< publish t one q1 #1");
+}
+
+TEST_F(WithoutAnOutboxTest, APublishBeyondMaxHeldBytesIsRefused) {
+  Begin(2);
+  Play("hold table\ngive " + subscriber_ + R"( 0
+    p> publish 1 t bytes:6000 q1
+    p> publish 2 t bytes:6001 q1
+    release table
+    p< puback 1
+    p< puback 2 0x97
+  )");
+}
+
+TEST_F(WithoutAnOutboxTest, APublishForAnOfflinePartitionIsRefused) {
+  Begin(1);
+  Play("crash 1\np> publish 1 t one q1\np< puback 1 0x97");
 }
 
 }  // namespace
