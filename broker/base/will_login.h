@@ -30,6 +30,8 @@ struct WillLogin {
   Credential credential = {};
   uint64_t anchor = 0;                        // see net::TlsContext::AnchorOf(); 0: none
   std::vector<uint64_t> revocation_ids = {};  // see CertificateIdentity
+  // The node's access rules alone have allowed the will, so any node can judge it again.
+  bool by_node_rules = false;
 };
 
 // Null: the login has nothing that could be revoked, or an older release has granted it.

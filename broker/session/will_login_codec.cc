@@ -13,6 +13,7 @@ std::string EncodeWillLogin(const WillLogin& login) {
   out.set_fingerprint(login.credential.fingerprint);
   out.set_anchor(login.anchor);
   out.mutable_revocation_ids()->Add(login.revocation_ids.begin(), login.revocation_ids.end());
+  out.set_by_node_rules(login.by_node_rules);
   return out.SerializeAsString();
 }
 
@@ -24,7 +25,8 @@ WillLoginPtr DecodeWillLogin(const std::string& bytes) {
       WillLogin{in.listener(),
                 {in.authenticator(), in.proof(), in.question(), in.fingerprint()},
                 in.anchor(),
-                {in.revocation_ids().begin(), in.revocation_ids().end()}});
+                {in.revocation_ids().begin(), in.revocation_ids().end()},
+                in.by_node_rules()});
 }
 
 }  // namespace skein::session

@@ -258,8 +258,11 @@ WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& gr
     if (transport->certificate() != nullptr)
       login.revocation_ids = transport->certificate()->revocation_ids;
   }
-  if (login.credential.authenticator == 0 && login.anchor == 0 && login.revocation_ids.empty())
+  if (login.credential.authenticator == 0 && login.anchor == 0 && login.revocation_ids.empty() &&
+      permissions_.rules() == nullptr)
     return nullptr;
+  login.by_node_rules =
+      !grant.superuser && grant.rules == nullptr && !grant.asks_about_topics && !grant.account;
   login.listener = env_.options.listeners[connection.listener].name;
   return std::make_shared<const WillLogin>(std::move(login));
 }
@@ -368,6 +371,10 @@ bool Access::MayPublishWillOf(const std::string& client_id, const std::string& u
     return RefuseWill(client, will, why);
   if (const char* const why = env_.tenants.WhyVoid(client, will.received_at()))
     return RefuseWill(client, will, why);
+  if (login != nullptr && login->by_node_rules) {
+    client.listener = login->listener;
+    if (!MayPublishWillWith(client, auth::Rights(), will)) return false;
+  }
   if (user_name.empty()) return true;
   auth::Authenticator& logins = *env_.ports.authenticator;
   const std::optional<auth::Rights> rights = logins.RightsOf(user_name);

@@ -264,6 +264,35 @@ TEST_F(PersistedWillsFailoverTest, OneWithoutRetainOutlivesTheCrashOfAllNodes) {
   ExpectHeard({"offline"});
 }
 
+// The rules change while all nodes are down, so no node that knows the clients has applied them.
+TEST(PersistedWillsAccessTest, TheRulesAtTheStartDecideInAClusterToo) {
+  const auto allowing = [](std::vector<std::string> filters) {
+    auto rules = std::make_shared<auth::AccessRules>(false);
+    EXPECT_TRUE(rules->Add({.allow = true, .filters = std::move(filters)}).ok());
+    return rules;
+  };
+  Transcript t({.shards = 2, .nodes = 3, .copies = 2});
+  t.node().SetRules(allowing({"#"}));
+  t.Play(Script(R"(
+    a> connect id=@a1 user=alice will=a:offline willretain
+    a< connack
+    b> connect id=@b1 user=bob will=b:offline willretain
+    b< connack
+    c> connect id=@c1 will=c:offline willretain
+    c< connack
+    r> connect id=@r1 user=root will=r:offline willretain
+    r< connack
+  )"));
+  for (NodeNumber node = 0; node < 3; ++node)
+    t.node().Die(node);
+  t.node().SetRules(allowing({"a"}));
+  t.Play("crash\nwait 5000");
+  EXPECT_EQ(t.node().Retains(0, "a"), "offline");
+  EXPECT_EQ(t.node().Retains(0, "b"), std::nullopt);
+  EXPECT_EQ(t.node().Retains(0, "c"), std::nullopt);
+  EXPECT_EQ(t.node().Retains(0, "r"), "offline") << "no rule applies to a superuser";
+}
+
 class PersistedWillsVersionTest : public PersistedWillsScene {
  protected:
   PersistedWillsVersionTest()
