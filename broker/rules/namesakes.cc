@@ -38,6 +38,11 @@ bool IsSqlFraction(Tokens operand, int depth = 0) {
   return !choices.empty() && std::ranges::all_of(choices, is_fraction);
 }
 
+bool IsDevicesNumber(Tokens operand, const OperandTypes& types) {
+  return types.Of(operand) == SqlType::kField ||
+         IsAmong(OperationOf(operand), {"number", "as_number"});
+}
+
 // The factors in front of that operator.
 Tokens ProductBefore(Tokens tokens, size_t at) {
   size_t begin = at - LastOperand(tokens.first(at)).size();
@@ -57,11 +62,10 @@ const char* DoubtOfDivision(Tokens tokens, size_t at, const OperandTypes& types)
   if (left.empty() || right.empty()) return nullptr;
   const bool fraction = IsSqlFraction(left) || IsSqlFraction(right);
   if (tokens[at] == "%") {
-    const bool of_device =
-        types.Of(left) == SqlType::kField || IsAmong(OperationOf(left), {"number", "as_number"});
-    return fraction || of_device ? "% drops the fractions of its operands; write mod(a, b), or "
-                                   "CAST(a AS INTEGER) % b"
-                                 : nullptr;
+    return fraction || IsDevicesNumber(left, types)
+               ? "% drops the fractions of its operands; write mod(a, b), or "
+                 "CAST(trunc(a) AS INTEGER) % b"
+               : nullptr;
   }
   const size_t begin = at - left.size();
   const bool truncated =
@@ -75,10 +79,54 @@ bool IsJsonText(Tokens operand, const OperandTypes& types) {
   return IsAmong(types.MessageColumnOf(operand), {"payload"}) || OperationOf(operand) == "->";
 }
 
+bool RoundsToWhole(Tokens term) {
+  return IsAmong(TokenAt(term, 0), {"round"}) && ArgumentsOf(term.subspan(1)).size() == 1;
+}
+
 bool GivesWholeFraction(Tokens term) {
-  const bool rounds =
-      IsAmong(TokenAt(term, 0), {"round"}) && ArgumentsOf(term.subspan(1)).size() == 1;
-  return rounds || IsAmong(OperationOf(term), {"ceil", "floor", "mod"});
+  return RoundsToWhole(term) || IsAmong(OperationOf(term), {"ceil", "floor", "mod"});
+}
+
+// True if rounding down and rounding toward zero can differ for the expression.
+bool MayBeNegativeFraction(Tokens expression, const OperandTypes& types, int depth = 0) {
+  while (IsAmong(TokenAt(expression, 0), {"-", "+"}))
+    expression = expression.subspan(1);
+  if (expression.empty() || depth > OperandTypes::kDeepest) return false;
+  const auto may_be = [&](Tokens part) { return MayBeNegativeFraction(part, types, depth + 1); };
+  if (const Tokens head = FirstOperand(expression); head.size() < expression.size())
+    return may_be(head) || may_be(expression.subspan(head.size() + 1));
+  if (RoundsToWhole(expression) ||
+      IsAmong(OperationOf(expression), {"abs", "ceil", "floor", "sqrt", "trunc"}))
+    return false;
+  return IsSqlFraction(expression) || IsDevicesNumber(expression, types) ||
+         std::ranges::any_of(ChoicesOf(expression), may_be);
+}
+
+// argument: "value AS type".
+const char* DoubtOfCast(Tokens argument, const OperandTypes& types) {
+  if (IsAmong(argument.back(), {"string", "bool", "boolean"}))
+    return "a CAST to STRING or BOOLEAN gives a number; write CAST(... AS TEXT), or as_number()";
+  if (argument.size() > 2 && IsAmong(argument.back(), {"int", "integer"}) &&
+      MayBeNegativeFraction(argument.first(argument.size() - 2), types))
+    return "a CAST makes -1 of -1.5, and -2 in AWS IoT; put floor(x), or trunc(x) if that is "
+           "meant, inside the CAST";
+  return nullptr;
+}
+
+// `list[0]` is no form of EMQX, and neither is a path that begins with $.
+bool HasIndexFromOne(Tokens path) {
+  const std::string text = LiteralOf(path).value_or("$");
+  const size_t index = text.find('[');
+  return !text.starts_with('$') && index != std::string::npos &&
+         text.find("[0]") == std::string::npos &&
+         text.find_first_of("123456789", index) == index + 1;
+}
+
+// EMQX has no payload_bytes, so only positions in a text are in doubt.
+bool HasBarePosition(const std::vector<Tokens>& arguments) {
+  const std::string_view position = ColumnOf(arguments[1]);
+  return position == "0" ||
+         (IsNumberToken(position) && !HasAny(arguments[0], {"payload_bytes", "unhex", "unbase64"}));
 }
 
 const char* DoubtOfOperator(Tokens tokens, size_t at, const OperandTypes& types) {
@@ -136,15 +184,17 @@ const char* DoubtOfFunction(std::string_view name, const std::vector<Tokens>& ar
                      "unhex", "unbase64", "parse_time", "unixepoch"}) &&
       IsJsonText(first, types))
     return kJsonHasQuotesHelp;
-  if (IsAmong(name, {"length"}) && OperationOf(first) == "->")
-    return "length() counts the characters of JSON; write json_array_length() for a list, or "
-           "length(as_text('name'))";
-  if (IsAmong(name, {"cast"}) && IsAmong(first.back(), {"string", "bool", "boolean"}))
-    return "a CAST to STRING or BOOLEAN gives a number; write CAST(... AS TEXT), or as_number()";
+  if (IsAmong(name, {"length"}) && IsJsonText(first, types))
+    return "length() counts the characters of JSON; write json_array_length() for a list, "
+           "length(as_text('name')) for a text, or payload_size";
+  if (IsAmong(name, {"cast"})) return DoubtOfCast(first, types);
+  if (IsAmong(name, {"number", "text", "as_number", "as_text"}) &&
+      HasIndexFromOne(arguments.back()))
+    return "an index counts from 0, and from 1 in EMQX; write '$.list[0]' for the first element";
   if (arguments.size() < 2) return nullptr;
-  if (IsAmong(name, {"substring"}) || (IsAmong(name, {"substr"}) && ColumnOf(arguments[1]) == "0"))
-    return "the first character is number 1, and the third argument is a length; write "
-           "substr(text, 1, 4) for the first four";
+  if (IsAmong(name, {"substring"}) || (IsAmong(name, {"substr"}) && HasBarePosition(arguments)))
+    return "the first character is number 1, and 0 in EMQX; the third argument is a length. Write "
+           "substr(text, 1 + 5) to skip five, or substr(text, 1 + 0, 4) for the first four";
   if (IsAmong(name, {"format_time", "parse_time", "strftime"}))
     return DoubtOfTimeFormat(name, arguments);
   return nullptr;

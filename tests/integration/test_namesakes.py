@@ -25,7 +25,7 @@ class Row(NamedTuple):
     ours: str
     theirs: object
     right: str = ""
-    told: str = ""  # a part of the warning or the error. Without one, the reference has to list the form.
+    told: str = ""  # a part of the warning or the error
     payload: bytes = FIELDS
 
 
@@ -38,13 +38,15 @@ SAME = [
     Row("1 + 2 * 3 - -4", 11), Row("1 = 1.0 AND 1 <> 2 AND 1 != 2 AND 1 < 2 AND 2 <= 2 AND (2 > 3 OR 3 >= 3) AND NOT 0", 1),
     Row("as_number('used') IN (94, 95)", 1), Row("as_number('on') = true", 1), Row("CASE 2 WHEN 1 THEN 'a' ELSE 'b' END", "b"),
     Row("coalesce(as_number('gone'), 7)", 7), Row("CAST(7 AS NVARCHAR)", "7"), Row("CAST('1.5' AS DOUBLE)", 1.5),
+    Row("CAST(level(2) AS INT)", 7), Row("CAST(trunc(as_number('angle')) AS INTEGER) % 360", 10),
+    Row("length(payload_bytes)", 3, payload=FRAME),
     Row("upper(as_text('id') || 'x')", "AB12-0042X"), Row("lower(as_text('id'))", "ab12-0042"), Row("length(as_text('city'))", 4),
     Row("replace('abcdabcd', 'b', 'x')", "axcdaxcd"), Row("level(2)", "7"),
     Row("trim(as_text('line'))", "ON"), Row("ltrim(as_text('line'))", "ON\r\n"), Row("rtrim(as_text('line'))", "\tON"),
     Row("trim(as_text()) = 'ON'", 1, payload=b"ON\r\n"), Row("trim('-a-', '-') || ltrim('-b', '-') || rtrim('c-', '-')", "abc"),
     Row("hex(payload_bytes)", "01FFC4", payload=FRAME), Row("hex(unhex('01ff'))", "01FF"), Row("hex(unbase64('Af8='))", "01FF"),
     Row("as_text('iccid')", "89882280666012345678", payload=b'{"iccid":89882280666012345678}'),
-    Row("as_text('a[0]') || ' ' || as_text(payload->'a', '[1]')", "1.50 -0", payload=b'{"a":[1.50,-0]}'),
+    Row("as_text('a[0]') || ' ' || as_text(payload->'a', '$[1]')", "1.50 -0", payload=b'{"a":[1.50,-0]}'),
     Row("as_text()", "12E4", payload=b"12E4"),
     Row("parse_time('20240527104012', '%Y%m%d%H%M%S')", 1716806412000), Row("parse_time('2026-045', '%Y-%j')", 1771027200000),
     Row("parse_time('27.5.2024  12:40:12.5 +02', '%d.%m.%Y %H:%M:%E3S %z')", 1716806412500),
@@ -69,14 +71,21 @@ DIFFERENT = [
     Row("upper(as_text('city'))", "KÖLN", "upper(replace(as_text('city'), 'ö', 'Ö'))", "replace()"),
     Row("lower('ŁA 5°')", "ła 5°", "lower(replace('ŁA 5°', 'Ł', 'ł'))", "replace()"),
     Row("length(payload->'list')", 3, "json_array_length(payload, '$.list')", "json_array_length()"),
-    Row("substr(as_text('id'), 0, 4)", "AB12", "substr(as_text('id'), 1, 4)", "substr(text, 1, 4)"),
-    Row("substring('012345', 1, 3)", "12", "substr('012345', 2, 2)", "is a length"),
+    Row("substr(as_text('id'), 0, 4)", "AB12", "substr(as_text('id'), 1 + 0, 4)", "1 + 0, 4"),
+    Row("substring('012345', 1, 3)", "12", "substr('012345', 1 + 1, 2)", "is a length"),
     Row("format_time(as_number('ms'), 'yyyy-MM-dd')", "2024-05-27", "format_time(as_number('ms'), '%Y-%m-%d')", "%Y-%m-%d"),
     Row("format_time(as_number('ms'), '%S.%3N%:z')", "12.000+00:00", "format_time(as_number('ms'), '%E3S%Ez')", "%E3S"),
     Row("parse_time('yyyy', as_number('ms'))", "2024", "format_time(as_number('ms'), '%Y')", "format_time("),
     Row("log(100)", 2, "log10(100)", "log"), Row("trunc(2.888, 2)", 2.88, "trunc(2.888 * 100) / 100", "arguments"),
-    Row("substr(text, 5)", "0042", "substr(text, 6)"), Row("as_number('list[1]')", 4, "as_number('list[0]')"),
-    Row("length(payload)", 2, "json_array_length(payload)", payload=b"[1,2]"), Row("CAST(-1.5 AS INT)", -2, "CAST(floor(-1.5) AS INT)"),
+    Row("substr(as_text('id'), 5)", "0042", "substr(as_text('id'), 1 + 5)", "1 + 5"),
+    Row("substr(as_text('id'), 1, 3)", "B12", "substr(as_text('id'), 1 + 1, 3)", "1 + 5"),
+    Row("as_number('list[1]')", 4, "as_number('$.list[0]')", "$.list[0]"),
+    Row("as_text(payload->'list', '[2]')", "5", "as_text(payload->'list', '$[1]')", "$.list[0]"),
+    Row("length(payload)", 2, "json_array_length(payload)", "json_array_length()", b"[1,2]"),
+    Row("CAST(-1.5 AS INT)", -2, "CAST(floor(-1.5) AS INT)", "floor(x)"),
+    Row("CAST(as_number('x') AS INTEGER)", -2, "CAST(floor(as_number('x')) AS INTEGER)", "floor(x)"),
+    Row("CAST(payload->>'used' * -0.1 AS INTEGER)", -10, "CAST(floor(payload->>'used' * -0.1) AS INTEGER)", "floor(x)"),
+    Row("CAST(round(as_number('x'), 1) AS INT)", -2, "CAST(floor(round(as_number('x'), 1)) AS INT)", "floor(x)"),
 ]
 WITHOUT_NAMESAKE = """number text property uint_be uint_le int_be int_le float_be float_le strftime unixepoch ->> json json_array
     json_extract json_group_array json_group_object json_insert json_object json_quote json_remove json_replace json_set json_type char
@@ -91,7 +100,7 @@ def site(tmp_path_factory):
 
 def run(site, expression, payload=FIELDS):
     """The value, and what the trial tells."""
-    select = f"SELECT json_array({expression.replace('(text,', '(' + repr('AB12-0042') + ',')}) AS payload FROM messages"
+    select = f"SELECT json_array({expression}) AS payload FROM messages"
     trial = api(site.running, "/api/v1/rules/try", "POST",
                 {"select": select, "topic": "a/7", "payload_base64": base64.b64encode(payload).decode()})
     value = json.loads(trial["rows"][0]["payload"])[0] if trial["rows"] else None
@@ -105,11 +114,7 @@ def test_it_means_the_same(site, row):
 
 @pytest.mark.parametrize("row", DIFFERENT, ids=lambda row: row.ours)
 def test_a_difference_is_told_with_the_right_form(site, row):
-    value, told = run(site, row.ours, row.payload)
-    if row.told:
-        assert row.told in told
-    else:
-        assert value != row.theirs and f"| `{row.ours}` |" in (DOCS / "reference/sql.md").read_text().partition("**no warning**")[2]
+    assert row.told and row.told in run(site, row.ours, row.payload)[1]
     assert run(site, row.right, row.payload) == (row.theirs, "")
 
 

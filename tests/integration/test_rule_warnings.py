@@ -73,7 +73,7 @@ def test_a_trial_warns(site, condition, payload, warning):
     ("number('t') IS NULL", '{"t": null}'),
     ("number() IS NULL", ""),
     ("payload->>'40001' > 80", '{"40001": 81}'),
-    ("level(2) + 0 = 7 AND 1 * level(2) = 7 AND CAST(level(2) AS REAL) = 7 AND length(payload) > 0 AND payload = '1'", "1"),
+    ("level(2) + 0 = 7 AND 1 * level(2) = 7 AND CAST(level(2) AS REAL) = 7 AND length(payload_bytes) > 0 AND payload = '1'", "1"),
     ("(SELECT 1 FROM json_each(payload) WHERE as_text(value, '$') = 'ON')", '["ON"]'),
     ("payload->>'t' * 2 = 171 AND payload->'a'->>-1 - 1 = 1 AND payload->>'on'", '{"t": "85.5", "a": [1, 2], "on": true}'),
     ("(SELECT t = '7' FROM (SELECT CAST(t AS REAL) AS t FROM (SELECT payload->>'t' AS t)))", '{"t": 7}'),
