@@ -99,6 +99,26 @@ TEST(DefinitionCommandsTest, EachGroupHasItsKind) {
             "connectors/c");
   EXPECT_EQ(DefinitionNamedBy<ops::PauseDefinition>({"definitions", "pause", "queues", "q"}),
             "queues/q");
+  EXPECT_EQ(DefinitionNamedBy<ops::DeleteDefinition>({"formats", "delete", "f"}), "formats/f");
+  EXPECT_EQ(DefinitionNamedBy<ops::DeleteDefinition>({"streams", "delete", "s"}), "streams/s");
+}
+
+TEST(DefinitionCommandsTest, FormatsTryPrintsTheJsonOrTheReason) {
+  const TempFolder folder;
+  const std::string file = folder / "sample.bin";
+  std::ofstream(file) << "\x08\x07";
+  ops::SqlTrial decoded;
+  decoded.decoded.emplace().json = R"({"t":7})";
+  ops::SqlTrial cut;
+  cut.decoded.emplace().error = "the payload ends within a field";
+  FakeNode node;
+  const auto& asked = node.Answer<ops::TryRule>({decoded, cut});
+  EXPECT_EQ(node.Run({"formats", "try", "meter", "--file", file}).out, "{\"t\":7}\n");
+  EXPECT_EQ(asked.at(0).body.format, "meter");
+  EXPECT_EQ(asked.at(0).body.payload_base64, "CAc=");
+  const CommandResult failed = node.Run({"formats", "try", "meter", "--file", file});
+  EXPECT_THAT(failed.err, HasSubstr("the payload ends within a field"));
+  EXPECT_EQ(failed.code, kExitProblem);
 }
 
 }  // namespace

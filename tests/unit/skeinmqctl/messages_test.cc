@@ -82,6 +82,30 @@ TEST(MessageCommandsTest, PublishWaitFollowsAFleetThatIsSlowToQueue) {
   EXPECT_EQ(refused.code, kExitProblem);
 }
 
+TEST(MessageCommandsTest, RequestPrintsOnlyTheReplyThatMatches) {
+  FakeNode node;
+  const auto& followed = node.Answer<ops::FollowMessages>(
+      {LivePage("a:1"), LivePage("a:2", R"({"id":6})"), LivePage("a:3", R"({"id":7,"ok":1})")});
+  const auto& asked = node.Answer<ops::PublishMessage>({ops::Published()});
+  const CommandResult result =
+      node.Run({"request", "cmd", R"({"id":7})", "--reply", "t", "--match", "id", "--timeout=30"});
+  EXPECT_THAT(result.out, testing::StartsWith(R"({"id":7,"ok":1})"));
+  EXPECT_EQ(result.code, kExitOk);
+  EXPECT_EQ(followed.at(0).parameters.filter, "t");
+  EXPECT_EQ(asked.at(0).body.response_topic, "t");
+  EXPECT_EQ(asked.at(0).body.expiry_seconds, 30U);
+}
+
+TEST(MessageCommandsTest, RequestFailsAtOnceIfNoReplyCanCome) {
+  FakeNode node;
+  node.Answer<ops::FollowMessages>({LivePage("a:1")});
+  const auto& asked = node.Answer<ops::PublishMessage>({ops::Published{.no_subscriber = true}});
+  EXPECT_EQ(node.Run({"request", "cmd", "--reply", "t/+"}).code, kExitUsage);
+  EXPECT_TRUE(asked.empty());
+  EXPECT_THAT(node.Run({"request", "cmd", "--reply", "t"}).err,
+              HasSubstr("no subscription matches cmd"));
+}
+
 TEST(MessageCommandsTest, SubscribeGoesOnAfterTheLastAnswer) {
   FakeNode node;
   const auto& asked = node.Answer<ops::FollowMessages>({LivePage("a:1"), LivePage("a:2", "on\n")});

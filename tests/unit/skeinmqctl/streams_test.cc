@@ -1,0 +1,55 @@
+#include "broker/admin/operations/streams.h"
+
+#include "tests/unit/skeinmqctl/fake_node.h"
+
+namespace skein::ctl {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+
+ops::StreamMessage MessageAtSequence(const std::string& sequence) {
+  ops::StreamMessage message;
+  message.id = sequence;
+  message.topic = "meter/7";
+  message.payload_base64 = "b24=";
+  return message;
+}
+
+TEST(StreamCommandsTest, ListShowsTheReplaysThatAreUnderWay) {
+  ops::Streams all;
+  all.streams = {{.name = "meters", .from = {"meter/#"}, .replays = {{"connector/db", 40}}}};
+  FakeNode node;
+  node.Answer<ops::ListStreams>({all});
+  const std::string out = node.Run({"streams", "list"}).out;
+  EXPECT_THAT(out, ContainsRegex("\nmeters .* meter/#\n"));
+  EXPECT_THAT(out, HasSubstr("replay of meters into connector/db: 40 messages left\n"));
+}
+
+TEST(StreamCommandsTest, ReadPrintsTheLastMessagesOldestFirst) {
+  ops::StreamMessages newest;
+  newest.messages = {MessageAtSequence("9"), MessageAtSequence("8")};
+  FakeNode node;
+  const auto& asked = node.Answer<ops::ListStreamMessages>({newest});
+  const CommandResult result =
+      node.Run({"streams", "read", "meters", "--topic", "meter/7", "--last", "2"});
+  EXPECT_THAT(result.out, ContainsRegex("\n8 .* on\n9 .* on\n"));
+  EXPECT_TRUE(asked.at(0).parameters.newest_first);
+  EXPECT_EQ(asked.at(0).parameters.filter, "meter/7");
+  EXPECT_EQ(asked.at(0).parameters.limit, 2U);
+}
+
+TEST(StreamCommandsTest, ReplayNeedsABeginningAndCanBeCancelled) {
+  FakeNode node;
+  const auto& begun = node.Answer<ops::ReplayStream>({ops::StreamReplayOrder()});
+  const auto& ended = node.Answer<ops::CancelStreamReplay>({ops::StreamReplayOrder()});
+  EXPECT_EQ(node.Run({"streams", "replay", "meters", "--into", "queue/q"}).code, kExitUsage);
+  EXPECT_EQ(node.Run({"streams", "replay", "meters", "--into", "queue/q", "--since", "6h"}).code,
+            kExitOk);
+  EXPECT_EQ(begun.at(0).parameters.since, "6h");
+  EXPECT_EQ(node.Run({"streams", "cancel", "meters", "--into", "queue/q"}).out, "cancelled\n");
+  EXPECT_EQ(ended.at(0).parameters.into, "queue/q");
+}
+
+}  // namespace
+}  // namespace skein::ctl
