@@ -389,14 +389,14 @@ constexpr Field kDeclaredQueueFields[] = {
                                        "MQTT. It switches `queue_qos0` on."),
     Number<&DeclaredQueue::max_deliveries>(
         "max_deliveries", Unit::kCount, {1, UINT32_MAX},
-        "After so many failed deliveries, a job is a dead letter. Needs cluster version 4.")
+        "After so many failed deliveries, a job is a dead letter.")
         .OrUnlimited(),
     Number<&DeclaredQueue::ack_deadline_seconds>(
         "ack_deadline", Unit::kSeconds, {0, 604'800},
         "A worker that keeps a job unacknowledged for so long loses its connection; 0: never."),
     Number<&DeclaredQueue::window>("window", Unit::kCount, {0, UINT16_MAX},
                                    "Unacknowledged jobs of one worker; 0: its Receive Maximum, or "
-                                   "32 with MQTT 3.x from cluster version 4 on."),
+                                   "32 with MQTT 3.x."),
 };
 
 template <tenants::Quota kWhich>
