@@ -79,8 +79,10 @@ bool Machines::Acts(NodeNumber number) const {
   return machines_[number]->acts();
 }
 
+// Shards that stop accept no connection; see Core::listens().
 bool Machines::Serves(NodeNumber number) const {
-  return Runs(number) && node_->Serves(number) && !machines_[number]->retired;
+  const Machine& machine = *machines_[number];
+  return Runs(number) && node_->Serves(number) && !machine.retired && machine.end_at == kNever;
 }
 
 bool Machines::IsReady(NodeNumber number) const {
