@@ -22,7 +22,7 @@ def alarm(threshold: int, root: str = "plant") -> dict:
 
 def each_kind(root: str) -> dict:
     return {"connectors": [alarm(80, root)],
-            "checks": [{"name": f"short-{root}", "topics": [f"{root}/checked"], "require": "payload_size < 3"}],
+            "checks": [{"name": f"short-{root}", "topics": [f"{root}/checked"], "require": "length(payload) < 3"}],
             "queues": [{"name": f"jobs-{root}", "from": f"{root}/jobs"}],
             "receipts": [{"name": f"commands-{root}", "topics": [f"{root}/command"]}],
             "stamps": [{"name": f"who-{root}", "topics": [f"{root}/stamped"], "with": ["client_id"]}]}

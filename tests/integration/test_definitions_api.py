@@ -36,7 +36,9 @@ def site(tmp_path, server):
 
 
 def test_diff_apply_export_and_prune(site, tmp_path):
-    (file := tmp_path / "plant.yaml").write_text(yaml.safe_dump(each_kind("plant")))
+    plant = each_kind("plant")
+    plant["checks"][0]["require"] = "payload_size < 3"  # without a warning, so that `diff` can be silent
+    (file := tmp_path / "plant.yaml").write_text(yaml.safe_dump(plant))
     device, backend = site.guest(), site.join("backend")
     assert "create queues/jobs-plant" in site.control("diff", "-f", file, code=1) and not listed(site.running)
     assert site.control("apply", "-f", file, "--owner", "git").count("create ") == 5
@@ -44,7 +46,7 @@ def test_diff_apply_export_and_prune(site, tmp_path):
     before = listed(site.running)
     assert site.control("diff", "-f", file) == "" and "no changes" in site.control("apply", "-f", file, "--owner", "git")
     file.write_text(site.control("definitions", "export"))
-    assert yaml.safe_load(file.read_text()) == each_kind("plant") and "no changes" in site.control("apply", "-f", file)
+    assert yaml.safe_load(file.read_text()) == plant and "no changes" in site.control("apply", "-f", file)
     assert listed(site.running) == before
 
     file.write_text(yaml.safe_dump({"connectors": [alarm(90)]}))

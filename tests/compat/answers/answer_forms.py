@@ -127,6 +127,8 @@ def expected_now(old, path):
 def differences(old, new, known, path=""):
     """A field of `new` that `old` lacks is an addition, unless it is `known`: then the release left it out on purpose."""
     old = expected_now(old, path)
+    if path == "checks[].trial.warnings" and old == []:  # the scene's check has length(payload), whose warning is an addition
+        new = [each for each in new if "length() counts the characters of JSON" not in each]
     if path in ("room.users", "room.roles"):  # they grow with the machine's memory
         old, new = kind_of(old), kind_of(new)
     if isinstance(old, dict) and isinstance(new, dict):
