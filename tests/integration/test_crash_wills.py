@@ -26,12 +26,19 @@ def watch(node):
     return watcher
 
 
-def heard(watcher, node):
-    """All that was published before, as (device, state)."""
-    join(node).publish("state/fence", b"", qos=1)
+def take_state(watcher):
+    message = watcher.take()
+    return message.topic.removeprefix("state/"), message.payload
+
+
+def heard(watcher, node, wanted):
+    """Waits until the watcher has the wanted states. Returns all that was published until then, as (device, state)."""
     messages = []
-    while (message := watcher.take()).topic != "state/fence":
-        messages.append((message.topic.removeprefix("state/"), message.payload))
+    while not wanted.items() <= dict(messages).items():
+        messages.append(take_state(watcher))
+    join(node).publish("state/fence", b"", qos=1)
+    while (message := take_state(watcher))[0] != "fence":
+        messages.append(message)
     return messages
 
 
@@ -50,14 +57,18 @@ def kill_twice(site):
     wanted = {name: b"online" if name in DEVICES[:3] else b"offline" for name in DEVICES}
     expect_states(site, wanted)
     watcher = watch(nodes[0])
-    messages = [watcher.take() for _ in range(2 * len(DEVICES) - 3)]
-    assert {each.topic.removeprefix("state/"): each.payload for each in messages} == wanted
-    assert not heard(watcher, nodes[0])
+    messages = heard(watcher, nodes[0], wanted)
+    assert dict(messages) == wanted
+    assert sorted(name for name, state in messages if state == b"offline") == sorted(DEVICES[3:])
+    assert {name for name, state in messages if state == b"online"} == set(DEVICES)
     watcher.disconnect()
+    join(nodes[0]).publish("state/stored", b"", qos=1)  # and with it, the watcher's acknowledgements
     site.kill()
     nodes = start(site)
     watcher = watch(nodes[0])
-    assert not heard(watcher, nodes[0])
+    # A second after a crash, a cluster repeats the recent values that are not wills (docs/retained.md#corrections).
+    repeatable = {(name, b"online") for name in DEVICES[:3]} if len(nodes) > 1 else set()
+    assert set(heard(watcher, nodes[0], {"stored": b""})) - repeatable == {("stored", b"")}
     watcher.disconnect()
 
 
@@ -79,7 +90,7 @@ def kill_and_come_back_at_once(site):
     site.wait_whole()
     wanted = {"dead": b"offline", **dict.fromkeys(DEVICES, b"online")}
     expect_states(site, wanted)
-    assert dict(heard(watch(nodes[0]), nodes[0])) == wanted
+    assert dict(heard(watch(nodes[0]), nodes[0], wanted)) == wanted
 
 
 @pytest.mark.slow
