@@ -21,6 +21,8 @@ UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "disk_free_bytes", "di
             "uptime_seconds", "version"}
 # These have no number yet in a young node, or a whole one by chance.
 MEASURED = {"p50", "p99", "cpu_seconds_total"}
+# Whether an answer has these depends on how many syncs the last minute has had, and on their speed.
+OF_THE_DISK = {"members[].sync_micros", "members[].slow_disk"}
 # Lists that are sorted by the clocks of several threads.
 UNORDERED = {"events", "problems", "traces"}
 # Texts that name all parameters or fields of an operation, all methods of a path, or all kinds of problems, definitions or actions.
@@ -28,6 +30,9 @@ ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind:
                          r"rule \d+: \w+: allowed: publish, |only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
 # Wrong figures of a release: the field, what it was, and what it must be. Each has a line in docs/upgrading.md.
 CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
+# The scene's worker lags only if a waiting job has come within 100 ms of its last acknowledgement. Otherwise the queue has all of them.
+SAME_AS = {"connected; one member of the group is picked; the group keeps the job on disk for this transient member":
+           "the member lags: members with room come first, and take the jobs that wait for it"}
 # A new installation has the newest cluster version, which was this one in the recorded release.
 RECORDED_VERSION = 4
 
@@ -127,6 +132,8 @@ def expected_now(old, path):
 def differences(old, new, known, path=""):
     """A field of `new` that `old` lacks is an addition, unless it is `known`: then the release left it out on purpose."""
     old = expected_now(old, path)
+    if path == "receivers[].why" and (new, old) in SAME_AS.items():
+        return
     if path == "checks[].trial.warnings" and old == []:  # the scene's check has length(payload), whose warning is an addition
         new = [each for each in new if "length() counts the characters of JSON" not in each]
     if path in ("room.users", "room.roles"):  # they grow with the machine's memory
@@ -138,7 +145,7 @@ def differences(old, new, known, path=""):
                 yield f"{below}: was {shown(old[name])}, is absent"
             elif name in old:
                 yield from differences(old[name], new[name], known, below)
-            elif below in known:
+            elif below in known and below not in OF_THE_DISK:
                 yield f"{below}: was absent, is {shown(new[name])}"
     elif isinstance(old, list) and isinstance(new, list) and path.rpartition(".")[2] in UNORDERED:
         yield from differences_in_any_order(old, new, known, f"{path}[]")
