@@ -87,17 +87,23 @@ bool GivesWholeFraction(Tokens term) {
   return RoundsToWhole(term) || IsAmong(OperationOf(term), {"ceil", "floor", "mod"});
 }
 
-// True if rounding down and rounding toward zero can differ for the expression.
-bool MayBeNegativeFraction(Tokens expression, const OperandTypes& types, int depth = 0) {
-  while (IsAmong(TokenAt(expression, 0), {"-", "+"}))
-    expression = expression.subspan(1);
+// True if rounding down and rounding toward zero can differ for the expression. negated: a minus
+// stands before or beside it.
+bool MayBeNegativeFraction(Tokens expression, const OperandTypes& types, bool negated = false,
+                           int depth = 0) {
+  for (; IsAmong(TokenAt(expression, 0), {"-", "+"}); expression = expression.subspan(1))
+    negated |= expression[0] == "-";
   if (expression.empty() || depth > OperandTypes::kDeepest) return false;
-  const auto may_be = [&](Tokens part) { return MayBeNegativeFraction(part, types, depth + 1); };
-  if (const Tokens head = FirstOperand(expression); head.size() < expression.size())
+  const auto may_be = [&](Tokens part) {
+    return MayBeNegativeFraction(part, types, negated, depth + 1);
+  };
+  if (const Tokens head = FirstOperand(expression); head.size() < expression.size()) {
+    negated |= expression[head.size()] == "-";
     return may_be(head) || may_be(expression.subspan(head.size() + 1));
-  if (RoundsToWhole(expression) ||
-      IsAmong(OperationOf(expression), {"abs", "ceil", "floor", "sqrt", "trunc"}))
+  }
+  if (RoundsToWhole(expression) || IsAmong(OperationOf(expression), {"ceil", "floor", "trunc"}))
     return false;
+  if (IsAmong(OperationOf(expression), {"abs", "sqrt"})) return negated;
   return IsSqlFraction(expression) || IsDevicesNumber(expression, types) ||
          std::ranges::any_of(ChoicesOf(expression), may_be);
 }

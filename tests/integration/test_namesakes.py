@@ -86,6 +86,8 @@ DIFFERENT = [
     Row("CAST(as_number('x') AS INTEGER)", -2, "CAST(floor(as_number('x')) AS INTEGER)", "floor(x)"),
     Row("CAST(payload->>'used' * -0.1 AS INTEGER)", -10, "CAST(floor(payload->>'used' * -0.1) AS INTEGER)", "floor(x)"),
     Row("CAST(round(as_number('x'), 1) AS INT)", -2, "CAST(floor(round(as_number('x'), 1)) AS INT)", "floor(x)"),
+    Row("CAST(-abs(as_number('x')) AS INT)", -2, "CAST(floor(-abs(as_number('x'))) AS INT)", "floor(x)"),
+    Row("CAST(0 - abs(as_number('x')) AS INT)", -2, "CAST(floor(0 - abs(as_number('x'))) AS INT)", "floor(x)"),
 ]
 WITHOUT_NAMESAKE = """number text property uint_be uint_le int_be int_le float_be float_le strftime unixepoch ->> json json_array
     json_extract json_group_array json_group_object json_insert json_object json_quote json_remove json_replace json_set json_type char
