@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace skein {
@@ -30,9 +31,14 @@ struct WillLogin {
   Credential credential = {};
   uint64_t anchor = 0;                        // see net::TlsContext::AnchorOf(); 0: none
   std::vector<uint64_t> revocation_ids = {};  // see CertificateIdentity
-  // The node's access rules alone have allowed the will, so any node can judge it again.
-  bool by_node_rules = false;
+  // The auth::Actions of the will that the login's own rules have left to the node's. Any node can
+  // judge them again.
+  uint8_t node_actions = 0;
+  bool asks_about_topics = false;  // a web server's answer may have replaced the rules' default
 };
+
+// In the data directory, see auth::CredentialHistory.
+inline constexpr std::string_view kCredentialHistoryFile = "credential-history";
 
 // Null: the login has nothing that could be revoked, or an older release has granted it.
 using WillLoginPtr = std::shared_ptr<const WillLogin>;

@@ -58,7 +58,7 @@ struct SessionKey {
 struct WillRecord {
   mqtt::MessagePtr message;
   uint32_t delay_seconds = 0;
-  // Rules that came with the credentials had a say, so they were asked at CONNECT for good.
+  // Rules that came with the credentials had a say. They are not stored, see WillLogin.
   bool trusted = false;
   WillLoginPtr login = {};  // from cluster version 5 on
 };

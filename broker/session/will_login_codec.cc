@@ -13,7 +13,8 @@ std::string EncodeWillLogin(const WillLogin& login) {
   out.set_fingerprint(login.credential.fingerprint);
   out.set_anchor(login.anchor);
   out.mutable_revocation_ids()->Add(login.revocation_ids.begin(), login.revocation_ids.end());
-  out.set_by_node_rules(login.by_node_rules);
+  out.set_node_actions(login.node_actions);
+  out.set_asks_about_topics(login.asks_about_topics);
   return out.SerializeAsString();
 }
 
@@ -26,7 +27,8 @@ WillLoginPtr DecodeWillLogin(const std::string& bytes) {
                 {in.authenticator(), in.proof(), in.question(), in.fingerprint()},
                 in.anchor(),
                 {in.revocation_ids().begin(), in.revocation_ids().end()},
-                in.by_node_rules()});
+                static_cast<uint8_t>(in.node_actions()),
+                in.asks_about_topics()});
 }
 
 }  // namespace skein::session

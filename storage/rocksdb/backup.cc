@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/read_file.h"
 #include "broker/base/status.h"
+#include "broker/base/will_login.h"
 #include "broker/base/write_file.h"
 #include "storage/rocksdb/data_dir.h"
 #include "storage/rocksdb/database.h"
@@ -45,6 +46,14 @@ absl::Status CheckPlace(const std::string& path, const std::string& data_dir) {
   fs::remove(path, error);
   return absl::FailedPreconditionError(
       "backup.directory is not on the file system of data_dir; make the backup there and copy it");
+}
+
+// The history only grows, so it need not be of the image's moment.
+absl::Status CopyCredentialHistory(const fs::path& data_dir, const fs::path& copy) {
+  std::error_code error;
+  if (!fs::exists(data_dir / kCredentialHistoryFile, error)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::string history, ReadFile(data_dir / kCredentialHistoryFile));
+  return WriteFile(copy / kCredentialHistoryFile, 0600, history);
 }
 
 uint64_t BytesOf(const std::string& path) {
@@ -154,6 +163,7 @@ absl::Status BackupDesk::WriteImage(const std::string& path) const {
     if (!(std::ofstream(file) << *cluster_state_ << std::flush) || chmod(file.c_str(), 0600) != 0)
       return absl::UnavailableError(file + ": cannot be written; is the disk full?");
   }
+  RETURN_IF_ERROR(CopyCredentialHistory(data_dir_, path));
   return image_->Save(path, [] {});
 }
 

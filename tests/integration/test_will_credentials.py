@@ -11,7 +11,7 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask
 from admin_document import api
-from builtin_users import arguments_for, ctl, log_in
+from builtin_users import arguments_for, ctl, log_in, skeinmqctl
 from databases import Postgres
 from etcd import EtcdCluster
 from fixed_cluster import LASTING, Cluster
@@ -92,6 +92,19 @@ def test_a_revocation_ends_a_delayed_will(tmp_path, when):
         if when == "after the restart":
             credentials.revoke()
             ctl(node, "reload")
+        assert published_wills(node, client_ids) == kept(1)
+
+
+def test_a_revocation_ends_a_will_in_an_earlier_backup(tmp_path):
+    credentials = Credentials(tmp_path)
+    with credentials.start() as node:
+        client_ids = credentials.leave_wills()
+        ctl(node, "backup", "--to", str(tmp_path / "backups"), "before")
+    credentials.revoke()
+    shutil.rmtree(tmp_path / "a")
+    (name,) = (each.name for each in (tmp_path / "backups/before").iterdir() if each.is_dir())
+    skeinmqctl("restore", "--from", str(tmp_path / "backups/before"), "--node", name, "--data-dir", str(tmp_path / "a"))
+    with credentials.start() as node:
         assert published_wills(node, client_ids) == kept(1)
 
 

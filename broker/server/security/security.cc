@@ -491,7 +491,8 @@ void Security::NoteCredentials(const config::Config& config, const Loaded& loade
 void Security::KeepHistoryIn(const std::string& data_dir) {
   history_dir_ = data_dir;
   if (data_dir.empty()) return;
-  const absl::Status kept = history_->KeepIn(data_dir + "/credential-history");
+  const absl::Status kept =
+      history_->KeepIn(absl::StrCat(data_dir, "/", AsAbsl(kCredentialHistoryFile)));
   if (!std::exchange(history_fails_, !kept.ok()) && !kept.ok() && log_ != nullptr)
     log_->Log(LogLevel::kWarn, "credential_history.failed", {{"error", kept}});
 }

@@ -140,7 +140,8 @@ void Admission::Claim(Arrival* arrival) {
                     grant.any_session,
                     false,
                     OriginOf(*this, arrival->connection)};
-  if (claim.will) claim.will_login = lifecycle_.LoginOfClaim(arrival->connection, grant);
+  if (claim.will)
+    claim.will_login = lifecycle_.LoginOfClaim(arrival->connection, grant, *claim.will);
   claims_.Open(arrival->connection, std::move(claim));
   Wait(arrival, Awaited::kClaim, env_.now + kClaimPatienceMs);
 }

@@ -191,7 +191,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
         grant.rules != nullptr || grant.asks_about_topics || (grant.account && grant.superuser)});
     if (claims_.IdOf(connection) == 0)  // a claim has its own
       session->will->login =
-          access_.LoginOf(connection, grant, delay_seconds > 0 && session->durable());
+          access_.LoginOf(connection, grant, *given, delay_seconds > 0 && session->durable());
   }
   std::optional<session::WillRecord> will;
   if (const session::Will* const kept = session->will.get()) {

@@ -123,8 +123,9 @@ class Lifecycle : private Uses<Env, Journal, ConnectionTable, SessionTable, Time
   // Null: the CONNECT has none, or one that is dropped.
   mqtt::MessagePtr AllowedWill(const Connection& connection, const mqtt::Connect& connect,
                                const auth::Grant& grant) const;
-  WillLoginPtr LoginOfClaim(const Connection& connection, const auth::Grant& grant) const {
-    return access_.LoginOf(connection, grant, /*delayed=*/false);
+  WillLoginPtr LoginOfClaim(const Connection& connection, const auth::Grant& grant,
+                            const mqtt::Message& will) const {
+    return access_.LoginOf(connection, grant, will, /*delayed=*/false);
   }
   // Ends the session of FindOwned(), for a clean start. Returns the record that says so; 0: there
   // is none.

@@ -4,6 +4,7 @@
 
 #include "broker/access/auth/topic_answers.h"
 #include "broker/routing/topic.h"
+#include "broker/shard/kernel/will_rules.h"
 
 namespace skein::shard::clients {
 
@@ -14,10 +15,6 @@ using session::Session;
 namespace {
 
 constexpr char kUserRemoved[] = "the user has been removed";
-
-uint8_t WillActions(bool retain) {
-  return auth::kPublish | auth::kWill | (retain ? auth::kRetain : 0);
-}
 
 // Such a login is judged by its entry, not by its name: a new user may not have reached this node.
 bool IsOfFileEntry(const WillLoginPtr& login) {
@@ -250,7 +247,7 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
 }
 
 WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& grant,
-                             bool delayed) const {
+                             const mqtt::Message& will, bool delayed) const {
   WillLogin login{.credential = {grant.credential.authenticator, grant.credential.proof}};
   if (delayed) login.credential = grant.credential;
   if (const net::Transport* const transport = connections_.TransportOf(connection)) {
@@ -261,8 +258,8 @@ WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& gr
   if (login.credential.authenticator == 0 && login.anchor == 0 && login.revocation_ids.empty() &&
       permissions_.rules() == nullptr)
     return nullptr;
-  login.by_node_rules =
-      !grant.superuser && grant.rules == nullptr && !grant.asks_about_topics && !grant.account;
+  login.node_actions = NodeActionsOf(permissions_, connection, grant, will);
+  login.asks_about_topics = grant.asks_about_topics;
   login.listener = env_.options.listeners[connection.listener].name;
   return std::make_shared<const WillLogin>(std::move(login));
 }
@@ -324,7 +321,7 @@ void Access::DropWillFor(Session& session, const char* why) {
 bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
   const mqtt::Message& message = *will.message;
   if (const char* const why = WhyVoid(session, will)) return RefuseWill(Of(session), message, why);
-  // The rights of a built-in user can change while its will waits; those of a token cannot.
+  // The rights of a built-in user can change while its will waits.
   const bool built_in = session.principal != nullptr && session.principal->account;
   if (built_in && session.rules_unknown) {
     const auth::Standing standing = StandingOf(session);
@@ -335,8 +332,8 @@ bool Access::MayPublishDueWill(Session& session, const session::Will& will) {
       return MayPublishWillWith(std::move(client), standing.rights, message);
     }
   }
-  const bool rights_change = built_in || session.asks_about_topics;
-  if (will.trusted && (!rights_change || session.rules_unknown)) return true;
+  if (will.trusted && session.rules_unknown)
+    return MayPublishByNodeRules(Of(session), message, will.login);
   if (RenewRights(session)) Judge(session);
   return MayPublishWill(session, message.topic(), message.retain());
 }
@@ -348,7 +345,7 @@ void Access::DropWillIfDenied(Session& session) {
 
 // If this node fails, the owner of the client id knows too little of the client to apply the rules.
 void Access::ReviewTransientWill(Session& session) {
-  if (!cluster_.clustered() || (session.will->trusted && !session.asks_about_topics)) return;
+  if (!cluster_.clustered()) return;
   const mqtt::Message& will = *session.will->message;
   const Principal& client = Of(session);
   if (JudgeWill(&client, will.topic(), will.retain()) != WillFate::kKept &&
@@ -371,10 +368,7 @@ bool Access::MayPublishWillOf(const std::string& client_id, const std::string& u
     return RefuseWill(client, will, why);
   if (const char* const why = env_.tenants.WhyVoid(client, will.received_at()))
     return RefuseWill(client, will, why);
-  if (login != nullptr && login->by_node_rules) {
-    client.listener = login->listener;
-    if (!MayPublishWillWith(client, auth::Rights(), will)) return false;
-  }
+  if (!MayPublishByNodeRules(client, will, login)) return false;
   if (user_name.empty()) return true;
   auth::Authenticator& logins = *env_.ports.authenticator;
   const std::optional<auth::Rights> rights = logins.RightsOf(user_name);
@@ -384,6 +378,16 @@ bool Access::MayPublishWillOf(const std::string& client_id, const std::string& u
   if (will.received_at() < rights->passwords_since)
     return RefuseWill(client, will, auth::kOtherPassword);
   return MayPublishWillWith(client, *rights, will);
+}
+
+bool Access::MayPublishByNodeRules(const Principal& client, const mqtt::Message& will,
+                                   const WillLoginPtr& login) {
+  if (login == nullptr) return true;
+  const std::optional<std::string_view> rule = FindNodeDenial(permissions_, client, will, *login);
+  if (!rule) return true;
+  env_.stats.publish_allowed[0].Add();
+  Deny(client, nullptr, DeniedAction::kWill, will.topic(), *rule);
+  return false;
 }
 
 // Where the client's address is not known, it was one that the rules allowed at CONNECT.

@@ -83,7 +83,8 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
   // For the connection's will. delayed: the will can wait for a database's answer.
-  WillLoginPtr LoginOf(const Connection& connection, const auth::Grant& grant, bool delayed) const;
+  WillLoginPtr LoginOf(const Connection& connection, const auth::Grant& grant,
+                       const mqtt::Message& will, bool delayed) const;
   // Logs why the session's will ends, and removes it from the disk.
   void DropWillFor(session::Session& session, const char* why);
   // The will that has come due. That of a revoked login is dropped, trusted or not.
@@ -139,6 +140,9 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   void DropWill(session::Session& session);
   // Counts and logs it. Returns false.
   bool RefuseWill(const auth::Principal& client, const mqtt::Message& will, const char* why);
+  // Where the login's own rules and the web server's answers are lost.
+  bool MayPublishByNodeRules(const auth::Principal& client, const mqtt::Message& will,
+                             const WillLoginPtr& login);
   bool MayPublishWillWith(auth::Principal client, const auth::Rights& rights,
                           const mqtt::Message& will);
   // Counts and logs a denial, and keeps it for the client's diagnosis.

@@ -1,8 +1,10 @@
 // Retained wills of transient clients outlive a crash. See three_nodes.h for the cast of a cluster.
 #include <string>
+#include <tuple>
 
 #include <gtest/gtest.h>
 
+#include "absl/strings/str_cat.h"
 #include "broker/access/auth/access_rules.h"
 #include "tests/unit/shard/three_nodes.h"
 #include "tests/unit/shard/transcript.h"
@@ -292,6 +294,37 @@ TEST(PersistedWillsAccessTest, TheRulesAtTheStartDecideInAClusterToo) {
   EXPECT_EQ(t.node().Retains(0, "c"), std::nullopt);
   EXPECT_EQ(t.node().Retains(0, "r"), "offline") << "no rule applies to a superuser";
 }
+
+// The token allows the topic "own", and leaves all others to the node's rules.
+class TokenWillsTest : public ::testing::TestWithParam<std::tuple<NodeNumber, bool, bool>> {};
+
+TEST_P(TokenWillsTest, AWillEndsWithTheNodesRuleThatHasAllowedIt) {
+  const auto [nodes, durable, crashes] = GetParam();
+  const auto allowing = [](std::vector<std::string> filters) {
+    auto rules = std::make_shared<auth::AccessRules>(false);
+    EXPECT_TRUE(rules->Add({.allow = true, .filters = std::move(filters)}).ok());
+    return rules;
+  };
+  Transcript t({.shards = 2, .nodes = nodes, .copies = std::min<NodeNumber>(nodes, 2)});
+  t.node().authenticator().token_rules = allowing({"own"});
+  t.node().SetRules(allowing({"kept", "lost"}));
+  for (const std::string name : {"own", "kept", "lost"}) {
+    t.Play(absl::StrCat(name, "> connect user=token id=", shard::IdOf(0, name), " will=", name,
+                        ":offline willretain", durable ? " keep expiry=1000\n" : "\n", name,
+                        "< connack"));
+  }
+  for (NodeNumber node = 0; crashes && node < nodes; ++node)
+    t.node().Die(node);
+  t.node().SetRules(allowing({"kept"}));
+  t.Play(crashes ? "crash\nwait 5000" : "own drops\nkept drops\nlost drops\nwait 5000");
+  EXPECT_EQ(t.node().Retains(0, "own"), "offline");
+  EXPECT_EQ(t.node().Retains(0, "kept"), "offline");
+  EXPECT_EQ(t.node().Retains(0, "lost"), std::nullopt);
+}
+
+INSTANTIATE_TEST_SUITE_P(NodesDurableCrashes, TokenWillsTest,
+                         ::testing::Combine(::testing::Values(1, 3), ::testing::Bool(),
+                                            ::testing::Bool()));
 
 class PersistedWillsVersionTest : public PersistedWillsScene {
  protected:
