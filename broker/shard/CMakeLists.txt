@@ -8,7 +8,7 @@ skein_library(shard_core UNIT core
     kernel/incident_log.cc kernel/journal.cc kernel/mount.cc kernel/permissions.cc kernel/queue_budgets.cc kernel/queue_reader.cc
     kernel/quota.cc kernel/seats.cc kernel/session_table.cc kernel/will_rules.cc
     acks/ack_tracker.cc acks/dedup_window.cc
-    retained/known_values.cc retained/outdated_topics.cc retained/retained_feed.cc
+    retained/known_values.cc retained/outdated_topics.cc retained/retained_feed.cc retained/unfinished_publishes.cc
     queues/connector_holds.cc queues/delivery_ends.cc queues/portions.cc queues/qos0_upgrade.cc queues/queue_trimmer.cc
     queues/stored_queues.cc queues/tenant_caps.cc
     groups/backlog_owners.cc groups/job_copies.cc groups/job_window.cc groups/member_chooser.cc groups/paused_groups.cc

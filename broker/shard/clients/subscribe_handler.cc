@@ -194,6 +194,7 @@ ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEn
     env_.stats.subscriptions.Add(1);
     routes_.OnSubscribed(session, filter);
     known_.OnSubscribed(session);
+    unfinished_.OnSubscribed(session, handle);
   }
   if (changed && !subscriptions_.IsPlain(filter)) OnJoined(session, entry, existed);
   if (changed && session.fullness != routing::Fullness::kNone) routes_.OnFullness(session, filter);

@@ -20,6 +20,7 @@
 #include "broker/shard/publish/promises.h"
 #include "broker/shard/publish/retained_replay.h"
 #include "broker/shard/retained/known_values.h"
+#include "broker/shard/retained/unfinished_publishes.h"
 #include "broker/shard/route_sync/route_replica.h"
 #include "broker/shard/streams/readers.h"
 #include "broker/shard/streams/wish.h"
@@ -40,7 +41,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
                    groups::Workers* workers, const groups::JobCopies* copies,
                    publish::Promises* promises, Lifecycle* lifecycle,
                    retained::RetainedReplay* replay, retained::KnownValues* known,
-                   streams::Readers* readers)
+                   retained::UnfinishedPublishes* unfinished, streams::Readers* readers)
       : Uses(uses),
         access_(*access),
         routes_(*routes),
@@ -52,6 +53,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
         lifecycle_(*lifecycle),
         replay_(*replay),
         known_(*known),
+        unfinished_(*unfinished),
         readers_(*readers) {}
 
   void OnSubscribe(Connection& connection, const mqtt::Frame& frame);
@@ -109,6 +111,7 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   Lifecycle& lifecycle_;
   retained::RetainedReplay& replay_;
   retained::KnownValues& known_;
+  retained::UnfinishedPublishes& unfinished_;
   streams::Readers& readers_;
   std::map<std::string, TimeMs> next_alias_warning_;  // by queue; empty: all other groups
 };

@@ -92,6 +92,7 @@ void Core::Retire(bool by_plan) {
 void Core::Beat() {
   feed_.Sweep();
   corrections_.Beat();
+  unfinished_.Beat();
   clients_.io().CloseDisplaced();
   cluster_events_.Beat();
 }

@@ -64,6 +64,7 @@
 #include "broker/shard/receipts/receipts.h"
 #include "broker/shard/retained/anti_entropy.h"
 #include "broker/shard/retained/retained_feed.h"
+#include "broker/shard/retained/unfinished_publishes.h"
 #include "broker/shard/route_sync/enlistment.h"
 #include "broker/shard/route_sync/route_check.h"
 #include "broker/shard/route_sync/route_replica.h"
@@ -86,8 +87,8 @@ class Parts {
         // are looked for when a table's last routes have been applied.
         check_, enlistment_, tables_, routes_, stale_, cluster_events_,
         // Work that is already under way.
-        state_.journal, timers_, dismissals_, surplus_, corrections_, fanout_, replay_, feed_,
-        anti_entropy_, holds_,
+        state_.journal, timers_, dismissals_, surplus_, unfinished_, corrections_, fanout_, replay_,
+        feed_, anti_entropy_, holds_,
         // Partitions arrive and leave before the modules run that have waited for them.
         copies_, handover_, window_, known_values_, hints_, job_copies_, ended_, lender_, borrower_,
         declared_,
@@ -204,9 +205,10 @@ class Parts {
   retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &known_values_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_, &outdated_};
+  retained::UnfinishedPublishes unfinished_{uses_, &outdated_, &known_values_};
   publish::JobSearch search_{uses_, &window_};
-  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_, &window_,
-                                &search_, &picker_, &receipts_, &feed_, &paused_};
+  publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_,      &window_,
+                                &search_, &picker_, &receipts_, &feed_, &unfinished_, &paused_};
   publish::RetainedQuorum quorum_{uses_, &tracker_, &forwarder_, &feed_};
   publish::Dispatcher dispatcher_{uses_,      &fanout_, &forwarder_, &tracker_,
                                   &receipts_, &feed_,   &paused_,    &quorum_};
@@ -276,8 +278,9 @@ class Parts {
   TenantQueues tenant_queues_{uses_, &portions_, &tenant_caps_, &trimmer_, &ended_};
   retained::RetainedReplay replay_{uses_, &deliverer_, &outdated_};
   clients::SubscribeHandler subscribe_handler_{
-      uses_,        &access_,   &routes_,    &ended_,  &group_backlogs_, &workers_,
-      &job_copies_, &promises_, &lifecycle_, &replay_, &known_values_,   &streams_.readers()};
+      uses_,          &access_,     &routes_,           &ended_,     &group_backlogs_,
+      &workers_,      &job_copies_, &promises_,         &lifecycle_, &replay_,
+      &known_values_, &unfinished_, &streams_.readers()};
   clients::TopicQuestions questions_{uses_, &access_, &lifecycle_, &deliverer_,
                                      &subscribe_handler_};
   clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,

@@ -304,6 +304,7 @@ void Fanout::Correct(const mqtt::MessagePtr& stored, const retained::OutdatedTop
     }
   }
   if (owed.empty()) return;
+  env_.ports.progress->replayed_at = env_.now;  // a newer value may be under way, as for a replay
   matches_.plain = {&owed};
   auto list = std::make_shared<TargetList>();
   Collect(*stored, list.get());

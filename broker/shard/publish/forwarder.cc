@@ -197,8 +197,10 @@ void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
     gate.lsn = journal_.last();
   if (mail.retained_at != 0) gate.lsn = std::max(gate.lsn, feed_.RetainFrom(from, mail));
   PartitionSet unserved = TakeUnserved(from, &mail);
-  if (mail.token == kNoToken && mail.message->retain())
-    feed_.NoteSkipped(mail.message->topic(), unserved);
+  if (mail.message->retain()) {
+    unfinished_.OnArrived(*mail.message, mail.scope);
+    if (mail.token == kNoToken) feed_.NoteSkipped(mail.message->topic(), unserved);
+  }
   gate.may_defer = mail.message->qos() == Qos::kAtLeastOnce && mail.dedup.id == 0 &&
                    mail.token != kNoToken && unserved.empty();
   const bool sliced = fanout_.Match(*mail.message);

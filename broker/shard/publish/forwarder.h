@@ -25,6 +25,7 @@
 #include "broker/shard/publish/planner.h"
 #include "broker/shard/receipts/receipts.h"
 #include "broker/shard/retained/retained_feed.h"
+#include "broker/shard/retained/unfinished_publishes.h"
 
 namespace skein::shard::publish {
 
@@ -33,7 +34,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   Forwarder(Uses uses, Fanout* fanout, AckTracker* tracker, HoldQueue* hold, HintQueue* hints,
             DedupWindow* window, JobSearch* search, groups::SharePicker* picker,
             receipts::Receipts* receipts, retained::RetainedFeed* feed,
-            groups::PausedGroups* paused)
+            retained::UnfinishedPublishes* unfinished, groups::PausedGroups* paused)
       : Uses(uses),
         fanout_(*fanout),
         tracker_(*tracker),
@@ -44,6 +45,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
         picker_(*picker),
         receipts_(*receipts),
         feed_(*feed),
+        unfinished_(*unfinished),
         planner_(*this, fanout, hold, hints, picker, feed, paused) {}
 
   using Part = Planner::Part;
@@ -129,6 +131,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   groups::SharePicker& picker_;
   receipts::Receipts& receipts_;
   retained::RetainedFeed& feed_;
+  retained::UnfinishedPublishes& unfinished_;
   Planner planner_;
   DoubtfulAcks doubtful_{*this, &tracker_};
   routing::RouteTable::Matches matches_;

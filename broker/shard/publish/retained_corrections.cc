@@ -63,13 +63,6 @@ void RetainedCorrections::OnOwnerLost(session::PartitionId partition) {
     losses_[partition] = {env_.now, cluster_.partition(partition).servings};
 }
 
-void RetainedCorrections::OnPeerDown(NodeNumber peer) {
-  down_at_[peer] = env_.now;
-  for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
-    if (cluster_.IsServedHere(partition)) to_review_[partition];
-  }
-}
-
 void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   if (known_.HasOutlivedItsOwner(partition)) {
     for (const SessionRef& each : sessions_.Of(partition))
@@ -77,10 +70,6 @@ void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   }
   const bool has_failed = known_.Reopen(partition);
   Adopt(partition);
-  std::erase_if(down_at_, [this](const auto& each) {
-    return each.second + RecentWrites::kRecentMs < env_.now;
-  });
-  if (!down_at_.empty()) to_review_[partition];
   const auto loss = losses_.extract(partition);
   if (!has_failed) return;
   if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings) {
@@ -109,8 +98,7 @@ TimeMs RetainedCorrections::RecentSince(session::PartitionId partition) const {
 }
 
 bool RetainedCorrections::HasFailed(session::PartitionId partition) const {
-  const TimeMs* const owner_lost_at = to_review_.Find(partition);
-  return owner_lost_at != nullptr && *owner_lost_at != 0;
+  return to_review_.ids().Has(partition);
 }
 
 // A write after the failure has waited for the partition.
@@ -118,11 +106,8 @@ bool RetainedCorrections::MayLack(session::PartitionId partition,
                                   const RecentWrites::Write& write) const {
   const TimeMs* const owner_lost_at = to_review_.Find(partition);
   if (owner_lost_at == nullptr || !write.source.published) return false;
-  TimeMs lost_at = *owner_lost_at;
-  if (const auto holder = down_at_.find(write.source.held_by);
-      holder != down_at_.end() && !cluster_.HasStoppedAsPlanned(holder->first))
-    lost_at = std::max(lost_at, holder->second);
-  return known_.WatermarkOf(partition) <= write.at && write.at <= lost_at + kClockMarginMs;
+  return known_.WatermarkOf(partition) <= write.at &&
+         write.at <= *owner_lost_at + RecentWrites::kClockMarginMs;
 }
 
 template <class Visit>
@@ -163,7 +148,7 @@ void RetainedCorrections::ReviewRecentWrites() {
   }
   ReviewKnownValues();
   to_review_.ForEach([this](session::PartitionId id, TimeMs) {
-    if (HasFailed(id)) known_.Pause();
+    known_.Pause();
     to_review_.Erase(id);
   });
 }
@@ -174,7 +159,8 @@ void RetainedCorrections::ReviewKnownValues() {
     const TimeMs written_at = env_.ports.retained->WrittenAt(topic);
     PartitionSet failed;
     partitions.ForEach([&](session::PartitionId id) {
-      failed.Set(id, HasFailed(id) && written_at <= *to_review_.Find(id) + kClockMarginMs);
+      failed.Set(
+          id, HasFailed(id) && written_at <= *to_review_.Find(id) + RecentWrites::kClockMarginMs);
     });
     if (failed.empty() || written_at == 0) return;
     ForEachDurable(topic, [&](const session::Session& session, Qos /*granted*/) {

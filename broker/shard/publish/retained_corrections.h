@@ -30,8 +30,6 @@ class RetainedCorrections final
   static constexpr size_t kTopicsATurn = 256;
   // The partitions of a failed node are loaded one by one, and share the walks over recent writes.
   static constexpr TimeMs kReviewPauseMs = 250;
-  // A write has its publisher's time, and the loss of an owner has this node's.
-  static constexpr TimeMs kClockMarginMs = 100;
 
   RetainedCorrections(Uses uses, OutdatedTopics* outdated, publish::Fanout* fanout,
                       KnownValues* known)
@@ -59,7 +57,6 @@ class RetainedCorrections final
   void OnMail(ShardAddress from, RetainedOwed owed);
   // Call before ClusterMap hears that the partition's owner is unreachable or has been replaced.
   void OnOwnerLost(session::PartitionId partition);
-  void OnPeerDown(NodeNumber peer) override;
   void OnPartitionLoaded(session::PartitionId partition) override;
   bool DelaysHandover(session::PartitionId partition) override {
     return to_review_.ids().Has(partition);
@@ -99,9 +96,7 @@ class RetainedCorrections final
   publish::Fanout& fanout_;
   KnownValues& known_;
   std::map<session::PartitionId, Loss> losses_;  // of partitions that may come here
-  std::map<NodeNumber, TimeMs> down_at_;
-  // The partitions of the next review, with the latest time at which their owner can have failed;
-  // 0: it has not.
+  // The partitions of the next review, with the latest time at which their owner can have failed.
   PerPartition<TimeMs> to_review_{partitions_};
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here
   TimeMs review_from_ = kNever;

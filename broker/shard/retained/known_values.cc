@@ -42,7 +42,11 @@ bool KnownValues::Reopen(PartitionId partition) {
   const NodeNumber heir = std::exchange(part->heir, kNoNode);
   SetWatermark(partition, part->watermark);
   // The heir may have failed before it could write anything.
-  return heir != kNoNode && heir != env_.options.node;
+  return heir != kNoNode && !IsHeir(partition, heir);
+}
+
+bool KnownValues::IsHeir(PartitionId partition, NodeNumber heir) const {
+  return heir == env_.options.node && cluster_.partition(partition).servings > 0;
 }
 
 void KnownValues::Complete(PartitionId partition, NodeNumber heir) {

@@ -63,10 +63,10 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   // The partition leaves or stops as planned, so its next owner need not send anything again.
   // heir: kNoNode if this node stops.
   void Complete(session::PartitionId partition, NodeNumber heir);
-  // Returns true if the partition has a watermark, and no running owner has handed it to this node.
+  // Returns true if the partition has a watermark, and no owner has handed it to this process.
   // Call it before Reopen().
   bool HasOutlivedItsOwner(session::PartitionId partition) const {
-    return WatermarkOf(partition) != kNever && parts_.Find(partition)->heir != env_.options.node;
+    return WatermarkOf(partition) != kNever && !IsHeir(partition, parts_.Find(partition)->heir);
   }
   // Call when the partition is loaded, or a hand-over has failed. Returns true if it has a
   // watermark, and its last owner has not completed it.
@@ -94,6 +94,8 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
     TimeMs listed_at;
   };
 
+  // A process that has never seen the partition served has replaced the one that was its heir.
+  bool IsHeir(session::PartitionId partition, NodeNumber heir) const;
   uint64_t ListedContent(std::string_view topic, session::PartitionId partition) const;
   void Begin(session::PartitionId partition);
   void SetWatermark(session::PartitionId partition, TimeMs watermark);

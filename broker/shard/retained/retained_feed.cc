@@ -11,7 +11,7 @@ bool RetainedFeed::IsLate(const mqtt::Message& message) const {
 }
 
 void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
-  if (from.node() == env_.options.node) return NoteMissed(change.message->topic(), change.repair);
+  if (from.node() == env_.options.node) return NoteMissed(*change.message, change.repair);
   if (SysTopics::Holds(change.message->topic()) && change.message->from_broker()) {
     if (env_.ports.sys != nullptr) env_.ports.sys->Set(change.message, env_.now);
     return;
@@ -34,36 +34,43 @@ void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const Dedu
 }
 
 // Between two owners, no node takes a partition for its own.
-PartitionSet RetainedFeed::ListUnserved() const {
+void RetainedFeed::ReportToNextOwners(std::string_view topic) {
+  if (env_.ports.placement == nullptr) return;
   PartitionSet unserved;
   for (const routing::Destination to : matches_.destinations) {
     if (ClusterMap::IsPartition(to) && !cluster_.IsSaidToBeServed(ClusterMap::PartitionOf(to)))
       unserved.Add(ClusterMap::PartitionOf(to));
   }
-  return unserved;
-}
-
-void RetainedFeed::ReportToNextOwners(std::string_view topic) {
-  if (env_.ports.placement != nullptr) NoteSkipped(topic, ListUnserved());
+  NoteSkipped(topic, unserved);
 }
 
 void RetainedFeed::ReportMissed(const mqtt::MessagePtr& message, bool lost) {
   env_.Routes()->Match(message->topic(), &matches_);
   std::set<ShardAddress> shards;
-  for (const routing::Destination to : matches_.destinations)
+  const bool recent = message->received_at() + RecentWrites::kRecentMs >= env_.now;
+  for (const routing::Destination to : matches_.destinations) {
     shards.insert(cluster_.ShardOf(to));
+    if (lost && recent && ClusterMap::IsPartition(to))
+      shards.insert(cluster_.ShardAt(env_.options.node, ClusterMap::PartitionOf(to)));
+  }
   for (const ShardAddress shard : shards) {
     if (shard && shard.node() == env_.options.node)
       mail_.Post(shard, RetainedChange{message, /*repair=*/lost});
   }
 }
 
-void RetainedFeed::NoteMissed(std::string_view topic, bool lost) {
+void RetainedFeed::NoteMissed(const mqtt::Message& message, bool lost) {
+  const std::string_view topic = message.topic();
   env_.Routes()->Match(topic, &matches_);
   OutdatedTopics::Receivers subscribed;
+  // A partition that is leaving, or has left, has already told its next owner what it is owed.
+  PartitionSet moving;
   for (const routing::Destination to : matches_.destinations) {
-    if (cluster_.ShardOf(to) != cluster_.self()) continue;
-    if (ClusterMap::IsPartition(to)) {
+    if (cluster_.ShardOf(to) != cluster_.self()) {
+      if (!lost || !ClusterMap::IsPartition(to)) continue;
+      const auto left = left_at_.find(ClusterMap::PartitionOf(to));
+      if (left != left_at_.end() && left->second >= message.received_at()) moving.Add(left->first);
+    } else if (ClusterMap::IsPartition(to)) {
       subscribed.partitions.Add(ClusterMap::PartitionOf(to));
     } else {
       subscribed.transient = true;
@@ -71,9 +78,7 @@ void RetainedFeed::NoteMissed(std::string_view topic, bool lost) {
       if (!cluster_.clustered()) subscribed.partitions = PartitionSet::All();
     }
   }
-  outdated_.OnMissed(topic, subscribed, lost);
-  // A partition that is leaving has already told its next owner what it is owed.
-  PartitionSet moving;
+  if (!subscribed.empty()) outdated_.OnMissed(topic, subscribed, lost);
   subscribed.partitions.ForEach([&](session::PartitionId partition) {
     if (env_.ports.placement != nullptr && !cluster_.IsServedHere(partition)) moving.Add(partition);
   });
@@ -124,9 +129,8 @@ session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish&
   if (refusals_ != refusals) {
     refused_.insert(from);
   } else {
-    if (cluster_.unserved()) env_.Routes()->Match(stamped->topic(), &matches_);
-    const bool held = cluster_.unserved() && !ListUnserved().empty();
-    NotePublished(*stamped, held ? from.node() : kNoNode);
+    NotePublished(*stamped, {.peer = from.node(),
+                             .fingerprint = RecentWrites::FingerprintOf(*publish.message)});
   }
   if (cluster_.IsPartnerOf(from)) ReportIfRaced(publish.message);
   return asks_for_syncs && !journal_.too_many_bytes() ? session::kNoLsn : lsn;

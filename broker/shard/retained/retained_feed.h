@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -44,8 +45,8 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
     if (outdated_.MayHaveRaced(*message)) ReportMissed(message, /*lost=*/false);
   }
   // A publish that this node has retained, with the time under which it is kept.
-  void NotePublished(const mqtt::Message& kept, NodeNumber held_by = kNoNode) {
-    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, {held_by});
+  void NotePublished(const mqtt::Message& kept, RecentWrites::Source source = {}) {
+    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, source);
   }
   // These partitions were not served, and have missed a retained message for good. Their next
   // owners are told.
@@ -75,6 +76,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   void OnPeerUp(NodeNumber /*peer*/) override { links_changed_at_ = env_.now; }
   void OnPeerDown(NodeNumber peer) override;
+  void OnPartitionLeft(session::PartitionId partition) override { left_at_[partition] = env_.now; }
 
   // What a peer says.
   void OnMail(ShardAddress from, const RetainedChange& change);
@@ -99,19 +101,18 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   bool IsLost(const mqtt::Message& missed) const {
     return env_.ports.placement != nullptr || missed.received_at() > started_at_;
   }
-  // Tells the shards of this node that have subscribers.
+  // Tells the shards of this node that have subscribers, or may have had them at that time.
   void ReportMissed(const mqtt::MessagePtr& message, bool lost);
-  // Of those in matches_, which ReportMissed() sets, too.
-  PartitionSet ListUnserved() const;
   // Call after ReportMissed(). Tells the owners to come of the partitions that have subscribers.
   void ReportToNextOwners(std::string_view topic);
-  void NoteMissed(std::string_view topic, bool lost);
+  void NoteMissed(const mqtt::Message& message, bool lost);
 
   OutdatedTopics& outdated_;
   const TimeMs started_at_ = env_.now;
   routing::RouteTable::Matches matches_;
   std::set<std::pair<session::PartitionId, std::string>> skipped_;  // with the topics
-  uint64_t seen_version_ = 0;  // of the ClusterMap, at the last report
+  std::map<session::PartitionId, TimeMs> left_at_;  // when each last left this shard
+  uint64_t seen_version_ = 0;                       // of the ClusterMap, at the last report
   TimeMs links_changed_at_ = 0;
   TimeMs sweep_at_ = kNever;
   std::deque<Sync> syncs_;          // by lsn

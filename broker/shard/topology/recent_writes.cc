@@ -5,7 +5,13 @@
 #include <utility>
 #include <vector>
 
+#include "broker/base/hash.h"
+
 namespace skein::shard {
+
+uint64_t RecentWrites::FingerprintOf(const mqtt::Message& publish) {
+  return StableHash(publish.payload(), static_cast<uint64_t>(publish.received_at()));
+}
 
 TimeMs RecentWrites::Restore(RetainedStore* store) {
   const MutexLock lock(mutex_);

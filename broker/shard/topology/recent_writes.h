@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <string>
@@ -23,12 +24,14 @@ class RecentWrites {
   // A failure is noticed so soon that it concerns no older write.
   static constexpr TimeMs kRecentMs = 15'000;
   static constexpr size_t kMostBytes = RetainedStore::kLastWritesBytes;
+  // A write has its publisher's time, and a failure has this node's.
+  static constexpr TimeMs kClockMarginMs = 100;
 
   // How a value has reached the node.
   struct Source {
-    // Its publisher's node, if that holds it for a partition which is not served.
-    NodeNumber held_by = kNoNode;
-    bool published = true;  // false: it is retained without being delivered
+    NodeNumber peer = kNoNode;  // the publisher's node, unless it is this one or is unknown
+    bool published = true;      // false: it is retained without being delivered
+    uint64_t fingerprint = 0;   // of the peer's publish
   };
   struct Write {
     TimeMs at = 0;
@@ -39,6 +42,9 @@ class RecentWrites {
     std::map<std::string, Write> last;
     bool whole = true;  // false: kMostBytes has pushed out such a write
   };
+
+  // All parts of a publish have the same one.
+  static uint64_t FingerprintOf(const mqtt::Message& publish);
 
   // Begins with the writes of the node's earlier processes. Only the first call acts. Returns the
   // time of their newest write.

@@ -287,6 +287,19 @@ TEST_F(FailoverCorrectionsTest, APublishThatItsFailedNodeWasHoldingReachesTheSub
   )");
 }
 
+TEST_F(FailoverCorrectionsTest, APublishThatWaitsForAHandOverOutlivesAllNodes) {
+  const session::PartitionId partition = node().PartitionOf(IdOf(2, "d"));
+  Play("d drops\nwait 10");
+  node().Want(partition, {1, 2, 0});
+  Play("hold table\nwait 1000\np> publish 1 c/1 held q1 retain\nwait 10");
+  for (NodeNumber each = 0; each < 3; ++each)
+    node().Die(each);
+  node().table_runs = true;
+  node().Settle();
+  ASSERT_EQ(node().OwnerOf(partition), 1);
+  CrashAllAndReturn("d< publish c/1 held q1 #1 retain");
+}
+
 TEST_F(FailoverCorrectionsTest, NeitherAQos2MessageNorAWillIsRepeated) {
   Play(R"(
     p> publish 1 c/1 once q2 retain

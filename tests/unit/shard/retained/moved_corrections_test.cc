@@ -146,6 +146,19 @@ TEST_F(MovedCorrectionsTest, WhatTheOldOwnerLearnsDuringTheMoveReachesTheSubscri
   EXPECT_EQ(owner(), 1);
 }
 
+// The next owner has the value already, so it cannot tell that the subscriber has missed it.
+TEST_F(MovedCorrectionsTest, WhatTheOldOwnerLearnsAfterTheMoveReachesTheSubscriber) {
+  Subscribe();
+  Play("wait 5000");
+  const mqtt::MessagePtr missed = mqtt::Message::Make(
+      {.topic = "c/1", .payload = "new", .retain = true, .received_at = node().now()});
+  node().Bring(0, 1, RetainedChange{.message = missed, .announced = true});
+  Play("wait 10\ngive @d2 1\nwait 10\nwait 1000\nwait 1000");
+  ASSERT_EQ(owner(), 1);
+  node().Bring(0, 2, RetainedChange{.message = missed, .repair = true});
+  Play("wait 10\nwait 10\nwait 1000\nd< publish c/1 new retain\nwait 5000");
+}
+
 // The subscriber has had the message, so its repetition only replaces a later value in the store.
 TEST_F(MovedCorrectionsTest, ARepeatedPublishThatIsRetainedDuringTheMoveReachesTheSubscriber) {
   Subscribe();
