@@ -1,8 +1,7 @@
 // A position in a stored queue, and the read that is under way from there.
 //
 // Purpose: whoever pages through a stored queue keeps a cursor, and shard::QueueReader moves it.
-// A cursor that ends cancels its read, so a page's handler may point to the cursor's owner.
-// Thread: confined to the shard. Limits: one read at a time.
+// A cursor that ends cancels its read. Thread: confined to the shard. Limits: one read at a time.
 #pragma once
 
 #include <cstdint>

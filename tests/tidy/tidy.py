@@ -112,7 +112,7 @@ HOLD_DELIVERIES = below("broker/shard", ("queues", "groups", "jobs", "quotas", "
 # The last two count a publish that has no subscriber.
 COUNTS_DROPS = below("broker/shard", ("queues/delivery_ends.cc", "clients/publish_handler.cc", "clients/edge_router.cc"))
 
-KEEP_CALLBACKS = ("env", "memory_watch", "queue_budgets", "queue_reader")
+KEEP_CALLBACKS = ("env", "memory_watch", "queue_budgets")
 
 PART = re.compile(r"^  [\w:]+ (\w+_)[{;]", re.M)
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]')
@@ -246,7 +246,7 @@ def check_parts(lines):
 
 
 def check_kernel(path, lines):
-    """The kernel keeps no callback. Ports lead out of the shard, and a read of the store names its own handler."""
+    """The kernel keeps no callback. Only ports, which lead out of the shard, are functions."""
     if not inside(path.as_posix(), "broker/shard/kernel") or path.stem in KEEP_CALLBACKS:
         return
     for number, line in enumerate(lines, 1):

@@ -50,14 +50,18 @@ bool DedupWindow::RestoreQueue(const session::SessionImage& image) {
 }
 
 void DedupWindow::Load(Window* window) {
-  const auto on_page = [this, window](const CursorPage* page) {
-    for (const session::StoredDelivery& entry : page->entries) {
+  pages_.Read(window->key, session::kNoLsn, &window->cursor, window);
+}
+
+void DedupWindow::TakePages() {
+  while (const auto read = pages_.Take()) {
+    Window* const window = read->purpose;
+    for (const session::StoredDelivery& entry : read->page.entries) {
       if (entry.subscription_ids.size() != 2) continue;
       window->ids.Add(JoinDedupId(entry.subscription_ids), kMaxAPartition + kDroppedAtOnce);
     }
-    if (!page->end) Load(window);
-  };
-  journal_.queues().Read(window->key, session::kNoLsn, &window->cursor, &pages_, on_page);
+    if (!read->page.end) Load(window);
+  }
 }
 
 bool DedupWindow::IsLoading(PartitionId partition) const {

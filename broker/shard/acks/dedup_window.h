@@ -44,6 +44,7 @@ class DedupWindow final : public Module, private Uses<Partitions, Journal> {
 
   void Remember(uint64_t id, session::PartitionId partition);
   void RememberTransient(uint64_t id) { transient_.Add(id, kMaxTransient); }
+  void TakePages();
 
  private:
   // The last ones, in order.
@@ -67,7 +68,7 @@ class DedupWindow final : public Module, private Uses<Partitions, Journal> {
   const mqtt::MessagePtr entry_;  // stands for each message
   PerPartition<Window> windows_{partitions_};
   Ids transient_;
-  PageBudget pages_{kMaxAPartition, UINT64_MAX};
+  PageReads<Window*> pages_{&journal_.queues(), {kMaxAPartition, UINT64_MAX}};
 };
 
 }  // namespace skein::shard::publish

@@ -144,33 +144,27 @@ std::vector<StoredDelivery> JobReader::Preferred(const Session& session, size_t 
   return jobs;
 }
 
-void JobReader::Read(const Session& session, const Terms& terms, QueueReader* queues,
-                     PageBudget* budget, std::function<void()> done) {
-  if (Front(session) != nullptr || Left(session) == 0 || cursor_.reading() ||
-      budget->free_reads == 0)
-    return;
+session::QueueCursor* JobReader::BeginRead(const Session& session, const Terms& terms) {
+  if (Front(session) != nullptr || Left(session) == 0 || cursor_.reading()) return nullptr;
+  terms_ = terms;
+  last_at_read_ = last_;
   cursor_.Seek(std::max(from_, session.stored.cursor.next()));
-  queues->Read(session, session.stored.last_lsn, &cursor_, budget,
-               [this, &session, terms, last = last_, done = std::move(done)](CursorPage* page) {
-                 if (!page->stale) {
-                   from_ = std::max(page->next, page->end ? last + 1 : 0);
-                   OnPage(session, terms, page);
-                 }
-                 done();
-               });
+  return &cursor_;
 }
 
-void JobReader::OnPage(const Session& session, const Terms& terms, CursorPage* page) {
-  if (page->end) saw_end_at_ = terms.now;
+void JobReader::OnPage(const Session& session, CursorPage* page) {
+  if (page->stale) return;
+  from_ = std::max(page->next, page->end ? last_at_read_ + 1 : 0);
+  if (page->end) saw_end_at_ = terms_.now;
   uint64_t gap_from = page->from;
   uint64_t next_to_stay = page->from;
   for (StoredDelivery& entry : page->entries) {
     const uint64_t sequence = entry.sequence;
     const bool waits = entry.packet_id == 0;
     // The filter of a declared queue, and so the name of its group, may have changed.
-    if (session.of_queue()) entry.share = terms.group;
-    if (entry.share.text() != terms.group.text() ||
-        !(waits || (terms.with_sent && entry.qos != Qos::kExactlyOnce)) ||
+    if (session.of_queue()) entry.share = terms_.group;
+    if (entry.share.text() != terms_.group.text() ||
+        !(waits || (terms_.with_sent && entry.qos != Qos::kExactlyOnce)) ||
         std::ranges::binary_search(skipped_, sequence)) {
       gaps_ += std::exchange(next_to_stay, sequence + 1) == sequence ? 0 : 1;
     } else if (Find(&first_, sequence) == nullptr && !suspects_.contains(sequence)) {

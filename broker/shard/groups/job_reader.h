@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <vector>
 
@@ -62,10 +61,10 @@ class JobReader {
     bool with_sent = false;  // also the QoS 1 jobs that the client has not acknowledged
     TimeMs now = 0;
   };
-  // Asks for the next page, if one is needed and the budget has a free read. The session must stay
-  // until `done` is called, or until Rewind().
-  void Read(const session::Session& session, const Terms& terms, QueueReader* queues,
-            PageBudget* budget, std::function<void()> done);
+  // Returns the cursor at which the next page has to be read, or null if no page is needed. The
+  // session must stay until OnPage(), or until Rewind().
+  session::QueueCursor* BeginRead(const session::Session& session, const Terms& terms);
+  void OnPage(const session::Session& session, CursorPage* page);
 
  private:
   struct Job {
@@ -74,7 +73,6 @@ class JobReader {
   };
 
   uint64_t Unread(const session::Session& session) const;
-  void OnPage(const session::Session& session, const Terms& terms, CursorPage* page);
   static Job* Find(Ring<Job>* jobs, uint64_t sequence);
   Job TakeFront();
   Job TakeSuspect();
@@ -83,6 +81,8 @@ class JobReader {
   uint64_t from_ = 0;
   uint64_t last_ = 0;
   session::QueueCursor cursor_;
+  Terms terms_;  // of the cursor's read
+  uint64_t last_at_read_ = 0;
   // All three ascend.
   Ring<Job> first_;
   Ring<Job> page_;

@@ -38,6 +38,7 @@ class DeadLetterSweeps : private Uses<Env, ClusterMap, Journal, SessionTable, Qu
   // Does nothing while an earlier sweep for this session and tenant is reading.
   void Begin(SessionRef letters, const std::string& tenant);
   State StateOf(SessionRef letters, const std::string& tenant) const;
+  void TakePages() { walker_.TakePages(); }
 
  private:
   struct Sweep {

@@ -106,14 +106,18 @@ std::shared_ptr<OperatorDesk::Peek> OperatorDesk::PeekQueue(std::string_view cli
   peek->cursor.Seek(
       std::max(queues::FirstQueued(*session), std::min(after, session->last_sequence()) + 1));
   pages_.messages = static_cast<uint32_t>(limit);
-  journal_.queues().Read(*session, journal_.last(), &peek->cursor, &pages_,
-                         [peek](CursorPage* page) {
-                           peek->messages = std::move(page->entries);
-                           peek->read_to = page->next - 1;
-                           peek->end = page->end;
-                           peek->done = true;
-                         });
+  pages_.Read(*session, journal_.last(), &peek->cursor, peek);
   return peek;
+}
+
+void OperatorDesk::TakePages() {
+  while (auto read = pages_.Take()) {
+    Peek& peek = *read->purpose;
+    peek.messages = std::move(read->page.entries);
+    peek.read_to = read->page.next - 1;
+    peek.end = read->page.end;
+    peek.done = true;
+  }
 }
 
 }  // namespace skein::shard::inspect

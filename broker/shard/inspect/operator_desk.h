@@ -73,6 +73,7 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   // greater sequence.
   std::shared_ptr<Peek> PeekQueue(std::string_view client_id, size_t limit, bool* busy,
                                   uint64_t after = 0);
+  void TakePages();
 
  private:
   // The bounds of a client's topic.
@@ -85,7 +86,8 @@ class OperatorDesk : private Uses<Env, ClusterMap, Journal, ConnectionTable, Ses
   clients::SessionManager& manager_;
   groups::DeclaredQueues& declared_;
   groups::OrderedQueues& ordered_;
-  PageBudget pages_{.bytes = kMostPeekedBytes, .free_reads = kPeeks};
+  PageReads<std::shared_ptr<Peek>> pages_{&journal_.queues(),
+                                          {.bytes = kMostPeekedBytes, .free_reads = kPeeks}};
 };
 
 }  // namespace skein::shard::inspect

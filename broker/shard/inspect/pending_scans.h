@@ -33,6 +33,7 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
 
   // The first call with a report begins its scan. A scan whose report nobody else holds is dropped.
   Question::Left Step(const PendingQuery& query, const std::shared_ptr<PendingReport>& report);
+  void TakePages() { walker_.TakePages(); }
 
  private:
   static constexpr uint32_t kPageMessages = 128;

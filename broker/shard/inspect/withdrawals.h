@@ -53,6 +53,7 @@ class Withdrawals : private Uses<ClusterMap, Journal, SessionTable, Quota> {
   // Withdraws a message of a page that is not stale. Returns the withdrawal's final state.
   Withdrawal::State EndEntry(session::Session* session, const session::StoredDelivery& entry,
                              bool force);
+  void TakePages() { walker_.TakePages(); }
 
  private:
   using State = Withdrawal::State;

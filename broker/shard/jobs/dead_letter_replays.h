@@ -32,6 +32,7 @@ class DeadLetterReplays
   // Replays one letter, if it is still there.
   void BeginOne(const session::Session& letters, uint64_t sequence);
   void Run();
+  void TakePages() { walker_.TakePages(); }
 
  private:
   using Step = queues::QueueWalk::Step;

@@ -286,8 +286,7 @@ void EndedSessions::ReadPage(uint64_t id, Queue* queue) {
   ++pages_;
   queue->state = State::kReading;
   queue->page_since = env_.now;
-  journal_.queues().Read(queue->key, queue->after, &queue->cursor, &page_budget_,
-                         [this, id](CursorPage* page) { OnPage(id, page); });
+  page_reads_.Read(queue->key, queue->after, &queue->cursor, id);
 }
 
 void EndedSessions::Advance(uint64_t id, Queue* queue) {

@@ -123,6 +123,10 @@ class EndedSessions final : public Module,
   bool Cut(uint64_t id, uint64_t keep_bytes, LimitHit limit = LimitHit::kMaxTotalQueuedBytes);
   // Cuts that are not done yet.
   size_t cutting() const { return cutting_; }
+  void TakePages() {
+    while (auto read = page_reads_.Take())
+      OnPage(read->purpose, &read->page);
+  }
 
  private:
   using Item = TransitJob;
@@ -195,7 +199,7 @@ class EndedSessions final : public Module,
   std::deque<uint64_t> unread_;  // those that wait for a page's room
   size_t pages_ = 0;
   std::array<TimeMs, kMaxPartitions> held_until_{};
-  PageBudget page_budget_{kPageMessages, kPageBytes};
+  PageReads<uint64_t> page_reads_{&journal_.queues(), {kPageMessages, kPageBytes}};
   // The queue that Return() adds to, until it has its first step: so messages keep their order.
   struct Returns {
     uint64_t queue = 0;

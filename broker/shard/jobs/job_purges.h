@@ -27,6 +27,7 @@ class JobPurges : private Uses<Env, ClusterMap, Journal, SessionTable, Subscript
 
   void Begin(const std::string& group);
   void Run();
+  void TakePages() { walker_.TakePages(); }
 
  private:
   void BeginWalk(const std::string& group, const session::Session& worker);

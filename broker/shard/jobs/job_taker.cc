@@ -34,17 +34,26 @@ bool JobTaker::Take(Backlog* backlog, const Demand& demand) {
   if (TakeFromMemory(backlog, demand) || TakeFromPage(backlog, demand)) return true;
   const Session& session = owners_.SessionOf(*backlog);
   const bool with_sent = !session.connected() || backlog->state == Backlog::State::kMoving;
-  backlog->jobs.Read(session, {backlog->group, with_sent, env_.now}, &journal_.queues(), &pages_,
-                     [this, backlog] { OnPage(*backlog); });
+  session::QueueCursor* const cursor =
+      backlog->jobs.BeginRead(session, {backlog->group, with_sent, env_.now});
+  if (cursor != nullptr && pages_.free_reads > 0)
+    pages_.Read(session, session.stored.last_lsn, cursor, backlog);
   return false;
 }
 
-void JobTaker::OnPage(const Backlog& backlog) {
-  owners_.Touch(backlog.group.text());
-  if (!backlog.jobs.at_most_gaps()) return;
+void JobTaker::TakePages() {
+  while (auto read = pages_.Take())
+    OnPage(read->purpose, &read->page);
+}
+
+void JobTaker::OnPage(Backlog* backlog, CursorPage* page) {
+  const Session& session = owners_.SessionOf(*backlog);
+  backlog->jobs.OnPage(session, page);
+  owners_.Touch(backlog->group.text());
+  if (!backlog->jobs.at_most_gaps()) return;
   env_.Log(LogLevel::kWarn, "group.jobs_held",
-           {{"client_id", owners_.SessionOf(backlog).client_id()},
-            {"group", backlog.group.text()},
+           {{"client_id", session.client_id()},
+            {"group", backlog->group.text()},
             {"text", "further jobs wait until the session's other messages are consumed"}});
 }
 

@@ -31,9 +31,10 @@ class JobTaker : private Uses<Env, ClusterMap, Journal, ConnectionTable, Session
   }
   // Returns false if it has taken nothing. The group is touched when a page or a transit has ended.
   bool Take(Backlog* backlog, const Demand& demand);
+  void TakePages();
 
  private:
-  void OnPage(const Backlog& backlog);
+  void OnPage(Backlog* backlog, CursorPage* page);
   bool HasUnsearchedMemory(const Backlog& backlog) const;
   bool TakeFromMemory(Backlog* backlog, const Demand& demand);
   bool TakeFromPage(Backlog* backlog, const Demand& demand);
@@ -43,7 +44,8 @@ class JobTaker : private Uses<Env, ClusterMap, Journal, ConnectionTable, Session
   BacklogOwners& owners_;
   EndedSessions& ended_;
   publish::Deliverer& deliverer_;
-  PageBudget pages_{EndedSessions::kPageMessages, EndedSessions::kPageBytes, kReads};
+  PageReads<Backlog*> pages_{&journal_.queues(),
+                             {EndedSessions::kPageMessages, EndedSessions::kPageBytes, kReads}};
 };
 
 }  // namespace skein::shard::groups

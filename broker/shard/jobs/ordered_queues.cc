@@ -305,8 +305,12 @@ void OrderedQueues::Read(Queue* queue, const Session& session) {
   const std::optional<uint64_t> from = queue->lanes.NextRead(too_far ? 0 : last);
   if (!from) return;
   queue->cursor.Seek(*from);
-  journal_.queues().Read(queue->key, session.stored.last_lsn, &queue->cursor, &pages_,
-                         [this, queue, last](CursorPage* page) { OnPage(queue, last, page); });
+  pages_.Read(queue->key, session.stored.last_lsn, &queue->cursor, {queue, last});
+}
+
+void OrderedQueues::TakePages() {
+  while (auto read = pages_.Take())
+    OnPage(read->purpose.queue, read->purpose.last, &read->page);
 }
 
 void OrderedQueues::OnPage(Queue* queue, uint64_t last, CursorPage* page) {

@@ -66,6 +66,7 @@ class OrderedQueues final
   void OnPartitionLeaving(session::PartitionId /*partition*/) override { EndUnserved(); }
   void OnPartitionLeft(session::PartitionId /*partition*/) override { EndUnserved(); }
   void CheckEverything() const override;
+  void TakePages();
 
  private:
   using Result = LaneReport::Result;
@@ -123,6 +124,10 @@ class OrderedQueues final
   // --- jobs
   void Lend(Queue* queue, session::Session* session);
   void Read(Queue* queue, const session::Session& session);
+  struct Fetched {
+    Queue* queue;
+    uint64_t last;  // the queue's last sequence at that time
+  };
   void OnPage(Queue* queue, uint64_t last, CursorPage* page);
   void AskAboutDoubts(Queue* queue, const session::Session& session);
   void OnAnswerAboutDoubts(Queue* queue, const std::vector<uint64_t>& asked,
@@ -145,7 +150,9 @@ class OrderedQueues final
   EndedSessions& ended_;
   Alarm& alarm_;
   std::map<std::string, Queue, std::less<>> queues_;  // by name
-  PageBudget pages_{EndedSessions::kPageMessages, EndedSessions::kPageBytes, EndedSessions::kPages};
+  PageReads<Fetched> pages_{
+      &journal_.queues(),
+      {EndedSessions::kPageMessages, EndedSessions::kPageBytes, EndedSessions::kPages}};
   TimeMs poll_at_ = 0;
 };
 

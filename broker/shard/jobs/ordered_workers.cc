@@ -8,6 +8,13 @@
 #include "broker/shard/publish/make_delivery.h"
 
 namespace skein::shard::groups {
+namespace {
+
+bool IsJobOf(std::string_view queue, const routing::ShareRef& share) {
+  return share && routing::ParseFilter(share.text()).share_name == queue;
+}
+
+}  // namespace
 
 using session::Session;
 
@@ -238,16 +245,12 @@ bool OrderedWorkers::Review(Worker* worker) {
 // --- jobs that the session has stored ---
 
 void OrderedWorkers::Scan(Worker* worker, const Session& session) {
-  const std::string_view name = worker->queue->name;
-  const auto is_job = [name](const routing::ShareRef& share) {
-    return share && routing::ParseFilter(share.text()).share_name == name;
-  };
   if (session.stored.sent == 0) {
     Sent sent;
     const session::Outbound* const outbound = session.outbound_if_any();
     if (outbound != nullptr) {
       outbound->ForEach([&](const session::Delivery& each, PacketId id) {
-        if (id != 0 && is_job(each.share)) sent[id] = each.message;
+        if (id != 0 && IsJobOf(worker->queue->name, each.share)) sent[id] = each.message;
         return id != 0;
       });
     }
@@ -265,18 +268,26 @@ void OrderedWorkers::Scan(Worker* worker, const Session& session) {
     return;
   pages_.messages = session.stored.sent;  // they come before the waiting messages
   worker->cursor.Seek(session.stored.cursor.next());
-  const auto on_page = [this, worker, is_job, count = session.stored.sent](const CursorPage* page) {
-    Schedule(worker);
-    const Session* const offline = sessions_.Find(worker->session);
-    if (page->stale || offline == nullptr || offline->connected()) return;
-    Sent sent;
-    for (const session::StoredDelivery& each : page->entries) {
-      if (each.packet_id != 0 && is_job(each.share)) sent[each.packet_id] = each.message;
-    }
-    worker->scanned_sent = count;
-    OnScan(worker, sent);
-  };
-  journal_.queues().Read(session, journal_.last(), &worker->cursor, &pages_, on_page);
+  pages_.Read(session, journal_.last(), &worker->cursor, {worker, session.stored.sent});
+}
+
+void OrderedWorkers::TakePages() {
+  while (const auto read = pages_.Take())
+    OnPage(read->purpose, read->page);
+}
+
+void OrderedWorkers::OnPage(const StoredScan& scan, const CursorPage& page) {
+  Worker* const worker = scan.worker;
+  Schedule(worker);
+  const Session* const offline = sessions_.Find(worker->session);
+  if (page.stale || offline == nullptr || offline->connected()) return;
+  Sent sent;
+  for (const session::StoredDelivery& each : page.entries) {
+    if (each.packet_id != 0 && IsJobOf(worker->queue->name, each.share))
+      sent[each.packet_id] = each.message;
+  }
+  worker->scanned_sent = scan.sent;
+  OnScan(worker, sent);
 }
 
 void OrderedWorkers::OnScan(Worker* worker, const Sent& sent) {

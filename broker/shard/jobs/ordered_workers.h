@@ -76,6 +76,7 @@ class OrderedWorkers final : public Module,
   void OnPeerDown(NodeNumber peer) override;
   void OnRedefined(const Definitions& before) override;
   void OnPartitionLeft(session::PartitionId partition) override;
+  void TakePages();
 
  private:
   struct Queue {
@@ -136,6 +137,11 @@ class OrderedWorkers final : public Module,
   bool Send(Worker* worker, session::Session* session, const routing::Subscriber& member,
             const routing::ShareRef& group, const LaneOffer::Job& job);
   void Scan(Worker* worker, const session::Session& session);
+  struct StoredScan {
+    Worker* worker;
+    uint32_t sent;  // StoredQueue::sent at that time
+  };
+  void OnPage(const StoredScan& scan, const CursorPage& page);
   void OnScan(Worker* worker, const Sent& sent);
 
   void OnEnded(const session::Session& session, PacketId id, Outcome outcome);
@@ -160,7 +166,7 @@ class OrderedWorkers final : public Module,
     LaneReport report;
   };
   std::deque<Unsent> unsent_;
-  PageBudget pages_{.bytes = UINT64_MAX, .free_reads = 8};
+  PageReads<StoredScan> pages_{&journal_.queues(), {.bytes = UINT64_MAX, .free_reads = 8}};
   TimeMs poll_at_ = kNever;
 };
 

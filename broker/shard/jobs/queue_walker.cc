@@ -34,10 +34,13 @@ QueueWalk::State QueueWalker::Read(QueueWalk* walk) {
   if (queue == nullptr) return State::kInterrupted;
   if (!queue->recorded() || walk->cursor.next() > walk->last) return State::kFinished;
   if (pages_.free_reads == 0 || walk->stale_pages >= kMostStalePages) return State::kPaused;
-  journal_.queues().Read(
-      *queue, journal_.last(), &walk->cursor, &pages_,
-      [this, walk](const CursorPage* page) { SetStateOfWalk(OnPage(*page, walk), walk); });
+  pages_.Read(*queue, journal_.last(), &walk->cursor, walk);
   return State::kReading;
+}
+
+void QueueWalker::TakePages() {
+  while (const auto read = pages_.Take())
+    SetStateOfWalk(OnPage(read->page, read->purpose), read->purpose);
 }
 
 QueueWalk::State QueueWalker::OnPage(const CursorPage& page, QueueWalk* walk) {

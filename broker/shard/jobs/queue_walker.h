@@ -54,10 +54,11 @@ class QueueWalker : private Uses<ClusterMap, Journal, SessionTable, Quota> {
   static constexpr int kMostStalePages = 8;
 
   QueueWalker(Uses uses, publish::Deliverer* deliverer, PageBudget pages)
-      : Uses(uses), deliverer_(*deliverer), pages_(pages) {}
+      : Uses(uses), deliverer_(*deliverer), pages_(&journal_.queues(), pages) {}
 
   // Does nothing unless the walk is paused.
   void Resume(QueueWalk* walk);
+  void TakePages();
 
  private:
   using State = QueueWalk::State;
@@ -69,7 +70,7 @@ class QueueWalker : private Uses<ClusterMap, Journal, SessionTable, Quota> {
   State OnPage(const CursorPage& page, QueueWalk* walk);
 
   publish::Deliverer& deliverer_;
-  PageBudget pages_;
+  PageReads<QueueWalk*> pages_;
 };
 
 }  // namespace skein::shard::queues

@@ -19,6 +19,7 @@
 #include "broker/shard/kernel/env.h"
 #include "broker/shard/kernel/loan_writes.h"
 #include "broker/shard/kernel/module.h"
+#include "broker/shard/kernel/page_reads.h"
 #include "broker/shard/kernel/per_connection.h"
 #include "broker/shard/kernel/queue_reader.h"
 #include "broker/shard/kernel/session_table.h"

@@ -1,13 +1,13 @@
 // Moves the cursors of a shard's parts through stored queues.
 //
-// Purpose: asks the store for the page at a cursor, and gives the page to the read's handler. The
-// rules for what a page shows, and for when it is stale, are here. Thread: confined to the shard.
-// Limits: each part has its own PageBudget.
+// Purpose: asks the store for the page at a cursor, and keeps the page until its part takes it
+// (PageReads). The rules for what a page shows, and for when it is stale, are here. Thread:
+// confined to the shard. Limits: each part has its own PageBudget.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
+#include <optional>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -35,19 +35,17 @@ struct CursorPage : session::QueuePage {
 
 class QueueReader {
  public:
-  using Handler = std::function<void(CursorPage* page)>;
-
   QueueReader(Journal* journal, session::SessionStore* store,
               const std::vector<DeclaredQueue>* declared)
       : journal_(journal), store_(store), declared_(*declared) {}
 
-  // Reads a queue that has no session. The page shows the records up to `after`. A later Deliver()
-  // moves the cursor behind the page and calls the handler. The budget must have a free read.
-  void Read(const session::SessionKey& queue, session::Lsn after, session::QueueCursor* cursor,
-            PageBudget* budget, Handler handler, session::StreamRange range = {});
+  // Reads a queue that has no session. The page shows the records up to `after`. The budget must
+  // have a free read. Returns the read's token.
+  uint64_t Read(const session::SessionKey& queue, session::Lsn after, session::QueueCursor* cursor,
+                PageBudget* budget, session::StreamRange range = {});
   // The same for a session's queue. The page shows no message that the client has acknowledged.
-  void Read(const session::Session& session, session::Lsn after, session::QueueCursor* cursor,
-            PageBudget* budget, Handler handler);
+  uint64_t Read(const session::Session& session, session::Lsn after, session::QueueCursor* cursor,
+                PageBudget* budget);
   // Marks the queue's pages that are on their way as stale.
   void MarkStale(const session::SessionKey& queue);
   // The message has left the queue, so the pages that are on their way will not show it.
@@ -57,13 +55,19 @@ class QueueReader {
   static constexpr PacketId kLentId = 1;
   void SetLent(const session::SessionKey& queue, uint64_t sequence, bool lent);
 
-  // Calls the handlers of the pages that have arrived. Returns true if there were any.
-  bool Deliver() {
+  // Gets the pages that the store has read. Returns true if there are any. The parts then take all
+  // of them, in the store's order.
+  bool Collect() {
     store_->TakePages(&pages_);
     if (pages_.empty()) return false;
-    CallHandlers();
+    FindNextBudget();
     return true;
   }
+  size_t pages_left() const { return pages_.size() - next_; }
+  bool IsNextFor(const PageBudget& budget) const { return next_budget_ == &budget; }
+  // These two need a next page. TakeNext() returns nothing if its read was cancelled.
+  uint64_t next_token() const { return pages_[next_].token; }
+  std::optional<CursorPage> TakeNext();
 
  private:
   struct Pending {
@@ -73,11 +77,10 @@ class QueueReader {
     bool stale = false;
     absl::flat_hash_set<uint64_t> omitted;
     PageBudget* budget = nullptr;
-    Handler handler;
     session::QueueCursor::Link link;
   };
 
-  void CallHandlers();
+  void FindNextBudget();
   // Gives the job the group that its declared queue has now.
   void FollowQueue(session::StoredDelivery* job) const;
 
@@ -88,6 +91,8 @@ class QueueReader {
   std::map<std::pair<session::SessionKey, uint64_t>, Pending> pending_;  // by queue and token
   absl::flat_hash_set<std::tuple<session::PartitionId, uint64_t, uint64_t>> lent_;
   std::vector<session::QueuePage> pages_;
+  size_t next_ = 0;                          // in pages_
+  const PageBudget* next_budget_ = nullptr;  // of that page
 };
 
 }  // namespace skein::shard

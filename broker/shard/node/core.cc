@@ -142,8 +142,18 @@ void Core::Redefine(const Definitions& definitions) {
   full_queues_.ReviewAll();
 }
 
+// Out of line, so that a turn without pages pays nothing for them.
+[[gnu::noinline]] void Core::HandOutPages() {
+  more_work_ = true;
+  const QueueReader& reader = state_.journal.queues();
+  while (const size_t left = reader.pages_left()) {
+    WithReaders([](auto&... parts) { (parts.TakePages(), ...); });
+    SKEIN_CHECK(reader.pages_left() < left) << "Parts::WithReaders() lacks a part that reads";
+  }
+}
+
 [[gnu::noinline]] void Core::ServeSomeBehind() {
-  more_work_ |= state_.journal.queues().Deliver();
+  if (state_.journal.queues().Collect()) HandOutPages();
   clients_.ServeBehind();
 }
 
@@ -201,7 +211,7 @@ void Core::Commit() {
 
 void Core::OnStore() {
   more_work_ |= loader_.OnStore();
-  more_work_ |= state_.journal.queues().Deliver();
+  if (state_.journal.queues().Collect()) HandOutPages();
   OnDurable();
 }
 

@@ -192,6 +192,7 @@ class Core : private Parts {
     if (!state_.connections.behind.empty()) ServeSomeBehind();
   }
   void ServeSomeBehind();
+  void HandOutPages();
   // Ends the batch of records; releases the replies whose promise is kept.
   void Commit();
   // Returns false if the rules are the same as before.

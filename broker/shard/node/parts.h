@@ -106,6 +106,13 @@ class Parts {
         full_queues_, clients_, drain_);
   }
 
+  // Calls visit() with the parts that read stored queues (broker/shard/kernel/page_reads.h).
+  template <class Visit>
+  void WithReaders(Visit visit) {
+    visit(stored_, window_, trimmer_, hints_, ended_, taker_, ordered_queues_, ordered_workers_,
+          replays_, purges_, withdrawals_, pending_scans_, dead_letter_sweeps_, streams_, desk_);
+  }
+
   // Gives the mail to each module that has an OnMail() for its kind.
   void Deliver(ShardAddress from, Mail&& mail);
 

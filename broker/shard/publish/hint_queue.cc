@@ -316,14 +316,18 @@ void HintQueue::DropExpired(Queue* queue) {
 
 void HintQueue::Fetch(Queue* queue) {
   if (queue->cursor.reading() || queue->cursor.next() > queue->last_sequence) return;
-  const auto on_page = [queue, last = queue->last_sequence](CursorPage* page) {
-    for (session::StoredDelivery& entry : page->entries) {
+  pages_.Read(queue->key, journal_.last(), &queue->cursor, {queue, queue->last_sequence});
+}
+
+void HintQueue::TakePages() {
+  while (auto read = pages_.Take()) {
+    const auto [queue, last] = read->purpose;
+    for (session::StoredDelivery& entry : read->page.entries) {
       if (entry.message) queue->page.push_back(std::move(entry));
     }
     // Nothing is left there but what is under way.
-    if (page->entries.empty() && page->end) queue->cursor.Seek(last + 1);
-  };
-  journal_.queues().Read(queue->key, journal_.last(), &queue->cursor, &pages_, on_page);
+    if (read->page.entries.empty() && read->page.end) queue->cursor.Seek(last + 1);
+  }
 }
 
 void HintQueue::Finish(Queue* queue, uint64_t sequence, uint64_t cost) {

@@ -103,6 +103,7 @@ class HintQueue final : public Module,
   void NoteGroup(const Ticket& ticket, GroupHash group);
   // refused: it was not taken, or nobody knows. It is sent again.
   void OnAnswer(const Ticket& ticket, bool refused);
+  void TakePages();
 
  private:
   struct UnderWay {
@@ -169,7 +170,12 @@ class HintQueue final : public Module,
 
   session::QueueBudget budget_;  // outlives the queues
   std::map<Key, Queue> queues_;
-  PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};
+  struct Fetched {
+    Queue* queue;
+    uint64_t last;  // the queue's last sequence at that time
+  };
+  PageReads<Fetched> pages_{&journal_.queues(),
+                            {env_.limits.queue_page_messages, env_.limits.queue_page_bytes}};
   uint64_t next_id_ = 1;
   session::PartitionId home_ = kNoPartition;  // as messages were last added
 };

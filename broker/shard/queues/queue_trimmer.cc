@@ -136,8 +136,12 @@ void QueueTrimmer::Advance(Job* job, Session* session) {
 }
 
 void QueueTrimmer::Read(Job* job, const Session& session) {
-  journal_.queues().Read(session, session.stored.last_lsn, &job->cursor, &pages_,
-                         [this, job](const CursorPage* page) { OnPage(job, *page); });
+  pages_.Read(session, session.stored.last_lsn, &job->cursor, job);
+}
+
+void QueueTrimmer::TakePages() {
+  while (const auto read = pages_.Take())
+    OnPage(read->purpose, read->page);
 }
 
 void QueueTrimmer::OnPage(Job* job, const CursorPage& page) {

@@ -56,6 +56,7 @@ class QueueTrimmer final : public Module,
 
   // Begins jobs. Returns true if more jobs can begin at once.
   bool OnTurn() override { return !waiting_.empty() && RunSome(); }
+  void TakePages();
 
  private:
   struct Job {
@@ -122,7 +123,7 @@ class QueueTrimmer final : public Module,
   Portions& portions_;
   absl::node_hash_map<uint64_t, Job> jobs_;  // by the session's token
   std::deque<uint64_t> waiting_;             // jobs that have not begun
-  PageBudget pages_{kPageMessages, kPageBytes, kReads};
+  PageReads<Job*> pages_{&journal_.queues(), {kPageMessages, kPageBytes, kReads}};
   size_t awaited_ = 0;
 };
 

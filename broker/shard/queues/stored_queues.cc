@@ -249,9 +249,12 @@ void StoredQueues::Fetch(Session* session) {
       stored.messages > not_durable + pages_.messages
           ? std::max(stored.removed_lsn, std::min(journal_.durable(), stored.last_lsn))
           : stored.last_lsn;
-  journal_.queues().Read(
-      *session, after, &stored.cursor, &pages_,
-      [this, session, after](CursorPage* page) { OnPage(session, after, page); });
+  pages_.Read(*session, after, &stored.cursor, {session, after});
+}
+
+void StoredQueues::TakePages() {
+  while (auto read = pages_.Take())
+    OnPage(read->purpose.session, read->purpose.after, &read->page);
 }
 
 void StoredQueues::OnPage(Session* session, session::Lsn after, CursorPage* page) {

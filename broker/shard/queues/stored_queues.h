@@ -88,8 +88,14 @@ class StoredQueues : private Uses<Env, Journal> {
 
   // Asks for the next page when memory runs low.
   void Fetch(session::Session* session);
+  void TakePages();
 
  private:
+  struct Fetched {
+    session::Session* session;
+    session::Lsn after;
+  };
+
   // Whether a recorded delivery has to stay in the store only.
   bool MustStore(const session::Session& session) const;
   // Needs the Delivery::portion of Portions::Open().
@@ -106,7 +112,8 @@ class StoredQueues : private Uses<Env, Journal> {
   Portions& portions_;
   const OnLoaded on_loaded_;
   const OnOutdated on_outdated_;
-  PageBudget pages_{env_.limits.queue_page_messages, env_.limits.queue_page_bytes};
+  PageReads<Fetched> pages_{&journal_.queues(),
+                            {env_.limits.queue_page_messages, env_.limits.queue_page_bytes}};
 };
 
 }  // namespace skein::shard::queues

@@ -77,16 +77,20 @@ void Keeper::SetTaps() {
 void Keeper::ReadTail(Stream* stream) {
   stream->tail.Seek(std::max(stream->tail.next(), stream->marks.back().sequence));
   if (stream->tail.next() >= stream->first_mark->sequence) return BeginLife(stream);
-  const auto note_times = [stream](CursorPage* page) {
+  tails_.Read(stream->session.key, session::kNoLsn, &stream->tail, stream,
+              {.below = stream->first_mark->sequence});
+}
+
+void Keeper::TakePages() {
+  while (const auto read = tails_.Take()) {
+    Stream* const stream = read->purpose;
     StreamMark& mark = *stream->first_mark;
-    for (const session::StoredDelivery& entry : page->entries) {
+    for (const session::StoredDelivery& entry : read->page.entries) {
       mark.lowest = std::min(mark.lowest, entry.message->received_at());
       mark.highest = std::max(mark.highest, entry.message->received_at());
     }
-    if (page->end) stream->tail.Seek(mark.sequence);
-  };
-  journal_.queues().Read(stream->session.key, session::kNoLsn, &stream->tail, &tails_, note_times,
-                         {.below = stream->first_mark->sequence});
+    if (read->page.end) stream->tail.Seek(mark.sequence);
+  }
 }
 
 void Keeper::BeginLife(Stream* stream) {

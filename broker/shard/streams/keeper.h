@@ -33,6 +33,7 @@ class Keeper : private Uses<Env, ClusterMap, Journal, Quota> {
   void Run();
   void OnDurable(session::Lsn durable);
   void KeepTenantsQuotas();
+  void TakePages();
 
  private:
   bool MayChange(const Stream& stream) const {
@@ -52,7 +53,7 @@ class Keeper : private Uses<Env, ClusterMap, Journal, Quota> {
   StreamsByName& streams_;
   queues::StoredQueues& stored_;
   publish::Fanout& fanout_;
-  PageBudget tails_{.messages = 1'024, .bytes = uint64_t{1} << 20};
+  PageReads<Stream*> tails_{&journal_.queues(), {.messages = 1'024, .bytes = uint64_t{1} << 20}};
 
   struct Held {
     uint64_t bytes = 0;

@@ -115,20 +115,29 @@ void Server::Read(Stream* stream, session::QueueCursor* cursor, uint64_t from, P
     key = {only->shard.index(), only->reader};
     range.filter = only->filter;
   }
-  const auto serve = [this, stream, key, below = range.below](CursorPage* page) {
-    stream->may_read = true;
-    const uint64_t next = page->end ? below : page->next;
-    if (!key) {
-      for (auto& [each, puller] : stream->pullers)
-        Serve(stream, &puller, *page, next);
-    } else if (const auto found = stream->pullers.find(*key); found != stream->pullers.end()) {
-      found->second.reading = false;
-      Serve(stream, &found->second, *page, next);
-    }
-  };
+  const Pull pull{stream, key, range.below};
   cursor->Seek(from);
-  journal_.queues().Read(stream->session.key, stream->end_lsn, cursor, &pages_, serve,
-                         std::move(range));
+  pages_.Read(stream->session.key, stream->end_lsn, cursor, pull, std::move(range));
+}
+
+void Server::TakePages() {
+  while (const auto read = pages_.Take())
+    OnPage(read->purpose, read->page);
+  while (auto read = looks_.Take())
+    OnPage(read->purpose, &read->page);
+}
+
+void Server::OnPage(const Pull& pull, const CursorPage& page) {
+  Stream* const stream = pull.stream;
+  stream->may_read = true;
+  const uint64_t next = page.end ? pull.below : page.next;
+  if (!pull.only) {
+    for (auto& [each, puller] : stream->pullers)
+      Serve(stream, &puller, page, next);
+  } else if (const auto found = stream->pullers.find(*pull.only); found != stream->pullers.end()) {
+    found->second.reading = false;
+    Serve(stream, &found->second, page, next);
+  }
 }
 
 // Retention may have overtaken the read, and the page would not show that.
@@ -164,21 +173,24 @@ std::shared_ptr<Look> Server::LookInto(std::string_view name, const LookQuery& q
   auto look = std::make_shared<Look>();
   look->done = look->end = from >= below;
   if (look->done) return look;
-  const auto take = [this, look, query](CursorPage* page) {
-    look->messages = std::move(page->entries);
-    std::erase_if(look->messages, [&](const session::StoredDelivery& entry) {
-      const TimeMs time = entry.message->received_at();
-      return time < query.since || time > query.until || !Shows(*entry.message, query.filter);
-    });
-    look->read_to = query.backwards ? page->next : page->next - 1;
-    look->end = page->end;
-    look->done = true;
-  };
   look->cursor.Seek(from);
   looks_.messages = query.limit;
-  journal_.queues().Read(stream.session.key, stream.end_lsn, &look->cursor, &looks_, take,
-                         {below, query.filter, query.backwards});
+  looks_.Read(stream.session.key, stream.end_lsn, &look->cursor, {look, query},
+              {below, query.filter, query.backwards});
   return look;
+}
+
+void Server::OnPage(const OpenLook& open, CursorPage* page) const {
+  Look& look = *open.look;
+  const LookQuery& query = open.query;
+  look.messages = std::move(page->entries);
+  std::erase_if(look.messages, [&](const session::StoredDelivery& entry) {
+    const TimeMs time = entry.message->received_at();
+    return time < query.since || time > query.until || !Shows(*entry.message, query.filter);
+  });
+  look.read_to = query.backwards ? page->next : page->next - 1;
+  look.end = page->end;
+  look.done = true;
 }
 
 }  // namespace skein::shard::streams

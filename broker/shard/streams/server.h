@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,8 +53,21 @@ class Server : private Uses<Env, ClusterMap, Journal, Postbox> {
 
   // Returns null if the stream is not served here, or too many look already.
   std::shared_ptr<Look> LookInto(std::string_view name, const LookQuery& query);
+  void TakePages();
 
  private:
+  struct Pull {
+    Stream* stream;
+    std::optional<Stream::PullerKey> only;  // empty: the page is for all pullers
+    uint64_t below;
+  };
+  struct OpenLook {
+    std::shared_ptr<Look> look;
+    LookQuery query;
+  };
+
+  void OnPage(const Pull& pull, const CursorPage& page);
+  void OnPage(const OpenLook& open, CursorPage* page) const;
   // Returns true if the puller's position has changed, which is its answer then.
   bool Relocate(Stream* stream, Puller* puller);
   void Answer(const Stream& stream, Puller* puller, StreamPage page = {});
@@ -64,8 +78,10 @@ class Server : private Uses<Env, ClusterMap, Journal, Postbox> {
   bool Shows(const mqtt::Message& message, std::string_view filter) const;
 
   StreamsByName& streams_;
-  PageBudget pages_{.messages = kPageMessages, .bytes = uint64_t{128} << 10};
-  PageBudget looks_{.bytes = uint64_t{4} << 20, .free_reads = kLooks};
+  PageReads<Pull> pages_{&journal_.queues(),
+                         {.messages = kPageMessages, .bytes = uint64_t{128} << 10}};
+  PageReads<OpenLook> looks_{&journal_.queues(),
+                             {.bytes = uint64_t{4} << 20, .free_reads = kLooks}};
   uint64_t turns_ = 0;
 };
 

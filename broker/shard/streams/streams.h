@@ -58,6 +58,10 @@ class Streams final : public Module,
   // connector or a declared queue. It is done when the journal's last record is durable.
   absl::Status SetReplay(const std::string& target, session::StreamReader replay);
 
+  void TakePages() {
+    keeper_.TakePages();
+    server_.TakePages();
+  }
   bool OnTurn() override { return used_ && Run(); }
   // In the place of OnDurable(), which would cost a shard without streams three tests a turn.
   bool OnTurnEnd() { return used_ && Advance(); }

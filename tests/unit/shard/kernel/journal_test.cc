@@ -99,21 +99,29 @@ class QueueCursorTest : public testing::Test {
   Journal& journal() { return t_.node().core().state().journal; }
   session::Session& queue() { return *session_; }
   void Read(session::QueueCursor* cursor) {
-    journal().queues().Read(queue(), journal().last(), cursor, &budget_,
-                            [this](const CursorPage* page) { stale_.push_back(page->stale); });
+    reads_.Read(queue(), journal().last(), cursor, ++purposes_);
   }
   // Returns for each page that arrives whether it is stale.
   std::vector<bool> AwaitPages() {
-    t_.Play("wait 1");
-    EXPECT_EQ(budget_.free_reads, 2U);
-    return std::exchange(stale_, {});
+    journal().store().Commit();
+    EXPECT_TRUE(journal().queues().Collect());
+    return TakePages();
+  }
+  std::vector<bool> TakePages() {
+    std::vector<bool> stale;
+    while (const auto read = reads_.Take()) {
+      EXPECT_EQ(read->purpose, stale.size() + 1);
+      stale.push_back(read->page.stale);
+    }
+    EXPECT_EQ(reads_.free_reads, 2U);
+    return stale;
   }
 
  private:
   Transcript t_{{.defer_acks_ms = 100}};
   session::Session* session_ = nullptr;
-  PageBudget budget_{10, UINT64_MAX, 2};
-  std::vector<bool> stale_;
+  PageReads<size_t> reads_{&journal().queues(), {10, UINT64_MAX, 2}};
+  size_t purposes_ = 0;
 };
 
 TEST_F(QueueCursorTest, OnlyACurrentPageMovesTheCursor) {
@@ -125,6 +133,26 @@ TEST_F(QueueCursorTest, OnlyACurrentPageMovesTheCursor) {
   EXPECT_EQ(AwaitPages(), std::vector({true, false}));
   EXPECT_EQ(early.next(), 1U);
   EXPECT_EQ(late.next(), 3U);
+}
+
+// The part that takes an earlier page may change the queue.
+TEST_F(QueueCursorTest, APageCanBecomeStaleUntilItIsTaken) {
+  session::QueueCursor cursor;
+  Read(&cursor);
+  journal().store().Commit();
+  ASSERT_TRUE(journal().queues().Collect());
+  journal().queues().MarkStale(queue().key);
+  EXPECT_EQ(TakePages(), std::vector({true}));
+}
+
+TEST_F(QueueCursorTest, APartGetsNoPageOfAnother) {
+  session::QueueCursor cursor;
+  Read(&cursor);
+  journal().store().Commit();
+  ASSERT_TRUE(journal().queues().Collect());
+  PageReads<int> other(&journal().queues(), {});
+  EXPECT_FALSE(other.Take().has_value());
+  EXPECT_EQ(TakePages(), std::vector({false}));
 }
 
 TEST_F(QueueCursorTest, ACursorThatEndsCancelsItsRead) {
