@@ -109,7 +109,7 @@ bool UnfinishedPublishes::WasFor(const routing::Subscriber& subscriber,
   // A durable session can publish through the peer, and the store does not say whose a value is.
   if (subscriber.no_local() || !cluster_.Serves(session.key)) return false;
   if (std::min(write.qos, subscriber.qos()) == Qos::kAtMostOnce)
-    return session.connected() && session.last_seen.Unpack().connected_at <= write.at;
+    return session.connected() && session.connected_at <= write.at;
   return known_.WatermarkOf(session.key.partition) <= write.at;
 }
 

@@ -71,6 +71,15 @@ TEST_F(UnfinishedPublishesTest, ATransientSubscriberGetsAValueWhosePublishHasRea
   Play("wait 250\nwait 1000\nb< publish c/1 - retain\nwait 5000");
 }
 
+TEST_F(UnfinishedPublishesTest, AConnectedDurableSubscriberGetsSuchAValueWithQos0) {
+  Play("d> connect keepalive=0 keep expiry=100 at=5 id=" + IdOnShard(5) + "\nd< connack");
+  Play("d> subscribe 1 c/2\nd< suback 1 0x00\nwait 5000");
+  const mqtt::MessagePtr value = mqtt::Message::Make(
+      {.topic = "c/2", .payload = "new", .retain = true, .received_at = node().now()});
+  node().Bring(0, 4, ForwardedPublish{.message = value, .retained_at = value->received_at()});
+  Play("wait 0\ncrash 0\np< closed\nwait 250\nwait 1000\nd< publish c/2 new retain\nwait 5000");
+}
+
 TEST_F(UnfinishedPublishesTest, ThePublishersCrashRepeatsNoValueThatCameByAReplay) {
   Play(R"(
     wait 2000
