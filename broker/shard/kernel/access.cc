@@ -345,7 +345,7 @@ void Access::DropWillIfDenied(Session& session) {
 
 // If this node fails, the owner of the client id knows too little of the client to apply the rules.
 void Access::ReviewTransientWill(Session& session) {
-  if (!cluster_.clustered()) return;
+  if (!cluster_.clustered() || (session.will->trusted && !session.asks_about_topics)) return;
   const mqtt::Message& will = *session.will->message;
   const Principal& client = Of(session);
   if (JudgeWill(&client, will.topic(), will.retain()) != WillFate::kKept &&
