@@ -23,8 +23,8 @@ if(EXISTS /sys/fs/cgroup/memory.max) # in a container
     endif()
   endif()
 endif()
-if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS 5120)
-  message(WARNING "This machine has ${SKEIN_MEMORY_MIB} MiB of memory, and the fast way to compile needs 5120. Each file is compiled by "
+if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS 6144)
+  message(WARNING "This machine has ${SKEIN_MEMORY_MIB} MiB of memory, and the fast way to compile needs 6144. Each file is compiled by "
     "itself instead, which takes several times as long.")
   set(SKEIN_JOIN_LIBRARIES OFF)
 endif()

@@ -4,8 +4,8 @@
 # code that runs for each message. Each has a cold twin, which is optimised less. Every library with a unit stands for `skein_product`,
 # which has the objects of all four. docs/internals/development.md says how to choose a unit.
 
-# A unit's compiler takes up to 4.5 GiB. Other targets are joined too, so all compilers share the pool.
-math(EXPR compilers "${SKEIN_MEMORY_MIB} / 4608")
+# A unit's compiler takes up to 5.6 GiB. Other targets are joined too, so all compilers share the pool.
+math(EXPR compilers "${SKEIN_MEMORY_MIB} / 5760")
 set_property(GLOBAL APPEND PROPERTY JOB_POOLS skein_units=${compilers})
 set(CMAKE_JOB_POOL_COMPILE skein_units)
 set_target_properties(skein_strings skein_c11_threads PROPERTIES JOB_POOL_COMPILE skein_units)
