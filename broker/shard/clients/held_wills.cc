@@ -76,7 +76,9 @@ void HeldWills::PublishDue() {
     // The client's return may be in the mail that has not been read yet.
     if (!cluster_.IsServedHere(partition) || env_.HasJustStalled()) return;
     std::erase_if(wills, [this](const auto& each) {
-      if (env_.now < each.second.held_until) return false;
+      // A next owner without the record would publish the session's will under another id.
+      if (env_.now < each.second.held_until || each.second.kept_at > journal_.durable())
+        return false;
       Wills::Due due = each.second;
       due.late = true;
       if (wills_.IsAllowed(due.client_id, due.user_name, *due.message, due.login)) {

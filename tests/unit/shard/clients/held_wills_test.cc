@@ -140,5 +140,26 @@ TEST(HeldWillOnceTest, AWillThatIsHeldTwiceArrivesOnce) {
   test.Play("part 0 1\njoin 0 1\nwait 1500\nwait 1500");
 }
 
+// The next owner would find the will in its session, and publish it under another id.
+TEST(HeldWillOnceTest, AWillStaysHeldUntilItsCopiesKnowOfIt) {
+  Transcript test({.nodes = 3, .copies = 2, .hold_wills_ms = 1'000});
+  test.Play(Script(R"(
+    w> connect id=@w2 keep expiry=100 at=2
+    w< connack
+    w> subscribe 1 state
+    w< suback 1 0x00
+    a> connect id=@a1 keep expiry=100 will=state:offline willqos=2 at=0
+    a< connack
+  )"));
+  HeldMail frames(&test.node());
+  frames.Hold([](ShardId from, ShardId, const Mail& mail) {
+    return from == 1 && std::holds_alternative<CopiedFrame>(mail);
+  });
+  test.node().Tell(0, NodeRetired{.planned = true});
+  test.Play("wait 100\na< disconnect 0x8b\na< closed\nwait 1200");
+  frames.Lose();
+  test.Play("crash 1\nw< publish state offline\nwait 5000");
+}
+
 }  // namespace
 }  // namespace skein::shard::clients
