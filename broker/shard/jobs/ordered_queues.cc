@@ -205,6 +205,7 @@ void OrderedQueues::AskForReports(Queue* queue) {
 void OrderedQueues::AwaitReports(Queue* queue, bool polls) {
   const bool overdue = env_.now >= queue->waits_until;
   if (queue->phase == Phase::kAwaitsCluster) {
+    if (env_.now < queue->begins_at) return;
     if (!overdue && (cluster_.InDoubt(env_.now) || cluster_.AwaitsTables())) return;
     queue->phase = Phase::kAwaitsReports;
     queue->epoch = env_.ports.random() | 1;
@@ -254,7 +255,11 @@ void OrderedQueues::OnMail(ShardAddress from, const LaneReport& report) {
   Session* const session = SessionOf(queue);
   const auto shard = queue.shards.find(from);
   if (session == nullptr || shard == queue.shards.end()) return;
-  if (report.restart) return Restart(&queue);
+  if (report.restart) {
+    // Until a replaced owner learns of it, each epoch of one owner ends that of the other.
+    queue.begins_at = queue.asked_at + kPollMs;
+    return Restart(&queue);
+  }
   shard->second = {true, shard->second.received + report.results.size()};
   report.served.ForEach([&queue](session::PartitionId id) { queue.covered.Add(id); });
   for (const Result& result : report.results)

@@ -85,6 +85,7 @@ class OrderedQueues final
 
     Phase phase = Phase::kAwaitsCluster;
     uint64_t epoch = 0;
+    TimeMs begins_at = 0;  // the earliest time of the next epoch
     TimeMs waits_until = 0;
     TimeMs asked_at = 0;
     std::map<ShardAddress, Shard> shards;

@@ -7,6 +7,7 @@
 #include "tests/unit/shard/crew.h"
 #include "tests/unit/shard/groups/layouts.h"
 #include "tests/unit/shard/held_mail.h"
+#include "tests/unit/shard/queue_scene.h"
 
 namespace skein::shard::groups {
 namespace {
@@ -93,6 +94,26 @@ TEST_P(OrderedArrivalTest, TheyDoNotPassEachOtherIfTheQueueMovesAgain) {
   node().on_mail = nullptr;
   if (late.size() > 0) late.Deliver();  // only an old owner that passes jobs on has sent any
   ExpectInOrder(12);
+}
+
+// A worker's shard demands a restart for as long as a replaced owner still sends it offers.
+TEST_P(OrderedArrivalTest, DemandedRestartsArePaced) {
+  int restarts = 0;
+  node().on_mail = [&](ShardId from, ShardId, Mail* mail) {
+    auto* const report = std::get_if<LaneReport>(mail);
+    if (report != nullptr && from == owner(1) && restarts < 1'000) {
+      report->restart = true;
+      ++restarts;
+    }
+    return true;
+  };
+  crew()["b"].shard = owner(1);
+  crew().Join("b");
+  crew().Run(500);
+  EXPECT_GT(restarts, 1);
+  EXPECT_LE(restarts, 20);
+  node().on_mail = nullptr;
+  ExpectInOrder(4);
 }
 
 }  // namespace
