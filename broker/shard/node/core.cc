@@ -49,6 +49,7 @@ void Core::FinishRecovery() {
 void Core::BeginStop() {
   stopping_ = true;
   state_.journal.BeginStop();
+  forwarder_.BeginStop();
   feed_.BeginStop();
   corrections_.BeginStop();
   drain_.DisconnectAll();

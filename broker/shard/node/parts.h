@@ -87,8 +87,8 @@ class Parts {
         // are looked for when a table's last routes have been applied.
         check_, enlistment_, tables_, routes_, stale_, cluster_events_,
         // Work that is already under way.
-        state_.journal, timers_, dismissals_, surplus_, unfinished_, corrections_, fanout_, replay_,
-        feed_, anti_entropy_, holds_,
+        state_.journal, timers_, dismissals_, surplus_, corrections_, fanout_, replay_, feed_,
+        anti_entropy_, holds_,
         // Partitions arrive and leave before the modules run that have waited for them.
         copies_, handover_, window_, known_values_, hints_, job_copies_, ended_, lender_, borrower_,
         declared_,
@@ -209,10 +209,11 @@ class Parts {
   groups::MemberChooser chooser_{uses_, &access_, &picker_, &owners_, &workers_, &job_copies_};
   publish::Fanout fanout_{uses_,     &deliverer_, &tracker_,  &chooser_,     &owners_,
                           &workers_, &report_,    &outdated_, &known_values_};
-  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &known_values_};
+  retained::UnfinishedPublishes unfinished_{uses_, &outdated_, &known_values_};
+  retained::RetainedCorrections corrections_{uses_, &outdated_, &fanout_, &known_values_,
+                                             &unfinished_};
   publish::HintQueue hints_{uses_};
   retained::RetainedFeed feed_{uses_, &outdated_};
-  retained::UnfinishedPublishes unfinished_{uses_, &outdated_, &known_values_};
   publish::JobSearch search_{uses_, &window_};
   publish::Forwarder forwarder_{uses_,    &fanout_, &tracker_,  &hold_, &hints_,      &window_,
                                 &search_, &picker_, &receipts_, &feed_, &unfinished_, &paused_};

@@ -272,6 +272,13 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
 
 // --- what had to wait ---
 
+void Forwarder::BeginStop() {
+  for (const auto& [number, entry] : hold_.entries()) {
+    const mqtt::Message& message = *tracker_.Find(number)->message;
+    if (message.retain()) feed_.NoteSkipped(message.topic(), entry.partitions);
+  }
+}
+
 bool Forwarder::RunWaiting() {
   CheckUnrouted();
   if (!hold_.empty() && (seen_version_ != cluster_.version() || env_.now >= look_at_)) RunHeld();

@@ -57,6 +57,8 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
     begun_ = true;
     CheckUnrouted();
   }
+  // What still waits for a partition may end with this process.
+  void BeginStop();
   bool begun() const { return begun_; }
   // Half of the room is left to messages that are acknowledged.
   bool MayHoldQos0(const Plan& plan) const {

@@ -14,6 +14,14 @@ void RetainedCorrections::Beat() {
   if (outdated_.sweep_at() <= env_.now) outdated_.Sweep();
   if (to_review_.empty() && !known_.Beat())
     outdated_.WarnOfForgotten("topics that were delivered once");
+  for (auto& [peer, failure] : failures_) {
+    failure.moving.ForEach([this, &moving = failure.moving](session::PartitionId id) {
+      if (!cluster_.IsMine(id) && cluster_.IsServed(id)) moving.Remove(id);
+    });
+  }
+  std::erase_if(failures_, [this](const auto& each) {
+    return each.second.moving.empty() && each.second.at + RecentWrites::kRecentMs < env_.now;
+  });
 }
 
 void RetainedCorrections::BeginStop() {
@@ -63,7 +71,47 @@ void RetainedCorrections::OnOwnerLost(session::PartitionId partition) {
     losses_[partition] = {env_.now, cluster_.partition(partition).servings};
 }
 
+void RetainedCorrections::OnPeerDown(NodeNumber peer) {
+  if (cluster_.HasStoppedAsPlanned(peer)) return;
+  Failure& failure = failures_[peer];
+  failure.at = env_.now;
+  ScheduleFailures();
+  if (env_.ports.placement == nullptr) return;
+  for (session::PartitionId id = 0; id < cluster_.partitions(); ++id) {
+    if (!cluster_.IsOurPart(id)) continue;
+    const TimeMs* const inherited_at = inherited_at_.Find(id);
+    if (!cluster_.IsServed(id) ||
+        (inherited_at != nullptr && *inherited_at + KnownValues::kLagMs >= env_.now))
+      failure.moving.Add(id);
+  }
+}
+
+void RetainedCorrections::ReviewFailures() {
+  failures_at_ = kNever;
+  // The coordinator's word of a planned stop can follow the end of the link.
+  std::erase_if(failures_,
+                [this](const auto& each) { return cluster_.HasStoppedAsPlanned(each.first); });
+  std::map<NodeNumber, TimeMs> down_at;
+  for (auto& [peer, failure] : failures_) {
+    down_at[peer] = failure.at;
+    failure.moving.ForEach([this, &moving = failure.moving](session::PartitionId id) {
+      if (inherited_at_.ids().Has(id)) DoubtInheritance(id);
+      if (HasFailed(id) || cluster_.IsServedHere(id)) moving.Remove(id);
+    });
+  }
+  if (!down_at.empty()) unfinished_.Review(down_at);
+}
+
+void RetainedCorrections::DoubtInheritance(session::PartitionId partition) {
+  to_review_[partition] = *inherited_at_.Find(partition);
+  inherited_at_.Erase(partition);
+  for (const SessionRef& each : sessions_.Of(partition))
+    outdated_.OnListLost(sessions_[each.slot]);
+}
+
 void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
+  if (!failures_.empty()) ScheduleFailures();
+  const bool has_watermark = known_.WatermarkOf(partition) != kNever;
   if (known_.HasOutlivedItsOwner(partition)) {
     for (const SessionRef& each : sessions_.Of(partition))
       outdated_.OnListLost(sessions_[each.slot]);
@@ -71,8 +119,9 @@ void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   const bool has_failed = known_.Reopen(partition);
   Adopt(partition);
   const auto loss = losses_.extract(partition);
-  if (!has_failed) return;
-  if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings) {
+  if (!has_failed) {
+    if (has_watermark) inherited_at_[partition] = env_.now;
+  } else if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings) {
     to_review_[partition] = loss.mapped().at;
   } else {
     // In a fixed list, the outboxes have what was published while this node was offline.
@@ -147,10 +196,8 @@ void RetainedCorrections::ReviewRecentWrites() {
     });
   }
   ReviewKnownValues();
-  to_review_.ForEach([this](session::PartitionId id, TimeMs) {
-    known_.Pause();
-    to_review_.Erase(id);
-  });
+  if (!to_review_.empty()) known_.Pause();
+  to_review_.ForEach([this](session::PartitionId id, TimeMs) { to_review_.Erase(id); });
 }
 
 // A message can be far older than its delivery, and so can the value that has overtaken it.

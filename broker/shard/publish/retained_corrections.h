@@ -3,8 +3,8 @@
 // Purpose: a correction is a late part of a subscription's replay. It has the retain flag, and an
 // empty payload if the value was deleted. A partition that is handed over takes its topics along.
 // A node that fails cannot, so whoever loads the partition next holds the recent writes against
-// KnownValues.
-// Thread: confined to the shard. Limits: kTopicsATurn, and one read of the store at a time.
+// KnownValues. So does an heir if any node fails during the hand-over, since the topics travel in
+// mail. Thread: confined to the shard. Limits: kTopicsATurn, and one read of the store at a time.
 #pragma once
 
 #include <algorithm>
@@ -20,6 +20,7 @@
 #include "broker/shard/publish/fanout.h"
 #include "broker/shard/retained/known_values.h"
 #include "broker/shard/retained/outdated_topics.h"
+#include "broker/shard/retained/unfinished_publishes.h"
 
 namespace skein::shard::retained {
 
@@ -29,20 +30,26 @@ class RetainedCorrections final
  public:
   static constexpr size_t kTopicsATurn = 256;
   // The partitions of a failed node are loaded one by one, and share the walks over recent writes.
+  // Another shard may also still be retaining that node's last writes.
   static constexpr TimeMs kReviewPauseMs = 250;
 
   RetainedCorrections(Uses uses, OutdatedTopics* outdated, publish::Fanout* fanout,
-                      KnownValues* known)
-      : Uses(uses), outdated_(*outdated), fanout_(*fanout), known_(*known) {}
+                      KnownValues* known, UnfinishedPublishes* unfinished)
+      : Uses(uses),
+        outdated_(*outdated),
+        fanout_(*fanout),
+        known_(*known),
+        unfinished_(*unfinished) {}
 
   void OnStart() override;
   void OnRecovered() override { review_from_ = env_.now; }
   bool OnTurn() override {
+    if (failures_at_ <= env_.now) ReviewFailures();
     if (ReviewAt() <= env_.now) ReviewRecentWrites();
     return (reader_ != nullptr || outdated_.next_at() <= env_.now || completes_) && Run();
   }
   TimeMs NextWake() const override {
-    return std::min(ReviewAt(), reader_ != nullptr ? kNever : outdated_.next_at());
+    return std::min({failures_at_, ReviewAt(), reader_ != nullptr ? kNever : outdated_.next_at()});
   }
   // Call once a second.
   void Beat();
@@ -57,9 +64,10 @@ class RetainedCorrections final
   void OnMail(ShardAddress from, RetainedOwed owed);
   // Call before ClusterMap hears that the partition's owner is unreachable or has been replaced.
   void OnOwnerLost(session::PartitionId partition);
+  void OnPeerDown(NodeNumber peer) override;
   void OnPartitionLoaded(session::PartitionId partition) override;
   bool DelaysHandover(session::PartitionId partition) override {
-    return to_review_.ids().Has(partition);
+    return HasFailed(partition) || failures_at_ != kNever;
   }
 
  private:
@@ -69,6 +77,16 @@ class RetainedCorrections final
     uint32_t servings = 0;  // see PartitionView; if it has grown, another owner has come between
   };
 
+  // A peer's link has ended, and mail may be lost.
+  struct Failure {
+    TimeMs at = 0;
+    PartitionSet moving;  // they were between two owners, or had just come here
+  };
+
+  void ScheduleFailures() { failures_at_ = std::min(failures_at_, env_.now + kReviewPauseMs); }
+  void ReviewFailures();
+  // The hand-over that has brought the partition counts as a failover.
+  void DoubtInheritance(session::PartitionId partition);
   TimeMs ReviewAt() const {
     return outdated_.cut_off().empty() && to_review_.empty() ? kNever : review_from_;
   }
@@ -95,7 +113,11 @@ class RetainedCorrections final
   OutdatedTopics& outdated_;
   publish::Fanout& fanout_;
   KnownValues& known_;
-  std::map<session::PartitionId, Loss> losses_;  // of partitions that may come here
+  UnfinishedPublishes& unfinished_;
+  std::map<NodeNumber, Failure> failures_;  // the recent ones, and those with `moving` partitions
+  TimeMs failures_at_ = kNever;             // of their next review
+  PerPartition<TimeMs> inherited_at_{partitions_};  // of those that came with a complete watermark
+  std::map<session::PartitionId, Loss> losses_;     // of partitions that may come here
   // The partitions of the next review, with the latest time at which their owner can have failed.
   PerPartition<TimeMs> to_review_{partitions_};
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here

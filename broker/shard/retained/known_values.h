@@ -38,7 +38,7 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   void OnDeliveredOnce(const mqtt::Message& message, const PartitionSet& partitions);
   // Any other message with the retain flag. scope: null means all partitions.
   void OnDelivered(const mqtt::Message& message, const DeliveryScope* scope);
-  // One session of the partition gets the stored value.
+  // One session of the partition gets the stored value, or an earlier message again.
   void OnReplayed(const mqtt::Message& stored, session::PartitionId partition);
   // The partition's sessions may lack the stored value, whatever they were given before.
   void Doubt(std::string_view topic, session::PartitionId partition) {

@@ -98,7 +98,8 @@ void OutdatedTopics::OnSkipped(std::string_view topic, const DeliveryScope* scop
 }
 
 void OutdatedTopics::OnResent(const mqtt::Message& message, const session::Session& session) {
-  if (!IsOvertaken(message)) return;
+  // The store may have yet to learn the value that this message follows.
+  if (!IsOvertaken(message)) return known_.OnReplayed(message, session.key.partition);
   Postpone(message.topic()).resent.emplace(session.key.partition, session.token());
   const auto takes_qos2 = [this](const auto& subscription) {
     return subscriptions_.options(subscription.second).qos == Qos::kExactlyOnce;
@@ -181,7 +182,12 @@ void OutdatedTopics::OnNodeLost(const session::Session& session) {
 }
 
 void OutdatedTopics::OnListLost(const session::Session& session) {
-  if (session.subscriptions.empty() || session.connected() || !IsAway(session)) return;
+  if (session.subscriptions.empty()) return;
+  if (session.connected()) {
+    cut_off_.try_emplace({session.key.partition, session.token()}, Gap{.only_recent = true});
+    return;
+  }
+  if (!IsAway(session)) return;
   const session::LastSeen seen = session.last_seen.Unpack();
   const TimeMs unnoticed = seen.reason == session::kNodeLost ? RecentWrites::kRecentMs : 0;
   const TimeMs since = std::max(seen.connected_at, seen.disconnected_at - unnoticed) - kQuietMs;

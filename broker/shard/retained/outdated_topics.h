@@ -113,7 +113,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   TimeMs sweep_at() const { return parked_.empty() ? kNever : sweep_at_; }
   // The durable session's connection has ended with a node, which may have had QoS 0 for it.
   void OnNodeLost(const session::Session& session);
-  // The session is offline, and what it had missed was listed by a process that has ended.
+  // What the session had missed was listed by a process that has ended, or in lost mail.
   void OnListLost(const session::Session& session);
   // Those sessions. RetainedCorrections takes them.
   struct Gap {

@@ -47,10 +47,11 @@ void RetainedFeed::ReportToNextOwners(std::string_view topic) {
 void RetainedFeed::ReportMissed(const mqtt::MessagePtr& message, bool lost) {
   env_.Routes()->Match(message->topic(), &matches_);
   std::set<ShardAddress> shards;
-  const bool recent = message->received_at() + RecentWrites::kRecentMs >= env_.now;
+  const bool may_have_left =
+      lost && message->received_at() + RecentWrites::kRecentMs >= started_at_;
   for (const routing::Destination to : matches_.destinations) {
     shards.insert(cluster_.ShardOf(to));
-    if (lost && recent && ClusterMap::IsPartition(to))
+    if (may_have_left && ClusterMap::IsPartition(to))
       shards.insert(cluster_.ShardAt(env_.options.node, ClusterMap::PartitionOf(to)));
   }
   for (const ShardAddress shard : shards) {
@@ -98,7 +99,8 @@ void RetainedFeed::ReportSkipped() {
   if (std::exchange(seen_version_, cluster_.version()) == cluster_.version()) return;
   for (auto next = skipped_.begin(); next != skipped_.end();) {
     const session::PartitionId partition = next->first;
-    if (cluster_.IsServed(partition)) {
+    // A node that stops cannot wait until the owner serves.
+    if (cluster_.IsServed(partition) || (stopping_ && cluster_.IsOwnerUp(partition))) {
       mail_.Post(cluster_.OwnerShard(partition), RetainedOwed{partition, next->second});
       next = skipped_.erase(next);
     } else {
@@ -120,7 +122,7 @@ session::Lsn RetainedFeed::RetainFrom(ShardAddress from, const ForwardedPublish&
   const mqtt::MessagePtr stamped = publish.message->ReceivedAt(publish.retained_at);
   const bool asks_for_syncs = cluster_.other(from).retained_syncs;
   session::Lsn lsn = session::kNoLsn;
-  if (asks_for_syncs && gathers_ && publish.token != kNoToken && !journal_.too_many_bytes() &&
+  if (asks_for_syncs && !stopping_ && publish.token != kNoToken && !journal_.too_many_bytes() &&
       !stamped->has_large_payload()) {
     Gather(stamped);
   } else {

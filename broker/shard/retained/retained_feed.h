@@ -51,9 +51,10 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   // These partitions were not served, and have missed a retained message for good. Their next
   // owners are told.
   void NoteSkipped(std::string_view topic, const PartitionSet& partitions);
-  // From now on no record waits.
+  // From now on no record and no skipped topic waits.
   void BeginStop() {
-    gathers_ = false;
+    stopping_ = true;
+    seen_version_ = 0;
     AppendGathered();
   }
   // See RetainedQuorum::BeginLeave().
@@ -121,7 +122,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   std::vector<mqtt::MessagePtr> gathered_;  // merged, and without a record yet
   uint64_t gathered_bytes_ = 0;
   TimeMs append_at_ = kNever;
-  bool gathers_ = true;
+  bool stopping_ = false;
   bool leaving_ = false;
 };
 

@@ -20,7 +20,7 @@ uint64_t UnfinishedPublishes::KeyOf(const session::Session& session,
 }
 
 void UnfinishedPublishes::OnArrived(const mqtt::Message& message, const DeliveryScope& scope) {
-  if (!cluster_.clustered()) return;
+  if (!cluster_.clustered() || scope.empty()) return;
   const uint64_t publish = RecentWrites::FingerprintOf(message);
   if (scope.transient) Add(KeyOf(message.topic(), kNoPartition), publish);
   scope.partitions.ForEach([&](PartitionId id) { Add(KeyOf(message.topic(), id), publish); });
@@ -37,24 +37,9 @@ void UnfinishedPublishes::Beat() {
   const TimeMs recent = env_.now - RecentWrites::kRecentMs;
   while (!notes_.empty() && notes_.front().at + OutdatedTopics::kQuietMs < recent)
     notes_.pop_front();
-  std::erase_if(down_at_, [recent](const auto& each) { return each.second < recent; });
 }
 
-void UnfinishedPublishes::OnPeerDown(NodeNumber peer) {
-  if (cluster_.HasStoppedAsPlanned(peer)) return;
-  down_at_[peer] = env_.now;
-  review_at_ = std::min(review_at_, env_.now + kPauseMs);
-}
-
-void UnfinishedPublishes::OnPartitionLoaded(PartitionId /*partition*/) {
-  if (!down_at_.empty()) review_at_ = std::min(review_at_, env_.now + kPauseMs);
-}
-
-void UnfinishedPublishes::Review() {
-  review_at_ = kNever;
-  std::erase_if(down_at_,
-                [this](const auto& each) { return cluster_.HasStoppedAsPlanned(each.first); });
-  if (down_at_.empty()) return;
+void UnfinishedPublishes::Review(const std::map<NodeNumber, TimeMs>& down_at) {
   TimeMs since = env_.now - RecentWrites::kRecentMs;
   if (forgotten_until_ >= since) {
     outdated_.WarnOfForgotten("arrivals of recent writes");
@@ -66,8 +51,8 @@ void UnfinishedPublishes::Review() {
   for (const Note& note : notes_)
     notes[note.key] = note.value;
   for (const auto& [topic, write] : topics.last) {
-    const auto down = down_at_.find(write.source.peer);
-    if (down != down_at_.end() && write.at <= down->second + RecentWrites::kClockMarginMs &&
+    const auto down = down_at.find(write.source.peer);
+    if (down != down_at.end() && write.at <= down->second + RecentWrites::kClockMarginMs &&
         !env_.tenants.WasDeleted(topic, write.at))
       ReviewWrite(topic, write, notes);
   }

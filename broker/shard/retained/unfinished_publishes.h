@@ -21,12 +21,8 @@
 
 namespace skein::shard::retained {
 
-class UnfinishedPublishes final : public Module,
-                                  private Uses<Env, ClusterMap, SessionTable, SubscriptionTable> {
+class UnfinishedPublishes : private Uses<Env, ClusterMap, SessionTable, SubscriptionTable> {
  public:
-  // Another shard may still be retaining the peer's last writes. The pause also lets the
-  // partitions of a failed node share a review.
-  static constexpr TimeMs kPauseMs = 250;
   static constexpr size_t kMostNotes = size_t{1} << 17;
 
   UnfinishedPublishes(Uses uses, OutdatedTopics* outdated, const KnownValues* known)
@@ -40,15 +36,8 @@ class UnfinishedPublishes final : public Module,
   }
   // Call once a second.
   void Beat();
-
-  bool OnTurn() override {
-    if (review_at_ <= env_.now) Review();
-    return false;
-  }
-  TimeMs NextWake() const override { return review_at_; }
-  void OnPeerDown(NodeNumber peer) override;
-  void OnPartitionLoaded(session::PartitionId partition) override;
-  bool DelaysHandover(session::PartitionId /*partition*/) override { return review_at_ != kNever; }
+  // down_at: when the link to each failed peer has ended.
+  void Review(const std::map<NodeNumber, TimeMs>& down_at);
 
  private:
   // The last publish of a topic for some sessions, or the time at which a subscription began.
@@ -64,7 +53,6 @@ class UnfinishedPublishes final : public Module,
   static uint64_t KeyOf(const session::Session& session, routing::SubscriptionHandle handle);
 
   void Add(uint64_t key, uint64_t value);
-  void Review();
   void ReviewWrite(const std::string& topic, const RecentWrites::Write& write,
                    const LastNotes& notes);
   // Returns true if the subscription should have got the publish itself.
@@ -75,8 +63,6 @@ class UnfinishedPublishes final : public Module,
   const KnownValues& known_;
   std::deque<Note> notes_;  // the oldest first
   TimeMs forgotten_until_ = 0;
-  std::map<NodeNumber, TimeMs> down_at_;  // of the last RecentWrites::kRecentMs
-  TimeMs review_at_ = kNever;
   routing::SubscriptionTable::Matches matches_;
 };
 

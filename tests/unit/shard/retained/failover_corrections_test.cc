@@ -347,6 +347,34 @@ TEST_F(FailoverCorrectionsTest, ALaterMessageMakesTheCorrectionNeedless) {
   )");
 }
 
+// The subscriber's node has delivered the newer value, but learns only later that it is retained.
+TEST_F(FailoverCorrectionsTest, AResentMessageThatFollowsAQos2ValueIsCorrected) {
+  Play("p> publish 1 c/1 old q1 retain\np< puback 1\nd< publish c/1 old q1 #1\nwait 2000");
+  const mqtt::MessagePtr newer = mqtt::Message::Make({.topic = "c/1",
+                                                      .payload = "new",
+                                                      .qos = Qos::kExactlyOnce,
+                                                      .retain = true,
+                                                      .received_at = node().now()});
+  ForwardedPublish part{.message = newer, .dedup = {7}};
+  part.scope.partitions.Add(node().PartitionOf(IdOf(2, "d")));
+  node().Bring(0, 2, std::move(part));
+  Play(R"(
+    wait 0
+    d< publish c/1 new q2 #2
+    d> pubrec 2
+    d< pubrel 2
+    d> pubcomp 2
+    d drops
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=2
+    d< connack present
+    d< publish c/1 old q1 #1 dup
+    d> puback 1
+    wait 2000
+  )");
+  node().Bring(0, 2, RetainedChange{.message = newer, .repair = true});
+  Play("wait 0\nwait 1000\nd< publish c/1 new q2 #3 retain");
+}
+
 TEST_F(FailoverCorrectionsTest, APlannedMoveRepeatsNoValue) {
   Play(R"(
     p> publish 1 c/1 new q1 retain
@@ -357,6 +385,11 @@ TEST_F(FailoverCorrectionsTest, APlannedMoveRepeatsNoValue) {
     give @d2 1
     wait 1000
     crash 2
+  )");
+  for (const NodeNumber peer : {NodeNumber{0}, NodeNumber{1}})
+    node().Tell(peer, EvictionChanged{.node = 2, .evicted = true, .planned = true});
+  Play(R"(
+    wait 1000
     wait 1000
     wait 5000
     d> connect id=@d2 keep expiry=9000 at=0

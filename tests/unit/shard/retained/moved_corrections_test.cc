@@ -159,6 +159,32 @@ TEST_F(MovedCorrectionsTest, WhatTheOldOwnerLearnsAfterTheMoveReachesTheSubscrib
   Play("wait 10\nwait 10\nwait 1000\nd< publish c/1 new retain\nwait 5000");
 }
 
+// Two nodes need two digests to find a difference.
+TEST_F(MovedCorrectionsTest, WhatTheOldOwnerLearnsLongAfterTheWriteReachesTheSubscriber) {
+  Subscribe();
+  Play("wait 5000");
+  const mqtt::MessagePtr missed = mqtt::Message::Make(
+      {.topic = "c/1", .payload = "new", .retain = true, .received_at = node().now()});
+  node().Bring(0, 1, RetainedChange{.message = missed, .announced = true});
+  Play("wait 10\ngive @d2 1\nwait 10\nwait 20000");
+  ASSERT_EQ(owner(), 1);
+  node().Bring(0, 2, RetainedChange{.message = missed, .repair = true});
+  Play("wait 10\nwait 10\nwait 1000\nd< publish c/1 new retain\nwait 5000");
+}
+
+TEST_F(MovedCorrectionsTest, ANodeThatStopsNamesTheValuesThatStillWaitForAMove) {
+  Play("d> connect id=@d2 keep expiry=100 at=1\nd< connack");
+  Play("d> subscribe 1 c/2 q1\nd< suback 1 0x01\nwait 5000");
+  HeldMail unheard(&node());
+  unheard.Hold([](ShardId from, ShardId to, const Mail& mail) {
+    return from == 1 && to == 0 && std::holds_alternative<RowChange>(mail);
+  });
+  Play("give @d2 1\nwait 10\np> publish 1 c/2 new q1 retain");
+  node().Stop(0);
+  Play("wait 10\np< disconnect 0x8b\np< closed\nwait 1000\nd< publish c/2 new q1 #1 retain");
+  unheard.Lose();
+}
+
 // The subscriber has had the message, so its repetition only replaces a later value in the store.
 TEST_F(MovedCorrectionsTest, ARepeatedPublishThatIsRetainedDuringTheMoveReachesTheSubscriber) {
   Subscribe();
@@ -176,6 +202,45 @@ TEST_F(MovedCorrectionsTest, ARepeatedPublishThatIsRetainedDuringTheMoveReachesT
   node().Settle();
   unheard.Deliver();
   Play("wait 10\nwait 1000\nd< publish c/1 again retain\nwait 5000");
+}
+
+// Only the old owner knows that the subscriber is owed the value. The parameter is its QoS.
+class FailedMoveTest : public ::testing::TestWithParam<int> {
+ protected:
+  void Play(const std::string& script) { transcript_.Play(Script(script)); }
+  Node& node() { return transcript_.node(); }
+  void MoveWithoutTheOwedTopic() {
+    Play("d> connect id=@d2 keepalive=0 keep expiry=100 at=0\nd< connack");
+    Play(GetParam() == 0 ? "d> subscribe 1 c/1\nd< suback 1 0x00\nwait 5000"
+                         : "d> subscribe 1 c/1 q1\nd< suback 1 0x01\nwait 5000");
+    const mqtt::MessagePtr missed = mqtt::Message::Make({.topic = "c/1",
+                                                         .payload = "new",
+                                                         .qos = Qos::kAtLeastOnce,
+                                                         .retain = true,
+                                                         .received_at = node().now()});
+    for (ShardId to = 0; to < 3; ++to)
+      node().Bring((to + 1) % 3, to, RetainedChange{.message = missed, .repair = true});
+    HeldMail owed(&node());
+    owed.HoldFor<RetainedOwed>(1);
+    Play("wait 10\ngive @d2 1\nwait 10\nwait 100");
+    owed.Lose();
+    ASSERT_EQ(node().OwnerOf(node().PartitionOf(IdOf(2, "d"))), 1);
+  }
+
+ private:
+  Transcript transcript_{{.nodes = 3, .copies = 3, .keep_connections = true}};
+};
+INSTANTIATE_TEST_SUITE_P(Qos, FailedMoveTest, ::testing::Values(0, 1));
+
+TEST_P(FailedMoveTest, TheHeirReviewsAPartitionWhoseOldOwnerFailsAfterTheMove) {
+  MoveWithoutTheOwedTopic();
+  const std::string flags = GetParam() == 0 ? "retain" : "q1 #1 retain";
+  Play("crash 2\nwait 250\nwait 1000\nd< publish c/1 new " + flags + "\nwait 5000");
+}
+
+TEST_P(FailedMoveTest, AFailureLongAfterTheMoveRepeatsNothing) {
+  MoveWithoutTheOwedTopic();
+  Play("wait 5000\nwait 6000\ncrash 2\nwait 250\nwait 1000\nwait 5000");
 }
 
 // The failed node has retained the value for one peer only, and its session has not had it.
