@@ -59,11 +59,11 @@ void Books::NoteWillsAwaited(int publisher, int connection) {
     will.awaited |= will.publisher == publisher && will.connection < connection;
 }
 
-// A client can also miss that it was sent away, but only after a fault or a planned step.
-void Books::DropHeldWills(int publisher) {
+// A client can also miss that it was sent away, but only after a fault, a planned step or a move.
+void Books::DropHeldWills(int publisher, uint64_t epoch) {
   for (WillBook& will : wills_)
     will.overtaken |= holds_wills_ && will.publisher == publisher &&
-                      (will.sent_away || will.accepted < last_fault_);
+                      (will.sent_away || will.accepted < last_fault_ || will.epoch < epoch);
 }
 
 void Books::JudgeWillOrder(const SessionBook& book, const std::string& payload) {
@@ -128,7 +128,7 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     last = std::max(last, publication.number);
   };
   // Sent again, it may overtake what is kept where it was sent first.
-  if (publication.repeated && refusing_) return;
+  if (publication.repeated && (refusing_ || publication.sent < last_refusal_)) return;
   if (publication.repeated && book.hinted) return;
   // A fault may have cost a transient session the first copy.
   if (publication.repeated && !book.durable && book.connected < last_fault_) return;

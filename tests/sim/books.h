@@ -76,6 +76,7 @@ struct WillBook {
   bool owner_cut_off = false;  // its edge has waited in vain for the link to the owner
   int publisher = 0;           // as in Publication
   int connection = 0;
+  uint64_t epoch = 0;  // of the client's partition, at CONNECT
 };
 
 class Books {
@@ -99,6 +100,8 @@ class Books {
   int TimesOrphaned(int node) { return orphaned_[node]; }
   // From now on a full disk refuses messages: a retry can come after later ones.
   void SetRefusing() { refusing_ = true; }
+  // The same for a refusal during a fault. Its publisher may lose the connection before the answer.
+  void NoteRefusal() { last_refusal_ = Next(); }
   // Nothing fails in this run: every DISCONNECT that a client sends has to be carried out.
   void SetAllIsPlanned() { all_is_planned_ = true; }
   bool all_is_planned() const { return all_is_planned_; }
@@ -126,7 +129,7 @@ class Books {
   WillBook& will(size_t index) { return wills_[index]; }
 
   // The publisher connects again.
-  void DropHeldWills(int publisher);
+  void DropHeldWills(int publisher, uint64_t epoch);
 
   // A session got a message that was not a retained one, for the first time as its handshake goes.
   void Received(size_t session, const std::string& topic, const std::string& payload, Qos qos);
@@ -158,6 +161,7 @@ class Books {
   bool outbox_used_ = false;
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
+  Event last_refusal_ = 0;
   std::vector<Event> failures_;
   Event wills_unserved_ = 0;
   bool links_are_slow_ = false;

@@ -88,7 +88,8 @@ void Client::Connect(ShardId at, bool with_will) {
     will_ = books_.AddWill({.payload = will.payload,
                             .durable = durable_,
                             .publisher = number_,
-                            .connection = connections_});
+                            .connection = connections_,
+                            .epoch = EpochAtEdge()});
   }
   // After a fault, the abandoned CONNECT can be served later, and then counts as the newest.
   if (abandons_connect && !durable_ && !books_.all_is_planned())
@@ -249,6 +250,12 @@ void Client::OnPacket(const ServerPacket& packet) {
   }
 }
 
+uint64_t Client::EpochAtEdge() {
+  const auto edge = static_cast<shard::NodeNumber>(edge_ * node_.nodes() / node_.shards());
+  if (!node_.Lives(edge)) return 0;
+  return node_.core(edge_).state().cluster.partition(node_.PartitionOf(id_)).row.epoch;
+}
+
 void Client::WatchOwner() {
   const auto edge = static_cast<shard::NodeNumber>(edge_ * node_.nodes() / node_.shards());
   const bool linked =
@@ -277,7 +284,7 @@ void Client::OnConnack(const ServerPacket& packet) {
   accepted_ = true;
   const Event event = books_.Next();
   NoteSentAwayUnheard();
-  books_.DropHeldWills(number_);
+  books_.DropHeldWills(number_, EpochAtEdge());
   // The owner may not have heard yet of an older connection that was served without it.
   if (ungranted_ < connections_) {
     books_.OvertakeWills(number_, ungranted_ + 1);

@@ -82,6 +82,7 @@ class Client {
 
   void Feed(const std::string& bytes) { node_.Feed(link_, bytes); }
   void OnPacket(const testing_support::ServerPacket& packet);
+  uint64_t EpochAtEdge();
   // An edge serves a transient client without the owner's word if that is late or cannot come.
   void WatchOwner();
   void WatchClosedWills();

@@ -62,8 +62,9 @@ World::World(const WorldOptions& options)
   if (HasWorkQueue(options_))
     work_queue_ =
         std::make_unique<WorkQueue>(node_, &books_, options_.seed, WorkQueueOf(options_), pass);
-  // A replayed dead letter goes to the end of its queue.
-  if (HasOrderedJobs(options_) && WorkQueueOf(options_) == WorkQueue::Kind::kDeclared)
+  // A replayed dead letter goes to the end of its queue. A node of an older release passes jobs on.
+  if (HasOrderedJobs(options_) && WorkQueueOf(options_) == WorkQueue::Kind::kDeclared &&
+      MachinesOf(options_).node.unpaced == shard::kNoNode)
     books_.SetOrderedJobs(WorkQueue::kTopic);
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)
@@ -174,12 +175,14 @@ void World::Step() {
     const std::string wrong = node_->CheckCopies(node_->PartitionOf(client->id()));
     if (!wrong.empty()) books_.Broken("the partition of " + client->id() + ": " + wrong);
   }
-  NoteOutbox();
+  NoteExceptions();
 }
 
-void World::NoteOutbox() {
+void World::NoteExceptions() {
   for (ShardId shard = 0; shard < node_->shards(); ++shard) {
     if (node_->stats(shard).outbox_stored.value() > 0) books_.SetOutboxUsed();
+    const uint64_t refusals = node_->Dropped(DropReason::kPeerDown, shard);
+    if (refusals > std::exchange(refusals_[shard], refusals)) books_.NoteRefusal();
   }
   if (!machines_.IsOpenEverywhere("c0")) books_.NoteWillsUnserved();
 }
@@ -375,7 +378,7 @@ void World::Rest(int ticks) {
     } else {
       node_->Settle();
     }
-    NoteOutbox();
+    NoteExceptions();
   }
 }
 
@@ -447,7 +450,7 @@ void World::Judge() {
     if (client->connected()) online.insert(client->id());
   }
   node_->Settle();
-  NoteOutbox();
+  NoteExceptions();
   JudgePresence(node_, online, &books_);
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <random>
 #include <string>
@@ -42,7 +43,7 @@ class World {
 
  private:
   void Step();
-  void NoteOutbox();
+  void NoteExceptions();
   void ClientActs();
   void ConnectSomewhere(Client* client);
   void Traffic();
@@ -79,6 +80,7 @@ class World {
   std::unique_ptr<Tenancy> tenancy_;       // the same
   std::unique_ptr<History> history_;       // the same
   std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
+  std::map<ShardId, uint64_t> refusals_;   // as last counted
   Event last_fault_ = 0;
   int faults_ = 0;
   // Mail that is late during a takeover, from the session's owner to the old connection's edge.
