@@ -205,6 +205,26 @@ def test_a_revoked_will_of_a_clean_session_does_not_return_after_a_crash(start, 
     assert topics == {"will/kept", "will/end"}
 
 
+def test_after_a_crash_only_a_denying_rule_ends_a_will_that_the_server_has_allowed(start, tmp_path):
+    def start_with(*rules):
+        (tmp_path / "rules.yaml").write_text(yaml.safe_dump({"default": "deny", "rules": list(rules)}))
+        return start({"authorization": {"file": str(tmp_path / "rules.yaml")}})
+
+    node = start_with()
+    devices = [join(node, will=wire.will(topic, b"gone", qos=1, retain=True)) for topic in ("will/denied", "will/kept")]
+    for device in devices:  # they may be on two shards
+        device.publish("synced", b"x", qos=1, retain=True)
+    node.expected_exit = -signal.SIGKILL
+    node.kill()
+    root = join(start_with({"deny": "all", "topics": ["will/denied"]}), "root")
+    root.subscribe("will/#", qos=1)
+    topics = {root.take().topic}
+    log_in(root.address, "root", "right").publish("will/end", qos=1)
+    while "will/end" not in topics:
+        topics.add(root.take().topic)
+    assert topics == {"will/kept", "will/end"}
+
+
 def test_a_null_acl_in_a_login_answer_brings_no_rules(start, web):
     web.login_fields = {"acl": None}
     device = join(start())
