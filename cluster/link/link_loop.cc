@@ -379,6 +379,8 @@ void LinkLoop::Lost(Stream* stream, StreamState* state, const std::string& why) 
     peer.pause = std::min(2 * peer.pause, kLongestPauseMs);
   }
   if (by_domain || why.empty() || why == peer.told) return;
+  // A node that joins is a member just before it listens.
+  if (peer.pause < kLongestPauseMs) return;
   peer.told = why;
   options_.log->Log(LogLevel::kWarn, "peer.unreachable",
                     {{"node", peer.member.node}, {"address", peer.member.address}, {"why", why}});

@@ -153,6 +153,15 @@ TEST_F(QuestionsTest, ANodeThatStopsTakesNoNewLink) {
   EXPECT_EQ(log_.made, 2);
 }
 
+// A node that joins is a member just before it listens.
+TEST_F(QuestionsTest, TheFirstFailedDialsRaiseNoWarning) {
+  const TimeMs started_at = clock_.Now();
+  const auto a = Start(0, Echo);
+  while (log_.failed == 0)
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  EXPECT_GE(clock_.Now() - started_at, 300);
+}
+
 TEST_F(QuestionsTest, EitherSideAsksAndIsAnswered) {
   const auto a = Start(0, Echo);
   const auto b = Start(1, Echo);
