@@ -245,8 +245,12 @@ void RetainedCorrections::Correct(mqtt::MessagePtr stored) {
   if (!stored) {
     // Another node has named the topic, and a comparison has yet to bring its value.
     if (env_.ports.retained->RemovedBy(topic_) == 0) return;
-    stored = mqtt::Message::Make(
-        {.topic = topic_, .qos = Qos::kAtLeastOnce, .retain = true, .received_at = env_.now});
+    // With its own time, a deletion that is sent again is seen to be overtaken.
+    const TimeMs removed_at = env_.ports.retained->WrittenAt(topic_);
+    stored = mqtt::Message::Make({.topic = topic_,
+                                  .qos = Qos::kAtLeastOnce,
+                                  .retain = true,
+                                  .received_at = removed_at != 0 ? removed_at : env_.now});
   }
   fanout_.Correct(stored, *entry);
 }

@@ -375,6 +375,37 @@ TEST_F(FailoverCorrectionsTest, AResentMessageThatFollowsAQos2ValueIsCorrected) 
   Play("wait 0\nwait 1000\nd< publish c/1 new q2 #3 retain");
 }
 
+// The subscriber's node learns both writes long after they were made.
+TEST_F(FailoverCorrectionsTest, AResentDeletionThatFollowsANewerValueIsCorrected) {
+  Play("p> publish - c/1 old retain\nd< publish c/1 old\nwait 5000");
+  const auto learn = [this, written_at = node().now()](std::string_view payload, TimeMs later) {
+    const mqtt::MessagePtr message = mqtt::Message::Make({.topic = "c/1",
+                                                          .payload = payload,
+                                                          .qos = Qos::kExactlyOnce,
+                                                          .retain = true,
+                                                          .received_at = written_at + later});
+    node().Bring(0, 2, RetainedChange{.message = message, .repair = true});
+  };
+  Play("wait 5000");
+  learn("", 0);
+  Play("wait 0\nwait 1000\nd< publish c/1 - q1 #1 retain");
+  learn("new", 100);
+  Play(R"(
+    wait 0
+    wait 1000
+    d< publish c/1 new q2 #2 retain
+    d> pubrec 2
+    d< pubrel 2
+    d> pubcomp 2
+    d drops
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=2
+    d< connack present
+    d< publish c/1 - q1 #1 dup retain
+    wait 1000
+    d< publish c/1 new q2 #3 retain
+  )");
+}
+
 TEST_F(FailoverCorrectionsTest, APlannedMoveRepeatsNoValue) {
   Play(R"(
     p> publish 1 c/1 new q1 retain
