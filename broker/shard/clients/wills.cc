@@ -220,8 +220,8 @@ Gate Wills::Send(const Due& due) {
   publish::Dispatcher::Options options;
   options.anyhow = true;
   // It must not replace what was retained since: it keeps the time when it came due.
-  options.retained = due.late;
-  if (due.late && given.retain() && cluster_.clustered()) RetainLate(due);
+  options.retained = due.late && !cluster_.clustered();
+  if (due.late) options.retain_at = due.since;
   // A full disk takes no retained messages, but a status must not stay "online" for that.
   if (!due.late && given.retain() && journal_.disk_full()) {
     const TimeMs written_at = env_.ports.retained->WrittenAt(given.topic());

@@ -88,7 +88,8 @@ Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason 
 Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gate* gate,
                                             const Options& options) {
   Outcome outcome;
-  if (message->retain() && !options.retained) outcome.retained_full = !RetainHere(message, gate);
+  if (message->retain() && !options.retained)
+    outcome.retained_full = !RetainHere(message, gate, options);
   Publication publication{message, gate};
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
@@ -151,7 +152,7 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   if (message->retain() && !options.retained) {
     const session::Lsn before = gate == nullptr ? session::kNoLsn : gate->lsn;
     feed_.ReportIfReplacing(message, options.dedup);
-    const mqtt::MessagePtr kept = RetainHere(message, gate);
+    const mqtt::MessagePtr kept = RetainHere(message, gate, options);
     needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
     if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
     if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0(plan))
@@ -311,6 +312,15 @@ bool Dispatcher::CostsTooMuch(std::string_view topic) {
   if (!ExceedsMatchSteps(topic)) return false;
   env_.stats.Hit(LimitHit::kMaxMatchSteps);
   return true;
+}
+
+mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate,
+                                        const Options& options) {
+  if (options.retain_at == 0) return RetainHere(message, gate);
+  mqtt::MessagePtr kept = message->ReceivedAt(options.retain_at);
+  const session::Lsn lsn = feed_.Retain(kept);
+  if (gate != nullptr) gate->lsn = std::max(gate->lsn, lsn);
+  return kept;
 }
 
 mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate) {

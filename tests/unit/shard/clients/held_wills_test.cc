@@ -161,5 +161,25 @@ TEST(HeldWillOnceTest, AWillStaysHeldUntilItsCopiesKnowOfIt) {
   test.Play("crash 1\nw< publish state offline\nwait 5000");
 }
 
+TEST(HeldWillOnceTest, ARetainedWillWithQos0ReachesASubscriberThatIsMoving) {
+  Transcript test({.nodes = 3, .copies = 3, .keep_connections = true, .hold_wills_ms = 1'000});
+  test.Play(Script(R"(
+    w> connect id=@w2 keep expiry=100 at=2
+    w< connack
+    w> subscribe 1 state
+    w< suback 1 0x00
+    a> connect id=@a1 keep expiry=100 will=state:offline willretain at=0
+    a< connack
+    wait 5000
+  )"));
+  test.node().Tell(0, NodeRetired{.planned = true});
+  test.Play("wait 100\na< disconnect 0x8b\na< closed");
+  test.node().table_runs = false;
+  test.Play(Script("give @w2 1\nwait 10\nwait 1200"));
+  EXPECT_EQ(test.node().Retains(2, "state"), "offline");
+  test.node().table_runs = true;
+  test.Play("wait 10\nwait 10\nwait 1000\nw< publish state offline retain\nwait 5000");
+}
+
 }  // namespace
 }  // namespace skein::shard::clients
