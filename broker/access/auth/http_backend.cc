@@ -119,8 +119,11 @@ Decision DecideByAnswer(const FetchAnswer& answer, const std::string& user, bool
   if (answer.crowded_out)
     return Decision::Deny(ReasonCode::kServerBusy, "http: too many logins at once");
   // What is wrong with the question is the client's doing, but for two that are about the server.
-  if (IsClientError(answer.status))
-    return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: the back end denies");
+  if (IsClientError(answer.status)) {
+    const bool plain = answer.status == 401 || answer.status == 403;  // else the URL may be wrong
+    return Decision::Deny(ReasonCode::kBadUserNameOrPassword, "http: the back end denies",
+                          plain ? "" : CauseOf(answer));
+  }
   *failed = true;
   if (answer.status == 0) return Unavailable("http: the back end does not answer", CauseOf(answer));
   if (answer.status != 200) return Unavailable("http: the back end fails", CauseOf(answer));

@@ -32,6 +32,7 @@ TEST(HttpAnswerTest, WhatIsUnderstood) {
   EXPECT_EQ(Decide(Answer(401)).reason, ReasonCode::kBadUserNameOrPassword);
   for (const int status : {400, 403, 404, 413, 431, 499})
     EXPECT_EQ(Decide(Answer(status)).reason, ReasonCode::kBadUserNameOrPassword) << status;
+  EXPECT_EQ(Decide(Answer(404)).detail, "status 404") << "the URL may be mistyped";
   EXPECT_EQ(Decide(Answer(200, R"({"result":"deny"})")).kind, Kind::kDeny);
   EXPECT_EQ(Decide(Answer(200, R"({"result":"ignore"})")).kind, Kind::kIgnore);
   const Decision full =
