@@ -62,6 +62,7 @@ bool RetainedReplay::MayMatch(std::string_view filter) {
 
 void RetainedReplay::Start(Session& session, std::string_view filter, Plan plan, uint64_t suback) {
   if (plan == Plan::kNone) return;
+  env_.ports.progress->replayed_at = env_.now;
   Add(&WaitingOf(session),
       {.mark = {std::string(filter), {}}, .suback = suback, .marked = plan == Plan::kMarked});
 }
@@ -179,8 +180,11 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
   if (!options) return Progress::kDone;
   const Connection* const connection = publish::ServingConnection(connections_, session);
   if (connection == nullptr || !cluster_.Serves(session.key)) return Progress::kWait;
-  if (connection->held != nullptr && connection->held->Waits(replay->suback))
+  if (connection->held != nullptr && connection->held->Waits(replay->suback)) {
+    // Until then, some nodes send the subscription a value and others miss it with the deletion.
+    env_.ports.progress->replayed_at = env_.now;
     return Progress::kWait;
+  }
   if (options->qos != Qos::kAtMostOnce && session.recorded() && journal_.disk_full())
     return Progress::kWait;
   // What waits costs nothing: else a turn of those only would be followed by the next at once. A

@@ -19,9 +19,13 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
   if (!Merge(change.message, change.repair)) return;
   journal_.AppendRetained(change.message);
-  // The old values that a comparison brings push out no recent write.
-  if (change.message->received_at() + RecentWrites::kRecentMs >= env_.now)
-    env_.ports.progress->recent_writes.Add(*change.message, {.published = !change.announced});
+  RecentWrites& recent = env_.ports.progress->recent_writes;
+  const TimeMs age = env_.now - change.message->received_at();
+  if (age <= RecentWrites::kRecentMs) {
+    recent.Add(*change.message, {.published = !change.announced});
+  } else if (age <= OutdatedTopics::kAwayMs) {  // an offline subscriber may have missed it
+    recent.AddIfRoom(*change.message, {.published = !change.announced});
+  }
   if (!missed) return;
   ReportMissed(change.message, IsLost(*change.message));
   ReportToNextOwners(change.message->topic());

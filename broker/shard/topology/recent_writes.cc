@@ -27,6 +27,13 @@ void RecentWrites::Add(const mqtt::Message& message, Source source) {
   Append(std::move(entry));
 }
 
+void RecentWrites::AddIfRoom(const mqtt::Message& message, Source source) {
+  Entry entry{std::string(message.topic()), {message.received_at(), source, message.qos()}};
+  const MutexLock lock(mutex_);
+  if (bytes_ + entry.bytes() <= kMostBytes) return Append(std::move(entry));
+  forgotten_until_ = std::max(forgotten_until_, entry.write.at);
+}
+
 void RecentWrites::Append(Entry entry) {
   last_at_ = std::max(last_at_, entry.write.at);
   bytes_ += entry.bytes();

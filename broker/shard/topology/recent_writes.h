@@ -51,6 +51,8 @@ class RecentWrites {
   TimeMs Restore(RetainedStore* store);
   // Also for a message that a newer one has kept out of the store.
   void Add(const mqtt::Message& message, Source source);
+  // For an older write that the node has learnt late. It pushes out no other.
+  void AddIfRoom(const mqtt::Message& message, Source source);
   // Returns the last write of each topic that was set or removed since that time.
   Topics Since(TimeMs since) const;
   TimeMs last_at() const;

@@ -406,6 +406,33 @@ TEST_F(FailoverCorrectionsTest, AResentDeletionThatFollowsANewerValueIsCorrected
   )");
 }
 
+TEST_F(FailoverCorrectionsTest, AMissedQos0ValueComesFromANodeThatHasLearntItLate) {
+  node().Want(node().PartitionOf(IdOf(2, "d")), {1, 0, 2});
+  Play("wait 1000\nd< disconnect 0x9c\nd< closed\nwait 2000");
+  const mqtt::MessagePtr missed = mqtt::Message::Make(
+      {.topic = "c/1", .payload = "new", .retain = true, .received_at = node().now()});
+  node().Bring(0, 1, RetainedChange{.message = missed, .repair = true});
+  Run(20);
+  for (const ShardId to : {0U, 2U})
+    node().Bring(1, to, RetainedChange{.message = missed, .repair = true});
+  Run(3);
+  Play("crash 1\nq< closed");
+  Run(7);
+  Play("d> connect id=@d2 keep expiry=9000 keepalive=0 at=0\nwait 1000\nd< connack present");
+  Play("wait 1000\nd< publish c/1 new retain");
+}
+
+// A replay says nothing of a topic without a value.
+TEST_F(FailoverCorrectionsTest, ADeletionReachesASubscriberThatWaitsForItsSuback) {
+  Play("a> connect id=@a2 keepalive=0 at=2\na< connack");
+  HeldMail route(&node());
+  route.HoldFor<RouteChange>(1);
+  Play("a> subscribe 1 new\np> publish - new value retain\na< publish new value\nwait 10");
+  Play("q> publish - new - retain");
+  route.Deliver();
+  Play("wait 0\na< suback 1 0x00\nwait 1000\na< publish new - retain\nwait 5000");
+}
+
 TEST_F(FailoverCorrectionsTest, APlannedMoveRepeatsNoValue) {
   Play(R"(
     p> publish 1 c/1 new q1 retain

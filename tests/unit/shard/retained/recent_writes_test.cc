@@ -47,6 +47,17 @@ TEST_F(RecentWritesTest, TheOldestWriteGivesWayAtTheBound) {
   EXPECT_TRUE(Since(1'001).whole);
 }
 
+TEST_F(RecentWritesTest, AWriteThatIsLearntLatePushesOutNoOther) {
+  const std::string long_name(60'000, 't');
+  Add("recent", 2'000);
+  for (size_t bytes = 0; bytes <= RecentWrites::kMostBytes; bytes += long_name.size())
+    recent().AddIfRoom(*Write(long_name + std::to_string(bytes), "value", 1'000), {});
+  EXPECT_TRUE(Since(1'000).last.contains("recent"));
+  EXPECT_TRUE(Since(1'000).last.contains(long_name + "0"));
+  EXPECT_FALSE(Since(1'000).whole);
+  EXPECT_TRUE(Since(1'001).whole);
+}
+
 TEST_F(RecentWritesTest, TheNewestWriteCounts) {
   Add("one", 1'000);
   Add("one", 1'001);
