@@ -252,7 +252,7 @@ void Client::OnPacket(const ServerPacket& packet) {
 
 uint64_t Client::EpochAtEdge() {
   const auto edge = static_cast<shard::NodeNumber>(edge_ * node_.nodes() / node_.shards());
-  if (!node_.Lives(edge)) return 0;
+  if (!node_.Lives(edge) || !node_.core(edge_).state().cluster.clustered()) return 0;
   return node_.core(edge_).state().cluster.partition(node_.PartitionOf(id_)).row.epoch;
 }
 
