@@ -10,12 +10,8 @@ shard::RetainedStore::PutResult StampedRetainedStore::Put(const mqtt::MessagePtr
   const std::string key = routing::EncodeRetainedKey(message->topic());
   mqtt::MessagePtr replaced;  // freed after the lock
   MutexLock lock(mutex_);
-  if (!message->payload().empty())
-    return Store(key, message, RetainedRoom::Source::kClient, &replaced);
-  removed_at_.resize(kRemovalSlots);
-  TimeMs& slot = removed_at_[std::hash<std::string>()(key) % kRemovalSlots];
-  slot = std::max(slot, message->received_at());
-  return Remove(key, std::nullopt, &replaced);
+  tombstones_.set_most_bytes(kLastWritesBytes);  // no other node can bring a message back
+  return StoreStamped(key, message, RetainedRoom::Source::kClient, &replaced);
 }
 
 shard::RetainedStore::PutResult StampedRetainedStore::PutLatest(mqtt::MessagePtr* message) {
@@ -61,9 +57,7 @@ TimeMs StampedRetainedStore::WrittenAt(std::string_view topic) const {
 TimeMs StampedRetainedStore::RemovedBy(std::string_view topic) const {
   const std::string key = routing::EncodeRetainedKey(topic);
   MutexLock lock(mutex_);
-  const TimeMs slot =
-      removed_at_.empty() ? 0 : removed_at_[std::hash<std::string>()(key) % kRemovalSlots];
-  return std::max({slot, StampOf(key).time, tombstones_.forgotten_until()});
+  return std::max(StampOf(key).time, tombstones_.forgotten_until());
 }
 
 class StampedRetainedStore::RemovalReader final : public shard::RetainedReader {

@@ -63,10 +63,6 @@ class StampedRetainedStore : public shard::RetainedStore {
   PutResult StoreStamped(const std::string& key, const mqtt::MessagePtr& message,
                          RetainedRoom::Source source, mqtt::MessagePtr* replaced)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-
-  // Put() leaves no tombstone. Its last removals by a hash of the key; empty before the first.
-  static constexpr size_t kRemovalSlots = 16'384;
-  std::vector<TimeMs> removed_at_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::storage

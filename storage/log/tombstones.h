@@ -1,9 +1,10 @@
 // Which retained messages were removed, and when.
 //
 // Purpose: in a cluster a removal must win over an older message that another node still has,
-// however long that node was offline; so no time ends it (docs/adr/0027). Owner: a retained store,
-// under its lock; the sums are the store's. Limits: kMostBytes of memory; beyond, the oldest is
-// forgotten, but those of the broker's own topics last.
+// however long that node was offline; so no time ends it (docs/adr/0027). A single node needs
+// only the latest removals, for its corrections. Owner: a retained store, under its lock; the sums
+// are the store's. Limits: kMostBytes of memory; beyond, the oldest is forgotten, but those of the
+// broker's own topics last.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +36,9 @@ class Tombstones {
   explicit Tombstones(RetainedSums* sums, uint64_t most_bytes = kMostBytes)
       : sums_(*sums), most_bytes_(most_bytes) {}
 
+  // The next Set() forgets what is beyond it.
+  void set_most_bytes(uint64_t bytes) { most_bytes_ = bytes; }
+
   std::optional<TimeMs> Find(std::string_view key) const {
     const auto found = stamps_.find(key);
     return found == stamps_.end() ? std::nullopt : std::optional(found->second);
@@ -61,7 +65,7 @@ class Tombstones {
   void Count(std::string_view key, TimeMs stamp);
 
   RetainedSums& sums_;
-  const uint64_t most_bytes_;
+  uint64_t most_bytes_;
   std::map<std::string, TimeMs, std::less<>> stamps_;
   absl::btree_set<Rank> ranks_;  // the views are keys of stamps_
   uint64_t bytes_ = 0;

@@ -65,9 +65,10 @@ void VerifyTablesIn(const std::string& folder, bool running, VerifyReport* repor
 void VerifyRetained(Database* database, VerifyReport* report) {
   PrefixScan each(database, Family::kRetained, {});
   for (; each.valid(); each.Next()) {
-    ++report->retained;
     const std::string_view key = each.key();
-    if (DecodeRetained(key, each.value())) continue;
+    const mqtt::MessagePtr message = DecodeRetained(key, each.value());
+    if (!message || !message->payload().empty()) ++report->retained;  // else it is a tombstone
+    if (message) continue;
     report->Problem(absl::StrCat("the retained message of topic '", routing::DecodeRetainedKey(key),
                                  "' is damaged"));
   }

@@ -226,9 +226,9 @@ bool PublishHandler::AcceptRepeated(Connection& connection, Session& session) {
 }
 
 DedupId PublishHandler::DedupIdOf(Session& session) {
-  // Without a cluster nothing is repeated but by clients that a crash has left in doubt.
-  if (publish_.qos != Qos::kExactlyOnce || (!cluster_.clustered() && !session.recorded()))
-    return {};
+  if (publish_.qos != Qos::kExactlyOnce) return {};
+  // Without a cluster, only corrections and clients that a crash has left in doubt repeat anything.
+  if (!cluster_.clustered() && !session.recorded() && !publish_.retain) return {};
   // One that was refused before anybody had it has no id yet.
   const uint64_t known = session.inbound().OnceOf(publish_.packet_id);
   if (known != 0 && session.inbound().StateOf(publish_.packet_id) == session::Inbound::kUnsettled)

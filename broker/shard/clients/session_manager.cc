@@ -73,8 +73,7 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
 }
 
 void SessionManager::NoteIfCutOff(const Session& session) {
-  if (cluster_.clustered() && session.last_seen.EndedBy(session::kNodeLost, env_.now))
-    outdated_.OnNodeLost(session);
+  if (session.last_seen.EndedBy(session::kNodeLost, env_.now)) outdated_.OnNodeLost(session);
 }
 
 bool SessionManager::IsUndeclaredQueue(const Session& session) const {

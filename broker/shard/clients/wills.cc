@@ -220,16 +220,14 @@ Gate Wills::Send(const Due& due) {
   publish::Dispatcher::Options options;
   options.anyhow = true;
   // It must not replace what was retained since: it keeps the time when it came due.
-  options.retained = due.late && !cluster_.clustered();
   if (due.late) options.retain_at = due.since;
   // A full disk takes no retained messages, but a status must not stay "online" for that.
   if (!due.late && given.retain() && journal_.disk_full()) {
     const TimeMs written_at = env_.ports.retained->WrittenAt(given.topic());
-    options.retained = written_at != 0;
-    if (options.retained) RetainLate({{}, message, 0, std::max(env_.now, written_at + 1)});
+    if (written_at != 0) options.retain_at = std::max(env_.now, written_at + 1);
   }
   const bool acknowledged = given.qos() != Qos::kAtMostOnce;
-  if (acknowledged && (cluster_.has_others() || given.from_broker()))
+  if (acknowledged && (cluster_.has_others() || given.from_broker() || given.retain()))
     options.dedup = {due.dedup_id, true};
   Gate gate;
   dispatcher_.Publish(message, acknowledged || due.done ? &gate : nullptr, options);

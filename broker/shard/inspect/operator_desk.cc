@@ -52,8 +52,11 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr messa
   if (sent->refused) return sent;
   Gate gate;
   const bool waits = message->qos() > Qos::kAtMostOnce || message->retain();
+  publish::Dispatcher::Options options;
+  if (message->qos() == Qos::kExactlyOnce && message->retain())
+    options.dedup.id = dispatcher_.NewDedupId();  // so that no correction repeats it
   const publish::Dispatcher::Outcome outcome =
-      dispatcher_.Publish(message, waits ? &gate : nullptr);
+      dispatcher_.Publish(message, waits ? &gate : nullptr, options);
   sent->matched = outcome.matched;
   sent->retained_full = outcome.retained_full;
   sent->refused = gate.refused;

@@ -88,9 +88,13 @@ Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason 
 Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gate* gate,
                                             const Options& options) {
   Outcome outcome;
-  if (message->retain() && !options.retained)
-    outcome.retained_full = !RetainHere(message, gate, options);
   Publication publication{message, gate};
+  if (message->retain()) {
+    const mqtt::MessagePtr kept = RetainHere(message, gate, options.retain_at);
+    outcome.retained_full = !kept;
+    if (kept) feed_.NotePublished(*kept);
+    publication.dedup = options.dedup;  // KnownValues notes what a correction must not repeat
+  }
   const bool sliced = fanout_.Match(*message);
   if (tracing_.on()) [[unlikely]]
     TraceMatched(*message, nullptr);
@@ -149,10 +153,10 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   outcome.matched = plan.leaves() && !plan.only_streams;
   std::optional<Gate> unanswered;  // of QoS 0 that is held behind older messages, or is queued
   bool needs_quorum = false;
-  if (message->retain() && !options.retained) {
+  if (message->retain()) {
     const session::Lsn before = gate == nullptr ? session::kNoLsn : gate->lsn;
     feed_.ReportIfReplacing(message, options.dedup);
-    const mqtt::MessagePtr kept = RetainHere(message, gate, options);
+    const mqtt::MessagePtr kept = RetainHere(message, gate, options.retain_at);
     needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
     if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count
     if (gate == nullptr && plan.waits() && forwarder_.MayHoldQos0(plan))
@@ -315,15 +319,13 @@ bool Dispatcher::CostsTooMuch(std::string_view topic) {
 }
 
 mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate,
-                                        const Options& options) {
-  if (options.retain_at == 0) return RetainHere(message, gate);
-  mqtt::MessagePtr kept = message->ReceivedAt(options.retain_at);
-  const session::Lsn lsn = feed_.Retain(kept);
-  if (gate != nullptr) gate->lsn = std::max(gate->lsn, lsn);
-  return kept;
-}
-
-mqtt::MessagePtr Dispatcher::RetainHere(const mqtt::MessagePtr& message, Gate* gate) {
+                                        TimeMs retain_at) {
+  if (retain_at != 0) {
+    mqtt::MessagePtr kept = message->ReceivedAt(retain_at);
+    const session::Lsn lsn = feed_.Retain(kept);
+    if (gate != nullptr) gate->lsn = std::max(gate->lsn, lsn);
+    return kept;
+  }
   if (journal_.disk_full()) {
     Gate nobody;
     Refuse(*message, DropReason::kDiskFull, gate == nullptr ? &nobody : gate);

@@ -41,9 +41,8 @@ class Dispatcher
     DedupId dedup = {};
     PublicationId number = kNoPublication;  // if it is open already
     bool node_only = false;                 // not for subscribers on other nodes
-    bool anyhow = false;    // nobody can be told of a refusal: whoever can have it gets it
-    bool retained = false;  // it has been retained already
-    // Of a late will in a cluster. It is retained as of this time, even on a full disk.
+    bool anyhow = false;  // nobody can be told of a refusal: whoever can have it gets it
+    // Of a will. It is retained as of this time, even on a full disk.
     TimeMs retain_at = 0;
     NodeNumber client_owner = kNoNode;  // from EdgeRouter: the node of the publisher's session
     // The partition that stores the publisher's retained will, if that has the message's topic.
@@ -108,8 +107,7 @@ class Dispatcher
   routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
   // As it is retained, perhaps at a later time; null: there is no room.
-  mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate);
-  mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate, TimeMs retain_at = 0);
   Outcome PublishHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   // Its part after the match, where a group's copy may have to wait, or has waited before a crash.
   bool DeliverBesidePause(Publication* publication, const Options& options, bool sliced);

@@ -67,7 +67,7 @@ bool Fanout::Match(const mqtt::Message& message) {
 
 bool Fanout::Deliver(Publication* publication, const Asker& asker, const PartitionSet& unserved) {
   if (receivers_ == 0) return false;
-  const bool retained = publication->message->retain() && cluster_.has_others();
+  const bool retained = publication->message->retain();
   if (retained) [[unlikely]]
     NoteRetained(*publication);
   if (sliced_) {

@@ -26,12 +26,12 @@ void RetainedCorrections::Beat() {
 
 void RetainedCorrections::BeginStop() {
   outdated_.BeginStop();
-  completes_ = cluster_.clustered();
+  completes_ = true;
 }
 
 void RetainedCorrections::CompleteAll() {
   completes_ = false;
-  for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
+  for (session::PartitionId partition = 0; partition < env_.options.partitions; ++partition) {
     if (cluster_.IsServedHere(partition) && !HasFailed(partition))
       known_.Complete(partition, kNoNode);
   }
@@ -106,17 +106,18 @@ void RetainedCorrections::DoubtInheritance(session::PartitionId partition) {
   to_review_[partition] = *inherited_at_.Find(partition);
   inherited_at_.Erase(partition);
   for (const SessionRef& each : sessions_.Of(partition))
-    outdated_.OnListLost(sessions_[each.slot]);
+    outdated_.OnListLost(sessions_[each.slot], /*planned=*/false);
 }
 
 void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   if (!failures_.empty()) ScheduleFailures();
   const bool has_watermark = known_.WatermarkOf(partition) != kNever;
-  if (known_.HasOutlivedItsOwner(partition)) {
-    for (const SessionRef& each : sessions_.Of(partition))
-      outdated_.OnListLost(sessions_[each.slot]);
-  }
+  const bool list_is_lost = known_.HasOutlivedItsOwner(partition);
   const bool has_failed = known_.Reopen(partition);
+  if (list_is_lost) {
+    for (const SessionRef& each : sessions_.Of(partition))
+      outdated_.OnListLost(sessions_[each.slot], /*planned=*/!has_failed);
+  }
   Adopt(partition);
   const auto loss = losses_.extract(partition);
   if (!has_failed) {
@@ -129,13 +130,14 @@ void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   }
 }
 
-absl::flat_hash_map<uint64_t, TimeMs> RetainedCorrections::TakeCutOff() {
-  absl::flat_hash_map<uint64_t, TimeMs> gaps;
+RetainedCorrections::Gaps RetainedCorrections::TakeCutOff() {
+  Gaps gaps;
   std::erase_if(outdated_.cut_off(), [&](const auto& each) {
     const auto [partition, token] = each.first;
     const bool served = cluster_.IsServedHere(partition);
-    const auto [since, only_recent] = each.second;
-    if (served) gaps.emplace(token, only_recent ? std::max(since, RecentSince(partition)) : since);
+    OutdatedTopics::Gap gap = each.second;
+    if (gap.only_recent) gap.since = std::max(gap.since, RecentSince(partition));
+    if (served) gaps.emplace(token, gap);
     return served || !cluster_.IsMine(partition);
   });
   return gaps;
@@ -173,11 +175,11 @@ void RetainedCorrections::ForEachDurable(std::string_view topic, Visit visit) {
 
 void RetainedCorrections::ReviewRecentWrites() {
   review_from_ = env_.now + kReviewPauseMs;
-  const absl::flat_hash_map<uint64_t, TimeMs> gaps = TakeCutOff();
+  const Gaps gaps = TakeCutOff();
   if (gaps.empty() && to_review_.empty()) return;
   TimeMs since = kNever;
-  for (const auto& [token, gap_since] : gaps)
-    since = std::min(since, gap_since);
+  for (const auto& [token, gap] : gaps)
+    since = std::min(since, gap.since);
   to_review_.ForEach(
       [&](session::PartitionId id, TimeMs) { since = std::min(since, RecentSince(id)); });
   const RecentWrites::Topics topics = env_.ports.progress->recent_writes.Since(since);
@@ -192,26 +194,32 @@ void RetainedCorrections::ReviewRecentWrites() {
         return;
       }
       const auto gap = gaps.find(session.token());
-      if (gap != gaps.end() && gap->second <= write.at) outdated_.OnAway(topic, session);
+      if (gap != gaps.end() && gap->second.since <= write.at) outdated_.OnAway(topic, session);
     });
   }
-  ReviewKnownValues();
+  ReviewKnownValues(gaps);
   if (!to_review_.empty()) known_.Pause();
   to_review_.ForEach([this](session::PartitionId id, TimeMs) { to_review_.Erase(id); });
 }
 
 // A message can be far older than its delivery, and so can the value that has overtaken it.
-void RetainedCorrections::ReviewKnownValues() {
-  known_.ForEachTopic([this](const std::string& topic, const PartitionSet& partitions) {
+void RetainedCorrections::ReviewKnownValues(const Gaps& gaps) {
+  known_.ForEachTopic([&](const std::string& topic, const PartitionSet& partitions) {
     const TimeMs written_at = env_.ports.retained->WrittenAt(topic);
     PartitionSet failed;
     partitions.ForEach([&](session::PartitionId id) {
       failed.Set(
           id, HasFailed(id) && written_at <= *to_review_.Find(id) + RecentWrites::kClockMarginMs);
     });
-    if (failed.empty() || written_at == 0) return;
-    ForEachDurable(topic, [&](const session::Session& session, Qos /*granted*/) {
-      if (failed.Has(session.key.partition)) outdated_.OnDoubted(topic, session);
+    if ((failed.empty() && gaps.empty()) || written_at == 0) return;
+    ForEachDurable(topic, [&](const session::Session& session, Qos granted) {
+      const session::PartitionId partition = session.key.partition;
+      if (failed.Has(partition)) return outdated_.OnDoubted(topic, session);
+      // A correction with QoS 0 may have ended with the session's connection.
+      const auto gap = gaps.find(session.token());
+      if (gap == gaps.end() || gap->second.planned || !partitions.Has(partition)) return;
+      if (granted == Qos::kAtMostOnce || !known_.HasAny(topic, partition))
+        outdated_.OnAway(topic, session);
     });
   });
 }

@@ -93,10 +93,11 @@ class RetainedCorrections final
   // Lists the topics whose last write a session may lack after a node's failure.
   void ReviewRecentWrites();
   // Returns since when sessions may have missed QoS 0, by their tokens.
-  absl::flat_hash_map<uint64_t, TimeMs> TakeCutOff();
+  using Gaps = absl::flat_hash_map<uint64_t, OutdatedTopics::Gap>;
+  Gaps TakeCutOff();
   // A failure concerns no earlier write.
   TimeMs RecentSince(session::PartitionId partition) const;
-  void ReviewKnownValues();
+  void ReviewKnownValues(const Gaps& gaps);
   // Calls visit(session, granted QoS) for the durable subscribers that a review can correct.
   template <class Visit>
   void ForEachDurable(std::string_view topic, Visit visit);

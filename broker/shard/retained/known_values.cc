@@ -46,7 +46,8 @@ bool KnownValues::Reopen(PartitionId partition) {
 }
 
 bool KnownValues::IsHeir(PartitionId partition, NodeNumber heir) const {
-  return heir == env_.options.node && cluster_.partition(partition).servings > 0;
+  return cluster_.clustered() && heir == env_.options.node &&
+         cluster_.partition(partition).servings > 0;
 }
 
 void KnownValues::Complete(PartitionId partition, NodeNumber heir) {
@@ -86,7 +87,7 @@ bool KnownValues::Beat() {
   return !std::exchange(overflowed_, false);
 }
 
-// A cluster without retained writes writes no watermarks.
+// A node without retained writes writes no watermarks.
 void KnownValues::AdvanceTo(TimeMs watermark, const PartitionSet& partitions) {
   const TimeMs last_write = env_.ports.progress->recent_writes.last_at();
   partitions.ForEach([&](PartitionId partition) {
@@ -197,9 +198,7 @@ void KnownValues::ForEachTopic(const Visit& visit) const {
 void KnownValues::RestoreStoredEntry(PartitionId partition, const session::StoredEntry& stored) {
   const auto& [kind, key] = stored.name;
   if (kind != EntryKind::kRetainedWatermark && kind != EntryKind::kRetainedTopic) return;
-  if (!cluster_.clustered()) {  // from a cluster's backup
-    journal_.Append({partition, 0}, session::EraseEntry{kind, key});
-  } else if (kind == EntryKind::kRetainedTopic) {
+  if (kind == EntryKind::kRetainedTopic) {
     entries::v1::RetainedTopic value;
     SKEIN_CHECK(value.ParseFromString(stored.value))
         << "a damaged entry in partition " << partition;

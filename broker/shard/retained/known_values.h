@@ -31,7 +31,7 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
 
   // Only a partition with a durable subscription has a watermark.
   void OnSubscribed(const session::Session& session) {
-    if (cluster_.clustered() && session.recorded() && !parts_.ids().Has(session.key.partition))
+    if (session.recorded() && !parts_.ids().Has(session.key.partition))
       Begin(session.key.partition);
   }
   // A message with the retain flag that must not be repeated: QoS 2, or a will.
@@ -57,6 +57,10 @@ class KnownValues final : public Module, private Uses<Env, ClusterMap, Partition
   TimeMs WatermarkOf(session::PartitionId partition) const;
   // Returns true if this content is the last that the partition's sessions were given.
   bool Has(const mqtt::Message& message, session::PartitionId partition) const;
+  // Returns true if the last content that they were given is known.
+  bool HasAny(std::string_view topic, session::PartitionId partition) const {
+    return ListedContent(topic, partition) != kUnknownContent;
+  }
   using Visit = std::function<void(const std::string& topic, const PartitionSet& partitions)>;
   void ForEachTopic(const Visit& visit) const;
 

@@ -121,7 +121,12 @@ void OutdatedTopics::OnAway(std::string_view topic, const session::Session& sess
   if (!session.connected()) return Park(topic, session);
   if (entries_.size() >= kMostForQos0 && !entries_.contains(topic))
     return WarnOfForgotten("topics that wait for a correction");
+  Repay(topic, session);
+}
+
+void OutdatedTopics::Repay(std::string_view topic, const session::Session& session) {
   Postpone(topic).away.emplace(session.key.partition, session.token());
+  if (session.recorded()) known_.Suspect(topic, session.key.partition);
 }
 
 void OutdatedTopics::WarnOfForgotten(std::string_view list) {
@@ -162,7 +167,7 @@ void OutdatedTopics::Unpark(const session::Session& session) {
   if (parked.empty()) return;
   parked_bytes_ -= parked.mapped().bytes;
   for (const std::string& topic : parked.mapped().topics)
-    Postpone(topic).away.insert(parked.key());
+    Repay(topic, session);
 }
 
 void OutdatedTopics::Sweep() {
@@ -181,17 +186,18 @@ void OutdatedTopics::OnNodeLost(const session::Session& session) {
                        Gap{session.last_seen.Unpack().connected_at - kQuietMs, true});
 }
 
-void OutdatedTopics::OnListLost(const session::Session& session) {
+void OutdatedTopics::OnListLost(const session::Session& session, bool planned) {
   if (session.subscriptions.empty()) return;
   if (session.connected()) {
-    cut_off_.try_emplace({session.key.partition, session.token()}, Gap{.only_recent = true});
+    cut_off_.try_emplace({session.key.partition, session.token()}, Gap{0, true, planned});
     return;
   }
   if (!IsAway(session)) return;
   const session::LastSeen seen = session.last_seen.Unpack();
-  const TimeMs unnoticed = seen.reason == session::kNodeLost ? RecentWrites::kRecentMs : 0;
+  const bool in_order = planned && seen.reason != session::kNodeLost;
+  const TimeMs unnoticed = in_order ? 0 : RecentWrites::kRecentMs;
   const TimeMs since = std::max(seen.connected_at, seen.disconnected_at - unnoticed) - kQuietMs;
-  cut_off_.try_emplace({session.key.partition, session.token()}, Gap{since});
+  cut_off_.try_emplace({session.key.partition, session.token()}, Gap{since, false, in_order});
 }
 
 std::set<std::string> OutdatedTopics::ListOwedTo(session::PartitionId partition) const {

@@ -114,11 +114,13 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // The durable session's connection has ended with a node, which may have had QoS 0 for it.
   void OnNodeLost(const session::Session& session);
   // What the session had missed was listed by a process that has ended, or in lost mail.
-  void OnListLost(const session::Session& session);
+  // planned: that process has stopped as planned, so nothing was under way.
+  void OnListLost(const session::Session& session, bool planned);
   // Those sessions. RetainedCorrections takes them.
   struct Gap {
     TimeMs since = 0;
     bool only_recent = false;  // it has had what came well before the failure
+    bool planned = false;
   };
   using CutOff = std::map<Sessions::value_type, Gap>;
   CutOff& cut_off() { return cut_off_; }
@@ -155,6 +157,8 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   Entry& Postpone(std::string_view topic);
   void Park(std::string_view topic, const session::Session& session);
   void Unpark(const session::Session& session);
+  // For a session that is back. The log names the topic, since the correction can be lost, too.
+  void Repay(std::string_view topic, const session::Session& session);
   void NoteIfPassed(std::string_view topic, const session::Session& session);
   void ReviewLast(Entry* entry) const;
   bool IsDue(const Entry& entry) const { return stopping_ || env_.now >= entry.due_at; }

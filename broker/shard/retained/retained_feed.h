@@ -46,7 +46,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   // A publish that this node has retained, with the time under which it is kept.
   void NotePublished(const mqtt::Message& kept, RecentWrites::Source source = {}) {
-    if (cluster_.clustered()) env_.ports.progress->recent_writes.Add(kept, source);
+    env_.ports.progress->recent_writes.Add(kept, source);
   }
   // These partitions were not served, and have missed a retained message for good. Their next
   // owners are told.

@@ -29,9 +29,10 @@ struct NodeProgress {
   std::atomic<bool> missed_changes{false};
   // Until then the node may learn retained values that it has missed, so no partition leaves.
   std::atomic<TimeMs> learns_until = 0;
-  // When a replay last read the retained store, see retained::OutdatedTopics::MayHaveRaced().
+  // When a subscription last began, or a replay or a correction last read the retained store.
+  // See retained::OutdatedTopics::MayHaveRaced().
   std::atomic<TimeMs> replayed_at = 0;
-  RecentWrites recent_writes;  // of retained messages, in a cluster
+  RecentWrites recent_writes;  // of retained messages
 };
 
 }  // namespace skein::shard

@@ -69,7 +69,8 @@ class RetainedStore {
     kOlder,    // of Merge() only: what is here was set or removed later, or is the same
   };
   // Replaces the topic's retained message [MQTT-3.3.1-5]; an empty payload removes it
-  // [MQTT-3.3.1-6] [MQTT-3.3.1-7]. A replacement that does not grow is never refused.
+  // [MQTT-3.3.1-6] [MQTT-3.3.1-7]. A replacement that does not grow is never refused. Removals
+  // are remembered until they need about kLastWritesBytes.
   virtual PutResult Put(const mqtt::MessagePtr& message) = 0;
 
   // The same in a cluster, where the newest write of a topic wins on every node: the later
@@ -88,7 +89,7 @@ class RetainedStore {
   // When the topic was last set or removed; 0: never, or too long ago.
   virtual TimeMs WrittenAt(std::string_view topic) const = 0;
   // For a topic without a message: it has had no removal after that time, since the store was
-  // opened. Topics share these times, so it may be too late.
+  // opened. That time is too late if a younger removal has been forgotten.
   virtual TimeMs RemovedBy(std::string_view topic) const = 0;
   // Reads the removals that are remembered, as messages without a payload. No read is pending.
   virtual std::unique_ptr<RetainedReader> OpenRemovals() const = 0;

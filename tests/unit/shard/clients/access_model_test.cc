@@ -283,7 +283,7 @@ class Scene {
     if (Chance(70)) Reload();
     if (Chance(30)) {
       node_.Crash();
-      repeats_retained_ = node_.nodes() > 1;
+      repeats_retained_ = true;
       Connect("root");
     }
     const Arrivals after = Expected();
@@ -346,7 +346,7 @@ class Scene {
   PlainRules file_;
   PlainRules token_;
   std::map<std::string, Client> clients_;
-  bool repeats_retained_ = false;  // a cluster has crashed; no SUBSCRIBE follows
+  bool repeats_retained_ = false;  // it has crashed; no SUBSCRIBE follows
   int suback_ = -1;
   size_t arrived_ = 0;
   size_t withheld_ = 0;

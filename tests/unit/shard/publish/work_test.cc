@@ -99,7 +99,8 @@ TEST(WorkTest, WhoseMessagesTakeLongIsReadInTurns) {
 TEST(WorkTest, TheSameFilterAgainIsNotRecordedAgain) {
   Transcript t;
   const auto records = [&] { return t.node().core().state().journal.last(); };
-  t.Play("a> connect keep expiry=100\na< connack");
+  // A partition's first subscription also writes its retained watermark.
+  t.Play("a> connect keep expiry=100\na< connack\na> subscribe 9 first\na< suback 9 0x00");
   const session::Lsn before = records();
   t.Play("a> subscribe 1 t t t t t\na< suback 1 0x00 0x00 0x00 0x00 0x00");
   EXPECT_EQ(records(), before + 1);

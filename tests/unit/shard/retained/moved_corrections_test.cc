@@ -348,6 +348,52 @@ TEST(LostCorrectionsTest, ASubscriberGetsTheQos0ValuesThatWereLostWithItsNode) {
   }
 }
 
+// The node that fails next has the session, or relays the client and loses the correction.
+TEST(LostCorrectionsTest, AMissedQos0ValueOutlivesAFailureJustAfterTheClientsReturn) {
+  for (const std::string next : {"2", "1"}) {
+    Transcript transcript({.nodes = 3, .copies = 3});
+    const std::string connect = "d> connect id=@d2 keep expiry=9000 keepalive=0 at=";
+    transcript.Play(Script("p> connect id=@p0 keepalive=0 at=0\np< connack\n" + connect + R"(1
+      d< connack
+      d> subscribe 1 c/+
+      d< suback 1 0x00
+      crash 1
+      d< closed
+      revive 1
+      wait 1000
+      p> publish - c/1 missed retain
+      wait 1000
+      wait 20000
+      beat
+    )" + connect + next + "\nd< connack present\nwait 200"));
+    if (next == "1") {
+      HeldMail lost(&transcript.node());
+      lost.HoldFor<RelayData>(1);
+      transcript.Play("wait 1000");
+      lost.Lose();
+    }
+    transcript.Play(Script("crash " + next + "\nd< closed\nwait 1000\nwait 1000\nwait 5000\n" +
+                           connect +
+                           "0\nd< connack present\nwait 1000\nd< publish c/1 missed retain"));
+  }
+}
+
+TEST(LostCorrectionsTest, AQos0ValueThatWasUnderWayDuringADrainOutlivesTheSessionsNode) {
+  Transcript transcript({.nodes = 3, .copies = 3});
+  const std::string connect = "d> connect id=@d2 keep expiry=9000 keepalive=0 at=";
+  transcript.Play(Script("p> connect id=@p0 keepalive=0 at=0\np< connack\n" + connect +
+                         "1\nd< connack\nd> subscribe 1 c/+\nd< suback 1 0x00\nwait 5000"));
+  HeldMail slow(&transcript.node());
+  slow.HoldFor<ForwardedPublish>(2);
+  transcript.Play("p> publish - c/1 late retain\nwait 2000");
+  transcript.node().Tell(1, NodeRetired{.planned = true});
+  transcript.Play("wait 100\nd< disconnect 0x8b\nd< closed\nwait 200");
+  slow.Deliver();
+  transcript.Play(
+      Script("wait 200\ncrash 2\nwait 1000\nwait 1000\nwait 5000\n" + connect +
+             "0\nwait 1000\nd< connack present\nwait 1000\nd< publish c/1 late retain"));
+}
+
 TEST_F(MovedCorrectionsTest, WhatAnOfflineSubscriberHasMissedMovesWithItAndEndsAfterAWhile) {
   for (const bool late : {false, true}) {
     Play("d> connect id=@d2 keep expiry=9000 at=1\nd< connack" +

@@ -95,6 +95,7 @@ TEST(RetainedResumeTest, ClusterVersion1StoresNoMark) {
 TEST(RetainedResumeTest, AFilterUnderWhichNothingIsRetainedCostsOneRecord) {
   Transcript t;
   t.Play("s> connect keep expiry=1000\ns< connack\ns> publish - other x retain");
+  t.Play("s> subscribe 9 first\ns< suback 9 0x00");  // it writes the partition's watermark, too
   const session::Lsn before = t.node().core().state().journal.last();
   t.Play("s> subscribe 1 r/# q1\ns< suback 1 0x01\ns> subscribe 2 r/# q1\ns< suback 2 0x01");
   EXPECT_EQ(t.node().core().state().journal.last(), before + 1);

@@ -164,6 +164,15 @@ TEST_F(InspectTest, ARefusedFolderIsNamed) {
   EXPECT_EQ(VerifyStore("/nowhere/at/all").problem_count, 1u);
 }
 
+TEST_F(InspectTest, ADeletionIsNotCountedAsARetainedMessage) {
+  const mqtt::MessagePtr deletion = StoreNode::Message("", "a/b");
+  node_.store().retained()->Put(deletion);
+  node_.shard().AppendRetained(deletion);
+  ASSERT_TRUE(node_.Settle(node_.Enqueue(1, 9, "later")));
+  ASSERT_TRUE(node_.Restart().ok());
+  EXPECT_EQ(VerifyStore(Copy()).retained, 0u);
+}
+
 TEST_F(InspectTest, ASoundStoreHasNoProblems) {
   for (const std::string& data_dir : {node_.directory().string(), Copy()}) {
     const VerifyReport report = VerifyStore(data_dir);
