@@ -1,6 +1,7 @@
 #include "tests/sim/books.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace skein::sim {
 namespace {
@@ -60,10 +61,17 @@ void Books::NoteWillsAwaited(int publisher, int connection) {
 }
 
 // A client can also miss that it was sent away, but only after a fault, a planned step or a move.
-void Books::DropHeldWills(int publisher, uint64_t epoch) {
-  for (WillBook& will : wills_)
-    will.overtaken |= holds_wills_ && will.publisher == publisher &&
-                      (will.sent_away || will.accepted < last_fault_ || will.epoch < epoch);
+void Books::DropHeldWills(int publisher, int connection, uint64_t epoch) {
+  for (WillBook& will : wills_) {
+    if (!holds_wills_ || will.publisher != publisher || will.connection >= connection) continue;
+    const bool has_moved = !std::exchange(will.followed, true) && will.epoch < epoch;
+    will.overtaken |= will.sent_away || will.accepted < last_fault_ || has_moved;
+  }
+}
+
+void Books::NoteRefusal() {
+  for (Publication& each : publications_)
+    each.may_be_refused |= each.acknowledged == kNotYet;
 }
 
 void Books::JudgeWillOrder(const SessionBook& book, const std::string& payload) {
@@ -128,7 +136,7 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     last = std::max(last, publication.number);
   };
   // Sent again, it may overtake what is kept where it was sent first.
-  if (publication.repeated && (refusing_ || publication.sent < last_refusal_)) return;
+  if (publication.repeated && (refusing_ || publication.may_be_refused)) return;
   if (publication.repeated && book.hinted) return;
   // A fault may have cost a transient session the first copy.
   if (publication.repeated && !book.durable && book.connected < last_fault_) return;
@@ -150,6 +158,7 @@ void Books::Judge(Event last_fault) {
     for (const SubscriptionEntry& sub : book.subscriptions) {
       if (IsShared(sub.filter)) groups.insert(sub.filter);
       if (IsShared(sub.filter) || sub.ended != kNotYet || sub.acknowledged == kNotYet) continue;
+      if (sub.filter == kStatusFilter) continue;
       if (book.durable && sub.filter == "w/+")
         wills_heard = std::min(wills_heard, sub.acknowledged);
       // A transient session has no promise but while nothing happens to it.

@@ -22,6 +22,8 @@ namespace skein::sim {
 
 using Event = uint64_t;
 inline constexpr Event kNotYet = std::numeric_limits<Event>::max();
+// Only the last message of these topics is judged, see Statuses.
+inline constexpr const char* kStatusFilter = "status/+";
 
 struct Publication {
   std::string topic;
@@ -38,6 +40,7 @@ struct Publication {
   bool retain = false;
   bool durable_publisher = false;
   bool repeated = false;
+  bool may_be_refused = false;  // it was under way when a node refused a publish
   TimeMs sent_at = 0;
   bool all_linked = false;  // all nodes were when it was sent
   int connection = 0;       // counts the publisher's
@@ -76,7 +79,8 @@ struct WillBook {
   bool owner_cut_off = false;  // its edge has waited in vain for the link to the owner
   int publisher = 0;           // as in Publication
   int connection = 0;
-  uint64_t epoch = 0;  // of the client's partition, at CONNECT
+  uint64_t epoch = 0;     // of the client's partition, at CONNECT
+  bool followed = false;  // a later connection has had its CONNACK
 };
 
 class Books {
@@ -101,7 +105,7 @@ class Books {
   // From now on a full disk refuses messages: a retry can come after later ones.
   void SetRefusing() { refusing_ = true; }
   // The same for a refusal during a fault. Its publisher may lose the connection before the answer.
-  void NoteRefusal() { last_refusal_ = Next(); }
+  void NoteRefusal();
   // Nothing fails in this run: every DISCONNECT that a client sends has to be carried out.
   void SetAllIsPlanned() { all_is_planned_ = true; }
   bool all_is_planned() const { return all_is_planned_; }
@@ -129,7 +133,7 @@ class Books {
   WillBook& will(size_t index) { return wills_[index]; }
 
   // The publisher connects again.
-  void DropHeldWills(int publisher, uint64_t epoch);
+  void DropHeldWills(int publisher, int connection, uint64_t epoch);
 
   // A session got a message that was not a retained one, for the first time as its handshake goes.
   void Received(size_t session, const std::string& topic, const std::string& payload, Qos qos);
@@ -161,7 +165,6 @@ class Books {
   bool outbox_used_ = false;
   Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
-  Event last_refusal_ = 0;
   std::vector<Event> failures_;
   Event wills_unserved_ = 0;
   bool links_are_slow_ = false;

@@ -56,6 +56,12 @@ bool Client::IsSubscribed(const std::string& filter) const {
   return false;
 }
 
+bool Client::HasSuback(const std::string& filter) const {
+  return std::ranges::any_of(books_.session(*session_).subscriptions, [&](const auto& each) {
+    return each.filter == filter && each.acknowledged != kNotYet && each.ended == kNotYet;
+  });
+}
+
 void Client::Connect(ShardId at, bool with_will) {
   const bool abandons_connect = link_ >= 0 && !accepted_;
   if (link_ >= 0) {
@@ -79,7 +85,13 @@ void Client::Connect(ShardId at, bool with_will) {
         PropertyBlock().FourByte(PropertyId::kSessionExpiryInterval, session_expiry_s).bytes();
   if (window > 0)
     options.properties += PropertyBlock().TwoByte(PropertyId::kReceiveMaximum, window).bytes();
-  if (with_will) {
+  if (with_will && status_will) {
+    testing_support::WillOptions& will = options.will.emplace();
+    will.topic = StatusTopicOf(id_);
+    will.payload = kStatusWill + std::to_string(connections_);
+    will.qos = *status_will;
+    will.retain = true;
+  } else if (with_will) {
     testing_support::WillOptions will;
     will.topic = "w/" + id_;
     will.payload = "w" + id_ + "." + std::to_string(connections_);
@@ -134,15 +146,16 @@ void Client::Publish(const std::string& topic, Qos qos, bool retain, bool empty)
   if (trace)
     std::cout << books_.now() << "    " << id_ << " > " << publication.payload << " " << topic
               << " q" << int(qos) << " #" << next_id_ + 1 << "\n";
-  sending_.push_back({NextId(), books_.Sent(std::move(publication))});
+  last_publication_ = books_.Sent(std::move(publication));
+  sending_.push_back({NextId(), *last_publication_});
   Feed(Encode(sending_.back(), false));
 }
 
-void Client::Subscribe(const std::string& filter) {
+void Client::Subscribe(const std::string& filter, Qos qos) {
   testing_support::FilterOptions options;
   options.filter = filter;
-  options.qos = Qos::kExactlyOnce;
-  options.retain_handling = filter == kRetainedFilter ? 0 : 2;
+  options.qos = qos;
+  options.retain_handling = filter == kRetainedFilter || filter == kStatusFilter ? 0 : 2;
   auto& subscriptions = books_.session(*session_).subscriptions;
   asked_.push_back({NextId(), subscriptions.size()});
   subscriptions.push_back({filter});
@@ -202,8 +215,7 @@ void Client::OnClosed() {
 // cannot know whether the owner has granted a later connection.
 void Client::WatchClosedWills() {
   for (const auto& [will, edge, closed_at] : closed_wills_) {
-    if (!node_.Lives(static_cast<shard::NodeNumber>(edge * node_.nodes() / node_.shards())))
-      continue;
+    if (!Lives(edge)) continue;
     const auto& state = node_.core(edge).state();
     books_.will(will).owner_cut_off |= node_.now() - closed_at >= state.env.limits.hold_ms &&
                                        !state.cluster.IsOwnerUp(node_.PartitionOf(id_));
@@ -251,15 +263,13 @@ void Client::OnPacket(const ServerPacket& packet) {
 }
 
 uint64_t Client::EpochAtEdge() {
-  const auto edge = static_cast<shard::NodeNumber>(edge_ * node_.nodes() / node_.shards());
-  if (!node_.Lives(edge) || !node_.core(edge_).state().cluster.clustered()) return 0;
+  if (!Lives(edge_) || !node_.core(edge_).state().cluster.clustered()) return 0;
   return node_.core(edge_).state().cluster.partition(node_.PartitionOf(id_)).row.epoch;
 }
 
 void Client::WatchOwner() {
-  const auto edge = static_cast<shard::NodeNumber>(edge_ * node_.nodes() / node_.shards());
   const bool linked =
-      node_.Lives(edge) && node_.core(edge_).state().cluster.IsOwnerUp(node_.PartitionOf(id_));
+      Lives(edge_) && node_.core(edge_).state().cluster.IsOwnerUp(node_.PartitionOf(id_));
   const bool impatient = node_.now() - connect_sent_at_ >= shard::clients::kClaimPatienceMs;
   if (durable_ || (linked && !impatient)) return;
   books_.OvertakeWills(number_, connections_);
@@ -284,7 +294,7 @@ void Client::OnConnack(const ServerPacket& packet) {
   accepted_ = true;
   const Event event = books_.Next();
   NoteSentAwayUnheard();
-  books_.DropHeldWills(number_, EpochAtEdge());
+  books_.DropHeldWills(number_, connections_, EpochAtEdge());
   // The owner may not have heard yet of an older connection that was served without it.
   if (ungranted_ < connections_) {
     books_.OvertakeWills(number_, ungranted_ + 1);
@@ -353,9 +363,10 @@ void Client::OnPublish(const ServerPacket& packet) {
     std::cout << books_.now() << "    " << id_ << " < " << payload << " " << packet.topic << " q"
               << int(packet.qos) << " #" << packet.packet_id << (packet.dup ? " dup" : "") << "\n";
   books_.session(*session_).hinted = durable_ && HadHints(&node_, node_.PartitionOf(id_));
-  if (Matches(kRetainedFilter, packet.topic)) {
+  const bool status = Matches(kStatusFilter, packet.topic);
+  if (status || Matches(kRetainedFilter, packet.topic)) {
     books_.session(*session_).picture[packet.topic] = payload;
-    if (payload.empty()) return;
+    if (status || payload.empty()) return;
   }
   if (!packet.retain) books_.Received(*session_, packet.topic, payload, packet.qos);
 }
@@ -389,7 +400,8 @@ void Client::OnAnswer(const ServerPacket& packet) {
   if (found == sending_.end()) return;
   const bool refused = packet.reason >= 0x80;
   acknowledged_ += refused ? 0 : 1;
-  if (const Publication& sent = books_.publication(found->publication); sent.retain && !refused)
+  if (const Publication& sent = books_.publication(found->publication);
+      sent.retain && !refused && !status_will)
     books_.JudgeRetainedDisks(found->publication, DisksThatRetain(&node_, sent));
   switch (packet.type) {
     case PacketType::kPuback:

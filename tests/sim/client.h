@@ -26,6 +26,10 @@ inline bool MostlyQos1(uint64_t seed) {
 }
 
 inline constexpr const char* kRetainedFilter = "r/+";
+inline constexpr const char* kStatusWill = "gone";  // how a will below kStatusFilter begins
+inline std::string StatusTopicOf(const std::string& client_id) {
+  return "status/" + client_id;
+}
 
 class Client {
  public:
@@ -37,7 +41,8 @@ class Client {
   bool trace = false;
   size_t payload_bytes = 0;  // what it publishes is padded to so many
   uint32_t session_expiry_s = UINT32_MAX;
-  uint16_t window = 0;  // its Receive Maximum; 0: it names none
+  uint16_t window = 0;             // its Receive Maximum; 0: it names none
+  std::optional<Qos> status_will;  // its will is a retained status with this QoS
   Client(shard::Node* node, Books* books, std::string id, int number, bool durable)
       : node_(*node), books_(*books), id_(std::move(id)), number_(number), durable_(durable) {}
 
@@ -56,12 +61,17 @@ class Client {
   // In the books. Needs connected().
   size_t session() const { return *session_; }
   bool IsSubscribed(const std::string& filter) const;
+  // The broker has accepted its last publish.
+  bool IsLastAccepted() const {
+    return last_publication_ && books_.publication(*last_publication_).acknowledged != kNotYet;
+  }
+  bool HasSuback(const std::string& filter) const;
 
   // Opens a connection to a shard; one that is open is abandoned, not closed.
   void Connect(ShardId at, bool with_will);
   void Publish(const std::string& topic, Qos qos, bool retain, bool empty);
-  // Only kRetainedFilter asks for retained messages.
-  void Subscribe(const std::string& filter);
+  // Only kRetainedFilter and kStatusFilter ask for retained messages.
+  void Subscribe(const std::string& filter, Qos qos = Qos::kExactlyOnce);
   void Unsubscribe(const std::string& filter);
   // DISCONNECT 0x00. waits: for the broker to close the connection; else it does so at once.
   void Disconnect(bool waits);
@@ -82,6 +92,9 @@ class Client {
 
   void Feed(const std::string& bytes) { node_.Feed(link_, bytes); }
   void OnPacket(const testing_support::ServerPacket& packet);
+  bool Lives(ShardId shard) const {
+    return node_.Lives(static_cast<shard::NodeNumber>(shard * node_.nodes() / node_.shards()));
+  }
   uint64_t EpochAtEdge();
   // An edge serves a transient client without the owner's word if that is late or cannot come.
   void WatchOwner();
@@ -111,7 +124,8 @@ class Client {
   std::vector<int> abandoned_;
   int replaced_ = -1;  // the last of them that had a CONNACK
   std::string last_topic_;
-  std::optional<size_t> session_;  // in the books
+  std::optional<size_t> last_publication_;  // in the books
+  std::optional<size_t> session_;           // in the books
   std::optional<size_t> will_;
   struct AbandonedWill {
     size_t will;

@@ -55,6 +55,8 @@ World::World(const WorldOptions& options)
   if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, &books_, options_.seed);
   if (options_.tenants) tenancy_ = std::make_unique<Tenancy>(&machines_, &books_, options_.seed);
   if (options_.streams) history_ = std::make_unique<History>(&machines_, &books_, options_.seed);
+  if (HasStatuses(options_))
+    statuses_ = std::make_unique<Statuses>(&machines_, &books_, options_.seed, options_.trace);
   if (HasBacklog(options_)) {
     backlog_ = std::make_unique<Backlog>(node_, &books_, 1 + Chance(3),
                                          /*session_expiry_s=*/UINT32_MAX, pass);
@@ -161,6 +163,7 @@ void World::Step() {
   if (commands_ != nullptr) commands_->Step();
   if (tenancy_ != nullptr) tenancy_->Step();
   if (history_ != nullptr) history_->Step();
+  if (statuses_ != nullptr) statuses_->Step();
   Traffic();
   if (OneIn(2)) machines_.TickMembership();
   for (NodeNumber node = 0; node < nodes(); ++node) {
@@ -373,6 +376,7 @@ void World::Rest(int ticks) {
     if (requests_ != nullptr) requests_->Turn();
     if (commands_ != nullptr) commands_->Rest();
     if (history_ != nullptr) history_->Rest();
+    if (statuses_ != nullptr) statuses_->Rest();
     if (options_.mutation == Mutation::kTwoOwners) {
       node_->Step();  // two owners pass messages to and fro without end
     } else {
@@ -411,6 +415,7 @@ void World::Settle() {
   Rest(20);
   // A will is due.
   if (clients_.back()->connected()) clients_.back()->DropLink();
+  if (statuses_ != nullptr) statuses_->LoseDevice();
   Rest(30);
   if (books_.broken().empty()) Judge();
 }
@@ -443,6 +448,7 @@ void World::Judge() {
     books_.Broken(wrong);
   if (commands_ != nullptr) commands_->Judge();
   if (history_ != nullptr) history_->Judge();
+  if (statuses_ != nullptr) statuses_->Judge();
   if (!options_.presence) return;
   std::set<std::string> online;
   for (const auto& client : clients_) {

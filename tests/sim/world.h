@@ -21,6 +21,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/requests.h"
+#include "tests/sim/statuses.h"
 #include "tests/sim/tenancy.h"
 #include "tests/sim/work_queue.h"
 #include "tests/sim/world_options.h"
@@ -79,6 +80,7 @@ class World {
   std::unique_ptr<Commands> commands_;     // the same
   std::unique_ptr<Tenancy> tenancy_;       // the same
   std::unique_ptr<History> history_;       // the same
+  std::unique_ptr<Statuses> statuses_;     // the same
   std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
   std::map<ShardId, uint64_t> refusals_;   // as last counted
   Event last_fault_ = 0;

@@ -37,6 +37,12 @@ bool HasBacklog(const WorldOptions& world) {
          !world.tenants && !world.streams;
 }
 
+// The judges of retained values assume true clocks.
+bool HasStatuses(const WorldOptions& world) {
+  return world.seed % 41 < 20 && world.mutation == Mutation::kNone && !world.streams &&
+         !world.presence;
+}
+
 bool HasWorkQueue(const WorldOptions& world) {
   return world.seed % 23 < 9 && world.mutation == Mutation::kNone;
 }

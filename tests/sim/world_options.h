@@ -67,6 +67,7 @@ struct WorldOptions {
 
 WorldOptions WithWhatItsMutationNeeds(WorldOptions options);
 bool HasBacklog(const WorldOptions& world);
+bool HasStatuses(const WorldOptions& world);
 bool HasWorkQueue(const WorldOptions& world);
 WorkQueue::Kind WorkQueueOf(const WorldOptions& world);
 bool HasOrderedJobs(const WorldOptions& world);
