@@ -35,6 +35,7 @@ struct WillLogin {
   // judge them again.
   uint8_t node_actions = 0;
   bool asks_about_topics = false;  // a web server's answer may have replaced the rules' default
+  std::string address = {};        // of the client, if asks_about_topics
 };
 
 // In the data directory, see auth::CredentialHistory.

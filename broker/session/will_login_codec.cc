@@ -15,6 +15,7 @@ std::string EncodeWillLogin(const WillLogin& login) {
   out.mutable_revocation_ids()->Add(login.revocation_ids.begin(), login.revocation_ids.end());
   out.set_node_actions(login.node_actions);
   out.set_asks_about_topics(login.asks_about_topics);
+  out.set_address(login.address);
   return out.SerializeAsString();
 }
 
@@ -28,7 +29,8 @@ WillLoginPtr DecodeWillLogin(const std::string& bytes) {
                 in.anchor(),
                 {in.revocation_ids().begin(), in.revocation_ids().end()},
                 static_cast<uint8_t>(in.node_actions()),
-                in.asks_about_topics()});
+                in.asks_about_topics(),
+                in.address()});
 }
 
 }  // namespace skein::session

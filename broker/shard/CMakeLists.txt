@@ -47,7 +47,7 @@ skein_library(shard_core UNIT core
     jobs/lender.cc jobs/ordered_moves.cc jobs/queue_walker.cc jobs/transit_queue.cc
     streams/feeder.cc streams/keeper.cc streams/readers.cc streams/server.cc streams/stream.cc streams/streams.cc streams/wish.cc
     clients/client_drain.cc clients/client_events.cc clients/dismissals.cc clients/listeners.cc clients/presence.cc clients/resumption.cc
-    clients/auto_filters.cc clients/held_wills.cc clients/will_logins.cc clients/surplus_clients.cc
+    clients/auto_filters.cc clients/held_wills.cc clients/will_doubts.cc clients/will_logins.cc clients/surplus_clients.cc
     quotas/tenant_queues.cc quotas/user_scale.cc
     partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc partition/wind_down.cc
     inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/password_scan.cc

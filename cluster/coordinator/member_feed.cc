@@ -84,7 +84,9 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
       members.push_back(node.number);
   }
   if (nodes != nodes_) news.links = nodes_ = std::move(nodes);
-  if (members != members_) news.for_shards.emplace_back(shard::MembersChanged{members_ = members});
+  const bool some_away = members.size() < state.nodes.size();
+  if (members != members_ || some_away != some_away_)
+    news.for_shards.emplace_back(shard::MembersChanged{members_ = members, some_away_ = some_away});
   if (excused != excused_) news.for_shards.emplace_back(shard::MembersExcused{excused_ = excused});
   return news;
 }

@@ -51,6 +51,7 @@ class MemberFeed {
   std::map<shard::NodeNumber, bool> stopping_;     // whether it was stopping or leaving then
   std::vector<Member> nodes_;
   std::vector<shard::NodeNumber> members_;
+  bool some_away_ = false;
   std::vector<shard::NodeNumber> excused_;
 };
 

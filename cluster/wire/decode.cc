@@ -202,6 +202,12 @@ bool DecodeWillWatch(const v1::WillWatch& in, shard::WillWatch* will) {
   return IsOrigin({in.client_id(), {}});
 }
 
+bool DecodeWillDoubt(const v1::WillDoubt& in, shard::WillDoubt* doubt) {
+  doubt->user_name = in.user_name();
+  doubt->login = session::DecodeWillLogin(in.login());
+  return DecodeWillWatch(in.will(), &doubt->will) && doubt->login != nullptr;
+}
+
 bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions, TimeMs now,
                  Mail* mail) {
   switch (letter->kind_case()) {
@@ -219,6 +225,8 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       return DecodeWillWatch(letter->will_revoked(), &std::get<shard::WillCheck>(*mail).will);
     case v1::Letter::kWillAsked:
       return DecodeWillWatch(letter->will_asked(), &mail->emplace<shard::WillCheck>().will);
+    case v1::Letter::kWillDoubt:
+      return DecodeWillDoubt(letter->will_doubt(), &mail->emplace<shard::WillDoubt>());
     case v1::Letter::kRetainedSync:
       *mail = shard::RetainedSync{letter->retained_sync()};
       return true;

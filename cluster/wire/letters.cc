@@ -47,6 +47,12 @@ struct Encoder {
   void operator()(shard::WillCheck& check) const {
     Put(check.will, check.revoked ? letter.mutable_will_revoked() : letter.mutable_will_asked());
   }
+  void operator()(shard::WillDoubt& doubt) const {
+    v1::WillDoubt& out = *letter.mutable_will_doubt();
+    Put(doubt.will, out.mutable_will());
+    out.set_user_name(std::move(doubt.user_name));
+    out.set_login(session::EncodeWillLogin(*doubt.login));
+  }
   void operator()(shard::RetainedSync& sync) const { letter.set_retained_sync(sync.round); }
   void operator()(shard::RetainedSynced& synced) const {
     letter.mutable_retained_synced()->set_round(synced.round);

@@ -194,6 +194,27 @@ def test_an_owner_that_lacks_a_new_credential_keeps_its_will(tmp_path, catches_u
         cluster.stop()
 
 
+def test_a_will_ends_when_no_node_has_its_credential_though_its_owner_never_had_it(tmp_path):
+    old = Credentials(tmp_path / "old")
+    new = Credentials(shutil.copytree(old.folder, tmp_path / "new"))
+    new.revoke()
+    cluster = FixedCredentials(tmp_path, a=old, b=new)
+    try:
+        users = [user for user in USERS if not user.endswith("certificate")]  # a revocation list needs no other node
+        client_ids = old.leave_wills(6, users)
+        old.revoke()
+        ctl(cluster.nodes["a"], "reload")
+
+        def dropped():
+            return sum(node.log().count("action=will") for node in cluster.nodes.values())
+
+        wait_until(lambda: dropped() == len(client_ids) // 2, 2 * DEADLINE, "both nodes drop the revoked wills")
+        kept = {user: 6 for user in users if user.startswith("kept")}
+        assert published_wills(cluster.nodes["b"], client_ids, len(client_ids) // 2) == kept
+    finally:
+        cluster.stop()
+
+
 def test_an_owner_that_lacks_a_new_user_keeps_its_will(tmp_path):
     new = Credentials(tmp_path / "new")
     old = Credentials(shutil.copytree(new.folder, tmp_path / "old"))

@@ -175,6 +175,7 @@ enum class Revocation : uint8_t {
   kNone,
   kCredential,  // the password or the authenticator is gone
   kTls,         // the certificate, its authority or the pre-shared key
+  kUnknown,     // this node lacks the credential, but has never had it
 };
 
 // Delivers a later answer. May be called after the connection is gone.

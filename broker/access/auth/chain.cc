@@ -323,18 +323,22 @@ std::shared_ptr<TopicAuthority> Chain::AuthorityOf(uint64_t proof) {
 Revocation Chain::RevocationOf(std::string_view own_name, const WillLogin& login) {
   const std::shared_ptr<const ChainOptions> options = options_.Get();
   const auto has_had = [&](std::string_view name, uint64_t proof) {
-    return proof != 0 && options->history->Knows(CredentialHistory::KeyOf(name, proof));
+    return options->history->Knows(CredentialHistory::KeyOf(name, proof));
   };
   const uint64_t proof = login.credential.proof;
   const bool known = has_had(login.listener, login.credential.authenticator) &&
                      (!IsOfStoredCredential(proof) || has_had(own_name, proof));
-  const uint64_t anchor = has_had(login.listener, login.anchor) ? login.anchor : 0;
+  const uint64_t known_anchor = has_had(login.listener, login.anchor) ? login.anchor : 0;
   const auto judge = [&](std::string_view listener) {
-    if (known && FindAuthenticator(*options, listener, own_name, proof) == nullptr)
-      return Revocation::kCredential;
+    const bool lacks = login.credential.authenticator != 0 &&
+                       FindAuthenticator(*options, listener, own_name, proof) == nullptr;
+    if (lacks && known) return Revocation::kCredential;
     const auto tls = options->tls.find(listener);
-    const bool revoked = tls != options->tls.end() && tls->second(anchor, login.revocation_ids);
-    return revoked ? Revocation::kTls : Revocation::kNone;
+    const auto refuses = [&](uint64_t anchor) {
+      return tls != options->tls.end() && tls->second(anchor, login.revocation_ids);
+    };
+    if (refuses(known_anchor)) return Revocation::kTls;
+    return lacks || refuses(login.anchor) ? Revocation::kUnknown : Revocation::kNone;
   };
   if (options->listeners.contains(login.listener)) return judge(login.listener);
   Revocation found = Revocation::kNone;

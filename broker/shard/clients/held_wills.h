@@ -19,8 +19,11 @@ class HeldWills final : public Module,
                         private Uses<Env, ClusterMap, Partitions, Journal, ConnectionTable> {
  public:
   static constexpr TimeMs kPollMs = 250;
+  // So long before a hold ends, its login is rechecked. Most devices are back by then.
+  static constexpr TimeMs kRecheckMs = 5'000;
 
-  HeldWills(Uses uses, Wills* wills) : Uses(uses), wills_(*wills) {}
+  HeldWills(Uses uses, Access* access, Wills* wills)
+      : Uses(uses), access_(*access), wills_(*wills) {}
 
   // Returns true if the will of a connection that has ended for this reason is to be held.
   bool Applies(session::PartitionId partition, EndReason why) const;
@@ -33,6 +36,17 @@ class HeldWills final : public Module,
   void Drop(session::PartitionId partition, const std::string& client_id,
             const std::string& user_name);
 
+  // Drops the will that the client has given at that time, if it is still held.
+  void Revoke(const std::string& client_id, TimeMs given_at);
+  void OnMail(ShardAddress from, const WillCheck& check);
+  template <class Visit>
+  void ForEach(Visit visit) const {
+    held_.ForEach([&](session::PartitionId, const Part& wills) {
+      for (const auto& [client, held] : wills)
+        visit(held.due);
+    });
+  }
+
   void RestoreEntry(const session::ClientEntry& entry) override;
   void OnPartitionLoaded(session::PartitionId partition) override;
   bool OnTurn() override {
@@ -42,11 +56,21 @@ class HeldWills final : public Module,
   TimeMs NextWake() const override { return poll_at_; }
 
  private:
-  using Part = std::map<std::pair<std::string, std::string>, Wills::Due>;  // by client id and user
+  struct Held {
+    Wills::Due due;
+    bool rechecked = false;
+  };
+  using Part = std::map<std::pair<std::string, std::string>, Held>;  // by client id and user
 
+  // Returns null if that will is not held, or its partition is not served here.
+  const Wills::Due* Find(const std::string& client_id, TimeMs given_at) const;
+  void Recheck(const Wills::Due& due);
   void Add(Wills::Due due);
+  // Returns true if the will has been published or dropped.
+  bool EndIfDue(Held* held);
   void PublishDue();
 
+  Access& access_;
   Wills& wills_;
   PerPartition<Part> held_{partitions_};
   TimeMs poll_at_ = kNever;

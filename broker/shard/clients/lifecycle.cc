@@ -312,8 +312,10 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
                        std::string_view detail) {
   if (connection.session == kNoSession) return;
   history_.Depart(connection, why, detail);
+  // A connection that follows its session keeps its will.
+  const bool ends = want_will && connection.state != Connection::State::kMoved;
+  wills_.logins().OnDisconnected(connection, /*drained=*/ends && why == EndReason::kDraining);
   logins().End(connection);
-  wills_.logins().OnDisconnected(connection);
   env_.stats.disconnects.Add(why);
   env_.stats.listeners[connection.listener].connected[VersionIndex(connection.version)].Add(-1);
   events_.Disconnected(connection, why);
@@ -324,8 +326,6 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   failures_.OnConnectionEnd(connection, &session, why, detail);
   if (connection.edge) permits_.Recall(session.client_id());
   if (claims_.IdOf(connection) == 0) {
-    // A connection that follows its session keeps its will.
-    const bool ends = want_will && connection.state != Connection::State::kMoved;
     if (ends && held_wills_.Applies(session.key.partition, why)) held_wills_.Hold(&session);
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   }

@@ -158,6 +158,12 @@ void TopicQuestions::OnReply(const AnsweredTopic& answered) {
   if (answers == nullptr) return;
   const bool waited = answers->waiting();
   const auto outcome = answers->OnReply(answered.question, answered.reply, env_.now);
+  if (const auto held = asked_wills_.extract(answers.get())) {
+    const auto& [client, will] = held.mapped();
+    if (answered.reply.answer != auth::TopicAnswer::kNone &&
+        !access_.MayPublishWillAs(*client, *will))
+      held_wills_.Revoke(client->client_id, will->received_at());
+  }
   if (answered.session && answered.question.action == TopicQuestion::Action::kPublish)
     OnReplyAboutWill(answered, outcome);
   Connection* const connection =
@@ -240,6 +246,15 @@ void TopicQuestions::AskAboutDelayedWill(const session::Session& session) {
   Send(nullptr, &session, client);
 }
 
+void TopicQuestions::AskAboutHeldWill(HeldWill will) {
+  const auth::PrincipalPtr client = will.client;
+  const TopicQuestion question{TopicQuestion::Action::kPublish,
+                               std::string(will.message->topic().substr(client->prefix_bytes))};
+  asked_wills_.emplace(client->answers.get(), std::move(will));
+  client->answers->RenewStanding({&question, 1}, env_.now);
+  Send(nullptr, nullptr, *client);
+}
+
 bool TopicQuestions::Concerns(const auth::TopicRecheck& order,
                               const auth::Principal& client) const {
   const std::string& user = order.user_name;
@@ -253,24 +268,43 @@ void TopicQuestions::Recheck(auth::TopicRecheck order) {
     client.answers->Outdate();  // its CONNECT may still be waiting
     return true;
   });
-  walks_.push_back({std::move(order)});
+  Walk& walk = walks_.emplace_back(Walk{std::move(order)});
+  held_wills_.ForEach([&](const Wills::Due& will) {
+    if (auth::PrincipalPtr client = RecoverAskingClient(will);
+        client && Concerns(walk.whom, *client))
+      walk.held_wills.push_back({std::move(client), will.message});
+  });
 }
 
 auth::PrincipalPtr TopicQuestions::RecoverAskingClient(const session::Session& session) const {
   if (session.connected() || !session.will->trusted || session.principal == nullptr ||
       session.principal->proof != 0 || session.last_seen.empty())
     return nullptr;
-  auth::Authenticator& logins = *env_.ports.authenticator;
   const session::LastSeen seen = session.last_seen.Unpack();
   auth::Principal client = *session.principal;
-  client.proof = logins.OnlyAuthenticatorOf(seen.listener, static_cast<bool>(client.account));
+  const auto built_in = static_cast<bool>(client.account);
+  client.proof = env_.ports.authenticator->OnlyAuthenticatorOf(seen.listener, built_in);
+  client.listener = seen.listener;
+  client.address = WithoutPort(seen.address);
+  return MakeAsking(std::move(client), built_in);
+}
+
+auth::PrincipalPtr TopicQuestions::RecoverAskingClient(const Wills::Due& will) const {
+  if (will.login == nullptr || !will.login->asks_about_topics) return nullptr;
+  auth::Principal client{will.client_id, will.user_name, will.login->address, will.login->listener};
+  env_.tenants.Confine(&client);
+  client.proof = will.login->credential.authenticator;
+  // A built-in user's login leaves no action to the node's rules, see NodeActionsOf().
+  return MakeAsking(std::move(client), /*built_in=*/will.login->node_actions == 0);
+}
+
+auth::PrincipalPtr TopicQuestions::MakeAsking(auth::Principal client, bool built_in) const {
+  auth::Authenticator& logins = *env_.ports.authenticator;
   if (logins.AuthorityOf(client.proof) == nullptr) return nullptr;
-  if (const auto rights = client.account ? logins.RightsOf(client.user_name) : std::nullopt) {
+  if (const auto rights = built_in ? logins.RightsOf(client.user_name) : std::nullopt) {
     if (rights->superuser && client.prefix_bytes == 0) return nullptr;
     client.own_rules = rights->rules;
   }
-  client.listener = seen.listener;
-  client.address = WithoutPort(seen.address);
   client.answers = std::make_shared<TopicAnswers>();
   return std::make_shared<const auth::Principal>(std::move(client));
 }
@@ -291,6 +325,10 @@ void TopicQuestions::RecheckSession(const auth::TopicRecheck& order, session::Se
 
 bool TopicQuestions::WalkSome() {
   Walk& walk = walks_.front();
+  for (size_t left = kRecheckSlice; !walk.held_wills.empty(); walk.held_wills.pop_back()) {
+    if (left-- == 0) return true;
+    AskAboutHeldWill(std::move(walk.held_wills.back()));
+  }
   const size_t end = std::min<size_t>(sessions_.slots(), walk.next + kRecheckSlice);
   for (; walk.next < end; ++walk.next) {
     if (session::Session* const session = sessions_.At(walk.next))

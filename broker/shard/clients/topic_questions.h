@@ -11,8 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "broker/access/auth/topic_answers.h"
 #include "broker/access/auth/unfinished_clients.h"
+#include "broker/shard/clients/held_wills.h"
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/subscribe_handler.h"
 #include "broker/shard/kernel/services.h"
@@ -25,11 +27,12 @@ class TopicQuestions final : public Module,
  public:
   static constexpr SessionSlot kRecheckSlice = 500;
 
-  TopicQuestions(Uses uses, Access* access, Lifecycle* lifecycle, publish::Deliverer* deliverer,
-                 const SubscribeHandler* subscribes)
+  TopicQuestions(Uses uses, Access* access, Lifecycle* lifecycle, HeldWills* held_wills,
+                 publish::Deliverer* deliverer, const SubscribeHandler* subscribes)
       : Uses(uses),
         access_(*access),
         lifecycle_(*lifecycle),
+        held_wills_(*held_wills),
         deliverer_(*deliverer),
         subscribes_(*subscribes) {}
 
@@ -52,9 +55,14 @@ class TopicQuestions final : public Module,
   TimeMs NextWake() const override { return access_.unanswered().empty() ? kNever : env_.now; }
 
  private:
+  struct HeldWill {
+    auth::PrincipalPtr client;
+    mqtt::MessagePtr message;
+  };
   // The progress of a recheck.
   struct Walk {
     auth::TopicRecheck whom;
+    std::vector<HeldWill> held_wills = {};  // they come before the sessions
     SessionSlot next = 0;
   };
 
@@ -76,16 +84,23 @@ class TopicQuestions final : public Module,
   // For a session from the store: returns its client as its last connection shows it, without
   // answers. Returns null if it has no will about which an authority is known to be asked.
   auth::PrincipalPtr RecoverAskingClient(const session::Session& session) const;
+  // The same for a held will.
+  auth::PrincipalPtr RecoverAskingClient(const Wills::Due& will) const;
+  // Gives the client its rules and empty answers. Returns null if nobody is asked about it.
+  auth::PrincipalPtr MakeAsking(auth::Principal client, bool built_in) const;
+  void AskAboutHeldWill(HeldWill will);
   void RecheckSession(const auth::TopicRecheck& order, session::Session& session);
   bool Concerns(const auth::TopicRecheck& order, const auth::Principal& client) const;
   bool WalkSome();
 
   Access& access_;
   Lifecycle& lifecycle_;
+  HeldWills& held_wills_;
   publish::Deliverer& deliverer_;
   const SubscribeHandler& subscribes_;
   std::vector<auth::TopicQuestion> questions_;  // scratch: those of one packet
   std::deque<Walk> walks_;
+  absl::flat_hash_map<const auth::TopicAnswers*, HeldWill> asked_wills_;
   auth::UnfinishedClients unfinished_;
 };
 

@@ -20,10 +20,15 @@ uint64_t LoginOfLocal(const Connection& connection) {
 
 constexpr uint32_t kSlotOfRestored = UINT32_MAX;  // no connection has it
 
+uint32_t HoldSeconds(const Env& env) {
+  return static_cast<uint32_t>((env.options.hold_wills_ms + 999) / 1'000);
+}
+
 }  // namespace
 
 void WillLogins::OnRelayEnd(uint64_t relay, const Login& login, bool answered) {
-  if (login != nullptr && !answered) entries_.try_emplace(relay, Entry{login});
+  const bool may_be_named = !answered || env_.options.hold_wills_ms > 0;
+  if (login != nullptr && may_be_named) entries_.try_emplace(relay, Entry{login});
   const auto found = entries_.find(relay);
   if (found == entries_.end()) return;
   found->second.ended_at = env_.now;
@@ -44,36 +49,84 @@ void WillLogins::OnWatch(WillWatch will, const Login& login) {
 
 void WillLogins::OnConnected(const Connection& connection, const auth::Grant& grant,
                              session::Session* session) {
+  Watch(connection, grant.watched, session->will->delay_seconds, session);
+}
+
+void WillLogins::Watch(const Connection& connection, const Login& login, uint32_t seconds,
+                       session::Session* session) {
   session::Will& will = *session->will;
-  WillWatch watch{0, session->client_id(), will.message->received_at(), will.delay_seconds};
+  WillWatch watch{0, session->client_id(), will.message->received_at(), seconds};
   if (connection.edge) {
     will.watch = watch.login = connections_.peer(connection).relay;
     will.watch_shard = connection.edge.index();
     mail_.Post(connection.edge, std::move(watch));
-  } else if (grant.watched != nullptr) {
+  } else if (login != nullptr) {
     will.watch = watch.login = LoginOfLocal(connection);
     will.watch_shard = cluster_.self().index();
-    entries_[will.watch] = {grant.watched, std::move(watch)};
+    entries_[will.watch] = {login, std::move(watch)};
   }
 }
 
-void WillLogins::OnRestored(session::Session* session) {
-  session::Will& will = *session->will;
-  if (will.login == nullptr || will.login->credential.question.empty()) return;
-  Login login = env_.ports.authenticator->WatchAgain(
-      tenants::OwnUserName(session->tenant_name(), session->user_name()), will.login->credential);
-  if (login == nullptr) return;
-  will.watch = LoginOfLocal(++restored_, kSlotOfRestored);
-  will.watch_shard = cluster_.self().index();
-  entries_[will.watch] = {
-      std::move(login),
-      {will.watch, session->client_id(), will.message->received_at(), will.delay_seconds},
-      /*ended_at=*/env_.now,
-      env_.now + kAskMs};
+void WillLogins::OnDisconnected(const Connection& connection, bool drained) {
+  session::Session& session = sessions_[connection.session];
+  if (session.will != nullptr) {
+    const uint32_t delay_seconds = session.durable() ? session.will->delay_seconds : 0;
+    if (drained && HoldSeconds(env_) > delay_seconds) {
+      Watch(connection, access_.logins().Of(connection).watched, HoldSeconds(env_), &session);
+      session.will->watch = 0;  // the watch goes on when HeldWills takes the will
+    } else if (connection.edge && delay_seconds > 0) {
+      doubts_.Follow(session);
+    }
+  }
+  if (!entries_.empty()) OnRelayEnd(LoginOfLocal(connection), nullptr, /*answered=*/true);
 }
 
-void WillLogins::OnDisconnected(const Connection& connection) {
-  if (!entries_.empty()) OnRelayEnd(LoginOfLocal(connection), nullptr, /*answered=*/true);
+void WillLogins::OnRestored(session::Session* session) {
+  WatchAgain(session);
+  doubts_.Follow(*session);
+}
+
+void WillLogins::OnHoldEnding(const WillDoubt& held) {
+  WatchAgain(held.will, held.user_name, held.login);
+  doubts_.Ask(held);
+}
+
+void WillLogins::OnPeerDown(NodeNumber peer) {
+  lost_edges_.push_back({peer, env_.now + kReturnMs});
+}
+
+bool WillLogins::AdoptSome() {
+  LostEdge& edge = lost_edges_.front();
+  const size_t end = std::min<size_t>(sessions_.slots(), edge.next + kSlice);
+  for (; edge.next < end; ++edge.next) {
+    session::Session* const session = sessions_.At(edge.next);
+    if (session != nullptr && !session->connected() && session->will != nullptr &&
+        session->will->watch != 0 &&
+        ShardAddress::At(session->will->watch_shard).node() == edge.node)
+      WatchAgain(session);
+  }
+  if (edge.next >= sessions_.slots()) lost_edges_.pop_front();
+  return true;
+}
+
+void WillLogins::WatchAgain(session::Session* session) {
+  session::Will& will = *session->will;
+  const uint64_t id =
+      WatchAgain({0, session->client_id(), will.message->received_at(), will.delay_seconds},
+                 tenants::OwnUserName(session->tenant_name(), session->user_name()), will.login);
+  if (id == 0) return;
+  will.watch = id;
+  will.watch_shard = cluster_.self().index();
+}
+
+uint64_t WillLogins::WatchAgain(WillWatch will, std::string_view own_name,
+                                const WillLoginPtr& login) {
+  if (login == nullptr || login->credential.question.empty()) return 0;
+  Login watched = env_.ports.authenticator->WatchAgain(own_name, login->credential);
+  if (watched == nullptr) return 0;
+  const uint64_t id = will.login = LoginOfLocal(++restored_, kSlotOfRestored);
+  entries_[id] = {std::move(watched), std::move(will), /*ended_at=*/env_.now, env_.now + kAskMs};
+  return id;
 }
 
 void WillLogins::OnWillEnd(const session::Will& will) {
@@ -82,7 +135,7 @@ void WillLogins::OnWillEnd(const session::Will& will) {
              WillWatch{.login = will.watch, .given_at = will.message->received_at()});
 }
 
-void WillLogins::OnMail(ShardAddress from, const WillCheck& check) {
+void WillLogins::OnCheck(ShardAddress from, const WillCheck& check) {
   const WillWatch& will = check.will;
   if (!cluster_.IsServedHere(PartitionOf(will.client_id, env_.options.partitions))) return;
   session::Session* const session = sessions_.Find(will.client_id);

@@ -1,10 +1,11 @@
-// Ends a delayed will when a web server or a database revokes the login that gave it.
+// Ends a delayed or held will when a web server or a database revokes the login that gave it.
 //
 // Purpose: the node that has had the client's socket repeats the login's question (docs/adr/0049).
 // So its shard keeps the login while the will waits, wherever the session is by then, and reports a
-// revocation until the session's owner has answered. That node may be gone when a session is
-// loaded, so the shard that loads it repeats a database's question, too. Thread: confined to the
-// shard. Limits: one entry for each such login with a delayed will; kSlice of them a turn.
+// revocation until the session's owner has answered. If that node may be gone, the owner repeats a
+// database's question itself. Thread: confined to the shard. Limits: one entry for each such login
+// with a waiting will; kSlice of them a turn. Where wills are held, the owner names a will after
+// the connection's end, so each such login of a relayed client is kept for kMarginMs.
 #pragma once
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include <map>
 #include <memory>
 
+#include "broker/shard/clients/will_doubts.h"
 #include "broker/shard/kernel/access.h"
 #include "broker/shard/kernel/services.h"
 
@@ -34,8 +36,11 @@ class WillLogins final
   static constexpr TimeMs kRepeatMs = 250;
   // A login is kept so much longer than its will's delay, which a failover can start late.
   static constexpr TimeMs kMarginMs = 30'000;
+  // So long after a node's failure its clients' logins are rechecked. Most are back by then.
+  static constexpr TimeMs kReturnMs = 10'000;
 
-  WillLogins(Uses uses, Access* access) : Uses(uses), access_(*access) {}
+  WillLogins(Uses uses, Access* access, WillDoubts* doubts)
+      : Uses(uses), access_(*access), doubts_(*doubts) {}
 
   // --- where the socket is. relay: its id.
   // answered: the owner has written to the client, so it has named the will if there is one.
@@ -49,14 +54,22 @@ class WillLogins final
                    session::Session* session);
   // The session has been loaded with a will.
   void OnRestored(session::Session* session);
-  void OnDisconnected(const Connection& connection);
+  // Call while LoginTerms has the connection. drained: a drain or a rebalance has ended it.
+  void OnDisconnected(const Connection& connection, bool drained);
+  // A held will is about to be published. Its device has had the time to return.
+  void OnHoldEnding(const WillDoubt& held);
+  void OnPeerDown(NodeNumber peer) override;
   // Call before a will is published or discarded.
   void OnWillEnd(const session::Will& will);
-  void OnMail(ShardAddress from, const WillCheck& check);
+  // For a will that is not held.
+  void OnCheck(ShardAddress from, const WillCheck& check);
 
-  bool OnTurn() override { return !entries_.empty() && ReviewSome(); }
+  bool OnTurn() override {
+    if (AdoptsAt() <= env_.now) return AdoptSome();
+    return !entries_.empty() && ReviewSome();
+  }
   TimeMs NextWake() const override {
-    return entries_.empty() ? kNever : std::min(pass_at_, repeat_at_);
+    return std::min(AdoptsAt(), entries_.empty() ? kNever : std::min(pass_at_, repeat_at_));
   }
 
  private:
@@ -68,19 +81,36 @@ class WillLogins final
     bool reported = false;  // it is in `reported_`
   };
 
+  // A node that may have ended while it watched logins.
+  struct LostEdge {
+    NodeNumber node = kNoNode;
+    TimeMs walk_at = 0;
+    SessionSlot next = 0;
+  };
+
+  // Has the shard of the connection's socket watch the login. login: null for a relayed client.
+  void Watch(const Connection& connection, const Login& login, uint32_t seconds,
+             session::Session* session);
+  // Repeats a database's question here. Returns the id of the new entry, or 0 for other logins.
+  uint64_t WatchAgain(WillWatch will, std::string_view own_name, const WillLoginPtr& login);
+  void WatchAgain(session::Session* session);
+  TimeMs AdoptsAt() const { return lost_edges_.empty() ? kNever : lost_edges_.front().walk_at; }
+  bool AdoptSome();
   bool ReviewSome();
   void Review(Entry* entry);
   void RepeatReports();
   void AskOwner(const Entry& entry);
 
   Access& access_;
+  WillDoubts& doubts_;
   std::map<uint64_t, Entry> entries_;  // by WillWatch::login
   uint64_t next_ = 0;                  // of the pass; 0: none is under way
   uint32_t seen_epoch_ = 0;            // Permissions::epoch(), which a revocation changes
   TimeMs pass_at_ = 0;
-  uint32_t restored_ = 0;          // counts the logins of OnRestored()
+  uint32_t restored_ = 0;          // counts the logins of WatchAgain()
   std::deque<uint64_t> reported_;  // revoked logins, which are reported in turn
   TimeMs repeat_at_ = kNever;
+  std::deque<LostEdge> lost_edges_;  // by walk_at
 };
 
 }  // namespace skein::shard::clients

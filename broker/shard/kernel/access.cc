@@ -249,7 +249,7 @@ bool Access::MayPublishWill(const Session& session, std::string_view topic, bool
 WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& grant,
                              const mqtt::Message& will, bool delayed) const {
   WillLogin login{.credential = {grant.credential.authenticator, grant.credential.proof}};
-  if (delayed) login.credential = grant.credential;
+  if (delayed || env_.options.hold_wills_ms > 0) login.credential = grant.credential;
   if (const net::Transport* const transport = connections_.TransportOf(connection)) {
     login.anchor = transport->anchor();
     if (transport->certificate() != nullptr)
@@ -259,7 +259,8 @@ WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& gr
       permissions_.rules() == nullptr)
     return nullptr;
   login.node_actions = NodeActionsOf(permissions_, connection, grant, will);
-  login.asks_about_topics = grant.asks_about_topics;
+  login.asks_about_topics = grant.asks_about_topics && !grant.superuser;
+  if (login.asks_about_topics) login.address = connections_.peer(connection).address;
   login.listener = env_.options.listeners[connection.listener].name;
   return std::make_shared<const WillLogin>(std::move(login));
 }
@@ -267,7 +268,8 @@ WillLoginPtr Access::LoginOf(const Connection& connection, const auth::Grant& gr
 const char* Access::WhyRevoked(std::string_view own_name, const WillLoginPtr& login) const {
   if (login == nullptr) return nullptr;
   const auth::Revocation revocation = env_.ports.authenticator->RevocationOf(own_name, *login);
-  if (revocation == auth::Revocation::kNone) return nullptr;
+  if (revocation == auth::Revocation::kNone || revocation == auth::Revocation::kUnknown)
+    return nullptr;
   if (revocation == auth::Revocation::kTls) return "the certificate or the key has been revoked";
   return EndOfOutdated(login->credential.proof, env_.tenants.used()).text;
 }
@@ -398,6 +400,10 @@ bool Access::MayPublishWillWith(Principal client, const auth::Rights& rights,
   client.superuser = rights.superuser;
   client.own_rules = rights.rules;
   if (client.address.empty()) client.address = auth::kAnyAddress;
+  return MayPublishWillAs(client, will);
+}
+
+bool Access::MayPublishWillAs(const Principal& client, const mqtt::Message& will) {
   return CheckPublish(client, WillActions(will.retain()), will.topic(), nullptr);
 }
 

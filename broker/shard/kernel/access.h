@@ -82,7 +82,7 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
                        const Connection& connection);
   // When the session gets it, and once more when it is published. False: the log has it.
   bool MayPublishWill(const session::Session& session, std::string_view topic, bool retain);
-  // For the connection's will. delayed: the will can wait for a database's answer.
+  // For the connection's will. delayed: the will waits, even if it is not held.
   WillLoginPtr LoginOf(const Connection& connection, const auth::Grant& grant,
                        const mqtt::Message& will, bool delayed) const;
   // Logs why the session's will ends, and removes it from the disk.
@@ -95,6 +95,10 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   // login are known.
   bool MayPublishWillOf(const std::string& client_id, const std::string& user_name,
                         const mqtt::Message& will, const WillLoginPtr& login);
+  // By the client's rules and answers alone. False: the log has it.
+  bool MayPublishWillAs(const auth::Principal& client, const mqtt::Message& will);
+  // Counts and logs it. Returns false.
+  bool RefuseWill(const auth::Principal& client, const mqtt::Message& will, const char* why);
   // SUBSCRIBE, `filter` as in the packet. False: SUBACK 0x87.
   bool MaySubscribe(session::Session& session, std::string_view filter);
   // The same for the past of that filter, which it needs besides.
@@ -138,8 +142,6 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   void ReviewTransientWill(session::Session& session);
   // On disk and on other nodes, too: whoever finds it there may not be able to tell any more.
   void DropWill(session::Session& session);
-  // Counts and logs it. Returns false.
-  bool RefuseWill(const auth::Principal& client, const mqtt::Message& will, const char* why);
   // Where the login's own rules and the web server's answers are lost.
   bool MayPublishByNodeRules(const auth::Principal& client, const mqtt::Message& will,
                              const WillLoginPtr& login);

@@ -100,7 +100,7 @@ class Parts {
         // The way back: these find out what is complete, and Promises then releases the replies.
         tracker_, deliverer_, claims_, registry_, edge_permits_, catalog_, promises_,
         // Connections end before waiting clients are admitted and paused clients are read again.
-        closes_, will_logins_, own_mail_, questions_, admission_, reader_,
+        closes_, will_logins_, will_doubts_, own_mail_, questions_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
         streams_, tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_letters_,
         full_queues_, clients_, drain_);
@@ -228,10 +228,11 @@ class Parts {
   groups::Lender lender_{uses_, &job_copies_, &ended_, &window_, &pending_receipts_};
   clients::RateLimiter rates_{uses_};
   clients::EdgePermits edge_permits_{uses_, &rates_, &hold_, &hints_};
-  clients::WillLogins will_logins_{uses_, &access_};
+  clients::WillDoubts will_doubts_{uses_};
+  clients::WillLogins will_logins_{uses_, &access_, &will_doubts_};
   clients::Wills wills_{uses_,  &access_,  &dispatcher_,   &tracker_,
                         &feed_, &entries_, &edge_permits_, &will_logins_};
-  clients::HeldWills held_wills_{uses_, &wills_};
+  clients::HeldWills held_wills_{uses_, &access_, &wills_};
   clients::Claims claims_{uses_, &sender_, &tracker_, &wills_};
   clients::Presence presence_{uses_, &wills_, &claims_, &entries_};
   routes::RouteReplica routes_{uses_, &owners_};
@@ -289,8 +290,8 @@ class Parts {
       uses_,          &access_,     &routes_,           &ended_,     &group_backlogs_,
       &workers_,      &job_copies_, &promises_,         &lifecycle_, &replay_,
       &known_values_, &unfinished_, &streams_.readers()};
-  clients::TopicQuestions questions_{uses_, &access_, &lifecycle_, &deliverer_,
-                                     &subscribe_handler_};
+  clients::TopicQuestions questions_{uses_,        &access_,    &lifecycle_,
+                                     &held_wills_, &deliverer_, &subscribe_handler_};
   clients::Admission admission_{uses_,      &lifecycle_,    &backlogs_, &claims_,
                                 &registry_, &edge_permits_, &questions_};
   clients::ConnectHandler connect_handler_{uses_, &access_, &sender_, &lifecycle_, &admission_};

@@ -54,7 +54,9 @@ class ClusterEvents final : public Module,
   void Apply(const EvictionChanged& change);
   // Rows that are older than the known ones are ignored.
   void Apply(const RowsChanged& change);
-  void Apply(const MembersChanged& change) { cluster_.SetMembers(change.members, true); }
+  void Apply(const MembersChanged& change) {
+    cluster_.SetMembers(change.members, change.some_away);
+  }
   void Apply(const MembersExcused& excused) { cluster_.SetExcused(excused.members); }
   void Apply(const LeaseChanged& lease) {
     cluster_.SetLease(lease.counted, lease.until, lease.confirmed_until);

@@ -67,6 +67,7 @@ struct RowsChanged {
 // Operations that need every member wait for these nodes, also while they are unlinked.
 struct MembersChanged {
   std::vector<NodeNumber> members;
+  bool some_away = false;  // the cluster has other nodes, which may return
 };
 
 // These members are unlinked, and no acknowledgement waits for their eviction.

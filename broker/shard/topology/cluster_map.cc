@@ -135,9 +135,10 @@ void ClusterMap::SetRoutesKnown(ShardAddress address, const PartitionSet& partit
   Refresh();
 }
 
-void ClusterMap::SetMembers(std::vector<NodeNumber> members, bool await) {
+void ClusterMap::SetMembers(std::vector<NodeNumber> members, bool some_away) {
   members_ = std::move(members);
-  await_members_ = await;
+  some_away_ = some_away;
+  await_members_ = true;
   FindUnlinked();
 }
 

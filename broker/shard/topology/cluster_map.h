@@ -129,9 +129,9 @@ class ClusterMap {
                            std::find(members_.begin(), members_.end(), node) == members_.end());
   }
 
-  // Who belongs to the cluster and lives, as the coordinator has it. await: what needs everybody
-  // waits also for those that cannot be reached.
-  void SetMembers(std::vector<NodeNumber> members, bool await);
+  // Who belongs to the cluster and lives, as the coordinator has it. From now on, what needs
+  // everybody waits also for those that cannot be reached. some_away: see MembersChanged.
+  void SetMembers(std::vector<NodeNumber> members, bool some_away);
   // Whether the others count on this node, and until when at least.
   void SetLease(bool counted, TimeMs until, TimeMs confirmed_until = kNever);
   bool counted() const { return counted_; }
@@ -142,6 +142,7 @@ class ClusterMap {
   bool InDoubt(TimeMs now) const { return counted_ && (any_unlinked_ || now >= confirmed_until_); }
   const std::vector<NodeNumber>& members() const { return members_; }
   bool AllMembersUp() const;
+  bool AllNodesUp() const { return !some_away_ && AllMembersUp(); }
   // Every member is there with all of its routes.
   bool Joined() const;
   // A whole table is arriving at this shard.
@@ -315,6 +316,7 @@ class ClusterMap {
   std::vector<NodeNumber> excused_;
   bool any_unlinked_ = false;  // a member that is neither evicted nor excused
   bool await_members_ = false;
+  bool some_away_ = false;
   bool counted_ = true;
   bool enlisted_ = false;
   bool keeps_unrouted_ = false;

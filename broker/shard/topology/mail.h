@@ -27,6 +27,7 @@
 #include "broker/shard/topology/retained_digest.h"
 #include "broker/shard/topology/shard_address.h"
 #include "broker/shard/topology/stream_mail.h"
+#include "broker/shard/topology/will_mail.h"
 
 namespace skein::shard {
 
@@ -465,19 +466,6 @@ struct RelayTraffic {
   std::string last_topic = {};  // empty: that of the last permit
 };
 
-// To the shard that has a client's socket: this will of the login can wait so long. See WillLogins.
-struct WillWatch {
-  uint64_t login = 0;
-  std::string client_id = {};
-  TimeMs given_at = 0;         // by the clock of the session's owner; it names the will
-  uint32_t delay_seconds = 0;  // 0: the will has ended
-};
-// Back to the session's present owner, which answers if the will has ended.
-struct WillCheck {
-  WillWatch will;
-  bool revoked = false;  // the will ends now
-};
-
 // Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.
 struct CatalogMail {
   std::string bytes;
@@ -492,6 +480,6 @@ using Mail =
                  PayloadSent, CatalogMail, RelayPermit, RelayTraffic, RoutePace, RouteEnlistment,
                  RetainedQuestion, RetainedAnswer, RetainedSync, RetainedSynced, LoanRequest,
                  LoanAnswer, JobNotice, JobRequest, RetainedOwed, LaneOffer, LaneReport, WillWatch,
-                 WillCheck, StreamRequest, StreamPage>;
+                 WillCheck, WillDoubt, StreamRequest, StreamPage>;
 
 }  // namespace skein::shard

@@ -52,5 +52,16 @@ TEST(OwnerLettersTest, AWillAndItsRevocationKeepTheirFields) {
   }
 }
 
+TEST(OwnerLettersTest, ADoubtAboutAWillKeepsItsLogin) {
+  const WillLogin login{.listener = "l", .credential = {1, 2}, .anchor = 3, .address = "::1"};
+  shard::Mail mail = shard::WillDoubt{
+      {.client_id = "c", .given_at = 7}, "u", std::make_shared<const WillLogin>(login)};
+  ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
+  const auto& got = std::get<shard::WillDoubt>(mail);
+  EXPECT_EQ(std::tie(got.will.client_id, got.will.given_at, got.user_name),
+            std::make_tuple("c", 7, "u"));
+  EXPECT_EQ(*got.login, login);
+}
+
 }  // namespace
 }  // namespace skein::cluster

@@ -16,7 +16,10 @@ class HeldWillTest : public ::testing::TestWithParam<const char*> {
  protected:
   HeldWillTest() {
     Play("w> connect id=@w2 at=4\nw< connack\nw> subscribe 1 state\nw< suback 1 0x00");
-    Play(std::string("a> connect id=@a1 user=u will=state:offline willretain at=0 ") + GetParam() +
+    Connect("u");
+  }
+  void Connect(const std::string& user) {
+    Play("a> connect id=@a1 user=" + user + " will=state:offline willretain at=0 " + GetParam() +
          "\na< connack");
   }
   void Play(const std::string& script) { transcript_.Play(Script(script)); }
@@ -65,6 +68,16 @@ TEST_P(HeldWillTest, ItEndsWithItsCredentialAtTheNextOwner) {
   MoveThePartition();
   node().authenticator().revoked_proof = 1;
   Play("wait 8000\nwait 2500\nwait 60000");
+  EXPECT_FALSE(node().Retains(2, "state"));
+}
+
+TEST_P(HeldWillTest, ItEndsWithALoginThatOnlyItsEdgeCanRecheck) {
+  Play("a> disconnect expiry=0\na< closed\nwait 100");
+  Connect("watched");
+  DrainTheEdge();
+  node().authenticator().watched.back()->revoked = true;
+  node().SetRules(nullptr);
+  Play("wait 1000\nwait 7000\nwait 2500\nwait 60000");
   EXPECT_FALSE(node().Retains(2, "state"));
 }
 
