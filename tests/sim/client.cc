@@ -88,7 +88,7 @@ void Client::Connect(ShardId at, bool with_will) {
   if (with_will && status_will) {
     testing_support::WillOptions& will = options.will.emplace();
     will.topic = StatusTopicOf(id_);
-    will.payload = kStatusWill + std::to_string(connections_);
+    will.payload = kStatusWill + std::to_string(number_) + "." + std::to_string(connections_);
     will.qos = *status_will;
     will.retain = true;
   } else if (with_will) {
@@ -361,7 +361,8 @@ void Client::OnPublish(const ServerPacket& packet) {
   const std::string payload = packet.payload.substr(0, packet.payload.find(' '));
   if (trace)
     std::cout << books_.now() << "    " << id_ << " < " << payload << " " << packet.topic << " q"
-              << int(packet.qos) << " #" << packet.packet_id << (packet.dup ? " dup" : "") << "\n";
+              << int(packet.qos) << " #" << packet.packet_id << (packet.dup ? " dup" : "")
+              << (packet.retain ? " retain" : "") << "\n";
   books_.session(*session_).hinted = durable_ && HadHints(&node_, node_.PartitionOf(id_));
   const bool status = Matches(kStatusFilter, packet.topic);
   if (status || Matches(kRetainedFilter, packet.topic)) {

@@ -1,5 +1,6 @@
 #include "tests/sim/statuses.h"
 
+#include <iostream>
 #include <string>
 #include <utility>
 
@@ -33,6 +34,9 @@ void Statuses::Connect(Member* member, bool with_will) {
   shard::Node& node = machines_.node();
   const auto at = static_cast<ShardId>(random_() % node.shards());
   if (!machines_.Serves(static_cast<shard::NodeNumber>(at * node.nodes() / node.shards()))) return;
+  if (member->client->trace)
+    std::cout << books_.now() << "  " << node.now() << "    " << member->client->id()
+              << " connects at shard " << at << "\n";
   member->client->Connect(at, with_will);
   member->asked_at = node.now();
   member->greeted = false;

@@ -328,10 +328,8 @@ void ClientRegistry::EndFound(const PersistedWills::Found& found) {
   entry.user_name = found.user_name;
   entry.will_login = found.login;
   const auto will = WillForChecks(env_, found.will, {found.client_id, found.user_name});
-  if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will, found.login)) {
-    EndPersisted(partition, &entry);
-  } else if (persisted_.IsSuperseded(found)) {
-    wills_.RetainLate({{}, will, 0, found.ended_by});
+  if (!wills_.IsAllowed(found.client_id, found.user_name, *found.will, found.login) ||
+      persisted_.IsSuperseded(found)) {
     EndPersisted(partition, &entry);
   } else {
     entry.will = will;

@@ -192,7 +192,8 @@ std::vector<PersistedWills::Found> PersistedWills::TakeBeforeSuccessor(
 std::vector<PersistedWills::Found> PersistedWills::ListUnretained(PartitionId partition) {
   std::vector<Found> listed;
   TakeIf(partition, nullptr, [&](Found* found) {
-    if (found->edge == kNoNode && found->will->retain() && !std::exchange(found->retained, true))
+    if (found->edge == kNoNode && found->will->retain() && !found->succeeded &&
+        !std::exchange(found->retained, true))
       listed.push_back(*found);
     return false;
   });

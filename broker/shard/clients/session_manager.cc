@@ -54,6 +54,7 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
   if (!session.durable()) return End(session, SessionEndCause::kWithConnection);
   retained::NoteUnloaded(session);
   NoteIfCutOff(session);
+  if (want_will) outdated_.OnConnectionLost(session);
   stored_.Unload(&session);
   quota_.Review(session);
   session.expires_at = ExpiryOf(session, env_.now);

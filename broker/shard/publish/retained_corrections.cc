@@ -22,6 +22,8 @@ void RetainedCorrections::Beat() {
   std::erase_if(failures_, [this](const auto& each) {
     return each.second.moving.empty() && each.second.at + RecentWrites::kRecentMs < env_.now;
   });
+  // Until the review, a planned stop may still count as a failure.
+  if (failures_at_ == kNever) outdated_.ReviewLostConnections(!failures_.empty());
 }
 
 void RetainedCorrections::BeginStop() {

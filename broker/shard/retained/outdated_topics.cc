@@ -35,8 +35,10 @@ bool OutdatedTopics::Entry::IsOwedTo(session::PartitionId partition) const {
     const auto first = sessions.lower_bound({partition, 0});
     return first != sessions.end() && first->first == partition;
   };
-  return missed.partitions.Has(partition) || overtaken.partitions.Has(partition) ||
-         passed.partitions.Has(partition) || has_one(resent) || has_one(away) || has_one(doubted);
+  // The mail that says whether a skipped message has replaced the value may still be under way.
+  return missed.partitions.Has(partition) || skipped.partitions.Has(partition) ||
+         overtaken.partitions.Has(partition) || passed.partitions.Has(partition) ||
+         has_one(resent) || has_one(away) || has_one(doubted);
 }
 
 OutdatedTopics::Entry& OutdatedTopics::Postpone(std::string_view topic) {
@@ -184,6 +186,21 @@ void OutdatedTopics::OnNodeLost(const session::Session& session) {
   if (session.subscriptions.empty()) return;
   cut_off_.try_emplace({session.key.partition, session.token()},
                        Gap{session.last_seen.Unpack().connected_at - kQuietMs, true});
+}
+
+void OutdatedTopics::OnConnectionLost(const session::Session& session) {
+  if (!cluster_.clustered() || session.subscriptions.empty()) return;
+  lost_connections_.push_back(
+      {{session.key.partition, session.token()}, session.connected_at, env_.now});
+}
+
+void OutdatedTopics::ReviewLostConnections(bool failed) {
+  for (; !lost_connections_.empty(); lost_connections_.pop_front()) {
+    const LostConnection& lost = lost_connections_.front();
+    if (lost.ended_at + RecentWrites::kRecentMs < env_.now) continue;
+    if (!failed) return;
+    cut_off_.try_emplace(lost.session, Gap{lost.connected_at - kQuietMs, true});
+  }
 }
 
 void OutdatedTopics::OnListLost(const session::Session& session, bool planned) {

@@ -19,7 +19,7 @@
 
 namespace skein::shard::retained {
 
-class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
+class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, SubscriptionTable> {
  public:
   static constexpr TimeMs kQuietMs = 1'000;
   // A client notices a frozen node only by its keep alive, which may be 20 minutes.
@@ -113,6 +113,11 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   TimeMs sweep_at() const { return parked_.empty() ? kNever : sweep_at_; }
   // The durable session's connection has ended with a node, which may have had QoS 0 for it.
   void OnNodeLost(const session::Session& session);
+  // Its connection has ended for another reason, which a failure that is noticed later may have
+  // caused. For example, its client has left a dead edge.
+  void OnConnectionLost(const session::Session& session);
+  // Call once a second. failed: a link has ended unplanned in the last RecentWrites::kRecentMs.
+  void ReviewLostConnections(bool failed);
   // What the session had missed was listed by a process that has ended, or in lost mail.
   // planned: that process has stopped as planned, so nothing was under way.
   void OnListLost(const session::Session& session, bool planned);
@@ -154,6 +159,12 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
     std::set<std::string, std::less<>> topics = {};
   };
 
+  struct LostConnection {
+    Sessions::value_type session;
+    TimeMs connected_at = 0;
+    TimeMs ended_at = 0;
+  };
+
   Entry& Postpone(std::string_view topic);
   void Park(std::string_view topic, const session::Session& session);
   void Unpark(const session::Session& session);
@@ -167,6 +178,7 @@ class OutdatedTopics : private Uses<Env, ConnectionTable, SubscriptionTable> {
   Entries entries_;
   std::deque<std::pair<TimeMs, Entries::iterator>> order_;  // all but the one from TakeDue()
   CutOff cut_off_;
+  std::deque<LostConnection> lost_connections_;  // by ended_at
   std::map<Sessions::value_type, Parked> parked_;
   size_t parked_bytes_ = 0;
   TimeMs sweep_at_ = 0;

@@ -83,6 +83,8 @@ bool TableSender::SendSlice(NodeNumber peer, Transfer* transfer) {
   const auto send = [&](std::string_view name, routing::Destination to, uint32_t weight) {
     const PartitionId id = ClusterMap::IsPartition(to) ? ClusterMap::PartitionOf(to) : kNoPartition;
     box.emplace_back(RouteChange{cluster_.route_sequence(), id, weight, std::string(name)});
+    // The peer has dropped such routes with the link. They race with publishes as new ones do.
+    if (id == kNoPartition) env_.ports.progress->replayed_at = env_.now;
   };
   if (env_.Routes()->Walk(&transfer->cursor, env_.options.table_slice, is_sent, send)) {
     box.emplace_back(RouteReady{transfer->complete});

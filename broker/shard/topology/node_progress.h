@@ -29,8 +29,8 @@ struct NodeProgress {
   std::atomic<bool> missed_changes{false};
   // Until then the node may learn retained values that it has missed, so no partition leaves.
   std::atomic<TimeMs> learns_until = 0;
-  // When a subscription last began, or a replay or a correction last read the retained store.
-  // See retained::OutdatedTopics::MayHaveRaced().
+  // When a subscription last began or was sent to a new link, or a replay or a correction last read
+  // the retained store. See retained::OutdatedTopics::MayHaveRaced().
   std::atomic<TimeMs> replayed_at = 0;
   RecentWrites recent_writes;  // of retained messages
 };

@@ -20,7 +20,7 @@ skein_test(shard_test
     acks/once_test.cc
     retained/comparison_test.cc retained/deleted_tenant_test.cc retained/retained_expiry_test.cc retained/retained_order_test.cc
     retained/corrections_test.cc retained/failover_corrections_test.cc retained/moved_corrections_test.cc
-    retained/single_node_corrections_test.cc retained/unfinished_publishes_test.cc
+    retained/link_corrections_test.cc retained/single_node_corrections_test.cc retained/unfinished_publishes_test.cc
     retained/recent_writes_test.cc retained/retained_pace_test.cc retained/retained_resume_test.cc
     receipts/receipts_test.cc
     queues/connector_holds_test.cc queues/queue_expiry_test.cc queues/stored_queue_test.cc

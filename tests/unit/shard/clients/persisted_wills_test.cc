@@ -200,6 +200,14 @@ TEST_F(PersistedWillsFixedTest, ItDoesNotFollowAClientThatIsBackAtAnotherNode) {
   ExpectHeard({});
 }
 
+// Subscribers would keep "online", and the store would say the opposite.
+TEST_F(PersistedWillsFixedTest, NorIsItRetainedForOneThatIsBackWithoutANewStatus) {
+  Online("a", "id=@a1 at=2");
+  Play("crash 1\na< closed\nwait 2000\nb> connect id=@a1\nb< connack\nrevive 1\nwait 5000");
+  ExpectRetained("online");
+  ExpectHeard({});
+}
+
 TEST_F(PersistedWillsFixedTest, NorOneThatHasComeAndGone) {
   Online("a", "id=@a1 at=2");
   Play(R"(

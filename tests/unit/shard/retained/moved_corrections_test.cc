@@ -204,6 +204,37 @@ TEST_F(MovedCorrectionsTest, ARepeatedPublishThatIsRetainedDuringTheMoveReachesT
   Play("wait 10\nwait 1000\nd< publish c/1 again retain\nwait 5000");
 }
 
+// The old owner ends before it could name the topic once more.
+TEST_F(MovedCorrectionsTest, TheHandOverNamesARepeatedPublishThatHasJustBeenSkipped) {
+  Play(R"(
+    d> connect id=@d2 keep expiry=100 at=2
+    d< connack
+    d> subscribe 1 c/2 q1
+    d< suback 1 0x01
+    wait 5000
+  )");
+  const auto bring = [this](bool repeated) {
+    ForwardedPublish publish{.dedup = {7, repeated}, .retained_at = node().now()};
+    publish.scope.partitions.Add(node().PartitionOf(IdOf(2, "d")));
+    publish.message = mqtt::Message::Make({.topic = "c/2",
+                                           .payload = "once",
+                                           .qos = Qos::kAtLeastOnce,
+                                           .retain = true,
+                                           .received_at = node().now()});
+    node().Bring(0, 1, RetainedChange{.message = publish.message, .announced = true});
+    node().Bring(0, 2, std::move(publish));
+  };
+  bring(/*repeated=*/false);
+  Play("wait 10\nd< publish c/2 once q1 #1\nd> puback 1\nwait 2000");
+  Play("p> publish - c/2 later retain\nd< publish c/2 later\nwait 2000");
+  node().on_mail = [this](ShardId, ShardId, Mail* mail) {
+    return !std::holds_alternative<RetainedOwed>(*mail) || owner() == 2;
+  };
+  bring(/*repeated=*/true);
+  Play("give @d2 1\nwait 10");
+  Play("wait 1000\nd< publish c/2 once q1 #2 retain");
+}
+
 // Only the old owner knows that the subscriber is owed the value. The parameter is its QoS.
 class FailedMoveTest : public ::testing::TestWithParam<int> {
  protected:
