@@ -46,6 +46,7 @@ size_t Books::Open(const std::string& client_id, bool durable) {
 }
 
 size_t Books::AddWill(WillBook will) {
+  will.asked = Next();
   wills_.push_back(std::move(will));
   return wills_.size() - 1;
 }
@@ -65,7 +66,7 @@ void Books::DropHeldWills(int publisher, int connection, uint64_t epoch) {
   for (WillBook& will : wills_) {
     if (!holds_wills_ || will.publisher != publisher || will.connection >= connection) continue;
     const bool has_moved = !std::exchange(will.followed, true) && will.epoch < epoch;
-    will.overtaken |= will.sent_away || will.accepted < last_fault_ || has_moved;
+    will.overtaken |= will.sent_away || will.asked < last_fault_ || has_moved;
   }
 }
 

@@ -68,6 +68,7 @@ struct SessionBook {
 
 struct WillBook {
   std::string payload;
+  Event asked = 0;             // CONNECT
   Event accepted = kNotYet;    // CONNACK
   Event closed = kNotYet;      // the client lost the connection, or left it
   bool durable = false;        // its session is: no fault excuses its loss

@@ -180,6 +180,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   session->demoted = false;
   session->asks_about_topics = connection.asks_about_topics = grant.asks_about_topics;
   manager_.CountForUser(session);
+  manager_.OnAttached(*session);
   session->access_epoch = permissions_.epoch();
   if (session->will != nullptr) wills_.logins().OnWillEnd(*session->will);
   if (!connection.resumes) session->will.reset();

@@ -44,6 +44,8 @@ class SessionManager final : public Module,
         known_(*known),
         streams_(*streams) {}
 
+  // The session has a new connection, whose CONNACK may have to wait.
+  void OnAttached(const session::Session& session) { outdated_.OnReturning(session); }
   // The connection is over. A transient session ends with it.
   // Its will is due no sooner than `will_waits_until`.
   void GoOffline(session::Session& session, bool want_will, TimeMs will_waits_until = 0);

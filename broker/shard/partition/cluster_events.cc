@@ -43,7 +43,7 @@ void ClusterEvents::On(const LinkDown& down) {
   for (ShardId shard = 0; shard < cluster_.ShardsOf(peer); ++shard)
     mail_.To({peer, shard}).clear();
   for (session::PartitionId partition = 0; partition < cluster_.partitions(); ++partition) {
-    if (cluster_.OwnerOf(partition) == peer) corrections_.OnOwnerLost(partition);
+    if (cluster_.OwnerOf(partition) == peer) corrections_.OnOwnerUnlinked(partition);
   }
   cluster_.PeerDown(peer);
   for (Module* const module : modules_)

@@ -155,7 +155,8 @@ Dispatcher::Outcome Dispatcher::PublishEverywhere(const mqtt::MessagePtr& messag
   bool needs_quorum = false;
   if (message->retain()) {
     const session::Lsn before = gate == nullptr ? session::kNoLsn : gate->lsn;
-    feed_.ReportIfReplacing(message, options.dedup);
+    // Each will counts as repeated, though few are.
+    feed_.ReportIfReplacing(message, options.dedup, /*to_all_owners=*/!options.anyhow);
     const mqtt::MessagePtr kept = RetainHere(message, gate, options.retain_at);
     needs_quorum = kept && gate != nullptr && !cluster_.partners().empty();
     if (needs_quorum) gate->lsn = before;  // this node's disk is only one of those that may count

@@ -290,9 +290,13 @@ void Fanout::Correct(const mqtt::MessagePtr& stored, const retained::OutdatedTop
       const bool qos0 = std::min(stored->qos(), subscriber.qos()) == Qos::kAtMostOnce;
       const bool given = session.recorded() && subscriber.qos() != Qos::kAtMostOnce &&
                          known_.Has(*stored, session.key.partition);
-      if (subscriber.retain_handling() == 2 ||
-          !entry.IsOwedTo(session, {subscriber.no_local(), qos0, qos2, given}))
+      if (subscriber.retain_handling() == 2) continue;
+      if (!entry.IsOwedTo(session, {subscriber.no_local(), qos0, qos2, given})) {
+        // The publish that its queue is to get may turn out to be a repeated one.
+        if (outdated_.stopping() && session.recorded() && entry.missed.Has(session))
+          known_.Suspect(stored->topic(), session.key.partition);
         continue;
+      }
       if (!cluster_.Serves(session.key)) continue;  // see RetainedCorrections::HandOver()
       if (qos0 && outdated_.IsAway(session)) {
         outdated_.OnAway(stored->topic(), session);

@@ -14,11 +14,14 @@ void RetainedCorrections::Beat() {
   if (outdated_.sweep_at() <= env_.now) outdated_.Sweep();
   if (to_review_.empty() && !known_.Beat())
     outdated_.WarnOfForgotten("topics that were delivered once");
-  for (auto& [peer, failure] : failures_) {
-    failure.moving.ForEach([this, &moving = failure.moving](session::PartitionId id) {
-      if (!cluster_.IsMine(id) && cluster_.IsServed(id)) moving.Remove(id);
+  const auto remove_those_of_others = [this](PartitionSet* moving) {
+    moving->ForEach([&](session::PartitionId id) {
+      if (!cluster_.IsMine(id) && cluster_.IsServed(id)) moving->Remove(id);
     });
-  }
+  };
+  remove_those_of_others(&cut_short_);
+  for (auto& [peer, failure] : failures_)
+    remove_those_of_others(&failure.moving);
   std::erase_if(failures_, [this](const auto& each) {
     return each.second.moving.empty() && each.second.at + RecentWrites::kRecentMs < env_.now;
   });
@@ -73,6 +76,12 @@ void RetainedCorrections::OnOwnerLost(session::PartitionId partition) {
     losses_[partition] = {env_.now, cluster_.partition(partition).servings};
 }
 
+void RetainedCorrections::OnOwnerUnlinked(session::PartitionId partition) {
+  if (cluster_.IsOurPart(partition) && !cluster_.IsSaidToBeServed(partition))
+    cut_short_.Add(partition);
+  OnOwnerLost(partition);
+}
+
 void RetainedCorrections::OnPeerDown(NodeNumber peer) {
   if (cluster_.HasStoppedAsPlanned(peer)) return;
   Failure& failure = failures_[peer];
@@ -122,8 +131,11 @@ void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   }
   Adopt(partition);
   const auto loss = losses_.extract(partition);
+  const bool cut_short = cut_short_.Has(partition);
+  cut_short_.Remove(partition);
   if (!has_failed) {
     if (has_watermark) inherited_at_[partition] = env_.now;
+    if (has_watermark && cut_short && !list_is_lost) DoubtInheritance(partition);
   } else if (!loss.empty() && loss.mapped().servings == cluster_.partition(partition).servings) {
     to_review_[partition] = loss.mapped().at;
   } else {
@@ -219,8 +231,8 @@ void RetainedCorrections::ReviewKnownValues(const Gaps& gaps) {
       if (failed.Has(partition)) return outdated_.OnDoubted(topic, session);
       // A correction with QoS 0 may have ended with the session's connection.
       const auto gap = gaps.find(session.token());
-      if (gap == gaps.end() || gap->second.planned || !partitions.Has(partition)) return;
-      if (granted == Qos::kAtMostOnce || !known_.HasAny(topic, partition))
+      if (gap == gaps.end() || !partitions.Has(partition)) return;
+      if (!known_.HasAny(topic, partition) || (granted == Qos::kAtMostOnce && !gap->second.planned))
         outdated_.OnAway(topic, session);
     });
   });

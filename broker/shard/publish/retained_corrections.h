@@ -62,8 +62,9 @@ class RetainedCorrections final
   void HandOver(session::PartitionId partition, NodeNumber heir);
   void Resume(session::PartitionId partition);
   void OnMail(ShardAddress from, RetainedOwed owed);
-  // Call before ClusterMap hears that the partition's owner is unreachable or has been replaced.
+  // Call these before ClusterMap hears that the owner has been replaced, or is unreachable.
   void OnOwnerLost(session::PartitionId partition);
+  void OnOwnerUnlinked(session::PartitionId partition);
   void OnPeerDown(NodeNumber peer) override;
   void OnPartitionLoaded(session::PartitionId partition) override;
   bool DelaysHandover(session::PartitionId partition) override {
@@ -119,6 +120,7 @@ class RetainedCorrections final
   TimeMs failures_at_ = kNever;             // of their next review
   PerPartition<TimeMs> inherited_at_{partitions_};  // of those that came with a complete watermark
   std::map<session::PartitionId, Loss> losses_;     // of partitions that may come here
+  PartitionSet cut_short_;  // their owner has ended in a hand-over, even if it had planned to stop
   // The partitions of the next review, with the latest time at which their owner can have failed.
   PerPartition<TimeMs> to_review_{partitions_};
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here

@@ -101,7 +101,11 @@ void OutdatedTopics::OnSkipped(std::string_view topic, const DeliveryScope* scop
 
 void OutdatedTopics::OnResent(const mqtt::Message& message, const session::Session& session) {
   // The store may have yet to learn the value that this message follows.
-  if (!IsOvertaken(message)) return known_.OnReplayed(message, session.key.partition);
+  const auto listed = entries_.find(message.topic());
+  const bool follows_newer = listed != entries_.end() && listed->second.last &&
+                             listed->second.last->received_at() > message.received_at();
+  if (!follows_newer && !IsOvertaken(message))
+    return known_.OnReplayed(message, session.key.partition);
   Postpone(message.topic()).resent.emplace(session.key.partition, session.token());
   const auto takes_qos2 = [this](const auto& subscription) {
     return subscriptions_.options(subscription.second).qos == Qos::kExactlyOnce;
@@ -151,6 +155,7 @@ void OutdatedTopics::Park(std::string_view topic, const session::Session& sessio
       parked_.try_emplace({session.key.partition, session.token()}, Parked{env_.now + kAwayMs})
           .first->second;
   if (parked.topics.contains(topic)) return;
+  if (stopping_) ListIfEarlier(topic, session.key.partition, parked);
   parked.topics.emplace(topic);
   parked.bytes += bytes;
   parked_bytes_ += bytes;
@@ -170,6 +175,28 @@ void OutdatedTopics::Unpark(const session::Session& session) {
   parked_bytes_ -= parked.mapped().bytes;
   for (const std::string& topic : parked.mapped().topics)
     Repay(topic, session);
+}
+
+void OutdatedTopics::ListParkedOf(const session::Session& session) {
+  const auto parked = parked_.find({session.key.partition, session.token()});
+  if (parked == parked_.end()) return;
+  for (const std::string& topic : parked->second.topics)
+    known_.Suspect(topic, session.key.partition);
+}
+
+void OutdatedTopics::ListIfEarlier(std::string_view topic, session::PartitionId partition,
+                                   const Parked& parked) {
+  const TimeMs first_parked_at = parked.until - kAwayMs;
+  if (env_.ports.retained->WrittenAt(topic) + kQuietMs < first_parked_at)
+    known_.Doubt(topic, partition);
+}
+
+void OutdatedTopics::BeginStop() {
+  stopping_ = true;
+  for (const auto& [session, parked] : parked_) {
+    for (const std::string& topic : parked.topics)
+      ListIfEarlier(topic, session.first, parked);
+  }
 }
 
 void OutdatedTopics::Sweep() {
@@ -235,7 +262,7 @@ const std::string* OutdatedTopics::TakeDue() {
   const Entries::iterator next = order_.front().second;
   order_.pop_front();
   Entry& entry = next->second;
-  if (!IsDue(entry)) {
+  if (!IsDue(entry) || AwaitsStore(entry)) {
     order_.emplace_back(env_.now + kQuietMs, next);
     return nullptr;
   }
@@ -245,6 +272,14 @@ const std::string* OutdatedTopics::TakeDue() {
     return &next->first;
   entries_.erase(next);
   return nullptr;
+}
+
+// Meanwhile a repeated publish can become the stored value, and change no content here.
+bool OutdatedTopics::AwaitsStore(const Entry& entry) const {
+  if (!entry.last || stopping_ || entries_.size() >= kMostForQos0) return false;
+  const TimeMs received_at = entry.last->received_at();
+  return env_.now < received_at + RecentWrites::kRecentMs &&
+         env_.ports.retained->WrittenAt(entry.last->topic()) + kQuietMs < received_at;
 }
 
 // If the store has refused the message, its older value must not follow.

@@ -104,6 +104,10 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   void OnDoubted(std::string_view topic, const session::Session& session) {
     Postpone(topic).doubted.emplace(session.key.partition, session.token());
   }
+  // The session's client waits for its CONNACK, which a failure may prevent.
+  void OnReturning(const session::Session& session) {
+    if (!parked_.empty()) ListParkedOf(session);
+  }
   // The session's client has its CONNACK.
   void OnBack(const session::Session& session) {
     if (!parked_.empty()) Unpark(session);
@@ -137,7 +141,8 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   std::set<std::string> ListOwedTo(session::PartitionId partition) const;
 
   // The list ends with the process, so from now on each topic is due at once.
-  void BeginStop() { stopping_ = true; }
+  void BeginStop();
+  bool stopping() const { return stopping_; }
   TimeMs next_at() const {
     if (order_.empty()) return kNever;
     return stopping_ ? env_.now : order_.front().first;
@@ -168,6 +173,11 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   Entry& Postpone(std::string_view topic);
   void Park(std::string_view topic, const session::Session& session);
   void Unpark(const session::Session& session);
+  void ListParkedOf(const session::Session& session);
+  // The next process finds only the writes that have followed the end of the connection.
+  void ListIfEarlier(std::string_view topic, session::PartitionId partition, const Parked& parked);
+  // Returns true if the store may have yet to learn the entry's last message.
+  bool AwaitsStore(const Entry& entry) const;
   // For a session that is back. The log names the topic, since the correction can be lost, too.
   void Repay(std::string_view topic, const session::Session& session);
   void NoteIfPassed(std::string_view topic, const session::Session& session);

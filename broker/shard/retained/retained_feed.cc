@@ -31,21 +31,23 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   ReportToNextOwners(change.message->topic());
 }
 
-void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup) {
+void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup,
+                                     bool to_all_owners) {
   if (!dedup.repeated || env_.ports.retained->Holds(*message)) return;
   ReportMissed(message, /*lost=*/false);
-  ReportToNextOwners(message->topic());
+  ReportToNextOwners(message->topic(), to_all_owners);
 }
 
 // Between two owners, no node takes a partition for its own.
-void RetainedFeed::ReportToNextOwners(std::string_view topic) {
+void RetainedFeed::ReportToNextOwners(std::string_view topic, bool also_if_served) {
   if (env_.ports.placement == nullptr) return;
-  PartitionSet unserved;
+  PartitionSet told;
   for (const routing::Destination to : matches_.destinations) {
-    if (ClusterMap::IsPartition(to) && !cluster_.IsSaidToBeServed(ClusterMap::PartitionOf(to)))
-      unserved.Add(ClusterMap::PartitionOf(to));
+    if (!ClusterMap::IsPartition(to)) continue;
+    const session::PartitionId partition = ClusterMap::PartitionOf(to);
+    if (also_if_served || !cluster_.IsSaidToBeServed(partition)) told.Add(partition);
   }
-  NoteSkipped(topic, unserved);
+  NoteSkipped(topic, told);
 }
 
 void RetainedFeed::ReportMissed(const mqtt::MessagePtr& message, bool lost) {

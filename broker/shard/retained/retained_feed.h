@@ -39,8 +39,9 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   static constexpr TimeMs kGatherMs = 100;
   session::Lsn RetainFrom(ShardAddress from, const ForwardedPublish& publish);
   // Call before and after a publish is retained here. See OutdatedTopics::OnSkipped() and
-  // MayHaveRaced().
-  void ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup);
+  // MayHaveRaced(). to_all_owners: their own stores may lack the value that is replaced.
+  void ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup,
+                         bool to_all_owners = false);
   void ReportIfRaced(const mqtt::MessagePtr& message) {
     if (outdated_.MayHaveRaced(*message)) ReportMissed(message, /*lost=*/false);
   }
@@ -105,7 +106,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   // Tells the shards of this node that have subscribers, or may have had them at that time.
   void ReportMissed(const mqtt::MessagePtr& message, bool lost);
   // Call after ReportMissed(). Tells the owners to come of the partitions that have subscribers.
-  void ReportToNextOwners(std::string_view topic);
+  void ReportToNextOwners(std::string_view topic, bool also_if_served = false);
   void NoteMissed(const mqtt::Message& message, bool lost);
 
   OutdatedTopics& outdated_;

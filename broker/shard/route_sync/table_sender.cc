@@ -71,6 +71,9 @@ bool TableSender::SendSlices() {
 }
 
 bool TableSender::SendSlice(NodeNumber peer, Transfer* transfer) {
+  // The peer lacks the routes of transient sessions, so its publishes race with them as with new
+  // subscriptions.
+  env_.ports.progress->replayed_at = env_.now;
   const ShardAddress partner = cluster_.PartnerAt(peer);
   std::vector<Mail>& box = mail_.To(partner);
   const size_t before = box.size();
@@ -83,8 +86,6 @@ bool TableSender::SendSlice(NodeNumber peer, Transfer* transfer) {
   const auto send = [&](std::string_view name, routing::Destination to, uint32_t weight) {
     const PartitionId id = ClusterMap::IsPartition(to) ? ClusterMap::PartitionOf(to) : kNoPartition;
     box.emplace_back(RouteChange{cluster_.route_sequence(), id, weight, std::string(name)});
-    // The peer has dropped such routes with the link. They race with publishes as new ones do.
-    if (id == kNoPartition) env_.ports.progress->replayed_at = env_.now;
   };
   if (env_.Routes()->Walk(&transfer->cursor, env_.options.table_slice, is_sent, send)) {
     box.emplace_back(RouteReady{transfer->complete});

@@ -39,6 +39,24 @@ class LinkCorrectionsTest : public ::testing::Test {
       e< connack present
     )");
   }
+  void SubscribeWithQos1() {
+    Play("d> connect id=@d2 keep expiry=9000 keepalive=0 at=2\nd< connack");
+    Play("d> subscribe 1 c/1 q1\nd< suback 1 0x01\nwait 5000");
+  }
+  mqtt::MessagePtr MessageOf(const std::string& payload) {
+    return mqtt::Message::Make({.topic = "c/1",
+                                .payload = payload,
+                                .qos = Qos::kAtLeastOnce,
+                                .retain = true,
+                                .received_at = node().now()});
+  }
+  // A part of node 0's publish reaches the subscriber's partition.
+  void Bring(const std::string& payload, DedupId dedup, bool retains) {
+    ForwardedPublish publish{.dedup = dedup, .retained_at = retains ? node().now() : 0};
+    publish.scope.partitions.Add(node().PartitionOf(IdOf(2, "d")));
+    publish.message = MessageOf(payload);
+    node().Bring(0, 2, std::move(publish));
+  }
 
  private:
   Transcript transcript_{{.nodes = 3, .copies = 3}};
@@ -55,6 +73,75 @@ TEST_F(LinkCorrectionsTest, ATakeoverLongBeforeAFailureRepeatsNothing) {
   Run(20);
   Play("crash 1");
   Run(5);
+}
+
+TEST_F(LinkCorrectionsTest, AMissedQos0ValueOutlivesAFailureBeforeTheConnack) {
+  const std::string connect = "d> connect id=@d2 keep expiry=9000 keepalive=0 at=";
+  Play(connect + "1\nd< connack\nd> subscribe 1 c/+\nd< suback 1 0x00\ncrash 1\nd< closed");
+  Play("revive 1\nwait 1000\np> publish - c/1 missed retain");
+  Run(20);
+  HeldMail unanswered(&node());
+  unanswered.HoldFor<CopyAnswer>(2);
+  Play(connect + "2\nwait 200");
+  unanswered.Lose();
+  Play("crash 2\nd< closed");
+  Run(7);
+  Play(connect + "0\nd< connack present\nwait 1000\nd< publish c/1 missed retain");
+}
+
+// Node 2 has delivered a value that its store still lacks when a repeated publish replaces it.
+TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatOnlyTheSubscriberHas) {
+  SubscribeWithQos1();
+  Bring("once", {7, /*repeated=*/false}, /*retains=*/true);
+  Play("wait 10\nd< publish c/1 once q1 #1\nd> puback 1\nwait 3000");
+  Bring("later", {}, /*retains=*/false);
+  Play("wait 10\nd< publish c/1 later q1 #2\nd> puback 2\nwait 1000\nwait 1000");
+  Bring("once", {7, /*repeated=*/true}, /*retains=*/true);
+  Play("wait 10\nwait 1000\nd< publish c/1 once q1 #3 retain\nd> puback 3");
+  Run(20);
+}
+
+// Only the publisher's node sees that the repeated publish replaces another value.
+TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatTheSessionsNodeHasNeverStored) {
+  SubscribeWithQos1();
+  const std::string connect = "q> connect id=@q1 keep expiry=9000 keepalive=0 at=1\n";
+  Play(connect + "q< connack");
+  HeldMail answers(&node());
+  answers.HoldFor<PublishDone>(1);
+  Play("q> publish 1 c/1 once q2 retain\nd< publish c/1 once q1 #1\nd> puback 1\nwait 200");
+  Play("crash 1\nq< closed");
+  answers.Lose();
+  Play("revive 1");
+  Run(20);
+  node().on_mail = [](ShardId /*from*/, ShardId to, Mail* mail) {
+    auto* const part = std::get_if<ForwardedPublish>(mail);
+    if (to == 2 && part != nullptr && part->message->payload() == "later") part->retained_at = 0;
+    return to != 2 || !std::holds_alternative<RetainedChange>(*mail);
+  };
+  Play("p> publish - c/1 later retain\nd< publish c/1 later");
+  Run(20);
+  Play(connect + "q< connack present\nq> publish 1 c/1 once q2 retain dup\nq< pubrec 1");
+  Play("wait 10\nwait 1000\nd< publish c/1 once q1 #2 retain");
+}
+
+TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOwnerIsKilledDuringItsDrain) {
+  SubscribeWithQos1();
+  node().table_runs = false;
+  Play("give @d2 1\nd< disconnect 0x9c\nd< closed");
+  // Node 2 has had the others retain a publish, and holds the part for the moving partition.
+  for (const ShardId to : {0, 1})
+    node().Bring(2, to,
+                 ForwardedPublish{.message = MessageOf("held"), .retained_at = node().now()});
+  Play("wait 10\ncrash 2");
+  node().Tell(1, EvictionChanged{.node = 2, .evicted = true, .planned = true});
+  Play("wait 300");
+  node().table_runs = true;
+  Run(7);
+  Play(R"(
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=0
+    d< connack present
+    d< publish c/1 held q1 #1 retain
+  )");
 }
 
 TEST_F(LinkCorrectionsTest, AValueThatPrecedesTheRoutesOfANewLinkReachesATransientSubscriber) {

@@ -132,6 +132,15 @@ TEST_P(TwoShardsCorrectionsTest, ACorrectionThatWasNotDueYetOutlivesTheProcess) 
   CrashAndReturn("d< publish c/1 second q1 #20001 retain");
 }
 
+TEST_P(TwoShardsCorrectionsTest, AQos0ValueThatArrivesDuringAPlannedStopOutlivesIt) {
+  HeldMail slow(&node());
+  slow.Hold(IsPublish);
+  Play("p> publish - plain late retain\nwait 3000\np drops\nq drops\nwait 200");
+  Play("stop\nd< disconnect 0x8b\nd< closed");
+  slow.Deliver();
+  CrashAndReturn("wait 1000\nd< publish plain late retain");
+}
+
 TEST_P(TwoShardsCorrectionsTest, AStoredValueThatHadNotReachedTheSubscribersShardIsSent) {
   HeldMail slow(&node());
   slow.Hold(IsPublish);
