@@ -101,11 +101,7 @@ void OutdatedTopics::OnSkipped(std::string_view topic, const DeliveryScope* scop
 
 void OutdatedTopics::OnResent(const mqtt::Message& message, const session::Session& session) {
   // The store may have yet to learn the value that this message follows.
-  const auto listed = entries_.find(message.topic());
-  const bool follows_newer = listed != entries_.end() && listed->second.last &&
-                             listed->second.last->received_at() > message.received_at();
-  if (!follows_newer && !IsOvertaken(message))
-    return known_.OnReplayed(message, session.key.partition);
+  if (!IsOvertaken(message)) return known_.OnReplayed(message, session.key.partition);
   Postpone(message.topic()).resent.emplace(session.key.partition, session.token());
   const auto takes_qos2 = [this](const auto& subscription) {
     return subscriptions_.options(subscription.second).qos == Qos::kExactlyOnce;
@@ -155,6 +151,8 @@ void OutdatedTopics::Park(std::string_view topic, const session::Session& sessio
       parked_.try_emplace({session.key.partition, session.token()}, Parked{env_.now + kAwayMs})
           .first->second;
   if (parked.topics.contains(topic)) return;
+  if (parked.topics.empty() && !session.last_seen.empty())
+    parked.disconnected_at = session.last_seen.Unpack().disconnected_at;
   if (stopping_) ListIfEarlier(topic, session.key.partition, parked);
   parked.topics.emplace(topic);
   parked.bytes += bytes;
@@ -186,8 +184,7 @@ void OutdatedTopics::ListParkedOf(const session::Session& session) {
 
 void OutdatedTopics::ListIfEarlier(std::string_view topic, session::PartitionId partition,
                                    const Parked& parked) {
-  const TimeMs first_parked_at = parked.until - kAwayMs;
-  if (env_.ports.retained->WrittenAt(topic) + kQuietMs < first_parked_at)
+  if (env_.ports.retained->WrittenAt(topic) + kQuietMs < parked.disconnected_at)
     known_.Doubt(topic, partition);
 }
 
@@ -216,16 +213,19 @@ void OutdatedTopics::OnNodeLost(const session::Session& session) {
 }
 
 void OutdatedTopics::OnConnectionLost(const session::Session& session) {
-  if (!cluster_.clustered() || session.subscriptions.empty()) return;
+  if (!cluster_.clustered() || session.subscriptions.empty() || IsAway(session)) return;
   lost_connections_.push_back(
       {{session.key.partition, session.token()}, session.connected_at, env_.now});
 }
 
 void OutdatedTopics::ReviewLostConnections(bool failed) {
+  constexpr TimeMs kPauseMs = 5'000;  // each review walks the recent writes
+  const bool reviews = failed && env_.now >= review_lost_from_;
   for (; !lost_connections_.empty(); lost_connections_.pop_front()) {
     const LostConnection& lost = lost_connections_.front();
     if (lost.ended_at + RecentWrites::kRecentMs < env_.now) continue;
-    if (!failed) return;
+    if (!reviews) return;
+    review_lost_from_ = env_.now + kPauseMs;
     cut_off_.try_emplace(lost.session, Gap{lost.connected_at - kQuietMs, true});
   }
 }
@@ -262,7 +262,7 @@ const std::string* OutdatedTopics::TakeDue() {
   const Entries::iterator next = order_.front().second;
   order_.pop_front();
   Entry& entry = next->second;
-  if (!IsDue(entry) || AwaitsStore(entry)) {
+  if (!IsDue(entry)) {
     order_.emplace_back(env_.now + kQuietMs, next);
     return nullptr;
   }
@@ -272,14 +272,6 @@ const std::string* OutdatedTopics::TakeDue() {
     return &next->first;
   entries_.erase(next);
   return nullptr;
-}
-
-// Meanwhile a repeated publish can become the stored value, and change no content here.
-bool OutdatedTopics::AwaitsStore(const Entry& entry) const {
-  if (!entry.last || stopping_ || entries_.size() >= kMostForQos0) return false;
-  const TimeMs received_at = entry.last->received_at();
-  return env_.now < received_at + RecentWrites::kRecentMs &&
-         env_.ports.retained->WrittenAt(entry.last->topic()) + kQuietMs < received_at;
 }
 
 // If the store has refused the message, its older value must not follow.

@@ -160,6 +160,7 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   // The topics that an offline session has missed. They cost no work until its client is back.
   struct Parked {
     TimeMs until = 0;
+    TimeMs disconnected_at = 0;
     size_t bytes = 0;
     std::set<std::string, std::less<>> topics = {};
   };
@@ -176,8 +177,6 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   void ListParkedOf(const session::Session& session);
   // The next process finds only the writes that have followed the end of the connection.
   void ListIfEarlier(std::string_view topic, session::PartitionId partition, const Parked& parked);
-  // Returns true if the store may have yet to learn the entry's last message.
-  bool AwaitsStore(const Entry& entry) const;
   // For a session that is back. The log names the topic, since the correction can be lost, too.
   void Repay(std::string_view topic, const session::Session& session);
   void NoteIfPassed(std::string_view topic, const session::Session& session);
@@ -189,6 +188,7 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   std::deque<std::pair<TimeMs, Entries::iterator>> order_;  // all but the one from TakeDue()
   CutOff cut_off_;
   std::deque<LostConnection> lost_connections_;  // by ended_at
+  TimeMs review_lost_from_ = 0;
   std::map<Sessions::value_type, Parked> parked_;
   size_t parked_bytes_ = 0;
   TimeMs sweep_at_ = 0;

@@ -50,13 +50,6 @@ class LinkCorrectionsTest : public ::testing::Test {
                                 .retain = true,
                                 .received_at = node().now()});
   }
-  // A part of node 0's publish reaches the subscriber's partition.
-  void Bring(const std::string& payload, DedupId dedup, bool retains) {
-    ForwardedPublish publish{.dedup = dedup, .retained_at = retains ? node().now() : 0};
-    publish.scope.partitions.Add(node().PartitionOf(IdOf(2, "d")));
-    publish.message = MessageOf(payload);
-    node().Bring(0, 2, std::move(publish));
-  }
 
  private:
   Transcript transcript_{{.nodes = 3, .copies = 3}};
@@ -89,18 +82,6 @@ TEST_F(LinkCorrectionsTest, AMissedQos0ValueOutlivesAFailureBeforeTheConnack) {
   Play(connect + "0\nd< connack present\nwait 1000\nd< publish c/1 missed retain");
 }
 
-// Node 2 has delivered a value that its store still lacks when a repeated publish replaces it.
-TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatOnlyTheSubscriberHas) {
-  SubscribeWithQos1();
-  Bring("once", {7, /*repeated=*/false}, /*retains=*/true);
-  Play("wait 10\nd< publish c/1 once q1 #1\nd> puback 1\nwait 3000");
-  Bring("later", {}, /*retains=*/false);
-  Play("wait 10\nd< publish c/1 later q1 #2\nd> puback 2\nwait 1000\nwait 1000");
-  Bring("once", {7, /*repeated=*/true}, /*retains=*/true);
-  Play("wait 10\nwait 1000\nd< publish c/1 once q1 #3 retain\nd> puback 3");
-  Run(20);
-}
-
 // Only the publisher's node sees that the repeated publish replaces another value.
 TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatTheSessionsNodeHasNeverStored) {
   SubscribeWithQos1();
@@ -122,6 +103,19 @@ TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatTheSessionsNodeHasN
   Run(20);
   Play(connect + "q< connack present\nq> publish 1 c/1 once q2 retain dup\nq< pubrec 1");
   Play("wait 10\nwait 1000\nd< publish c/1 once q1 #2 retain");
+}
+
+// A late will is stored under the time when it came due.
+TEST_F(LinkCorrectionsTest, ALateWillThatIsSaidToBeOwedComesOnce) {
+  SubscribeWithQos1();
+  ForwardedPublish will{.message = MessageOf("gone"), .dedup = {7, /*repeated=*/true}};
+  will.retained_at = node().now() - 3'000;
+  const session::PartitionId partition = node().PartitionOf(IdOf(2, "d"));
+  will.scope.partitions.Add(partition);
+  node().Bring(0, 2, std::move(will));
+  Play("wait 10\nd< publish c/1 gone q1 #1\nd> puback 1");
+  node().Bring(0, 2, RetainedOwed{partition, "c/1"});
+  Run(25);
 }
 
 TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOwnerIsKilledDuringItsDrain) {
