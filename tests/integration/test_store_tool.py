@@ -74,11 +74,12 @@ def test_verify_finds_nothing(store, state):
 @states
 def test_export(store, state):
     everything = store.lines("--all")
+    assert store.lines() == everything
+    assert everything.pop(4)["type"] == "retained_watermark"
     assert [each["type"] for each in everything] == ["session", "queued", "queued", "queued", "retained", "retained"]
     payloads = [base64.b64decode(each["message"]["payload"]) for each in everything[1:]]
     assert payloads == [b"first", b"\x00\xff", b"last", b"here", b"there"]
     assert [each["message"]["topic"] for each in everything[1:]] == ["work/a"] * 3 + ["place/1", "place/2"]
-    assert store.lines() == everything
     assert store.lines("--retained") == everything[4:]
     assert store.lines("--client-id", "keeper") == everything[:4]
 

@@ -110,9 +110,11 @@ TEST(RocksRetainedStoreTest, ARemovalReachesTheDisk) {
   node.Flush();
   node.store().Put(Make("a", ""));
   EXPECT_THAT(ReadMatching(&node.store(), "#"), IsEmpty());
-  EXPECT_THAT(node.TopicsOnDisk(), ElementsAre("a"));
   node.Commit({"a"});
-  EXPECT_THAT(node.TopicsOnDisk(), IsEmpty());
+  node.Flush();
+  node.Reopen();
+  EXPECT_THAT(ReadMatching(&node.store(), "#"), IsEmpty());
+  EXPECT_EQ(RemovalsOf(node.store()).size(), 1u) << "for the corrections after a crash";
 }
 
 TEST(RocksRetainedStoreTest, ARemovalInAClusterIsKnownAfterARestart) {
