@@ -92,6 +92,7 @@ bool Fanout::Deliver(Publication* publication, const Asker& asker, const Partiti
 [[gnu::noinline]] void Fanout::NoteGiven(const Publication& publication) {
   if (publication.dedup.id == 0) return known_.OnDelivered(*publication.message, publication.scope);
   known_.OnDeliveredOnce(*publication.message, publication.given);
+  outdated_.OnGivenOnce(publication.message->topic(), publication.given);
 }
 
 [[gnu::noinline]] void Fanout::NoteRetained(const Publication& publication) {

@@ -188,6 +188,16 @@ void OutdatedTopics::ListIfEarlier(std::string_view topic, session::PartitionId 
     known_.Doubt(topic, partition);
 }
 
+void OutdatedTopics::OnGivenOnce(std::string_view topic, const PartitionSet& partitions) {
+  if (!stopping_) return;
+  partitions.ForEach([&](session::PartitionId partition) {
+    for (auto each = parked_.lower_bound({partition, 0});
+         each != parked_.end() && each->first.first == partition; ++each) {
+      if (each->second.topics.contains(topic)) ListIfEarlier(topic, partition, each->second);
+    }
+  });
+}
+
 void OutdatedTopics::BeginStop() {
   stopping_ = true;
   for (const auto& [session, parked] : parked_) {

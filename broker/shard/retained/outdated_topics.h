@@ -87,6 +87,8 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   // Instead of that for a repeated publish that subscribers have had. It is retained again, so it
   // may replace a value that they have had since.
   void OnSkipped(std::string_view topic, const DeliveryScope* scope);
+  // Call after KnownValues::OnDeliveredOnce(), which hides that some sessions have missed it.
+  void OnGivenOnce(std::string_view topic, const PartitionSet& partitions);
 
   // Returns true if the store has a newer value of the message's topic.
   bool IsOvertaken(const mqtt::Message& message) const;

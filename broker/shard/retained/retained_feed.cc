@@ -28,24 +28,35 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   }
   if (!missed) return;
   ReportMissed(change.message, IsLost(*change.message));
-  ReportToNextOwners(change.message->topic());
+  ReportToNextOwners(change.message->topic(), [](session::PartitionId) { return false; });
 }
 
 void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup,
                                      bool to_all_owners) {
   if (!dedup.repeated || env_.ports.retained->Holds(*message)) return;
   ReportMissed(message, /*lost=*/false);
-  ReportToNextOwners(message->topic(), to_all_owners);
+  // An owner may have delivered the replaced value, though a failed link has kept it from its
+  // store.
+  const bool is_once = message->qos() == Qos::kExactlyOnce;
+  ReportToNextOwners(message->topic(), [&](session::PartitionId partition) {
+    return to_all_owners || (is_once && HasLinkJustFailed(cluster_.OwnerShard(partition).node()));
+  });
+}
+
+bool RetainedFeed::HasLinkJustFailed(NodeNumber peer) const {
+  const auto failed = link_failed_at_.find(peer);
+  return failed != link_failed_at_.end() && failed->second + RecentWrites::kRecentMs >= env_.now;
 }
 
 // Between two owners, no node takes a partition for its own.
-void RetainedFeed::ReportToNextOwners(std::string_view topic, bool also_if_served) {
+void RetainedFeed::ReportToNextOwners(
+    std::string_view topic, absl::FunctionRef<bool(session::PartitionId)> also_if_served) {
   if (env_.ports.placement == nullptr) return;
   PartitionSet told;
   for (const routing::Destination to : matches_.destinations) {
     if (!ClusterMap::IsPartition(to)) continue;
     const session::PartitionId partition = ClusterMap::PartitionOf(to);
-    if (also_if_served || !cluster_.IsSaidToBeServed(partition)) told.Add(partition);
+    if (also_if_served(partition) || !cluster_.IsSaidToBeServed(partition)) told.Add(partition);
   }
   NoteSkipped(topic, told);
 }
@@ -185,6 +196,7 @@ void RetainedFeed::Sweep() {
 
 void RetainedFeed::OnPeerDown(NodeNumber peer) {
   links_changed_at_ = env_.now;
+  if (!cluster_.HasStoppedAsPlanned(peer)) link_failed_at_[peer] = env_.now;
   std::erase_if(syncs_, [peer](const Sync& sync) { return sync.asker.node() == peer; });
 }
 

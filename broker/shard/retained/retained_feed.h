@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/retained/outdated_topics.h"
 
@@ -106,7 +107,9 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   // Tells the shards of this node that have subscribers, or may have had them at that time.
   void ReportMissed(const mqtt::MessagePtr& message, bool lost);
   // Call after ReportMissed(). Tells the owners to come of the partitions that have subscribers.
-  void ReportToNextOwners(std::string_view topic, bool also_if_served = false);
+  void ReportToNextOwners(std::string_view topic,
+                          absl::FunctionRef<bool(session::PartitionId)> also_if_served);
+  bool HasLinkJustFailed(NodeNumber peer) const;
   void NoteMissed(const mqtt::Message& message, bool lost);
 
   OutdatedTopics& outdated_;
@@ -116,6 +119,7 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   std::map<session::PartitionId, TimeMs> left_at_;  // when each last left this shard
   uint64_t seen_version_ = 0;                       // of the ClusterMap, at the last report
   TimeMs links_changed_at_ = 0;
+  std::map<NodeNumber, TimeMs> link_failed_at_;
   TimeMs sweep_at_ = kNever;
   std::deque<Sync> syncs_;          // by lsn
   uint64_t refusals_ = 0;           // messages for which there was no room

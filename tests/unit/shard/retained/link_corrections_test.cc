@@ -105,6 +105,31 @@ TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatTheSessionsNodeHasN
   Play("wait 10\nwait 1000\nd< publish c/1 once q1 #2 retain");
 }
 
+// The publisher's node is the session's. Only node 0 has stored the value that is replaced.
+TEST_F(LinkCorrectionsTest, ARepeatedPublishFollowsAValueThatALinksFailureHasKeptFromTheStore) {
+  SubscribeWithQos1();
+  const std::string connect = "q> connect id=@q2 keep expiry=9000 keepalive=0 at=2\n";
+  Play(connect + "q< connack");
+  HeldMail answers(&node());
+  answers.HoldFor<PublishDone>(2);
+  Play("q> publish 1 c/1 once q2 retain\nd< publish c/1 once q1 #1\nd> puback 1\nwait 200");
+  Play("crash 2\nq< closed\nd< closed");
+  answers.Lose();
+  Play("revive 2");
+  Run(20);
+  Play("d> connect id=@d2 keep expiry=9000 keepalive=0 at=2\nd< connack present");
+  Play("part 0 2\nwait 100\njoin 0 2\nwait 100");
+  node().on_mail = [](ShardId /*from*/, ShardId to, Mail* mail) {
+    auto* const part = std::get_if<ForwardedPublish>(mail);
+    if (to == 2 && part != nullptr && part->message->payload() == "later") part->retained_at = 0;
+    return to != 2 || !std::holds_alternative<RetainedChange>(*mail);
+  };
+  Play("p> publish - c/1 later retain\nd< publish c/1 later");
+  Run(3);
+  Play(connect + "q< connack present\nq> publish 1 c/1 once q2 retain dup\nq< pubrec 1");
+  Play("wait 10\nwait 1000\nd< publish c/1 once q1 #20001 retain");
+}
+
 // A late will is stored under the time when it came due.
 TEST_F(LinkCorrectionsTest, ALateWillThatIsSaidToBeOwedComesOnce) {
   SubscribeWithQos1();

@@ -141,6 +141,16 @@ TEST_P(TwoShardsCorrectionsTest, AQos0ValueThatArrivesDuringAPlannedStopOutlives
   CrashAndReturn("wait 1000\nd< publish plain late retain");
 }
 
+// The partition counts as given such a message, though its subscriber with QoS 0 has missed it.
+TEST_P(TwoShardsCorrectionsTest, SoDoesAValueThatMustNotBeRepeated) {
+  HeldMail slow(&node());
+  slow.Hold(IsPublish);
+  Play("p> publish 1 plain late q2 retain\nwait 3000\np drops\nq drops\nwait 200");
+  Play("stop\nd< disconnect 0x8b\nd< closed");
+  slow.Deliver();
+  CrashAndReturn("wait 1000\nd< publish plain late retain");
+}
+
 TEST_P(TwoShardsCorrectionsTest, AStoredValueThatHadNotReachedTheSubscribersShardIsSent) {
   HeldMail slow(&node());
   slow.Hold(IsPublish);
