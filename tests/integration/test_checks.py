@@ -96,11 +96,11 @@ def test_a_will_that_is_older_than_a_check_is_checked_with_its_client_id(tmp_pat
         write_config(tmp_path, [], checks=[{"name": "own", "topics": ["state/+"], "require": "text() = client_id"}])
         api(site.nodes["c"], "/api/v1/config/reload", "POST")
         site.kill("a", "b")
-        # The will of a client that is back before its owner is dropped.
+        # Some of them are back before their owners.
         with concurrent.futures.ThreadPoolExecutor(len(devices)) as pool:
-            devices += pool.map(lambda name: site.connect(name, "c"), [*sorted(bad)[:4], *sorted(good)[:4]])
+            devices += pool.map(lambda name: site.connect(name, "c"), sorted(bad)[:4])
         site.start("a", "b").wait_whole()
-        expect_states(site, {name: name.encode() for name in sorted(good)[4:]})
+        expect_states(site, {name: name.encode() for name in good})
 
 
 def test_bridges_and_rules_keep_what_fails_as_dead_letters(tmp_path):

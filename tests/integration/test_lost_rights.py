@@ -109,16 +109,17 @@ def test_a_superuser_that_is_demoted_while_offline_keeps_its_messages_and_loses_
     log_in(node.devices, "ann", "secret", "ann", lasting=True).take(payload=b"1")
 
 
-@pytest.mark.parametrize("built_in", [False, True])
-def test_a_recheck_reaches_a_delayed_will_after_a_restart(tmp_path, web, built_in):
-    config = asking_about_users(web) if built_in else yaml.safe_dump({"authentication": [web.authenticator()]})
+@pytest.mark.parametrize(("built_in", "chain"), [(False, "fleet"), (True, "fleet"), (False, "fleet,spare")])
+def test_a_recheck_reaches_a_delayed_will_after_a_restart(tmp_path, web, built_in, chain):
+    authenticators = [web.authenticator(name=name) for name in chain.split(",")]
+    config = asking_about_users(web) if built_in else yaml.safe_dump({"authentication": authenticators})
     password, names = "secret" if built_in else "right", ("revoked", "kept")
-    with start_node(tmp_path, config) as node:
+    with start_node(tmp_path, config, chain) as node:
         set_user(node, "ann")
         for name in names:
             log_in(node.devices, "ann", password, name, lasting=True, will=wire.will(f"will/{name}", props=DELAYED)).disconnect(WITH_WILL)
     web.revoked = {"will/revoked"}
-    with start_node(tmp_path, config) as node:
+    with start_node(tmp_path, config, chain) as node:
         backend = log_in(node.devices, "ann", password)
         backend.subscribe("will/#")
         ctl(node, "auth", "recheck", "ann")

@@ -1,11 +1,11 @@
-"""A web server or a database ends a will that waits, though the node of its client's socket has stopped."""
+"""A file, a web server or a database ends a will that waits, though the node of its client's socket has stopped."""
 
 import contextlib
 
 import mqtt_wire as wire
 import pytest
 import yaml
-from builtin_users import arguments_for, ctl, log_in
+from builtin_users import arguments_for, ctl, log_in, skeinmqctl
 from databases import Postgres
 from etcd import EtcdCluster
 from login_tables import Devices, config_of
@@ -27,7 +27,8 @@ class Nodes(EtcdCluster):
         super().__init__(folder, "ab", settings={"cluster.replace_after": "1h", **settings})
 
     def start(self, name):
-        self.arguments = arguments_for(self.folder, self.devices[name][1], self.config)
+        # Without a name, each node's listener is named after its own URL.
+        self.arguments = [each.removesuffix("&name=devices") for each in arguments_for(self.folder, self.devices[name][1], self.config)]
         super().start(name)
 
     def connect(self, user, password, lasting, props=()):
@@ -77,6 +78,20 @@ def test_a_recheck_of_its_topic_ends_a_held_will(tmp_path):
         assert [backend.take().topic for _ in range(count)] == ["will/kept"] * count
         questions = web.asked("will/revoked")
         assert all(questions.count(each) == 2 for each in questions), "a recheck repeats the question of the CONNECT"
+
+
+def test_a_replaced_password_ends_a_held_will(tmp_path):
+    users, secret = tmp_path / "users.txt", tmp_path / "secret"
+    secret.write_text("secret")
+    for user in ("root", "kept", "revoked"):
+        skeinmqctl("passwd", users, user, "--password-file", secret)
+    config = {"authentication": [{"name": "fleet", "type": "password_file", "file": str(users)}], "authorization.allow_without_rules": True}
+    with running(tmp_path, yaml.safe_dump(config), HOLD) as cluster:
+        backend, count = hold_wills(cluster, "secret")
+        skeinmqctl("passwd", users, "revoked", "--generate")
+        ctl(cluster.nodes["b"], "reload", code=1)
+        cluster.wait_dropped("revoked", count)
+        assert [backend.take().topic for _ in range(count)] == ["will/kept"] * count
 
 
 def test_a_database_ends_a_held_will(tmp_path, database):

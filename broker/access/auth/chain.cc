@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "broker/access/auth/claim_rules.h"
 #include "broker/access/tenants/names.h"
@@ -44,6 +45,16 @@ const Authenticator* FindAuthenticator(const ChainOptions& options, std::string_
       return each.get();
   }
   return nullptr;
+}
+
+// A stored will can name a listener that was renamed, or that only another node has: a listener's
+// default name is its URL. All listeners then stand in for it.
+std::vector<std::string_view> ListenersFor(const ChainOptions& options, std::string_view listener) {
+  if (options.listeners.contains(listener)) return {listener};
+  std::vector<std::string_view> all;
+  for (const auto& [name, authenticators] : options.listeners)
+    all.push_back(name);
+  return all;
 }
 
 // A request that outlives the call.
@@ -298,8 +309,11 @@ bool Chain::IsRemoved(std::string_view user_name, bool listed) {
 uint64_t Chain::AuthenticatorOf(std::string_view listener, std::string_view user_name,
                                 uint64_t proof) {
   const std::shared_ptr<const ChainOptions> options = options_.Get();
-  const Authenticator* const found = FindAuthenticator(*options, listener, user_name, proof);
-  return found == nullptr ? 0 : ProofIn(*options, *found);
+  for (const std::string_view each : ListenersFor(*options, listener)) {
+    if (const Authenticator* const found = FindAuthenticator(*options, each, user_name, proof))
+      return ProofIn(*options, *found);
+  }
+  return 0;
 }
 
 uint64_t Chain::OnlyAuthenticatorOf(std::string_view listener, bool built_in) {
@@ -325,10 +339,16 @@ Revocation Chain::RevocationOf(std::string_view own_name, const WillLogin& login
   const auto has_had = [&](std::string_view name, uint64_t proof) {
     return options->history->Knows(CredentialHistory::KeyOf(name, proof));
   };
+  const auto listeners = ListenersFor(*options, login.listener);
+  const auto listener_has_had = [&](uint64_t what) {
+    return has_had(login.listener, what) ||
+           std::any_of(listeners.begin(), listeners.end(),
+                       [&](std::string_view each) { return has_had(each, what); });
+  };
   const uint64_t proof = login.credential.proof;
-  const bool known = has_had(login.listener, login.credential.authenticator) &&
+  const bool known = listener_has_had(login.credential.authenticator) &&
                      (!IsOfStoredCredential(proof) || has_had(own_name, proof));
-  const uint64_t known_anchor = has_had(login.listener, login.anchor) ? login.anchor : 0;
+  const uint64_t known_anchor = listener_has_had(login.anchor) ? login.anchor : 0;
   const auto judge = [&](std::string_view listener) {
     const bool lacks = login.credential.authenticator != 0 &&
                        FindAuthenticator(*options, listener, own_name, proof) == nullptr;
@@ -340,9 +360,8 @@ Revocation Chain::RevocationOf(std::string_view own_name, const WillLogin& login
     if (refuses(known_anchor)) return Revocation::kTls;
     return lacks || refuses(login.anchor) ? Revocation::kUnknown : Revocation::kNone;
   };
-  if (options->listeners.contains(login.listener)) return judge(login.listener);
   Revocation found = Revocation::kNone;
-  for (const auto& [listener, authenticators] : options->listeners) {
+  for (const std::string_view listener : listeners) {
     const Revocation here = judge(listener);
     if (here == Revocation::kNone) return here;
     found = std::max(found, here);

@@ -250,7 +250,7 @@ void TopicQuestions::AskAboutHeldWill(HeldWill will) {
   const auth::PrincipalPtr client = will.client;
   const TopicQuestion question{TopicQuestion::Action::kPublish,
                                std::string(will.message->topic().substr(client->prefix_bytes))};
-  asked_wills_.emplace(client->answers.get(), std::move(will));
+  asked_wills_[client->answers.get()] = std::move(will);
   client->answers->RenewStanding({&question, 1}, env_.now);
   Send(nullptr, nullptr, *client);
 }
@@ -283,7 +283,10 @@ auth::PrincipalPtr TopicQuestions::RecoverAskingClient(const session::Session& s
   const session::LastSeen seen = session.last_seen.Unpack();
   auth::Principal client = *session.principal;
   const auto built_in = static_cast<bool>(client.account);
-  client.proof = env_.ports.authenticator->OnlyAuthenticatorOf(seen.listener, built_in);
+  const WillLoginPtr& login = session.will->login;
+  client.proof = login != nullptr
+                     ? login->credential.authenticator
+                     : env_.ports.authenticator->OnlyAuthenticatorOf(seen.listener, built_in);
   client.listener = seen.listener;
   client.address = WithoutPort(seen.address);
   return MakeAsking(std::move(client), built_in);

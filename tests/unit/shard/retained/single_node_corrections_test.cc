@@ -14,7 +14,7 @@ namespace {
 class SingleNodeCorrectionsTest : public ::testing::TestWithParam<int> {
  protected:
   SingleNodeCorrectionsTest() {
-    const int own = clients::PartitionOf("d", 256) % GetParam();
+    const int own = static_cast<int>(clients::PartitionOf("d", 256)) % GetParam();
     const int other = GetParam() - 1 - own;
     Play("p> connect keepalive=0 at=" + std::to_string(other) + "\np< connack");
     Play("q> connect keepalive=0 at=" + std::to_string(own) + "\nq< connack");
