@@ -21,6 +21,12 @@ bool Claims::ReachesOwner(PartitionId partition) const {
          (!cluster_.enlisted() && cluster_.IsSaidToBeServed(partition));
 }
 
+bool Claims::LacksOwner(PartitionId partition) const {
+  return !cluster_.IsOwnerUp(partition) &&
+         (env_.ports.placement == nullptr ||
+          !absl::c_linear_search(cluster_.members(), cluster_.OwnerOf(partition)));
+}
+
 bool Claims::Tell(PartitionId partition, Mail mail) {
   if (!ReachesOwner(partition) || Of(partition).told != cluster_.partition(partition).servings)
     return false;

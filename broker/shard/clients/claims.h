@@ -87,10 +87,8 @@ class Claims final : public Module,
 
   Part& Of(session::PartitionId partition) { return parts_[partition / env_.options.count]; }
   bool ReachesOwner(session::PartitionId partition) const;
-  // In a fixed list, no other node takes the place of an owner that is offline.
-  bool LacksOwner(session::PartitionId partition) const {
-    return env_.ports.placement == nullptr && !cluster_.IsOwnerUp(partition);
-  }
+  // No other node takes the place of its offline owner: the list is fixed, or no copy is left.
+  bool LacksOwner(session::PartitionId partition) const;
   // False: it cannot be sent now, and goes with the next roll call.
   bool Tell(session::PartitionId partition, Mail mail);
   // Of clients that have come and gone without an owner, the first connection: as a late release

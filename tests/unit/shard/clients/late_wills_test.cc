@@ -13,7 +13,8 @@ namespace {
 // Node 1 owns the device's id. The watcher is at node 2.
 class LateWillTest : public ::testing::Test {
  protected:
-  LateWillTest() {
+  explicit LateWillTest(bool fixed = true)
+      : transcript_({.shards = 2, .nodes = 3, .fixed = fixed}) {
     Play(R"(
       w> connect id=@w2 at=4
       w< connack
@@ -40,8 +41,20 @@ class LateWillTest : public ::testing::Test {
   void ExpectOnlyTheNewWill() { Play("wait 300\nwait 20000\nb drops\nw< publish state later"); }
 
  private:
-  Transcript transcript_{{.shards = 2, .nodes = 3, .fixed = true}};
+  Transcript transcript_;
   HeldMail held_{&transcript_.node()};
+};
+
+// The coordinator has evicted node 1, which had the only copy of the device's partition.
+class OfflinePartitionWillTest : public LateWillTest {
+ protected:
+  OfflinePartitionWillTest() : LateWillTest(/*fixed=*/false) {
+    ConnectOld(0);
+    Play("crash 1");
+    node().SetMembers(0, {0, 2});
+    node().SetMembers(2, {0, 2});
+    Play("a drops\nwait 10");
+  }
 };
 
 // Node 1 has neither its lease nor all links, so the will waits while the device is back.
@@ -198,6 +211,15 @@ TEST_F(LateWillTest, AWillThatWaitsForAnOfflineOwnerIsDropped) {
     wait 300
     wait 20000
   )");
+}
+
+TEST_F(OfflinePartitionWillTest, ASuccessorAtAnotherNodeDropsIt) {
+  Play("b> connect id=@a1 keepalive=0 at=4\nb< connack");
+  Play("b> publish - state online\nw< publish state online\nwait 20000\nwait 1000");
+}
+
+TEST_F(OfflinePartitionWillTest, OtherwiseItsEdgePublishesIt) {
+  Play("wait 20000\nw< publish state offline");
 }
 
 TEST_F(LateWillTest, WithoutASuccessorTheLateWillIsPublished) {
