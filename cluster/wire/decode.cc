@@ -76,7 +76,9 @@ bool DecodeRelease(const v1::ClientRelease& in, Mail* mail) {
                                            in.answer(),
                                            in.late(),
                                            static_cast<EndReason>(in.why()),
-                                           in.connected_at()},
+                                           in.connected_at(),
+                                           in.user_name(),
+                                           session::DecodeWillLogin(in.will_login())},
                       mail);
 }
 

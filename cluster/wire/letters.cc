@@ -144,7 +144,9 @@ struct Encoder {
     out.set_late(release.late);
     out.set_why(static_cast<uint32_t>(release.why));
     out.set_connected_at(release.connected_at);
+    out.set_user_name(release.user_name);
     if (release.will) Put(*release.will, out.mutable_will());
+    if (release.will_login) out.set_will_login(session::EncodeWillLogin(*release.will_login));
   }
   void operator()(shard::ClaimAnswer& answer) const {
     // An older release skips a letter that it does not know, but refuses such a kind.

@@ -173,6 +173,8 @@ void Claims::Release(Ended ended) {
   }
   if (!ended.release.answer) return;
   ended.release.late = true;  // if it has to be said again
+  ended.release.user_name = claim.user_name;
+  ended.release.will_login = claim.will_login;
   ended.claim = std::move(claim);
   unanswered_.Add(PayerOf(ended.claim), CostOf(ended.release));
   part.unanswered[id] = std::move(ended);

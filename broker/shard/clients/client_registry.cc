@@ -189,7 +189,8 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   presence_.Disconnected({partition, release.client_id, release.id}, release.why);
   Place place = FindClaim(entries, release.client_id, release.id);
   if (place == entries.end()) {
-    place = entries.emplace(release.client_id, Entry{from, release.id});
+    place = entries.emplace(release.client_id, Entry{from, release.id, release.user_name});
+    place->second.will_login = release.will_login;
     place->second.unclaimed_since = release.connected_at;
   }
   Entry& entry = place->second;

@@ -368,6 +368,9 @@ struct ClientRelease {
   bool late = false;      // it has waited for an owner
   EndReason why = EndReason::kOther;
   TimeMs connected_at = 0;  // if no owner has granted the claim, else 0
+  // Both are set if it is late, since a next owner has not heard the claim.
+  std::string user_name = {};
+  WillLoginPtr will_login = {};
 };
 
 struct ClaimAnswer {

@@ -35,6 +35,17 @@ TEST(OwnerLettersTest, TheReleaseOfAClaimThatWasNeverGranted) {
   EXPECT_EQ(std::get<shard::ClientRelease>(mail).connected_at, 7);
 }
 
+TEST(OwnerLettersTest, ALateReleaseNamesItsLogin) {
+  const auto login = std::make_shared<const WillLogin>(WillLogin{.listener = "devices"});
+  shard::Mail mail = shard::ClientRelease{
+      .id = 3, .client_id = "c", .ended_at = 8, .user_name = "u", .will_login = login};
+  ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
+  const auto& release = std::get<shard::ClientRelease>(mail);
+  EXPECT_EQ(release.user_name, "u");
+  ASSERT_NE(release.will_login, nullptr);
+  EXPECT_EQ(*release.will_login, *login);
+}
+
 TEST(OwnerLettersTest, AWillAndItsRevocationKeepTheirFields) {
   const shard::WillWatch will{uint64_t{1} << 63, "c", 1'000, 60};
   const auto expect_same = [&will](const shard::WillWatch& got) {

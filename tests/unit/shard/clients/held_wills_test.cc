@@ -71,6 +71,20 @@ TEST_P(HeldWillTest, ItEndsWithItsCredentialAtTheNextOwner) {
   EXPECT_FALSE(node().Retains(2, "state"));
 }
 
+using ClaimedHeldWillTest = HeldWillTest;
+INSTANTIATE_TEST_SUITE_P(Transient, ClaimedHeldWillTest, ::testing::Values(""));
+
+TEST_P(ClaimedHeldWillTest, ItEndsWithItsCredentialThoughOnlyTheNextOwnerHearsOfItsEnd) {
+  HeldMail releases(&node());
+  releases.HoldFor<ClientRelease>(2 + node().PartitionOf(shard::IdOf(1, "a")) % 2);
+  DrainTheEdge();
+  MoveThePartition();
+  releases.Lose();
+  node().authenticator().revoked_proof = 1;
+  Play("wait 8000\nwait 2500\nwait 60000");
+  EXPECT_FALSE(node().Retains(2, "state"));
+}
+
 TEST_P(HeldWillTest, ItEndsWithALoginThatOnlyItsEdgeCanRecheck) {
   Play("a> disconnect expiry=0\na< closed\nwait 100");
   Connect("watched");
