@@ -214,9 +214,11 @@ Gate Wills::Send(const Due& due) {
     return {};
   if (!given.from_broker()) env_.stats.wills_sent.Add();
   // By that time, the subscribers' shards see that the retained message has to follow the will.
-  const bool outdated =
-      due.late && given.retain() && env_.ports.retained->WrittenAt(given.topic()) > due.since;
-  const mqtt::MessagePtr message = MessageOf(due, outdated ? due.since : env_.now, &env_.stats);
+  // This node's store may lack that message. But a will's lateness must not use up its expiry.
+  const bool backdated =
+      due.late && given.retain() &&
+      (!given.has_expiry() || env_.ports.retained->WrittenAt(given.topic()) > due.since);
+  const mqtt::MessagePtr message = MessageOf(due, backdated ? due.since : env_.now, &env_.stats);
   publish::Dispatcher::Options options;
   options.anyhow = true;
   // It must not replace what was retained since: it keeps the time when it came due.

@@ -222,6 +222,24 @@ TEST_F(OfflinePartitionWillTest, OtherwiseItsEdgePublishesIt) {
   Play("wait 20000\nw< publish state offline");
 }
 
+// An outbox keeps only the message's own time, by which its receiver sees that it is outdated.
+TEST_F(LateWillTest, ARetainedOneHasTheTimeWhenItCameDue) {
+  Play("a> connect id=@a1 will=state:offline willretain at=0\na< connack");
+  Stall(1);
+  const TimeMs due_at = node().now();
+  Play("a drops\nwait 2000");
+  EndStall();
+  TimeMs sent_as_of = 0;
+  node().on_mail = [&sent_as_of](ShardId /*from*/, ShardId /*to*/, Mail* mail) {
+    if (const auto* const part = std::get_if<ForwardedPublish>(mail))
+      sent_as_of = part->message->received_at();
+    return true;
+  };
+  Play("wait 0\nwait 300\nw< publish state offline");
+  node().on_mail = nullptr;
+  EXPECT_EQ(sent_as_of, due_at);
+}
+
 TEST_F(LateWillTest, WithoutASuccessorTheLateWillIsPublished) {
   ConnectOld(0);
   Stall(1);
