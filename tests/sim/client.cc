@@ -268,6 +268,12 @@ uint64_t Client::EpochAtEdge() {
 }
 
 void Client::WatchOwner() {
+  // The owner grants the id without hearing of a will whose edge it does not reach.
+  for (const auto& [will, edge, closed_at] : closed_wills_) {
+    WillBook& book = books_.will(will);
+    book.overtaken |= !book.awaited && Lives(edge) &&
+                      !node_.core(edge).state().cluster.IsOwnerUp(node_.PartitionOf(id_));
+  }
   const bool linked =
       Lives(edge_) && node_.core(edge_).state().cluster.IsOwnerUp(node_.PartitionOf(id_));
   const bool impatient = node_.now() - connect_sent_at_ >= shard::clients::kClaimPatienceMs;
