@@ -6,6 +6,28 @@ namespace skein::shard::clients {
 
 using session::PartitionId;
 
+namespace {
+
+ClientRelease UnheardOf(const ClientClaim& claim, EndReason why) {
+  return {.partition = claim.partition,
+          .id = claim.id,
+          .client_id = claim.client_id,
+          .ended_at = claim.connected_at,
+          .late = true,
+          .why = why,
+          .user_name = claim.user_name};
+}
+
+// A next owner has not heard the claim.
+ClientRelease RepeatOf(ClientRelease release, const ClientClaim& claim) {
+  release.late = true;
+  release.user_name = claim.user_name;
+  release.will_login = claim.will_login;
+  return release;
+}
+
+}  // namespace
+
 Claims::Claims(Uses uses, publish::Sender* sender, publish::AckTracker* tracker, Wills* wills)
     : Uses(uses),
       sender_(*sender),
@@ -19,12 +41,6 @@ Claims::Claims(Uses uses, publish::Sender* sender, publish::AckTracker* tracker,
 bool Claims::ReachesOwner(PartitionId partition) const {
   return cluster_.IsServed(partition) ||
          (!cluster_.enlisted() && cluster_.IsSaidToBeServed(partition));
-}
-
-bool Claims::LacksOwner(PartitionId partition) const {
-  return !cluster_.IsOwnerUp(partition) &&
-         (env_.ports.placement == nullptr ||
-          !absl::c_linear_search(cluster_.members(), cluster_.OwnerOf(partition)));
 }
 
 bool Claims::Tell(PartitionId partition, Mail mail) {
@@ -51,10 +67,24 @@ void Claims::Open(const Connection& connection, ClientClaim claim) {
 void Claims::Serve(PartitionId partition, ClaimId id) {
   Held& held = Of(partition).open.at(id);
   held.claim.served = true;
-  if (held.granted || Tell(partition, held.claim) || !LacksOwner(partition)) return;
-  OnMail(cluster_.self(), held.claim);
+  if (!held.granted && !Tell(partition, held.claim) && !cluster_.IsOwnerUp(partition))
+    Announce(held.claim);
+}
+
+void Claims::OnPeerDown(NodeNumber peer) {
+  for (PartitionId id = env_.options.id; id < cluster_.partitions(); id += env_.options.count) {
+    if (cluster_.OwnerOf(id) != peer) continue;
+    for (const auto& [claim_id, held] : Of(id).open) {
+      if (held.claim.served && !held.granted) Announce(held.claim);
+    }
+  }
+}
+
+void Claims::Announce(const ClientClaim& claim) {
+  const ClientRelease unheard = UnheardOf(claim, EndReason::kOther);
+  DropOlderWills(unheard);
   for (const ShardAddress partner : cluster_.partners())
-    mail_.Post(cluster_.ShardAt(partner.node(), partition), held.claim);
+    mail_.Post(cluster_.ShardAt(partner.node(), claim.partition), unheard);
 }
 
 void Claims::DropWill(const session::Session& session) {
@@ -66,23 +96,29 @@ void Claims::DropWill(const session::Session& session) {
   Tell(claim.partition, claim);
 }
 
-void Claims::OnMail(ShardAddress /*from*/, const ClientClaim& claim) {
-  if (claim.partition >= cluster_.partitions() || !LacksOwner(claim.partition)) return;
-  const auto is_overtaken = [&claim](const ClientClaim& older) {
-    return older.client_id == claim.client_id && older.user_name == claim.user_name &&
-           older.connected_at < claim.connected_at;
+void Claims::OnMail(ShardAddress /*from*/, const ClientRelease& release) {
+  if (release.unheard() && release.partition < cluster_.partitions() &&
+      !cluster_.IsMine(release.partition))
+    DropOlderWills(release);
+}
+
+void Claims::DropOlderWills(const ClientRelease& unheard) {
+  const auto is_overtaken = [&unheard](const ClientClaim& older) {
+    return older.client_id == unheard.client_id && older.user_name == unheard.user_name &&
+           older.connected_at < unheard.ended_at;
   };
-  std::map<ClaimId, Held>& open = Of(claim.partition).open;
-  const session::Session* const session = sessions_.Find(claim.client_id);
+  std::map<ClaimId, Held>& open = Of(unheard.partition).open;
+  const session::Session* const session = sessions_.Find(unheard.client_id);
   if (session != nullptr && session->connected()) {
     const auto held = open.find(IdOf(connections_[session->connection]));
     if (held != open.end() && is_overtaken(held->second.claim)) held->second.claim.will = {};
   }
   for (Ended& ended : ending_) {
-    if (ended.release.partition == claim.partition && is_overtaken(open.at(ended.release.id).claim))
+    if (ended.release.partition == unheard.partition &&
+        is_overtaken(open.at(ended.release.id).claim))
       ended.release.will = {};
   }
-  for (auto& [id, ended] : Of(claim.partition).unanswered) {
+  for (auto& [id, ended] : Of(unheard.partition).unanswered) {
     if (!is_overtaken(ended.claim)) continue;
     unanswered_.Subtract(PayerOf(ended.claim), CostOf(ended.release));
     ended.release.will = {};
@@ -123,7 +159,7 @@ void Claims::AnswerRollCalls() {
     if (part.told == cluster_.partition(id).servings || !ReachesOwner(id)) continue;
     part.told = cluster_.partition(id).servings;
     for (const auto& [claim, ended] : part.unanswered)
-      Tell(id, ended.release);
+      Tell(id, RepeatOf(ended.release, ended.claim));
     TellUnheard(id);
     for (const auto& [claim, held] : part.open)
       Tell(id, held.claim);
@@ -166,15 +202,10 @@ void Claims::Release(Ended ended) {
   if (!open.mapped().granted) ended.release.connected_at = claim.connected_at;
   if (!Tell(claim.partition, ended.release) && claim.served && !open.mapped().granted &&
       unheard_ < kMostUnheard) {
-    const ClientRelease unheard{
-        claim.partition,  id, claim.client_id, claim.connected_at, {}, false, /*late=*/true,
-        ended.release.why};
+    const ClientRelease unheard = UnheardOf(claim, ended.release.why);
     unheard_ += part.unheard.try_emplace(claim.client_id, unheard).second ? 1 : 0;
   }
   if (!ended.release.answer) return;
-  ended.release.late = true;  // if it has to be said again
-  ended.release.user_name = claim.user_name;
-  ended.release.will_login = claim.will_login;
   ended.claim = std::move(claim);
   unanswered_.Add(PayerOf(ended.claim), CostOf(ended.release));
   part.unanswered[id] = std::move(ended);

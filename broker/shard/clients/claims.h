@@ -43,8 +43,9 @@ class Claims final : public Module,
   // The transient session has lost its will. Its stored copy ends, here or at the owner of its
   // claim, which would publish it if this node failed.
   void DropWill(const session::Session& session);
-  // If LacksOwner(), an edge has served the claim, and the client's older wills are dropped here.
-  void OnMail(ShardAddress from, const ClientClaim& claim);
+  // See Announce().
+  void OnMail(ShardAddress from, const ClientRelease& release);
+  void OnPeerDown(NodeNumber peer) override;
   // The connection has ended, or was never served. will: null if none is due. The owner is told
   // when these publications are answered.
   void End(session::PartitionId partition, ClaimId id, mqtt::MessagePtr will,
@@ -87,12 +88,13 @@ class Claims final : public Module,
 
   Part& Of(session::PartitionId partition) { return parts_[partition / env_.options.count]; }
   bool ReachesOwner(session::PartitionId partition) const;
-  // No other node takes the place of its offline owner: the list is fixed, or no copy is left.
-  bool LacksOwner(session::PartitionId partition) const;
+  // The claim was served, and its owner is offline. Every edge drops the client's older wills,
+  // which it would publish if no owner came.
+  void Announce(const ClientClaim& claim);
+  void DropOlderWills(const ClientRelease& unheard);
   // False: it cannot be sent now, and goes with the next roll call.
   bool Tell(session::PartitionId partition, Mail mail);
-  // Of clients that have come and gone without an owner, the first connection: as a late release
-  // that needs no answer, with the time when it began. An older will must not follow its messages.
+  // Of clients that have come and gone without an owner, the first connection.
   void TellUnheard(session::PartitionId partition);
   static uint64_t CostOf(const ClientRelease& release) {
     return 1024 + (release.will ? release.will->cost() : 0);

@@ -299,7 +299,7 @@ void ClientRegistry::EndFound(PartitionId partition) {
   for (const PersistedWills::Found& found : persisted_.ListUnretained(partition)) {
     const auto will = WillForChecks(env_, found.will, {found.client_id, found.user_name});
     if (wills_.IsAllowed(found.client_id, found.user_name, *found.will, found.login))
-      wills_.RetainLate({{}, will, 0, found.ended_by});
+      wills_.RetainLate({{}, will, 0, found.retained_at});
   }
   waits_ |= persisted_.any_found();
 }
@@ -335,6 +335,7 @@ void ClientRegistry::EndFound(const PersistedWills::Found& found) {
   } else {
     entry.will = will;
   }
+  if (!entry.will || entry.overtaken) wills_.Withhold({{}, will, 0, found.retained_at});
   End(partition, place, /*late=*/true);
 }
 

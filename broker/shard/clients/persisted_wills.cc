@@ -156,10 +156,8 @@ uint64_t PersistedWills::On(const ClientClaim& claim) {
 }
 
 uint64_t PersistedWills::On(const ClientRelease& release) {
-  // See Claims::TellUnheard().
-  const bool unheard = release.late && !release.answer;
   return OnConnection(release.partition, release.client_id, release.id,
-                      unheard ? std::optional(release.ended_at) : std::nullopt, true);
+                      release.unheard() ? std::optional(release.ended_at) : std::nullopt, true);
 }
 
 void PersistedWills::On(NodeNumber edge, const RollCall& call) {
@@ -193,8 +191,10 @@ std::vector<PersistedWills::Found> PersistedWills::ListUnretained(PartitionId pa
   std::vector<Found> listed;
   TakeIf(partition, nullptr, [&](Found* found) {
     if (found->edge == kNoNode && found->will->retain() && !found->succeeded &&
-        !std::exchange(found->retained, true))
+        found->retained_at == 0) {
+      found->retained_at = found->ended_by;
       listed.push_back(*found);
+    }
     return false;
   });
   return listed;

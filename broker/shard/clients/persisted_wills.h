@@ -40,7 +40,7 @@ class PersistedWills : private Uses<Env, ClusterMap, Partitions, Journal> {
     bool at_start = false;       // this node may still lack what was retained while it was down
     bool has_status = false;     // the will replaces what was retained during its connection
     bool succeeded = false;      // a later connection of the client has been served
-    bool retained = false;       // the will was stored as retained before its delivery
+    TimeMs retained_at = 0;      // its time as a retained message before its delivery; 0: none
     std::string user_name = {};  // empty also where release 25255be has recorded the will
     WillLoginPtr login = {};
   };

@@ -182,6 +182,10 @@ mqtt::MessagePtr Wills::MessageOf(const Due& due, TimeMs at, ShardStats* stats) 
   const mqtt::Message& given = *due.message;
   mqtt::Message::Init init = given.ToInit();
   init.received_at = at;
+  if (given.has_expiry() && at < env_.now) {  // the interval begins now
+    init.expiry_seconds = static_cast<uint32_t>(std::min<TimeMs>(
+        given.expiry_seconds() + (env_.now - at) / 1'000, mqtt::Message::kNoExpiry - 1));
+  }
   init.publisher = due.publisher;
   if (!given.from_broker() && !due.client_id.empty())
     init.client_hash = session::Session::HashOf(due.client_id);
@@ -208,16 +212,18 @@ void Wills::RetainLate(const Due& due) {
   feed_.Announce(message);
 }
 
+void Wills::Withhold(const Due& due) {
+  if (due.since != 0 && env_.ports.retained->WrittenAt(due.message->topic()) == due.since)
+    feed_.AnnounceAsMissed(MessageOf(due, due.since, nullptr));
+}
+
 Gate Wills::Send(const Due& due) {
   const mqtt::Message& given = *due.message;
   if (env_.checks.any() && publish::RunChecks(env_, {given.ToInit(), given.origin()}).refused)
     return {};
   if (!given.from_broker()) env_.stats.wills_sent.Add();
-  // By that time, the subscribers' shards see that the retained message has to follow the will.
-  // This node's store may lack that message. But a will's lateness must not use up its expiry.
-  const bool backdated =
-      due.late && given.retain() &&
-      (!given.has_expiry() || env_.ports.retained->WrittenAt(given.topic()) > due.since);
+  // A subscriber's shard compares this time with the stored value's, which may be newer.
+  const bool backdated = due.late && given.retain();
   const mqtt::MessagePtr message = MessageOf(due, backdated ? due.since : env_.now, &env_.stats);
   publish::Dispatcher::Options options;
   options.anyhow = true;

@@ -95,6 +95,8 @@ class Wills final : public Module, private Uses<Env, ClusterMap, Partitions, Jou
   void PublishWithoutOwner(const Due& due) { Send(due); }
   // A late will is retained as of Due::since; that needs no subscribers, and may be repeated.
   void RetainLate(const Due& due);
+  // That will is never delivered. If it is still the stored value, subscribers get a correction.
+  void Withhold(const Due& due);
   // True if a check refuses the will of this CONNECT. Every will is also checked when it is due.
   bool FailsCheck(const Connection& connection, const mqtt::Connect& connect,
                   const auth::Grant& grant);

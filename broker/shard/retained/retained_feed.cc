@@ -16,6 +16,7 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
     if (env_.ports.sys != nullptr) env_.ports.sys->Set(change.message, env_.now);
     return;
   }
+  if (change.announced && change.repair) ReportToSubscribers(change.message, /*lost=*/true);
   const bool missed = !change.announced && !env_.ports.retained->Holds(*change.message);
   if (!Merge(change.message, change.repair)) return;
   journal_.AppendRetained(change.message);
@@ -26,9 +27,12 @@ void RetainedFeed::OnMail(ShardAddress from, const RetainedChange& change) {
   } else if (age <= OutdatedTopics::kAwayMs) {  // an offline subscriber may have missed it
     recent.AddIfRoom(*change.message, {.published = !change.announced});
   }
-  if (!missed) return;
-  ReportMissed(change.message, IsLost(*change.message));
-  ReportToNextOwners(change.message->topic(), [](session::PartitionId) { return false; });
+  if (missed) ReportToSubscribers(change.message, IsLost(*change.message));
+}
+
+void RetainedFeed::ReportToSubscribers(const mqtt::MessagePtr& message, bool lost) {
+  ReportMissed(message, lost);
+  ReportToNextOwners(message->topic(), [](session::PartitionId) { return false; });
 }
 
 void RetainedFeed::ReportIfReplacing(const mqtt::MessagePtr& message, const DedupId& dedup,

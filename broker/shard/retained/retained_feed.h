@@ -32,6 +32,11 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
     env_.ports.progress->recent_writes.Add(*message, {.published = false});
     mail_.PostToPeers(RetainedChange{.message = message, .announced = true});
   }
+  // Call after Announce() if the message will not be published after all.
+  void AnnounceAsMissed(const mqtt::MessagePtr& message) {
+    ReportToSubscribers(message, /*lost=*/true);
+    mail_.PostToPeers(RetainedChange{.message = message, .repair = true, .announced = true});
+  }
   // Retains the message as written at its received_at(). Returns the number of the record that has
   // to be durable.
   session::Lsn Retain(const mqtt::MessagePtr& stamped);
@@ -106,6 +111,8 @@ class RetainedFeed final : public Module, private Uses<Env, ClusterMap, Journal,
   }
   // Tells the shards of this node that have subscribers, or may have had them at that time.
   void ReportMissed(const mqtt::MessagePtr& message, bool lost);
+  // The same, and also tells the owners to come.
+  void ReportToSubscribers(const mqtt::MessagePtr& message, bool lost);
   // Call after ReportMissed(). Tells the owners to come of the partitions that have subscribers.
   void ReportToNextOwners(std::string_view topic,
                           absl::FunctionRef<bool(session::PartitionId)> also_if_served);

@@ -289,7 +289,7 @@ struct GroupAnswer {
 struct RetainedChange {
   mqtt::MessagePtr message;
   bool repair = false;     // the receiver should have it already
-  bool announced = false;  // it has just been written, and no subscriber has missed it
+  bool announced = false;  // it was not published; only with `repair` have subscribers missed it
 };
 
 // To the owner of a partition, or to its next one: its sessions may lack the topic's retained
@@ -368,9 +368,13 @@ struct ClientRelease {
   bool late = false;      // it has waited for an owner
   EndReason why = EndReason::kOther;
   TimeMs connected_at = 0;  // if no owner has granted the claim, else 0
-  // Both are set if it is late, since a next owner has not heard the claim.
+  // Both are set only if it is late.
   std::string user_name = {};
   WillLoginPtr will_login = {};
+
+  // It only says that a connection began at `ended_at`, and was served without an owner's word. An
+  // older will must not follow that connection's messages.
+  bool unheard() const { return late && !answer; }
 };
 
 struct ClaimAnswer {

@@ -159,9 +159,12 @@ std::string Transcript::Connect(const std::string& name, const Words& words) {
     will.payload = v->substr(v->find(':') + 1);
     will.qos = static_cast<Qos>(NumberOf(words, "willqos", 0));
     will.retain = Has(words, "willretain");
+    PropertyBlock of_will;
     if (const auto delay = Value(words, "willdelay"))
-      will.properties =
-          PropertyBlock().FourByte(PropertyId::kWillDelayInterval, Number(*delay)).bytes();
+      of_will.FourByte(PropertyId::kWillDelayInterval, Number(*delay));
+    if (const auto expiry = Value(words, "willexpiry"))
+      of_will.FourByte(PropertyId::kMessageExpiryInterval, Number(*expiry));
+    will.properties = of_will.bytes();
     options.will = will;
   }
   Client& client = clients_[name];

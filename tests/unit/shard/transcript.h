@@ -17,7 +17,8 @@
 //   answer allow|deny                   the authenticator that asked for time answers
 //
 // Words of CONNECT: v31 v311 v5, id=, keep (clean start 0), keepalive=, expiry=, rm=, max=, alias=,
-// user=, method=, data=, will=TOPIC:PAYLOAD, willqos=, willdelay=, willretain, noproblem, at=SHARD.
+// user=, method=, data=, will=TOPIC:PAYLOAD, willqos=, willdelay=, willexpiry=, willretain,
+// noproblem, at=SHARD.
 // PUBLISH: publish ID|- TOPIC PAYLOAD with q1 q2 retain dup expiry= alias=; "bytes:N" is a payload
 // of N bytes. SUBSCRIBE: subscribe ID FILTER [q1 q2 nl rap rh=] ... id=N. See transcript.cc for the
 // rest.

@@ -45,15 +45,14 @@ class LateWillTest : public ::testing::Test {
   HeldMail held_{&transcript_.node()};
 };
 
-// The coordinator has evicted node 1, which had the only copy of the device's partition.
+// The coordinator evicts node 1, which has the only copy of the device's partition.
 class OfflinePartitionWillTest : public LateWillTest {
  protected:
-  OfflinePartitionWillTest() : LateWillTest(/*fixed=*/false) {
-    ConnectOld(0);
-    Play("crash 1");
+  OfflinePartitionWillTest() : LateWillTest(/*fixed=*/false) { ConnectOld(0); }
+  void EvictAndWait(const std::string& expected = "") {
     node().SetMembers(0, {0, 2});
     node().SetMembers(2, {0, 2});
-    Play("a drops\nwait 10");
+    Play("wait 20000\n" + expected);
   }
 };
 
@@ -214,17 +213,27 @@ TEST_F(LateWillTest, AWillThatWaitsForAnOfflineOwnerIsDropped) {
 }
 
 TEST_F(OfflinePartitionWillTest, ASuccessorAtAnotherNodeDropsIt) {
-  Play("b> connect id=@a1 keepalive=0 at=4\nb< connack");
-  Play("b> publish - state online\nw< publish state online\nwait 20000\nwait 1000");
+  Play("crash 1\na drops\nwait 10\nb> connect id=@a1 keepalive=0 at=4\nb< connack");
+  Play("b> publish - state online\nw< publish state online");
+  EvictAndWait();
+}
+
+TEST_F(OfflinePartitionWillTest, SoDoesOneThatWasServedWhileTheOwnerWasSilent) {
+  Stall(1);
+  Play("a drops\nwait 10");
+  ServeNewAfterASecond(4);
+  Play("crash 1");
+  EvictAndWait();
 }
 
 TEST_F(OfflinePartitionWillTest, OtherwiseItsEdgePublishesIt) {
-  Play("wait 20000\nw< publish state offline");
+  Play("crash 1\na drops");
+  EvictAndWait("w< publish state offline");
 }
 
 // An outbox keeps only the message's own time, by which its receiver sees that it is outdated.
-TEST_F(LateWillTest, ARetainedOneHasTheTimeWhenItCameDue) {
-  Play("a> connect id=@a1 will=state:offline willretain at=0\na< connack");
+TEST_F(LateWillTest, ARetainedOneHasTheTimeWhenItCameDueAndItsWholeExpiry) {
+  Play("a> connect id=@a1 will=state:offline willretain willexpiry=1 at=0\na< connack");
   Stall(1);
   const TimeMs due_at = node().now();
   Play("a drops\nwait 2000");
@@ -235,7 +244,7 @@ TEST_F(LateWillTest, ARetainedOneHasTheTimeWhenItCameDue) {
       sent_as_of = part->message->received_at();
     return true;
   };
-  Play("wait 0\nwait 300\nw< publish state offline");
+  Play("wait 0\nwait 300\nw< publish state offline expiry=1");
   node().on_mail = nullptr;
   EXPECT_EQ(sent_as_of, due_at);
 }

@@ -275,6 +275,40 @@ TEST_F(PersistedWillsFailoverTest, OneWithoutRetainOutlivesTheCrashOfAllNodes) {
 }
 
 // The rules change while all nodes are down, so no node that knows the clients has applied them.
+// Node 0 has restarted without its lease. It has retained the will, but may not deliver it yet.
+class UndeliveredWillTest : public PersistedWillsScene {
+ protected:
+  UndeliveredWillTest() : PersistedWillsScene({.shards = 2, .nodes = 3}) {
+    Online("a", "id=@a0");
+    Play(
+        "t> connect id=@t2 at=4\nt< connack\nt> subscribe 1 state\nt< suback 1 0x00\n"
+        "t< publish state online retain");
+    Play("wait 5000\ncrash 0\na< closed\ncrash 1");
+    node().Boot(0);
+    node().SetLease(0, false);
+    node().Join(0, 2);
+    node().SetMembers(0, {0, 1, 2});
+    Play("wait 10");
+    node().FinishBoot(0);
+    Play("wait 2000");
+    EXPECT_EQ(node().Retains(2, "state"), "offline");
+    Play("b> connect id=@a0 keep expiry=100\nb< connack");
+  }
+  void Recover(const std::string& expected = "") {
+    node().SetLease(0, true);
+    Play("wait 1000\nwait 1000\n" + expected + "\nwait 5000");
+  }
+};
+
+TEST_F(UndeliveredWillTest, IfItsClientIsBackWithoutAStatusItComesAsACorrection) {
+  Recover("t< publish state offline retain");
+}
+
+TEST_F(UndeliveredWillTest, ANewStatusComesOnce) {
+  Play("b> publish - state back retain\nt< publish state back\nwait 2000");
+  Recover();
+}
+
 TEST(PersistedWillsAccessTest, TheRulesAtTheStartDecideInAClusterToo) {
   const auto allowing = [](std::vector<std::string> filters) {
     auto rules = std::make_shared<auth::AccessRules>(false);
