@@ -218,7 +218,7 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
     case v1::Letter::kRetainedOwed: {
       const v1::RetainedOwed& owed = letter->retained_owed();
       *mail = shard::RetainedOwed{owed.partition(), owed.topic()};
-      return IsTopic(owed.topic());
+      return IsTopic(owed.topic()) || owed.topic() == shard::RetainedOwed::kAnyTopic;
     }
     case v1::Letter::kWillWatch:
       return DecodeWillWatch(letter->will_watch(), &mail->emplace<shard::WillWatch>());

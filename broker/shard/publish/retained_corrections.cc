@@ -44,6 +44,7 @@ void RetainedCorrections::CompleteAll() {
 
 void RetainedCorrections::HandOver(session::PartitionId partition, NodeNumber heir) {
   known_.Complete(partition, heir);
+  if (known_.WatermarkOf(partition) != kNever) handed_over_[partition] = {heir, env_.now};
   for (const std::string& topic : outdated_.ListOwedTo(partition)) {
     mail_.Post(cluster_.ShardAt(heir, partition), RetainedOwed{partition, topic});
     moving_[partition].insert(topic);
@@ -51,11 +52,17 @@ void RetainedCorrections::HandOver(session::PartitionId partition, NodeNumber he
 }
 
 void RetainedCorrections::OnMail(ShardAddress /*from*/, RetainedOwed owed) {
+  if (owed.topic == RetainedOwed::kAnyTopic) {
+    if (!cluster_.IsServedHere(owed.partition)) return cut_short_.Add(owed.partition);
+    if (inherited_at_.ids().Has(owed.partition)) DoubtInheritance(owed.partition);
+    return;
+  }
   moving_[owed.partition].insert(std::move(owed.topic));
   if (cluster_.IsServedHere(owed.partition)) Adopt(owed.partition);
 }
 
 void RetainedCorrections::Resume(session::PartitionId partition) {
+  handed_over_.erase(partition);
   known_.Reopen(partition);
   Adopt(partition);
 }
@@ -110,7 +117,13 @@ void RetainedCorrections::ReviewFailures() {
       if (HasFailed(id) || cluster_.IsServedHere(id)) moving.Remove(id);
     });
   }
-  if (!down_at.empty()) unfinished_.Review(down_at);
+  if (down_at.empty()) return;
+  unfinished_.Review(down_at);
+  // An heir does not see that a link of this node has ended.
+  for (const auto& [id, move] : std::exchange(handed_over_, {})) {
+    if (move.at + KnownValues::kLagMs >= env_.now)
+      mail_.Post(cluster_.ShardAt(move.heir, id), RetainedOwed{id, RetainedOwed::kAnyTopic});
+  }
 }
 
 void RetainedCorrections::DoubtInheritance(session::PartitionId partition) {

@@ -84,6 +84,11 @@ class RetainedCorrections final
     PartitionSet moving;  // they were between two owners, or had just come here
   };
 
+  struct Move {
+    NodeNumber heir = kNoNode;
+    TimeMs at = 0;
+  };
+
   void ScheduleFailures() { failures_at_ = std::min(failures_at_, env_.now + kReviewPauseMs); }
   void ReviewFailures();
   // The hand-over that has brought the partition counts as a failover.
@@ -120,7 +125,9 @@ class RetainedCorrections final
   TimeMs failures_at_ = kNever;             // of their next review
   PerPartition<TimeMs> inherited_at_{partitions_};  // of those that came with a complete watermark
   std::map<session::PartitionId, Loss> losses_;     // of partitions that may come here
-  PartitionSet cut_short_;  // their owner has ended in a hand-over, even if it had planned to stop
+  // Their old owner has lost a link, or has ended, during the hand-over.
+  PartitionSet cut_short_;
+  std::map<session::PartitionId, Move> handed_over_;  // since the last review of a failure
   // The partitions of the next review, with the latest time at which their owner can have failed.
   PerPartition<TimeMs> to_review_{partitions_};
   PerPartition<std::set<std::string>> moving_{partitions_};  // topics, until it is served here

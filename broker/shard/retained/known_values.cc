@@ -69,6 +69,7 @@ void KnownValues::SetWatermark(PartitionId partition, TimeMs watermark) {
   value.set_time_ms(watermark);
   value.set_complete(part.complete);
   if (part.heir != kNoNode) value.set_heir(part.heir);
+  if (part.complete) value.set_writer(env_.options.node);
   journal_.Append({partition, 0},
                   session::PutEntry{EntryKind::kRetainedWatermark, {}, value.SerializeAsString()});
 }
@@ -207,7 +208,9 @@ void KnownValues::RestoreStoredEntry(PartitionId partition, const session::Store
     entries::v1::RetainedWatermark value;
     SKEIN_CHECK(value.ParseFromString(stored.value))
         << "a damaged entry in partition " << partition;
-    parts_[partition] = {value.time_ms(), value.complete(),
+    // A publish that has waited for the stopped owner may have ended with its own node.
+    const bool failed_over = !value.has_heir() && value.writer() != env_.options.node;
+    parts_[partition] = {value.time_ms(), value.complete() && !failed_over,
                          value.has_heir() ? static_cast<NodeNumber>(value.heir()) : kNoNode};
   }
 }

@@ -295,6 +295,7 @@ struct RetainedChange {
 // To the owner of a partition, or to its next one: its sessions may lack the topic's retained
 // value.
 struct RetainedOwed {
+  static constexpr const char* kAnyTopic = "#";  // any that was written recently
   session::PartitionId partition = 0;
   std::string topic;
 };

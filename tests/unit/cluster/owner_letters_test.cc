@@ -22,6 +22,8 @@ TEST(OwnerLettersTest, ATopicThatIsOwed) {
   ASSERT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
   EXPECT_EQ(std::get<shard::RetainedOwed>(mail).partition, 9);
   EXPECT_EQ(std::get<shard::RetainedOwed>(mail).topic, "t/a");
+  mail = shard::RetainedOwed{9, shard::RetainedOwed::kAnyTopic};
+  EXPECT_EQ(SendAndReceive(&mail), shard::Decoded::kOk);
   for (const shard::RetainedOwed& wrong : {shard::RetainedOwed{256, "t"}, {9, "t/#"}, {9, ""}}) {
     mail = wrong;
     EXPECT_EQ(SendAndReceive(&mail), shard::Decoded::kBad) << wrong.topic;

@@ -163,6 +163,42 @@ TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOwnerIsKilledDuringItsD
   )");
 }
 
+// Node 1 relays the subscriber. Only the old owner sees that its link to that edge ends.
+TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOldOwnerLosesALink) {
+  const std::string connect = "d> connect id=@d2 keep expiry=9000 keepalive=0 at=";
+  Play(connect + "1\nd< connack\nd> subscribe 1 c/+\nd< suback 1 0x00\nwait 5000");
+  HeldMail lost(&node());
+  lost.HoldFor<RelayData>(1);
+  Play("p> publish - c/1 lost retain\ngive @d2 0\nd< closed\nwait 100");
+  lost.Lose();
+  Play("part 1 2\nwait 100\njoin 1 2");
+  Run(3);
+  Play(connect + "0\nd< connack present\nwait 1000\nd< publish c/1 lost retain");
+}
+
+// Node 0 has retained a publish for the offline partition, and ends before it has sent it.
+TEST_F(LinkCorrectionsTest, AFailoverReviewsAPartitionThoughItsOwnerHasStoppedAsPlanned) {
+  SubscribeWithQos1();
+  Play("d drops\np drops");
+  node().table_runs = false;
+  node().Stop(2);
+  Play("wait 100\ncrash 2");
+  for (const ShardId to : {0, 1})
+    node().Bring(1 - to, to,
+                 ForwardedPublish{.message = MessageOf("held"), .retained_at = node().now()});
+  node().Stop(0);
+  node().Stop(1);
+  Play("wait 200\ncrash 0\ncrash 1");
+  node().table_runs = true;
+  Play("revive 0\nrevive 1\nwait 100\ntake @d2 0\nwait 2000\nrevive 2");
+  Run(7);
+  Play(R"(
+    d> connect id=@d2 keep expiry=9000 keepalive=0 at=0
+    d< connack present
+    d< publish c/1 held q1 #1 retain
+  )");
+}
+
 TEST_F(LinkCorrectionsTest, AValueThatPrecedesTheRoutesOfANewLinkReachesATransientSubscriber) {
   Play(R"(
     t> connect id=@t1 keepalive=0 at=1
