@@ -48,7 +48,11 @@ MemberChooser::Chosen MemberChooser::Choose(routing::SharedGroup* group,
   const Session& session = sessions_[member->session];
   if (tracing_.on()) [[unlikely]]
     TracePicked(message, *group, session);
-  return {member, stored.value_or(false) && !session.recorded()};
+  if (!stored || session.recorded()) return {member};
+  // A partition whose routes are missing may have a durable member.
+  const bool may_be_stored = !cluster_.routes_missing().empty() && IsWorker(*member) &&
+                             !journal_.disk_full() && copies_.CanKeep(session);
+  return {member, *stored || may_be_stored};
 }
 
 // The picker sees only the candidates, so that no number of offline workers can hide them.

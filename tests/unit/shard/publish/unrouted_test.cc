@@ -174,6 +174,53 @@ TEST_F(UnroutedTest, EachSharedGroupGetsItOnce) {
   EXPECT_EQ(Kept(), 0);
 }
 
+// Node 0 cannot know that the group is stored, since its durable member is at node 1.
+class UnroutedJobTest : public UnroutedTest {
+ protected:
+  UnroutedJobTest() {
+    Play(R"(
+      x> connect id=@x1 keep expiry=1000 at=2
+      x< connack
+      x> subscribe 1 $share/jobs/g q1
+      x< suback 1 0x01
+      x drops
+    )");
+    Play(kOnlyNode0IsBack);
+    Play(R"(
+      t> connect id=@t0 rm=1 at=0
+      t< connack
+      t> subscribe 1 $share/jobs/g q1
+      t< suback 1 0x01
+      p> publish 1 g running q1
+      t< publish g running q1 #1
+      p< puback 1
+      p> publish 2 g waiting q1
+      p< puback 2
+    )");
+  }
+  void ExpectBothAtTheDurableMember() {
+    Play(R"(
+      revive 1
+      revive 2
+      wait 1000
+      x> connect id=@x1 keep expiry=1000 at=2
+      x< connack present
+      x< publish g running q1 #1
+      x< publish g waiting q1 #2
+    )");
+  }
+};
+
+TEST_F(UnroutedJobTest, ATransientWorkersJobsOutliveItsNode) {
+  Play("crash 0\np< closed\nt< closed\nrevive 0\nwait 1000");
+  ExpectBothAtTheDurableMember();
+}
+
+TEST_F(UnroutedJobTest, TheyOutliveItsConnection) {
+  Play("t drops\nwait 5000");
+  ExpectBothAtTheDurableMember();
+}
+
 TEST(UnroutedVersionTest, BeforeTheClusterVersionThePublishIsRefused) {
   NodeOptions options = ThreeNodes();
   options.cluster_version = kFirstClusterVersion;
