@@ -177,6 +177,7 @@ def test_who_does_not_belong_is_refused(cluster, tmp_path):
     finally:
         second.stop()
     alone = Broker.start(data_dir=tmp_path / "alone")
+    wait_until(lambda: ask(alone, "/readyz")[0] == 200, DEADLINE, "all shards serve")
     ctl(alone, "publish", "state", "--message", "on", "--retain")
     alone.process.terminate()
     alone.process.wait(DEADLINE)
