@@ -45,29 +45,13 @@ size_t Books::Open(const std::string& client_id, bool durable) {
   return sessions_.size() - 1;
 }
 
-size_t Books::AddWill(WillBook will) {
-  will.asked = Next();
-  wills_.push_back(std::move(will));
-  return wills_.size() - 1;
-}
-
-void Books::OvertakeWills(int publisher, int connection) {
-  for (WillBook& will : wills_)
-    will.overtaken |= will.publisher == publisher && will.connection < connection && !will.awaited;
-}
-
-void Books::NoteWillsAwaited(int publisher, int connection) {
-  for (WillBook& will : wills_)
-    will.awaited |= will.publisher == publisher && will.connection < connection;
-}
-
-// A client can also miss that it was sent away, but only after a fault, a planned step or a move.
-void Books::DropHeldWills(int publisher, int connection, uint64_t epoch) {
-  for (WillBook& will : wills_) {
-    if (!holds_wills_ || will.publisher != publisher || will.connection >= connection) continue;
-    const bool has_moved = !std::exchange(will.followed, true) && will.epoch < epoch;
-    will.overtaken |= will.sent_away || will.asked < last_fault_ || has_moved;
-  }
+bool Books::AreWillsWatched() const {
+  const auto watches = [](const SubscriptionEntry& each) {
+    return each.filter == "w/+" && each.acknowledged != kNotYet && each.ended == kNotYet;
+  };
+  return std::ranges::any_of(sessions_, [&](const SessionBook& book) {
+    return book.durable && std::ranges::any_of(book.subscriptions, watches);
+  });
 }
 
 void Books::NoteRefusal() {
@@ -75,24 +59,13 @@ void Books::NoteRefusal() {
     each.may_be_refused |= each.acknowledged == kNotYet;
 }
 
-void Books::JudgeWillOrder(const SessionBook& book, const std::string& payload) {
-  const auto will = std::ranges::find(wills_, payload, &WillBook::payload);
-  // The broker takes an abandoned CONNECT that comes late for the client's newest.
-  if (will == wills_.end() || !will->served) return;
-  if (book.hinted || will->closed < wills_unserved_) return;
-  if ((will->overtaken || will->owner_cut_off) && links_are_slow_) return;
-  const auto newest = book.last_connection.find(will->publisher);
-  if (newest != book.last_connection.end() && newest->second > will->connection)
-    Broken(book.client_id + " got will " + payload + " after a message of a later connection");
-}
-
 size_t Books::acknowledged() const {
   return static_cast<size_t>(std::count_if(publications_.begin(), publications_.end(),
                                            [](auto& p) { return p.acknowledged != kNotYet; }));
 }
 
-void Books::Received(size_t session, const std::string& topic, const std::string& payload,
-                     Qos qos) {
+void Books::Received(size_t session, const std::string& topic, const std::string& payload, Qos qos,
+                     TimeMs at) {
   Next();
   ++received_;
   SessionBook& book = sessions_[session];
@@ -103,8 +76,8 @@ void Books::Received(size_t session, const std::string& topic, const std::string
   const int times = ++book.received[payload];
   if (payload.starts_with("w")) {
     if (book.durable && times > 1) Broken(who + ", a will, twice");
-    if (times == 1) JudgeWillOrder(book, payload);
-    ++wills_received_[payload];
+    if (times == 1)
+      wills_.Received(payload, {book.client_id, book.partition, at, book.last_connection});
     return;
   }
   const auto known = by_payload_.find(payload);
@@ -154,14 +127,11 @@ void Books::JudgeJobOrder(const Publication& job, const std::string& who) {
 
 void Books::Judge(Event last_fault) {
   std::set<std::string> groups;
-  Event wills_heard = kNotYet;  // since then a durable session subscribes to them
   for (const SessionBook& book : sessions_) {
     for (const SubscriptionEntry& sub : book.subscriptions) {
       if (IsShared(sub.filter)) groups.insert(sub.filter);
       if (IsShared(sub.filter) || sub.ended != kNotYet || sub.acknowledged == kNotYet) continue;
       if (sub.filter == kStatusFilter) continue;
-      if (book.durable && sub.filter == "w/+")
-        wills_heard = std::min(wills_heard, sub.acknowledged);
       // A transient session has no promise but while nothing happens to it.
       if (!book.durable && book.connected < last_fault) continue;
       const Event from = book.durable ? sub.acknowledged : std::max(sub.acknowledged, last_fault);
@@ -179,14 +149,11 @@ void Books::Judge(Event last_fault) {
     for (const std::string& message : OwedTo(group))
       Broken("nobody in " + group + " ever got " + message);
   }
-  for (const WillBook& will : wills_) {
-    const int times = wills_received_[will.payload];
-    if (will.taken_back && times > 0) Broken("will " + will.payload + " after DISCONNECT 0x00");
-    const bool owed = will.accepted != kNotYet && will.closed != kNotYet && !will.taken_back &&
-                      will.accepted > wills_heard && (will.durable || will.accepted > last_death_);
-    if (owed && !will.overtaken && times == 0)
-      Broken("will " + will.payload + " was never published");
-  }
+}
+
+void Books::JudgeWills(const FaultLog& log) {
+  for (const std::string& text : wills_.Judge(will_rules_, log))
+    Broken(text);
 }
 
 // While a group had a durable member, somebody in it has everything.

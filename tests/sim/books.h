@@ -2,8 +2,8 @@
 //
 // Purpose: knows every publication by its payload, every subscription by when it was acknowledged,
 // and says what of docs/internals/architecture.md's promises was broken. It looks at nothing but
-// what clients can see. Thread: confined to the run. `event` counts what clients did and saw; it
-// orders them.
+// what clients can see, and at the FaultLog. Thread: confined to the run. `event` counts what
+// clients did and saw; it orders them.
 #pragma once
 
 #include <algorithm>
@@ -17,6 +17,8 @@
 #include <vector>
 
 #include "broker/base/types.h"
+#include "tests/sim/fault_log.h"
+#include "tests/sim/will_judge.h"
 
 namespace skein::sim {
 
@@ -56,6 +58,7 @@ struct SubscriptionEntry {
 struct SessionBook {
   std::string client_id;
   bool durable = false;
+  size_t partition = 0;
   Event connected = 0;  // the present connection, or the last
   bool hinted = false;  // some node has kept messages for its partition
   std::vector<SubscriptionEntry> subscriptions;
@@ -64,24 +67,6 @@ struct SessionBook {
   std::map<std::tuple<int, std::string, int>, int> last_number;
   std::map<int, int> last_connection;          // by publisher: the newest that it has heard from
   std::map<std::string, std::string> picture;  // the last payload of each retained topic
-};
-
-struct WillBook {
-  std::string payload;
-  Event asked = 0;             // CONNECT
-  Event accepted = kNotYet;    // CONNACK
-  Event closed = kNotYet;      // the client lost the connection, or left it
-  bool durable = false;        // its session is: no fault excuses its loss
-  bool taken_back = false;     // DISCONNECT 0x00 was carried out
-  bool served = false;         // the client has read its CONNACK
-  bool sent_away = false;      // the broker has ended the connection
-  bool overtaken = false;      // the next connection was served without waiting for the will
-  bool awaited = false;        // a later connection has waited for it, so none can overtake it
-  bool owner_cut_off = false;  // its edge has waited in vain for the link to the owner
-  int publisher = 0;           // as in Publication
-  int connection = 0;
-  uint64_t epoch = 0;     // of the client's partition, at CONNECT
-  bool followed = false;  // a later connection has had its CONNACK
 };
 
 class Books {
@@ -108,17 +93,13 @@ class Books {
   // The same for a refusal during a fault. Its publisher may lose the connection before the answer.
   void NoteRefusal();
   // Nothing fails in this run: every DISCONNECT that a client sends has to be carried out.
-  void SetAllIsPlanned() { all_is_planned_ = true; }
-  bool all_is_planned() const { return all_is_planned_; }
+  void SetAllIsPlanned() { will_rules_.all_is_planned = true; }
+  bool all_is_planned() const { return will_rules_.all_is_planned; }
   // Any link can be slower than an edge's patience, so no owner can stop a will in time.
-  void SetLinksAreSlow() { links_are_slow_ = true; }
-  // `cluster.hold_wills_ms` is set.
-  void SetHoldsWills() { holds_wills_ = true; }
-  // Messages for the subscriber of wills have to wait, each on its publisher's node.
-  void NoteWillsUnserved() { wills_unserved_ = Next(); }
+  void SetLinksAreSlow() { will_rules_.links_are_slow = true; }
+  WillJudge::Rules& will_rules() { return will_rules_; }
   // The jobs of this topic have an ordered queue, and its workers finish them as they read them.
   void SetOrderedJobs(const std::string& topic) { ordered_topic_ = topic; }
-  void NoteDeath() { last_death_ = Next(); }
   // A node has died, or its network has failed.
   void NoteFailure() { failures_.push_back(Next()); }
   int64_t FailuresSince(Event event) const {
@@ -126,24 +107,21 @@ class Books {
   }
   void SetLastFault(Event fault) { last_fault_ = fault; }
 
-  size_t AddWill(WillBook will);
-  // The publisher's connection has had its CONNACK although older ones may not have ended.
-  void OvertakeWills(int publisher, int connection);
-  // The owner has granted the connection, after all that the older ones have left.
-  void NoteWillsAwaited(int publisher, int connection);
-  WillBook& will(size_t index) { return wills_[index]; }
-
-  // The publisher connects again.
-  void DropHeldWills(int publisher, int connection, uint64_t epoch);
+  WillJudge& wills() { return wills_; }
+  const WillCounts& will_counts() const { return wills_.counts(); }
+  // A durable session has its SUBACK for all wills.
+  bool AreWillsWatched() const;
 
   // A session got a message that was not a retained one, for the first time as its handshake goes.
-  void Received(size_t session, const std::string& topic, const std::string& payload, Qos qos);
+  void Received(size_t session, const std::string& topic, const std::string& payload, Qos qos,
+                TimeMs at);
 
   // A retained publication is acknowledged, and so many disks have it.
   void JudgeRetainedDisks(size_t publication, int disks);
 
   // When everything has settled. last_fault: what came after it must be without a gap.
   void Judge(Event last_fault);
+  void JudgeWills(const FaultLog& log);
   // The acknowledged messages that the group had to keep, and that no member has received.
   std::vector<std::string> OwedTo(const std::string& group_filter) const;
   // What is retained under a topic in the end, at every node; nothing: no message.
@@ -158,26 +136,20 @@ class Books {
   size_t received() const { return received_; }
 
  private:
-  void JudgeWillOrder(const SessionBook& book, const std::string& payload);
   void JudgeJobOrder(const Publication& job, const std::string& who);
 
   Event event_ = 0;
   size_t received_ = 0;
   bool outbox_used_ = false;
-  Event last_death_ = 0;  // of a node: the will of a transient client may not have left it
   Event last_fault_ = 0;
   std::vector<Event> failures_;
-  Event wills_unserved_ = 0;
-  bool links_are_slow_ = false;
-  bool holds_wills_ = false;
   bool refusing_ = false;
-  bool all_is_planned_ = false;
   std::map<int, int> orphaned_;  // by node
   std::vector<Publication> publications_;
   std::map<std::string, size_t> by_payload_;
   std::vector<SessionBook> sessions_;
-  std::vector<WillBook> wills_;
-  std::map<std::string, int> wills_received_;
+  WillJudge wills_;
+  WillJudge::Rules will_rules_;
   std::set<std::string> jobs_received_;  // with QoS 2
   std::string ordered_topic_;
   std::set<std::string> jobs_finished_;

@@ -63,11 +63,10 @@ bool Client::HasSuback(const std::string& filter) const {
 }
 
 void Client::Connect(ShardId at, bool with_will) {
-  const bool abandons_connect = link_ >= 0 && !accepted_;
   if (link_ >= 0) {
     abandoned_.push_back(link_);
     if (accepted_) replaced_ = link_;
-    if (will_) abandoned_wills_.push_back({*will_, link_, unread_});
+    books_.wills().last(number_).abandoned = true;
     node_.link(link_).closes_when_told = true;
     OnClosed();
   }
@@ -75,7 +74,10 @@ void Client::Connect(ShardId at, bool with_will) {
   link_ = node_.Open(at);
   node_.link(link_).closes_when_told = false;
   ++connections_;
-  connect_sent_at_ = node_.now();
+  books_.wills().Open(number_, {.edge = EdgeNode(),
+                                .partition = node_.PartitionOf(id_),
+                                .durable = durable_,
+                                .asked_at = node_.now()});
   testing_support::ConnectOptions options;
   options.client_id = id_;
   options.clean_start = !durable_;
@@ -97,16 +99,8 @@ void Client::Connect(ShardId at, bool with_will) {
     will.payload = "w" + id_ + "." + std::to_string(connections_);
     will.qos = Qos::kExactlyOnce;
     options.will = will;
-    will_ = books_.AddWill({.payload = will.payload,
-                            .durable = durable_,
-                            .publisher = number_,
-                            .connection = connections_,
-                            .epoch = EpochAtEdge()});
+    books_.wills().last(number_).will = will.payload;
   }
-  // After a fault, the abandoned CONNECT can be served later, and then counts as the newest.
-  if (abandons_connect && !durable_ && !books_.all_is_planned())
-    books_.OvertakeWills(number_, connections_ + 1);
-  WatchOwner();
   Feed(testing_support::EncodeConnect(options));
 }
 
@@ -186,18 +180,17 @@ void Client::OnClosed() {
   if (trace)
     std::cout << books_.now() << "    " << id_ << " is closed" << (leaving_ ? ", had left" : "")
               << (sent_away_ ? ", was sent away" : "") << "\n";
-  if (will_) {
-    WillBook& will = books_.will(*will_);
+  ConnectionBook& connection = books_.wills().last(number_);
+  connection.closed_at = node_.now();
+  connection.sent_away = sent_away_;
+  if (leaving_) {
     // Who is told that the connection has ended knows that the broker took DISCONNECT in.
     // But one that the broker ends by itself may never have read it.
     const shard::Link& link = node_.link(link_);
     const bool told = link.closed() && link.open && !link.cut && !sent_away_;
-    will.taken_back = leaving_ && will.accepted != kNotYet && (told || books_.all_is_planned());
-    if (leaving_ && !will.taken_back) will.accepted = kNotYet;  // nobody knows
-    will.sent_away = sent_away_;
-    will.closed = books_.Next();
-    if (!durable_) closed_wills_.push_back({*will_, edge_, node_.now()});
-    will_.reset();
+    connection.farewell = accepted_ && (told || books_.all_is_planned())
+                              ? ConnectionBook::Farewell::kCarriedOut
+                              : ConnectionBook::Farewell::kSent;
   }
   if (!durable_ && session_) {
     for (SubscriptionEntry& each : books_.session(*session_).subscriptions)
@@ -211,21 +204,8 @@ void Client::OnClosed() {
   asked_.clear();
 }
 
-// An edge publishes a will itself if the owner has not confirmed it, and stays out of reach. It
-// cannot know whether the owner has granted a later connection.
-void Client::WatchClosedWills() {
-  for (const auto& [will, edge, closed_at] : closed_wills_) {
-    if (!Lives(edge)) continue;
-    const auto& state = node_.core(edge).state();
-    books_.will(will).owner_cut_off |= node_.now() - closed_at >= state.env.limits.hold_ms &&
-                                       !state.cluster.IsOwnerUp(node_.PartitionOf(id_));
-  }
-}
-
 void Client::Turn(size_t acknowledge) {
-  WatchClosedWills();
   if (link_ < 0) return;
-  if (!accepted_) WatchOwner();
   shard::Link& link = node_.link(link_);
   if (!link.cut) {
     unread_ += std::exchange(link.output, {});
@@ -262,59 +242,18 @@ void Client::OnPacket(const ServerPacket& packet) {
   }
 }
 
-uint64_t Client::EpochAtEdge() {
-  if (!Lives(edge_) || !node_.core(edge_).state().cluster.clustered()) return 0;
-  return node_.core(edge_).state().cluster.partition(node_.PartitionOf(id_)).row.epoch;
-}
-
-void Client::WatchOwner() {
-  // The owner grants the id without hearing of a will whose edge it does not reach.
-  for (const auto& [will, edge, closed_at] : closed_wills_) {
-    WillBook& book = books_.will(will);
-    book.overtaken |= !book.awaited && Lives(edge) &&
-                      !node_.core(edge).state().cluster.IsOwnerUp(node_.PartitionOf(id_));
-  }
-  const bool linked =
-      Lives(edge_) && node_.core(edge_).state().cluster.IsOwnerUp(node_.PartitionOf(id_));
-  const bool impatient = node_.now() - connect_sent_at_ >= shard::clients::kClaimPatienceMs;
-  if (durable_ || (linked && !impatient)) return;
-  books_.OvertakeWills(number_, connections_);
-  ungranted_ = connections_;
-}
-
-// A hand-over can end a connection that the client has stopped reading, and hold its will.
-void Client::NoteSentAwayUnheard() {
-  constexpr auto kTakenOver = static_cast<uint8_t>(mqtt::ReasonCode::kSessionTakenOver);
-  for (const auto& [will, link, unread] : abandoned_wills_) {
-    const std::string output = unread + node_.link(link).output;
-    std::string_view bytes = output;
-    while (const auto packet = testing_support::TakeServerPacket(&bytes, ProtocolVersion::k5)) {
-      if (packet->type == PacketType::kDisconnect && packet->reason != kTakenOver)
-        books_.will(will).sent_away = true;
-    }
-  }
-}
-
 void Client::OnConnack(const ServerPacket& packet) {
   if (packet.reason != 0) return;  // it will be closed
   accepted_ = true;
   const Event event = books_.Next();
-  NoteSentAwayUnheard();
-  books_.DropHeldWills(number_, connections_, EpochAtEdge());
-  // The owner may not have heard yet of an older connection that was served without it.
-  if (ungranted_ < connections_) {
-    books_.OvertakeWills(number_, ungranted_ + 1);
-    books_.NoteWillsAwaited(number_, connections_);
-  }
-  if (will_) {
-    books_.will(*will_).accepted = event;
-    books_.will(*will_).served = true;
-  }
+  books_.wills().last(number_).accepted_at = node_.now();
+  books_.wills().last(number_).watched = books_.AreWillsWatched();
   if (session_ && durable_ && !packet.session_present) books_.Broken(id_ + ": its session is gone");
   if (!durable_ && packet.session_present)
     books_.Broken(id_ + ": a session is present after a clean start");
   if (!session_ || !packet.session_present) {
     session_ = books_.Open(id_, durable_);
+    books_.session(*session_).partition = node_.PartitionOf(id_);
     sending_.clear();
     unreleased_.clear();
   }
@@ -375,7 +314,7 @@ void Client::OnPublish(const ServerPacket& packet) {
     books_.session(*session_).picture[packet.topic] = payload;
     if (status || payload.empty()) return;
   }
-  if (!packet.retain) books_.Received(*session_, packet.topic, payload, packet.qos);
+  if (!packet.retain) books_.Received(*session_, packet.topic, payload, packet.qos, node_.now());
 }
 
 void Client::OnAnswer(const ServerPacket& packet) {

@@ -91,20 +91,15 @@ class Client {
   };
 
   void Feed(const std::string& bytes) { node_.Feed(link_, bytes); }
-  void OnPacket(const testing_support::ServerPacket& packet);
-  bool Lives(ShardId shard) const {
-    return node_.Lives(static_cast<shard::NodeNumber>(shard * node_.nodes() / node_.shards()));
+  shard::NodeNumber EdgeNode() const {
+    return static_cast<shard::NodeNumber>(edge_ * node_.nodes() / node_.shards());
   }
-  uint64_t EpochAtEdge();
-  // An edge serves a transient client without the owner's word if that is late or cannot come.
-  void WatchOwner();
-  void WatchClosedWills();
+  void OnPacket(const testing_support::ServerPacket& packet);
   void OnConnack(const testing_support::ServerPacket& packet);
   void OnPublish(const testing_support::ServerPacket& packet);
   void OnAnswer(const testing_support::ServerPacket& packet);
   void SendAgain();
   void PublishOnReplacedLink();
-  void NoteSentAwayUnheard();
   void OnClosed();
   PacketId NextId() { return next_id_ = static_cast<PacketId>(next_id_ % 60'000 + 1); }
   std::string Encode(const Sending& sending, bool dup) const;
@@ -126,22 +121,7 @@ class Client {
   std::string last_topic_;
   std::optional<size_t> last_publication_;  // in the books
   std::optional<size_t> session_;           // in the books
-  std::optional<size_t> will_;
-  struct AbandonedWill {
-    size_t will;
-    int link;
-    std::string unread;
-  };
-  std::vector<AbandonedWill> abandoned_wills_;
-  struct ClosedWill {
-    size_t will;
-    ShardId edge;
-    TimeMs closed_at;
-  };
-  std::vector<ClosedWill> closed_wills_;  // of transient connections
   int connections_ = 0;
-  int ungranted_ = 0;  // the last of them that may have been served without its owner
-  TimeMs connect_sent_at_ = 0;
   int numbers_ = 0;
   size_t acknowledged_ = 0;
   size_t subacks_ = 0;

@@ -34,6 +34,7 @@ bool Machines::CarriesMail(NodeNumber from, NodeNumber to) const {
 void Machines::ResetLink(NodeNumber at, NodeNumber peer) {
   machines_[at]->ends[peer].link.up = false;
   node_->Lose(at, peer);
+  Log();
   on_link_end();
 }
 

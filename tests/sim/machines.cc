@@ -63,6 +63,7 @@ Machines::Machines(const Options& options, std::mt19937_64* random)
     for (NodeNumber peer = 0; peer < nodes(); ++peer)
       machine->ends[peer].link = {.node = peer, .up = true, .heard_at = now(), .up_since = now()};
   }
+  Log();
 }
 
 Machines::~Machines() = default;
@@ -89,15 +90,6 @@ bool Machines::IsReady(NodeNumber number) const {
   const Machine& machine = *machines_[number];
   return Serves(number) && machine.acts() && !machine.drain &&
          (machine.report.ready || options_.flaw == Flaw::kReadyWithoutCopies);
-}
-
-bool Machines::IsOpenEverywhere(const std::string& client_id) {
-  for (ShardId shard = 0; shard < node().shards(); ++shard) {
-    if (Serves(static_cast<NodeNumber>(shard * node().nodes() / node().shards())) &&
-        !node().core(shard).state().cluster.IsOpen(node().PartitionOf(client_id)))
-      return false;
-  }
-  return true;
 }
 
 bool Machines::IsWhole(size_t nodes) const {
@@ -147,6 +139,7 @@ void Machines::Kill(NodeNumber number) {
   machine.sync_began = machine.end_at = kNever;
   node_->Die(number);
   node_->LoseUnsyncedRetained(number);
+  Log();
 }
 
 void Machines::Start(NodeNumber number) {
@@ -257,6 +250,7 @@ void Machines::TickMembership() {
     if (machine->acts() && beats) node_->Beat(machine->number);
     if (machine->acts() && machine->core->store_due()) AskStore(machine);
   }
+  Log();
   node_->CheckInvariants();
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "cluster/coordinator/membership_core.h"
+#include "tests/sim/fault_log.h"
 #include "tests/unit/shard/harness.h"
 
 namespace skein::sim {
@@ -88,6 +89,7 @@ class Machines {
 
   shard::Node& node() { return *node_; }
   const cluster::ClusterState& state() const { return store_; }
+  const FaultLog& log() const { return log_; }
   Condition& condition(shard::NodeNumber number);
   // One connection of the present link takes nothing any more.
   void KillConnection(shard::NodeNumber a, shard::NodeNumber b);
@@ -111,8 +113,6 @@ class Machines {
   bool Runs(shard::NodeNumber number) const;
   bool Serves(shard::NodeNumber number) const;
   bool IsReady(shard::NodeNumber number) const;
-  // No node that serves clients has to keep messages for this client's session.
-  bool IsOpenEverywhere(const std::string& client_id);
   // So many nodes are ready, and each partition is where it should be.
   bool IsWhole(size_t nodes) const;
   // How often a member has stopped being one.
@@ -147,6 +147,8 @@ class Machines {
   void Tamper(const Machine& machine, cluster::ClusterState* next) const;
   void Write(cluster::ClusterState next);
   void Place(const cluster::ClusterState& state);
+  void Log();
+  FaultLog::Node Describe(const Machine& machine) const;
   bool OneIn(uint64_t n) { return random_() % n == 0; }
   TimeMs now() const { return node_->now(); }
   shard::NodeNumber nodes() const { return options_.node.nodes; }
@@ -159,6 +161,9 @@ class Machines {
   cluster::ClusterState store_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::unique_ptr<shard::Node> node_;
+  FaultLog log_;
+  std::vector<FaultLog::Partition> logged_partitions_;  // of store_ at logged_version_
+  uint64_t logged_version_ = 0;
   int evictions_ = 0;
   int ticks_ = 0;
 };

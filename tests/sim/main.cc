@@ -52,10 +52,12 @@ void NameSeedOnAbort(uint64_t seed) {
 int RunOutages(skein::sim::OutageOptions options, const std::function<bool(uint64_t done)>& go_on) {
   std::map<skein::sim::Fault, std::map<int, skein::TimeMs>> waits;
   uint64_t done = 0, broken = 0;
+  skein::sim::WillCounts wills;
   for (; go_on(done) && broken < 20; ++done, ++options.seed) {
     NameSeedOnAbort(options.seed);
     skein::sim::Outage outage(options);
     const auto wrong = outage.Run();
+    wills.Add(outage.books().will_counts());
     skein::TimeMs& longest = waits[outage.fault()][outage.nodes()];
     longest = std::max(longest, outage.longest_wait());
     if (wrong.empty()) continue;
@@ -70,6 +72,7 @@ int RunOutages(skein::sim::OutageOptions options, const std::function<bool(uint6
       std::cout << "  " << nodes << " nodes " << ms << " ms";
     std::cout << "\n";
   }
+  std::cout << wills.Describe() << "\n";
   std::cout << done << " runs, " << broken << " with a broken promise\n";
   return broken == 0 ? 0 : 1;
 }
@@ -77,6 +80,7 @@ int RunOutages(skein::sim::OutageOptions options, const std::function<bool(uint6
 int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_t done)>& go_on) {
   size_t acknowledged = 0, received = 0, done = 0, broken = 0;
   int64_t faults = 0;
+  skein::sim::WillCounts wills;
   for (; go_on(done); ++done, ++options.seed) {
     NameSeedOnAbort(options.seed);
     skein::sim::World world(options);
@@ -84,6 +88,7 @@ int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_
     acknowledged += world.books().acknowledged();
     received += world.books().received();
     faults += world.faults();
+    wills.Add(world.books().will_counts());
     if (wrong.empty()) continue;
     ++broken;
     std::cout << "seed " << options.seed << ", " << world.nodes() << " nodes: broken promises\n";
@@ -91,6 +96,7 @@ int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_
       std::cout << "  " << text << std::endl;
     if (broken >= 10) break;
   }
+  std::cout << wills.Describe() << "\n";
   std::cout << done << " runs, " << faults << " faults, " << acknowledged
             << " publishes acknowledged, " << received << " messages received, " << broken
             << " runs with a broken promise\n";

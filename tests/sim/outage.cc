@@ -61,6 +61,8 @@ Outage::Outage(const OutageOptions& options)
       Machines::Options{node, policy_, options.flaw, options.trace, bytes_a_second}, &random_);
   PlantRelayRace(options.flaw, &machines_->node());
   machines_->on_link_end = [this] { books_.SetLastFault(books_.Next()); };
+  books_.will_rules().hold_ms = node.limits.hold_ms;
+  books_.will_rules().stores_remote_wills = node.cluster_version >= kOtherEdgesVersion;
   if (IsPlanned(fault_)) books_.SetAllIsPlanned();
   if (DelaysMail(fault_) || IsOfSeveral(fault_)) books_.SetLinksAreSlow();
   if (HasBacklog(options.seed, fault_)) {
@@ -72,7 +74,6 @@ Outage::Outage(const OutageOptions& options)
             device.client->Turn(SIZE_MAX);
         });
   }
-  machines_->on_death = [this](NodeNumber /*number*/) { books_.NoteDeath(); };
   for (int number = 0; number < kDevices; ++number) {
     const std::string id = "c" + std::to_string(number) + "-" + std::to_string(Chance(1'000));
     devices_.push_back({std::make_unique<Client>(&machines_->node(), &books_, id, number,
@@ -120,7 +121,6 @@ void Outage::Pass(TimeMs ms) {
   for (const TimeMs end = now() + ms; now() < end;) {
     if (!books_.broken().empty() && fault_ != Fault::kLastCopyLost) return;
     machines_->Tick();
-    if (!machines_->IsOpenEverywhere(devices_.front().client->id())) books_.NoteWillsUnserved();
     for (Device& device : devices_)
       Drive(&device);
     JudgeTick();
@@ -261,6 +261,7 @@ void Outage::Judge() {
       books_.Broken(device.client->id() + " is not served in the end");
   }
   books_.Judge(/*last_fault=*/0);  // a transient subscriber misses nothing within a connection
+  books_.JudgeWills(machines_->log());
   for (const std::string& wrong : machines_->node().CompareRoutes())
     books_.Broken(wrong);
   for (const std::string topic : {"r", "r/0", "r/1"}) {

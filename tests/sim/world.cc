@@ -45,7 +45,9 @@ World::World(const WorldOptions& options)
     client->trace = options_.trace;
   node_->disk_runs = node_->mail_runs = true;
   books_.SetLinksAreSlow();
-  if (MachinesOf(options_).node.hold_wills_ms > 0) books_.SetHoldsWills();
+  const shard::NodeOptions configured = MachinesOf(options_).node;
+  books_.will_rules().hold_ms = configured.limits.hold_ms;
+  books_.will_rules().holds_wills = configured.hold_wills_ms > 0;
   if (options_.presence) WatchPresence(node_);
   if (options_.route_stream && !options_.faults) requests_ = std::make_unique<Requests>(node_);
   const auto pass = [this] {
@@ -66,7 +68,7 @@ World::World(const WorldOptions& options)
         std::make_unique<WorkQueue>(node_, &books_, options_.seed, WorkQueueOf(options_), pass);
   // A replayed dead letter goes to the end of its queue. A node of an older release passes jobs on.
   if (HasOrderedJobs(options_) && WorkQueueOf(options_) == WorkQueue::Kind::kDeclared &&
-      MachinesOf(options_).node.unpaced == shard::kNoNode)
+      configured.unpaced == shard::kNoNode)
     books_.SetOrderedJobs(WorkQueue::kTopic);
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)
@@ -187,7 +189,6 @@ void World::NoteExceptions() {
     const uint64_t refusals = node_->Dropped(DropReason::kPeerDown, shard);
     if (refusals > std::exchange(refusals_[shard], refusals)) books_.NoteRefusal();
   }
-  if (!machines_.IsOpenEverywhere("c0")) books_.NoteWillsUnserved();
 }
 
 void World::ConnectSomewhere(Client* client) {
@@ -353,7 +354,6 @@ void World::Heal(NodeNumber node) {
 
 void World::OnDeath(NodeNumber node) {
   CountFault(NodeName(node) + " ends, or sends its clients away");
-  books_.NoteDeath();
   books_.NoteFailure();
   if (commands_ != nullptr) commands_->OnDeath();
   for (ShardId shard = node * kShards; shard < (node + 1) * kShards; ++shard) {
@@ -433,6 +433,7 @@ void World::Judge() {
     if (!node_->store(shard).set_aside().empty()) books_.Broken("a sound copy was set aside");
   }
   books_.Judge(last_fault_);
+  books_.JudgeWills(machines_.log());
   if (requests_ != nullptr) requests_->Judge(&books_);
   for (uint64_t number = 0; number < 2; ++number) {
     std::vector<std::optional<std::string>> at_nodes;
