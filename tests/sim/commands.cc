@@ -120,6 +120,7 @@ void Commands::OnPacket(Party* party, const testing_support::ServerPacket& packe
       [[fallthrough]];
     case PacketType::kPuback:
       commands_.at(packet.packet_id).confirmed = true;
+      commands_.at(packet.packet_id).under_way.to = node_.now();
       return;
     default:
       return;
@@ -132,6 +133,7 @@ void Commands::Send(const Party& sender) {
   const uint64_t receiver = commands_[number].receiver = random_() % (kTransientQueue + 1);
   const std::string topic = "cmd/" + std::to_string(receiver);
   commands_[number].sent = books_.Next();
+  commands_[number].under_way.from = node_.now();
   commands_[number].failures_to_repeat = machines_.IsWhole(node_.nodes()) ? 2 : 1;
   const bool once = OneIn(4);
   commands_[number].text =
@@ -176,18 +178,7 @@ void Commands::Operate() {
   }
 }
 
-void Commands::NoteMissingRoutes() {
-  for (ShardId shard = 0; shard < node_.shards(); ++shard) {
-    if (!node_.Lives(NodeOf(shard))) continue;
-    const shard::ClusterMap& cluster = node_.core(shard).state().cluster;
-    if (!cluster.keeps_unrouted() || cluster.routes_missing().empty()) continue;
-    for (auto& [number, command] : commands_)
-      command.unrouted |= !command.confirmed;
-  }
-}
-
 void Commands::Step() {
-  NoteMissingRoutes();
   for (Party& party : parties_) {
     const bool sends = party.filter.empty();
     if (party.link < 0) {
@@ -199,12 +190,10 @@ void Commands::Step() {
       if (sends && party.accepted) Send(party);
     }
   }
-  NoteMissingRoutes();
   Operate();
 }
 
 void Commands::Rest() {
-  NoteMissingRoutes();
   for (Party& party : parties_) {
     if (party.link < 0) Connect(&party, false);
     Read(&party);
@@ -216,7 +205,9 @@ std::string Commands::WhatIsWrong(const Command& command) {
   if (command.receipts.empty()) {
     // A transient worker gets a job before it is durable.
     const bool stored = command.seen && command.receiver != kTransientQueue;
-    const bool owed = stored || command.withdrawn || (command.confirmed && !command.unrouted);
+    // A node that starts while sessions are unavailable omits `no_subscriber`.
+    const bool owed = stored || command.withdrawn ||
+                      (command.confirmed && !machines_.log().HadUnknownSessions(command.under_way));
     return owed ? "has no outcome" : "";
   }
   const auto receipt = nlohmann::json::parse(*command.receipts.begin());

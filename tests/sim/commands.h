@@ -53,7 +53,7 @@ class Commands {
     Event sent = 0;
     int failures_to_repeat = 0;  // 1 if a fault or a hand-over was under way
     uint64_t receiver = 0;
-    bool unrouted = false;  // the sender's node did not know all subscriptions
+    Period under_way;  // from its PUBLISH to its acknowledgement
     std::set<std::string> receipts;
   };
   // The operator looks into a queue, and then withdraws one of its messages.
@@ -72,7 +72,6 @@ class Commands {
   void OnPacket(Party* party, const testing_support::ServerPacket& packet);
   void Send(const Party& sender);
   void Operate();
-  void NoteMissingRoutes();
   std::string WhatIsWrong(const Command& command);
   shard::NodeNumber NodeOf(ShardId shard) const {
     return static_cast<shard::NodeNumber>(shard * node_.nodes() / node_.shards());
