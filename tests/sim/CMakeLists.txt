@@ -14,7 +14,7 @@ target_compile_options(skein_sim_world PRIVATE ${SKEIN_HOT_FLAGS} $<$<CONFIG:Rel
 add_executable(skein_sim main.cc)
 target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 
-skein_test(sim_books_test SOURCES fault_log_test.cc will_judge_test.cc DEPS skein_sim_books)
+skein_test(sim_books_test SOURCES books_test.cc fault_log_test.cc will_judge_test.cc DEPS skein_sim_books)
 
 # Two programs, so that they run side by side.
 skein_test(sim_test SOURCES sim_test.cc DEPS skein_sim_world)

@@ -192,14 +192,36 @@ void Books::JudgeRetainedDisks(size_t publication, int disks) {
   if (!raced) Broken(Describe(p) + " is retained on " + std::to_string(disks) + " disks only");
 }
 
-void Books::JudgePicture(size_t session, const std::string& topic, const std::string& stored) {
+// A subscriber can keep a value whose publish a crash has left unacknowledged, until the topic's
+// next publish.
+bool Books::MayBeKept(const Publication& value, const FaultLog& log) const {
+  const TimeMs crashed_at = log.EndOf(value.node, value.sent_at);
+  if (value.acknowledged != kNotYet || crashed_at == kNever ||
+      log.SettledAt(value.sent_at) < crashed_at)
+    return false;
+  return std::ranges::none_of(publications_, [&](const Publication& next) {
+    return next.retain && next.topic == value.topic && next.acknowledged != kNotYet &&
+           next.sent_at > crashed_at;
+  });
+}
+
+void Books::JudgePicture(size_t session, const std::string& topic, const std::string& stored,
+                         const FaultLog& log) {
   SessionBook& book = sessions_[session];
   const bool watches = std::ranges::any_of(book.subscriptions, [&](const SubscriptionEntry& each) {
     return Matches(each.filter, topic) && each.acknowledged != kNotYet && each.ended == kNotYet;
   });
-  if (watches && book.picture[topic] != stored)
-    Broken(book.client_id + " keeps '" + book.picture[topic] + "' for " + topic + ", but '" +
-           stored + "' is retained");
+  const bool got_any = book.picture.contains(topic);
+  const std::string kept = got_any ? book.picture.at(topic) : "";
+  if (!watches || kept == stored) return;
+  // All deletions look alike.
+  const bool excused =
+      got_any && std::ranges::any_of(publications_, [&](const Publication& each) {
+        return each.retain && each.topic == topic && each.payload == kept && MayBeKept(each, log);
+      });
+  if (!excused)
+    Broken(book.client_id + " keeps '" + kept + "' for " + topic + ", but '" + stored +
+           "' is retained");
 }
 
 void Books::JudgeRetained(const std::string& topic,

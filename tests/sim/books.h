@@ -46,6 +46,7 @@ struct Publication {
   TimeMs sent_at = 0;
   bool all_linked = false;  // all nodes were when it was sent
   int connection = 0;       // counts the publisher's
+  size_t node = 0;          // that served the publisher: its edge, or the owner of a durable one
 };
 
 struct SubscriptionEntry {
@@ -128,7 +129,8 @@ class Books {
   void JudgeRetained(const std::string& topic,
                      const std::vector<std::optional<std::string>>& at_nodes);
   // A connected subscriber's last value of the topic has to be the stored one.
-  void JudgePicture(size_t session, const std::string& topic, const std::string& stored);
+  void JudgePicture(size_t session, const std::string& topic, const std::string& stored,
+                    const FaultLog& log);
 
   void Broken(const std::string& text) { broken_.push_back(text); }
   const std::vector<std::string>& broken() const { return broken_; }
@@ -136,6 +138,7 @@ class Books {
   size_t received() const { return received_; }
 
  private:
+  bool MayBeKept(const Publication& value, const FaultLog& log) const;
   void JudgeJobOrder(const Publication& job, const std::string& who);
 
   Event event_ = 0;

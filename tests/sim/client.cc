@@ -135,6 +135,7 @@ void Client::Publish(const std::string& topic, Qos qos, bool retain, bool empty)
   const session::PartitionId partition = node_.PartitionOf(id_);
   const int stay = static_cast<int>(node_.RowOf(partition).epoch) * 1'000 +
                    books_.TimesOrphaned(node_.OwnerOf(partition));
+  publication.node = durable_ ? node_.OwnerOf(partition) : EdgeNode();
   publication.stretch = durable_ ? stay : connections_;
   if (!empty) publication.payload = "p" + std::to_string(number_) + "." + std::to_string(numbers_);
   if (trace)

@@ -91,7 +91,7 @@ void Statuses::Judge() {
     for (const Member& watcher : watchers_) {
       if (!watcher.client->connected())
         return books_.Broken(watcher.client->id() + " cannot connect");
-      books_.JudgePicture(watcher.client->session(), topic, stored);
+      books_.JudgePicture(watcher.client->session(), topic, stored, machines_.log());
     }
   }
 }

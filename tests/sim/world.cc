@@ -442,7 +442,8 @@ void World::Judge() {
     books_.JudgeRetained(TopicOf("r", number), at_nodes);
     for (const auto& client : clients_) {
       if (client->connected())
-        books_.JudgePicture(client->session(), TopicOf("r", number), at_nodes[0].value_or(""));
+        books_.JudgePicture(client->session(), TopicOf("r", number), at_nodes[0].value_or(""),
+                            machines_.log());
     }
   }
   for (const std::string& wrong : node_->CompareRoutes())
