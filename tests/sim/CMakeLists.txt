@@ -17,7 +17,7 @@ target_link_libraries(skein_sim PRIVATE skein_sim_world skein_test_flags)
 skein_test(sim_books_test SOURCES books_test.cc fault_log_test.cc will_judge_test.cc DEPS skein_sim_books)
 
 # Two programs, so that they run side by side.
-skein_test(sim_test SOURCES sim_test.cc DEPS skein_sim_world)
+skein_test(sim_test SOURCES mutation_test.cc sim_test.cc DEPS skein_sim_world)
 skein_test(sim_scenes_test SOURCES bridge_test.cc catalog_test.cc outage_test.cc power_cut_test.cc will_scenes_test.cc
   DEPS skein_sim_world)
 set_tests_properties(sim_test sim_scenes_test PROPERTIES COST 100) # ctest begins with those that take longest

@@ -1,10 +1,32 @@
 // What each mutation does to the mail between shards, or to the records on a disk.
+#include <algorithm>
+
 #include "broker/session/client_entry.h"
 #include "tests/sim/world.h"
 
 namespace skein::sim {
 
 using shard::Mail;
+
+namespace {
+
+bool ReorderJobs(Mail* mail) {
+  auto* const offer = std::get_if<shard::LaneOffer>(mail);
+  if (offer == nullptr || offer->jobs.empty()) return true;
+  // The worker takes a lane's jobs only from the one that is marked as its first.
+  const bool first = offer->jobs.front().first;
+  std::ranges::reverse(offer->jobs);
+  offer->jobs.front().first = first;
+  return true;
+}
+
+bool SkipStreamEntry(Mail* mail) {
+  auto* const page = std::get_if<shard::StreamPage>(mail);
+  if (page != nullptr && page->entries.size() > 2) page->entries.erase(page->entries.begin() + 1);
+  return true;
+}
+
+}  // namespace
 
 const char* NameOf(Mutation mutation) {
   switch (mutation) {
@@ -62,6 +84,14 @@ const char* NameOf(Mutation mutation) {
       return "ignores markers";
     case Mutation::kAnyShardFirst:
       return "any shard first";
+    case Mutation::kLosesCorrections:
+      return "loses corrections";
+    case Mutation::kGrantsBeforeWill:
+      return "grants before the will";
+    case Mutation::kReordersJobs:
+      return "reorders jobs";
+    case Mutation::kSkipsStreamEntry:
+      return "skips a stream's entry";
   }
   return "?";
 }
@@ -127,6 +157,37 @@ bool World::MutateClaims(ShardId from, ShardId to, Mail* mail) {
   return true;
 }
 
+bool World::MutateRetained(Mail* mail) {
+  auto* const forward = std::get_if<shard::ForwardedPublish>(mail);
+  auto* const change = std::get_if<shard::RetainedChange>(mail);
+  if (options_.mutation == Mutation::kLosesCorrections) {
+    if (change != nullptr) change->repair = false;
+    return !std::holds_alternative<shard::RetainedOwed>(*mail);
+  }
+  if (options_.mutation == Mutation::kForgetsRemovals) {
+    if (forward != nullptr && forward->message->payload().empty()) forward->retained_at = 0;
+    return change == nullptr || !change->message->payload().empty();
+  }
+  if (forward != nullptr && !forward->message->payload().empty() && !OneIn(3))
+    forward->retained_at = 0;
+  return change == nullptr || change->message->payload().empty() || !OneIn(3);
+}
+
+// The owner is told at once that the subscribers have a will, which then takes 3 s.
+bool World::DelayWill(ShardId from, ShardId to, Mail* mail) {
+  while (!delayed_wills_.empty() && delayed_wills_.front().until <= node_->now()) {
+    DelayedMail& due = delayed_wills_.front();
+    node_->Bring(due.from, due.to, std::move(due.mail));
+    delayed_wills_.pop_front();
+  }
+  auto* const forward = std::get_if<shard::ForwardedPublish>(mail);
+  if (forward == nullptr || !forward->message->topic().starts_with("w/")) return true;
+  const shard::AnswerToken token = std::exchange(forward->token, shard::kNoToken);
+  if (token != shard::kNoToken) node_->Bring(to, from, shard::PublishDone{token, false, {}});
+  delayed_wills_.push_back({node_->now() + 3'000, from, to, std::move(*mail)});
+  return false;
+}
+
 // False: the mail is lost.
 bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
   if (options_.mutation == Mutation::kForgetsTenant) Tenancy::ForgetTenant(mail);
@@ -176,17 +237,16 @@ bool World::Mutate(ShardId from, ShardId to, Mail* mail) {
     case Mutation::kCopiesWithoutState:
       if (auto* copied = std::get_if<shard::CopiedState>(mail)) copied->part.bytes.clear();
       return true;
-    case Mutation::kLosesRetained: {
-      if (forward != nullptr && !forward->message->payload().empty() && !OneIn(3))
-        forward->retained_at = 0;
-      auto* const change = std::get_if<shard::RetainedChange>(mail);
-      return change == nullptr || change->message->payload().empty() || !OneIn(3);
-    }
-    case Mutation::kForgetsRemovals: {
-      if (forward != nullptr && forward->message->payload().empty()) forward->retained_at = 0;
-      auto* const change = std::get_if<shard::RetainedChange>(mail);
-      return change == nullptr || !change->message->payload().empty();
-    }
+    case Mutation::kLosesRetained:
+    case Mutation::kForgetsRemovals:
+    case Mutation::kLosesCorrections:
+      return MutateRetained(mail);
+    case Mutation::kGrantsBeforeWill:
+      return DelayWill(from, to, mail);
+    case Mutation::kReordersJobs:
+      return ReorderJobs(mail);
+    case Mutation::kSkipsStreamEntry:
+      return SkipStreamEntry(mail);
     case Mutation::kGhostRoutes:
       if (auto* route = std::get_if<shard::RouteChange>(mail);
           route != nullptr && route->weight == 0)

@@ -1,4 +1,4 @@
-// Simulated clusters with fixed seeds, and the test of that test: each mutation is found.
+// Simulated clusters with fixed seeds.
 #include <gtest/gtest.h>
 
 #include "tests/sim/world.h"
@@ -111,20 +111,6 @@ TEST(SimTest, TheSameSeedIsTheSameRun) {
   EXPECT_EQ(one.books().now(), other.books().now());
   EXPECT_EQ(one.books().received(), other.books().received());
 }
-
-class MutationTest : public testing::TestWithParam<int> {};
-
-TEST_P(MutationTest, IsFound) {
-  WorldOptions options;
-  options.mutation = static_cast<Mutation>(GetParam());
-  for (options.seed = 1; options.seed <= 200; ++options.seed) {
-    if (!World(options).Run().empty()) return;
-  }
-  ADD_FAILURE() << "nobody noticed: " << NameOf(options.mutation);
-}
-// They try the books, which takes no sanitizer.
-INSTANTIATE_TEST_SUITE_P(All, MutationTest,
-                         testing::Range(1, test::kSanitized ? 2 : kMutations + 1));
 
 }  // namespace
 }  // namespace skein::sim

@@ -6,6 +6,7 @@
 // asks the books. The same seed gives the same run, to the byte. Thread: confined to the run.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -60,6 +61,8 @@ class World {
   void MutateRecords();
   bool MutateAnswers(ShardId from, ShardId to, shard::Mail* mail);
   bool MutateClaims(ShardId from, ShardId to, shard::Mail* mail);
+  bool MutateRetained(shard::Mail* mail);
+  bool DelayWill(ShardId from, ShardId to, shard::Mail* mail);
   shard::CopyAnswer AnswerFor(ShardId to, const shard::CopiedFrame& copied) const;
 
   uint64_t Chance(uint64_t below) { return random_() % below; }
@@ -93,6 +96,13 @@ class World {
   } lag_;
   std::unique_ptr<shard::Mail> kept_back_;  // kReordersForwards
   std::pair<ShardId, ShardId> kept_back_from_;
+  struct DelayedMail {
+    TimeMs until = 0;
+    ShardId from = 0;
+    ShardId to = 0;
+    shard::Mail mail;
+  };
+  std::deque<DelayedMail> delayed_wills_;  // kGrantsBeforeWill
 };
 
 }  // namespace skein::sim

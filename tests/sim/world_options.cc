@@ -22,7 +22,9 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
   constexpr std::array<shard::NodeNumber, 4> kCounts = {3, 2, 3, 5};
   if (options.nodes == 0)
     options.nodes = options.mutation == Mutation::kNone ? kCounts[options.seed / 10 % 4] : 3;
-  if (options.mutation == Mutation::kGhostRoutes) options.faults = false;
+  if (options.mutation == Mutation::kGhostRoutes || options.mutation >= Mutation::kGrantsBeforeWill)
+    options.faults = false;
+  options.streams |= options.mutation == Mutation::kSkipsStreamEntry;
   options.receipts |= options.mutation == Mutation::kReceiptsInMemory ||
                       options.mutation == Mutation::kRepeatsCommands;
   options.tenants |= options.mutation == Mutation::kForgetsTenant;
@@ -39,21 +41,25 @@ bool HasBacklog(const WorldOptions& world) {
 
 // The judges of retained values assume true clocks.
 bool HasStatuses(const WorldOptions& world) {
+  if (world.mutation == Mutation::kLosesCorrections) return true;
   return world.seed % 41 < 20 && world.mutation == Mutation::kNone && !world.streams &&
          !world.presence;
 }
 
 bool HasWorkQueue(const WorldOptions& world) {
+  if (world.mutation == Mutation::kReordersJobs) return true;
   return world.seed % 23 < 9 && world.mutation == Mutation::kNone;
 }
 
 WorkQueue::Kind WorkQueueOf(const WorldOptions& world) {
+  if (world.mutation == Mutation::kReordersJobs) return WorkQueue::Kind::kDeclared;
   if (!HasWorkQueue(world) || world.seed % 23 % 2 != 0) return WorkQueue::Kind::kUndeclared;
   const uint64_t one_in = HasOrderedJobs(world) ? 2 : 4;
   return world.seed % 31 % one_in == 0 ? WorkQueue::Kind::kDeclared : WorkQueue::Kind::kFailing;
 }
 
 bool HasOrderedJobs(const WorldOptions& world) {
+  if (world.mutation == Mutation::kReordersJobs) return true;
   return HasWorkQueue(world) && (world.seed % 23 < 3 || world.seed % 23 == 4);
 }
 

@@ -41,8 +41,14 @@ enum class Mutation : uint8_t {
   // These two run with a route stream and without faults.
   kIgnoresMarkers,  // mail does not wait for the routes before it
   kAnyShardFirst,   // a publish for another shard leaves before the routes of its turn
+  // This one runs with Statuses.
+  kLosesCorrections,  // a subscriber that has missed a retained value gets no correction
+  // These three run without faults.
+  kGrantsBeforeWill,  // the next connection is served while its client's will is under way
+  kReordersJobs,      // the jobs of an ordered queue reach their worker in reverse order
+  kSkipsStreamEntry,  // a page of a stream lacks a message, and the reader is not told
 };
-inline constexpr int kMutations = static_cast<int>(Mutation::kAnyShardFirst);
+inline constexpr int kMutations = static_cast<int>(Mutation::kSkipsStreamEntry);
 const char* NameOf(Mutation mutation);
 
 struct WorldOptions {
