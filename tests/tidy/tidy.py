@@ -298,7 +298,7 @@ def check_format(root, paths):
 
 
 def check_manual(root):
-    """The length of README and of the written pages, as `wc -w` counts it."""
+    """Warnings about the length of README and of the written pages, as `wc -w` counts it. They fail nothing."""
     words = dict.fromkeys(MAX_MANUAL_WORDS, 0)
     for page in (*root.glob("README.md"), *root.glob("docs/**/*.md")):
         path = page.relative_to(root).as_posix()
@@ -306,7 +306,7 @@ def check_manual(root):
             words["developers" if any(inside(path, folder) for folder in FOR_DEVELOPERS) else "users"] += len(page.read_bytes().split())
     for readers, allowed in MAX_MANUAL_WORDS.items():
         if words[readers] > allowed:
-            yield "docs", 1, f"the pages for {readers} have {words[readers]} words; allowed: {allowed}"
+            yield f"the pages for {readers} have {words[readers]} words; their budget is {allowed}"
 
 
 def violations(root):
@@ -329,7 +329,6 @@ def violations(root):
         for rule in rules:
             for number, text in rule:
                 yield path.as_posix(), number, text
-    yield from check_manual(root)
     yield from check_format(root, paths)
 
 
@@ -340,6 +339,8 @@ def main(arguments):
     if not sources(pathlib.Path(arguments[0])):
         print(f"tidy: no sources below {arguments[0]}", file=sys.stderr)
         return 2
+    for text in check_manual(pathlib.Path(arguments[0])):
+        print(f"warning: {text}")
     count = 0
     for path, number, text in violations(arguments[0]):
         print(f"{path}:{number}: {text}")

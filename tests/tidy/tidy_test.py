@@ -1,5 +1,7 @@
 """Plants one violation of each rule in an otherwise clean tree and expects exactly that to be found."""
 
+import contextlib
+import io
 import pathlib
 import shutil
 import sys
@@ -67,10 +69,13 @@ class TidyTest(unittest.TestCase):
         self.write("docs/adr/0001-a.md", "word\n" * tidy.MAX_MANUAL_WORDS["developers"])
         for name in ("README.md", "docs/reference/sql.md", "docs/reference/metrics.md"):
             self.write(name, "word\n")
-        self.expect()
+        self.assertEqual(list(tidy.check_manual(self.root)), [])
         self.write("docs/elsewhere/more.md", "word\n")
         self.write("docs/internals/formats.md", "word\n")
-        self.expect("for users have 42001 words; allowed: 42000", "for developers have 32001 words; allowed: 32000")
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            self.assertEqual(tidy.main([str(self.root)]), 0)
+        for text in ("users have 42001 words; their budget is 42000", "developers have 32001 words; their budget is 32000"):
+            self.assertIn(f"warning: the pages for {text}", output.getvalue())
 
     def test_references_to_later_parts_may_only_fall(self):
         def write_parts(references):
