@@ -8,7 +8,7 @@ skein_library(admin UNIT core
     definitions/definition_rollout.cc definitions/definitions.cc
     http/gzip.cc http/http_connection.cc http/http_server.cc http/http_text.cc http/request_turns.cc http/static_files.cc
     messages/live_messages.cc messages/payload_viewer.cc messages/publish.cc messages/publish_body.cc
-    operations/codec.cc operations/openapi.cc operations/operation.cc
+    operations/codec.cc operations/openapi.cc operations/operation.cc operations/types.cc
     queues/job_pages.cc queues/job_sources.cc queues/queue_survey.cc queues/queues.cc
     settings/backups.cc settings/settings.cc
     sign_in/gate.cc sign_in/oidc.cc sign_in/token.cc sign_in/token_claims.cc sign_in/token_files.cc

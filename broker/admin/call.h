@@ -26,15 +26,41 @@ Response Respond(int status, const T& answer) {
   return {status, ops::Encode(answer)};
 }
 
+// The part of a Result that does not depend on its type.
+class ResultHead {
+ public:
+  // 200 stands for the operation's status of success.
+  int status() const { return response_.status == 0 ? 200 : response_.status; }
+  void AddHeader(std::string name, std::string value) {
+    response_.headers.emplace_back(std::move(name), std::move(value));
+  }
+
+ protected:
+  explicit ResultHead(int status) : response_{status} {}
+  explicit ResultHead(Response&& response) : response_(std::move(response)) {}
+  explicit ResultHead(const absl::Status& error) : response_(Fail(error)) {}
+
+  // value: null if there is none.
+  Response ResponseWith(const ops::Type& type, const void* value, int success) const {
+    Response response = response_;
+    if (response.status == 0) response.status = success;
+    if (value != nullptr) response.body = ops::LineOf(ops::Write(type, value));
+    return response;
+  }
+
+ private:
+  Response response_;
+};
+
 // A value, or a finished Response: an error from Fail(), or an answer that is no declared JSON.
 template <class T>
-class Result {
+class Result : public ResultHead {
  public:
   // NOLINTBEGIN(google-explicit-constructor): handlers return each of these
   // status: 0 is the operation's status of success.
-  Result(T value, int status = 0) : value_(std::move(value)), response_{status} {}
-  Result(Response response) : response_(std::move(response)) {}
-  Result(const absl::Status& error) : response_(Fail(error)) {}
+  Result(T value, int status = 0) : ResultHead(status), value_(std::move(value)) {}
+  Result(Response response) : ResultHead(std::move(response)) {}
+  Result(const absl::Status& error) : ResultHead(error) {}
   // NOLINTEND(google-explicit-constructor)
 
   bool has_value() const { return value_.has_value(); }
@@ -42,22 +68,13 @@ class Result {
   const T& operator*() const { return *value_; }
   T* operator->() { return &*value_; }
   const T* operator->() const { return &*value_; }
-  // 200 stands for the operation's status of success.
-  int status() const { return response_.status == 0 ? 200 : response_.status; }
-  void AddHeader(std::string name, std::string value) {
-    response_.headers.emplace_back(std::move(name), std::move(value));
-  }
 
   Response ToResponse(int success = 200) const {
-    Response response = response_;
-    if (response.status == 0) response.status = success;
-    if (value_) response.body = ops::Encode(*value_);
-    return response;
+    return ResponseWith(ops::TypeOf<T>(), value_ ? &*value_ : nullptr, success);
   }
 
  private:
   std::optional<T> value_;
-  Response response_;
 };
 
 }  // namespace skein::admin

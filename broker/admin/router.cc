@@ -31,7 +31,19 @@ bool Matches(std::string_view pattern, std::string_view path, Values* values) {
 
 }  // namespace
 
-void Router::AddRoute(const ops::Signature& operation, Handle handle) {
+std::optional<Response> Router::Handler::Read(const ops::Signature& operation,
+                                              const Request& request, const Values& values,
+                                              void* parameters, void* body) {
+  absl::Status status = ops::ReadParameters(operation, request, values, parameters);
+  if (status.ok()) status = ops::ReadBody(operation, request, body);
+  return status.ok() ? std::nullopt : std::optional(Fail(status));
+}
+
+void Router::AddRoute(const ops::Signature& operation, const Handler* handler) {
+  auto handle = [operation, owned = std::shared_ptr<const Handler>(handler)](const Request& request,
+                                                                             const Values& values) {
+    return owned->Handle(operation, request, values);
+  };
   const ops::Endpoint& endpoint = operation.endpoint;
   std::vector<std::string> query;
   for (const ops::Field& field : operation.parameters.fields) {

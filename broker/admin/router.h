@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -71,7 +72,33 @@ class Router {
   Found Find(std::string_view method, std::string_view path, bool from_node = false) const;
 
  private:
-  using Handle = std::function<Response(const Request&, const Values&)>;
+  // Not a std::function, which would cost the compiler six functions for each operation.
+  class Handler {
+   public:
+    virtual ~Handler() = default;
+    virtual Response Handle(const ops::Signature& operation, const Request& request,
+                            const Values& values) const = 0;
+
+   protected:
+    // Returns the refusal if the request does not fit the operation.
+    static std::optional<Response> Read(const ops::Signature& operation, const Request& request,
+                                        const Values& values, void* parameters, void* body);
+  };
+  template <class Op, class Serve>
+  class TypedHandler final : public Handler {
+   public:
+    explicit TypedHandler(const Serve& serve) : serve_(serve) {}
+    Response Handle(const ops::Signature& operation, const Request& request,
+                    const Values& values) const override {
+      Call<Op> call{request};
+      const std::optional<Response> refusal =
+          Read(operation, request, values, &call.parameters, &call.body);
+      return refusal ? *refusal : serve_(call);
+    }
+
+   private:
+    Serve serve_;
+  };
 
   template <class Op>
   static Response ResponseTo(const Result<typename Op::Answer>& result) {
@@ -91,17 +118,13 @@ class Router {
       return ResponseTo<Op>(std::invoke(merge, context, call, GatherParts(api, call, mine)));
     }
   }
-  template <class Op>
-  void AddRoute(auto serve) {
-    AddRoute(ops::SignatureOf<Op>(), [serve](const Request& request, const Values& values) {
-      Call<Op> call{request};
-      const ops::Signature operation = ops::SignatureOf<Op>();
-      absl::Status status = ops::ReadParameters(operation, request, values, &call.parameters);
-      if (status.ok()) status = ops::ReadBody(operation, request, &call.body);
-      return status.ok() ? serve(call) : Fail(status);
-    });
+  template <class Op, class Serve>
+  void AddRoute(const Serve& serve) {
+    // std::make_unique() would instantiate a std::unique_ptr for each operation.
+    AddRoute(ops::SignatureOf<Op>(), new TypedHandler<Op, Serve>(serve));
   }
-  void AddRoute(const ops::Signature& operation, Handle handle);
+  // Takes ownership of the handler.
+  void AddRoute(const ops::Signature& operation, const Handler* handler);
   Peers* peers() const;
 
   const ApiOptions& api_;

@@ -168,7 +168,7 @@ int DeleteClient(AskedNode& node, const std::string& client_id) {
 }
 
 struct DeletedSessions {
-  SKEIN_OBJECT(DeletedSessions);
+  SKEIN_LOCAL_STRUCT(DeletedSessions, kAnswer);
   SKEIN_FIELD(uint64_t, deleted);
 };
 

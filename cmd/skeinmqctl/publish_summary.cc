@@ -20,7 +20,7 @@ namespace {
 
 // What the command prints with --json.
 struct PublishSummary {
-  SKEIN_OBJECT(PublishSummary);
+  SKEIN_LOCAL_STRUCT(PublishSummary, kAnswer);
   SKEIN_FIELD(std::string, id);
   SKEIN_FIELD(ops::Map<uint64_t>, outcomes);
   SKEIN_FIELD(uint64_t, waiting);

@@ -31,7 +31,7 @@ using Awaited = std::set<std::string>;
 
 // What this command reads of a receipt's payload. Each field may be missing.
 struct ReceiptFields {
-  SKEIN_REQUEST(ReceiptFields);
+  SKEIN_LOCAL_STRUCT(ReceiptFields, kRequest);
   SKEIN_FIELD(std::string, id);
   SKEIN_FIELD(std::string, outcome);
   SKEIN_FIELD(ops::Nullable<std::string>, reason);

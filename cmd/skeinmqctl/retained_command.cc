@@ -20,7 +20,7 @@ struct RetainedLine {
 
 // What `retained delete` prints with --json.
 struct DeletedRetained {
-  SKEIN_OBJECT(DeletedRetained);
+  SKEIN_LOCAL_STRUCT(DeletedRetained, kAnswer);
   SKEIN_FIELD(uint64_t, deleted);
 };
 

@@ -24,7 +24,7 @@ struct RoleLine {
 
 // What a dry run prints with --json.
 struct RolePreview {
-  SKEIN_OBJECT(RolePreview);
+  SKEIN_LOCAL_STRUCT(RolePreview, kAnswer);
   SKEIN_FIELD(uint64_t, users);
   SKEIN_FIELD(ops::Texts, lost);
 };

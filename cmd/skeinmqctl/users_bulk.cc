@@ -138,20 +138,20 @@ struct BulkOptions {
 
 // These two are printed with --json.
 struct ImportPlan {
-  SKEIN_OBJECT(ImportPlan);
+  SKEIN_LOCAL_STRUCT(ImportPlan, kAnswer);
   SKEIN_FIELD(uint64_t, users);
   SKEIN_FIELD(uint64_t, existing);
   SKEIN_FIELD(uint64_t, roles);
 };
 struct ImportTotals {
-  SKEIN_OBJECT(ImportTotals);
+  SKEIN_LOCAL_STRUCT(ImportTotals, kAnswer);
   SKEIN_FIELD(uint64_t, added);
   SKEIN_FIELD(uint64_t, kept);
   SKEIN_FIELD(uint64_t, replaced);
 };
 
 struct ExportedRoleLine : ops::ExportedRole {
-  SKEIN_OBJECT(ExportedRoleLine);
+  SKEIN_LOCAL_STRUCT(ExportedRoleLine, kAnswer);
   SKEIN_FIELD_OR(std::string, type, "role");
   SKEIN_INHERIT(ops::ExportedRole);
 };

@@ -30,14 +30,14 @@ struct RotationOptions {
 
 // This and PendingRotations are printed with --json.
 struct RotationTotals {
-  SKEIN_OBJECT(RotationTotals);
+  SKEIN_LOCAL_STRUCT(RotationTotals, kAnswer);
   SKEIN_FIELD(uint64_t, changed);
   SKEIN_FIELD(uint64_t, skipped);
   size_t formulas = 0;
 };
 
 struct PendingRotations {
-  SKEIN_OBJECT(PendingRotations);
+  SKEIN_LOCAL_STRUCT(PendingRotations, kAnswer);
   SKEIN_FIELD(ops::Map<uint64_t>, counts);
   SKEIN_FIELD(std::vector<ops::OpenRotation>, users);
   SKEIN_FIELD(ops::Texts, silent_nodes);

@@ -46,7 +46,7 @@ void CheckRefusal(const absl::StatusOr<T>& read) {
 struct FuzzedList : ops::Operation {
   SKEIN_OPERATION(FuzzedList, .method = "GET", .path = "/api/v1/clients/{id}/queue");
   struct Parameters : ops::PageQuery {
-    SKEIN_REQUEST(Parameters);
+    SKEIN_LOCAL_STRUCT(Parameters, kRequest);
     SKEIN_FIELD(std::string, id);
     SKEIN_FIELD(std::optional<bool>, connected);
     SKEIN_INHERIT(ops::PageQuery);

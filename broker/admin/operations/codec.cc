@@ -314,7 +314,7 @@ bool HasDefault(const Type& type, const Field& field, const void* object) {
   const void* const member = MemberOf(field, object);
   if (IsOptional(field.type())) return IsEmpty(field.type(), member);
   return !field.rules.required &&
-         JsonOf(field.type(), member) == JsonOf(field.type(), MemberOf(field, type.defaults.get()));
+         JsonOf(field.type(), member) == JsonOf(field.type(), MemberOf(field, type.defaults));
 }
 
 }  // namespace skein::ops

@@ -164,8 +164,8 @@ struct Type {
   std::string_view name = {};
   std::string_view description = {};
   Usage usage = Usage::kAnswer;
-  std::vector<Field> fields = {};
-  std::shared_ptr<const void> defaults = {};
+  std::span<const Field> fields = {};
+  const void* defaults = nullptr;  // a value-initialized object
   // The error for an unknown field of a strict request. $0 is its name, and $1 the known ones.
   std::string_view unknown_field = {};
 };
@@ -187,72 +187,91 @@ struct Rank<0> {
 };
 using HighestRank = Rank<64>;
 
-// Collects the fields of Object.
-template <class Object>
-class Collector {
+// Collects the fields of a struct. It is no template, so that a field costs the compiler one call.
+class FieldList {
  public:
-  static Type Collect() {
-    Collector collector;
-    Object::Declare(HighestRank(), &collector);
-    if constexpr (requires { Object::kUnknownField; })
-      collector.type_.unknown_field = Object::kUnknownField;
-    return std::move(collector.type_);
-  }
+  // `defaults` is an object of the struct that is never destroyed.
+  explicit FieldList(const void* defaults) : type_{.defaults = defaults} {}
 
-  void Name(std::string_view name, Usage usage, std::string_view description = {}) {
-    if (!type_.name.empty()) return;  // this is a base class
-    type_.name = name;
-    type_.usage = usage;
-    type_.description = description;
-  }
+  void Name(std::string_view name, Usage usage, std::string_view description = {});
+  // `member` is the field in `defaults`.
+  void Add(const void* member, TypeGetter type, std::string_view name,
+           std::string_view description = {}, const FieldRules& rules = {});
   template <class... Bases>
-  void Inherit() {
-    (Bases::Declare(HighestRank(), this), ...);
+  void Inherit(const auto* object) {
+    (Bases::Declare(HighestRank(), object, this), ...);
   }
-  template <class T, class Owner>
-  void Add(T Owner::*member, std::string_view name, std::string_view description = {},
-           const FieldRules& rules = {}) {
-    const auto* const object = static_cast<const Object*>(type_.defaults.get());
-    const auto offset =
-        reinterpret_cast<const char*>(&(object->*member)) - reinterpret_cast<const char*>(object);
-    type_.fields.push_back({name, static_cast<size_t>(offset), &TypeOf<T>, description, rules});
-  }
+  // The type is never destroyed.
+  const Type& Finish(std::string_view unknown_field = {});
 
  private:
-  Type type_{.defaults = std::make_shared<const Object>()};
+  Type type_;
+  std::vector<Field> fields_;
 };
 
-template <class Container, class Element, Type::Kind kKind>
-Type ContainerType() {
-  Type type{.kind = kKind, .element = &TypeOf<Element>};
-  type.clear = [](void* container) { *static_cast<Container*>(container) = Container(); };
-  type.add = [](void* container, [[maybe_unused]] const std::string& key) -> void* {
-    auto& all = *static_cast<Container*>(container);
-    if constexpr (kKind == Type::Kind::kMap) {
-      return &all[key];
-    } else if constexpr (kKind == Type::Kind::kList) {
-      return &all.emplace_back();
-    } else {
-      return &all.emplace();
-    }
-  };
-  type.for_each = [](const void* container, Type::Visitor visit) {
-    auto& all = *static_cast<Container*>(const_cast<void*>(container));
-    if constexpr (kKind == Type::Kind::kMap) {
-      for (auto& [key, element] : all)
-        visit(key, &element);
-    } else if constexpr (kKind == Type::Kind::kList) {
-      for (Element& element : all)
-        visit({}, &element);
-    } else if (all.has_value()) {
-      visit({}, &*all);
-    }
-  };
+template <class T>
+const Type& ObjectType() {
+  static const Type& type = []() -> const Type& {
+    const T* const defaults = new T();
+    FieldList fields(defaults);
+    T::Declare(HighestRank(), defaults, &fields);
+    if constexpr (requires { T::kUnknownField; }) return fields.Finish(T::kUnknownField);
+    return fields.Finish();
+  }();
   return type;
 }
 
+// The same, but only types.cc has its definition. There, DeclaredType() of each struct names an
+// instance, and `used` keeps that for the other sources.
 template <class T>
-Type MakeType(const T* /*value*/) {
+[[gnu::used]] const Type& SharedObjectType();
+
+// What the codec does with an optional, a list or a map.
+template <class Container, class Element, Type::Kind kKind>
+struct ContainerType {
+  static constexpr bool kIsMap = kKind == Type::Kind::kMap;
+  static constexpr bool kIsList = kKind == Type::Kind::kList;
+
+  static void Clear(void* container) {
+    if constexpr (kIsMap || kIsList) {
+      static_cast<Container*>(container)->clear();
+    } else {
+      static_cast<Container*>(container)->reset();
+    }
+  }
+  static void* Add(void* container, [[maybe_unused]] const std::string& key) {
+    auto& all = *static_cast<Container*>(container);
+    if constexpr (kIsMap) {
+      return &all[key];
+    } else if constexpr (kIsList) {
+      all.push_back(Element());  // handlers instantiate push_back() anyway
+      return all.data() + all.size() - 1;
+    } else {
+      return &all.emplace();
+    }
+  }
+  static void ForEach(const void* container, Type::Visitor visit) {
+    auto& all = *static_cast<Container*>(const_cast<void*>(container));
+    if constexpr (kIsMap) {
+      for (auto& [key, element] : all)
+        visit(key, &element);
+    } else if constexpr (kIsList) {
+      for (size_t index = 0; index < all.size(); ++index)
+        visit({}, all.data() + index);
+    } else if (all.has_value()) {
+      visit({}, &*all);
+    }
+  }
+
+  static constexpr Type kType = {.kind = kKind,
+                                 .element = &TypeOf<Element>,
+                                 .clear = &Clear,
+                                 .add = &Add,
+                                 .for_each = &ForEach};
+};
+
+template <class T>
+constexpr Type ScalarType() {
   if constexpr (std::is_same_v<T, bool>) {
     return {Type::Kind::kBool};
   } else if constexpr (std::is_integral_v<T>) {
@@ -266,75 +285,85 @@ Type MakeType(const T* /*value*/) {
     return {Type::Kind::kText};
   } else if constexpr (std::is_same_v<T, Time>) {
     return {Type::Kind::kTime};
-  } else if constexpr (std::is_same_v<T, Any>) {
-    return {Type::Kind::kAny};
   } else {
-    static_assert(std::is_same_v<typename T::Self, T>, "the struct lacks its own declaration");
-    return Collector<T>::Collect();
+    static_assert(std::is_same_v<T, Any>, "no field can have this type");
+    return {Type::Kind::kAny};
   }
 }
+
+// For each type that is no declared struct, kType describes it.
 template <class T>
-Type MakeType(const std::optional<T>* /*value*/) {
-  return ContainerType<std::optional<T>, T, Type::Kind::kOptional>();
-}
-template <class T, class Form>
-Type MakeType(const OptionalAs<T, Form>* /*value*/) {
-  constexpr auto kKind = std::is_same_v<Form, AsNull> ? Type::Kind::kNullable : Type::Kind::kNewer;
-  return ContainerType<OptionalAs<T, Form>, T, kKind>();
-}
+struct PlainType {
+  static constexpr Type kType = ScalarType<T>();
+};
 template <class T>
-Type MakeType(const std::vector<T>* /*value*/) {
-  return ContainerType<std::vector<T>, T, Type::Kind::kList>();
-}
+struct PlainType<std::optional<T>> : ContainerType<std::optional<T>, T, Type::Kind::kOptional> {};
 template <class T>
-Type MakeType(const Map<T>* /*value*/) {
-  return ContainerType<Map<T>, T, Type::Kind::kMap>();
-}
+struct PlainType<Nullable<T>> : ContainerType<Nullable<T>, T, Type::Kind::kNullable> {};
+template <class T>
+struct PlainType<Newer<T>> : ContainerType<Newer<T>, T, Type::Kind::kNewer> {};
+template <class T>
+struct PlainType<std::vector<T>> : ContainerType<std::vector<T>, T, Type::Kind::kList> {};
+template <class T>
+struct PlainType<Map<T>> : ContainerType<Map<T>, T, Type::Kind::kMap> {};
 
 }  // namespace detail
 
 template <class T>
 const Type& TypeOf() {
-  static const Type type = detail::MakeType(static_cast<const T*>(nullptr));
-  return type;
+  if constexpr (requires { typename T::Self; }) {
+    static_assert(std::is_same_v<typename T::Self, T>, "the struct lacks its own declaration");
+    return T::DeclaredType();
+  } else {
+    return detail::PlainType<T>::kType;
+  }
 }
 
 }  // namespace skein::ops
 
 // NOLINTBEGIN(bugprone-macro-parentheses): types and names cannot stand in parentheses
 
-// One of these three comes first in the struct. The description is optional.
-#define SKEIN_OBJECT(Struct, ...) SKEIN_STRUCT(Struct, kAnswer __VA_OPT__(, ) __VA_ARGS__)
-#define SKEIN_REQUEST(Struct, ...) SKEIN_STRUCT(Struct, kRequest __VA_OPT__(, ) __VA_ARGS__)
+// One of these three comes first in a struct of this folder. The description is optional.
+#define SKEIN_OBJECT(Struct, ...) \
+  SKEIN_STRUCT(Struct, SharedObjectType, kAnswer __VA_OPT__(, ) __VA_ARGS__)
+#define SKEIN_REQUEST(Struct, ...) \
+  SKEIN_STRUCT(Struct, SharedObjectType, kRequest __VA_OPT__(, ) __VA_ARGS__)
 #define SKEIN_STRICT_REQUEST(Struct, ...) \
-  SKEIN_STRUCT(Struct, kStrictRequest __VA_OPT__(, ) __VA_ARGS__)
+  SKEIN_STRUCT(Struct, SharedObjectType, kStrictRequest __VA_OPT__(, ) __VA_ARGS__)
+// The same for a struct that types.cc does not see. `usage` is a value of Usage, such as kAnswer.
+#define SKEIN_LOCAL_STRUCT(Struct, usage) SKEIN_STRUCT(Struct, ObjectType, usage)
 
 // A member, with an optional description and optional FieldRules.
 #define SKEIN_FIELD(T, name, ...) SKEIN_FIELD_OR(T, name, {} __VA_OPT__(, ) __VA_ARGS__)
 // The same with a default.
-#define SKEIN_FIELD_OR(T, name, value, ...)                                    \
-  SKEIN_NEXT(name, fields->Add(&Self::name, #name __VA_OPT__(, ) __VA_ARGS__)) \
+#define SKEIN_FIELD_OR(T, name, value, ...)                             \
+  SKEIN_NEXT(name, fields->Add(&object->name, &::skein::ops::TypeOf<T>, \
+                               #name __VA_OPT__(, ) __VA_ARGS__))       \
   T name = value
 
 // The fields of these base classes stand here.
-#define SKEIN_INHERIT(...)                                   \
-  SKEIN_NEXT(bases, fields->template Inherit<__VA_ARGS__>()) \
+#define SKEIN_INHERIT(...)                                         \
+  SKEIN_NEXT(bases, fields->template Inherit<__VA_ARGS__>(object)) \
   static_assert(true)
 
-#define SKEIN_STRUCT(Struct, ...)                                                                  \
-  static ::skein::ops::detail::Rank<0> Declare(::skein::ops::detail::Rank<0> rank, auto* fields) { \
-    fields->Name(#Struct, ::skein::ops::Usage::__VA_ARGS__);                                       \
-    return rank;                                                                                   \
-  }                                                                                                \
+#define SKEIN_STRUCT(Struct, TypeFunction, ...)                                          \
+  static const ::skein::ops::Type& DeclaredType() {                                      \
+    return ::skein::ops::detail::TypeFunction<Struct>();                                 \
+  }                                                                                      \
+  static ::skein::ops::detail::Rank<0> Declare(::skein::ops::detail::Rank<0> rank,       \
+                                               const Struct* /*object*/, auto* fields) { \
+    fields->Name(#Struct, ::skein::ops::Usage::__VA_ARGS__);                             \
+    return rank;                                                                         \
+  }                                                                                      \
   using Self = Struct
 
-#define SKEIN_NEXT(name, ...)                                                        \
-  using name##_rank = typename decltype(Declare(::skein::ops::detail::HighestRank(), \
-                                                static_cast<int*>(nullptr)))::Next;  \
-  static name##_rank Declare(name##_rank rank, auto* fields) {                       \
-    Declare(typename name##_rank::Previous(), fields);                               \
-    __VA_ARGS__;                                                                     \
-    return rank;                                                                     \
+#define SKEIN_NEXT(name, ...)                                                                 \
+  using name##_rank = typename decltype(Declare(::skein::ops::detail::HighestRank(), nullptr, \
+                                                static_cast<int*>(nullptr)))::Next;           \
+  static name##_rank Declare(name##_rank rank, const Self* object, auto* fields) {            \
+    Declare(typename name##_rank::Previous(), object, fields);                                \
+    __VA_ARGS__;                                                                              \
+    return rank;                                                                              \
   }
 
 // NOLINTEND(bugprone-macro-parentheses)

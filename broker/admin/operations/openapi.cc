@@ -117,8 +117,7 @@ Json SchemaWriter::NullableSchemaOf(const Type& type, const FieldRules& rules) {
 Json SchemaWriter::SchemaOf(const Type& object, const Field& field) {
   Json schema = SchemaOf(field.type(), field.rules);
   if (object.usage == Usage::kAnswer) return schema;
-  const Any usual =
-      Write(field.type(), static_cast<const char*>(object.defaults.get()) + field.offset);
+  const Any usual = Write(field.type(), static_cast<const char*>(object.defaults) + field.offset);
   const Json& value = usual.json();
   if (value.is_primitive() && value != nullptr && value != Json("") && value != 0 && value != false)
     schema["default"] = value;

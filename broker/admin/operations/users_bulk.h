@@ -30,7 +30,8 @@ struct UserChanges {
   SKEIN_FIELD(std::optional<Any>, users, "", {.documented_as = &TypeOf<std::vector<NewUser>>});
   SKEIN_FIELD(std::optional<Any>, disable, "", {.documented_as = &TypeOf<Texts>});
   // The name of this field is a keyword.
-  SKEIN_NEXT(erase, fields->Add(&Self::erase, "delete", "", {.documented_as = &TypeOf<Texts>}))
+  SKEIN_NEXT(erase, fields->Add(&object->erase, &TypeOf<std::optional<Any>>, "delete", "",
+                                {.documented_as = &TypeOf<Texts>}))
   std::optional<Any> erase = {};
   SKEIN_FIELD_OR(std::string, existing, kFailIfExisting,
                  "What becomes of one of `roles` or `users` that exists.",

@@ -56,7 +56,10 @@ struct Field {
   // unchanged. get() gives what set() reads; null stands for a new record.
   Refusal (*set)(const Field& field, std::string_view text, void* record) = nullptr;
   std::string (*get)(const Field& field, const void* record) = nullptr;
-  void (*copy)(const void* from, void* to) = nullptr;  // lists have RecordList::copy
+  // Lists have RecordList::copy.
+  void (*copy)(const Field& field, const void* from, void* to) = nullptr;
+  // The field's member in a record, or in a new record for null. Only Text() sets and uses it.
+  void* (*member)(const void* record) = nullptr;
 
   bool required() const { return usual == "required"; }
   // For tables: the field with one thing changed.
@@ -198,9 +201,33 @@ const Record& DefaultRecord() {
 }
 
 template <auto kMember>
+void* AddressOf(const void* record) {
+  using Record = typename MemberOf<decltype(kMember)>::Record;
+  const Record& given =
+      record == nullptr ? DefaultRecord<Record>() : *static_cast<const Record*>(record);
+  return &In<kMember>(const_cast<Record&>(given));
+}
+
+// The functions of a Field. They are compiled once for each type of value, not for each field.
+template <typename Value>
+struct Access {
+  static Value& Of(const Field& field, const void* record) {
+    return *static_cast<Value*>(field.member(record));
+  }
+  static Refusal Set(const Field& field, std::string_view text, void* record) {
+    return RefusalUnless(ReadValue(field, text, &Of(field, record)), field);
+  }
+  static std::string Get(const Field& field, const void* record) {
+    return WriteValue(field, std::as_const(Of(field, record)));
+  }
+  static void Copy(const Field& field, const void* from, void* to) {
+    Of(field, to) = Of(field, from);
+  }
+};
+
+template <auto kMember>
 constexpr Field Text(std::string_view name, std::string_view allowed, std::string_view help,
                      bool (*valid)(std::string_view) = nullptr) {
-  using Record = typename MemberOf<decltype(kMember)>::Record;
   using Value = typename MemberOf<decltype(kMember)>::Value;
   Field field;
   field.name = name;
@@ -213,17 +240,10 @@ constexpr Field Text(std::string_view name, std::string_view allowed, std::strin
     typename Value::mapped_type;
   };
   field.valid = valid;
-  field.set = [](const Field& self, std::string_view text, void* record) -> Refusal {
-    return RefusalUnless(ReadValue(self, text, &In<kMember>(*static_cast<Record*>(record))), self);
-  };
-  field.get = [](const Field& self, const void* record) {
-    const Record& given =
-        record == nullptr ? DefaultRecord<Record>() : *static_cast<const Record*>(record);
-    return WriteValue(self, In<kMember>(given));
-  };
-  field.copy = [](const void* from, void* to) {
-    In<kMember>(*static_cast<Record*>(to)) = In<kMember>(*static_cast<const Record*>(from));
-  };
+  field.member = AddressOf<kMember>;
+  field.set = Access<Value>::Set;
+  field.get = Access<Value>::Get;
+  field.copy = Access<Value>::Copy;
   return field;
 }
 

@@ -39,7 +39,7 @@ bool PlanListener(const Config& next, Listener* listener, std::vector<std::strin
   if (alike) listener->allow_anonymous = successor->allow_anonymous;
   for (const Field& field : kListeners.fields) {
     if (alike && field.reloads) {
-      field.copy(successor, listener);
+      field.copy(field, successor, listener);
     } else if (field.get(field, listener) != field.get(field, successor)) {
       needs_restart->push_back(
           absl::StrCat("listeners[", listener->name, "].", std::string(field.name)));
@@ -103,7 +103,7 @@ ReloadPlan PlanReload(const Config& running, const Origins& running_origins, con
     if (key.reloads && key.records != nullptr) {
       key.records->copy(next, &plan.config);
     } else if (key.reloads) {
-      key.copy(&next, &plan.config);
+      key.copy(key, &next, &plan.config);
     } else if (name == "listeners") {
       continue;
     } else if (GetKey(key, plan.config) != GetKey(key, next)) {

@@ -82,7 +82,8 @@ absl::Status ApplyTarget(const std::vector<Spec>& targets, bool has_type, Spec* 
   if (!Serves(*target, spec->type))
     return absl::InvalidArgumentError("the target '" + target->name + "' has another type");
   for (const Field& field : kTargets.fields) {
-    if (IsTargetField(field.name, spec->type) && field.name != "hosts") field.copy(target, spec);
+    if (IsTargetField(field.name, spec->type) && field.name != "hosts")
+      field.copy(field, target, spec);
   }
   spec->flaw = target->flaw;
   return spec->host.empty() || !spec->flaw.empty() ? absl::OkStatus() : ApplyHost(*target, spec);

@@ -11,7 +11,7 @@ namespace skein::ops {
 namespace {
 
 struct Sample : Page {
-  SKEIN_OBJECT(Sample);
+  SKEIN_LOCAL_STRUCT(Sample, kAnswer);
   SKEIN_FIELD(uint32_t, count);
   SKEIN_INHERIT(Page);
   SKEIN_FIELD(std::optional<std::string>, note);
@@ -22,7 +22,7 @@ struct Sample : Page {
 constexpr std::array<std::string_view, 2> kColours = {"red", "green"};
 
 struct Paint {
-  SKEIN_STRICT_REQUEST(Paint);
+  SKEIN_LOCAL_STRUCT(Paint, kStrictRequest);
   SKEIN_FIELD(std::string, colour, "", {.required = true, .one_of = kColours});
   SKEIN_FIELD_OR(int32_t, coats, 2, "", {.least = -1, .most = 9});
   SKEIN_FIELD(Texts, walls, "", {.one_or_list = true});
@@ -33,7 +33,7 @@ struct PaintRoom : Operation {
   SKEIN_OPERATION(PaintRoom, .method = "PUT", .path = "/floors/{floor}/rooms/{room}",
                   .statuses = {{201}});
   struct Parameters : PageQuery {
-    SKEIN_REQUEST(Parameters);
+    SKEIN_LOCAL_STRUCT(Parameters, kRequest);
     SKEIN_FIELD(std::string, room);
     SKEIN_FIELD(std::string, floor);
     SKEIN_FIELD(std::optional<bool>, dry);
