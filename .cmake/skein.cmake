@@ -19,7 +19,8 @@ endif()
 #
 # Library `skein_<name>`, alias `skein::<name>`. The include root is the repository's root. DEPS are used by the .cc files only,
 # PUBLIC_DEPS are seen in the headers too.
-# UNIT: `core` or `adapters`, with which a joined build compiles the library (units.cmake). A library without one is compiled by itself.
+# UNIT: `core`, `admin`, `config` or `adapters`, with which a joined build compiles the library (units.cmake). SOURCES of the first three
+# are all in `core`. A library without a unit is compiled by itself.
 # COLD_SOURCES: they do not run for each message, or spend their time in a library. A joined build optimises them less.
 function(skein_library name)
   cmake_parse_arguments(ARG "" "UNIT" "SOURCES;COLD_SOURCES;DEPS;PUBLIC_DEPS" ${ARGN})

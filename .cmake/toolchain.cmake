@@ -23,9 +23,10 @@ if(EXISTS /sys/fs/cgroup/memory.max) # in a container
     endif()
   endif()
 endif()
-if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS 6144)
-  message(WARNING "This machine has ${SKEIN_MEMORY_MIB} MiB of memory, and the fast way to compile needs 6144. Each file is compiled by "
-    "itself instead, which takes several times as long.")
+set(SKEIN_COMPILER_MIB 3072) # what the compiler of a unit takes at most (tests/bench/build.py)
+if(SKEIN_JOIN_LIBRARIES AND SKEIN_MEMORY_MIB LESS SKEIN_COMPILER_MIB)
+  message(WARNING "This machine has ${SKEIN_MEMORY_MIB} MiB of memory, and the fast way to compile needs ${SKEIN_COMPILER_MIB}. Each "
+    "file is compiled by itself instead, which takes several times as long.")
   set(SKEIN_JOIN_LIBRARIES OFF)
 endif()
 if(SKEIN_JOIN_LIBRARIES)
@@ -66,7 +67,8 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(skein_flags INTERFACE -Wno-subobject-linkage)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(--param=ggc-min-heapsize=786432) # KiB before it collects its garbage for the first time
+  # g++ collects its garbage whenever its heap reaches 2 GiB. By default the heap doubles between two collections.
+  add_compile_options(--param=ggc-min-heapsize=1835008 --param=ggc-min-expand=15)
   add_compile_options(-fno-ipa-icf) # merging equal functions takes time, and only saves space
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     # Else a struct of 100 bytes is cleared with `rep stos`, which takes longer to start than libc's memset takes in all.

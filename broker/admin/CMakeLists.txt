@@ -1,4 +1,4 @@
-skein_library(admin UNIT core
+skein_library(admin UNIT admin
   COLD_SOURCES
     answers.cc api.cc nodes.cc router.cc
     clients/clients.cc clients/events.cc clients/evidence.cc clients/last_seen.cc clients/problems.cc clients/subscriptions.cc

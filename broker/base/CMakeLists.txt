@@ -1,4 +1,4 @@
-skein_library(base UNIT core
+skein_library(base UNIT config
   SOURCES address_range.cc base64.cc large_payload.cc stats.cc strong_hash.cc timer_wheel.cc user_ledger.cc
   COLD_SOURCES mask_url.cc random.cc read_file.cc system_authorities.cc typed_text.cc write_file.cc
   PUBLIC_DEPS absl::core_headers absl::flat_hash_map absl::statusor Threads::Threads

@@ -1,4 +1,4 @@
-skein_library(skeinmqd_flags UNIT core
+skein_library(skeinmqd_flags UNIT config
   COLD_SOURCES flags.cc
   PUBLIC_DEPS skein::config
   DEPS absl::strings skein::admin skein::commit CLI11::CLI11)

@@ -1,4 +1,4 @@
-skein_library(auth UNIT core
+skein_library(auth UNIT config
   SOURCES access_rules.cc bans.cc connection_rates.cc topic_answers.cc
   COLD_SOURCES
     credential_history.cc psk_authenticator.cc psk_file.cc service_accounts.cc

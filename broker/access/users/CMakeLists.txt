@@ -4,12 +4,12 @@ skein_library(users UNIT adapters
   PUBLIC_DEPS skein::auth skein::base skein::catalog skein::tenants absl::status absl::statusor
   DEPS skein::mqtt skein::users_proto absl::strings)
 
-skein_library(user_json UNIT core
+skein_library(user_json UNIT config
   COLD_SOURCES field_reader.cc user_json.cc
   PUBLIC_DEPS skein::users absl::status
   DEPS absl::strings nlohmann_json::nlohmann_json)
 
-skein_library(rights UNIT core
+skein_library(rights UNIT config
   COLD_SOURCES rights.cc
   PUBLIC_DEPS skein::auth absl::statusor
   DEPS skein::base absl::status absl::strings)

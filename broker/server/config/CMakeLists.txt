@@ -1,4 +1,4 @@
-skein_library(config UNIT core
+skein_library(config UNIT config
   COLD_SOURCES
     checks.cc cluster_peers.cc connector_fields.cc fields.cc key_names.cc keys.cc keys_print.cc limit_keys.cc
     listener_url.cc loader.cc log_format.cc logging.cc

@@ -1,4 +1,5 @@
-skein_library(http_listener UNIT core
+# Not in `core`, which is compiled without exceptions and so without nlohmann_json.
+skein_library(http_listener UNIT adapters
   SOURCES emqx_api.cc exchange.cc gateway.cc http_transport.cc messages.cc publish_call.cc reply_match.cc
   PUBLIC_DEPS skein::base skein::mqtt skein::net absl::statusor
   DEPS skein::config skein::json skein::routing absl::strings nlohmann_json::nlohmann_json)

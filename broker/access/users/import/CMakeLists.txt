@@ -1,4 +1,4 @@
-skein_library(user_import UNIT core
+skein_library(user_import UNIT config
   COLD_SOURCES
     cells.cc columns.cc csv.cc dynsec.cc emqx_rules.cc foreign_rules.cc import.cc initial_users.cc passwords.cc preview.cc read.cc
     row_lines.cc table.cc
