@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests of the dashboard: types, the parts without a browser, and the page in Chromium.
 #
-#   tests/dashboard/run.sh BUILD-FOLDER RESULT-FILE [node --test arguments...]
+#   tests/dashboard/run.sh [--no-browser] BUILD-FOLDER RESULT-FILE [node --test arguments...]
 #
 # BUILD-FOLDER: a CMake build folder with skeinmqd in it, such as build/release. What npm brings for the tests is kept beside it.
 # DASHBOARD_DEVICES sets the size of the fleet in fleet.test.mjs. DASHBOARD_PICTURES names a folder for screenshots.
@@ -9,17 +9,15 @@ set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
+in_browser=(page broker fleet sign_on queues definitions tenants device_page stored_messages commands online_page formats history)
+if [[ $1 == --no-browser ]]; then in_browser=() && shift; fi
 build=$(cd "$1" && pwd)
 result=$2
 shift 2
 # shellcheck source=tests/dashboard/tools.sh
 source "$here/tools.sh"
 
-write_api_types "$root/docs/openapi.json" "$tools/api_types.ts"
-if ! cmp -s "$tools/api_types.ts" "$root/broker/admin/dashboard/src/lib/api_types.ts"; then
-  echo "api_types.ts does not match docs/openapi.json. Run: broker/admin/operations/generate.sh $SKEINMQD" >&2
-  exit 1
-fi
+"$here/api_types.sh"
 
 # The packages lie in the build folder, so the compiler is told where.
 cat >"$tools/tsconfig.json" <<JSON
@@ -40,10 +38,10 @@ JSON
 NODE_PATH=$modules "$modules/.bin/esbuild" "$here/unit/lib.test.ts" --bundle --platform=node --format=esm --target=node18 \
   --jsx=automatic --jsx-import-source=preact --external:mqtt --log-level=warning --outfile="$tools/lib.test.mjs"
 
+files=("$tools/lib.test.mjs")
+for name in "${in_browser[@]}"; do files+=("$here/$name.test.mjs"); done
+
 export SKEINMQ_LIMITS_MAX_LOOP_LAG_MS=60s # or a node that the browser starves sheds clients
 node --test --test-concurrency="$(nproc)" --test-reporter=spec --test-reporter-destination=stdout \
   --test-reporter="$here/junit.mjs" --test-reporter-destination="$result" "$@" \
-  "$tools/lib.test.mjs" "$here/page.test.mjs" "$here/broker.test.mjs" "$here/fleet.test.mjs" "$here/sign_on.test.mjs" \
-  "$here/queues.test.mjs" "$here/definitions.test.mjs" "$here/tenants.test.mjs" "$here/device_page.test.mjs" \
-  "$here/stored_messages.test.mjs" "$here/commands.test.mjs" "$here/online_page.test.mjs" "$here/formats.test.mjs" \
-  "$here/history.test.mjs"
+  "${files[@]}"

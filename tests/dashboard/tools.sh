@@ -1,4 +1,4 @@
-# Sourced by run.sh, screenshots.sh and generate.sh: what npm brings for tests of the page is kept beside the build folder.
+# Sourced by run.sh, screenshots.sh and api_types.sh: what npm brings for tests of the page is kept beside the build folder.
 #
 # Before: here (this folder), build. After: modules, tools, and the variables that browser.mjs and others read.
 page=$build/broker/admin/dashboard
@@ -15,9 +15,3 @@ fi
 
 export DASHBOARD_PAGE=$page/page DASHBOARD_MODULES=$modules DASHBOARD_TEST_MODULES=$tools
 export SKEINMQD=${SKEINMQD-$build/cmd/skeinmqd/skeinmqd}
-
-# write_api_types DOCUMENT FILE. A field with a default stays optional in a request.
-write_api_types() {
-  "$tools/node_modules/.bin/openapi-typescript" "$1" --output "$2" --default-non-nullable=false \
-    --root-types --root-types-no-schema-prefix >/dev/null
-}

@@ -42,6 +42,7 @@ def shellcheck(paths: Paths) -> list[str]:
 
 
 def eslint(paths: Paths) -> list[str]:
+    tools.output_of(ROOT / "tests/dashboard/api_types.sh")
     modules, page_modules = tools.node_modules(ESLINT_CONFIG.parent), tools.node_modules(DASHBOARD)
     types = {"preact/jsx-runtime": [f"{page_modules}/preact/jsx-runtime/src/index.d.ts"], "*": [f"{page_modules}/*"]}
     project = {"extends": f"{DASHBOARD}/tsconfig.json", "compilerOptions": {"paths": types}, "include": [f"{DASHBOARD}/src"]}

@@ -36,6 +36,8 @@ class Tree:
         (root / "build/lint").mkdir(parents=True)
         (root / "build/lint/tools").symlink_to(ROOT / "build/lint/tools")
         self.add("broker/old.cc", "", older=True)
+        self.add("tests/dashboard/api_types.sh", "#!/bin/sh\n", older=True)
+        (root / "tests/dashboard/api_types.sh").chmod(0o755)
 
     def write(self, name, text):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)

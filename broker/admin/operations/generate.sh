@@ -13,10 +13,5 @@ fi
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 document=$("$1" --print-openapi)
 
-here=$root/tests/dashboard
-build=$root/build/release
-# shellcheck source=tests/dashboard/tools.sh
-source "$here/tools.sh"
-
 printf '%s\n' "$document" >"$root/docs/openapi.json"
-write_api_types "$root/docs/openapi.json" "$root/broker/admin/dashboard/src/lib/api_types.ts"
+"$root/tests/dashboard/api_types.sh"

@@ -1,6 +1,6 @@
 // The admin API's requests by method and path, with the types that api_types.ts gives their parts.
 //
-// api_types.ts is generated from the C++ declarations by broker/admin/operations/generate.sh.
+// api_types.ts is not in Git: tests/dashboard/api_types.sh writes it from docs/openapi.json.
 import type { paths } from "./api_types";
 
 type Method = "get" | "put" | "post" | "patch" | "delete";
