@@ -26,8 +26,7 @@ void BacklogReceiver::OnMail(ShardAddress from, const GroupOffer& offer) {
   }
   ++turn_;
   const bool taken = std::count(answer.verdicts.begin(), answer.verdicts.end(), Answer::kTaken) > 0;
-  puller_.OnOffer(from, offer,
-                  !taken && !offer.paced && std::ranges::count(answer.verdicts, Answer::kBusy) > 0);
+  puller_.OnOffer(from, offer, answer);
   const PublicationId number = tracker_.Open({}, 0);
   tracker_.Find(number)->done = [this, from, answer = std::move(answer)](bool) {
     mail_.Post(from, answer);

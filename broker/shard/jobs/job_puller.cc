@@ -17,6 +17,14 @@ bool AwaitsAnswerAbout(const Env& env, const session::Session& worker, std::stri
              group, env.tenants.PrefixOf(worker).size())) == auth::TopicAnswer::kNone;
 }
 
+TimeMs RestAfter(const GroupOffer& offer, const GroupAnswer& answer) {
+  using Verdict = GroupAnswer::Verdict;
+  const auto has = [&](Verdict each) { return std::ranges::count(answer.verdicts, each) > 0; };
+  if (has(Verdict::kTaken) || offer.paced) return 0;
+  if (has(Verdict::kBusy)) return JobPuller::kPatienceMs;  // a quota keeps them from the workers
+  return has(Verdict::kAbsent) ? kPollMs : 0;
+}
+
 }  // namespace
 
 void JobPuller::OnMail(ShardAddress from, const JobNotice& notice) {
@@ -32,13 +40,13 @@ void JobPuller::OnMail(ShardAddress from, const JobNotice& notice) {
   group.hold_back = notice.hold_back;
 }
 
-void JobPuller::OnOffer(ShardAddress from, const GroupOffer& offer, bool declined) {
+void JobPuller::OnOffer(ShardAddress from, const GroupOffer& offer, const GroupAnswer& answer) {
   const auto found = groups_.find(offer.group);
   if (found == groups_.end() || found->second.asked != from ||
       offer.kind != GroupOffer::Kind::kConnected)
     return;
   found->second.asked = {};
-  if (declined) found->second.rests_until = env_.now + kPatienceMs;
+  if (const TimeMs rest = RestAfter(offer, answer)) found->second.rests_until = env_.now + rest;
   Schedule(offer.group);
 }
 

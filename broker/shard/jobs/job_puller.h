@@ -30,8 +30,8 @@ class JobPuller final
       : Uses(uses), workers_(*workers), owners_(*owners), copies_(*copies), alarm_(*alarm) {}
 
   void OnMail(ShardAddress from, const JobNotice& notice);
-  // declined: a quota has kept all its jobs from the workers, so the next request waits.
-  void OnOffer(ShardAddress from, const GroupOffer& offer, bool declined);
+  // If the workers could take none of the jobs, the next request waits: the same jobs would come.
+  void OnOffer(ShardAddress from, const GroupOffer& offer, const GroupAnswer& answer);
   void OnPeerDown(NodeNumber peer) override;
   // A worker with Session::awaits_room may have room now.
   void OnRoom(session::Session* worker);

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/shard/groups/alarm.h"
+#include "broker/shard/jobs/job_records.h"
 #include "tests/unit/shard/crew.h"
 #include "tests/unit/shard/groups/layouts.h"
 #include "tests/unit/shard/queue_scene.h"
@@ -224,6 +226,29 @@ TEST_P(PullTest, AJobThatExpiresInThePageThatWasReadAheadEndsOnce) {
   crew.Finish(20);
   EXPECT_EQ(crew.Total([&](ShardId at) { return crew.node().Dropped(DropReason::kExpired, at); }),
             10U);
+}
+
+// An ended session can answer a request with a dead letter, which no worker may have.
+TEST(ClusterPullTest, AShardThatHasNoMemberForAnOfferWaitsBeforeItAsksAgain) {
+  Crew crew(Declaring({.nodes = 2}));
+  crew.Publish(20);
+  if (crew.node().OwnerOf(crew.node().PartitionOf("$queue/g")) == crew["a"].shard)
+    crew["a"] = crew["b"];
+  int requests = 0;
+  crew.node().on_mail = [&](ShardId, ShardId, Mail* mail) {
+    if (auto* const offer = std::get_if<GroupOffer>(mail)) {
+      for (GroupOffer::Entry& entry : offer->entries)
+        entry.message = BuryWithSession(*entry.message);
+    }
+    return !std::holds_alternative<JobRequest>(*mail) || ++requests < 1'000;
+  };
+  crew.Join("a");
+  crew.Run(1'000);
+  EXPECT_GT(requests, 0);
+  EXPECT_LE(requests, 1 + (1'000 / kPollMs));
+  crew.node().on_mail = nullptr;
+  crew.Run(2 * kPollMs);
+  EXPECT_EQ(crew.Sorted(), Numbers(1, 20));
 }
 
 TEST(ClusterPullTest, NoJobIsLostWithANoticeARequestOrABatch) {
