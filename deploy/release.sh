@@ -216,3 +216,5 @@ plain=()
 ! rehearses || plain=(--plain-http)
 if [[ -n $registry ]]; then push; else say_what_is_pushed; fi
 [[ -z $key ]] || sign
+# Another user publishes the files, and some tools write theirs for the owner alone, as cosign does.
+chmod -R a+rX "$dist"

@@ -24,6 +24,10 @@ publish() { # BUILD-FOLDER
   docker-registry serve registry.yaml >registry.log 2>&1 &
   curl -fs --noproxy '*' --retry 60 --retry-delay 1 --retry-connrefused "http://$registry/v2/" >/dev/null
   cosign generate-key-pair
+  # As in the workflow: the checkout belongs to a user who is not root, and who runs the script by sudo.
+  chown -R nobody: clone
+  SUDO_UID=$(id -u nobody)
+  export SUDO_UID
   clone/deploy/release.sh "$(sed -n 's/^version: //p' clone/helm/skeinmq/Chart.yaml)" --built "$1" --push "$registry/iot" --sign cosign.key
 }
 

@@ -126,6 +126,19 @@ def test_on_loopback_it_is_rehearsed_without_tls(tmp_path, monkeypatch):
     assert "unreleased" in release(folder, VERSION, "--only", "chart", "--push", "localhost.example/iot").stderr
 
 
+def test_another_user_can_read_what_was_signed(tmp_path, monkeypatch):
+    """The workflow signs as root, and publishes as the runner's user. cosign gives its bundle the mode 0600."""
+    folder = repository(tmp_path / "here")
+    for name, script in {"helm": "", "oras": "", "cosign": '[ "$1" != sign-blob ] || install -m 600 /dev/null "$4"'}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    done = release(folder, VERSION, "--only", PARTS, "--push", "127.0.0.1:5000/iot", "--sign", "keyless")
+    assert done.returncode == 0, done.stderr
+    modes = {file.name: file.stat().st_mode & 0o777 for file in (folder / "build/dist").iterdir()}
+    assert "SHA256SUMS.sigstore.json" in modes and modes == dict.fromkeys(modes, 0o644)
+
+
 @pytest.mark.parametrize("known, flag", [("--timestamp", "--timestamp"), ("--timestamp --rewrite-timestamp", "--source-date-epoch")])
 def test_buildah_gets_the_time_of_the_commit_in_one_way(tmp_path, monkeypatch, known, flag):
     folder = repository(tmp_path / "here")

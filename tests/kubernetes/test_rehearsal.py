@@ -67,6 +67,14 @@ def test_the_signed_checksums_cover_package_archive_chart_and_list_of_contents(f
         assert f"{file.name}: OK" in checked
 
 
+def test_the_user_of_the_checkout_can_read_every_file_of_the_release() -> None:
+    clone = REHEARSAL / "clone"
+    assert clone.stat().st_uid != 0
+    done = subprocess.run("sha256sum build/dist/*", shell=True, cwd=clone, user=clone.stat().st_uid, group=clone.stat().st_gid,
+                          extra_groups=[], capture_output=True, text=True)
+    assert done.returncode == 0 and "SHA256SUMS.sigstore.json" in done.stdout, done
+
+
 def test_trivy_recognises_the_system_and_the_libraries_of_the_image(files: pathlib.Path) -> None:
     report = json.loads(output_of("trivy", "image", "--image-src=remote", "--insecure", "--format=cyclonedx", "--offline-scan",
                                   "--skip-version-check", "--disable-telemetry", f"{REGISTRY}/skeinmq:{VERSION}"))
