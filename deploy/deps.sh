@@ -14,7 +14,7 @@
 #         site     what deploy/site/build.sh needs
 #         quick    what tests/run.sh --quick needs on top of build
 #         lint     the linters; only on Debian 12, for their versions are fixed
-#         test     the same for all lanes of tests/run.sh
+#         test     the same for the gate and the full run
 #         etcd     what a cluster that grows and shrinks keeps its members in
 #         bench    the broker that benchmarks compare with
 #         kubernetes   what tests/kubernetes.sh needs to run containers

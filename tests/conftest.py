@@ -4,6 +4,7 @@ import argparse
 import collections
 import os
 import shutil
+import time
 
 import pytest
 from support.broker import PATIENT_TIMERS, Broker, sanitized
@@ -23,6 +24,7 @@ def pytest_addoption(parser):
     parser.addoption("--sample", type=int, default=1, metavar="N", help="run the first selected test of each file, and every Nth after it")
     parser.addoption("--part", type=part_and_parts, default=(1, 1), metavar="K/N", help="run every Nth selected file, from the Kth on")
     parser.addoption("--split-files", action="store_true", help="--part counts tests; none may depend on an earlier test of its file")
+    parser.addoption("--deadline", type=float, default=float("inf"), metavar="T", help="start no test after time.monotonic() is T")
 
 
 def pytest_configure(config):
@@ -45,6 +47,12 @@ def pytest_collection_modifyitems(config, items):
     items[:] = [item for item in items if item in kept]
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_protocol(item):
+    if time.monotonic() >= item.config.getoption("deadline"):
+        pytest.exit("the budget is spent", returncode=1 if item.session.testsfailed else 0)
+
+
 @pytest.hookimpl(tryfirst=True)  # before the fixtures start brokers
 def pytest_runtest_setup(item):
     os.environ.update(PATIENT_TIMERS)
@@ -56,7 +64,7 @@ def pytest_runtest_setup(item):
 @pytest.fixture(scope="session", autouse=True)
 def cluster_slots(tmp_path_factory):
     """A core bears two clusters, which mostly wait, or one under AddressSanitizer. One under ThreadSanitizer needs two cores."""
-    if "PYTEST_XDIST_WORKER" in os.environ and "SKEINMQD" in os.environ:
+    if "SKEINMQD" in os.environ:
         cores = len(os.sched_getaffinity(0))
         count = max(1, cores // 2) if sanitized(b"tsan") else cores * (1 if sanitized() else 2)
         Broker.cluster_slots = ClusterSlots(tmp_path_factory.getbasetemp().parent, count)

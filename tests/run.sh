@@ -3,18 +3,18 @@
 #
 # Usage: tests/run.sh [--quick | --rest | --lane NAME | --all | --fuzz SECONDS | --sim SECONDS | --cluster SECONDS | --bench]
 #
-#   (nothing)        the lanes that must pass before a merge: quick, lint, integration, cluster, tsan and asan
-#   --quick          the lane `quick`: unit tests, fuzz corpora, tidy and conformance
-#   --rest           the other lanes of a merge
-#   --all            those, and the nightly lanes, which need root, the git history and micromamba
-#   --lane NAME      one lane of either kind (docs/internals/development.md)
+#   (nothing)        the gate, which must pass before a merge: --quick, then --rest
+#   --quick          unit tests, fuzz corpora, tidy and conformance
+#   --rest           lint of what has changed since the last full run, and process tests within a budget
+#   --all            the full run: every lane, on the last commit. It goes on after an interruption; needs root, history and micromamba
+#   --lane NAME      one lane of the full run, in this tree (docs/internals/development.md)
 #   --fuzz SECONDS   run each fuzz target for so long, starting from its kept corpus
 #   --sim SECONDS    simulated clusters for so long, each with a new seed
 #   --cluster SECONDS   real nodes in network namespaces: each fault once, then faults drawn from a new seed for so long (needs root)
 #   --bench          compare with Debian's mosquitto; what a fleet's loads and a cluster cost
 #
-# Missing packages are installed first, with apt (deploy/deps.sh). A step that fails does not stop the others. Builds, logs and
-# result files are in build/; build/results/times.tsv keeps the time of each step. Exit code 0 only when nothing failed.
+# Missing packages are installed first, with apt (deploy/deps.sh). Builds, logs and result files are in build/, and
+# build/results/times.tsv keeps the time of each step. Exit code 0 only when nothing failed, and a lane has left nothing out.
 set -uo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -27,10 +27,11 @@ failed=0
 failures=()
 left_out=()
 named=60
-merge_lanes=(quick lint integration cluster tsan asan)
-nightly_lanes=(nightly queues long-{1..4} faults-{1..2} overload upgrades kubernetes
-  asan-marked asan-rest-{1..2} tsan-marked tsan-rest-{1..6} analysis includes links)
-all_lanes=("${merge_lanes[@]}" "${nightly_lanes[@]}")
+# The full run takes them in this order: those that find most come first.
+lanes=(quick integration cluster lint sim asan tsan nightly upgrades faults-{1..2} queues long-{1..4} overload kubernetes fuzz
+  asan-marked tsan-marked links includes analysis asan-rest-{1..2} tsan-rest-{1..6})
+process_test_seconds=210 # the gate's budget
+pytest_options=(-q -rfEs -p no:cacheprovider -o timeout=600)
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()
 # shellcheck source=tests/support/ahead.sh
@@ -92,9 +93,11 @@ finish() {
   for name in "${failures[@]:0:$named}"; do echo "failed: $name"; done
   ((${#failures[@]} <= named)) || echo "and $((${#failures[@]} - named)) more"
   echo "$passed passed, $failed failed"
-  [[ $failed -eq 0 ]]
+  [[ $failed -eq 0 && ($mode != lane || ${#left_out[@]} -eq 0) ]]
   exit
 }
+
+stop_if_failed() { ((failed == 0)) || finish; }
 
 configure() { # PRESET
   cmake --preset "$1" -S "$root" --log-level=WARNING -Wno-dev
@@ -117,26 +120,20 @@ run_ctest() { # PRESET RESULT-FILE ARGUMENTS...
     -j "$((jobs + 1))" --progress "${@:3}"
 }
 
+with_programs() { # PRESET COMMAND...
+  (cd "$root" && SKEINMQD=$root/build/$1/cmd/skeinmqd/skeinmqd INTEGRATION_CLIENTS=$root/build/clients plainly "${@:2}")
+}
+
 # $MARKS selects by pytest's marks.
 run_pytest() { # PRESET RESULT-FILE FOLDER ARGUMENTS...
   local marks=${MARKS-not long and not nightly and not servers}
   has_servers || marks="($marks) and not servers"
-  has_chromium || set -- "$@" --deselect tests/integration/test_listeners.py::test_mqttjs_in_a_browsers_page \
-    --deselect tests/integration/test_client_programs.py::test_the_page_in_a_browser
-  (cd "$root" &&
-    SKEINMQD=$root/build/$1/cmd/skeinmqd/skeinmqd INTEGRATION_CLIENTS=$root/build/clients \
-      plainly "$python" -m pytest -q -rfEs -p no:cacheprovider -o timeout=600 --junitxml="$2" -m "$marks" "${@:3}")
+  with_programs "$1" "$python" -m pytest "${pytest_options[@]}" --junitxml="$2" -m "$marks" "${@:3}"
 }
 
-finish_build() { # PRESET [TARGET...]
-  [[ -z ${ahead[$1]-} ]] || await "$1" >/dev/null
-  build "$@"
-}
-
-declare -A built=()
 test_build() { # PRESET [TARGET...]
-  [[ -n ${built[$*]-} ]] || step "$1: build" - finish_build "$@"
-  built[$*]=1
+  step "$1: build" - build "$@"
+  stop_if_failed
 }
 
 # The tests that need nothing but the build.
@@ -145,14 +142,21 @@ test_units() { # PRESET CTEST-ARGUMENTS...
 }
 
 # New files only. It reads the release build's compile commands and generated headers.
-start_lint() { # LINT-ARGUMENTS...
-  has_linters || return 0
-  "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@" >"$root/build/lint-ahead.log" 2>&1 &
-  ahead[lint]=$!
+run_lint() { # LINT-ARGUMENTS...
+  if has_linters; then
+    step "lint" - "$python" "$root/tests/lint/lint.py" --build "$root/build/release" "$@"
+  else
+    left_out+=("lint, which needs the linters of Debian 12")
+  fi
 }
 
-finish_lint() {
-  if has_linters; then step "lint" - await lint; else left_out+=("lint, which needs the linters of Debian 12"); fi
+# Without the history, all new files count as changed.
+lint_changes() {
+  local changed paths
+  changed=$("$python" "$root/tests/ci/changes.py") || changed=.
+  [[ -n $changed ]] || return 0
+  mapfile -t paths <<<"$changed"
+  run_lint "${paths[@]/#/$root/}"
 }
 
 # Planted faults must fail the lint. The slow cases install ESLint.
@@ -248,8 +252,6 @@ test_hostile() { # PRESET MINUTES
 
 # The chart: rendered, validated, and its pods run.
 test_helm() { # PRESET
-  [[ -z ${fetching-} ]] || wait "$fetching" || cat "$root/build/helm-setup.log"
-  fetching=
   step "helm: tools" - "$root/tests/helm/setup.sh" "$root/build"
   step "helm" "$results/$lane-helm.xml" run_pytest "$1" "$results/$lane-helm.xml" tests/helm -n "$((jobs + 1))" --dist loadfile
 }
@@ -285,21 +287,39 @@ test_kubernetes() {
   step "rehearsal of a release" "$results/rehearsal.xml" "$root/tests/rehearse.sh" "$root/build/release" --junitxml="$results/rehearsal.xml"
 }
 
-# The lanes are independent of each other, so the workflows in .github run each on a machine of its own.
-run_merge_lane() {
+test_quick() {
+  test_build release
+  test_units release -LE integration
+  test_conformance release
+  check_conformance_page
+}
+
+# The gate after test_quick. Tools are downloaded while the linters compute.
+test_rest() {
+  local dashboard=$results/dashboard-parts.xml
+  test_build release
+  start_ahead clients "$root/tests/integration/setup_clients.sh" "$root/build"
+  start_ahead helm "$root/tests/helm/setup.sh" "$root/build"
+  step "dashboard: types and parts" "$dashboard" "$root/tests/dashboard/run.sh" --no-browser "$root/build/release" "$dashboard"
+  lint_changes
+  step "clients" - await clients
+  step "helm: tools" - await helm
+  stop_if_failed
+  step "process tests" "$results/gate.xml" \
+    with_programs release "$python" "$root/tests/ci/process_tests.py" "$process_test_seconds" "$results/gate.xml" "${pytest_options[@]}"
+}
+
+# The lanes are independent of each other, so .github/workflows/full.yml runs each on a machine of its own.
+run_lane() {
   case $lane in
-    quick)
-      test_build release
-      test_units release -LE integration
-      test_conformance release
-      check_conformance_page
-      ;;
+    quick) test_quick ;;
+    sim) run_sim 600 ;;
+    fuzz) run_fuzzers 30 ;;
     lint)
       test_build release
-      start_lint
       step "the manual's site" - "$root/deploy/site/build.sh"
       test_lint -k "not slow"
-      finish_lint
+      run_lint
       ;;
     integration)
       test_build release
@@ -321,13 +341,14 @@ run_merge_lane() {
       test_conformance asan-ubsan
       MARKS="asan and not (slow or long or nightly or servers)" test_integration asan-ubsan --sample 25
       ;;
+    *) run_long_lane ;;
   esac
 }
 
 # For long-3 of four such lanes: 3/4.
-part_of_lane() { echo "${lane##*-}/$(printf '%s\n' "${nightly_lanes[@]}" | grep -c "^${lane%-*}-[0-9]")"; }
+part_of_lane() { echo "${lane##*-}/$(printf '%s\n' "${lanes[@]}" | grep -c "^${lane%-*}-[0-9]")"; }
 
-run_nightly_lane() {
+run_long_lane() {
   local preset=release
   [[ $lane != asan-* ]] || preset=asan-ubsan
   [[ $lane != tsan-* ]] || preset=tsan
@@ -366,48 +387,27 @@ run_nightly_lane() {
       ;;
     [at]san-rest-*) MARKS="not ${lane%%-*} and not long" test_integration "$preset" --part "$(part_of_lane)" ;;
     analysis)
-      start_lint --all
+      run_lint --all
       test_lint -k slow
       step "sample module" - "$root/tests/sample/run.sh"
-      finish_lint
       ;;
     includes) test_includes ;;
     links) ;; # the build is the test: each library links no more than it names
   esac
 }
 
-# On one machine the sanitizers' builds are compiled while the lanes before them wait.
-run_lanes() {
-  for lane in "${lanes[@]}"; do
-    local began=$SECONDS passed_before=$passed failed_before=$failed
-    if [[ $lane == integration && ${#lanes[@]} -gt 1 ]]; then
-      test_build release
-      "$root/tests/helm/setup.sh" "$root/build" >"$root/build/helm-setup.log" 2>&1 &
-      fetching=$!
-      start_ahead tsan build tsan "${programs[@]}"
-      start_ahead asan-ubsan build asan-ubsan
-    fi
-    if [[ " ${merge_lanes[*]} " == *" $lane "* ]]; then run_merge_lane; else run_nightly_lane; fi
-    times+=("$(printf '%5d s  = lane %s: %d passed and %d failed' $((SECONDS - began)) "$lane" \
-      $((passed - passed_before)) $((failed - failed_before)))")
-  done
-}
-
-mode=lanes
-lanes=()
+mode=gate
 case ${1-} in
-  "") lanes=("${merge_lanes[@]}") ;;
-  --all) lanes=("${all_lanes[@]}") ;;
-  --quick) lanes=(quick) ;;
-  --rest) lanes=("${merge_lanes[@]:1}") ;;
+  "") ;;
+  --all) exec "$root/tests/ci/full_run.sh" "${lanes[@]}" ;;
   --lane)
-    lanes=("${2-}")
-    [[ ${2-} =~ ^[a-z0-9-]+$ && " ${all_lanes[*]} " == *" $2 "* ]] || {
-      echo "run.sh: --lane: got '${2-}'; allowed: ${merge_lanes[*]}; nightly: ${nightly_lanes[*]}" >&2
+    mode=lane lane=${2-}
+    [[ $lane =~ ^[a-z0-9-]+$ && " ${lanes[*]} " == *" $lane "* ]] || {
+      echo "run.sh: --lane: got '$lane'; allowed: ${lanes[*]}" >&2
       exit 2
     }
     ;;
-  --bench) mode=${1#--} ;;
+  --quick | --rest | --bench) mode=${1#--} ;;
   --fuzz | --sim | --cluster)
     mode=${1#--}
     [[ ${2-} =~ ^[0-9]+$ ]] || {
@@ -422,16 +422,19 @@ case ${1-} in
 esac
 
 groups=(build test)
-[[ ${lanes[*]} != quick ]] || groups=(build quick)
+[[ $mode != quick ]] || groups=(build quick)
 [[ $mode == bench ]] && groups+=(bench)
 if command -v apt-get >/dev/null; then
   "$root/deploy/deps.sh" install "${groups[@]}" || use_a_container "the packages could not be installed"
+  times+=("$(printf '%5d s  packages' "$SECONDS")")
 else
   echo "There is no apt-get here: testing with what is installed."
   { configure release && "$python" -c 'import pytest, pytest_timeout, xdist'; } ||
     use_a_container "something is missing; \`deploy/deps.sh list ${groups[*]}\` names all that the tests need"
 fi
 mkdir -p "$results"
+has_chromium || pytest_options+=(--deselect tests/integration/test_listeners.py::test_mqttjs_in_a_browsers_page
+  --deselect tests/integration/test_client_programs.py::test_the_page_in_a_browser)
 unset PYTHONDONTWRITEBYTECODE # or each of pytest's workers would compile all tests anew
 export ASAN_OPTIONS=${ASAN_OPTIONS-detect_stack_use_after_return=1:strict_string_checks=1}
 # Newer Abseil poisons free slots in its headers, and fills them in its library, which has no sanitizer.
@@ -440,7 +443,13 @@ export UBSAN_OPTIONS=${UBSAN_OPTIONS-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS-halt_on_error=1:second_deadlock_stack=1:suppressions=$root/tests/support/tsan.supp}
 
 case $mode in
-  lanes) run_lanes ;;
+  gate)
+    test_quick
+    test_rest
+    ;;
+  quick) test_quick ;;
+  rest) test_rest ;;
+  lane) run_lane ;;
   fuzz) run_fuzzers "$2" ;;
   sim) run_sim "$2" ;;
   cluster)

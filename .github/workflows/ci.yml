@@ -1,4 +1,4 @@
-# The lanes of .ci/run for each change, side by side. nightly.yml has the longer runs.
+# The gate, for each change. full.yml has everything else.
 name: CI
 
 on:
@@ -16,13 +16,8 @@ concurrency:
 
 jobs:
   test:
-    name: ${{ matrix.lane }}
-    strategy:
-      fail-fast: false
-      matrix:
-        lane: [quick, lint, integration, cluster, tsan, asan]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 40
     env:
       CCACHE_DIR: /ccache
       CCACHE_MAXSIZE: 500M
@@ -35,17 +30,18 @@ jobs:
         run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0  # for what has changed since the last full run
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/cache@v4
         with:
           path: /ccache
-          key: ccache-${{ matrix.lane }}-${{ github.sha }}
-          restore-keys: ccache-${{ matrix.lane }}-
-      - run: tests/run.sh --lane ${{ matrix.lane }}
+          key: ccache-gate-${{ github.sha }}
+          restore-keys: ccache-gate-
+      - run: .ci/run
       - name: Save the results, with the time of each step and test
         if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: results-${{ matrix.lane }}
+          name: results-gate
           path: build/results

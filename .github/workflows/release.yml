@@ -14,6 +14,11 @@ jobs:
     permissions:
       contents: read
 
+  full:
+    uses: ./.github/workflows/full.yml
+    permissions:
+      contents: read
+
   systems:
     uses: ./.github/workflows/systems.yml
     permissions:
@@ -25,7 +30,7 @@ jobs:
       contents: read
 
   publish:
-    needs: [test, systems, image]
+    needs: [test, full, systems, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     permissions:

@@ -21,7 +21,7 @@ os.environ["CLUSTER_SEED"] = str(SEED)  # the names of tests follow from it, so 
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "release: runs before a merge, with the release build; tests/run.sh --all runs the others, too")
+    config.addinivalue_line("markers", "release: short enough for the gate; tests/run.sh --all runs the others, too")
 
 
 def pytest_collection_modifyitems(items):

@@ -33,7 +33,7 @@ _numbers = itertools.count(1)
 
 def pytest_configure(config):
     for mark, build in BUILDS.items():
-        config.addinivalue_line("markers", f"{mark}: before a merge this file, or a sample of it, runs with {build}")
+        config.addinivalue_line("markers", f"{mark}: the full run takes this file with {build} before the others")
     config.addinivalue_line("markers", "servers: needs what tests/helm/setup.sh --servers fetches")
     config.addinivalue_line("markers", "slow: takes a sanitizer's build long; no sample has it")
     config.addinivalue_line("markers", "nightly: left out before a merge; tests/run.sh --all runs it")

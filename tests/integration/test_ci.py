@@ -42,13 +42,10 @@ def test_the_test_command_of_the_readme_installs_no_server_browser_or_linter(tmp
 
 
 def test_the_workflows_have_a_job_for_each_lane():
-    def matrix_of(workflow):
-        return yaml.safe_load((ROOT / ".github/workflows" / workflow).read_text())["jobs"]["test"]["strategy"]["matrix"]
-
     refused = run(ROOT / "tests/run.sh", "--lane", "slow")
     assert refused.returncode == 2, refused
-    of_merge, nightly = (names.split() for names in refused.stderr.partition("allowed: ")[2].split("; nightly: "))
-    assert (matrix_of("ci.yml")["lane"], matrix_of("nightly.yml")["name"]) == (of_merge, nightly)
+    matrix = yaml.safe_load((ROOT / ".github/workflows/full.yml").read_text())["jobs"]["test"]["strategy"]["matrix"]
+    assert matrix["lane"] == refused.stderr.partition("allowed: ")[2].split()
 
 
 def test_a_job_ahead_keeps_its_exit_code_and_ends_with_the_run(tmp_path):

@@ -20,7 +20,8 @@ NEEDS = {
     r"\bcosign ": {"cosign"}, r"\boras ": {"oras"}, r"\bcpack ": {"cmake", "dpkg-dev", "file", "help2man"},
     r" -m venv ": {"python3-venv"}, r"pytest .*tests/integration": {"python3-pytest", "python3-yaml", "haproxy", "postgresql"}}
 # Scripts that install their own groups of deploy/deps.sh.
-INSTALLS = {r"tests/run\.sh --quick": "build quick", r"tests/run\.sh (?!--quick)": "build test", r"deploy/quickstart\.sh": "build demo"}
+INSTALLS = {r"tests/run\.sh --quick": "build quick", r"tests/run\.sh (?!--quick)|\.ci/run": "build test",
+            r"deploy/quickstart\.sh": "build demo"}
 OF_THE_RUNNER = {"curl", "buildah"}  # outside a container
 
 Lister = Callable[[str], set[str]]
@@ -64,9 +65,9 @@ def test_a_program_that_comes_too_late_is_noticed(packages_of: Lister) -> None:
     assert lacking({"container": "debian", "steps": steps[::-1]}, packages_of) == set()
 
 
-def test_only_the_nightly_job_has_the_history_and_only_its_tests_read_it() -> None:
+def test_both_runs_have_the_history_and_only_the_full_run_reads_a_release_from_it() -> None:
     with_history = [name for name, job in JOBS.items() if any(step.get("with", {}).get("fetch-depth") == 0 for step in job["steps"])]
-    assert with_history == ["nightly/test"]
+    assert with_history == ["ci/test", "full/test"]
     for folder in ("conformance", "integration", "cluster", "helm", "lint"):
         for file in (ROOT / "tests" / folder).glob("*.py"):
             text = file.read_text()
@@ -75,8 +76,14 @@ def test_only_the_nightly_job_has_the_history_and_only_its_tests_read_it() -> No
 
 
 def test_the_lanes_that_need_micromamba_get_it() -> None:
-    nightly = (ROOT / "tests/run.sh").read_text().partition("run_nightly_lane() {")[2].partition("\n}")[0]
+    nightly = (ROOT / "tests/run.sh").read_text().partition("run_long_lane() {")[2].partition("\n}")[0]
     lanes = re.split(r"^    (\S+)\)", nightly, flags=re.M)[1:]
     needing = {name for name, commands in zip(lanes[::2], lanes[1::2]) if "has_micromamba" in commands}
-    (step,) = [step for step in JOBS["nightly/test"]["steps"] if "setup-micromamba" in step.get("uses", "")]
-    assert needing and set(re.findall(r"matrix\.name == '([\w-]+)'", step["if"])) == needing
+    (step,) = [step for step in JOBS["full/test"]["steps"] if "setup-micromamba" in step.get("uses", "")]
+    assert needing and set(re.findall(r"matrix\.lane == '([\w-]+)'", step["if"])) == needing
+
+
+def test_the_full_run_follows_each_merge_and_precedes_a_release() -> None:
+    full, release = (yaml.safe_load((ROOT / f".github/workflows/{name}.yml").read_text()) for name in ("full", "release"))
+    assert full[True]["push"] == {"branches": ["main"]}  # YAML reads the key `on` as a boolean
+    assert "./.github/workflows/full.yml" in [release["jobs"][name]["uses"] for name in release["jobs"]["publish"]["needs"]]

@@ -4,7 +4,7 @@ ahead_logs=$1
 last_ahead=
 declare -A ahead=() # the process of each job that has not been awaited, by name
 
-# Process tests leave the processors idle while they wait. That time goes to the work of later lanes, one job after the other.
+# Jobs run one after the other, in the time that the foreground leaves idle.
 start_ahead() { # NAME COMMAND...
   (
     chrt --idle -p 0 "$BASHPID"
