@@ -25,9 +25,6 @@ endfunction()
 
 # With its default budget g++ stops inlining small functions of the message path in so large a source (tests/bench/instructions.py).
 skein_unit(core ${SKEIN_HOT_FLAGS} $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=80>)
-# Nothing in `core` throws or catches, and code for unwinding would be a tenth of its time. JSON_THROW_USER makes it an error to use
-# nlohmann_json there: the linker would give the other units copies of its functions that abort instead of throwing.
-target_compile_options(skein_unit_core PRIVATE -fno-exceptions -DJSON_THROW_USER=throw)
 skein_unit(adapters ${SKEIN_HOT_FLAGS})
 # The cold units come last: of an inline function that several units have, the linker keeps the first copy.
 skein_unit(core_cold ${SKEIN_COLD_FLAGS})

@@ -1,4 +1,4 @@
-# Not in `core`, which is compiled without exceptions and so without nlohmann_json.
+# In `adapters`, so that only one optimised unit compiles nlohmann_json.
 skein_library(http_listener UNIT adapters
   SOURCES emqx_api.cc exchange.cc gateway.cc http_transport.cc messages.cc publish_call.cc reply_match.cc
   PUBLIC_DEPS skein::base skein::mqtt skein::net absl::statusor
