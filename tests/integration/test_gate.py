@@ -93,7 +93,7 @@ def test_the_sample_follows_from_the_source_and_needs_no_history(repository):
     repository.commit("many")
     first = repository.plan()
     assert [part for part, _ in first] == ["core"] + ["sample"] * 25
-    repository.write("docs/page.md", "words")
+    repository.write("README.md", "words")
     repository.commit("a document")
     assert repository.plan() == first
     repository.write("broker/new.cc", "")
