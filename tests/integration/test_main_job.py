@@ -9,15 +9,24 @@ from admin_client import ask, status_of
 from client_driver import mosquitto_publish
 from etcd import Etcd
 from mqtt_client import DEADLINE
-from support.broker import Broker, free_port
+from support.broker import Broker, free_port, wait_until
 from support.settled import wait_settled
 
 pytestmark = [pytest.mark.release, pytest.mark.default_timers]
 
+SERVER_UNAVAILABLE = 0x88  # the CONNACK until another node has taken the session over; mosquitto_sub exits with it
+
 
 def subscribe(node, *arguments):
-    command = ["mosquitto_sub", "-p", str(node.port), "-V", "5", "-c", "-i", "device", "-q", "1", *arguments]
-    return subprocess.run(command, capture_output=True, text=True, timeout=2 * DEADLINE, check=True).stdout
+    """What mosquitto_sub prints. It connects again, as a device does."""
+    def attempt():
+        command = ["mosquitto_sub", "-p", str(node.port), "-V", "5", "-c", "-i", "device", "-q", "1", *arguments]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE, check=False)
+        return done.returncode != SERVER_UNAVAILABLE and done
+
+    done = wait_until(attempt, DEADLINE, "the client is served")
+    assert done.returncode == 0, done
+    return done.stdout
 
 
 def test_a_durable_subscriber_gets_its_message_after_its_node_was_killed(tmp_path):
