@@ -30,7 +30,7 @@ named=60
 # The full run takes them in this order: those that find most come first.
 lanes=(quick integration cluster lint sim asan tsan nightly upgrades faults-{1..2} queues long-{1..4} overload kubernetes fuzz
   asan-marked tsan-marked links includes analysis asan-rest-{1..2} tsan-rest-{1..6})
-process_test_seconds=210 # the gate's budget
+process_test_seconds=150 # the gate's budget
 pytest_options=(-q -rfEs -p no:cacheprovider -o timeout=600)
 programs=(skeinmqd skeinmqctl skein_hang) # what a sample of the process tests needs
 times=()

@@ -90,7 +90,8 @@ class Runner:
         if log.with_suffix(".xml").exists():
             self.results.extend(ElementTree.parse(log.with_suffix(".xml")).getroot())
         if code == 0 or (code == NO_TEST_SELECTED and job.part != "core"):
-            print(f"{job.part:8}{job.file}: {output.splitlines()[-1]}", flush=True)
+            counts = [line for line in output.splitlines() if not line.startswith("!")][-1]  # "!" marks the line about the deadline
+            print(f"{job.part:8}{job.file}: {counts}", flush=True)
         else:
             print(f"{job.part:8}{job.file}: FAILED with exit code {code}\n{output}\n", flush=True)
             self.passed = False
