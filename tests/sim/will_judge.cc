@@ -54,7 +54,11 @@ class Exceptions {
 
   bool MayBeServedWithoutOwner(const ConnectionBook& connection) const {
     const Period handshake = HandshakeOf(connection);
-    return handshake.to - handshake.from >= WillJudge::kOwnerPatienceMs ||
+    const bool waited_out = handshake.to - handshake.from >= WillJudge::kOwnerPatienceMs;
+    // In a calm cluster with fast links, an owner that does not answer is the broker's own fault.
+    const bool has_cause = rules_.links_are_slow ||
+                           !log_.WasCalm({handshake.from - FaultLog::kSettleMs, handshake.to});
+    return (waited_out && has_cause) ||
            log_.WasCutOff(connection.edge, connection.partition, handshake);
   }
 

@@ -82,6 +82,11 @@ TEST(WillJudgeTest, AWillIsOvertakenOnlyIfTheNextConnectionCannotWaitForIt) {
        }},
       {"CONNACK takes a second", "overtaken", [](Story& s) { s.later[0].accepted_at = 21'100; }},
       {"CONNACK takes less", kFault, [](Story& s) { s.later[0].accepted_at = 21'000; }},
+      {"it takes a second without a cause", kFault,
+       [](Story& s) {
+         s.later[0].accepted_at = 21'100;
+         s.rules.links_are_slow = false;
+       }},
       {"the client is durable", kFault,
        [](Story& s) {
          CutOwnerDuringReconnect(s);
