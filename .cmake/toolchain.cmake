@@ -67,8 +67,10 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(skein_flags INTERFACE -Wno-subobject-linkage)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ collects its garbage whenever its heap reaches 2 GiB. By default the heap doubles between two collections.
-  add_compile_options(--param=ggc-min-heapsize=1835008 --param=ggc-min-expand=15)
+  if(SKEIN_JOIN_LIBRARIES)
+    # g++ collects its garbage whenever its heap reaches 2 GiB. By default the heap doubles between two collections.
+    add_compile_options(--param=ggc-min-heapsize=1835008 --param=ggc-min-expand=15)
+  endif()
   add_compile_options(-fno-ipa-icf) # merging equal functions takes time, and only saves space
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     # Else a struct of 100 bytes is cleared with `rep stos`, which takes longer to start than libc's memset takes in all.
