@@ -1,4 +1,4 @@
-# The README's two commands, and the package, on each system that it names. ci.yml has all tests, on Debian 12.
+# The README's two commands, and the package, on each system that it names. ci.yml and full.yml have all tests, on Debian 12.
 name: Systems
 
 on:

@@ -29,7 +29,8 @@ has_passed() { # LANE
 
 main() {
   local lane failures=()
-  head=$(git -C "$root" rev-parse --verify HEAD) || fail "the full run needs a clone with its history"
+  [[ $(git -C "$root" rev-parse --is-shallow-repository) == false ]] || fail "the full run needs a clone with its whole history"
+  head=$(git -C "$root" rev-parse HEAD)
   read -r recorded _ <"$record"
   mkdir -p "$tree" "$logs" "$progress"
   exec 9>"$progress.lock"
@@ -51,7 +52,7 @@ main() {
   if ((${#failures[@]} == 0)); then
     (cd "$progress" && cat "$@") | xargs git -C "$root" merge-base --octopus >"$record"
     rm -r "$progress"
-    echo "The full run has passed. Commit .ci/last-full-run, which now names $(<"$record")."
+    echo "Every lane has passed on $(<"$record") or on a later commit. Commit .ci/last-full-run."
   fi
   echo "lanes: $(($# - ${#failures[@]})) passed, ${#failures[@]} failed"
   ((${#failures[@]} == 0))

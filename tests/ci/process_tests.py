@@ -12,6 +12,7 @@ import dataclasses
 import os
 import pathlib
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -76,8 +77,12 @@ class Runner:
             self.finish(os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT).si_pid)
 
     def start(self, job: Job, deadline: float) -> None:
-        log = pathlib.Path(tempfile.mkdtemp(dir=self.folder)) / "pytest.log"
-        command = [sys.executable, "-m", "pytest", *self.pytest_arguments, f"--junitxml={log.with_suffix('.xml')}", "-m", job.suite.marks]
+        # Each job has its own folder, because pytest removes the older ones of its default place. tests/conftest.py keeps the slots for
+        # clusters in their parent.
+        own = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+        log = own.with_suffix(".log")
+        command = [sys.executable, "-m", "pytest", *self.pytest_arguments, f"--basetemp={own}", f"--junitxml={log.with_suffix('.xml')}",
+                   "-m", job.suite.marks]
         command += job.tests if job.part == "core" else [f"--deadline={deadline}", *job.tests]
         with log.open("wb") as output:
             process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
@@ -105,20 +110,23 @@ def main() -> int:
     arguments = parser.parse_args()
     deadline = time.monotonic() + arguments.seconds
     waiting = collections.deque(plan())
-    with tempfile.TemporaryDirectory(prefix="skeinmq-gate-") as folder:
-        runner = Runner(pathlib.Path(folder), arguments.pytest)
-        while waiting:
-            runner.wait_for_room(waiting[0].suite.load)
-            if waiting[0].part != "core" and time.monotonic() >= deadline:
-                break
-            runner.start(waiting.popleft(), deadline)
-        runner.wait_for_room(runner.capacity)
+    runner = Runner(pathlib.Path(tempfile.mkdtemp(prefix="skeinmq-gate-")), arguments.pytest)
+    while waiting:
+        runner.wait_for_room(waiting[0].suite.load)
+        if waiting[0].part != "core" and time.monotonic() >= deadline:
+            break
+        runner.start(waiting.popleft(), deadline)
+    runner.wait_for_room(runner.capacity)
     ElementTree.ElementTree(runner.results).write(arguments.result, encoding="utf-8")
     print(f"{len(waiting)} files are left to the full run")
     for job in waiting:
         if job.part == "changed":
             print(f"  changed, but not run: {job.file}")
-    return 0 if runner.passed else 1
+    if not runner.passed:
+        print(f"the files of the failed tests are in {runner.folder}")
+        return 1
+    shutil.rmtree(runner.folder, ignore_errors=True)
+    return 0
 
 
 if __name__ == "__main__":

@@ -43,7 +43,8 @@ class Repository:
         return self.root / name
 
     def run(self, *command, **variables):
-        environment = {**os.environ, **IDENTITY, "GIT_CONFIG_GLOBAL": "/dev/null", "XDG_CACHE_HOME": str(self.root.parent), **variables}
+        outside = dict.fromkeys(("XDG_CACHE_HOME", "TMPDIR"), str(self.root.parent))
+        environment = {**os.environ, **IDENTITY, "GIT_CONFIG_GLOBAL": "/dev/null", **outside, **variables}
         return subprocess.run(command, cwd=self.root, env=environment, capture_output=True, text=True, start_new_session=True, timeout=300)
 
     def commit(self, source):
@@ -118,6 +119,19 @@ def test_a_file_stops_at_the_deadline_and_keeps_its_failures(repository, first, 
 def test_a_test_of_the_core_that_does_not_run_fails_the_gate(repository, text):
     repository.write("tests/integration/test_core.py", text)
     assert repository.gate(0)[0] == 1
+
+
+def test_a_failed_test_keeps_its_files(repository, tmp_path):
+    repository.write("tests/integration/test_core.py", "def test_it(tmp_path):\n    (tmp_path / 'evidence').touch()\n    1 / 0\n")
+    for number in range(8):
+        repository.write(f"tests/integration/test_{number}.py", "def test_it(tmp_path): pass\n")
+    assert repository.gate(3600)[0] == 1
+    assert list(tmp_path.glob("skeinmq-gate-*/**/evidence"))
+
+
+def test_the_full_run_refuses_a_shallow_clone(repository):
+    repository.write(".git/shallow", repository.head + "\n")
+    assert repository.full_run()[:2] == (False, [])
 
 
 def test_the_full_run_tests_and_records_the_last_commit(repository):
