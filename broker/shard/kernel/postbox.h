@@ -16,9 +16,11 @@ namespace skein::shard {
 
 class Postbox : private Uses<Env, ClusterMap> {
  public:
+  static constexpr int kMaxNesting = 16;
+
   explicit Postbox(Uses uses) : Uses(uses) {}
 
-  // The box for another shard. Mail for this shard needs Post().
+  // The box for another shard. Mail for this shard needs Post() or DeliverOwn().
   std::vector<Mail>& To(ShardAddress to) {
     if (boxes.size() <= to.index()) boxes.resize(to.index() + size_t{1});
     std::vector<Mail>& box = boxes[to.index()];
@@ -28,6 +30,16 @@ class Postbox : private Uses<Env, ClusterMap> {
   // For any shard, this one included. The mail is dropped if that shard cannot be reached.
   void Post(ShardAddress to, Mail mail) {
     if (cluster_.IsUp(to)) (to == cluster_.self() ? own : To(to)).push_back(std::move(mail));
+  }
+  // Gives mail for this shard to its receiver at once. That may lead to more such mail, but only
+  // kMaxNesting deep: the rest is posted, so that no chain or circle of mail exhausts the stack.
+  template <class Receiver, class T>
+  void DeliverOwn(Receiver* receiver, T&& mail) {
+    if (nesting_ == kMaxNesting) [[unlikely]]
+      return Post(cluster_.self(), std::forward<T>(mail));
+    ++nesting_;
+    receiver->OnMail(cluster_.self(), std::forward<T>(mail));
+    --nesting_;
   }
   // Posts to this shard's partner at each peer.
   template <class T>
@@ -65,6 +77,9 @@ class Postbox : private Uses<Env, ClusterMap> {
   // The slow node for which the current client packet has produced mail, or kNoNode.
   NodeNumber slow_node = kNoNode;
   uint64_t unanswered_bytes = 0;  // of forwarded payloads, see AckTracker
+
+ private:
+  int nesting_ = 0;
 };
 
 }  // namespace skein::shard

@@ -63,7 +63,7 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
   }
   ForwardedPublish mail;
   fill(mail);
-  OnMail(part.to, std::move(mail));
+  mail_.DeliverOwn(this, std::move(mail));
 }
 
 // Without that, the receiver passes the job on, and later ones can overtake it.
@@ -143,7 +143,7 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
                             PublicationId number, std::string_view group, GroupTrail trail) {
   // Only an ordered queue itself can have its job, and later jobs would overtake a search.
   if (dedup.repeated && groups::IsOrderedQueue(env_, group))
-    return SendToGroup(message, {dedup.id}, number, group, {});
+    return SendToGroup(message, {dedup.id}, number, group, {.concluded = true});
   trail.tried.push_back(cluster_.self());
   if (!dedup.repeated) {
     return SendToGroup(message, dedup, number, group, std::move(trail)) ||

@@ -97,20 +97,22 @@ bool JobSearch::LeadsOn(const Sought& sought, const GroupTrail& trail) const {
 
 [[gnu::noinline]] bool JobSearch::MeetsOtherCopy(ForwardedPublish* mail) {
   bool met = false;
-  bool searches = mail->trail == nullptr || !mail->trail->concluded;
+  bool searches = false;
+  const bool concluded = mail->trail != nullptr && mail->trail->concluded;
   std::erase_if(mail->groups, [&](const std::string& group) {
     const auto found = sought_.find(GroupDedupId(mail->dedup.id, group));
     if (found == sought_.end()) return false;
     auto& [job, sought] = *found;
     met = true;
-    if (!searches && sought.rechecks > 0 && LeadsOn(sought, *mail->trail) &&
-        cluster_.ShardOf(*sought.chosen) != cluster_.self()) {
+    const bool in_doubt = !concluded || (LeadsOn(sought, *mail->trail) &&
+                                         cluster_.ShardOf(*sought.chosen) != cluster_.self());
+    if (in_doubt && sought.rechecks > 0) {
       --sought.rechecks;
       searches = true;
     }
     return window_.AnybodyHas(job);
   });
-  if (met && searches && has_trails()) {
+  if (searches && has_trails()) {
     mail->dedup.repeated = true;
     mail->trail = nullptr;
   }

@@ -60,7 +60,7 @@ class JobSearch final : public Module, private Uses<Env, ClusterMap> {
  private:
   struct Sought {
     std::optional<routing::Destination> chosen;  // where this shard has sent a copy
-    uint8_t rechecks = 8;  // so many more searches may look for that copy, which may be lost
+    uint8_t rechecks = 8;  // so many more searches may begin here, so that no job circles
   };
 
   // True if this shard has sent a copy to a reachable shard that is not on the trail.

@@ -303,5 +303,31 @@ TEST(JobSearchTest, AJobThatIsPassedOnDuringAHandoverIsNotLost) {
   )");
 }
 
+// The will is searched for while its group is undeclared, and reaches the group's ordered queue.
+TEST(JobSearchTest, AWillThatIsUnderWayWhileItsQueueIsDeclaredArrivesOnce) {
+  NodeOptions options = ThreeNodes();
+  options.shares.usual = ShareStrategy::kHashTopic;
+  Transcript test(options);
+  std::string joins;
+  for (int shard = 0; shard < 6; ++shard) {
+    const std::string name = "w" + std::to_string(shard);
+    joins += name + "> connect at=" + std::to_string(shard) + "\n" + name + "< connack\n" + name +
+             "> subscribe 1 $share/g/t q1\n" + name + "< suback 1 0x01\n";
+  }
+  test.Play(joins + "d> connect will=t:gone willqos=1 at=0\nd< connack");
+  HeldMail last_step(&test.node());
+  last_step.Hold([](ShardId, ShardId, const Mail& mail) {
+    const auto* const job = std::get_if<ForwardedPublish>(&mail);
+    return job != nullptr && job->trail != nullptr && job->trail->tried.size() == 6;
+  });
+  test.Play("d drops");
+  test.node().Redefine([](Definitions* next) { next->queues = {{"g", "t"}}; });
+  last_step.Deliver();
+  int deliveries = 0;
+  for (const auto& [worker, packets] : test.PlayAndCount("wait 1000"))
+    deliveries += packets;
+  EXPECT_EQ(deliveries, 1);
+}
+
 }  // namespace
 }  // namespace skein::shard::publish
