@@ -185,7 +185,7 @@ void AckTracker::Answer(const Asker& asker, const Gate& gate, PartitionSet unser
 
 void AckTracker::Tell(const Asker& asker, PublishDone done) {
   if (asker.at == cluster_.self()) {
-    OnMail(asker.at, done);
+    mail_.DeliverOwn(this, std::move(done));
   } else if (cluster_.IsUp(asker.at)) {
     std::vector<Mail>& mail = mail_.To(asker.at);
     auto* const last = mail.empty() ? nullptr : std::get_if<PublishDone>(&mail.back());

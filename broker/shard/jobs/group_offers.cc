@@ -186,7 +186,8 @@ void GroupOffers::Send(uint64_t number, Round* round, ShardAddress to,
   }
   ++round->unanswered;
   sent_[offer.token] = {number, to, std::move(entries)};
-  if (to == cluster_.self()) return receiver_.OnMail(to, offer);  // the receiver answers by mail
+  if (to == cluster_.self())
+    return mail_.DeliverOwn(&receiver_, std::move(offer));  // it posts its answer
   mail_.Post(to, std::move(offer));
 }
 

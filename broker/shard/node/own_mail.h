@@ -1,6 +1,7 @@
-// Delivers the mail that a shard has addressed to itself, in the same turn.
+// Delivers the mail that a shard has posted to itself, in the same turn.
 //
-// Thread: confined to the shard.
+// Thread: confined to the shard. Limits: kMaxRounds of mail that leads to more mail; the rest waits
+// for the next turn, so that mail which circles does not keep the shard from its clients.
 #pragma once
 
 #include <functional>
@@ -14,21 +15,22 @@ namespace skein::shard {
 
 class OwnMail final : public Module {
  public:
+  static constexpr int kMaxRounds = 64;
+
   // The handler may post more mail.
   OwnMail(std::vector<Mail>* posted, std::function<void(Mail&&)> handler)
       : posted_(*posted), handler_(std::move(handler)) {}
 
-  bool OnTurn() override {
-    if (!posted_.empty()) Deliver();
-    return false;
-  }
+  bool OnTurn() override { return !posted_.empty() && Deliver(); }
 
  private:
-  [[gnu::noinline]] void Deliver() {
-    while (!posted_.empty()) {
+  // Returns true if mail is left.
+  [[gnu::noinline]] bool Deliver() {
+    for (int round = 0; round < kMaxRounds && !posted_.empty(); ++round) {
       for (Mail& mail : std::exchange(posted_, {}))
         handler_(std::move(mail));
     }
+    return !posted_.empty();
   }
 
   std::vector<Mail>& posted_;

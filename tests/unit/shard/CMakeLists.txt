@@ -7,7 +7,7 @@ skein_subdirectories(replication)
 skein_library(shard_harness
   SOURCES client_sockets.cc harness.cc harness_nodes.cc journal_store.cc streamed_links.cc
   PUBLIC_DEPS skein::shard_core skein::storage_memory
-  DEPS skein::cluster_link skein::cluster_proto skein::cluster_wire)
+  DEPS absl::str_format skein::cluster_link skein::cluster_proto skein::cluster_wire)
 target_compile_options(skein_shard_harness PRIVATE ${SKEIN_HOT_FLAGS})
 
 # The tests of the shard's subjects share the harness, so they are compiled as one program.
@@ -46,5 +46,5 @@ skein_test(shard_test
     partition/snapshot_sender_test.cc
     inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc inspect/session_walk_test.cc
     node/cluster_test.cc node/inbox_test.cc node/invariants_test.cc node/peer_links_test.cc node/shards_and_restart_test.cc
-    node/redefine_test.cc
+    node/own_mail_test.cc node/redefine_test.cc
   DEPS skein_shard_harness skein_test_support skein::cluster_link skein::cluster_wire skein::shard skein::storage_memory)
