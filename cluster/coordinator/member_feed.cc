@@ -20,6 +20,12 @@ bool IsClogged(const PeerLink& link, shard::NodeNumber self, TimeMs now) {
           (theirs != link.report.clogs.end() && theirs->second >= Clog::kLong));
 }
 
+// The link says it too, because the node's links may end before a slow coordinator has said it.
+bool HasAnnouncedStop(const NodeEntry& node, const PeerLink& link) {
+  return node.status == NodeStatus::kStopping || node.status == NodeStatus::kDraining ||
+         link.report.stopping;
+}
+
 }  // namespace
 
 std::vector<Member> MembersIn(const ClusterState& state) {
@@ -63,11 +69,11 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
   for (const auto& [name, node] : state.nodes) {
     const PeerLink& link = detector.LinkTo(node.number);
     if (node.number == self_ || node.counted()) {
-      if (out_since_.erase(node.number) > 0)
-        news.for_shards.emplace_back(shard::EvictionChanged{node.number, false});
+      const bool stops = node.number != self_ && HasAnnouncedStop(node, link);
+      const bool changed = std::exchange(stopping_[node.number], stops) != stops;
+      if (out_since_.erase(node.number) > 0 || changed)
+        news.for_shards.emplace_back(shard::EvictionChanged{node.number, false, stops});
       lives_[node.number] = node.life;
-      stopping_[node.number] =
-          node.status == NodeStatus::kStopping || node.status == NodeStatus::kDraining;
       members.push_back(node.number);
       continue;
     }

@@ -85,6 +85,7 @@ MembershipEffects MembershipCore::TakeEffects() {
   effects_.report = {
       options_.lease_ms, disk_.ailing(),          IsReady(), phase_ > NodePhase::kServing, logs_,
       queues_,           missing_.Problem(state_)};
+  effects_.report.stopping = intent_ == Intent::kStop || intent_ == Intent::kLeave;
   for (const PeerLink& link : detector_.links()) {
     if (link.clog != Clog::kNone) effects_.report.clogs[link.node] = link.clog;
   }

@@ -71,6 +71,7 @@ struct NodeReport {
   QueueLoad queues = {};
   std::string copy_problem = {};                 // see MissingCopies
   std::map<shard::NodeNumber, Clog> clogs = {};  // of what it sends, by peer; none is kNone
+  bool stopping = false;                         // it has been told to stop or to leave
   bool operator==(const NodeReport&) const = default;
 };
 

@@ -19,6 +19,7 @@ v1::Report ToWire(const NodeReport& report) {
   wire.set_ailing(report.ailing);
   wire.set_ready(report.ready);
   wire.set_aside(report.aside);
+  wire.set_stopping(report.stopping);
   wire.set_queued_bytes(report.queues.used);
   wire.set_queue_quota(report.queues.quota);
   wire.mutable_largest_partitions()->insert(report.queues.largest_partitions.begin(),
@@ -36,6 +37,7 @@ NodeReport FromWire(const v1::Report& wire, uint32_t partitions) {
   constexpr size_t kLongestProblem = 1'024;
   NodeReport report{std::clamp<TimeMs>(wire.lease_ms(), 0, kLongestLeaseMs), wire.ailing(),
                     wire.ready(), wire.aside()};
+  report.stopping = wire.stopping();
   report.queues = {wire.queued_bytes(), wire.queue_quota()};
   for (const auto& [partition, bytes] : wire.largest_partitions()) {
     if (partition < partitions) report.queues.largest_partitions[partition] = bytes;

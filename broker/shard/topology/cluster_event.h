@@ -56,8 +56,8 @@ inline constexpr size_t kProbeBytes = 250'000;
 
 struct EvictionChanged {
   NodeNumber node = 0;
-  bool evicted = false;  // false: the node is a member again
-  bool planned = false;  // it had announced that it stops or leaves
+  bool evicted = false;  // false: the node is a member
+  bool planned = false;  // it has announced that it stops or leaves; told before its links end
 };
 
 struct RowsChanged {

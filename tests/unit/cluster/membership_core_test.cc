@@ -2,6 +2,7 @@
 // tests/sim/outage_test.cc.
 #include "cluster/coordinator/membership_core.h"
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -54,6 +55,8 @@ class MembershipCoreTest : public ::testing::Test {
       for (const shard::ClusterEvent& event : effects.for_shards) {
         if (const auto* change = std::get_if<shard::MembersChanged>(&event))
           awaited_ = change->members;
+        if (const auto* change = std::get_if<shard::EvictionChanged>(&event))
+          planned_[change->node] = change->planned;
       }
       if (lagging_since_ != kNever) core_->OnLag(1, now_ - lagging_since_);
       core_->OnRead(now_);
@@ -70,7 +73,8 @@ class MembershipCoreTest : public ::testing::Test {
   std::vector<PeerLink> links_;
   std::optional<MembershipCore> core_;
   std::optional<Fate> fate_;
-  std::vector<shard::NodeNumber> awaited_;  // by the shards
+  std::vector<shard::NodeNumber> awaited_;     // by the shards
+  std::map<shard::NodeNumber, bool> planned_;  // what they know of each peer's stop
   TimeMs now_ = 1'000'000;
   TimeMs wall_ahead_ = 0;
   TimeMs hung_at_ = kNever;
@@ -96,6 +100,29 @@ TEST_F(MembershipCoreTest, ANodeWhoseDiskHangsStaysOutUntilTheDiskAnswers) {
   Pass(4'000);
   EXPECT_EQ(fate_, Fate::kRestart);
   EXPECT_EQ(core_->evictions(), 1u);
+}
+
+TEST_F(MembershipCoreTest, TheShardsHearOfAPlannedStopWhileItsNodeIsStillAMember) {
+  Start();
+  Pass(100);
+  state_.nodes["b"].status = NodeStatus::kStopping;
+  Pass(100);
+  EXPECT_TRUE(IsMember("b"));
+  EXPECT_TRUE(planned_[1]);
+  EXPECT_FALSE(planned_[2]);
+  state_.nodes["b"].status = NodeStatus::kActive;
+  Pass(100);
+  EXPECT_FALSE(planned_[1]);
+}
+
+TEST_F(MembershipCoreTest, APlannedStopIsAnnouncedOverTheLinksHoweverSlowTheCoordinatorIs) {
+  Start();
+  Pass(100);
+  core_->Intend(Intent::kStop);
+  links_[0].report = core_->Step({now_, now_, links_, true}).report;
+  Pass(100);
+  EXPECT_EQ(state_.nodes["b"].status, NodeStatus::kActive);
+  EXPECT_TRUE(planned_[1]);
 }
 
 TEST_F(MembershipCoreTest, ANodeNamesItsMachineAgainWhenAnOlderProgramHasDroppedIt) {
