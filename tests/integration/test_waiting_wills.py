@@ -19,6 +19,14 @@ HOLD = {"cluster.hold_wills_ms": "8s"}
 WITH_WILL = 0x04
 
 
+def topics_of(user, *lasting):
+    return [f"will/{user}/{each}.{number}" for each in lasting for number in range(6)]
+
+
+def expect_kept_wills(backend, count):
+    assert {backend.take().topic for _ in range(count)} == set(topics_of("kept", False, True))
+
+
 class Nodes(EtcdCluster):
     """The devices connect to node a, and the back end to node b."""
 
@@ -33,8 +41,8 @@ class Nodes(EtcdCluster):
 
     def connect(self, user, password, lasting, props=()):
         """So many devices that both nodes own some."""
-        will = wire.will(f"will/{user}", qos=1, props=props)
-        return [log_in(self.devices["a"], user, password, f"{user}.{lasting}.{number}", lasting=lasting, will=will) for number in range(6)]
+        wills = [wire.will(topic, b"gone", qos=1, retain=not lasting, props=props) for topic in topics_of(user, lasting)]
+        return [log_in(self.devices["a"], user, password, will.topic.replace("/", "."), lasting=lasting, will=will) for will in wills]
 
     def wait_dropped(self, user, count):
         wait_until(lambda: self.nodes["b"].log().count(f"action=will topic=will/{user}") == count, 2 * DEADLINE, "the wills are dropped")
@@ -72,11 +80,11 @@ def test_a_recheck_of_its_topic_ends_a_held_will(tmp_path):
         running(tmp_path, yaml.safe_dump({"authentication": [web.authenticator()]}), HOLD) as cluster,
     ):
         backend, count = hold_wills(cluster, "right")
-        web.revoked = {"will/revoked"}
+        web.revoked = set(topics_of("revoked", False, True))
         ctl(cluster.nodes["b"], "auth", "recheck", code=1)  # it names node a, which is offline
         cluster.wait_dropped("revoked", count)
-        assert [backend.take().topic for _ in range(count)] == ["will/kept"] * count
-        questions = web.asked("will/revoked")
+        expect_kept_wills(backend, count)
+        questions = [each for topic in web.revoked for each in web.asked(topic)]
         assert all(questions.count(each) == 2 for each in questions), "a recheck repeats the question of the CONNECT"
 
 
@@ -91,7 +99,7 @@ def test_a_replaced_password_ends_a_held_will(tmp_path):
         skeinmqctl("passwd", users, "revoked", "--generate")
         ctl(cluster.nodes["b"], "reload", code=1)
         cluster.wait_dropped("revoked", count)
-        assert [backend.take().topic for _ in range(count)] == ["will/kept"] * count
+        expect_kept_wills(backend, count)
 
 
 def test_a_database_ends_a_held_will(tmp_path, database):
@@ -100,7 +108,7 @@ def test_a_database_ends_a_held_will(tmp_path, database):
         backend, count = hold_wills(cluster, "secret")
         devices.ask("DELETE FROM devices WHERE name = 'revoked'")
         cluster.wait_dropped("revoked", count)
-        assert [backend.take().topic for _ in range(count)] == ["will/kept"] * count
+        expect_kept_wills(backend, count)
 
 
 def test_a_database_ends_a_delayed_will_whose_edge_has_failed(tmp_path, database):

@@ -6,7 +6,7 @@
 
 #include "broker/mqtt/codec.h"
 #include "broker/net/tcp_options.h"
-#include "broker/session/http_ids.h"
+#include "broker/session/assigned_ids.h"
 #include "broker/shard/clients/resumption.h"
 #include "broker/shard/kernel/sockets.h"
 #include "broker/shard/topology/connected_users.h"
@@ -111,7 +111,7 @@ std::string Admission::NewClientId(std::string_view tenant, bool http) {
   for (;;) {
     char text[40];
     std::snprintf(text, sizeof text, "%s%016llx%016llx",
-                  http ? session::kHttpIdPrefix.data() : "auto-",
+                  (http ? session::kHttpIdPrefix : session::kAssignedIdPrefix).data(),
                   static_cast<unsigned long long>(env_.ports.random()),
                   static_cast<unsigned long long>(env_.ports.random()));
     std::string id = tenants::WholeClientId(tenant, text);

@@ -204,11 +204,10 @@ void ClientRegistry::Handle(ShardAddress from, const ClientRelease& release) {
   if (entry.state == State::kEnding) return;
   const bool repeated = release.late && absl::c_linear_search(answered_, release.id);
   const bool due = entry.state != State::kExpired && release.will && !repeated;
-  if (due && held_wills_.Applies(partition, release.why)) {
+  if (due && held_wills_.Applies(release)) {
     entry.state = State::kEnding;
     if (!IsOvertaken(partition, place))
-      held_wills_.Hold(partition, release.client_id, entry.user_name, release.will,
-                       entry.will_login, release.id);
+      held_wills_.Hold(release, entry.user_name, entry.will_login);
   } else if (due) {
     entry.will = release.will;
     entry.will_allowed = true;

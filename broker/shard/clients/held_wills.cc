@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/session/assigned_ids.h"
 #include "broker/shard/clients/claims.h"
 #include "broker/shard/topology/partition_of.h"
 
@@ -12,31 +13,37 @@ namespace skein::shard::clients {
 using session::PartitionId;
 
 // In a fixed list, no other node could publish the wills of a node that stops.
-bool HeldWills::Applies(PartitionId partition, EndReason why) const {
+bool HeldWills::Applies(PartitionId partition, std::string_view client_id, EndReason why) const {
   const bool stays = env_.ports.placement != nullptr || !connections_.draining;
   return env_.options.hold_wills_ms > 0 && why == EndReason::kDraining && stays &&
-         journal_.MayWrite(partition);
+         journal_.MayWrite(partition) && !session::IsAssignedId(client_id);
 }
 
-void HeldWills::Hold(session::Session* session) {
-  if (session->will == nullptr) return;
+void HeldWills::HoldIfPlanned(session::Session* session, EndReason why) {
+  const PartitionId partition = session->key.partition;
+  if (session->will == nullptr || !Applies(partition, session->client_id(), why)) return;
   const TimeMs delay_ms = TimeMs{1'000} * session->will->delay_seconds;
-  if (session->durable() && delay_ms >= env_.options.hold_wills_ms) return;
+  const bool holds =
+      session->durable() ? delay_ms < env_.options.hold_wills_ms : session->will->message->retain();
+  if (!holds) return;
   WillLoginPtr login = session->will->login;
   if (mqtt::MessagePtr will = wills_.TakeAllowed(session)) {
-    Hold(session->key.partition, session->client_id(), session->user_name(), std::move(will),
+    Hold(wills_.MakeDue(partition, session->client_id(), std::move(will)), session->user_name(),
          std::move(login));
   }
 }
 
-void HeldWills::Hold(PartitionId partition, const std::string& client_id,
-                     std::string_view user_name, mqtt::MessagePtr will, WillLoginPtr login,
-                     ClaimId claim) {
-  Wills::Due due = wills_.MakeDue(partition, client_id, std::move(will));
+void HeldWills::Hold(const ClientRelease& release, std::string_view user_name, WillLoginPtr login) {
+  Wills::Due due = wills_.MakeDue(release.partition, release.client_id, release.will);
+  due.since = std::min(due.since, release.ended_at);  // the device may be back already
+  due.dedup_id = due.claim = release.id;
+  Hold(std::move(due), user_name, std::move(login));
+}
+
+void HeldWills::Hold(Wills::Due due, std::string_view user_name, WillLoginPtr login) {
   due.held_until = env_.now + env_.options.hold_wills_ms;
   due.user_name = user_name;
   due.login = std::move(login);
-  if (claim != 0) due.dedup_id = due.claim = claim;
   wills_.Keep(&due);
   Add(std::move(due));
 }

@@ -1,8 +1,10 @@
 // The wills of connections that a drain or a rebalance has ended, while their clients may return.
 //
-// Purpose: `cluster.hold_wills_ms` (docs/adr/0068). A held will is stored like a will that is due,
-// with the end of its hold, so it moves with its partition. Thread: confined to the shard. Limits:
-// one will for each client id and user. A will leaves up to kPollMs late.
+// Purpose: `cluster.hold_wills_ms` (docs/adr/0025). A will is held only if the broker can see its
+// device return: by a durable session's client id, or by a newer retained value, over which Wills
+// never sends it. A held will is stored like a will that is due, with the end of its hold, so it
+// moves with its partition. Thread: confined to the shard. Limits: one will for each client id and
+// user. A will leaves up to kPollMs late.
 #pragma once
 
 #include <map>
@@ -25,13 +27,14 @@ class HeldWills final : public Module,
   HeldWills(Uses uses, Access* access, Wills* wills)
       : Uses(uses), access_(*access), wills_(*wills) {}
 
-  // Returns true if the will of a connection that has ended for this reason is to be held.
-  bool Applies(session::PartitionId partition, EndReason why) const;
-  // Both need Applies(). A session keeps a will whose own delay is longer.
-  void Hold(session::Session* session);
-  void Hold(session::PartitionId partition, const std::string& client_id,
-            std::string_view user_name, mqtt::MessagePtr will, WillLoginPtr login,
-            ClaimId claim = 0);
+  // Takes the will of a session whose connection has ended, if it is to be held. A session keeps a
+  // will whose own delay is longer.
+  void HoldIfPlanned(session::Session* session, EndReason why);
+  // Returns true if the will of a transient client is to be held. Hold() needs that.
+  bool Applies(const ClientRelease& release) const {
+    return Applies(release.partition, release.client_id, release.why) && release.will->retain();
+  }
+  void Hold(const ClientRelease& release, std::string_view user_name, WillLoginPtr login);
   // The client has returned.
   void Drop(session::PartitionId partition, const std::string& client_id,
             const std::string& user_name);
@@ -62,6 +65,8 @@ class HeldWills final : public Module,
   };
   using Part = std::map<std::pair<std::string, std::string>, Held>;  // by client id and user
 
+  bool Applies(session::PartitionId partition, std::string_view client_id, EndReason why) const;
+  void Hold(Wills::Due due, std::string_view user_name, WillLoginPtr login);
   // Returns null if that will is not held, or its partition is not served here.
   const Wills::Due* Find(const std::string& client_id, TimeMs given_at) const;
   void Recheck(const Wills::Due& due);

@@ -327,7 +327,7 @@ void Lifecycle::Detach(Connection& connection, EndReason why, bool want_will,
   failures_.OnConnectionEnd(connection, &session, why, detail);
   if (connection.edge) permits_.Recall(session.client_id());
   if (claims_.IdOf(connection) == 0) {
-    if (ends && held_wills_.Applies(session.key.partition, why)) held_wills_.Hold(&session);
+    if (ends) held_wills_.HoldIfPlanned(&session, why);
     return presence_.Disconnected({session.key.partition, session.client_id()}, why);
   }
   if (!want_will && session.will != nullptr) {

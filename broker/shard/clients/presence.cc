@@ -6,8 +6,8 @@
 #include "broker/base/json_text.h"
 #include "broker/base/time_text.h"
 #include "broker/routing/topic.h"
+#include "broker/session/assigned_ids.h"
 #include "broker/session/connector_ids.h"
-#include "broker/session/http_ids.h"
 #include "broker/shard/clients/client_events.h"
 
 namespace skein::shard::clients {

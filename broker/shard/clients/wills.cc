@@ -219,6 +219,10 @@ void Wills::Withhold(const Due& due) {
 
 Gate Wills::Send(const Due& due) {
   const mqtt::Message& given = *due.message;
+  // Its device has returned under another client id.
+  if (due.held_until != 0 && given.retain() &&
+      env_.ports.retained->WrittenAt(given.topic()) > due.since)
+    return {};
   if (env_.checks.any() && publish::RunChecks(env_, {given.ToInit(), given.origin()}).refused)
     return {};
   if (!given.from_broker()) env_.stats.wills_sent.Add();

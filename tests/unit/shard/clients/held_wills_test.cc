@@ -118,7 +118,6 @@ TEST_P(HeldWillTest, ANextOwnerThatFindsItOverdueKeepsItsTime) {
     sneak 11000
     crash 1
     wait 1500
-    w< publish state offline
   )");
   EXPECT_EQ(node().Retains(2, "state"), "online");
 }
@@ -138,8 +137,38 @@ TEST_P(HeldWillTest, ADeviceThatReturnsUnderAnotherIdEndsOnline) {
     b> publish - state online retain
     w< publish state online
   )");
-  ExpectTheWillAfterItsTime();
-  Play("wait 1000\nw< publish state online retain");
+  Play("wait 8000\nwait 2500\nwait 60000");
+  EXPECT_EQ(node().Retains(2, "state"), "online");
+}
+
+TEST_P(ClaimedHeldWillTest, ItYieldsToAValueThatIsOlderThanTheOwnersNewsOfItsEnd) {
+  HeldMail releases(&node());
+  releases.HoldFor<ClientRelease>(2 + node().PartitionOf(shard::IdOf(1, "a")) % 2);
+  DrainTheEdge();
+  Play(R"(
+    b> connect id=@b2 at=4
+    b< connack
+    b> publish - state online retain
+    w< publish state online
+    wait 100
+  )");
+  releases.Deliver();
+  Play("wait 8000\nwait 2500\nwait 60000");
+  EXPECT_EQ(node().Retains(2, "state"), "online");
+}
+
+// The parameter has the words of a CONNECT whose device may well return under another id.
+class UnheldWillTest : public ::testing::TestWithParam<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Connects, UnheldWillTest,
+                         ::testing::Values("id=@a1", "id=@a0", "id= willretain",
+                                           "id= willretain expiry=100"));
+
+TEST_P(UnheldWillTest, ItIsPublishedAtOnce) {
+  Transcript test({.shards = 2, .nodes = 3, .copies = 2, .hold_wills_ms = 10'000});
+  test.Play(Script("w> connect id=@w2 at=4\nw< connack\nw> subscribe 1 state\nw< suback 1 0x00"));
+  test.PlayAndCount(Script(std::string("a> connect ") + GetParam() + " will=state:offline at=0"));
+  test.node().Tell(0, NodeRetired{.planned = true});
+  EXPECT_EQ(test.PlayAndCount("wait 100")["w"], 1);
 }
 
 TEST_P(HeldWillTest, OtherWillsAreNotHeld) {
@@ -153,16 +182,18 @@ TEST(HeldWillOnceTest, AWillThatIsHeldTwiceArrivesOnce) {
   test.Play(Script(R"(
     w> connect id=@w2 keep expiry=100 at=4
     w< connack
-    w> subscribe 1 state
-    w< suback 1 0x00
-    a> connect id=@a1 will=state:offline willqos=2 at=0
+    w> subscribe 1 state q1
+    w< suback 1 0x01
+    a> connect id=@a1 will=state:offline willqos=2 willretain at=0
     a< connack
   )"));
   HeldMail answers(&test.node());
   answers.Hold(
       [](ShardId, ShardId, const Mail& mail) { return std::holds_alternative<ClaimAnswer>(mail); });
   test.node().Tell(0, NodeRetired{.planned = true});
-  test.Play("wait 100\na< disconnect 0x8b\na< closed\nwait 1500\nw< publish state offline");
+  test.Play(
+      "wait 100\na< disconnect 0x8b\na< closed\nwait 1500\n"
+      "w< publish state offline q1 #1\nw> puback 1");
   answers.Lose();
   test.Play("part 0 1\njoin 0 1\nwait 1500\nwait 1500");
 }
