@@ -255,7 +255,6 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   }
   if (!image.replays.empty()) session.notes().replays = image.replays;
   if (!image.readers.empty()) session.notes().readers = image.readers;
-  if (session.of_stream || !image.readers.empty()) streams_.OnRestored(&session);
   for (const session::InboundTaken& taken : image.inbound) {
     session::Inbound& inbound = session.inbound();
     session::Inbound::IsRefusal(taken) ? inbound.RestoreRefusal(taken) : inbound.Restore(taken);
@@ -275,6 +274,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
             : session::WillDeadline(env_.now, image.will->delay_seconds, session.expiry_seconds);
   }
   session.CountStored(image.queued_bytes);
+  if (session.of_stream || !image.readers.empty()) streams_.OnRestored(&session);
   for (const session::QueuedPayload& payload : image.payloads)
     session.AddPayload(payload);
   CountForUser(&session);

@@ -36,6 +36,18 @@ TEST(StreamRetentionTest, AMessageStaysForMaxAgeAndLittleLonger) {
   EXPECT_EQ(scene.Past("t/+"), Numbers(7, 7));
 }
 
+TEST(StreamRetentionTest, TheLastMessagesBeforeACrashGiveTheirBytesBack) {
+  StreamScene scene(WithStream(1'000'000, 16));
+  scene.Publish({"t/a", 3});
+  const uint64_t bytes_of_three = scene.stream().stored.bytes;
+  scene.node().Crash();
+  scene.Pass(8'000);
+  scene.Publish({"t/a", 3});
+  scene.Pass(9'400);
+  EXPECT_EQ(scene.Past("t/+"), Numbers(4, 6));
+  EXPECT_EQ(scene.stream().stored.bytes, bytes_of_three);
+}
+
 TEST(StreamRetentionTest, AReaderThatWasPassedIsToldOnceHowManyItHasMissed) {
   StreamScene scene(WithStream(100'000));
   StreamClient reader(&scene.node(), {.id = "r", .durable = true});
