@@ -300,6 +300,7 @@ void BacklogOwners::Set(Backlog* backlog, State state) {
     backlog->unwanted_by = DigestOf(Survey(text));
   if (IsOrdered(text)) {
     Outdate(text, session);
+    if (session.lagging) UpdateLagging(&session);  // since the time when its group had a queue
   } else if (session.of_queue()) {
     SetTakesNew(backlog, state == State::kHolding && !IsOrderedQueue(env_, text) &&
                              Survey(text).traits.workers <= 1);

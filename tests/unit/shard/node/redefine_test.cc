@@ -59,6 +59,22 @@ TEST_P(RedefinedQueueTest, JobsAndWorkersFollowAnotherFilterAlsoOverARestart) {
   EXPECT_EQ(crew.Sorted(), Numbers(1, 40));
 }
 
+TEST_P(RedefinedQueueTest, AWorkerStopsLaggingThoughItsOrderedQueueIsRemoved) {
+  Crew crew(Options(ShareStrategy::kHashTopic));
+  crew["hung"].window = 1;
+  crew["hung"].appetite = 0;
+  crew.Join("hung");
+  crew.Publish(30);
+  Declare(&crew, {{"g", "jobs/#"}});
+  crew.Run(1'000);
+  const session::Session& worker = *crew.node().session(crew["hung"].id);
+  ASSERT_TRUE(worker.lagging);
+  Declare(&crew, {});
+  crew["hung"].appetite = INT_MAX;
+  crew.Run(1'000);
+  EXPECT_FALSE(worker.lagging);
+}
+
 TEST_P(RedefinedQueueTest, NoJobIsLostWhileTheFilterKeepsChanging) {
   constexpr std::array kFilters = {"jobs/#", "jobs/+", "+/+"};
   constexpr std::array kNames = {"a", "b", "c", "d"};
