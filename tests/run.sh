@@ -262,11 +262,10 @@ run_sim() { # SECONDS
   seed=$(date +%s%N)
   step "release: build" - build release skein_sim
   say "first seed $seed"
-  local options
-  for options in "" --presence --route-stream "--route-stream --presence" --payloads --receipts --tenants --leavers --outage --catalog \
-    --power-cut --streams; do
-    # shellcheck disable=SC2086
-    step "sim${options:+ $options}" - "$root/build/release/tests/sim/skein_sim" --seconds "$((($1 + 11) / 12))" --seed "$seed" $options
+  local scene sim=$root/build/release/tests/sim/skein_sim
+  step "sim" - "$sim" --seconds "$((($1 * 9 + 11) / 12))" --seed "$seed"
+  for scene in --outage --catalog --power-cut; do
+    step "sim $scene" - "$sim" --seconds "$((($1 + 11) / 12))" --seed "$seed" "$scene"
   done
 }
 

@@ -1,4 +1,4 @@
-"""Presence events: one for each change, with numbers that grow. The simulator has many more faults (skein_sim --presence)."""
+"""Presence events: one for each change, with numbers that grow. The simulator has many more faults (tests/sim)."""
 
 import json
 import os

@@ -74,7 +74,11 @@ void Books::Received(size_t session, const std::string& topic, const std::string
                                   [&](auto& s) { return Matches(s.filter, topic); });
   if (!wanted) return Broken(who + ", which it has not subscribed to");
   const int times = ++book.received[payload];
+  const bool shared =
+      std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
+                  [&](auto& s) { return IsShared(s.filter) && Matches(s.filter, topic); });
   if (payload.starts_with("w")) {
+    if (shared) return;  // a job can run twice while its queue's filter changes
     if (book.durable && times > 1) Broken(who + ", a will, twice");
     if (times == 1)
       wills_.Received(payload, {book.client_id, book.partition, at, book.last_connection});
@@ -87,9 +91,6 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     return Broken(who + " with another topic or QoS than it was published with");
   int& connection = book.last_connection[publication.publisher];
   connection = std::max(connection, publication.connection);
-  const bool shared =
-      std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
-                  [&](auto& s) { return IsShared(s.filter) && Matches(s.filter, topic); });
   if (shared && qos == Qos::kExactlyOnce && !jobs_received_.insert(payload).second &&
       FailuresSince(publication.sent) < 2)
     return Broken(who + ", a QoS 2 job that a member had before");

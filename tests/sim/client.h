@@ -48,6 +48,7 @@ class Client {
 
   const std::string& id() const { return id_; }
   ShardId edge() const { return edge_; }  // where it has connected last
+  int link() const { return link_; }
   bool durable() const { return durable_; }
   bool connected() const { return accepted_; }
   bool leaving() const { return leaving_; }

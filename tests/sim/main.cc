@@ -1,11 +1,12 @@
 // skein_sim: runs simulated clusters until one breaks a promise.
 //
-//   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--presence] [--trace]
-//             [--route-stream] [--payloads] [--receipts] [--tenants] [--leavers] [--streams]
+//   skein_sim [--seed N] [--runs N] [--seconds N] [--calm N] [--mutation N] [--trace]
+//             [--features NAME,... | none]
 //   skein_sim --outage [--seed N] [--runs N] [--seconds N] [--fault N] [--flaw N] [--trace]
 //   skein_sim --power-cut [--seed N] [--runs N] [--seconds N] [--trace]
 //   skein_sim --catalog [--seed N] [--runs N] [--seconds N] [--flaw N] [--trace]
 //
+// Each seed draws its features (kFeatures), unless --features or --mutation says which are on.
 // --nodes N, from 2 to 32, replaces the number of nodes that the seed gives, except with --catalog.
 // --seed: of the first run, each later one has the next. --runs or --seconds say when to stop. Exit
 // code 1 when a promise was broken; the seed is printed, and the run can be repeated by it.
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -21,7 +23,9 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_split.h"
 #include "tests/sim/catalog_run.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/power_cut.h"
@@ -40,12 +44,30 @@ void StartAgainWithoutRandomAddresses(char** argv) {
 
 std::string last_words;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables): of a signal
 
-// An invariant aborts the process; the seed has to come out all the same.
+// An invariant aborts the process, or its stack overflows; the seed has to come out all the same.
 void NameSeedOnAbort(uint64_t seed) {
-  last_words = "seed " + std::to_string(seed) + ": aborted\n";
-  std::signal(SIGABRT, [](int) {
+  last_words = "seed " + std::to_string(seed) + ": crashed\n";
+  static std::array<char, 1 << 16> spare;
+  const stack_t stack{.ss_sp = spare.data(), .ss_size = spare.size()};
+  sigaltstack(&stack, nullptr);
+  struct sigaction action = {};
+  action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
+  action.sa_handler = [](int) {
     [[maybe_unused]] const ssize_t written = write(1, last_words.data(), last_words.size());
-  });
+  };
+  sigaction(SIGABRT, &action, nullptr);
+  sigaction(SIGSEGV, &action, nullptr);
+}
+
+// Returns false if a name is unknown.
+bool SwitchOn(const std::string& names, skein::sim::WorldOptions* options) {
+  for (const std::string& name : std::vector<std::string>(absl::StrSplit(names, ','))) {
+    const auto* const feature =
+        std::ranges::find(skein::sim::kFeatures, name, &skein::sim::Feature::name);
+    if (feature == skein::sim::kFeatures.end()) return names == "none";
+    options->*feature->flag = true;
+  }
+  return true;
 }
 
 // Prints the longest wait of a client for each fault and number of nodes.
@@ -77,12 +99,14 @@ int RunOutages(skein::sim::OutageOptions options, const std::function<bool(uint6
   return broken == 0 ? 0 : 1;
 }
 
-int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_t done)>& go_on) {
+int RunWorlds(skein::sim::WorldOptions options, bool draws,
+              const std::function<bool(uint64_t done)>& go_on) {
   size_t acknowledged = 0, received = 0, done = 0, broken = 0;
   int64_t faults = 0;
   skein::sim::WillCounts wills;
   for (; go_on(done); ++done, ++options.seed) {
     NameSeedOnAbort(options.seed);
+    if (draws) options = WithDrawnFeatures(options);
     skein::sim::World world(options);
     const auto wrong = world.Run();
     acknowledged += world.books().acknowledged();
@@ -91,7 +115,8 @@ int RunWorlds(skein::sim::WorldOptions options, const std::function<bool(uint64_
     wills.Add(world.books().will_counts());
     if (wrong.empty()) continue;
     ++broken;
-    std::cout << "seed " << options.seed << ", " << world.nodes() << " nodes: broken promises\n";
+    std::cout << "seed " << options.seed << ", " << world.nodes() << " nodes, features "
+              << FeaturesOf(options) << ": broken promises\n";
     for (const std::string& text : wrong)
       std::cout << "  " << text << std::endl;
     if (broken >= 10) break;
@@ -143,16 +168,13 @@ int main(int argc, char** argv) {
   skein::sim::WorldOptions options;
   uint64_t runs = 1;
   int64_t seconds = 0;
-  bool outage = false, catalog = false, power_cut = false;
+  bool outage = false, catalog = false, power_cut = false, draws = true;
   auto flaw = skein::sim::Flaw::kNone;
   std::optional<skein::sim::Fault> fault;
-  const std::map<std::string, bool*> switches = {
-      {"--trace", &options.trace},       {"--presence", &options.presence},
-      {"--payloads", &options.payloads}, {"--route-stream", &options.route_stream},
-      {"--catalog", &catalog},           {"--outage", &outage},
-      {"--receipts", &options.receipts}, {"--tenants", &options.tenants},
-      {"--leavers", &options.leavers},   {"--streams", &options.streams},
-      {"--power-cut", &power_cut}};
+  const std::map<std::string, bool*> switches = {{"--trace", &options.trace},
+                                                 {"--catalog", &catalog},
+                                                 {"--outage", &outage},
+                                                 {"--power-cut", &power_cut}};
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     if (const auto found = switches.find(option); found != switches.end()) {
@@ -160,12 +182,14 @@ int main(int argc, char** argv) {
       continue;
     }
     if (i + 1 == argc) {
-      std::cerr << "skein_sim: " << option << " needs a number, or is unknown\n";
+      std::cerr << "skein_sim: " << option << " needs a value, or is unknown\n";
       return 2;
     }
     const uint64_t value = std::strtoull(argv[++i], nullptr, 10);
     if (option == "--seed")
       options.seed = value;
+    else if (option == "--features" && SwitchOn(argv[i], &options))
+      draws = false;
     else if (option == "--runs")
       runs = value;
     else if (option == "--seconds")
@@ -196,5 +220,5 @@ int main(int argc, char** argv) {
                        go_on);
   if (power_cut) return RunPowerCuts({options.seed, options.nodes, false, options.trace}, go_on);
   if (outage) return RunOutages({options.seed, fault, options.nodes, flaw, options.trace}, go_on);
-  return RunWorlds(options, go_on);
+  return RunWorlds(options, draws && options.mutation == skein::sim::Mutation::kNone, go_on);
 }

@@ -12,18 +12,11 @@ class SimTest : public testing::TestWithParam<uint64_t> {};
 // `tests/run.sh --sim SECONDS` takes new seeds.
 TEST_P(SimTest, KeepsItsPromises) {
   for (uint64_t run = 0; run < test::Rounds(20); ++run) {
-    WorldOptions options;
-    options.seed = GetParam() * 1'000 + run * 3;
-    options.presence = GetParam() % 4 == 0;
-    options.route_stream = run % 2 == GetParam() / 4 % 2;
-    options.payloads = GetParam() % 3 == 0;
-    World world(options);
+    const uint64_t seed = GetParam() * 1'000 + run * 3;
+    World world(WithDrawnFeatures({.seed = seed}));
     const std::vector<std::string> broken = world.Run();
     for (const std::string& text : broken)
-      ADD_FAILURE() << "skein_sim --seed " << options.seed
-                    << (options.route_stream ? " --route-stream" : "")
-                    << (options.payloads ? " --payloads" : "")
-                    << (options.presence ? " --presence: " : ": ") << text;
+      ADD_FAILURE() << "skein_sim --seed " << seed << ": " << text;
     EXPECT_GT(world.books().acknowledged(), 0u);
     if (!broken.empty()) return;
   }
@@ -37,7 +30,8 @@ TEST(SimTest, KeepsItsPromisesWhenFaultsOverlap) {
 
 TEST(SimTest, ALargeClusterKeepsItsPromises) {
   World world({.seed = 10, .nodes = test::kSanitized ? 8 : 30, .steps = 200, .calm = 6});
-  EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--nodes 30 --steps 200 --calm 6 --seed 10";
+  EXPECT_EQ(world.Run(), std::vector<std::string>{})
+      << "--features none --nodes 30 --steps 200 --calm 6 --seed 10";
   EXPECT_GT(world.faults(), 0);
   EXPECT_GT(world.books().acknowledged(), 0u);
 }
@@ -46,7 +40,8 @@ TEST(SimTest, EachCommandHasOneOutcome) {
   std::set<std::string> outcomes;
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 40); ++seed) {
     World world({.seed = seed, .calm = 12, .receipts = true});
-    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--receipts --calm 12 --seed " << seed;
+    EXPECT_EQ(world.Run(), std::vector<std::string>{})
+        << "--features receipts --calm 12 --seed " << seed;
     outcomes.insert(world.commands().outcomes().begin(), world.commands().outcomes().end());
   }
   EXPECT_EQ(outcomes.size(), kReceiptOutcomeNames.size());
@@ -56,7 +51,8 @@ TEST(SimTest, NothingCrossesBetweenTenants) {
   std::set<std::string> seen;
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 16); ++seed) {
     World world({.seed = seed, .calm = 12, .tenants = true});
-    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--tenants --calm 12 --seed " << seed;
+    EXPECT_EQ(world.Run(), std::vector<std::string>{})
+        << "--features tenants --calm 12 --seed " << seed;
     seen.insert(world.tenancy().seen().begin(), world.tenancy().seen().end());
   }
   EXPECT_EQ(seen, (std::set<std::string>{"alias", "repeated", "retained", "shared", "will"}));
@@ -66,16 +62,36 @@ TEST(SimTest, ReadersOfAStreamGetExactlyWhatIsStored) {
   std::set<std::string> seen;
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 12); ++seed) {
     World world({.seed = seed, .calm = 12, .streams = true});
-    EXPECT_EQ(world.Run(), std::vector<std::string>{}) << "--streams --calm 12 --seed " << seed;
+    EXPECT_EQ(world.Run(), std::vector<std::string>{})
+        << "--features streams --calm 12 --seed " << seed;
     seen.insert(world.history().seen().begin(), world.history().seen().end());
   }
   EXPECT_TRUE(seen.contains("gap") && seen.contains("repeat") && seen.contains("unsorted"));
 }
 
+TEST(SimTest, DefinitionsComeAndGoWhileMessagesAndWillsFlow) {
+  std::set<std::string> seen;
+  size_t results = 0;
+  for (uint64_t seed = 1; seed <= (test::kSanitized ? 4 : 8); ++seed) {
+    World world({.seed = seed, .tenants = true, .changes = true, .rule = true});
+    EXPECT_EQ(world.Run(), std::vector<std::string>{})
+        << "--features tenants,changes,rule --seed " << seed;
+    seen.insert(world.redefinitions().seen().begin(), world.redefinitions().seen().end());
+    seen.insert(world.tenancy().seen().begin(), world.tenancy().seen().end());
+    results += world.rule().judged();
+  }
+  for (const char* const change :
+       {"a queue is declared", "a queue's filter changes", "a queue is removed",
+        "a queue is deleted", "a stream is declared", "a stream changes", "a stream is removed",
+        "a stream is deleted", "deletion"})
+    EXPECT_TRUE(seen.contains(change)) << change;
+  EXPECT_GT(results, 50);
+}
+
 TEST(SimTest, NoQos2JobRepeatsWhileMembersLeave) {
   for (uint64_t seed = 1; seed <= (test::kSanitized ? 3 : 16); ++seed) {
     EXPECT_EQ(World({.seed = seed, .leavers = true}).Run(), std::vector<std::string>{})
-        << "--leavers --seed " << seed;
+        << "--features leavers --seed " << seed;
   }
 }
 

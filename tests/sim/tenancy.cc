@@ -3,8 +3,9 @@
 #include <array>
 #include <utility>
 
-#include "broker/access/tenants/registry.h"
 #include "broker/mqtt/codec.h"
+#include "broker/shard/node/tenant_purge.h"
+#include "tests/sim/world_options.h"
 #include "tests/support/client_packets.h"
 
 namespace skein::sim {
@@ -32,6 +33,19 @@ struct TenantLogins final : auth::Authenticator {
   std::map<shard::NodeNumber, tenants::Registry> registries;
 };
 
+// Presence events count towards their tenant's quota, and their judge wants all of them.
+bool HasQuotas(const shard::Definitions& definitions) {
+  return !definitions.presence;
+}
+
+tenants::Configured FirstTenants(bool with_quota) {
+  tenants::Configured configured;
+  for (const char* const name : kTenantNames)
+    configured.listed[name] = {.name = name};
+  configured.listed["ab"].max_queued_bytes = with_quota ? 500 : 0;
+  return configured;
+}
+
 std::string PrefixOfParty(const std::string& tenant) {
   return tenant.empty() ? "" : "tenants/" + tenant + "/";
 }
@@ -42,11 +56,9 @@ void Tenancy::Configure(shard::NodeOptions* options) {
   options->complete = [logins = std::make_shared<TenantLogins>()](shard::ShardOptions* shard,
                                                                   shard::Ports* ports) {
     ports->authenticator = logins.get();
-    ports->tenants = &logins->registries.try_emplace(shard->node, nullptr).first->second;
-    tenants::Configured configured;
-    configured.of_listeners = {kTenantNames.begin(), kTenantNames.end()};
-    configured.listed["ab"] = {.name = "ab", .max_queued_bytes = 500};
-    ports->tenants->Configure(std::move(configured));
+    const auto [registry, is_new] = logins->registries.try_emplace(shard->node, nullptr);
+    ports->tenants = &registry->second;
+    if (is_new) ports->tenants->Configure(FirstTenants(HasQuotas(*shard)));
   };
 }
 
@@ -58,8 +70,13 @@ void Tenancy::ForgetTenant(shard::Mail* mail) {
     grant = {.client_id = std::string(tenants::OwnClientId(grant.tenant, grant.client_id))};
 }
 
-Tenancy::Tenancy(Machines* machines, Books* books, uint64_t seed)
-    : machines_(*machines), node_(machines->node()), books_(*books), random_(seed) {
+Tenancy::Tenancy(Machines* machines, Books* books, uint64_t seed, bool changes)
+    : machines_(*machines),
+      node_(machines->node()),
+      books_(*books),
+      changes_(changes),
+      random_(seed),
+      configured_(FirstTenants(HasQuotas(node_.definitions()))) {
   parties_.push_back({"", "back end", true});
   for (const char* const tenant : kTenantNames) {
     for (int number = 0; number < 3; ++number)
@@ -67,7 +84,36 @@ Tenancy::Tenancy(Machines* machines, Books* books, uint64_t seed)
   }
 }
 
+void Tenancy::Change() {
+  const std::string name = kTenantNames[random_() % kTenantNames.size()];
+  const auto [tenant, is_new] = configured_.listed.try_emplace(name, tenants::Spec{.name = name});
+  tenants::Spec& spec = tenant->second;
+  if (is_new) return;
+  if (spec.deleting) {
+    configured_.listed.erase(tenant);
+    return;
+  }
+  spec.deleting = OneIn(3);
+  spec.disabled = OneIn(4);
+  spec.max_queued_bytes = OneIn(2) && HasQuotas(node_.definitions()) ? 500 : 0;
+}
+
+// One shard hears of the tenants, and removes some of what it has of those that are being deleted.
+void Tenancy::Spread() {
+  const auto at = static_cast<ShardId>(random_() % node_.shards());
+  if (!machines_.Serves(at / kWorldShards)) return;
+  shard::Core& core = node_.core(at);
+  core.state().env.ports.tenants->Configure(configured_);
+  for (const auto& [name, spec] : configured_.listed) {
+    shard::TenantPurge purge(name);
+    while (spec.deleting && purge.Step(&core) == shard::inspect::Question::Left::kMore)
+      seen_.insert("deletion");
+  }
+}
+
 void Tenancy::Step() {
+  if (changes_ && OneIn(40)) Change();
+  if (changes_ && OneIn(3)) Spread();
   for (Party& party : parties_)
     Read(&party);
   Party& party = parties_[random_() % parties_.size()];
@@ -174,6 +220,8 @@ void Tenancy::Judge(Party* party, const testing_support::ServerPacket& packet) {
     if (!topic.empty()) party->aliases[alias->number] = topic;
     topic = party->aliases[alias->number];
   }
+  // A deleted tenant's retained messages are deleted, too.
+  if (packet.payload.empty() && seen_.contains("deletion")) return;
   const auto* const response = packet.Find(PropertyId::kResponseTopic);
   if (PrefixOfParty(party->tenant) + topic != packet.payload || topic.starts_with('$') ||
       (response != nullptr && response->text != topic))

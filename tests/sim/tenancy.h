@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/access/tenants/registry.h"
 #include "tests/sim/books.h"
 #include "tests/sim/machines.h"
 #include "tests/support/server_packets.h"
@@ -23,7 +24,8 @@ class Tenancy {
   // As an owner that does not know the tenant of a relayed login.
   static void ForgetTenant(shard::Mail* mail);
 
-  Tenancy(Machines* machines, Books* books, uint64_t seed);
+  // changes: tenants are disabled, deleted and made again, and each node hears of it by itself.
+  Tenancy(Machines* machines, Books* books, uint64_t seed, bool changes);
 
   void Step();
   // All read what has come, and leave.
@@ -44,6 +46,8 @@ class Tenancy {
     std::map<uint32_t, std::string> aliases = {};
   };
 
+  void Change();
+  void Spread();
   void Connect(Party* party);
   void Drop(Party* party);
   void Publish(Party* party);
@@ -55,7 +59,9 @@ class Tenancy {
   Machines& machines_;
   shard::Node& node_;
   Books& books_;
+  const bool changes_;
   std::mt19937_64 random_;
+  tenants::Configured configured_;
   std::vector<Party> parties_;
   PacketId last_id_ = 0;
   std::set<std::string> seen_;

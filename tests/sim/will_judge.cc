@@ -31,6 +31,7 @@ class Exceptions {
       if (IsSentByNewOwner(queued_by)) return WillExcuse::kSentByNewOwner;
       if (IsSentByEdge(queued_by)) return WillExcuse::kSentByEdge;
     }
+    if (IsRepeatedToNewSubscriber(arrival.at)) return WillExcuse::kNewSubscriber;
     if (log_.WasUnavailable(arrival.partition, {own_.closed_at - FaultLog::kSettleMs, queued_by}))
       return WillExcuse::kSubscriberIsOut;
     return std::nullopt;
@@ -84,13 +85,14 @@ class Exceptions {
     return false;
   }
 
+  // These wills are not retained, so only those of durable sessions are held.
   // The broker may end a connection after its client has left it, but not after the next CONNACK.
   bool IsHeld() const {
-    if (!rules_.holds_wills || ReturnedAt() == kNever) return false;
+    if (!rules_.holds_wills || !own_.durable || ReturnedAt() == kNever) return false;
     const Period open = {own_.asked_at, ReturnedAt()};
     if (log_.WasDrained(own_.edge, own_.partition, open)) return true;
     // A node that has been cut off sends its clients away, too.
-    const size_t node = own_.durable ? log_.OwnerAt(own_.partition, own_.asked_at) : own_.edge;
+    const size_t node = log_.OwnerAt(own_.partition, own_.asked_at);
     return (own_.sent_away || own_.abandoned) &&
            (log_.LackedLink(own_.edge, open) || log_.LackedLink(node, open));
   }
@@ -121,6 +123,12 @@ class Exceptions {
     return log_.WasTakenAcrossCut(own_.partition, reconnect, queued_by);
   }
 
+  // Only a subscriber that has had the first attempt recognises the repeat.
+  bool IsRepeatedToNewSubscriber(TimeMs arrived_at) const {
+    const size_t owner = log_.OwnerAt(own_.partition, own_.closed_at);
+    return !own_.watched_at_end && log_.EndOf(owner, own_.closed_at) <= arrived_at;
+  }
+
   const WillJudge::Rules& rules_;
   const FaultLog& log_;
   const std::vector<ConnectionBook>& all_;
@@ -147,6 +155,8 @@ const char* NameOf(WillExcuse excuse) {
       return "sent by the edge";
     case WillExcuse::kSentByNewOwner:
       return "sent by a new owner";
+    case WillExcuse::kNewSubscriber:
+      return "new subscriber";
     case WillExcuse::kSubscriberIsOut:
       return "subscriber unavailable";
   }

@@ -31,9 +31,10 @@ struct ConnectionBook {
   TimeMs asked_at = 0;          // CONNECT
   TimeMs accepted_at = kNever;  // CONNACK
   TimeMs closed_at = kNever;
-  bool watched = false;    // at its CONNACK, a durable session had subscribed to wills
-  bool sent_away = false;  // the broker has sent DISCONNECT
-  bool abandoned = false;  // the client left it open, and connected again
+  bool watched = false;        // at its CONNACK, a durable session had subscribed to wills
+  bool watched_at_end = true;  // the same, when it was closed
+  bool sent_away = false;      // the broker has sent DISCONNECT
+  bool abandoned = false;      // the client left it open, and connected again
   Farewell farewell = Farewell::kNone;
 };
 
@@ -43,6 +44,7 @@ enum class WillExcuse : uint8_t {
   kNotStored,        // lost: the client's node failed before the will was stored
   kSentByEdge,       // late: the client's node gave up waiting for the owner
   kSentByNewOwner,   // late: a broken link kept the will's end from the partition's next owner
+  kNewSubscriber,    // late: a failover has repeated it, and its first attempt had no subscriber
   kSubscriberIsOut,  // late: the subscriber's session was unavailable
 };
 const char* NameOf(WillExcuse excuse);

@@ -139,7 +139,7 @@ TEST(WillJudgeTest, AnAbandonedConnectOvertakesAWillUnlessAllIsPlanned) {
 TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
   const auto holding = [](const std::function<void(Story&)>& tell) {
     return [tell](Story& s) {
-      s.rules.holds_wills = s.first.sent_away = true;
+      s.rules.holds_wills = s.first.sent_away = s.first.durable = true;
       tell(s);
     };
   };
@@ -148,6 +148,10 @@ TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
   ExpectOfLostWill(
       {{"its node drains", "held", holding(drain)},
        {"no will is held", kFault, drain},
+       {"its session is transient", kFault, holding([&](Story& s) {
+          drain(s);
+          s.first.durable = false;
+        })},
        {"no cause", kFault, holding([](Story& /*s*/) {})},
        {"another node drains", kFault, holding([](Story& s) { s.faults.Drain(kThird, 19'000); })},
        {"the drain comes later", kFault, holding([](Story& s) { s.faults.Drain(kEdge, 20'300); })},
@@ -157,10 +161,6 @@ TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
         })},
        {"it has missed messages", "held", holding(gap)},
        {"its session's node was cut off", "held", holding([](Story& s) {
-          s.first.durable = true;
-          s.faults.Cut(kOwner, kThird, {15'000, 19'900});
-        })},
-       {"a transient client has no session there", kFault, holding([](Story& s) {
           s.faults.Cut(kOwner, kThird, {15'000, 19'900});
         })},
        {"it was not sent away for that", kFault, holding([&](Story& s) {
@@ -239,6 +239,18 @@ TEST(WillJudgeTest, ANewOwnerSendsAWillLateOnlyIfItWasCutFromTheOldOne) {
                        s.first.durable = true;
                      }}});
   ExpectOfLostWill({{"that loses none", kFault, story(reconnect, kThird)}});
+}
+
+TEST(WillJudgeTest, AFailoverRepeatsAWillOnlyToASubscriberThatHasComeSince) {
+  const auto story = [](size_t failed, bool watched) {
+    return [=](Story& s) {
+      s.first.watched_at_end = watched;
+      s.faults.Kill(failed, 30'000);
+    };
+  };
+  ExpectOfLateWill({{"its owner fails", "new subscriber", story(kOwner, /*watched=*/false)},
+                    {"the subscriber is older", kFault, story(kOwner, /*watched=*/true)},
+                    {"another node fails", kFault, story(kEdge, /*watched=*/false)}});
 }
 
 TEST(WillJudgeTest, AWillWaitsOnlyForASubscriberThatIsUnavailableThen) {

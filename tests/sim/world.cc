@@ -55,7 +55,12 @@ World::World(const WorldOptions& options)
     node_->Settle();
   };
   if (options_.receipts) commands_ = std::make_unique<Commands>(&machines_, &books_, options_.seed);
-  if (options_.tenants) tenancy_ = std::make_unique<Tenancy>(&machines_, &books_, options_.seed);
+  if (options_.tenants)
+    tenancy_ = std::make_unique<Tenancy>(&machines_, &books_, options_.seed, options_.changes);
+  if (options_.changes)
+    redefinitions_ =
+        std::make_unique<Redefinitions>(&machines_, &books_, options_.seed, options_.trace, pass);
+  if (options_.rule) rule_ = std::make_unique<RuleRun>(&machines_, &books_, options_.seed);
   if (options_.streams) history_ = std::make_unique<History>(&machines_, &books_, options_.seed);
   if (HasStatuses(options_))
     statuses_ = std::make_unique<Statuses>(&machines_, &books_, options_.seed, options_.trace);
@@ -166,6 +171,8 @@ void World::Step() {
   if (tenancy_ != nullptr) tenancy_->Step();
   if (history_ != nullptr) history_->Step();
   if (statuses_ != nullptr) statuses_->Step();
+  if (redefinitions_ != nullptr) redefinitions_->Step();
+  if (rule_ != nullptr) rule_->Step();
   Traffic();
   if (OneIn(2)) machines_.TickMembership();
   for (NodeNumber node = 0; node < nodes(); ++node) {
@@ -377,6 +384,8 @@ void World::Rest(int ticks) {
     if (commands_ != nullptr) commands_->Rest();
     if (history_ != nullptr) history_->Rest();
     if (statuses_ != nullptr) statuses_->Rest();
+    if (redefinitions_ != nullptr) redefinitions_->Rest();
+    if (rule_ != nullptr) rule_->Rest();
     if (options_.mutation == Mutation::kTwoOwners) {
       node_->Step();  // two owners pass messages to and fro without end
     } else {
@@ -451,11 +460,21 @@ void World::Judge() {
   if (commands_ != nullptr) commands_->Judge();
   if (history_ != nullptr) history_->Judge();
   if (statuses_ != nullptr) statuses_->Judge();
-  if (!options_.presence) return;
+  if (rule_ != nullptr) rule_->Judge();
+  if (options_.presence) JudgePresenceOfClients();
+}
+
+// Some of the world's own clients stay, and all others lose their connections.
+void World::JudgePresenceOfClients() {
   std::set<std::string> online;
+  std::set<int> staying;
   for (const auto& client : clients_) {
-    if (client->connected() && OneIn(2)) client->DropLink();
-    if (client->connected()) online.insert(client->id());
+    if (!client->connected() || OneIn(2)) continue;
+    online.insert(client->id());
+    staying.insert(client->link());
+  }
+  for (int link = 0; std::cmp_less(link, node_->links()); ++link) {
+    if (!staying.contains(link) && !node_->link(link).closed()) node_->Drop(link);
   }
   node_->Settle();
   NoteExceptions();

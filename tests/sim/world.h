@@ -21,7 +21,9 @@
 #include "tests/sim/commands.h"
 #include "tests/sim/history.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/redefinitions.h"
 #include "tests/sim/requests.h"
+#include "tests/sim/rule_run.h"
 #include "tests/sim/statuses.h"
 #include "tests/sim/tenancy.h"
 #include "tests/sim/work_queue.h"
@@ -39,6 +41,8 @@ class World {
   const Commands& commands() const { return *commands_; }
   const Tenancy& tenancy() const { return *tenancy_; }
   const History& history() const { return *history_; }
+  const Redefinitions& redefinitions() const { return *redefinitions_; }
+  const RuleRun& rule() const { return *rule_; }
   int faults() const { return faults_; }
   shard::NodeNumber nodes() const { return node_->nodes(); }
   const shard::StreamedLinks& streamed() const { return node_->streamed(); }
@@ -57,6 +61,7 @@ class World {
   void Settle();
   void Rest(int ticks);
   void Judge();
+  void JudgePresenceOfClients();
   bool Mutate(ShardId from, ShardId to, shard::Mail* mail);
   void MutateRecords();
   bool MutateAnswers(ShardId from, ShardId to, shard::Mail* mail);
@@ -77,15 +82,17 @@ class World {
   shard::Node* const node_ = &machines_.node();
   Books books_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::unique_ptr<Requests> requests_;     // null: there are none
-  std::unique_ptr<Backlog> backlog_;       // the same
-  std::unique_ptr<WorkQueue> work_queue_;  // the same
-  std::unique_ptr<Commands> commands_;     // the same
-  std::unique_ptr<Tenancy> tenancy_;       // the same
-  std::unique_ptr<History> history_;       // the same
-  std::unique_ptr<Statuses> statuses_;     // the same
-  std::vector<bool> stopping_;             // by node: it is started again as soon as it has ended
-  std::map<ShardId, uint64_t> refusals_;   // as last counted
+  std::unique_ptr<Requests> requests_;            // null: there are none
+  std::unique_ptr<Backlog> backlog_;              // the same
+  std::unique_ptr<WorkQueue> work_queue_;         // the same
+  std::unique_ptr<Commands> commands_;            // the same
+  std::unique_ptr<Tenancy> tenancy_;              // the same
+  std::unique_ptr<History> history_;              // the same
+  std::unique_ptr<Statuses> statuses_;            // the same
+  std::unique_ptr<Redefinitions> redefinitions_;  // the same
+  std::unique_ptr<RuleRun> rule_;                 // the same
+  std::vector<bool> stopping_;            // by node: it is started again as soon as it has ended
+  std::map<ShardId, uint64_t> refusals_;  // as last counted
   Event last_fault_ = 0;
   int faults_ = 0;
   // Mail that is late during a takeover, from the session's owner to the old connection's edge.

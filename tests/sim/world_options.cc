@@ -1,10 +1,12 @@
 #include "tests/sim/world_options.h"
 
-#include <array>
+#include <algorithm>
+#include <random>
 
 #include "tests/sim/backlog.h"
 #include "tests/sim/commands.h"
 #include "tests/sim/history.h"
+#include "tests/sim/redefinitions.h"
 #include "tests/sim/tenancy.h"
 
 namespace skein::sim {
@@ -17,6 +19,23 @@ shard::OrderBug OrderBugOf(Mutation mutation) {
 }
 
 }  // namespace
+
+WorldOptions WithDrawnFeatures(WorldOptions options) {
+  std::mt19937_64 random(~options.seed);  // the world's own generator has the seed itself
+  const bool leaves_room = options.seed % 17 < 2;
+  for (const Feature& feature : kFeatures)
+    options.*feature.flag =
+        random() % 100 < feature.percent && !(leaves_room && feature.uses_quota);
+  return options;
+}
+
+std::string FeaturesOf(const WorldOptions& world) {
+  std::string names;
+  for (const Feature& feature : kFeatures) {
+    if (world.*feature.flag) names.append(names.empty() ? "" : ",").append(feature.name);
+  }
+  return names.empty() ? "none" : names;
+}
 
 WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
   constexpr std::array<shard::NodeNumber, 4> kCounts = {3, 2, 3, 5};
@@ -35,15 +54,15 @@ WorldOptions WithWhatItsMutationNeeds(WorldOptions options) {
 }
 
 bool HasBacklog(const WorldOptions& world) {
-  return world.seed % 17 < 4 && world.mutation == Mutation::kNone && !world.receipts &&
-         !world.tenants && !world.streams;
+  const auto takes_room = [&](const Feature& each) { return world.*each.flag && each.uses_quota; };
+  return world.seed % 17 < 4 && world.mutation == Mutation::kNone &&
+         std::ranges::none_of(kFeatures, takes_room);
 }
 
 // The judges of retained values assume true clocks.
 bool HasStatuses(const WorldOptions& world) {
   if (world.mutation == Mutation::kLosesCorrections) return true;
-  return world.seed % 41 < 20 && world.mutation == Mutation::kNone && !world.streams &&
-         !world.presence;
+  return world.seed % 41 < 20 && world.mutation == Mutation::kNone && !world.streams;
 }
 
 bool HasWorkQueue(const WorldOptions& world) {
@@ -70,6 +89,7 @@ Machines::Options MachinesOf(const WorldOptions& world) {
   if (world.receipts) Commands::Configure(&options);
   if (world.tenants) Tenancy::Configure(&options);
   if (world.streams) History::Configure(seed, &options);
+  if (world.changes) Redefinitions::Configure(seed, &options);
   options.route_stream = world.route_stream;
   options.payloads = world.payloads;
   options.order_bug = OrderBugOf(world.mutation);

@@ -1,7 +1,10 @@
 // What a simulated world consists of, by its flags and its seed. Thread: values.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "tests/sim/machines.h"
 #include "tests/sim/work_queue.h"
@@ -67,10 +70,35 @@ struct WorldOptions {
   // routes are mail, and each pair of shards has its own pace.
   bool route_stream = false;
   bool payloads = false;  // copies have to fetch large payloads before they store a frame
+  bool changes = false;   // Redefinitions runs, and tenants come and go
+  bool rule = false;      // RuleRun runs
   Mutation mutation = Mutation::kNone;
   bool trace = false;  // tell what happens on stdout
 };
 
+// A flag of WorldOptions that a seed can draw.
+struct Feature {
+  std::string_view name;
+  bool WorldOptions::*flag = nullptr;
+  uint64_t percent = 0;    // of the seeds have it
+  bool uses_quota = true;  // so it leaves no room for Backlog
+};
+inline constexpr std::array<Feature, 9> kFeatures = {{
+    {"presence", &WorldOptions::presence, 30, false},
+    {"leavers", &WorldOptions::leavers, 25, false},
+    {"route-stream", &WorldOptions::route_stream, 50, false},
+    {"payloads", &WorldOptions::payloads, 25, false},
+    {"receipts", &WorldOptions::receipts, 30},
+    {"tenants", &WorldOptions::tenants, 30},
+    {"streams", &WorldOptions::streams, 30},
+    {"changes", &WorldOptions::changes, 70},
+    {"rule", &WorldOptions::rule, 30},
+}};
+
+// Switches each feature on or off, by the seed.
+WorldOptions WithDrawnFeatures(WorldOptions options);
+// The names of those that are on, with commas between them, or "none".
+std::string FeaturesOf(const WorldOptions& world);
 WorldOptions WithWhatItsMutationNeeds(WorldOptions options);
 bool HasBacklog(const WorldOptions& world);
 bool HasStatuses(const WorldOptions& world);

@@ -461,9 +461,8 @@ void Node::SetQueueRules(const QueueRules& rules) {
 
 void Node::Redefine(const std::function<void(Definitions*)>& change) {
   change(&definitions_);
-  for (auto& core : cores_) {
-    if (core != nullptr) core->Redefine(definitions_);
-  }
+  for (NodeNumber node = 0; node < nodes(); ++node)
+    AdoptDefinitions(node);
   Settle();
 }
 

@@ -145,6 +145,9 @@ class Node : private Placement {
   void SetQueueRules(const QueueRules& rules);
   // On all nodes, and for later starts.
   void Redefine(const std::function<void(Definitions*)>& change);
+  // The same in two steps, so that each node can hear of a change at its own time.
+  Definitions& definitions() { return definitions_; }
+  void AdoptDefinitions(NodeNumber node);
   // The process dies and a new one starts on the same disk. In a cluster: all of them.
   void Crash();
   // One node of a cluster dies, and its peers notice; or starts again.

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/str_format.h"
 #include "broker/base/check.h"
 #include "tests/unit/shard/harness.h"
 
@@ -372,7 +373,8 @@ std::vector<std::string> Node::CompareRoutes() const {
         });
     for (const auto& [route, weight] : right) {
       if (known[route] != weight)
-        wrong.push_back("node " + std::to_string(at) + " has a wrong route for " + route.first);
+        wrong.push_back(absl::StrFormat("node %d has the weight %#x and not %#x for %s", at,
+                                        known[route], weight, route.first));
       known.erase(route);
     }
     for (const auto& [route, weight] : known)
@@ -380,6 +382,12 @@ std::vector<std::string> Node::CompareRoutes() const {
                       " to " + std::to_string(route.second));
   }
   return wrong;
+}
+
+void Node::AdoptDefinitions(NodeNumber node) {
+  for (ShardId shard = First(node); shard < First(node) + options_.shards; ++shard) {
+    if (Alive(shard)) cores_[shard]->Redefine(definitions_);
+  }
 }
 
 void Node::SetLease(NodeNumber node, bool held) {

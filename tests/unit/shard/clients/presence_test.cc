@@ -1,4 +1,4 @@
-// Presence where the clock or the disk gets in its way. Faults are the simulator's (--presence).
+// Presence where the clock or the disk gets in its way. Faults are the simulator's.
 #include <gmock/gmock.h>
 
 #include "tests/support/client_packets.h"
