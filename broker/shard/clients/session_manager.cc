@@ -332,14 +332,16 @@ void SessionManager::FollowQueues(Session& session) {
 void SessionManager::MoveSubscription(Session& session, const std::string& filter,
                                       const DeclaredQueue& queue) {
   const std::string group = queue.Group();
-  const auto old = session.subscriptions.find(subscriptions_.Find(filter));
-  const routing::SubscriptionOptions options = subscriptions_.options(old->second);
-  EraseSubscription(session, old->first);
+  const routing::FilterId old = subscriptions_.Find(filter);
+  const routing::SubscriptionOptions options =
+      subscriptions_.options(session.subscriptions.at(old));
+  // First, because a node that has neither route for a moment acknowledges jobs for nobody.
+  if (!session.subscriptions.contains(subscriptions_.Find(group)))
+    AddSubscription(session, group, options);
+  EraseSubscription(session, old);
   groups::NoteFollowing(&session, filter, group);
   if (session.outbound_if_any() != nullptr && routing::ParseFilter(filter).share_name == queue.name)
     session.outbound().Regroup(filter, routing::ShareRef(group));
-  if (!session.subscriptions.contains(subscriptions_.Find(group)))
-    AddSubscription(session, group, options);
   --session.access_epoch;  // the access rules judge the new group
 }
 

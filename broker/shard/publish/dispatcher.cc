@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/shard/groups/queue_names.h"
+#include "broker/shard/groups/queue_successor.h"
 
 namespace skein::shard::publish {
 namespace {
@@ -296,7 +297,8 @@ void Dispatcher::ResumeGroups() {
   for (const auto& [group, messages] : paused_.TakeDue()) {
     for (const groups::PausedGroups::Held& held : messages) {
       Gate gate;
-      const DeclaredQueue* const successor = env_.declared.SuccessorOf(group);
+      const DeclaredQueue* const successor =
+          groups::FindSuccessor(env_, cluster_, group, held.message->topic());
       if (!SendToGroup(held, group, &gate) &&
           (successor == nullptr || !SendToGroup(held, successor->Group(), &gate)))
         env_.stats.Drop(DropReason::kNoSubscriber);

@@ -233,9 +233,8 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
     const bool passed = PassToGroup(mail->message, mail->dedup, number, group,
                                     mail->trail == nullptr ? GroupTrail() : *mail->trail);
     if (passed || number == kNoPublication) continue;
-    const DeclaredQueue* queue = env_.declared.SuccessorOf(group);
-    if (queue == nullptr && cluster_.clustered())  // another node may have the change already
-      queue = groups::FindSuccessor(env_.options.queues, group, mail->message->topic());
+    const DeclaredQueue* const queue =
+        groups::FindSuccessor(env_, cluster_, group, mail->message->topic());
     // There may be members whose nodes have not said so yet, as when this one has just started.
     if (!cluster_.KnowsAllRoutes(env_.now)) {
       tracker_.Find(number)->refused = true;

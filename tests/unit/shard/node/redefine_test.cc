@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <map>
 #include <random>
 #include <set>
 #include <string>
@@ -102,6 +103,47 @@ TEST_P(RedefinedQueueTest, NoJobIsLostWhileTheFilterKeepsChanging) {
     crew.Finish(300);
     ASSERT_EQ(std::set<int>(crew.done().begin(), crew.done().end()).size(), 300);
   }
+}
+
+// A publisher's node that had neither route for a moment would acknowledge a job for nobody.
+TEST(RedefinedQueue, AWorkerJoinsItsNewGroupBeforeItLeavesTheOldOne) {
+  Crew crew(Declaring({.nodes = 2}));
+  crew.Join("a");
+  crew.Join("b");
+  std::map<std::pair<ShardId, session::PartitionId>, std::string> first_change;
+  crew.node().on_mail = [&](ShardId from, ShardId /*to*/, Mail* mail) {
+    if (const auto* const change = std::get_if<RouteChange>(mail))
+      first_change.try_emplace({from, change->partition}, change->filter);
+    return true;
+  };
+  Declare(&crew, {{"g", "jobs/+"}});
+  EXPECT_EQ(first_change.size(), 3);  // the workers and the queue
+  EXPECT_THAT(first_change, testing::Each(testing::Pair(testing::_, "$share/g/jobs/+")));
+}
+
+// The jobs of a removed queue move to the workers, and new ones wait for the end of that move.
+TEST(RedefinedQueue, JobsThatAwaitAMoveFollowTheirQueueThoughItWasRemovedInBetween) {
+  NodeOptions options{.nodes = 2};
+  options.shares.usual = ShareStrategy::kHashTopic;
+  Crew crew(Declaring(options));
+  crew.AllAway({"a", "b"});
+  crew.Publish(8);
+  Declare(&crew, {});
+  crew.Run(10'000);
+  crew.node().on_mail = [&](ShardId /*from*/, ShardId /*to*/, Mail* mail) {
+    const auto* const change = std::get_if<RouteChange>(mail);
+    if (change != nullptr && routing::GroupWeight::Decode(change->weight).pausing)
+      crew.node().disk_runs = false;
+    return true;
+  };
+  crew.Connect("a");
+  crew.RunUntil([&] { return !crew.node().disk_runs; });
+  crew.node().on_mail = nullptr;
+  crew.Publish(8);
+  Declare(&crew, {{"g", "jobs/+"}});
+  crew.node().disk_runs = true;
+  crew.Connect("b");
+  crew.Finish(16);
 }
 
 TEST_P(RedefinedQueueTest, APausedQueueCollectsAndSendsNothing) {
