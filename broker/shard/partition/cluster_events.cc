@@ -53,7 +53,7 @@ void ClusterEvents::On(const LinkDown& down) {
 
 void ClusterEvents::Apply(const EvictionChanged& change) {
   cluster_.SetRefused(change.node, change.evicted);
-  cluster_.SetStoppedAsPlanned(change.node, change.planned);
+  cluster_.SetAnnouncedStop(change.node, change.planned);
   copies_.CheckWithin(0);
 }
 

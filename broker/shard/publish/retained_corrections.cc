@@ -106,11 +106,16 @@ void RetainedCorrections::OnPeerDown(NodeNumber peer) {
 
 void RetainedCorrections::ReviewFailures() {
   failures_at_ = kNever;
-  // The coordinator's word of a planned stop can follow the end of the link.
+  // The eviction that ends a planned stop can follow the end of the link.
   std::erase_if(failures_,
                 [this](const auto& each) { return cluster_.HasStoppedAsPlanned(each.first); });
   std::map<NodeNumber, TimeMs> down_at;
   for (auto& [peer, failure] : failures_) {
+    // Its link may have failed during its drain. That repeats only QoS 0, see Beat().
+    if (cluster_.HasAnnouncedStop(peer)) {
+      failure.moving = {};
+      continue;
+    }
     down_at[peer] = failure.at;
     failure.moving.ForEach([this, &moving = failure.moving](session::PartitionId id) {
       if (inherited_at_.ids().Has(id)) DoubtInheritance(id);

@@ -63,7 +63,7 @@ void ClusterMap::SetRefused(NodeNumber node, bool refused) {
   FindUnlinked();
 }
 
-void ClusterMap::SetStoppedAsPlanned(NodeNumber node, bool planned) {
+void ClusterMap::SetAnnouncedStop(NodeNumber node, bool planned) {
   if (planned) {
     planned_stops_.insert(node);
   } else {

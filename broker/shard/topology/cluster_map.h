@@ -120,9 +120,13 @@ class ClusterMap {
   void SetRefused(NodeNumber node, bool refused);
   bool IsEvicted(NodeNumber node) const { return refused_.contains(node); }
   const absl::flat_hash_set<NodeNumber>& evicted() const { return refused_; }
+  // It has said that it stops or leaves, and may still be draining.
+  void SetAnnouncedStop(NodeNumber node, bool planned);
+  bool HasAnnouncedStop(NodeNumber node) const { return planned_stops_.contains(node); }
   // It is no member because it was stopped on purpose.
-  void SetStoppedAsPlanned(NodeNumber node, bool planned);
-  bool HasStoppedAsPlanned(NodeNumber node) const { return planned_stops_.contains(node); }
+  bool HasStoppedAsPlanned(NodeNumber node) const {
+    return HasAnnouncedStop(node) && IsEvicted(node);
+  }
   // It is not there, and will not be back in a moment.
   bool IsGone(NodeNumber node) const {
     return !IsUp(node) && (refused_.contains(node) ||

@@ -433,6 +433,28 @@ TEST_F(FailoverCorrectionsTest, ADeletionReachesASubscriberThatWaitsForItsSuback
   Play("wait 0\na< suback 1 0x00\nwait 1000\na< publish new - retain\nwait 5000");
 }
 
+// The value is published on the node that stops.
+TEST_F(FailoverCorrectionsTest, APlannedStopRepeatsNoValueThoughItsEvictionIsLate) {
+  Play(R"(
+    r> connect id=@r2 keepalive=0 at=2
+    r< connack
+    r> publish 1 c/1 new q1 retain
+    r< puback 1
+    d< publish c/1 new q1 #1
+    d> puback 1
+    d drops
+    r drops
+    give @d2 1
+    wait 1000
+  )");
+  for (const NodeNumber peer : {NodeNumber{0}, NodeNumber{1}}) {
+    node().Tell(peer, EvictionChanged{.node = 2, .planned = true});
+    node().Lose(peer, 2);
+  }
+  Run(7);
+  Play("d> connect id=@d2 keep expiry=9000 at=0\nd< connack present\nwait 5000");
+}
+
 TEST_F(FailoverCorrectionsTest, APlannedMoveRepeatsNoValue) {
   Play(R"(
     p> publish 1 c/1 new q1 retain

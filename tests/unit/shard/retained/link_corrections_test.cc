@@ -61,6 +61,13 @@ TEST_F(LinkCorrectionsTest, AClientThatIsBackBeforeItsEdgeIsMissedGetsItsQos0Val
   Run(20);
 }
 
+TEST_F(LinkCorrectionsTest, AClientGetsItsQos0ValuesThoughItsEdgeLosesALinkWhileItDrains) {
+  MissAndTakeOver();
+  node().Tell(2, EvictionChanged{.node = 1, .planned = true});
+  Play("part 1 2\njoin 1 2\nwait 1000\nbeat\nwait 300\nwait 1000\ne< publish c/1 lost retain");
+  Run(20);
+}
+
 TEST_F(LinkCorrectionsTest, ATakeoverLongBeforeAFailureRepeatsNothing) {
   MissAndTakeOver();
   Run(20);
