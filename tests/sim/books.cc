@@ -81,7 +81,8 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     if (shared) return;  // a job can run twice while its queue's filter changes
     if (book.durable && times > 1) Broken(who + ", a will, twice");
     if (times == 1)
-      wills_.Received(payload, {book.client_id, book.partition, at, book.last_connection});
+      wills_.Received(payload,
+                      {book.client_id, book.partition, at, book.last_connection, book.hinted});
     return;
   }
   const auto known = by_payload_.find(payload);

@@ -106,6 +106,10 @@ bool FaultLog::LackedLink(size_t node, Period period) const {
   });
 }
 
+bool FaultLog::WasImpaired(Period period) const {
+  return Ever(period, [](const State& state) { return state.impaired; });
+}
+
 bool FaultLog::WasUnavailable(size_t partition, Period period) const {
   return ChangedOwner(partition, period) || Ever(period, [&](const State& state) {
            return std::ranges::any_of(state.nodes, [partition](const Node& node) {

@@ -61,6 +61,8 @@ class FaultLog {
   bool WasCutOff(size_t node, size_t partition, Period period) const;
   // The node had no link to one of its peers.
   bool LackedLink(size_t node, Period period) const;
+  // See State::impaired.
+  bool WasImpaired(Period period) const;
   // The partition moved, or a node that served clients could not deliver to its owner.
   bool WasUnavailable(size_t partition, Period period) const;
   // The node or the partition's owner was drained, or the partition moved.

@@ -34,6 +34,9 @@ class Exceptions {
     if (IsRepeatedToNewSubscriber(arrival.at)) return WillExcuse::kNewSubscriber;
     if (log_.WasUnavailable(arrival.partition, {own_.closed_at - FaultLog::kSettleMs, queued_by}))
       return WillExcuse::kSubscriberIsOut;
+    // The outbox that a failed node has left delays what follows, also for a served session.
+    if (arrival.hinted && !log_.WasCalm({own_.closed_at - FaultLog::kSettleMs, own_.closed_at}))
+      return WillExcuse::kBehindOutbox;
     return std::nullopt;
   }
 
@@ -94,7 +97,8 @@ class Exceptions {
     // A node that has been cut off sends its clients away, too.
     const size_t node = log_.OwnerAt(own_.partition, own_.asked_at);
     return (own_.sent_away || own_.abandoned) &&
-           (log_.LackedLink(own_.edge, open) || log_.LackedLink(node, open));
+           (log_.LackedLink(own_.edge, open) || log_.LackedLink(node, open) ||
+            log_.WasImpaired(open));
   }
 
   // Each new owner stores the will again, so only the time just before the failure counts.
@@ -157,6 +161,8 @@ const char* NameOf(WillExcuse excuse) {
       return "sent by a new owner";
     case WillExcuse::kNewSubscriber:
       return "new subscriber";
+    case WillExcuse::kBehindOutbox:
+      return "behind an outbox";
     case WillExcuse::kSubscriberIsOut:
       return "subscriber unavailable";
   }

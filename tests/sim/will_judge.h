@@ -45,6 +45,7 @@ enum class WillExcuse : uint8_t {
   kSentByEdge,       // late: the client's node gave up waiting for the owner
   kSentByNewOwner,   // late: a broken link kept the will's end from the partition's next owner
   kNewSubscriber,    // late: a failover has repeated it, and its first attempt had no subscriber
+  kBehindOutbox,     // late: an outbox had messages for the subscriber's session
   kSubscriberIsOut,  // late: the subscriber's session was unavailable
 };
 const char* NameOf(WillExcuse excuse);
@@ -76,6 +77,7 @@ class WillJudge {
     size_t partition = 0;  // of the subscriber's session
     TimeMs at = 0;
     std::map<int, int> newest = {};  // by client: the newest connection that it has heard from
+    bool hinted = false;             // see SessionBook
   };
 
   // A client's connections are numbered from 1.

@@ -30,6 +30,7 @@ struct Story {
                           .watched = true};
   std::vector<ConnectionBook> later = {
       {.edge = kEdge, .partition = kOwner, .asked_at = 20'100, .accepted_at = 20'200}};
+  bool hinted = false;  // of the subscriber
 };
 
 struct Case {
@@ -46,7 +47,7 @@ std::string VerdictOn(const Case& each, bool late) {
   judge.Open(0, story.first);
   for (const ConnectionBook& connection : story.later)
     judge.Open(0, connection);
-  if (late) judge.Received("w", {"subscriber", kThird, 40'000, {{0, 2}}});
+  if (late) judge.Received("w", {"subscriber", kThird, 40'000, {{0, 2}}, story.hinted});
   const std::vector<std::string> broken = judge.Judge(story.rules, story.faults.log());
   EXPECT_EQ(judge.counts().judged, 1u);
   if (!broken.empty()) return kFault;
@@ -159,6 +160,9 @@ TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
           drain(s);
           s.later.clear();
         })},
+       {"the coordinator is out of reach", "held", holding([](Story& s) {
+          s.faults.Change(19'000, [](auto* state) { state->impaired = true; });
+        })},
        {"it has missed messages", "held", holding(gap)},
        {"its session's node was cut off", "held", holding([](Story& s) {
           s.faults.Cut(kOwner, kThird, {15'000, 19'900});
@@ -251,6 +255,19 @@ TEST(WillJudgeTest, AFailoverRepeatsAWillOnlyToASubscriberThatHasComeSince) {
   ExpectOfLateWill({{"its owner fails", "new subscriber", story(kOwner, /*watched=*/false)},
                     {"the subscriber is older", kFault, story(kOwner, /*watched=*/true)},
                     {"another node fails", kFault, story(kEdge, /*watched=*/false)}});
+}
+
+TEST(WillJudgeTest, AWillWaitsBehindAnOutboxOnlyJustAfterAFault) {
+  const auto story = [](Period cut, bool hinted) {
+    return [=](Story& s) {
+      s.hinted = hinted;
+      s.faults.Change(cut.from, [](auto* state) { state->impaired = true; });
+      s.faults.Change(cut.to, [](auto* state) { state->impaired = false; });
+    };
+  };
+  ExpectOfLateWill({{"both", "behind an outbox", story({19'000, 19'900}, /*hinted=*/true)},
+                    {"no outbox", kFault, story({19'000, 19'900}, /*hinted=*/false)},
+                    {"long after", kFault, story({12'000, 15'000}, /*hinted=*/true)}});
 }
 
 TEST(WillJudgeTest, AWillWaitsOnlyForASubscriberThatIsUnavailableThen) {
