@@ -35,8 +35,8 @@ inline bool IsRetried(const mqtt::Message& job) {
   return job.has_properties_or_origin() && LabelsOf(job).delivery > 1;
 }
 
-// Returns true if the job is to run alone: it has failed repeatedly, or one more failure would make
-// it a dead letter. Restarts of workers cause a failure or two.
+// Returns true if the job may be what kills its workers: it has failed repeatedly, or one more
+// failure would make it a dead letter. Restarts of workers cause a failure or two.
 inline bool IsSuspect(const mqtt::Message& job, uint32_t max_deliveries) {
   constexpr uint32_t kFirstIsolatedDelivery = 4;
   return IsRetried(job) &&

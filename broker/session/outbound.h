@@ -102,6 +102,7 @@ class Outbound {
     PacketId id = 0;         // 0: there was none
     bool is_newest = false;  // no job was sent after it
     bool is_last_delivery = false;
+    uint32_t credit = 0;  // so many further suspects need not run alone on this connection
   };
   Suspect suspect;
 

@@ -133,7 +133,13 @@ Client::Reaction WorkQueue::React(Worker* worker, const testing_support::ServerP
   const uint32_t delivery = NumberOfDelivery(job);
   const std::string what = worker->client->id() + " got " + job.payload;
   if (delivery > queue_.max_deliveries) books_.Broken(what + " beyond max_deliveries");
-  worker->has_suspect |= delivery > 1 && delivery >= std::min(4U, queue_.max_deliveries);
+  // A suspect may have company once the worker has answered one, but not in its last delivery.
+  if (delivery > 1 && delivery >= queue_.max_deliveries) {
+    worker->has_suspect = true;
+  } else if (delivery >= 4 && node_.now() <= worker->first_suspect_at) {
+    worker->has_suspect = true;
+    worker->first_suspect_at = node_.now();
+  }
   const bool isolated = queue_.ack_deadline_seconds != 0 ||
                         node_.now() < worker->read_at + shard::groups::kIsolationMs;
   if (++worker->jobs > 1 && worker->has_suspect && isolated)

@@ -48,7 +48,8 @@ class WorkQueue {
     uint32_t jobs = 0;
     bool has_suspect = false;
     bool dies = false;
-    TimeMs read_at = 0;  // of its last turn
+    TimeMs read_at = 0;                // of its last turn
+    TimeMs first_suspect_at = kNever;  // from the next turn on, it may have answered one
   };
 
   std::unique_ptr<Client> MakeClient(bool durable);

@@ -1,5 +1,7 @@
 #include "broker/shard/clients/packet_handler.h"
 
+#include "broker/shard/groups/job_window.h"
+
 namespace skein::shard::clients {
 
 using mqtt::PacketType;
@@ -50,6 +52,7 @@ void PacketHandler::OnAck(Connection& connection, const mqtt::Frame& frame) {
   Outbound* const outbound = session.outbound_if_any();
   Outbound::InFlight* const sent = outbound == nullptr ? nullptr : outbound->Find(ack.packet_id);
   if (sent != nullptr && !sent->Accepts(ack.type)) return AckMismatch(connection);
+  if (session.had_retry && sent != nullptr) groups::NoteAnswered(env_, &session, sent->delivery);
   const bool error = mqtt::IsError(ack.reason);  // it also ends QoS 2 [MQTT-4.3.3-4]
   if (ack.type == PacketType::kPubrec && !error) return OnPubrec(connection, sent, ack);
   if (sent == nullptr) return;  // an acknowledgement of nothing is ignored

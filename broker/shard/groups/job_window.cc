@@ -8,6 +8,15 @@
 namespace skein::shard::groups {
 namespace {
 
+// Up to this delivery, restarts are the likelier cause of a job's failures, and one answer earns
+// credit for a whole window. Later the credit only doubles, which singles out a poison job.
+constexpr uint32_t kLastTrustedDelivery = 7;
+constexpr uint32_t kMostCredit = UINT16_MAX;
+
+bool IsLastDelivery(const DeclaredQueue& queue, const mqtt::Message& job) {
+  return session::LabelsOf(job).delivery >= queue.max_deliveries;
+}
+
 // Returns true if a job of any declared queue is in flight.
 bool RunsJob(const Env& env, const session::Outbound& outbound) {
   bool runs = false;
@@ -41,12 +50,33 @@ void NoteSent(const Env& env, session::Session* worker, const session::Outbound:
     return;
   }
   const DeclaredQueue& queue = *FindByGroup(env.options, group);
-  const bool is_last = session::LabelsOf(job).delivery >= queue.max_deliveries;
+  const bool is_last = IsLastDelivery(queue, job);
+  if (!is_last && CreditOf(env, *worker) > 0) {
+    --outbound.suspect.credit;
+    outbound.suspect.is_newest = false;
+    return;
+  }
   const TimeMs alone_ms = is_last ? kLastDeliveryAloneMs : kIsolationMs;
   outbound.suspect = {.alone_until = queue.ack_deadline_seconds != 0 ? kNever : env.now + alone_ms,
                       .id = sent.id,
                       .is_newest = true,
                       .is_last_delivery = is_last};
+}
+
+void NoteAnswered(const Env& env, session::Session* worker, const session::Delivery& job) {
+  const std::string_view group = job.share.text();
+  if (!job.message || !IsSuspect(env, group, *job.message) ||
+      IsLastDelivery(*FindByGroup(env.options, group), *job.message))
+    return;
+  uint32_t& credit = worker->outbound().suspect.credit;
+  const bool trusted = session::NumberOfDelivery(*job.message) <= kLastTrustedDelivery;
+  credit = trusted ? kMostCredit : std::min(credit + 2, kMostCredit);
+}
+
+uint32_t CreditOf(const Env& env, const session::Session& worker) {
+  const session::Outbound* const outbound = worker.outbound_if_any();
+  if (outbound == nullptr || IsolationOf(env, worker) != Isolation::kNone) return 0;
+  return outbound->suspect.credit;
 }
 
 Isolation IsolationOf(const Env& env, const session::Session& worker) {
@@ -105,9 +135,11 @@ size_t RoomInJobWindow(const Env& env, const session::Session& worker, std::stri
 
 bool FitsJobWindow(const Env& env, const session::Session& worker, std::string_view group,
                    const mqtt::Message& job) {
-  return RoomInJobWindow(env, worker, group) > 0 &&
-         (!IsSuspect(env, group, job) ||
-          TakesSuspect(env, worker, *FindByGroup(env.options, group)));
+  if (RoomInJobWindow(env, worker, group) == 0) return false;
+  if (!IsSuspect(env, group, job)) return true;
+  const DeclaredQueue& queue = *FindByGroup(env.options, group);
+  return (CreditOf(env, worker) > 0 && !IsLastDelivery(queue, job)) ||
+         TakesSuspect(env, worker, queue);
 }
 
 }  // namespace skein::shard::groups

@@ -1,8 +1,10 @@
 // How many jobs of a declared queue a worker may have in flight.
 //
-// Purpose: the queue's `window`, and the isolation of suspects (docs/adr/0059). Both apply on top
-// of the connection's own window. Thread: pure. Limits: linear in the declared queues; at a full
-// window of a worker with several subscriptions, also in that window.
+// Purpose: the queue's `window`, and the isolation of suspects (docs/adr/0024). Both apply on top
+// of the connection's own window. A suspect runs alone, unless the connection has earned credit by
+// answering other suspects. No credit lets a job in its last delivery run beside others, so no job
+// becomes a dead letter for a neighbour's failure. Thread: pure. Limits: linear in the declared
+// queues; at a full window of a worker with several subscriptions, also in that window.
 #pragma once
 
 #include <cstddef>
@@ -37,6 +39,10 @@ bool IsOrderedQueue(const Env& env, std::string_view group);
 bool IsSuspect(const Env& env, std::string_view group, const mqtt::Message& job);
 // Call for each message that enters the window of a worker with Session::had_retry.
 void NoteSent(const Env& env, session::Session* worker, const session::Outbound::InFlight& sent);
+// Call when a worker with Session::had_retry answers a message, while that is still in its window.
+void NoteAnswered(const Env& env, session::Session* worker, const session::Delivery& job);
+// Returns how many suspects the worker may get like other jobs, if none is in its last delivery.
+uint32_t CreditOf(const Env& env, const session::Session& worker);
 Isolation IsolationOf(const Env& env, const session::Session& worker);
 // Returns true if the next message that was in flight on an earlier connection has to wait.
 bool DelaysResend(const Env& env, const session::Session& worker);

@@ -61,6 +61,7 @@ bool JobFailures::OnError(Session* worker, InFlight* sent, const mqtt::Ack& ack)
 void JobFailures::OnConnectionEnd(const Connection& connection, Session* worker, EndReason why,
                                   std::string_view detail) {
   if (!worker->shares) return;
+  if (session::Outbound* const outbound = worker->outbound_if_any()) outbound->suspect.credit = 0;
   FailRunning(connection, worker, why, detail);
   ordered_.OnConnectionEnd(worker);
 }

@@ -141,7 +141,7 @@ JobPuller::Room JobPuller::RoomOf(const std::string& name, uint8_t hold_back) {
     const bool idle = jobs > 0 && (!declared || TakesSuspect(env_, *worker, *queue));
     const bool rests = declared && workers_.IsHeldBack(*worker) && !(idle && worker == held);
     room.jobs += rests ? 0 : jobs;
-    room.suspects += idle ? 1 : 0;
+    room.suspects += idle ? std::clamp(CreditOf(env_, *worker), 1U, jobs) : 0;
     if (worker->has_queued() && workers_.IsAcknowledging(*worker))
       room.behind_queues += connections_[worker->connection].send_window();
   }

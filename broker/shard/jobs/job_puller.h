@@ -2,7 +2,7 @@
 //
 // Purpose: the worker's side of a pull. A shard with waiting jobs sends one JobNotice. When a
 // worker has room, this shard answers with a JobRequest, and gets the jobs as a GroupOffer. Several
-// shards with jobs are asked in turn. Only a worker that TakesSuspect() asks for one. Thread:
+// shards with jobs are asked in turn. Only a worker that TakesSuspect() asks for any. Thread:
 // confined to the shard. Limits: one open request a group, for kPatienceMs at most. A notice ends
 // if it is not renewed.
 #pragma once

@@ -245,7 +245,7 @@ struct JobNotice {
 struct JobRequest {
   std::string group;
   uint32_t jobs = 0;
-  uint32_t suspects = 0;  // instead of those: one for each worker that runs no job
+  uint32_t suspects = 0;  // instead of those, for the workers that run no job
 };
 
 // Acknowledged messages of a shared group, for the receiver's members. The sender keeps what is not

@@ -1,8 +1,9 @@
 // A worker's restart costs only its running jobs. A job is isolated after repeated failures, and
-// only for a bounded time.
+// only for a bounded time, or until its worker has proved sound.
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/unit/shard/crew.h"
@@ -22,6 +23,82 @@ size_t RestartAndCollect(Crew* crew, TimeMs wait_ms) {
   crew->Join("a");
   crew->Run(wait_ms);
   return (*crew)["a"].packet_ids.size();
+}
+
+// The worker "a" acknowledges all jobs that it holds. Returns how many it has a second later.
+size_t AcknowledgeBatch(Crew* crew) {
+  std::string acks;
+  for (const PacketId id : std::exchange((*crew)["a"].packet_ids, {}))
+    acks += testing_support::EncodeClientAck(mqtt::PacketType::kPuback, id);
+  crew->node().Feed((*crew)["a"].link, acks);
+  crew->Run(1'000);
+  return (*crew)["a"].packet_ids.size();
+}
+
+// The worker "a" has a window of 64 jobs, and fails to acknowledge it so many times.
+void FailWindow(Crew* crew, bool durable, int times) {
+  crew->one_topic_a_key = false;
+  crew->Publish(400);
+  (*crew)["a"].window = 64;
+  JoinHung(crew, "a", durable);
+  crew->Run(300);
+  for (int failures = 1; failures <= times; ++failures) {
+    RestartAndCollect(crew, 300);
+    if (failures >= 3 && failures < times) AcknowledgeBatch(crew);  // so that all jobs fail again
+  }
+}
+
+TEST_P(IsolationTest, ABatchingWorkerIsBackAtItsRateAfterOneBatch) {
+  for (int variant = 0; variant < 8; ++variant) {
+    SCOPED_TRACE(variant);
+    const auto strategy = variant % 2 == 0 ? ShareStrategy::kRoundRobin : ShareStrategy::kHashTopic;
+    Crew crew(
+        Declaring(Options(strategy),
+                  {.name = "g", .from = "jobs/#", .ack_deadline_seconds = variant < 4 ? 0U : 60U}));
+    FailWindow(&crew, /*durable=*/variant % 4 >= 2, 3);
+    RestartAndCollect(&crew, 300);
+    ASSERT_EQ(RestartAndCollect(&crew, 300), 1U);
+    for (int batch = 1; batch <= 3; ++batch)
+      EXPECT_GE(AcknowledgeBatch(&crew), 58U) << batch;
+  }
+}
+
+TEST_P(IsolationTest, AfterSevenFailuresTheBatchesOnlyDouble) {
+  Crew crew(Declaring(Options()));
+  FailWindow(&crew, /*durable=*/false, 7);
+  ASSERT_EQ(crew["a"].packet_ids.size(), 1U);
+  for (const size_t jobs : {2U, 4U, 8U, 16U})
+    EXPECT_EQ(AcknowledgeBatch(&crew), jobs);
+}
+
+TEST_P(IsolationTest, AJobInItsLastDeliveryRunsAloneOnASoundWorker) {
+  Crew crew(Declaring(Options(), {.name = "g", .from = "jobs/#", .max_deliveries = 5}));
+  FailWindow(&crew, /*durable=*/false, 4);
+  for (int batch = 1; batch <= 3; ++batch)
+    EXPECT_EQ(AcknowledgeBatch(&crew), 1U) << batch;
+}
+
+// The worker dies at the poison job before it has acknowledged the batch.
+TEST_P(IsolationTest, APoisonJobInABatchEndsWithoutItsNeighbours) {
+  for (int variant = 0; variant < 4; ++variant) {
+    SCOPED_TRACE(variant);
+    const auto strategy = variant % 2 == 0 ? ShareStrategy::kRoundRobin : ShareStrategy::kHashTopic;
+    Crew crew(Declaring(Options(strategy),
+                        {.name = "g", .from = "jobs/#", .max_deliveries = variant < 2 ? 20U : 6U}));
+    crew.one_topic_a_key = false;
+    crew.poison = {20};
+    crew["a"].window = 32;
+    crew.Publish(40);
+    JoinHung(&crew, "a");
+    for (int round = 0; round < 200 && WaitingIn(&crew) + crew["a"].packet_ids.size() > 0;
+         ++round) {
+      crew.Connected(crew["a"]) ? AcknowledgeBatch(&crew) : RestartAndCollect(&crew, 300);
+    }
+    crew.Run(300);
+    EXPECT_EQ(crew.deliveries[20].size(), variant < 2 ? 20U : 6U);
+    EXPECT_EQ(WaitingIn(&crew, "$queue/g/dead"), 1U);
+    EXPECT_EQ(WaitingIn(&crew), 0U);
+  }
 }
 
 TEST_P(IsolationTest, ARestartedWorkerGetsAFullWindowAtOnce) {
