@@ -3,14 +3,16 @@
 import contextlib
 import subprocess
 
+import mqtt_wire as wire
 import pytest
 import yaml
 from authenticators import SECRET, EcKey, hs_token
-from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to
+from builtin_users import BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, answer_to, ctl
 from mqtt_client import DEADLINE
 from secure import SecureBroker
 from statefulset import KEYS, Api
 from support.broker import program, wait_until
+from tenants import gets_nothing
 
 pytestmark = pytest.mark.asan
 
@@ -35,7 +37,7 @@ def in_a_pod(folder, api):
     """The listener asks `PODS`, and then an authenticator for the tokens of devices."""
     (folder / "secret").write_bytes(SECRET)
     config = {"authentication": [PODS, {"name": "devices", "type": "jwt", "secret_file": str(folder / "secret")}],
-              "authorization.allow_without_rules": True, "cluster.kubernetes_account": str(api.account)}
+              "authorization.allow_without_rules": True, "cluster.kubernetes_account": str(api.account), "data_dir": str(folder / "data")}
     environment = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(api.server.server_port)}
     with SecureBroker(folder, {"main": "tcp://127.0.0.1:0?authentication=pods,devices"}, yaml.safe_dump(config),
                       environment=environment) as broker:
@@ -58,6 +60,30 @@ def test_only_listed_accounts_with_the_audience_get_in(tmp_path, api):
                     token_of(api.key, "shop/orders", exp=None), token_of(forger, "shop/orders")):
             assert broker.answer(bad) == BAD_PASSWORD
         assert broker.answer(hs_token()) == 0, "the next authenticator gets the tokens of devices"
+
+
+def join(broker, api, account, **fields):
+    wait_until(lambda: broker.answer(token_of(api.key, account)) == 0, 10 + DEADLINE, "the keys are in use")
+    return broker.client("main").handshake(account, user="anybody", password=token_of(api.key, account), **fields)
+
+
+def test_a_removed_account_is_disconnected_without_its_will(tmp_path, api):
+    with in_a_pod(tmp_path, api) as broker:
+        stays, goes = join(broker, api, "tools/any"), join(broker, api, "shop/orders", will=wire.will("gone"))
+        stays.subscribe("#")
+        broker.config.write_text(broker.config.read_text().replace("shop/orders", "shop/stock").replace("tools/*", "tools/any"))
+        ctl(broker.running, "reload")
+        goes.expect_closed(NOT_AUTHORIZED)
+        gets_nothing(stays)
+
+
+def test_a_tenant_named_system_locks_no_pod_out(tmp_path, api):
+    with in_a_pod(tmp_path, api) as broker:
+        pod = join(broker, api, "shop/orders")
+        for verb in ("add", "disable", "delete"):
+            ctl(broker.running, "tenants", verb, "system")
+            assert broker.answer(token_of(api.key, "tools/any")) == 0, verb
+            pod.barrier()
 
 
 def test_the_keys_are_fetched_with_the_token_that_the_kubelet_has_renewed(tmp_path, api):

@@ -209,7 +209,12 @@ class Authenticator {
     return false;
   }
 
-  // Visits each user of its file, with the ProofOf() the user's entry.
+  // Returns true if the user is a service account that the authenticator's `accounts` leave out.
+  // That ends a login whose proof is the authenticator's own. Any thread.
+  virtual bool Excludes(std::string_view /*user_name*/) const { return false; }
+
+  // Visits each user of its file, with the ProofOf() the user's entry, and each pattern of its
+  // `accounts`, with 0.
   using VisitEntry = std::function<void(std::string_view user_name, uint64_t proof)>;
   virtual void ForEachEntry(const VisitEntry& /*visit*/) const {}
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/access/auth/claim_rules.h"
+#include "broker/access/auth/service_accounts.h"
 #include "broker/access/tenants/names.h"
 #include "broker/mqtt/utf8.h"
 
@@ -40,11 +41,27 @@ const Authenticator* FindAuthenticator(const ChainOptions& options, std::string_
   user_name = tenants::OwnUserName(TenantOfListener(options, listener), user_name);
   for (const std::shared_ptr<Authenticator>& each : found->second) {
     const uint64_t own = ProofIn(options, *each);
+    if (each->Excludes(user_name)) continue;
     if (proof == WithTenantIgnored(own)) return options.has_tenants() ? nullptr : each.get();
     if (proof == own || each->StillHolds(listener, user_name, MarkIfAsking(options, own, proof)))
       return each.get();
   }
   return nullptr;
+}
+
+// Returns true if the authenticator excludes a service account that this node has never listed. The
+// account may be new, and another node may have the newer configuration.
+bool IsUnheardAccount(const ChainOptions& options, uint64_t authenticator, std::string_view name) {
+  const auto was_listed = [&](const std::string& pattern) {
+    return options.history->Knows(CredentialHistory::KeyOf(pattern, 0));
+  };
+  for (const auto& [listener, authenticators] : options.listeners) {
+    for (const std::shared_ptr<Authenticator>& each : authenticators) {
+      if (ProofIn(options, *each) == authenticator && each->Excludes(name))
+        return std::ranges::none_of(PatternsOfAccount(name), was_listed);
+    }
+  }
+  return false;
 }
 
 // A stored will can name a listener that was renamed, or that only another node has: a listener's
@@ -347,7 +364,8 @@ Revocation Chain::RevocationOf(std::string_view own_name, const WillLogin& login
   };
   const uint64_t proof = login.credential.proof;
   const bool known = listener_has_had(login.credential.authenticator) &&
-                     (!IsOfStoredCredential(proof) || has_had(own_name, proof));
+                     (IsOfStoredCredential(proof) ? has_had(own_name, proof)
+                                                  : !IsUnheardAccount(*options, proof, own_name));
   const uint64_t known_anchor = listener_has_had(login.anchor) ? login.anchor : 0;
   const auto judge = [&](std::string_view listener) {
     const bool lacks = login.credential.authenticator != 0 &&

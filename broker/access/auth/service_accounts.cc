@@ -4,11 +4,12 @@
 
 #include "absl/strings/ascii.h"
 #include "broker/access/auth/token.h"
+#include "broker/access/tenants/names.h"
 
 namespace skein::auth {
 namespace {
 
-constexpr std::string_view kAccountSubject = "system:serviceaccount:";
+using tenants::kServiceAccountPrefix;
 
 bool IsKubernetesName(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) {
@@ -26,19 +27,20 @@ bool IsAccountPattern(std::string_view text) {
 }
 
 bool ClaimsServiceAccount(std::string_view token) {
-  return UnverifiedClaims(token).find(kAccountSubject) != std::string::npos;
+  return UnverifiedClaims(token).find(kServiceAccountPrefix) != std::string::npos;
+}
+
+std::vector<std::string> PatternsOfAccount(std::string_view subject) {
+  if (!subject.starts_with(kServiceAccountPrefix)) return {};
+  subject.remove_prefix(kServiceAccountPrefix.size());
+  const size_t colon = subject.find(':');
+  if (colon == std::string_view::npos) return {};
+  const std::string space = std::string(subject.substr(0, colon)) + "/";
+  return {space + std::string(subject.substr(colon + 1)), space + "*"};
 }
 
 bool IsListedAccount(const std::vector<std::string>& patterns, std::string_view subject) {
-  if (!subject.starts_with(kAccountSubject)) return false;
-  subject.remove_prefix(kAccountSubject.size());
-  const size_t colon = subject.find(':');
-  if (colon == std::string_view::npos) return false;
-  const std::string space = std::string(subject.substr(0, colon)) + "/";
-  const std::string account = space + std::string(subject.substr(colon + 1));
-  return std::ranges::any_of(patterns, [&](const std::string& pattern) {
-    return pattern == account || pattern == space + "*";
-  });
+  return std::ranges::find_first_of(patterns, PatternsOfAccount(subject)) != patterns.end();
 }
 
 }  // namespace skein::auth

@@ -105,6 +105,16 @@ TokenAuthenticator::TokenAuthenticator(TokenAuthenticatorOptions options,
       pool_(pool),
       clocks_(std::move(clocks)) {}
 
+bool TokenAuthenticator::Excludes(std::string_view user_name) const {
+  return !options_.service_accounts.empty() && !PatternsOfAccount(user_name).empty() &&
+         !IsListedAccount(options_.service_accounts, user_name);
+}
+
+void TokenAuthenticator::ForEachEntry(const VisitEntry& visit) const {
+  for (const std::string& pattern : options_.service_accounts)
+    visit(pattern, 0);
+}
+
 Decision TokenAuthenticator::Begin(const ConnectRequest& request, const Done& done,
                                    std::unique_ptr<Exchange>*) {
   if (!request.method.empty()) return Decision::Ignore();

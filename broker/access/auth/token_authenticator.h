@@ -46,6 +46,8 @@ class TokenAuthenticator final : public Authenticator,
 
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;
+  bool Excludes(std::string_view user_name) const override;
+  void ForEachEntry(const VisitEntry& visit) const override;
 
  private:
   // key: in remembered_.

@@ -13,6 +13,8 @@ namespace skein::tenants {
 
 inline constexpr std::string_view kIdPrefix = "$tenant/";
 inline constexpr std::string_view kDefaultRoot = "tenants";
+// The user names of Kubernetes' service accounts begin so. They are no users of a tenant "system".
+inline constexpr std::string_view kServiceAccountPrefix = "system:serviceaccount:";
 inline constexpr size_t kMaxNameBytes = 64;  // also of the root
 inline constexpr char kNameAllowed[] =
     "1 to 64 of a-z 0-9 . _ -, other than . and .., which a URL cannot hold";
@@ -59,15 +61,20 @@ inline std::string WholeClientId(std::string_view tenant, std::string_view own) 
   return IdPrefixOf(tenant).append(own);
 }
 
-// The tenant that a user name seems to have. Whether that tenant exists is not checked.
+// Returns TENANT of "TENANT:REST". Whether that tenant exists is not checked.
+inline std::string_view LeadingTenant(std::string_view text) {
+  const size_t colon = text.find(':');
+  return colon <= kMaxNameBytes ? text.substr(0, colon) : std::string_view();
+}
+
+// The tenant that a user name seems to have.
 inline std::string_view TenantOfUser(std::string_view user_name) {
-  const size_t colon = user_name.find(':');
-  return colon <= kMaxNameBytes ? user_name.substr(0, colon) : std::string_view();
+  return user_name.starts_with(kServiceAccountPrefix) ? "" : LeadingTenant(user_name);
 }
 
 inline std::string_view TenantOfId(std::string_view client_id) {
   if (!client_id.starts_with(kIdPrefix)) return {};
-  return TenantOfUser(client_id.substr(kIdPrefix.size()));
+  return LeadingTenant(client_id.substr(kIdPrefix.size()));
 }
 
 // These two return the name as the client knows it. A name without the prefix stays as it is.

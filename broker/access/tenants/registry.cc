@@ -26,6 +26,7 @@ std::string FirstUserOf(const std::string& tenant, const catalog::Table& table) 
 }
 
 constexpr char kNotCaughtUp[] = "this node has not caught up with the tenants";
+constexpr char kOfServiceAccount[] = "a tenant's user cannot have the name of a service account";
 
 mqtt::Error NotAuthorized(const char* why) {
   return {mqtt::ReasonCode::kNotAuthorized, why};
@@ -215,6 +216,7 @@ std::optional<mqtt::Error> Registry::Judge(std::string_view tenant, std::string_
     if (state == State::kUnknown && !user_name.starts_with(kIdPrefix)) return std::nullopt;
     return NotAuthorized("the user has no tenant, but the name of a tenant's user");
   }
+  if (user_name.starts_with(kServiceAccountPrefix)) return NotAuthorized(kOfServiceAccount);
   if (found != tenants_.end() && since < found->second->deleted_at())
     return NotAuthorized("the tenant was deleted");
   switch (state) {
@@ -256,7 +258,10 @@ absl::Status Registry::CheckResult(std::string_view topic, std::string_view publ
 
 absl::Status Registry::CheckUser(std::string_view user_name, std::string_view tenant,
                                  const catalog::Table& table) const {
-  const std::string named(tenant.empty() ? TenantOfUser(user_name) : tenant);
+  if (!tenant.empty() && user_name.starts_with(kServiceAccountPrefix))
+    return absl::InvalidArgumentError(absl::StrCat("name: ", kOfServiceAccount));
+  // A tenant's built-in users are listed and deleted by their prefix.
+  const std::string named(tenant.empty() ? LeadingTenant(user_name) : tenant);
   if (named.empty()) return absl::OkStatus();
   const MutexLock lock(mutex_);
   const std::optional<Spec> spec = SpecOf(named, table);

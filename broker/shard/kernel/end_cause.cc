@@ -65,7 +65,7 @@ constexpr Termination kConnections[] = {
     {Cause::kAnonymousRefused, Code::kNotAuthorized, Label::kNotAuthorized,
      "the listener no longer allows anonymous clients"},
     {Cause::kAuthenticatorRemoved, Code::kNotAuthorized, Label::kNotAuthorized,
-     "the listener no longer has the client's authenticator"},
+     "the listener no longer has the client's authenticator or service account"},
     {Cause::kClientIdReserved, Code::kNotAuthorized, Label::kNotAuthorized,
      auth::kClientIdReserved},
     {Cause::kUserRevoked, Code::kNotAuthorized, Label::kNotAuthorized, ""},

@@ -87,7 +87,7 @@ void CheckImportTenants(const Preview& cluster, Import* import, Remarks* remarks
 // Import::Finish() has judged a file that mixes users with and without a tenant.
 void CheckUsersWithoutTenant(const Preview& cluster, Import* import, Remarks* remarks) {
   for (const ImportedUser& user : import->users()) {
-    const std::string prefix(tenants::TenantOfUser(user.name));
+    const std::string prefix(tenants::LeadingTenant(user.name));
     if (prefix.empty() || !TenantOf(user.value).empty()) continue;
     if (import->named_tenants().contains(prefix) ||
         (cluster.tenants && cluster.tenants->contains(prefix))) {

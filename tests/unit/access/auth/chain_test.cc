@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "broker/access/auth/token_authenticator.h"
+
 namespace skein::auth {
 namespace {
 
@@ -232,6 +234,32 @@ TEST_F(ChainTest, TheUserNameMayHaveToBeTheClientId) {
   EXPECT_EQ(Ask().reason, ReasonCode::kClientIdentifierNotValid);
   request_.client_id = "ann";
   EXPECT_EQ(Ask().kind, Kind::kAllow);
+}
+
+TEST_F(ChainTest, AServiceAccountIsRevokedByTheNodesThatHaveListedIt) {
+  const uint64_t proof = ProofOfAuthenticator("pods");
+  const auto history = std::make_shared<CredentialHistory>();
+  options_.history = history;
+  const auto list = [&](std::vector<std::string> accounts) {
+    TokenAuthenticatorOptions token;
+    token.service_accounts = std::move(accounts);
+    const auto pods = std::make_shared<TokenAuthenticator>(token, nullptr, nullptr, Clocks());
+    options_.listeners["l"] = {pods};
+    options_.proofs = {{pods.get(), proof}};
+    history->SetPresent(CredentialKeysOf(options_));
+    chain_.Replace(options_);
+  };
+  list({"shop/orders", "tools/*"});
+  list({"shop/stock", "tools/kept"});
+  for (const auto& [account, revocation] : {std::pair("shop:stock", Revocation::kNone),
+                                            {"tools:kept", Revocation::kNone},
+                                            {"shop:orders", Revocation::kCredential},
+                                            {"tools:other", Revocation::kCredential},
+                                            {"shop:new", Revocation::kUnknown}}) {
+    const std::string user = std::string("system:serviceaccount:") + account;
+    EXPECT_EQ(chain_.StillHolds("l", user, proof), revocation == Revocation::kNone) << account;
+    EXPECT_EQ(chain_.RevocationOf(user, {"l", {proof, proof}}), revocation) << account;
+  }
 }
 
 }  // namespace

@@ -103,5 +103,18 @@ TEST(TenantsTest, InheritedQueuesCountOnceThereIsRoom) {
   EXPECT_GE(tenant.ReportQueues(0, 800, 0).excess, 600u);
 }
 
+TEST(TenantsTest, AServiceAccountIsNoUserOfTheTenantSystem) {
+  catalog::Catalog catalog;
+  Registry registry(&catalog);
+  registry.Configure({.listed = {{"system", {.name = "system"}}}});
+  const std::string pod = "system:serviceaccount:shop:orders";
+  EXPECT_FALSE(registry.Judge("", "c", pod, kNever));
+  EXPECT_TRUE(registry.Judge("", "c", "system:ann", kNever));
+  EXPECT_FALSE(registry.Judge("system", "$tenant/system:c", "system:ann", kNever));
+  EXPECT_TRUE(registry.Judge("system", "$tenant/system:c", pod, kNever));
+  EXPECT_FALSE(registry.CheckUser(pod, "system", {}).ok());
+  EXPECT_EQ(TenantOfId("$tenant/" + pod), "system");
+}
+
 }  // namespace
 }  // namespace skein::tenants
