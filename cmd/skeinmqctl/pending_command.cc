@@ -1,10 +1,12 @@
 // `skeinmqctl pending`: the clients for which a publish still waits.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/tenants/names.h"
 #include "broker/routing/topic.h"
 #include "cmd/skeinmqctl/message_lists.h"
 #include "cmd/skeinmqctl/publish_wait.h"
@@ -32,6 +34,7 @@ std::optional<ops::Pending> AskAllPending(AskedNode& node, typename Op::Paramete
     all.offline += page->offline;
     all.withdrawn += page->withdrawn;
     all.unread += page->unread;
+    if (page->other_topic) all.other_topic = page->other_topic;
     for (const std::string& silent : page->silent_nodes) {
       if (std::ranges::count(all.silent_nodes, silent) == 0) all.silent_nodes.push_back(silent);
     }
@@ -41,6 +44,11 @@ std::optional<ops::Pending> AskAllPending(AskedNode& node, typename Op::Paramete
 }
 
 int ReportPendingGaps(AskedNode& node, const ops::Pending& all) {
+  if (all.other_topic) {
+    node.Note("messages with this id that may be replies or another tenant's are left out, as on " +
+              CellOf(node.tenant.OwnName(ops::Holds::kTopic, *all.other_topic)) +
+              "; if that is the command, give its topic with --filter");
+  }
   if (!all.silent_nodes.empty())
     return node.Fail(
         "the clients of these nodes are missing, which are silent or of an older release: " +
@@ -88,18 +96,42 @@ int ListPendingClients(AskedNode& node, const ops::PendingQuery& query,
   return ReportPendingGaps(node, *all);
 }
 
+// Tenants choose their ids independently. Returns false, and sets the node's `code`, unless the
+// messages that the query selects belong to one tenant, or all to none.
+bool CheckSingleTenant(AskedNode& node, const ops::PendingQuery& query) {
+  std::map<std::string, std::string> tenant_of_topic;
+  const auto note = [&tenant_of_topic](const ops::Pending& page) {
+    for (const ops::PendingClient& row : page.clients) {
+      std::string& tenant = tenant_of_topic[row.topic];  // a back end may read a tenant's topic
+      if (tenant.empty()) tenant = tenants::TenantOfId(row.client_id);
+    }
+    return true;
+  };
+  if (!AskAllPending<ops::ListPending>(node, {query, ops::kMostRows}, note)) return false;
+  const auto differ = [](const auto& a, const auto& b) { return a.second != b.second; };
+  const auto found = std::ranges::adjacent_find(tenant_of_topic, differ);
+  if (found == tenant_of_topic.end()) return true;
+  node.Fail("nothing is withdrawn, since the id is in use in more than one tenant, as on " +
+                CellOf(found->first) + " and " + CellOf(std::next(found)->first) +
+                "; add --tenant or --filter",
+            kExitUsage);
+  return false;
+}
+
 int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
                            const PendingLine& line) {
   if (line.id.empty() && routing::HasWildcard(line.filter) && !line.yes && IsInteractive() &&
       !Confirm(node, "Withdraw every message under '" + line.filter + "' from all clients on " +
                          node.server.url + "?"))
     return node.code;
+  if (!node.tenant && line.filter.empty() && !CheckSingleTenant(node, query)) return node.code;
   const auto all = AskAllPending<ops::WithdrawPending>(node, {query, line.force},
                                                        [](const ops::Pending&) { return true; });
   if (!all) return node.code;
   node.Print(ops::Encode(*all), CountedAs(all->withdrawn, "message") + " withdrawn");
   const int code = ReportPendingGaps(node, *all);
-  if (all->waiting == 0) return code;
+  // The command itself may be among the messages that were left out.
+  if (all->waiting == 0) return all->withdrawn == 0 && all->other_topic ? kExitProblem : code;
   return node.Fail(
       absl::StrCat("too late for ", CountedAs(all->waiting, "client"), " (", all->offline,
                    " offline): it has been sent; --force ends it for those that are offline"));
@@ -116,7 +148,6 @@ std::optional<ops::Pending> CountPending(AskedNode& node, const ops::PendingQuer
 void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<PendingLine>();
   CLI::App* const group = AddGroup(app, "pending", "The clients for which a publish still waits");
-  commands->SetScope(group, Scope::kTenant);
   const auto add = [&](const char* verb, const char* help, auto* run) {
     CLI::App* const command = commands->Add(group, verb, help, [line, run](AskedNode& node) {
       if (line->id.empty() && line->filter.empty())
@@ -127,7 +158,7 @@ void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
     command->add_option("ID", line->id, "The id of the publish, as in `publish --id`");
     AddOption(command, "--filter", "FILTER", &line->filter,
               "Only these topics; without ID, all their messages");
-    return command;
+    return commands->SetScope(command, Scope::kTenant);
   };
   add("list", "Show those clients", ListPendingClients);
   add("count", "Count those clients", CountPendingClients);

@@ -90,10 +90,32 @@ def test_a_command_is_found_at_the_end_of_a_long_queue(site, name):
         for _ in range(100):
             source.expect(wire.PUBACK)
     source.publish(f"{name}/config", bytes(100_000), qos=1, props=[(wire.CORRELATION_DATA, name.encode())])
-    assert waiting_ids(site, name) == [device]
-    assert pending(site, "withdraw", name)["withdrawn"] == 1
+    assert waiting_ids(site, name, "--filter", f"{name}/config") == [device]
+    assert pending(site, "withdraw", name, "--filter", f"{name}/config")["withdrawn"] == 1
     assert pending(site, "withdraw", "--filter", f"{name}/+")["withdrawn"] == 1000
     assert api(site.node(), f"/api/v1/clients/{device}")["queued_messages"] == 0
+
+
+@pytest.mark.parametrize("sender", ["operator", "back end"])
+def test_a_reply_is_not_taken_for_its_command(site, name, sender):
+    (asleep,), reply_to = enrol(site, name, 1), f"{name}/replies"
+    app = site.join(f"{name}-app", **DURABLE)
+    app.subscribe(reply_to, qos=1)
+    app.disconnect()
+    client, request = site.join(), [(wire.CORRELATION_DATA, name.encode()), (wire.RESPONSE_TOPIC, reply_to)]
+    if sender == "operator":
+        ctl(site.node(), "publish", f"{name}/config", "--id", name)
+    else:
+        client.publish(f"{name}/config", qos=1, props=request)
+    client.publish(reply_to, b"applied", qos=1, props=request[:1])
+    client.publish(reply_to, b"with all properties", qos=1, props=request)
+    assert waiting_ids(site, name) == waiting_ids(site, name, "--filter", f"{name}/#") == [asleep]
+    assert pending(site, "withdraw", name)["withdrawn"] == 1
+    assert pending(site, "count", name)["waiting"] == 0
+    again = ctl(site.node(), "pending", "withdraw", name, code=1)
+    assert again.stdout == "0 messages withdrawn\n" and reply_to in again.stderr
+    app = site.join(f"{name}-app", **DURABLE)
+    assert [app.take().payload for _ in range(2)] == [b"applied", b"with all properties"]
 
 
 def test_wait_sums_up_the_receipts(site, name):
@@ -126,9 +148,21 @@ def test_a_tenant_sees_and_withdraws_only_its_own(tmp_path):
         for name in ("acme", "zeta"):
             Tenant(node, name).leave_queue("door", "config")
             ctl(node, "--tenant", name, "publish", "config", "--id", "v1")
+        assert "more than one tenant" in ctl(node, "pending", "withdraw", "v1", code=2).stderr
         assert re.search(r"^door .* config$", ctl(node, "--tenant", "acme", "pending", "list", "v1").stdout, re.M)
         assert ctl(node, "--tenant", "acme", "pending", "withdraw", "v1").stdout == "1 message withdrawn\n"
         assert [row["client_id"] for row in api(node, "/api/v1/pending", id="v1")["clients"]] == ["$tenant/zeta:door"]
+
+
+def test_a_withdrawal_leaves_a_tenants_request_with_the_same_id(tmp_path):
+    with start_node(tmp_path, config_of()) as node:
+        acme, zeta = Tenant(node, "acme"), Tenant(node, "zeta")
+        for tenant in (acme, zeta):
+            tenant.leave_queue("door", "config")
+        ctl(node, "publish", "tenants/acme/config", "--id", "1")
+        zeta.join().publish("config", qos=1, props=[(wire.CORRELATION_DATA, b"1"), (wire.RESPONSE_TOPIC, "replies")])
+        assert ctl(node, "pending", "withdraw", "1").stdout == "1 message withdrawn\n"
+        assert ctl(node, "--tenant", "zeta", "pending", "withdraw", "1").stdout == "1 message withdrawn\n"
 
 
 def test_postgresql_keeps_the_outcomes(tmp_path):

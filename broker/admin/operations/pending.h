@@ -17,8 +17,11 @@ inline constexpr char kAboutPublishId[] =
 struct PendingQuery {
   SKEIN_REQUEST(PendingQuery);
   SKEIN_FIELD(std::string, id, kAboutPublishId);
-  SKEIN_FIELD(std::string, filter,
-              "Only topics that match this topic filter. It or `id` is needed.");
+  SKEIN_FIELD(
+      std::string, filter,
+      "Only topics that match this topic filter. It or `id` is needed. Without a filter, or with "
+      "one that ends in #, `id` selects only what an operator has published, and requests with a "
+      "Response Topic. A request in a tenant's topics also needs that tenant's `prefix`.");
   SKEIN_FIELD(std::string, prefix, "Only clients whose id begins so.");
   SKEIN_FIELD(std::string, cursor, "`next` of the page before.");
 };
@@ -42,6 +45,10 @@ struct Pending : Page, FromAllNodes {
   SKEIN_FIELD(uint64_t, withdrawn, "Messages that this request has removed.");
   SKEIN_FIELD(uint64_t, unread,
               "Queues that were left out, since they are moving to another node.");
+  SKEIN_FIELD(std::optional<std::string>, other_topic,
+              "Of a message that has the id but was left out, since it may be a reply or another "
+              "tenant's. Give its topic as `filter` to select it.",
+              {.holds = Holds::kTopic});
   SKEIN_FIELD(std::vector<PendingClient>, clients, "In no order.");
   SKEIN_INHERIT(Page, FromAllNodes);
 };

@@ -44,6 +44,7 @@ struct PendingReport {
   uint64_t offline = 0;  // of those
   uint64_t withdrawn = 0;            // messages
   uint64_t unread = 0;               // sessions that are moving to another node
+  std::string other_topic;           // of a message that has the id, but was left out
   std::optional<PendingPlace> next;  // nothing: the shard has no further session
 };
 

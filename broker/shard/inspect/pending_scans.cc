@@ -25,6 +25,18 @@ bool IsPending(const session::StoredDelivery& entry, const PendingQuery& query, 
          (query.id.empty() || mqtt::PropertiesOf(message).correlation_data == query.id);
 }
 
+// Any client can set any Correlation Data, and a reply has that of its command. So the id alone
+// selects only what an operator has published, and the requests (MQTT 5, 3.3.2.3.5) that stay
+// within the query's tenant. A filter that names the topic's levels selects every message.
+bool IsMeantById(const Env& env, const mqtt::Message& message, const PendingQuery& query) {
+  if (query.id.empty() || (!query.filter.empty() && !query.filter.ends_with('#'))) return true;
+  if (message.client_hash() == 0) return true;
+  const std::string_view reply_to = mqtt::PropertiesOf(message).response_topic;
+  // Some devices copy all properties of the request into their reply.
+  if (reply_to.empty() || reply_to == message.topic()) return false;
+  return query.id_prefix.starts_with(env.tenants.HolderOfTopic(message.topic()));
+}
+
 }  // namespace
 
 Question::Left PendingScans::Step(const PendingQuery& query,
@@ -77,6 +89,10 @@ queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session:
   using State = receipts::Withdrawal::State;
   if (std::exchange(visit->moved_on, true) && !HasTime(*scan)) return Next::kPause;
   if (!IsPending(entry, scan->query, env_.now)) return Next::kNext;
+  if (!IsMeantById(env_, *entry.message, scan->query)) {
+    scan->report->other_topic = entry.message->topic();
+    return Next::kNext;
+  }
   if (scan->query.withdraws) {
     const State state = withdrawals_.EndEntry(session, entry, scan->query.force);
     if (state == State::kWithdrawn) {

@@ -30,12 +30,13 @@ const COLUMNS: Column<PendingClient>[] = [
 ];
 
 async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
-  const sum = { waiting: 0, offline: 0, withdrawn: 0, unread: 0, silent: [] as string[] };
+  const sum = { waiting: 0, offline: 0, withdrawn: 0, unread: 0, silent: [] as string[], other: "" };
   let cursor = "";
   do {
     const page = await read(cursor);
     for (const figure of ["waiting", "offline", "withdrawn", "unread"] as const) sum[figure] += page[figure];
     sum.silent = [...new Set([...sum.silent, ...page.silent_nodes])];
+    sum.other = page.other_topic ?? sum.other;
     cursor = page.next ?? "";
   } while (cursor);
   return sum;
@@ -84,6 +85,12 @@ function Progress({ query }: { query: Query }) {
       <Problem error={error} />
       <Silent nodes={data.silent} />
       {data.unread > 0 && <div class="notice notice-warn" role="status">Left out while they move: {plural(data.unread, "queue")}.</div>}
+      {data.other && (
+        <div class="notice" role="status">
+          Messages with this id that may be replies or another tenant's are left out, as on <OwnTopic name={data.other} />. If that is the
+          command, enter its topic as the filter.
+        </div>
+      )}
       {data.waiting === 0 && <Empty>No such message waits for a client with a durable session.</Empty>}
       {data.waiting > 0 && (
         <>
