@@ -62,6 +62,7 @@ void AddClientListCommand(CLI::App* clients, NodeCommands* commands) {
   CLI::App* const list = commands->Add(
       clients, "list", "Show clients, by client id",
       [line](AskedNode& node) { return ListClients(node, line->query, line->limit); });
+  commands->SetScope(list, Scope::kTenant);
   AddOption(list, "--search", "TEXT", &query->search, kClientSearchHelp);
   AddOption(list, "--address", "ADDRESS", &query->address, "Only this IP address or CIDR range");
   AddOption(list, "--prefix", "TEXT", &query->prefix, "Only client ids that begin with it");
@@ -102,6 +103,7 @@ void AddProblemsCommand(CLI::App* clients, NodeCommands* commands) {
   CLI::App* const command =
       commands->Add(clients, "problems", "Show the clients that have a problem, and what it is",
                     [query](AskedNode& node) { return ListProblems(node, *query); });
+  commands->SetScope(command, Scope::kTenant);
   AddOption(command, "--kind", "KIND", &query->kind, "Only clients with a problem of this kind")
       ->check(IsOneOfKinds(shard::kProblemNames));
   AddOption(command, "--search", "TEXT", &query->search, kClientSearchHelp);
@@ -294,13 +296,12 @@ bool PrintClientProblems(const std::optional<std::vector<ops::Problem>>& problem
 void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   const auto name = std::make_shared<std::string>();  // of a client or a user
   CLI::App* const clients = AddGroup(app, "clients", "Clients of the whole cluster");
-  commands->SetScope(clients, Scope::kTenant);
   AddClientListCommand(clients, commands);
   AddProblemsCommand(clients, commands);
   const auto add = [&](const char* verb, const char* help,
                        int (*command)(AskedNode&, const std::string&)) {
     const auto run = [=](AskedNode& node) { return command(node, node.tenant.ClientId(*name)); };
-    commands->Add(clients, verb, help, run)
+    commands->SetScope(commands->Add(clients, verb, help, run), Scope::kTenant)
         ->add_option("CLIENT", *name, "Its client id")
         ->required();
   };
@@ -310,6 +311,7 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const delete_all = commands->Add(
       clients, "delete-all", "End all sessions of a user, with subscriptions and queues",
       [name](AskedNode& node) { return DeleteClientsOf(node, *name); });
+  commands->SetScope(delete_all, Scope::kTenant);
   AddOption(delete_all, kUserFlag, "NAME", name.get(), "The user")->required();
   AddQueueCommands(app, commands);
   AddSubscriptionsCommand(app, commands);

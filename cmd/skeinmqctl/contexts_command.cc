@@ -125,8 +125,8 @@ void AddContextCommands(CLI::App* app, NodeCommands* commands) {
       AddGroup(app, "contexts", "Saved servers, with their tokens and tenants")->alias("context");
   const auto name = std::make_shared<std::string>();
   const CommonFlags* const flags = &commands->flags();
-  commands->SetScope(group, Scope::kLocal);
-  commands->Add(group, "list", "Show the saved contexts", ListContexts);
+  commands->SetScope(commands->Add(group, "list", "Show the saved contexts", ListContexts),
+                     Scope::kLocal);
   commands
       ->SetScope(commands->Add(
                      group, "show", "Show one, or what commands would use now",
@@ -140,7 +140,7 @@ void AddContextCommands(CLI::App* app, NodeCommands* commands) {
                             [&](SavedContexts* saved) { return change(*flags, *name, saved); });
     });
     command->add_option("NAME", *name, "Of the context")->required();
-    return command;
+    return commands->SetScope(command, Scope::kLocal);
   };
   commands->SetScope(
       add("add", "Save the given --server and other options under a name", AddContext, " added"),
@@ -149,8 +149,10 @@ void AddContextCommands(CLI::App* app, NodeCommands* commands) {
                      Scope::kFlags);
   add("use", "Make it the current one, for commands that name no server", UseContext,
       " is current");
-  commands->Add(group, "reset", "Go back to the node of this machine; the contexts stay",
-                UseNoContext);
+  commands->SetScope(
+      commands->Add(group, "reset", "Go back to the node of this machine; the contexts stay",
+                    UseNoContext),
+      Scope::kLocal);
   add("delete", "Remove a context", DeleteContext, " deleted");
 }
 

@@ -251,7 +251,8 @@ void AddDefinitionCommands(CLI::App* app, NodeCommands* commands) {
 }
 
 void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kind,
-                        const std::vector<std::string_view>& verbs, FindDefinition find) {
+                        const std::vector<std::string_view>& verbs, FindDefinition find,
+                        Scope scope) {
   const auto options = std::make_shared<DefinitionOptions>();
   options->kind = kind;
   for (const DefinitionVerb& verb : kDefinitionVerbs) {
@@ -262,7 +263,7 @@ void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kin
       options->name = *name;
       return verb.run(node, *options);
     });
-    AddDefinitionName(command, options.get());
+    AddDefinitionName(commands->SetScope(command, scope), options.get());
     if (std::string_view(verb.name) == "delete") AddOwnerOptions(command, options.get());
   }
 }

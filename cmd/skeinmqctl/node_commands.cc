@@ -57,11 +57,6 @@ CLI::App* NodeCommands::SetScope(CLI::App* command, Scope scope) {
   return command;
 }
 
-Scope NodeCommands::ScopeOf(const CLI::App* command) const {
-  if (command == nullptr) return Scope::kCluster;
-  return scopes_.contains(command) ? scopes_.at(command) : ScopeOf(command->get_parent());
-}
-
 int NodeCommands::Prepare(Scope scope, const Transport& transport, AskedNode& node) const {
   if (flags_.given.tenant && flags_.no_tenant)
     return node.Fail("give either --tenant or --no-tenant", kExitUsage);
@@ -79,7 +74,7 @@ CLI::App* NodeCommands::Add(CLI::App* to, const char* name, const char* help, Co
   CLI::App* const sub = to->add_subcommand(name, help);
   AddServerOptions(sub);
   commands_.emplace_back(sub, std::move(command));
-  return sub;
+  return SetScope(sub, Scope::kCluster);
 }
 
 std::optional<int> NodeCommands::Run(const Transport& transport, std::ostream& out,
@@ -88,7 +83,7 @@ std::optional<int> NodeCommands::Run(const Transport& transport, std::ostream& o
     const auto is_command = [](const CLI::App* below) { return !below->get_name().empty(); };
     if (!app->parsed() || std::ranges::any_of(app->get_subcommands(), is_command)) continue;
     AskedNode node{{}, flags_.json, out, err};
-    return Prepare(ScopeOf(app), transport, node) == kExitOk ? command(node) : node.code;
+    return Prepare(scopes_.at(app), transport, node) == kExitOk ? command(node) : node.code;
   }
   return std::nullopt;
 }

@@ -45,7 +45,8 @@ class NodeCommands {
     return SetScope(commands_.emplace_back(to->add_subcommand(name, help), command).first,
                     Scope::kLocal);
   }
-  // Also holds for the commands below it; the default is kCluster. Returns `command`.
+  // The default is kCluster, also below a command with another scope: only a command that applies
+  // the tenant may claim it. Returns `command`.
   CLI::App* SetScope(CLI::App* command, Scope scope);
 
   const CommonFlags& flags() const { return flags_; }
@@ -56,7 +57,6 @@ class NodeCommands {
  private:
   // They may stand before the command, too.
   void AddServerOptions(CLI::App* sub);
-  Scope ScopeOf(const CLI::App* command) const;
   // Gives the node its server and its tenant. Returns an exit code.
   int Prepare(Scope scope, const Transport& transport, AskedNode& node) const;
 
@@ -84,10 +84,12 @@ inline constexpr char kClientFlag[] = "--client,--client-id";
 inline constexpr char kUserFlag[] = "--user,--username,--user-name";
 
 // Adds verbs of `definitions`, such as "delete", to the group of one kind. find() returns the name
-// of the definition, or nothing if the node's `code` is set.
+// of the definition, or nothing if the node's `code` is set. With Scope::kTenant, it has to refuse
+// what is not the selected tenant's.
 using FindDefinition = std::optional<std::string> (*)(AskedNode& node, const std::string& name);
 void AddDefinitionVerbs(CLI::App* group, NodeCommands* commands, const char* kind,
-                        const std::vector<std::string_view>& verbs, FindDefinition find = nullptr);
+                        const std::vector<std::string_view>& verbs, FindDefinition find = nullptr,
+                        Scope scope = Scope::kCluster);
 
 void AddContextCommands(CLI::App* app, NodeCommands* commands);
 void AddSubscribeCommand(CLI::App* app, NodeCommands* commands);

@@ -183,7 +183,7 @@ void AddWorkQueueVerbs(CLI::App* queues, NodeCommands* commands) {
       return whole ? run(node, *line) : node.code;
     });
     command->add_option("NAME", line->name, "The queue's name")->required();
-    return command;
+    return commands->SetScope(command, Scope::kTenant);
   };
   add("show", "Show one queue, its settings and its workers", ShowWorkQueue);
   line->list.AddTo(add("waiting",
@@ -209,10 +209,13 @@ void AddQueueCommands(CLI::App* app, NodeCommands* commands) {
       app, "queues", "Declared work queues; without a command, show what workers subscribe to",
       &ListDeclaredQueues);
   commands->SetScope(queues, Scope::kTenant)->require_subcommand(0, 1);
-  commands->Add(queues, "list", "Show all queues with their workers, jobs and dead letters",
-                &ListWorkQueues);
+  commands->SetScope(
+      commands->Add(queues, "list", "Show all queues with their workers, jobs and dead letters",
+                    &ListWorkQueues),
+      Scope::kTenant);
   AddWorkQueueVerbs(queues, commands);
-  AddDefinitionVerbs(queues, commands, "queues", {"pause", "resume", "delete"}, FindWorkQueue);
+  AddDefinitionVerbs(queues, commands, "queues", {"pause", "resume", "delete"}, FindWorkQueue,
+                     Scope::kTenant);
   AddSessionQueueCommands(app, commands, FindWorkQueue);
   AddRetainedCommands(app, commands);
 }

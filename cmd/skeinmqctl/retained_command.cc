@@ -93,11 +93,10 @@ int DeleteRetainedTopics(AskedNode& node, const RetainedLine& line) {
 void AddRetainedCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<RetainedLine>();
   CLI::App* const retained = AddGroup(app, "retained", "Retained messages");
-  commands->SetScope(retained, Scope::kTenant);
   const auto add = [&](const char* name, const char* help,
                        int (*run)(AskedNode&, const RetainedLine&)) {
-    return commands->Add(retained, name, help,
-                         [line, run](AskedNode& node) { return run(node, *line); });
+    const auto command = [line, run](AskedNode& node) { return run(node, *line); };
+    return commands->SetScope(commands->Add(retained, name, help, command), Scope::kTenant);
   };
   CLI::App* const list =
       add("list", "Show retained messages that match a filter", ListRetainedTopics);

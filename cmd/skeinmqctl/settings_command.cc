@@ -142,8 +142,7 @@ void AddAuthCommands(CLI::App* app, NodeCommands* commands) {
 void AddBanCommands(CLI::App* app, NodeCommands* commands) {
   const auto ban = std::make_shared<BanOptions>();
   CLI::App* const bans = AddGroup(app, "bans", "Clients, users and addresses that may not connect");
-  commands->SetScope(bans, Scope::kTenant);
-  commands->Add(bans, "list", "Show all bans", ListBans);
+  commands->SetScope(commands->Add(bans, "list", "Show all bans", ListBans), Scope::kTenant);
   CLI::App* const add =
       commands->Add(bans, "add", "Ban a client id, a user or an address on all nodes",
                     [ban](AskedNode& node) { return ChangeBan(node, *ban, /*add=*/true); });
@@ -152,6 +151,7 @@ void AddBanCommands(CLI::App* app, NodeCommands* commands) {
   });
   remove->alias("remove");
   for (CLI::App* const command : {add, remove}) {
+    commands->SetScope(command, Scope::kTenant);
     auto* const who = command->add_option_group("target");
     AddOption(who, kClientFlag, "ID", &ban->client_id, "A client id");
     AddOption(who, kUserFlag, "NAME", &ban->user_name, "A user");

@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
+#include "broker/access/auth/rule_text.h"
 #include "broker/admin/operations/streams.h"
 #include "cmd/skeinmqctl/lists.h"
 #include "cmd/skeinmqctl/message_lists.h"
@@ -22,13 +23,28 @@ struct StreamLine {
   std::optional<size_t> last;
 };
 
+bool IsOfSelectedTenant(const AskedNode& node, const ops::Stream& stream) {
+  return !node.tenant || stream.tenant.value_or("") == *node.tenant.name;
+}
+
+// Returns nothing, and sets the node's `code`, if the stream is not the selected tenant's.
+std::optional<std::string> FindOwnStream(AskedNode& node, const std::string& name) {
+  if (!node.tenant) return name;
+  const auto all = node.Ask<ops::ListStreams>();
+  if (!all) return std::nullopt;
+  const auto found = std::ranges::find(all->streams, name, &ops::Stream::name);
+  if (found != all->streams.end() && IsOfSelectedTenant(node, *found)) return name;
+  node.Fail("the tenant " + auth::Quoted(*node.tenant.name) + " has no stream " +
+                auth::Quoted(name) + " of its own; see --no-tenant",
+            kExitRefused);
+  return std::nullopt;
+}
+
 int ListDeclaredStreams(AskedNode& node) {
   using Row = ops::Stream;
   auto all = node.Ask<ops::ListStreams>();
   if (!all) return node.code;
-  std::erase_if(all->streams, [&node](const Row& row) {
-    return node.tenant && row.tenant.value_or("") != *node.tenant.name;
-  });
+  std::erase_if(all->streams, [&node](const Row& row) { return !IsOfSelectedTenant(node, row); });
   PrintList<ops::Streams>(node, *all, &ops::Streams::streams,
                           {{"STREAM", &Row::name},
                            {"OWNER", &Row::owner},
@@ -89,7 +105,9 @@ int BeginStreamReplay(AskedNode& node, StreamLine& line) {
                : node.code;
 }
 
+// The replay of a shared stream may be another tenant's.
 int EndStreamReplay(AskedNode& node, StreamLine& line) {
+  if (!FindOwnStream(node, line.which.name)) return node.code;
   const auto ended = node.Ask<ops::CancelStreamReplay>({line.which});
   return ended ? node.Print(ended->http.body, "cancelled") : node.code;
 }
@@ -98,13 +116,15 @@ int EndStreamReplay(AskedNode& node, StreamLine& line) {
 
 void AddStreamCommands(CLI::App* app, NodeCommands* commands) {
   CLI::App* const streams = AddGroup(app, "streams", "History: the past messages of some topics");
-  commands->SetScope(streams, Scope::kTenant);
-  commands->Add(streams, "list", "Show all streams with their size and their readers' lag",
-                ListDeclaredStreams);
+  commands->SetScope(
+      commands->Add(streams, "list", "Show all streams with their size and their readers' lag",
+                    ListDeclaredStreams),
+      Scope::kTenant);
   const auto line = std::make_shared<StreamLine>();
   const auto add = [&](const char* name, const char* help, int (*run)(AskedNode&, StreamLine&)) {
     CLI::App* const command = commands->Add(
         streams, name, help, [line, run](AskedNode& node) { return run(node, *line); });
+    commands->SetScope(command, Scope::kTenant);
     command->add_option("NAME", line->which.name, "The stream's name")->required();
     if (run != ReadStream)
       AddOption(command, "--into", "TARGET", &line->which.into, "connector/NAME or queue/NAME")
@@ -126,7 +146,7 @@ void AddStreamCommands(CLI::App* app, NodeCommands* commands) {
       add("replay", "Refill one connector or queue; no other gets the messages", BeginStreamReplay),
       "--filter", "FILTER", &line->list.query.filter, "Only topics that match it");
   add("cancel", "End a replay", EndStreamReplay);
-  AddDefinitionVerbs(streams, commands, "streams", {"delete"});
+  AddDefinitionVerbs(streams, commands, "streams", {"delete"}, FindOwnStream, Scope::kTenant);
 }
 
 }  // namespace skein::ctl

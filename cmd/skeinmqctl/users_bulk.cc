@@ -412,6 +412,7 @@ void AddBulkUserCommands(CLI::App* users, NodeCommands* commands) {
   const auto bulk = std::make_shared<BulkOptions>();
   users::ImportSettings* const settings = &bulk->list.settings;
   const auto add_for_all = [&](CLI::App* to) {
+    commands->SetScope(to, Scope::kUsers);
     AddOption(to, "--role", "ROLE", &settings->roles, "Give each user this role, too");
     to->add_flag("--allow-no-tenant", settings->allow_no_tenant,
                  "Users without a tenant are meant to be outside all tenants")

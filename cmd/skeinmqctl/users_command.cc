@@ -167,7 +167,7 @@ void AddSingleUserCommands(CLI::App* users, NodeCommands* commands) {
   const auto add = [&](const char* name, const char* help, const NodeCommands::Command& command) {
     CLI::App* const sub = commands->Add(users, name, help, command);
     sub->add_option("USER", user->name, "The user name")->required();
-    return sub;
+    return commands->SetScope(sub, Scope::kUsers);
   };
   CLI::App* const create = add("add", "Add a user, and print its generated password",
                                [user](AskedNode& node) { return AddUser(node, *user); });
@@ -337,7 +337,6 @@ void AddUserCommands(CLI::App* app, NodeCommands* commands) {
                     [query, limit](AskedNode& node) { return ListUsers(node, *query, *limit); });
   AddOption(listing, "--prefix", "TEXT", &query->prefix, "Only names that begin with it");
   AddOption(listing, "--role", "TEXT", &query->role, "Only users with this role");
-  commands->SetScope(users, Scope::kUsers);
   commands->SetScope(listing, Scope::kAsGiven);
   limit->AddTo(listing);
   AddSingleUserCommands(users, commands);

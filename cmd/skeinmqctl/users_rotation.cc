@@ -162,6 +162,7 @@ void AddRotationCommands(CLI::App* users, NodeCommands* commands) {
   };
   CLI::App* const rotate = commands->Add(
       users, "rotate", "Give a user, or each user of a role, a new password, and print it", run);
+  commands->SetScope(rotate, Scope::kUsers);
   auto* const name = rotate->add_option("USER", user->name, "The user name");
   auto* const chosen = AddPasswordFlag(rotate, user.get());
   auto* const role =
@@ -186,9 +187,10 @@ void AddRotationCommands(CLI::App* users, NodeCommands* commands) {
       ->excludes(keep);
   AddOption(rotate, "--output", "FILE", &many->output, "Write names and passwords to this new file")
       ->needs(role, keep);
-  commands
-      ->Add(users, "rotations", "Show who has two passwords and may still use the old one",
-            [many](AskedNode& node) { return ListRotations(node, *many); })
+  CLI::App* const open =
+      commands->Add(users, "rotations", "Show who has two passwords and may still use the old one",
+                    [many](AskedNode& node) { return ListRotations(node, *many); });
+  commands->SetScope(open, Scope::kUsers)
       ->add_option("--role", many->role, "Only users with this role");
 }
 

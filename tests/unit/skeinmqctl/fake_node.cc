@@ -25,7 +25,8 @@ CommandResult FakeNode::Run(const std::vector<std::string>& arguments) {
   return {code, out.str(), err.str()};
 }
 
-HttpAnswer FakeNode::Serve(const net::HttpCall& call) const {
+HttpAnswer FakeNode::Serve(const net::HttpCall& call) {
+  requests_.push_back(absl::StrCat(call.method, " ", call.url.substr(kServer.size()), call.body));
   admin::Request request =
       admin::ReadRequestHead(absl::StrCat(call.method, " ", call.url.substr(kServer.size()),
                                           " HTTP/1.1\r\nHost: node\r\n",

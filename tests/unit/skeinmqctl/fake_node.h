@@ -43,6 +43,8 @@ class FakeNode {
 
   // Without the program's name.
   CommandResult Run(const std::vector<std::string>& arguments);
+  // "METHOD TARGET" of each request so far, and then its body, if it has one.
+  const std::vector<std::string>& requests() const { return requests_; }
 
  private:
   template <class Op>
@@ -57,11 +59,12 @@ class FakeNode {
     }
   };
 
-  HttpAnswer Serve(const net::HttpCall& call) const;
+  HttpAnswer Serve(const net::HttpCall& call);
 
   admin::ApiOptions options_;
   admin::Router router_{&options_};
   std::vector<std::shared_ptr<void>> scripts_;
+  std::vector<std::string> requests_;
 };
 
 }  // namespace skein::ctl

@@ -1,5 +1,6 @@
 #include "broker/admin/operations/streams.h"
 
+#include "broker/admin/operations/tenants.h"
 #include "tests/unit/skeinmqctl/fake_node.h"
 
 namespace skein::ctl {
@@ -49,6 +50,24 @@ TEST(StreamCommandsTest, ReplayNeedsABeginningAndCanBeCancelled) {
   EXPECT_EQ(begun.at(0).parameters.since, "6h");
   EXPECT_EQ(node.Run({"streams", "cancel", "meters", "--into", "queue/q"}).out, "cancelled\n");
   EXPECT_EQ(ended.at(0).parameters.into, "queue/q");
+}
+
+TEST(StreamCommandsTest, InsideATenantOnlyItsOwnStreamIsDeletedOrCancelled) {
+  ops::ShownTenant acme;
+  acme.topic_prefix = "tenants/acme/";
+  ops::Streams all;
+  all.streams = {{.name = "own", .tenant = "acme"},
+                 {.name = "foreign", .tenant = "globex"},
+                 {.name = "shared"}};
+  for (const std::string name : {"own", "foreign", "shared"}) {
+    FakeNode node;
+    node.Answer<ops::GetTenant>({acme});
+    node.Answer<ops::ListStreams>({all});
+    node.Run({"--tenant", "acme", "streams", "delete", name, "--force"});
+    node.Run({"--tenant", "acme", "streams", "cancel", name, "--into", "queue/q"});
+    const auto deletes = [](const std::string& request) { return request.starts_with("DELETE"); };
+    EXPECT_EQ(std::ranges::count_if(node.requests(), deletes), name == "own" ? 2 : 0) << name;
+  }
 }
 
 }  // namespace
