@@ -77,10 +77,11 @@ bool AddPassword(AskedNode& node, const UserOptions& user, std::optional<std::st
   return true;
 }
 
-// Taking its last role away can give a user more rights.
 void NoteNodeRules(AskedNode& node, const ops::User& user) {
   if (!user.warnings && FollowsNodeRules(user))
-    node.Note("the user has no role and no rule, so the node's rules decide");
+    node.Note(
+        "the user has no role and no rule, so the node's rules decide; without a rule file it may "
+        "do nothing");
 }
 
 int ReportUser(AskedNode& node, const Answered<ops::User>& user, const std::string& name,
@@ -222,7 +223,8 @@ void NoteSubscribeRights(AskedNode& node, const RuleOptions& options) {
                filter.find("%c") == filter.npos) {
       node.err << "skeinmqctl: note: users with this rule can join any shared group on "
                << auth::Quoted(filter)
-               << " and take its messages; --read allows no group, and --share allows one\n";
+               << " and take its messages, but no declared queue; --read allows no group, and "
+                  "--share allows one group or queue\n";
     }
   }
 }

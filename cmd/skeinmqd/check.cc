@@ -5,6 +5,7 @@
 #include "broker/access/users/import/initial_users.h"
 #include "broker/server/definitions/prepare.h"
 #include "broker/server/security/absent_files.h"
+#include "broker/server/security/file_remarks.h"
 #include "broker/server/security/security.h"
 #include "cluster/control/clustering.h"
 #include "cmd/skeinmqd/admin_door.h"
@@ -22,6 +23,9 @@ int CheckFiles(config::Options options) {
   absl::Status status = security.Load(config);
   config::Tell("warning", security.remarks().warnings, std::cerr);
   config::Tell("note", security.remarks().notes, std::cerr);
+  Remarks absent;
+  security::NoteAbsentRights(config, config::LoadNodeRules(config, {}, nullptr).files, &absent);
+  config::Tell("note", absent.notes, std::cerr);
   if (const std::string& file = config.initial_users_file; !file.empty())
     config::Tell("warning", users::ReadInitialUsers(file).errors(), std::cerr);
   status.Update(CheckAdminFiles(config));

@@ -146,7 +146,7 @@ auth:
   # -- Names of Secrets for their files (`secret_file`, `headers_file`, ...), mounted at /etc/skeinmq/secrets/NAME.
   secrets: []
   # Quote names such as 0123 or no, or Helm turns them into numbers or booleans.
-  # -- Access rules (docs/authentication.md#access-rules), as a map. Empty: authenticated users may do everything.
+  # -- Access rules (docs/authentication.md#access-rules), as a map. Empty: built-in users have only their roles, and other logins may do everything.
   rules: {}
 
 # How nodes find and trust each other.

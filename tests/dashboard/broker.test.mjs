@@ -261,9 +261,9 @@ test("a role and a user are added; the device logs in, is given a new password, 
   await page.getByRole("button", { name: "Add a user" }).click();
   const form = page.getByRole("dialog");
   await form.getByLabel("User name").fill("pump-17");
-  await form.getByText("this configuration lets the user use any topic").waitFor();
+  await form.getByText("only a rule file gives it rights").waitFor();
   await form.getByRole("button", { name: "sensor" }).click();
-  await form.getByText("any topic").waitFor({ state: "detached" });
+  await form.getByText("only a rule file").waitFor({ state: "detached" });
   await form.getByRole("button", { name: "Add", exact: true }).click();
   await visit.context.grantPermissions(["clipboard-read", "clipboard-write"]);
   const logIn = async () => {

@@ -20,9 +20,13 @@ def notes(tmp_path_factory):
     return lambda *arguments: yaml.safe_load(helm("helm4", "template", "mq", copy, "-s", "templates/notes.yaml", *arguments))["notes"]
 
 
-@pytest.mark.parametrize("rules", [{}, {"default": "allow"}, {"rules": [{"allow": "all", "topics": ["#"]}]}], ids=json.dumps)
+@pytest.mark.parametrize("rules", [{"default": "allow"}, {"rules": [{"allow": "all", "topics": ["#"]}]}], ids=json.dumps)
 def test_a_user_without_a_role_that_may_do_everything_is_warned_of(notes, rules):
     assert OPEN in notes("--set-json", f"auth={json.dumps({'builtin': True, 'rules': rules})}")
+
+
+def test_built_in_users_alone_need_no_warning(notes):
+    assert "WARNING" not in notes("--set", "auth.builtin=true")
 
 
 @pytest.mark.parametrize("example", sorted(CHART.glob("examples/*.yaml")), ids=lambda path: path.stem)

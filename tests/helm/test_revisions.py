@@ -97,8 +97,8 @@ def test_pods_of_8d1647b_keep_their_file_until_the_last_is_replaced(api):
 
 def test_rules_that_leave_the_values_stay_for_old_pods_unless_everything_is_allowed(api):
     api.objects.update(render("--set", "auth.rules.default=deny"))
-    for values, wanted in (("config.log.level=warn", "allow"), ("config.authorization.file=/mine", "deny")):
-        assert render_at(api, "--set", values)["ConfigMap", f"{BROKER}-access"]["data"]["acl.yaml"] == f"default: {wanted}\n"
+    for values, wanted in (("config.log.level=warn", "rules: [{allow: all}]"), ("config.authorization.file=/mine", "default: deny")):
+        assert render_at(api, "--set", values)["ConfigMap", f"{BROKER}-access"]["data"]["acl.yaml"] == f"{wanted}\n"
 
 
 @pytest.mark.parametrize("values, change", [

@@ -4,6 +4,7 @@ import contextlib
 import csv
 import io
 import os
+import pathlib
 import subprocess
 
 import mqtt_wire as wire
@@ -14,8 +15,9 @@ from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from support.broker import Broker, free_port, program, wait_until
 
+ALLOW_ALL = str(pathlib.Path(__file__).resolve().with_name("allow_all.yaml"))
 # The node's first listener stays anonymous and unrestricted, for observers.
-CONFIG = "authentication: [{name: fleet, type: builtin}]\nauthorization.allow_without_rules: true\n"
+CONFIG = f"authentication: [{{name: fleet, type: builtin}}]\nauthorization.file: {ALLOW_ALL}\n"
 OWN_TOPICS = [{"allow": ["all"], "topics": ["devices/%u/#"]}]
 BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, BAD_CLIENT_ID = 0x86, 0x87, 0x88, 0x85
 

@@ -192,7 +192,7 @@ def test_prefixes_of_other_brokers_stay_plain_and_are_warned_of(single):
 def test_a_rule_reserves_a_queue_also_against_a_member(single, tmp_path):
     rules, config = tmp_path / "acl.yaml", JOBS + f"authorization.file: {tmp_path}/acl.yaml"
     session = {"client_id": "reader", "clean": False, "props": LASTING}
-    rules.write_text("default: allow")
+    rules.write_text("rules: [{allow: all}]")
     single.restart(config).worker("$queue/jobs", **session).disconnect()
     rules.write_text("""rules:
       - {allow: [subscribe, share], clients: [worker], groups: [jobs], topics: [plant/+/job]}

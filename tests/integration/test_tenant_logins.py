@@ -48,7 +48,7 @@ def allow(**fields):
 def test_each_kind_of_login_names_the_tenant(site):
     node, backend = site.running, back_end(site.running)
     backend.subscribe("of/#")
-    secret = api(node, "/api/v1/users", "POST", {"name": "bob", "tenant": "acme"}, status=201)["password"]
+    secret = api(node, "/api/v1/users", "POST", {"name": "bob", "tenant": "acme", "superuser": True}, status=201)["password"]
     for listener, user, password, tenant, whole in [
             ("acme", None, None, "acme", None), ("acme", "filed", "secret", "acme", "acme:filed"),
             ("acme", "filed", "secret", "acme", "acme:filed"),  # now the file answers at once, after the web server has passed

@@ -360,7 +360,7 @@ def test_one_tenant_floods_and_the_others_lose_nothing(tmp_path, count, quotas):
             tenant.leave_queue("pump", "t")
         burst(quiet[0].join(), [("t", b"x" * 10_000)] * 50)
         for number in range(20):
-            user = api(node, "/api/v1/users", "POST", {"name": f"u{number}", "tenant": "flooder"}, status=201)
+            user = api(node, "/api/v1/users", "POST", {"name": f"u{number}", "tenant": "flooder", "superuser": True}, status=201)
             login = node.devices, user["name"], user["password"]
             (client := log_in(*login, f"c{number}", lasting=True)).subscribe(f"{number}/#", qos=1)
             client.disconnect()

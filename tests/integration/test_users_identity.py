@@ -16,6 +16,7 @@ from builtin_users import (BAD_CLIENT_ID, CONFIG, NOT_AUTHORIZED, OWN_TOPICS, Et
 from deployment import FIXTURES
 from mqtt_client import DEADLINE, Client
 from support.broker import wait_until
+from tenants import config_of
 
 pytestmark = pytest.mark.release
 
@@ -101,7 +102,7 @@ def test_the_api_and_skeinmqctl_warn_of_rights_that_nobody_gave(node, name, tmp_
     api(node, f"/api/v1/roles/{name}", "PUT", {"rules": BY_ID})
     assert "%c allows by the client id" in ctl(node, "users", "set", name, "--role", name).stderr
     assert "warning" not in ctl(node, "users", "set", name, "--client-id", name).stderr
-    with start_node(tmp_path, CONFIG.replace("true", "false")) as closed:
+    with start_node(tmp_path, config_of()) as closed:
         assert "warnings" not in api(closed, "/api/v1/users", "POST", {"name": name}, status=201)
         assert not api(closed, "/api/v1/users")["open_without_role"]
 

@@ -105,7 +105,7 @@ def test_a_rollback_to_a_refused_revision_leaves_the_release_usable(release):
     assert release.processes() == before
     assert "default: deny" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
     release.helm("rollback", "mq", 1)
-    assert "default: allow" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
+    assert "rules: [{allow: all}]" in release.kubectl("get", "configmap", f"{NAME}-access", "-o", "jsonpath={.data}")
 
 
 @needs_machine

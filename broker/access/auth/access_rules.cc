@@ -33,6 +33,7 @@ bool MatchesId(const std::string& pattern, std::string_view id) {
 bool Names(const Compiled& compiled, const Principal& client) {
   const Rule& rule = compiled.rule;
   if (rule.anonymous_only && !client.own_user_name().empty()) return false;
+  if (rule.skips_built_in_users && client.account) return false;
   if (!rule.users.empty() &&
       std::none_of(rule.users.begin(), rule.users.end(), [&](const std::string& user) {
         if (rule.syntax != Rule::Syntax::kOurs) return user == client.own_user_name();
@@ -156,6 +157,7 @@ absl::Status AccessRules::Add(const Rule& rule) {
   if (absl::Status groups = CheckGroups(rule); !groups.ok()) return groups;
   Compiled compiled;
   compiled.rule = rule;
+  if (rule.DecidesJobs()) compiled.rule.actions |= kTakeJobs;
   for (const std::string& filter : rule.filters) {
     ASSIGN_OR_RETURN(Levels levels, ParseFilter(filter, rule.syntax));
     if (!rule.literal || IsPlainText(levels)) compiled.filters.push_back(std::move(levels));
@@ -245,8 +247,8 @@ std::optional<AccessRules::Verdict> AccessRules::Find(const Principal& client, A
   return verdict;
 }
 
-bool AccessRules::DefaultFor(std::string_view topic) const {
-  return default_allow_ && !IsSysTopic(topic) && !IsEventTopic(topic);
+bool AccessRules::DefaultFor(Action action, std::string_view topic) const {
+  return default_allow_ && action != kTakeJobs && !IsSysTopic(topic) && !IsEventTopic(topic);
 }
 
 AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
@@ -266,7 +268,8 @@ AccessRules::Verdict AccessRules::Check(const Principal& client, Action action,
     const std::optional<Verdict> receive = Find(client, kReceive, topic);
     if (receive.has_value() && !receive->allowed) return *receive;
   }
-  return Find(client, action, topic, filter, group).value_or(Verdict{DefaultFor(topic), {}});
+  return Find(client, action, topic, filter, group)
+      .value_or(Verdict{DefaultFor(action, topic), {}});
 }
 
 AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Action action,
@@ -275,7 +278,7 @@ AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Act
   if (const AccessRules* own = impl_->RulesOf(client))
     return own->CheckFilter(client, action, filter, group, granted);
   filter = AsSeen(client, filter);
-  FilterVerdict verdict{granted || DefaultFor(filter) ? Access::kAllow : Access::kDeny, {}};
+  FilterVerdict verdict{granted || DefaultFor(action, filter) ? Access::kAllow : Access::kDeny, {}};
   bool partly_denied = summary_.denies_receive;
   bool partly_allowed = false;
   impl_->Each(client, action, group, [&](const Compiled& compiled) {
@@ -294,6 +297,24 @@ AccessRules::FilterVerdict AccessRules::CheckFilter(const Principal& client, Act
   if (partly_denied && verdict.access == Access::kAllow) verdict.access = Access::kCheckEach;
   if (partly_allowed && verdict.access == Access::kDeny) verdict.access = Access::kCheckEach;
   return verdict;
+}
+
+std::vector<std::string_view> AccessRules::GrantsShortOfQueue(std::string_view name,
+                                                              std::string_view from) const {
+  const Principal anybody;
+  const auto admits = [&](const Pattern& pattern) {
+    return grants_ == Grants::kCovered ? pattern.Covers(from) : pattern.Overlaps(from);
+  };
+  std::vector<std::string_view> sources;
+  for (const Compiled& compiled : impl_->rules) {
+    const Rule& rule = compiled.rule;
+    if (!rule.allow || (rule.actions & kShare) == 0) continue;
+    if (!rule.groups.empty() && AppliesToGroup(rule, name)) return {};
+    if (!rule.DecidesJobs() && AnyFilter(compiled, anybody, from, admits))
+      sources.push_back(rule.source);
+  }
+  if (default_allow_) sources.emplace_back();
+  return sources;
 }
 
 uint64_t AccessRules::OwnBytes() const {

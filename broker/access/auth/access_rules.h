@@ -46,6 +46,9 @@ enum Action : uint8_t {
   // built-in users and dynamic security have such rules, and where none applies it is allowed.
   kReceive = 32,
   kHistory = 64,  // to read from a stream; asked besides kSubscribe
+  // To take the jobs of a declared queue; asked besides kShare. No default grants it, and nobody
+  // writes or stores it: see Rule::DecidesJobs().
+  kTakeJobs = 128,
 };
 // What other brokers call publishing and subscribing.
 inline constexpr uint8_t kAnyPublish = kPublish | kRetain | kWill;
@@ -78,7 +81,18 @@ struct Rule {
   bool wildcards_only = false;  // a denial that applies only to filters with + or #
   // Share names, matched as client_ids are. The rule then applies only to these shared groups.
   std::vector<std::string> groups = {};
+  bool skips_built_in_users = false;
+
+  // A right to read is no right to remove. So every denial of kShare holds for kTakeJobs, but a
+  // grant only if it names groups or allows all actions.
+  bool DecidesJobs() const {
+    return (actions & kShare) != 0 &&
+           (!allow || !groups.empty() || (actions & kAllActions) == kAllActions);
+  }
 };
+
+// The source of what is allowed on a listener without rules, if other listeners have some.
+inline constexpr std::string_view kOpenListener = "no rules on this listener";
 
 // What is kept of the JSON of rules that came with credentials; see claim_rules.h.
 struct Claim {
@@ -126,6 +140,11 @@ class AccessRules {
   FilterVerdict CheckFilter(const Principal& client, Action action, std::string_view filter,
                             std::string_view group = {}, bool granted = false) const;
 
+  // For a declared queue that no rule names. Returns the sources of the grants that let clients
+  // share its topics, but not take its jobs. An empty source stands for the default.
+  std::vector<std::string_view> GrantsShortOfQueue(std::string_view name,
+                                                   std::string_view from) const;
+
   // Its text is empty unless the rules came with credentials.
   const Claim& claim() const { return claim_; }
   void set_claim(Claim claim) { claim_ = std::move(claim); }
@@ -153,7 +172,7 @@ class AccessRules {
  private:
   struct Impl;
   // What the broker says about itself and its clients is for those whom a rule lets have it.
-  bool DefaultFor(std::string_view topic) const;
+  bool DefaultFor(Action action, std::string_view topic) const;
   std::string_view AsSeen(const Principal& client, std::string_view topic) const;
   void Summarize(const Rule& rule);
 

@@ -36,11 +36,12 @@ struct Rights {
   bool disabled = false;
   std::string client_id = {};  // the only client id that the user may use; empty: any
   // The user's own rules, then those of its roles, then a denial of the rest. Null: the node's
-  // rules decide.
+  // rule files decide, and without one the user may do nothing.
   std::shared_ptr<const AccessRules> rules = {};
   // A login before this time had a password that is revoked. 0: this node has seen no rotation.
   TimeMs passwords_since = 0;
   bool asks_about_topics = false;  // each login of a built-in user does, see Grant
+  uint64_t account_id = 0;         // see Account
 };
 
 // Why a login gets CONNACK 0x88.

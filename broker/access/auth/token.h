@@ -18,7 +18,7 @@ inline constexpr size_t kMaxTokenBytes = 16 * 1024;
 struct TokenOptions {
   std::vector<TokenAlgorithm> algorithms;  // those that are accepted
   std::string issuer;                      // empty: any
-  std::string audience;                    // empty: any
+  std::string audience;                    // empty: the token must not have one
   int64_t leeway_seconds = 30;             // by how much clocks may differ
   bool require_expiry = true;              // a token without `exp` is refused
   size_t max_bytes = kMaxTokenBytes;

@@ -125,8 +125,12 @@ std::optional<Directory::Found> Directory::Find(std::string_view name) const {
 
 auth::Rights Directory::RightsOf(const Found& found) {
   const User& user = found.user;
-  return {user.superuser, user.disabled, user.client_id, compiled_.Of(user, found.table),
-          PasswordsSince(user)};
+  return {.superuser = user.superuser,
+          .disabled = user.disabled,
+          .client_id = user.client_id,
+          .rules = compiled_.Of(user, found.table),
+          .passwords_since = PasswordsSince(user),
+          .account_id = found.account.id};
 }
 
 std::optional<auth::Rights> Directory::RightsOf(std::string_view user_name) {

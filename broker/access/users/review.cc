@@ -11,9 +11,11 @@ namespace skein::users {
 
 bool AccessConfig::OpenTo(const User& user) const {
   constexpr std::string_view kUnnamedTopic = "skeinmq-probe";
+  if (rules == nullptr) return false;
   return std::ranges::any_of(listeners, [&](const std::string& listener) {
-    const auth::Principal client{user.client_id, user.name, auth::kAnyAddress, listener};
-    return rules == nullptr || rules->Check(client, auth::kPublish, kUnnamedTopic).allowed ||
+    auth::Principal client{user.client_id, user.name, auth::kAnyAddress, listener};
+    client.account.id = 1;  // any built-in user
+    return rules->Check(client, auth::kPublish, kUnnamedTopic).allowed ||
            rules->Check(client, auth::kSubscribe, kUnnamedTopic).allowed;
   });
 }

@@ -20,7 +20,7 @@ struct AccessConfig {
   // Whether the node's rules let a user without roles and rules use a topic that nobody has named.
   bool OpenTo(const User& user) const;
 
-  auth::RulesPtr rules;                // null: everything is allowed
+  auth::RulesPtr rules;                // null: there is no rule file
   std::vector<std::string> listeners;  // where built-in users log in
   bool any_client_id = false;          // a user that is not tied chooses its client id
 };

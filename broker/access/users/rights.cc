@@ -81,8 +81,10 @@ class ActionJudge {
       : compiled_(default_allow, grants) {
     client_.user_name = "%u";
     client_.client_id = "%c";
+    // A grant for any group is no substitute for one that reaches declared queues.
+    const bool about_jobs = action == auth::kShare && like.allow && like.DecidesJobs();
     for (const auth::Rule& rule : rules) {
-      if ((ActionsInEffect(rule) & action) == 0) continue;
+      if ((ActionsInEffect(rule) & action) == 0 || (about_jobs && !rule.DecidesJobs())) continue;
       if (IsConditional(rule) && !HaveSameConditions(rule, like)) continue;
       auth::Rule plain;
       plain.allow = rule.allow;

@@ -34,7 +34,7 @@ struct User {
   std::vector<auth::PasswordHash> passwords = {};
   std::string client_id = {};  // the user's only client id, reserved for this user; empty: any
   // The user's own rules are checked first, then the roles in order; the rest is denied. If the
-  // user has neither rules nor roles, the node's rules decide.
+  // user has neither rules nor roles, the node's rule files decide.
   std::vector<auth::Rule> rules = {};
   std::vector<std::string> roles = {};
   bool superuser = false;

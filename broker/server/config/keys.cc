@@ -328,7 +328,7 @@ constexpr Field kKeys[] = {
     Flag<&Config::allow_without_rules>(
         "authorization.allow_without_rules",
         "Whether clients may do everything when authentication is configured and there is no file "
-        "with rules. Else they may do nothing.")
+        "with rules. Else they may do nothing. It never covers built-in users.")
         .Reloads(),
     Records("bans", kMaps, &kBans, "Clients that may not connect, see below.").Reloads(),
     Records("stamps", kMaps, &kStamps,

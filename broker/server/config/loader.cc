@@ -347,7 +347,7 @@ void CheckOidc(const Config& config, Problems* problems) {
         each.secret_file.empty() && (each.issuer.empty() || each.issuer == issuer);
     if (each.audience == config.oidc_audience || (each.audience.empty() && same_issuer))
       refuse("authentication '" + each.name +
-             "' accepts the audience of operators; give devices an audience of their own");
+             "' is not kept apart from operators; give devices an audience of their own");
   }
 }
 

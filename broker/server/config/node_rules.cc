@@ -10,11 +10,12 @@
 namespace skein::config {
 namespace {
 
-auth::RulesPtr RulesThatAllowEverything() {
-  auto rules = std::make_shared<auth::AccessRules>(true);
+auth::RulesPtr RulesOfOpenListener() {
+  auto rules = std::make_shared<auth::AccessRules>(false);
   auth::Rule all;
   all.allow = true;
-  all.source = "no rules on this listener";
+  all.source = auth::kOpenListener;
+  all.skips_built_in_users = true;
   const absl::Status added = rules->Add(all);
   SKEIN_CHECK(added.ok());
   return rules;
@@ -54,7 +55,7 @@ NodeRules LoadNodeRules(const Config& config, const RuleFiles& previous, Remarks
                   [](const Listener& listener) { return listener.authorization_file.empty(); }))
     return loaded;
 
-  const auth::RulesPtr usual = loaded.node != nullptr ? loaded.node : RulesThatAllowEverything();
+  const auth::RulesPtr usual = loaded.node != nullptr ? loaded.node : RulesOfOpenListener();
   auto by_listener = std::make_shared<auth::AccessRules>(false);
   for (const Listener& listener : config.listeners) {
     const std::string& file = listener.authorization_file;

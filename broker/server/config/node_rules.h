@@ -13,7 +13,7 @@ namespace skein::config {
 using RuleFiles = std::map<std::string, auth::RulesPtr>;
 
 struct NodeRules {
-  auth::RulesPtr node;  // null: every client may do everything
+  auth::RulesPtr node;  // null: every client but a built-in user may do everything
   RuleFiles files;
   std::vector<absl::Status> mistakes;
 };

@@ -184,8 +184,10 @@ constexpr Field kAuthenticatorFields[] = {
     Text<&Authenticator::issuer>("issuer", "a text", "jwt: what the claim `iss` must be.")
         .Usually("any"),
     Text<&Authenticator::audience>(
-        "audience", "a text", "jwt: what the claim `aud` must be or hold. kubernetes needs it.")
-        .Usually("any"),
+        "audience", "a text",
+        "jwt: what the claim `aud` must be or hold. Without it, a token that has `aud` is refused. "
+        "kubernetes needs it.")
+        .Usually("none"),
     Text<&Authenticator::accounts>("accounts", "a list of NAMESPACE/NAME or NAMESPACE/*",
                                    "kubernetes: the service accounts that may log in.",
                                    auth::IsAccountPattern)

@@ -41,6 +41,14 @@ void ReviewAuthorities(const std::string& file, bool of_clients, Remarks* remark
   }
 }
 
+bool AdmitsWithoutRuleFile(const config::Config& config, const std::string& authenticator) {
+  return config.authorization_file.empty() &&
+         absl::c_any_of(config.listeners, [&](const config::Listener& listener) {
+           return listener.authorization_file.empty() &&
+                  absl::c_linear_search(listener.authentication, authenticator);
+         });
+}
+
 }  // namespace
 
 Remarks RemarksOnFiles(const config::Config& config) {
@@ -90,6 +98,33 @@ void WarnOfRules(const config::Config& config, const std::string& file,
     warnings->push_back(file +
                         ": 'default: allow' does not reach $events; add a rule for the clients "
                         "that read presence events or receipts");
+  }
+}
+
+void NoteAbsentRights(const config::Config& config, const config::RuleFiles& files,
+                      Remarks* remarks) {
+  for (const config::Authenticator& each : config.authentication) {
+    const std::string where = "authentication '" + each.name + "'";
+    if (each.type == config::AuthenticatorType::kJwt && each.audience.empty())
+      remarks->Note(where, "it refuses tokens that have the claim aud; if yours do, set audience");
+    if (each.uses_builtin_users() && config.allow_without_rules &&
+        AdmitsWithoutRuleFile(config, each.name)) {
+      remarks->Note(where,
+                    "authorization.allow_without_rules does not cover built-in users; give each "
+                    "of them a role or a rule");
+    }
+  }
+  for (const DeclaredQueue& queue : config.queues) {
+    const std::string remedy =
+        absl::StrCat(" lets no worker take the jobs of the queue '", queue.name,
+                     "'; workers need a rule with groups: [", queue.name,
+                     "], or allow: all (readwrite in an acl_file)");
+    for (const auto& [file, rules] : files) {
+      for (const std::string_view source : rules->GrantsShortOfQueue(queue.name, queue.from)) {
+        source.empty() ? remarks->Note(file, "'default: allow'" + remedy)
+                       : remarks->Note(source, "this grant" + remedy);
+      }
+    }
   }
 }
 

@@ -307,6 +307,7 @@ auth::PrincipalPtr TopicQuestions::MakeAsking(auth::Principal client, bool built
   if (const auto rights = built_in ? logins.RightsOf(client.user_name) : std::nullopt) {
     if (rights->superuser && client.prefix_bytes == 0) return nullptr;
     client.own_rules = rights->rules;
+    if (!client.account) client.account.id = rights->account_id;
   }
   client.answers = std::make_shared<TopicAnswers>();
   return std::make_shared<const auth::Principal>(std::move(client));

@@ -37,6 +37,7 @@ std::string TakeRightsOfUser(const ShardState& state, auth::Principal* client,
   }
   client->superuser = rights->superuser;
   client->own_rules = rights->rules;
+  client->account.id = rights->account_id;
   if (client->client_id.empty()) client->client_id = rights->client_id;
   if (rights->disabled) return "the user is disabled";
   if (!rights->client_id.empty() && rights->client_id != client->client_id)

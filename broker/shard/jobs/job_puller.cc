@@ -4,17 +4,17 @@
 #include <iterator>
 #include <utility>
 
-#include "broker/access/auth/topic_answers.h"
-
 namespace skein::shard::groups {
 namespace {
 
-// The worker has followed its queue to a new filter. It would decline the jobs, and they would
-// rest.
-bool AwaitsAnswerAbout(const Env& env, const session::Session& worker, std::string_view group) {
-  return worker.asks_about_topics && !worker.principal->superuser &&
-         worker.principal->answers->Find(QuestionAboutFilter(
-             group, env.tenants.PrefixOf(worker).size())) == auth::TopicAnswer::kNone;
+// The worker has no right to the group, or has followed its queue to a filter about which acl_url
+// has not answered yet. It would decline the jobs, and they would rest.
+bool IsBarredFrom(const Permissions& permissions, const session::Session& worker,
+                  std::string_view group) {
+  const bool judged = worker.access_epoch == permissions.epoch() && !worker.check_each;
+  if (judged && !worker.asks_about_topics) return false;
+  return permissions.RuleForFilter(permissions.PrincipalOf(worker), group).access ==
+         auth::Access::kDeny;
 }
 
 TimeMs RestAfter(const GroupOffer& offer, const GroupAnswer& answer) {
@@ -116,7 +116,7 @@ void JobPuller::ListWorkers(const routing::SharedGroup& group) {
     session::Session& worker = sessions_[member.session];
     if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
     if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
-    if (AwaitsAnswerAbout(env_, worker, group.text())) continue;
+    if (IsBarredFrom(permissions_, worker, group.text())) continue;
     workers_here_.push_back(&worker);
   }
 }

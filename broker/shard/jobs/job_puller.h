@@ -19,9 +19,9 @@
 
 namespace skein::shard::groups {
 
-class JobPuller final
-    : public Module,
-      private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable, SubscriptionTable> {
+class JobPuller final : public Module,
+                        private Uses<Env, ClusterMap, Postbox, ConnectionTable, SessionTable,
+                                     SubscriptionTable, Permissions> {
  public:
   static constexpr TimeMs kPatienceMs = 1'000;
 

@@ -228,9 +228,9 @@ Access::WillFate Access::JudgeWill(const Principal* client, std::string_view top
   if (permissions_.RuleForPublish(*client, topic, retain).allowed &&
       permissions_.RuleFor(*client, auth::kWill, topic).allowed)
     return WillFate::kKept;
-  const bool foreign = client->own_rules != nullptr || client->answers != nullptr ||
-                       permissions_.rules()->AreForeignFor(*client);
-  return foreign || client->account ? WillFate::kDropped : WillFate::kRefused;
+  const bool foreign = client->account || client->own_rules != nullptr ||
+                       client->answers != nullptr || permissions_.rules()->AreForeignFor(*client);
+  return foreign ? WillFate::kDropped : WillFate::kRefused;
 }
 
 void Access::NoteRefusedWill(const Principal& client, std::string_view topic, bool retain,
@@ -379,6 +379,8 @@ bool Access::MayPublishWillOf(const std::string& client_id, const std::string& u
   if (rights->disabled) return RefuseWill(client, will, auth::kUserDisabled);
   if (will.received_at() < rights->passwords_since)
     return RefuseWill(client, will, auth::kOtherPassword);
+  // Another kind of login may have the name of a built-in user, see NodeActionsOf().
+  if (login == nullptr || login->node_actions == 0) client.account.id = rights->account_id;
   return MayPublishWillWith(client, *rights, will);
 }
 

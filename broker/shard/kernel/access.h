@@ -46,6 +46,11 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
 
   // Other rules from now on; null: everything is allowed.
   void SetRules(std::shared_ptr<const auth::AccessRules> rules);
+  // Other queues are declared, and their groups need another right than other groups.
+  void RecheckWorkers() {
+    permissions_.Outdate();
+    pass_wanted_ = true;
+  }
   // Built-in users or their roles have changed: connected clients get their new rights, or go.
   void RecheckUsers() { pass_wanted_ = true; }
   // Looks at the subscriptions of some sessions again. True if there are more.

@@ -16,7 +16,9 @@ using session::Session;
 constexpr std::string_view kBrokersTopic = "the topic is the broker's own";
 constexpr std::string_view kOutsideTenant =
     "a tenant's client has only its tenant's topics, and none that begin with $";
-constexpr std::string_view kAnswered = "the answer of acl_url";
+constexpr std::string_view kUserWithoutRights = "the built-in user has no role and no rule";
+constexpr std::string_view kQueueNotGranted =
+    "a declared queue needs a grant that names it, or `allow: all`";
 
 namespace {
 
@@ -24,6 +26,17 @@ namespace {
 std::string_view DenialBy(auth::TopicAnswer answer) {
   if (answer == auth::TopicAnswer::kNone) return kNotAsked;
   return answer == auth::TopicAnswer::kDeny ? kAnswered : std::string_view();
+}
+
+bool IsGroupOfQueue(const Env& env, std::string_view group) {
+  return absl::c_any_of(env.options.queues,
+                        [group](const DeclaredQueue& queue) { return queue.HasGroup(group); });
+}
+
+// What the node says if it has no rules. It has no source where an answer may still allow.
+AccessRules::Verdict WithoutRules(const Principal& client) {
+  if (!client.account) return {true, {}};
+  return {false, client.answers == nullptr ? kUserWithoutRights : std::string_view()};
 }
 
 // An answer that allows replaces the rules' default, but not a rule that denies.
@@ -78,7 +91,7 @@ bool Permissions::HasUnansweredFilter(const Session& session) const {
 AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action action,
                                           std::string_view topic, std::string_view filter,
                                           std::string_view share_name) const {
-  const bool reads = action == auth::kSubscribe || action == auth::kShare;
+  const bool reads = (action & (auth::kAnySubscribe | auth::kTakeJobs)) != 0;
   if (!(reads ? auth::ClientMayRead(topic) : auth::ClientMayPublishTo(topic)))
     return {false, kBrokersTopic};
   if (!env_.tenants.Contains(client, topic)) return {false, kOutsideTenant};
@@ -91,7 +104,7 @@ AccessRules::Verdict Permissions::RuleFor(const Principal& client, auth::Action 
     }
   }
   const Verdict by_rules = rules_ == nullptr
-                               ? Verdict{true, {}}
+                               ? WithoutRules(client)
                                : rules_->Check(client, action, topic, filter, share_name);
   if (client.answers == nullptr) return by_rules;
   return WithAnswer(by_rules, client, reads, filter.empty() ? topic : filter, share_name);
@@ -132,7 +145,9 @@ AccessRules::Verdict Permissions::RuleForReceiver(const Session& session, const 
   const auto [share_name, filter, wildcard] = routing::ParseFilter(group);
   const AccessRules::Verdict subscribe =
       RuleFor(client, auth::kSubscribe, topic, filter, share_name);
-  return subscribe.allowed ? RuleFor(client, auth::kShare, topic, filter, share_name) : subscribe;
+  if (!subscribe.allowed) return subscribe;
+  const auth::Action action = IsGroupOfQueue(env_, group) ? auth::kTakeJobs : auth::kShare;
+  return RuleFor(client, action, topic, filter, share_name);
 }
 
 std::shared_ptr<const AccessRules> Permissions::Share(
@@ -221,8 +236,7 @@ AccessRules::Verdict Permissions::RuleForHistory(const Principal& client, std::s
       return verdict;
     }
   }
-  if (rules_ == nullptr && client.own_rules == nullptr && client.answers == nullptr)
-    return {true, {}};
+  if (IsUnruled(client)) return {true, {}};
   return {false, "no rule grants the right `history`"};
 }
 
@@ -243,8 +257,9 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
     return {auth::Access::kDeny, why};
   const bool granted = answer == auth::TopicAnswer::kAllow;
   AccessRules::FilterVerdict worst{auth::Access::kAllow, {}};
-  for (const auth::Action action : {auth::kSubscribe, auth::kShare}) {
-    if (action == auth::kShare && !split.shared()) continue;
+  for (const auth::Action action : {auth::kSubscribe, auth::kShare, auth::kTakeJobs}) {
+    if (action == auth::kShare && !split.shared()) break;
+    if (action == auth::kTakeJobs && !IsGroupOfQueue(env_, filter)) break;
     AccessRules::FilterVerdict verdict{auth::Access::kAllow, {}};
     if (client.own_rules != nullptr) {
       verdict = client.own_rules->CheckFilter(client, action, split.topic_filter, group);
@@ -255,8 +270,11 @@ AccessRules::FilterVerdict Permissions::RuleForFilter(const Principal& client,
       }
     } else if (rules_ != nullptr) {
       verdict = rules_->CheckFilter(client, action, split.topic_filter, group, granted);
+    } else if (const Verdict unruled = WithoutRules(client); !unruled.allowed && !granted) {
+      verdict = {auth::Access::kDeny, unruled.source};
     }
-    if (verdict.access == auth::Access::kDeny) return verdict;
+    if (verdict.access == auth::Access::kDeny)
+      return {auth::Access::kDeny, action == auth::kTakeJobs ? kQueueNotGranted : verdict.source};
     if (worst.access == auth::Access::kAllow) worst = verdict;
   }
   if (client.own_rules != nullptr && client.own_rules->summary().denies_receive)

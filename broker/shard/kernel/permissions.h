@@ -22,6 +22,7 @@ namespace skein::shard {
 
 // The source of a denial for which the client's TopicAuthority has given no answer.
 inline constexpr std::string_view kNotAsked = "acl_url has not been asked about this topic";
+inline constexpr std::string_view kAnswered = "the answer of acl_url";
 
 // filter: as in the subscription table. prefix_bytes: of the client's tenant.
 auth::TopicQuestion QuestionAboutFilter(std::string_view filter, size_t prefix_bytes);
@@ -34,22 +35,22 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
 
   explicit Permissions(Uses uses) : Uses(uses) {}
 
-  // Returns the node's rules, or null if everything is allowed.
+  // Returns the node's rules, or null if it has none.
   const auth::AccessRules* rules() const { return rules_.get(); }
   void SetRules(std::shared_ptr<const auth::AccessRules> rules) {
     rules_ = std::move(rules);
     ++epoch_;
   }
-  // Changes with the rules.
+  // The same rules may decide otherwise, because other queues are declared.
+  void Outdate() { ++epoch_; }
+  // Changes with both.
   uint32_t epoch() const { return epoch_; }
 
   // Returns true if no rule applies: there are no rules, or the client is a superuser. A tenant's
   // client is never free.
   bool IsFree(const auth::Principal* client) const {
     if (client == nullptr) return rules_ == nullptr;
-    return client->prefix_bytes == 0 &&
-           (client->superuser ||
-            (rules_ == nullptr && client->own_rules == nullptr && client->answers == nullptr));
+    return client->prefix_bytes == 0 && (client->superuser || IsUnruled(*client));
   }
   // Returns rules that another client has brought with its credentials, if they are the same. So a
   // fleet's rules exist once a shard.
@@ -66,7 +67,7 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
   // Needs Session::asks_about_topics.
   bool HasUnansweredFilter(const session::Session& session) const;
 
-  // filter, share_name: of the subscription, with kSubscribe and kShare.
+  // filter, share_name: of the subscription, with kSubscribe, kShare and kTakeJobs.
   Verdict RuleFor(const auth::Principal& client, auth::Action action, std::string_view topic,
                   std::string_view filter = {}, std::string_view share_name = {}) const;
   Verdict RuleForPublish(const auth::Principal& client, std::string_view topic, bool retain) const;
@@ -87,6 +88,11 @@ class Permissions : private Uses<Env, ConnectionTable, SubscriptionTable> {
                   std::string_view group) const;
 
  private:
+  // A built-in user always is under rules, even if it has none.
+  bool IsUnruled(const auth::Principal& client) const {
+    return rules_ == nullptr && client.own_rules == nullptr && client.answers == nullptr &&
+           !client.account;
+  }
   Verdict RuleForSubscriber(const session::Session& session, const auth::Principal& client,
                             std::string_view topic) const;
   Verdict RuleForReceiver(const session::Session& session, const auth::Principal& client,

@@ -126,6 +126,7 @@ void Core::Redefine(const Definitions& definitions) {
   const Definitions before = state_.env.Redefine(definitions);
   const ShardOptions& options = state_.env.options;
   picker_.set_queues(options.queues);
+  if (options.queues != before.queues) access_.RecheckWorkers();
   ends_.OnRedefined();
   rates_.OnRedefined();
   state_.tracing.OnRedefined();

@@ -24,7 +24,7 @@ with `config`, its entry of the configuration, and `certificates`, which is clie
 {{- /* Without rules in the values, pods of the revision before may still name the file. It then allows everything if
 the new revision does, and else stays as it is. */ -}}
 {{- $authorization := dig "authorization" (dict "allow_without_rules" true) $mq.config -}}
-{{- $rules := "default: allow" -}}
+{{- $rules := "rules: [{allow: all}]" -}}
 {{- if .Values.auth.rules -}}
   {{- $rules = toYaml .Values.auth.rules -}}
 {{- else if or $authorization.file (ne (toString $authorization.allow_without_rules) "true") -}}

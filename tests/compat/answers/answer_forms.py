@@ -33,6 +33,8 @@ CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letter
 # The scene's worker lags only if a waiting job has come within 100 ms of its last acknowledgement. Otherwise the queue has all of them.
 SAME_AS = {"connected; one member of the group is picked; the group keeps the job on disk for this transient member":
            "the member lags: members with room come first, and take the jobs that wait for it"}
+# In the recorded release, the scene's allow_without_rules covered built-in users.
+OPEN_WITHOUT_ROLE = "this configuration lets a user without a role or a rule use any topic; give the user a role, or set access rules"
 # A new installation has the newest cluster version, which was this one in the recorded release.
 RECORDED_VERSION = 4
 
@@ -121,7 +123,22 @@ def lists_more(old, new):
     return ENUMERATION.match(old) and ENUMERATION.match(new) and set(re.findall(r"\w+", old)) < set(re.findall(r"\w+", new))
 
 
+def without_open_users(old):
+    """The answer without what says that a user without a role may use any topic."""
+    if old.get("open_without_role"):
+        return {**old, "open_without_role": False}
+    about_roles = [each for each in old.get("warnings") or [] if OPEN_WITHOUT_ROLE in each]
+    if not about_roles:
+        return old
+    others = [each for each in old["warnings"] if each not in about_roles]
+    if "notes" in old:  # of an import
+        return {**old, "warnings": others, "notes": [about_roles[0].partition(OPEN_WITHOUT_ROLE)[0] + "see --role", *old["notes"]]}
+    return {**old, "warnings": others} if others else {name: value for name, value in old.items() if name != "warnings"}
+
+
 def expected_now(old, path):
+    if isinstance(old, dict):
+        return without_open_users(old)
     if isinstance(old, str):  # a backup's file FORMAT, or its end
         return old.replace(f"ersion {RECORDED_VERSION}\npartitions ", f"ersion {NEWEST}\npartitions ")
     if path in ("cluster_version", "newest_cluster_version") and old == RECORDED_VERSION:

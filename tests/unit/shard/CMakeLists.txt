@@ -39,7 +39,7 @@ skein_test(shard_test
     clients/declared_queues_test.cc clients/edge_permits_test.cc clients/edge_qos0_test.cc clients/edge_router_test.cc clients/edge_test.cc
     clients/last_input_test.cc clients/listeners_test.cc clients/memory_test.cc clients/persisted_wills_test.cc clients/presence_test.cc
     clients/rate_test.cc clients/recheck_test.cc clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
-    clients/held_wills_test.cc clients/late_wills_test.cc clients/will_logins_test.cc
+    clients/held_wills_test.cc clients/late_wills_test.cc clients/queue_rights_test.cc clients/will_logins_test.cc
     quotas/connector_quota_test.cc quotas/heavy_users_test.cc quotas/queue_quota_test.cc quotas/queue_refusal_test.cc
     quotas/full_dead_letters_test.cc quotas/more_room_test.cc quotas/shared_queue_test.cc
     partition/catch_up_test.cc partition/failover_test.cc partition/gentle_move_test.cc partition/move_test.cc

@@ -145,6 +145,17 @@ TEST(TokenTest, IssuerAndAudience) {
   EXPECT_EQ(why(R"({"exp":2000,"iss":"me"})"), "jwt: another audience");
 }
 
+TEST(TokenTest, WithoutAnAudienceOnlyTokensWithoutOneAreAccepted) {
+  const auto why = [](const std::string& claims) {
+    return Why(HsToken(kHs, claims, kSecret), Secret(), All());
+  };
+  EXPECT_EQ(why(R"({"exp":2000})"), "");
+  for (const std::string audience : {R"("photo-album")", R"(["a","b"])", R"("")"}) {
+    EXPECT_EQ(why(R"({"exp":2000,"aud":)" + audience + "}"),
+              "jwt: the token has aud, and the authenticator has no audience");
+  }
+}
+
 TEST(TokenTest, KeyIds) {
   const PrivateKey a = PrivateKey::Ec("P-256"), b = PrivateKey::Ec("P-256");
   const Keys keys = *TokenKeys::FromJwks("{\"keys\":[" + a.Jwk(R"(,"kid":"a")") + "," +

@@ -86,7 +86,7 @@ export function RolePicker({ typed, onInput }: { typed: string; onInput: (value:
 
 function WithoutRole() {
   const { data } = usePoll("open", (signal) => ask("GET users", { parameters: { limit: 1 }, signal }), 0);
-  if (!data?.open_without_role) return <p class="quiet small">Without a role or a rule, the rules of the node decide.</p>;
+  if (!data?.open_without_role) return <p class="quiet small">Without a role or a rule, only a rule file gives it rights.</p>;
   return <p class="notice notice-warn">Without a role or a rule, this configuration lets the user use any topic.</p>;
 }
 

@@ -1,0 +1,2 @@
+# For tests that are not about rights: built-in users need no role.
+rules: [{allow: all}]
