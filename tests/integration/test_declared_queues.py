@@ -202,8 +202,8 @@ def test_a_rule_reserves_a_queue_also_against_a_member(single, tmp_path):
     reader, worker = single.restart(config).join(**session), single.join("worker")
     single.publish("plant/1/job", range(10))
     filters = ["plant/+/job", "$share/own/plant/+/job", "$share/jobs/#", "$share/jobs/plant/+/job", "$queue/jobs"]
-    assert [suback(reader, each) for each in filters] == [1, 1, 0x87, 0x87, 0x87]
-    assert [suback(worker, each) for each in filters] == [0x87, 0x87, 0x87, 1, 1]
+    assert [suback(reader, each) for each in filters] == [1, 1, 0x8F, 0x87, 0x87]
+    assert [suback(worker, each) for each in filters] == [0x87, 0x87, 0x8F, 1, 1]
     assert jobs(worker, 10) == list(range(10))
     reader.barrier()
     for client, line in (("worker", 2), ("reader", 3)):

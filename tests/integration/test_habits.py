@@ -9,7 +9,7 @@ import subprocess
 import mqtt_wire as wire
 import pytest
 from admin_document import api
-from builtin_users import add_user, ctl, log_in, start_node
+from builtin_users import add_user, ctl, log_in, may_subscribe, start_node
 from mqtt_client import DEADLINE, Client
 from support.broker import program, wait_until
 from tenants import Tenant, config_of
@@ -130,8 +130,8 @@ def test_a_worker_with_a_misspelt_queue_has_a_problem(site):
     filters = {"$queue/jbos": True, "$queue/jbos/work/+": True, "$queue/jobs": False, "$queue/other/#": False}
     workers = [join(site, f"worker-{number}") for number in range(len(filters))]
     for number, (topic_filter, misspelt) in enumerate(filters.items()):
-        workers[number].subscribe(topic_filter, qos=1)
+        assert may_subscribe(workers[number], topic_filter) != misspelt
         assert ("has this name" in json.dumps(problems_of(site, f"worker-{number}"))) == misspelt, topic_filter
     worker = Tenant(site, "acme").join("printer")
-    worker.subscribe("$queue/pirnt/print", qos=1)
-    assert "subscribe to $share/print/print" in problems_of(site, "$tenant/acme:printer")["starving"]
+    assert not may_subscribe(worker, "$queue/pirnt/print")
+    assert "subscribe to $share/print/print" in problems_of(site, "$tenant/acme:printer")["subscribe_denied"]

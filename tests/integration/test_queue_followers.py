@@ -55,9 +55,12 @@ def test_a_worker_that_came_before_its_queue_gets_the_jobs(single, version):
 def test_workers_follow_and_keep_using_their_own_filters(single):
     workers = {"alias": "$queue/jobs", "long-alias": "$queue/jobs/old/+", "share": "$share/jobs/old/+"}
     others = ["$share/$queue/jobs", "$share/jobs/other"]
+    single.restart("{}")
+    for name in workers:
+        single.worker(others[1], client_id=name, **DURABLE)
     single.restart(OLD)
     for name, typed in workers.items():
-        single.worker(typed, client_id=name, **DURABLE).subscribe(*others, qos=1)
+        single.worker(typed, client_id=name, **DURABLE).subscribe(others[0], qos=1)
     single.restart(WIDE).restart(NEW)
     for name, typed in workers.items():
         worker = single.worker(typed, client_id=name, **DURABLE)
@@ -77,9 +80,10 @@ def test_a_worker_from_before_the_upgrade_follows(single):
 
 
 def test_held_jobs_reach_the_new_group_and_those_of_another_group_do_not(single):
-    single.restart(OLD).worker("$share/jobs/other", client_id="other", **DURABLE).disconnect()
+    single.restart("{}").worker("$share/jobs/other", client_id="other", **DURABLE).disconnect()
     single.worker("$share/jobs/other")
     single.publish("other", [99])
+    single.restart(OLD)
     window = [(wire.RECEIVE_MAXIMUM, 1)]
     for number, (name, props) in enumerate({"durable": LASTING, "transient": [], "left": LASTING}.items()):
         worker = single.worker("$queue/jobs", client_id=name, props=[*window, *props])

@@ -2,6 +2,7 @@
 
 import re
 
+import mqtt_wire as wire
 import paho.mqtt.client as paho
 import pytest
 from admin_document import api
@@ -83,21 +84,37 @@ def logged(node, event):
     return wait_until(lambda: [line for line in node.log().splitlines() if event in line], DEADLINE, f"the log has {event}")
 
 
+def refusal_of(client, topic_filter):
+    """The Reason String of SUBACK 0x8F."""
+    client.send(wire.subscribe(5, client.new_id(), [(topic_filter, wire.options(1))], ()))
+    suback = client.expect(wire.SUBACK)
+    assert list(suback.codes) == [0x8F]
+    return wire.values_of(suback, wire.REASON_STRING)[0]
+
+
 def test_the_alias_and_a_wrong_filter_are_answered_with_the_right_one(tmp_path):
     right, wrong = "$share/jobs/fleet/+/job", "$share/jobs/fleet/+/jobs"
     with start_node(tmp_path, config_of(queues=[{"name": "jobs", "from": "fleet/+/job"}])) as node:
-        alias, both, typo = (back_end(node, name) for name in ("alias", "both", "typo"))
+        alias, typo = (back_end(node, name) for name in ("alias", "typo"))
         for _ in range(20):
             alias.subscribe("$queue/jobs", qos=1)
-        both.subscribe("$share/jobs/alarms", right, qos=1)
-        typo.subscribe(wrong, qos=1)
+        assert f"subscribe to {right}" in refusal_of(typo, wrong)
         for event in ("queue.wrong_filter", "queue.alias"):
             (line,) = logged(node, event)
             assert f"subscribe to {right}" in line
-        assert list(starving(node)) == ["typo"]
+        assert f"subscribe to {right}" in ctl(node, "clients", "problems").stdout
         for each in ("$queue/jobs", wrong):
             assert f"subscribe to {right}" in ctl(node, "explain", each, "--subscribe", "--client", "typo").stdout
-        typo.subscribe(right, qos=1)
+        assert not api(node, "/api/v1/explain", topic=wrong, client_id="typo")["subscriber"]["allowed"]
+
+
+def test_a_group_from_before_its_name_was_a_queues_stays_and_is_listed(tmp_path):
+    right, wrong = "$share/jobs/fleet/+/job", "$share/jobs/fleet/#"
+    with start_node(tmp_path, config_of()) as node:
+        (early := back_end(node, "early")).subscribe(wrong, qos=1)
+        ctl(node, "apply", "-f", "-", given="queues: [{name: jobs, from: fleet/+/job}]")
+        assert f"subscribe to {right}" in starving(node)["early"]
+        early.unsubscribe(wrong)
         assert not starving(node)
 
 
@@ -112,12 +129,11 @@ def test_a_tenants_workers_are_told_the_filter_as_they_write_it(tmp_path):
         workers = {name: acme.join(name) for name in ("right", "typo", "whole", "alias")}
         workers["right"].subscribe(right, qos=1)
         workers["right"].take(topic="job")
-        for name, topic_filter in (("typo", "$share/print/jobs"), ("whole", whole), ("alias", "$queue/print")):
-            workers[name].subscribe(topic_filter, qos=1)
-        problems = starving(node)
-        assert set(problems) == {"$tenant/acme:typo", "$tenant/acme:whole"}
-        assert all(f"subscribe to {right}" in text for text in [*problems.values(), *logged(node, "queue.alias")])
-        assert "subscription to '$share/print/jobs'" in problems["$tenant/acme:typo"]
+        workers["alias"].subscribe("$queue/print", qos=1)
+        refusals = [refusal_of(workers["typo"], "$share/print/jobs"), refusal_of(workers["whole"], whole)]
+        assert all(f"subscribe to {right}" in text for text in [*refusals, *logged(node, "queue.alias")])
+        assert "no declared queue has this name" in refusal_of(workers["typo"], "$queue/pirnt")
+        stranger.subscribe("$queue/pirnt", qos=1)
         for command in (["queues"], ["queues", "list"], ["queues", "show", "print"]):
             assert "tenants/acme" not in ctl(node, "--tenant", "acme", *command).stdout
         assert ctl(node, "--tenant", "acme", "queues", "list").stdout.splitlines()[1].startswith("print ")

@@ -104,7 +104,8 @@ def test_groups_and_declared_queues_are_the_tenants_own(node, spy):
     tenant = Tenant(node, "queued")
     pump, worker = tenant.join("pump"), tenant.join("worker")
     burst(pump, [("job", b"1"), ("task", b"2")])
-    worker.subscribe("$queue/all", "$queue/own/task", "$share/g/up/#", "$queue/up/#", qos=1)
+    assert not may_subscribe(worker, "$queue/all")
+    worker.subscribe("$queue/own/task", "$share/g/up/#", "$queue/up/#", qos=1)
     worker.take(topic="task")
     burst(pump, [("up/t", b"3")] * 4)
     assert [worker.take().topic for _ in range(8)] == ["up/t"] * 8

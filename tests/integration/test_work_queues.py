@@ -7,6 +7,7 @@ import time
 import mqtt_wire as wire
 import pytest
 from admin_document import api
+from builtin_users import may_subscribe
 from declared_queues import Site, path_of
 from deployment import unpack
 from job_workers import CONNECTION_LOST, DECLARATION, GROUP, TOPIC, WINDOW, Worker, publish_jobs
@@ -184,7 +185,7 @@ def test_a_misspelt_queue_and_a_lost_qos2_job_are_reported(tmp_path):
         worker.expect(wire.PUBLISH)
         worker.drop()
         wait_until(lambda: value(site.node(), "skeinmq_group_dead_letters_total") == 1, DEADLINE, "it is counted")
-        site.worker("$queue/job")
+        assert not may_subscribe(site.join("typo"), "$queue/job")
         site.wait_log("queue.unknown")
 
 

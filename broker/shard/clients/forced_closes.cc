@@ -1,8 +1,23 @@
 #include "broker/shard/clients/forced_closes.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "broker/shard/streams/wish.h"
+
 namespace skein::shard::clients {
+
+void ForcedCloses::OnRedefined(const Definitions& before) {
+  if (before.streams == env_.options.streams && before.has_all_queues) return;
+  const auto has_just_lost = [&](const session::StreamReader& reader) {
+    const bool had = !before.has_all_queues || FindStream(before.streams, reader.stream) != nullptr;
+    return had && !reader.replay && streams::HasLostStream(env_, reader);
+  };
+  sessions_.ForEach([&](session::Session& session) {
+    if (session.connected() && std::ranges::any_of(session.readers(), has_just_lost))
+      access_.Reject(connections_[session.connection], Termination::Of(EndCause::kStreamGone));
+  });
+}
 
 void ForcedCloses::CloseUnwelcome() {
   for (const SessionRef& ref : access_.TakeDroppedWills()) {

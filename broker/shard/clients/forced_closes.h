@@ -13,7 +13,8 @@
 
 namespace skein::shard::clients {
 
-class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable, SessionTable> {
+class ForcedCloses final : public Module,
+                           private Uses<Env, Journal, ConnectionTable, SessionTable> {
  public:
   ForcedCloses(Uses uses, Access* access, publish::Promises* promises, Lifecycle* lifecycle,
                Claims* claims, queues::DropReport* report)
@@ -34,6 +35,9 @@ class ForcedCloses final : public Module, private Uses<Journal, ConnectionTable,
     if (!connections_.closing.empty() || promises_.any_refused()) EndClosing();
     return false;
   }
+  // A reader whose stream goes would get nothing more, and no error. So it is disconnected once,
+  // and its next SUBSCRIBE is refused with the cause.
+  void OnRedefined(const Definitions& before) override;
 
  private:
   // Closes clients that would no longer be admitted, and ends the copies of revoked wills.

@@ -76,22 +76,21 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   std::string flaw;
   bool reads = false;
   for (const mqtt::SubscribeEntry& entry : packet.entries) {
-    std::string_view& as_typed = typed[reasons.size()];
+    const std::string_view as_typed = typed[reasons.size()];
+    std::string why;
     if (auto wish = streams::WishOf(env_, session, as_typed, packet.properties)) {
       reasons.push_back(AddReader(session, entry, identifier, &gate, &*wish));
-      if (flaw.empty() && connection.problem_information) flaw = std::move(wish->flaw);
-      as_typed = {};
+      why = std::move(wish->flaw);
       reads = true;
+    } else if (why = RefuseMissedQueue(session, as_typed, entry.filter); !why.empty()) {
+      reasons.push_back(ReasonCode::kTopicFilterInvalid);
     } else {
       reasons.push_back(Subscribe(session, entry, identifier, &gate, &granted));
+      if (!mqtt::IsError(reasons.back())) WarnOfAlias(session, as_typed, entry.filter);
     }
+    if (flaw.empty() && connection.problem_information) flaw = std::move(why);
     if (tracing_.on()) [[unlikely]]
       TraceSubscribe(session, entry, reasons.back());
-  }
-  for (size_t i = 0; i < typed.size(); ++i) {
-    if (!mqtt::IsError(reasons[i]) && !typed[i].empty() &&
-        packet.entries[i].filter.starts_with("$share/"))
-      AdviseWorker(session, typed[i], packet.entries[i].filter);
   }
   std::string bytes;
   constexpr size_t kSubackFraming = 16;
@@ -108,6 +107,10 @@ void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::G
                                      Gate* connack) {
   Session& session = sessions_[connection.session];
   if (!session.readers().empty()) readers_.Resume(session);
+  for (const session::StreamReader& reader : session.readers()) {
+    if (!reader.replay && streams::HasLostStream(env_, reader))
+      Deny(session, reader.key, ReasonCode::kTopicFilterInvalid, streams::kStreamGone);
+  }
   if (env_.options.auto_subscribe.empty() || connection.internal || connection.resumes ||
       connection.http)
     return;
@@ -119,7 +122,11 @@ void SubscribeHandler::AutoSubscribe(const Connection& connection, const auth::G
     } else if (session.subscriptions.contains(subscriptions_.Find(filter))) {
       // The connection that made the subscription may have ended before other nodes had the route.
       connack->routes = cluster_.route_sequence() + 1;
-    } else if (streams::Readers::Find(session, filter) == nullptr) {
+    } else if (streams::Readers::Find(session, filter) != nullptr) {
+      continue;
+    } else if (streams::WishOf(env_, session, each.filter, {})) {
+      Deny(session, filter, ReasonCode::kTopicFilterInvalid, "auto_subscribe cannot read a stream");
+    } else if (RefuseMissedQueue(session, each.filter, filter).empty()) {
       mqtt::SubscribeEntry entry{filter, each.qos};
       SetBridgeOptions(connection, &entry);
       std::vector<Granted> granted;
@@ -263,11 +270,6 @@ void SubscribeHandler::OnJoined(const Session& session, const mqtt::SubscribeEnt
     backlogs_.OnResubscribed(session, entry.filter);
   }
   const ClientLog::Source client{{}, session.user_name(), session.client_id()};
-  const std::string_view group = routing::ParseFilter(entry.filter).share_name;
-  if (!env_.options.queues.empty() && tenants::OwnGroupName(group) == "$queue" &&
-      env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now))
-    env_.Log(LogLevel::kWarn, "queue.unknown",
-             {{"client_id", session.client_id()}, {"group", entry.filter}});
   const bool worker = entry.qos != Qos::kAtMostOnce;
   const routing::SharedGroup& joined = *subscriptions_.FindShared(entry.filter);
   if ((worker && (session.recorded() || copies_.CanKeep(session) || copies_.borrowing())) ||
@@ -292,26 +294,48 @@ void SubscribeHandler::BeginSharing(Session& session, Gate* gate) {
   journal_.RecordPacketId(session, gate);
 }
 
-void SubscribeHandler::AdviseWorker(const Session& session, std::string_view typed,
-                                    std::string_view group) {
-  constexpr TimeMs kAliasWarningEveryMs = 60'000;
-  const std::string_view shown = typed.substr(0, EventLog::kTextBytes);
-  if (typed.starts_with(session::kQueueIdPrefix)) {
-    const DeclaredQueue* const queue = groups::FindByGroup(env_.options, group);
-    TimeMs& next_warning = next_alias_warning_[queue == nullptr ? "" : queue->name];
-    if (env_.now < next_warning) return;
-    next_warning = env_.now + kAliasWarningEveryMs;
-    env_.Log(LogLevel::kWarn, "queue.alias",
-             {{"client_id", session.client_id()},
-              {"filter", shown},
-              {"text", groups::AdviceOnAlias(env_.tenants.PrefixOf(session), group)}});
-    return;
-  }
-  const std::string advice = groups::AdviceOnFrom(env_, subscriptions_, session, group);
+std::string SubscribeHandler::RefuseMissedQueue(const Session& session, std::string_view typed,
+                                                std::string_view filter) {
+  if (env_.options.queues.empty() || session.of_connector() ||
+      routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk)
+    return {};
+  const std::string_view prefix = env_.tenants.PrefixOf(session);
+  const auto missed = groups::FindMissedQueue(env_, prefix, filter, session::IsQueueId(typed));
+  if (!missed) return {};
+  const std::string advice = missed->Advice(prefix);
+  Deny(session, filter, ReasonCode::kTopicFilterInvalid, advice);
   const ClientLog::Source client{{}, session.user_name(), session.client_id()};
-  if (advice.empty() || !env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) return;
-  env_.Log(LogLevel::kWarn, "queue.wrong_filter",
-           {{"client_id", session.client_id()}, {"filter", shown}, {"text", advice}});
+  if (env_.client_log.Admits(ClientLog::Kind::kQueue, client, env_.now)) {
+    if (missed->by_name) {
+      env_.Log(
+          LogLevel::kWarn, "queue.unknown",
+          {{"client_id", session.client_id()}, {"group", filter.substr(0, EventLog::kTextBytes)}});
+    } else {
+      env_.Log(LogLevel::kWarn, "queue.wrong_filter",
+               {{"client_id", session.client_id()},
+                {"filter", typed.substr(0, EventLog::kTextBytes)},
+                {"text", advice}});
+    }
+  }
+  if (missed->meant == nullptr) return advice;
+  // A client that may not join the queue does not learn its topics.
+  const auto verdict =
+      permissions_.RuleForFilter(permissions_.PrincipalOf(session), missed->meant->Group());
+  return verdict.access == auth::Access::kDeny ? missed->cause : advice;
+}
+
+void SubscribeHandler::WarnOfAlias(const Session& session, std::string_view typed,
+                                   std::string_view group) {
+  constexpr TimeMs kAliasWarningEveryMs = 60'000;
+  if (!session::IsQueueId(typed) || !group.starts_with("$share/")) return;
+  const DeclaredQueue* const queue = groups::FindByGroup(env_.options, group);
+  TimeMs& next_warning = next_alias_warning_[queue == nullptr ? "" : queue->name];
+  if (env_.now < next_warning) return;
+  next_warning = env_.now + kAliasWarningEveryMs;
+  env_.Log(LogLevel::kWarn, "queue.alias",
+           {{"client_id", session.client_id()},
+            {"filter", typed.substr(0, EventLog::kTextBytes)},
+            {"text", groups::AdviceOnAlias(env_.tenants.PrefixOf(session), group)}});
 }
 
 ReasonCode SubscribeHandler::Deny(const Session& session, std::string_view filter,

@@ -91,10 +91,11 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
               const routing::SubscriptionOptions& options, Gate* gate);
   // The session has joined a shared group, or changed its QoS there.
   void OnJoined(const session::Session& session, const mqtt::SubscribeEntry& entry, bool existed);
-  // Warns if a granted subscription may not bring the client a queue's jobs. typed: as the client
-  // sent it.
-  void AdviseWorker(const session::Session& session, std::string_view typed,
-                    std::string_view group);
+  // Returns what the client is told if its filter misses a declared queue, and logs it; empty: it
+  // misses none. typed: as the client sent it. filter: see FilterMeantBy().
+  std::string RefuseMissedQueue(const session::Session& session, std::string_view typed,
+                                std::string_view filter);
+  void WarnOfAlias(const session::Session& session, std::string_view typed, std::string_view group);
   void TraceSubscribe(const session::Session& session, const mqtt::SubscribeEntry& entry,
                       mqtt::ReasonCode reason);
   void Refuse(Connection& connection, const mqtt::Error& error) {

@@ -8,22 +8,41 @@
 namespace skein::shard::groups {
 namespace {
 
-// A tenant's client also misses its queue if it copies the name from the configuration.
-const DeclaredQueue* FindMissedQueue(const Env& env, std::string_view prefix,
-                                     std::string_view group) {
-  const std::string_view name = routing::ParseFilter(group).share_name;
-  const DeclaredQueue* missed = nullptr;
-  for (const DeclaredQueue& queue : env.options.queues) {
-    if (!prefix.empty() && !tenants::OwnsQueue(prefix, queue)) continue;
-    if (queue.name == name) return queue.Group() == group ? nullptr : &queue;
-    if (!prefix.empty() && queue.name == tenants::OwnGroupName(name)) missed = &queue;
-  }
-  return missed;
+bool IsVisible(std::string_view prefix, const DeclaredQueue& queue) {
+  return prefix.empty() || tenants::OwnsQueue(prefix, queue);
 }
 
-std::string AdviceOnMissed(std::string_view prefix, const DeclaredQueue& queue) {
-  return "the declared queue " + queue.name + " has another filter: subscribe to " +
-         FilterToJoin(prefix, queue.Group());
+MissedQueue WithOtherFilter(const DeclaredQueue& queue) {
+  return {"the declared queue " + queue.name + " has another filter", &queue};
+}
+
+// A tenant's client also misses its queue if it copies the name from the configuration.
+std::optional<MissedQueue> MissedByGroup(const Env& env, std::string_view prefix,
+                                         std::string_view name) {
+  const DeclaredQueue* queue = FindQueue(env.options.queues, name);
+  if (queue == nullptr && !prefix.empty())
+    queue = FindQueue(env.options.queues, tenants::OwnGroupName(name));
+  if (queue == nullptr || !IsVisible(prefix, *queue)) return std::nullopt;
+  return WithOtherFilter(*queue);
+}
+
+// typed: what follows "$queue/".
+std::optional<MissedQueue> MissedByAlias(const Env& env, std::string_view prefix,
+                                         std::string_view typed) {
+  const size_t slash = typed.find('/');
+  const std::string name =
+      std::string(prefix.empty() ? "" : tenants::kGroupPrefix).append(typed.substr(0, slash));
+  if (auto missed = MissedByGroup(env, prefix, name)) return missed;
+  for (const DeclaredQueue& queue : env.options.queues) {
+    if (!IsVisible(prefix, queue)) continue;
+    if (slash != typed.npos && typed.substr(slash + 1) == queue.from.substr(prefix.size()))
+      return MissedQueue{"no queue has this name", &queue, /*by_name=*/true};
+    if (slash == typed.npos && !routing::HasWildcard(typed)) {
+      return MissedQueue{"no declared queue has this name: see `skeinmqctl queues list`", nullptr,
+                         /*by_name=*/true};
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -51,33 +70,19 @@ std::string AdviceOnAlias(std::string_view prefix, std::string_view group) {
          FilterToJoin(prefix, group);
 }
 
-std::string AdviceOnFrom(const Env& env, std::string_view prefix, std::string_view group) {
-  const DeclaredQueue* const queue = FindMissedQueue(env, prefix, group);
-  return queue == nullptr ? "" : AdviceOnMissed(prefix, *queue);
+std::string MissedQueue::Advice(std::string_view prefix) const {
+  if (meant == nullptr) return cause;
+  return cause + ": subscribe to " + FilterToJoin(prefix, meant->Group());
 }
 
-std::string AdviceOnFrom(const Env& env, const SubscriptionTable& subscriptions,
-                         const session::Session& member, std::string_view group) {
-  const std::string_view prefix = env.tenants.PrefixOf(member);
-  const DeclaredQueue* const queue = FindMissedQueue(env, prefix, group);
-  if (queue == nullptr || member.subscriptions.contains(subscriptions.Find(queue->Group())))
-    return {};
-  return AdviceOnMissed(prefix, *queue);
-}
-
-std::string AdviceOnName(const Env& env, std::string_view prefix, std::string_view group) {
+std::optional<MissedQueue> FindMissedQueue(const Env& env, std::string_view prefix,
+                                           std::string_view group, bool alias) {
   const routing::ParsedFilter parsed = routing::ParseFilter(group);
-  if (tenants::OwnGroupName(parsed.share_name) != "$queue") return {};
-  const std::string_view typed = parsed.topic_filter.substr(prefix.size());
-  const size_t slash = typed.find('/');
-  for (const DeclaredQueue& queue : env.options.queues) {
-    if (!prefix.empty() && !tenants::OwnsQueue(prefix, queue)) continue;
-    if (slash != typed.npos && typed.substr(slash + 1) == queue.from.substr(prefix.size()))
-      return "no queue has this name: subscribe to " + FilterToJoin(prefix, queue.Group());
-    if (slash == typed.npos && !parsed.wildcard)
-      return "no declared queue has this name: see `skeinmqctl queues list`";
-  }
-  return {};
+  if (!parsed.shared() || !env.options.has_all_queues || FindByGroup(env.options, group) != nullptr)
+    return std::nullopt;
+  if (alias && tenants::OwnGroupName(parsed.share_name) == "$queue")
+    return MissedByAlias(env, prefix, parsed.topic_filter.substr(prefix.size()));
+  return MissedByGroup(env, prefix, parsed.share_name);
 }
 
 std::string AdviceOnPause(const Env& env, std::string_view group) {

@@ -12,6 +12,7 @@
 #include "broker/shard/kernel/access.h"
 #include "broker/shard/kernel/state.h"
 #include "broker/shard/queues/drop_report.h"
+#include "broker/shard/streams/wish.h"
 
 namespace skein::shard::inspect {
 namespace {
@@ -81,9 +82,13 @@ std::vector<Incident> StarvationOf(const ShardState& state, const Session& sessi
   for (const auto& [filter, handle] : session.subscriptions) {
     if (state.subscriptions.IsPlain(filter)) continue;
     const routing::SharedGroup& group = state.subscriptions.GroupAt(filter);
-    std::string why = groups::AdviceOnFrom(state.env, state.subscriptions, session, group.text());
-    if (why.empty())
-      why = groups::AdviceOnName(state.env, state.env.tenants.PrefixOf(session), group.text());
+    const std::string_view prefix = state.env.tenants.PrefixOf(session);
+    const std::string own = groups::FilterToJoin(prefix, group.text());
+    // These were granted before the queue was declared, or by an older release.
+    const auto missed = groups::FindMissedQueue(state.env, prefix, group.text(), /*alias=*/true);
+    std::string why = missed ? missed->Advice(prefix) : "";
+    if (streams::WishOf(state.env, session, own, {}))
+      why = "it is stored as a shared group, and reads no stream: unsubscribe from it";
     if (why.empty() && !groups::IsWorker(state.subscriptions.At(handle)))
       why = workers->WhyQos0Starves(group);
     if (why.empty() && session.of_client()) why = groups::AdviceOnPause(state.env, group.text());
@@ -93,7 +98,6 @@ std::vector<Incident> StarvationOf(const ShardState& state, const Session& sessi
                       .since = session.connected_at,
                       .at = state.env.now};
     incident.event.topic = group.text().substr(0, EventLog::kTextBytes);
-    const std::string own = groups::FilterToJoin(state.env.tenants.PrefixOf(session), group.text());
     incident.event.reason = absl::StrCat("subscription to '", own.substr(0, EventLog::kTextBytes),
                                          "' gets no jobs (", why, ")");
     incidents.push_back(std::move(incident));

@@ -50,14 +50,15 @@ std::string SubscriptionFor(const ShardState& state, const std::string& filter) 
   return groups::GroupMeantBy(state.env.options, filter).value_or(filter);
 }
 
-// Returns why a worker should not subscribe with this filter; empty: nothing speaks against it.
+// Returns why a SUBSCRIBE with this filter misses a declared queue; empty: it misses none.
 std::string AdviceOnFilter(const ShardState& state, const auth::Principal& client,
                            const std::string& filter) {
-  const std::optional<std::string> group = groups::GroupMeantBy(state.env.options, filter);
-  if (group) return groups::AdviceOnAlias({}, *group);
+  const std::string group = SubscriptionFor(state, filter);
   const std::string prefix =
       client.prefix_bytes == 0 ? "" : state.env.tenants.PrefixOf(client.tenant());
-  return groups::AdviceOnFrom(state.env, prefix, filter);
+  if (!routing::ParseFilter(group).topic_filter.starts_with(prefix)) return {};
+  const auto missed = groups::FindMissedQueue(state.env, prefix, group, session::IsQueueId(filter));
+  return missed ? missed->Advice(prefix) : "";
 }
 
 // The client may subscribe to the reader's filter.
@@ -177,8 +178,9 @@ void Explain::JudgePublish(const ShardState& state, const auth::Principal& clien
 void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& client, bool unknown) {
   ExplainPublisher& subscriber = result_.subscriber;
   const auto wish = streams::WishOf(state.env, /*prefix=*/"", query_.topic, {});
-  if (wish && !wish->flaw.empty()) {
-    subscriber.why = wish->flaw;
+  const std::string flaw = wish ? wish->flaw : AdviceOnFilter(state, client, query_.topic);
+  if (!flaw.empty()) {
+    subscriber.why = flaw;
     return;
   }
   const auto [access, source] = state.permissions.RuleForFilter(
@@ -195,8 +197,8 @@ void Explain::JudgeSubscribe(const ShardState& state, const auth::Principal& cli
     ExplainRightToHistory(state, client, wish->reader, &subscriber);
     if (!subscriber.allowed) return;
   }
-  const std::string advice = wish ? "" : AdviceOnFilter(state, client, query_.topic);
-  if (!advice.empty()) subscriber.why += (subscriber.why.empty() ? "" : "; ") + advice;
+  if (const auto group = groups::GroupMeantBy(state.env.options, query_.topic))
+    subscriber.why += (subscriber.why.empty() ? "" : "; ") + groups::AdviceOnAlias({}, *group);
   if (access == auth::Access::kAllow || subscriber.undecided) return;
   if (!subscriber.why.empty()) subscriber.why += "; ";
   subscriber.why += subscriber.allowed ? "the client gets only the messages that the rules allow it"

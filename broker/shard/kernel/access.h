@@ -60,6 +60,9 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
     SlotAndGeneration client;
     Termination end;
   };
+  void Reject(const Connection& connection, const Termination& end) {
+    unwelcome_.push_back({{connection.slot, connection.generation}, end});
+  }
   std::vector<Unwelcome> TakeUnwelcome() { return std::exchange(unwelcome_, {}); }
   bool has_findings() const { return !unwelcome_.empty() || !dropped_wills_.empty(); }
   // Transient sessions whose will has ended before it was due. ForcedCloses takes them.
@@ -164,9 +167,6 @@ class Access : private Uses<Env, ClusterMap, Journal, ConnectionTable, SessionTa
   // Nobody has asked about a superuser. So its messages wait unjudged, until each of its filters
   // has an answer or the client has reconnected.
   void Demote(session::Session& session);
-  void Reject(const Connection& connection, const Termination& end) {
-    unwelcome_.push_back({{connection.slot, connection.generation}, end});
-  }
   void CheckClient(const session::Session& session);
   // The session's principal, or one made of what is known.
   const auth::Principal& Of(const session::Session& session) const;

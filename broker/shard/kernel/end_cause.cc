@@ -84,6 +84,8 @@ constexpr Termination kConnections[] = {
     {Cause::kBanned, Code::kAdministrativeAction, Label::kBanned, "banned"},
     {Cause::kKicked, Code::kAdministrativeAction, Label::kKicked,
      "an operator has ended the connection"},
+    {Cause::kStreamGone, Code::kTopicFilterInvalid, Label::kOther,
+     "a stream that the client reads is no longer declared"},
     {Cause::kPacketOverQuota, Code::kQuotaExceeded, Label::kQuota, ""},
     {Cause::kHandshakeBytes, Code::kQuotaExceeded, Label::kQuota,
      "limits.max_handshake_bytes: clients that have not logged in send too much"},

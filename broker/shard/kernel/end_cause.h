@@ -56,6 +56,8 @@ enum class EndCause : uint8_t {
   kOtherAuthority,
   kBanned,
   kKicked,
+  // What it has subscribed to has ended.
+  kStreamGone,
   // It has reached a limit.
   kPacketOverQuota,
   kHandshakeBytes,

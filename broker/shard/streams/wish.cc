@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "broker/base/absl_view.h"
 #include "broker/base/typed_text.h"
 #include "broker/mqtt/codec.h"
 #include "broker/routing/topic.h"
@@ -12,6 +15,15 @@ namespace skein::shard::streams {
 namespace {
 
 constexpr std::string_view kSincePrefix = "$share/$since:";
+
+// The broker has only two groups that begin with $, and nobody names one "since:1h" on purpose.
+bool IsMisspeltSince(std::string_view typed) {
+  if (!typed.starts_with('$')) return false;
+  if (absl::StrContains(absl::AsciiStrToLower(AsAbsl(typed)), "$since")) return true;
+  if (TakeField(&typed, '/') != "$share") return false;
+  const std::string_view group = TakeField(&typed, '/');
+  return (group.starts_with('$') && group != "$queue") || group.starts_with("since:");
+}
 
 // Sets the reader's stream and filter. name: of the stream, if the client has given one. Returns
 // the flaw, if any.
@@ -52,6 +64,11 @@ const DeclaredStream* FindCovering(const Env& env, std::string_view filter) {
   return best;
 }
 
+bool HasLostStream(const Env& env, const session::StreamReader& reader) {
+  return env.options.has_all_queues && FindStream(env.options.streams, reader.stream) == nullptr &&
+         FindCovering(env, reader.filter) == nullptr;
+}
+
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
                            const mqtt::Properties& properties) {
   if (session.of_connector()) return std::nullopt;
@@ -60,7 +77,6 @@ std::optional<Wish> WishOf(const Env& env, const session::Session& session, std:
 
 std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_view typed,
                            const mqtt::Properties& properties) {
-  if (env.options.streams.empty()) return std::nullopt;
   std::optional<std::string_view> offset;
   mqtt::ForEachUserProperty(properties, [&offset](std::string_view key, std::string_view value) {
     if (key == "stream-offset") offset = value;
@@ -70,7 +86,9 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
   if (typed.starts_with(kSincePrefix)) {
     filter.remove_prefix(kSincePrefix.size());
     offset = TakeField(&filter, '/');
-  } else if (typed.starts_with(session::kStreamIdPrefix)) {
+  } else if (IsMisspeltSince(typed)) {
+    return Wish{.flaw = "no such prefix or group: a stream is read by $share/$since:OFFSET/FILTER"};
+  } else if (typed.starts_with(session::kStreamIdPrefix) && !env.options.streams.empty()) {
     filter.remove_prefix(session::kStreamIdPrefix.size());
     name = TakeField(&filter, '/');
     offset = offset.value_or("latest");
@@ -79,7 +97,9 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
 
   Wish wish;
   const std::optional<TimeMs> since = session::ParseOffset(*offset, env.now);
-  if (!since) {
+  if (env.options.streams.empty()) {
+    wish.flaw = "no stream is declared";
+  } else if (!since) {
     wish.flaw = std::string("the offset is not valid; allowed: ") + session::kOffsetsAllowed;
   } else if (filter.starts_with("$share/") || session::IsQueueId(filter)) {
     wish.flaw = "a shared group cannot read a stream";

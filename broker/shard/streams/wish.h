@@ -18,16 +18,21 @@ namespace skein::shard::streams {
 inline constexpr std::string_view kNeedsHistory = "reading a stream needs the right `history`";
 
 struct Wish {
-  session::StreamReader reader;  // without key and options
-  std::string flaw = {};         // why it cannot be granted, for the client
+  session::StreamReader reader = {};  // without key and options
+  std::string flaw = {};              // why it cannot be granted, for the client
 };
 
 // Returns the stream that keeps all topics of the filter, or null. Of several it is the one with
 // the longest max_age, and then with the largest max_bytes.
 const DeclaredStream* FindCovering(const Env& env, std::string_view filter);
 
-// typed: the filter as the client has sent it. Returns nothing for an ordinary subscription, which
-// every one is while no stream is declared.
+inline constexpr char kStreamGone[] = "its stream is no longer declared";
+
+// Returns true if neither the client's stream is declared, nor another one that covers its filter.
+bool HasLostStream(const Env& env, const session::StreamReader& reader);
+
+// typed: the filter as the client has sent it. Returns nothing for an ordinary subscription. A
+// misspelt "$since" is a wish with a flaw, and so is any offset while no stream is declared.
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
                            const mqtt::Properties& properties);
 // The same for any client whose topics have that prefix.

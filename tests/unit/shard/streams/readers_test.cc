@@ -135,11 +135,72 @@ TEST(StreamReadersTest, AWrongWishGetsItsCauseAndChangesNothing) {
   EXPECT_THAT(scene.node().session("r")->readers(), IsEmpty());
 }
 
-TEST(StreamReadersTest, WithoutAStreamAnOffsetMeansNothing) {
+TEST(StreamReadersTest, WithoutAStreamAnOffsetIsRefused) {
   StreamScene scene(NodeOptions{});
   StreamClient reader(&scene.node(), {.id = "r"});
   scene.Connect(&reader);
-  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "yesterday"), 2);
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "1h"), 0x8F);
+  EXPECT_EQ(scene.Subscribe(&reader, "$stream/past", "1h"), 0x8F);
+  EXPECT_EQ(scene.Subscribe(&reader, "$share/$since:earliest/t/a"), 0x8F);
+  EXPECT_THAT(ReasonOfSuback(reader), HasSubstr("no stream is declared"));
+  EXPECT_EQ(scene.Subscribe(&reader, "$stream/past"), 2) << "an ordinary topic";
+}
+
+TEST(StreamReadersTest, AMisspeltSinceIsRefused) {
+  for (const NodeOptions& options : {WithStream(), NodeOptions{}}) {
+    StreamScene scene(options);
+    StreamClient reader(&scene.node(), {.id = "r"});
+    scene.Connect(&reader);
+    for (const char* const filter :
+         {"$share/$since=1h/t/+", "$share/$since/1h/t/+", "$share/$Since:1h/t/+",
+          "$share/$snice:1h/t/+", "$share/since:1h/t/+", "$since:1h/t/+", "$shared/$since:1h/t/+",
+          "$share/g/$since:1h/t/+"}) {
+      EXPECT_EQ(scene.Subscribe(&reader, filter), 0x8F) << filter;
+      EXPECT_THAT(ReasonOfSuback(reader), HasSubstr("$share/$since:OFFSET/FILTER")) << filter;
+    }
+    for (const char* const filter :
+         {"$share/$queue/t/+", "$share/sincere/t/+", "$share/g/$SYS/#", "t/$since", "$SYS/#"})
+      EXPECT_EQ(scene.Subscribe(&reader, filter), 2) << filter;
+  }
+}
+
+TEST(StreamReadersTest, AReaderWhoseStreamGoesIsDisconnectedOnceAndKeepsItsPosition) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
+  scene.Publish({"t/a", 3});
+  scene.Connect(&reader);
+  scene.Subscribe(&reader, "t/a", "earliest");
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 3));
+  scene.node().Redefine([](Definitions* all) { all->streams.clear(); });
+  scene.ReadAll(&reader);
+  ASSERT_FALSE(reader.open());
+
+  scene.Connect(&reader);
+  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "earliest"), 0x8F);
+  scene.node().Redefine([](Definitions* all) { all->streams = {{"other", {"u"}, 0, 1'000'000}}; });
+  scene.node().Redefine([](Definitions* all) { all->streams = WithStream().streams; });
+  scene.Pass(1'000);
+  scene.Publish({"t/a", 2});
+  scene.Pass(1'000);
+  EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(4, 5));
+}
+
+TEST(StreamReadersTest, AReaderStaysConnectedIfItsStreamHasASuccessorOrMayStillBeInTheCatalog) {
+  StreamScene scene(WithStream());
+  StreamClient reader(&scene.node(), {.id = "r"});
+  scene.Connect(&reader);
+  scene.Subscribe(&reader, "t/a", "earliest");
+  scene.node().Redefine([](Definitions* all) { all->streams[0].name = "renamed"; });
+  scene.Pass(1'000);
+  scene.node().Redefine([](Definitions* all) {
+    all->streams.clear();
+    all->has_all_queues = false;
+  });
+  scene.ReadAll(&reader);
+  EXPECT_TRUE(reader.open());
+  scene.node().Redefine([](Definitions* all) { all->has_all_queues = true; });
+  scene.ReadAll(&reader);
+  EXPECT_FALSE(reader.open());
 }
 
 TEST(StreamReadersTest, StreamsWaitForTheClusterVersion) {
