@@ -29,14 +29,6 @@ struct RolePreview {
   SKEIN_FIELD(ops::Texts, lost);
 };
 
-// The rules are appended even if today's checks refuse them.
-absl::Status AppendRules(const ops::Any& given, std::vector<auth::Rule>* rules) {
-  users::Role role{"role"};
-  const absl::Status read = admin::ApplyFields({.rules = given}, &role);
-  rules->insert(rules->end(), role.rules.begin(), role.rules.end());
-  return read;
-}
-
 ops::Texts RightsLostByRole(const ops::UserRole& before, const ops::Any& new_rules) {
   std::vector<auth::Rule> earlier;
   std::vector<auth::Rule> later;
@@ -191,6 +183,13 @@ int ListRoles(AskedNode& node, const ops::ListRoles::Parameters& query, RowLimit
 }
 
 }  // namespace
+
+absl::Status AppendRules(const ops::Any& given, std::vector<auth::Rule>* rules) {
+  users::Role role{"role"};
+  const absl::Status read = admin::ApplyFields({.rules = given}, &role);
+  rules->insert(rules->end(), role.rules.begin(), role.rules.end());
+  return read;
+}
 
 void WarnOfUsersLoss(AskedNode& node, const ops::User& before, const ops::User& after) {
   if (after.superuser) return;

@@ -50,6 +50,8 @@ std::vector<users::Right> RightsOf(const RuleOptions& options);
 std::optional<ops::UserFields> FieldsOfUser(AskedNode& node, const UserOptions& user);
 // Says where a right to subscribe allows more, or less, than it seems to.
 void NoteSubscribeRights(AskedNode& node, const RuleOptions& options);
+// The rules are appended even if today's checks refuse them.
+absl::Status AppendRules(const ops::Any& given, std::vector<auth::Rule>* rules);
 void PrintWithRules(std::vector<TextRow> fields, const std::vector<ops::Rule>& rules,
                     std::ostream& out);
 
