@@ -47,6 +47,7 @@ void Declare(CLI::App* app, NodeCommands* commands) {
   AddRoleCommands(app, commands);
   AddTenantCommands(app, commands);
   AddTraceCommands(app, commands);
+  AddUpgradeCheckCommand(app, commands);
   AddContextCommands(app, commands);
 }
 

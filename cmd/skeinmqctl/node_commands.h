@@ -117,5 +117,6 @@ void AddSettingsCommands(CLI::App* app, NodeCommands* commands);
 void AddUserCommands(CLI::App* app, NodeCommands* commands);
 void AddTenantCommands(CLI::App* app, NodeCommands* commands);
 void AddTraceCommands(CLI::App* app, NodeCommands* commands);
+void AddUpgradeCheckCommand(CLI::App* app, NodeCommands* commands);
 
 }  // namespace skein::ctl

@@ -167,6 +167,7 @@ constexpr std::string_view kExamples[] = {
     "definitions delete connectors alarms",
     "config --changed",
     "reload",
+    "upgrade-check",
     "log-level debug",
     "top --once",
     "explain plant/1/temperature --client pump-7",
@@ -187,7 +188,7 @@ constexpr Task kTasks[] = {
     {"Commands to control access", "users roles tenants bans auth passwd"},
     {"Commands to process and forward data",
      "apply diff definitions rules formats connectors queues"},
-    {"Commands to run the cluster", "cluster top config reload log-level sleep"},
+    {"Commands to run the cluster", "cluster top config reload log-level upgrade-check sleep"},
     {"Commands to back up and migrate", "backup restore store import"},
     {"Commands to set up this tool", "contexts completion"}};
 
