@@ -15,6 +15,7 @@ inline void PutStreamRequest(const shard::StreamRequest& request, wire::Writer* 
   writer->Put(request.from);
   writer->PutText(request.stream);
   writer->PutText(request.filter);
+  writer->PutText(request.holder);
 }
 
 inline bool DecodeStreamRequest(wire::Reader* reader, shard::Mail* mail) {
@@ -24,6 +25,7 @@ inline bool DecodeStreamRequest(wire::Reader* reader, shard::Mail* mail) {
   request.from = reader->Take<session::StreamPosition>();
   request.stream = reader->TakeText();
   request.filter = reader->TakeText();
+  if (!reader->done()) request.holder = reader->TakeText();  // 5ea6ad70 sends and reads none
   return reader->ok() && request.kind <= shard::StreamRequest::Kind::kLeave &&
          IsName(request.stream) && (request.filter.empty() || IsFilter(request.filter));
 }

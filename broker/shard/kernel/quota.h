@@ -72,6 +72,7 @@ class Quota : private Uses<Env, Journal> {
                                  QueueBudgets::For::kConnectors};
   QueueRules rules;                     // changed by SessionManager::SetQueueRules()
   Pressure pressure = Pressure::kNone;  // of the node's memory
+  bool memory_half_used = false;        // so the readers of streams are paced
   // Room is short, so each PUBLISH is checked before its first delivery.
   bool tight = false;
   std::vector<SessionRef> reviews;

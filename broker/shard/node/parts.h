@@ -277,6 +277,7 @@ class Parts {
   queues::UserScale scale_{uses_, [this](Tally* memory) {
                              ended_.WeighUnstored(memory);
                              clients_.relays().Weigh(memory);
+                             streams_.readers().Weigh(memory);
                            }};
   queues::QuotaEnforcer enforcer_{
       uses_,    &state_.quota.budgets, &trimmer_, &ended_,

@@ -144,6 +144,7 @@ void Shard::LookAtMemory() {
       shard->Wake();
   }
   core_.SetPressure(memory.pressure());
+  state_.quota.memory_half_used = memory.used() > memory.limit() / 2;
   if (memory.round() == memory_round_) [[likely]]
     return;
   memory_round_ = memory.round();

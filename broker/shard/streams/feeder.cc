@@ -47,14 +47,19 @@ mqtt::MessagePtr Labelled(const StreamPage::Entry& entry, uint64_t missed) {
 
 }  // namespace
 
+bool Feeder::HasRoom(const session::Session& session, Qos qos) const {
+  const Connection* const connection = publish::ServingConnection(connections_, session);
+  if (connection == nullptr || !publish::HasRoom(*connection, env_.limits)) return false;
+  const session::Outbound* const outbound = session.outbound_if_any();
+  return qos == Qos::kAtMostOnce || (session.SendsAtOnce(connection->send_window(), env_.limits) &&
+                                     (outbound == nullptr || outbound->bytes() < kMostHeldBytes));
+}
+
 bool Feeder::GiveToClient(session::Session& session, session::StreamReader* reader,
                           const StreamPage::Entry& entry) {
-  const Connection* const connection = publish::ServingConnection(connections_, session);
   const routing::SubscriptionOptions& options = reader->options;
-  if (connection == nullptr || !publish::HasRoom(*connection, env_.limits) ||
-      (options.qos != Qos::kAtMostOnce &&
-       !session.SendsAtOnce(connection->send_window(), env_.limits)))
-    return false;
+  if (!HasRoom(session, options.qos)) return false;
+  const Connection* const connection = &connections_[session.connection];
   const std::string_view topic = entry.message->topic();
   if (options.no_local && entry.message->origin().client_id == session.client_id()) return true;
   if (!permissions_.IsFree(session.principal.get())) {

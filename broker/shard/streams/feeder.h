@@ -2,8 +2,9 @@
 //
 // Purpose: a client gets the message only when it can be sent at once, so a slow reader holds no
 // queue. A replay puts it into the queue of a connector or a declared queue, and into no other.
-// Thread: confined to the shard. Limits: a replay fills its target up to half of its bounds, and at
-// most to kMostWaiting and kMostHeldBytes. Near a quota it adds one message at a time.
+// Thread: confined to the shard. Limits: a client gets no more with kMostHeldBytes in flight. A
+// replay fills its target up to half of its bounds, and at most to kMostWaiting and kMostHeldBytes.
+// Near a quota it adds one message at a time.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,8 @@ class Feeder : private Uses<Env, Journal, ConnectionTable, SubscriptionTable, Qu
          groups::BacklogOwners* owners)
       : Uses(uses), access_(*access), deliverer_(*deliverer), owners_(*owners) {}
 
+  // Returns true if the session's client can be sent a message now.
+  bool HasRoom(const session::Session& session, Qos qos) const;
   // Both return false if the message has to wait. One that is not for the session counts as given.
   bool GiveToClient(session::Session& session, session::StreamReader* reader,
                     const StreamPage::Entry& entry);

@@ -1,6 +1,7 @@
 #include "broker/shard/streams/readers.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/routing/topic.h"
@@ -13,6 +14,20 @@ namespace skein::shard::streams {
 using session::Session;
 using session::StreamReader;
 
+namespace {
+
+// The target of a replay has no user.
+std::string_view HolderOfReaders(const Session& session) {
+  return session.of_client() ? session.holder() : session.client_id();
+}
+
+uint64_t UntakenBytes(const Session& session, const Connection& connection) {
+  const session::Outbound* const outbound = session.outbound_if_any();
+  return std::max<uint64_t>(connection.out.bytes(), outbound == nullptr ? 0 : outbound->bytes());
+}
+
+}  // namespace
+
 // --- readers come and go ---
 
 StreamReader* Readers::Find(Session& session, std::string_view key) {
@@ -24,9 +39,9 @@ StreamReader* Readers::Find(Session& session, std::string_view key) {
 
 const char* Readers::WhyNoRoom(const Session& session, const StreamReader& reader) const {
   if (session.readers().size() >= kMaxOfSession) return "a session has 100 readers at most";
-  const auto count = counts_.find({reader.stream, session.tenant});
+  const auto count = counts_.find({reader.stream, KeyOfUser(HolderOfReaders(session))});
   const bool full = count != counts_.end() && count->second >= kMaxReaders;
-  return full ? "a stream has 1,000 readers at most" : nullptr;
+  return full ? "a user or tenant has 1,000 readers of a stream at most" : nullptr;
 }
 
 void Readers::Add(Session& session, StreamReader reader, Gate* gate) {
@@ -75,11 +90,12 @@ void Readers::Resume(Session& session) {
 
 Readers::Active& Readers::Activate(Session& session, StreamReader* reader) {
   reader->id = ++last_id_;
-  ++counts_[{reader->stream, session.tenant}];
+  const UserKey holder = KeyOfUser(HolderOfReaders(session));
+  ++counts_[{reader->stream, holder}];
   Active& active = active_[reader->id] = {
-      {session.slot(), session.token()}, reader->key, reader->stream, session.tenant};
+      {session.slot(), session.token()}, reader->key, reader->stream, holder};
   active.added_at = env_.now;
-  Ask(*reader, &active);
+  Ask(session, *reader, &active);
   return active;
 }
 
@@ -89,7 +105,7 @@ void Readers::Rest(uint64_t id) {
   Active& active = node.mapped();
   OpenGate(&active);
   mail_.Post(active.asked, StreamRequest{StreamRequest::Kind::kLeave, id, active.stream});
-  const auto count = counts_.find({active.stream, active.tenant});
+  const auto count = counts_.find({active.stream, active.holder});
   if (--count->second == 0) counts_.erase(count);
 }
 
@@ -121,24 +137,26 @@ ShardAddress Readers::OwnerOf(const std::string& stream) const {
       clients::PartitionOf(session::StreamIdOf(stream), env_.options.partitions));
 }
 
-void Readers::Ask(const StreamReader& reader, Active* active) {
+void Readers::Ask(const Session& session, const StreamReader& reader, Active* active) {
   const DeclaredStream* const stream = FindStream(env_.options.streams, reader.stream);
   const ShardAddress owner = OwnerOf(reader.stream);
   active->asked = stream != nullptr && cluster_.IsUp(owner) ? owner : ShardAddress();
   active->asked_at = env_.now;
   if (stream == nullptr) return;
-  StreamRequest request{StreamRequest::Kind::kRead, reader.id, reader.stream, reader.filter,
-                        reader.position};
-  if (active->given) {
-    request.kind = StreamRequest::Kind::kRenew;
-    request.from = active->page.next;
-  }
+  StreamRequest request{StreamRequest::Kind::kRead,
+                        reader.id,
+                        reader.stream,
+                        reader.filter,
+                        reader.position,
+                        std::string(HolderOfReaders(session))};
+  if (active->given || active->stalled) request.kind = StreamRequest::Kind::kRenew;
+  if (active->given) request.from = active->page.next;
   mail_.Post(owner, std::move(request));
 }
 
 void Readers::OnPage(StreamPage page) {
   const auto found = active_.find(page.reader);
-  if (found == active_.end() || found->second.given) return;
+  if (found == active_.end() || found->second.given || found->second.stalled) return;
   Active& active = found->second;
   Session* const session = sessions_.Find(active.session);
   StreamReader* const reader = session == nullptr ? nullptr : Find(*session, active.key);
@@ -148,7 +166,8 @@ void Readers::OnPage(StreamPage page) {
   } else if (page.status == StreamPage::Status::kOk) {
     active.page = std::move(page);
     active.given = 0;
-    with_page_.push_back(found->first);
+    active.page_at = env_.now;
+    with_page_.Push({.tenant = active.holder}, found->first);
   } else if (!std::exchange(active.warned, true)) {
     OpenGate(&active);
     if (env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session->client_id()}, env_.now))
@@ -157,15 +176,88 @@ void Readers::OnPage(StreamPage page) {
   }
 }
 
+// Stalled readers come first, or the pages of their session's other readers would take all room.
 bool Readers::Run() {
-  const std::pair before(left_, with_page_.size());
-  for (size_t readers = with_page_.size(); readers > 0; --readers) {
-    if (left_ <= 0) return true;
-    const uint64_t id = with_page_.front();
-    with_page_.pop_front();
-    if (HandOn(id)) with_page_.push_back(id);
+  bool moved = false;
+  for (auto each = stalls_.begin(); each != stalls_.end();) {
+    moved |= ResumeStalled(&each->second);
+    each = each->second.readers.empty() ? stalls_.erase(each) : std::next(each);
   }
-  return before != std::pair(left_, with_page_.size());
+  const int before = left_;
+  std::vector<uint64_t> waiting;
+  while (left_ > 0 && !with_page_.empty()) {
+    const uint64_t id = *with_page_.Pop();
+    if (HandOn(id)) {
+      waiting.push_back(id);
+    } else {
+      moved = true;
+    }
+  }
+  moved |= left_ != before || !with_page_.empty();
+  for (const uint64_t id : waiting) {
+    if (const auto found = active_.find(id); found != active_.end())
+      with_page_.Push({.tenant = found->second.holder}, id);
+  }
+  return moved;
+}
+
+bool Readers::KeepsPace(UserKey holder) const {
+  const auto pace = paces_.find(holder);
+  return pace == paces_.end() || pace->second.ready_at() <= env_.now;
+}
+
+// Clients that acknowledge nothing would fill the memory at the speed of the disk. It must take
+// longer to fill the other users' reserve than to find and end such clients.
+void Readers::CountToPace(const Session& session, UserKey holder, uint64_t bytes) {
+  if (!quota_.memory_half_used) return;
+  const uint64_t seconds = quota_.LosesBacklogs(session.holder()) ? 32 : 8;  // for all memory
+  const uint64_t per_second = env_.PartOf(env_.limits.max_client_memory) / seconds;
+  paces_[holder].Take(bytes, std::max<uint64_t>(per_second, 1), env_.now);
+}
+
+bool Readers::KeepPage(const Session& session, const StreamReader& reader, Active* active) {
+  const auto known = stalls_.find(session.token());
+  const bool no_room = !feeder_.HasRoom(session, reader.options.qos);
+  const bool hopeless = no_room && known != stalls_.end() && known->second.no_room;
+  const bool waits_for_pace = !no_room && !KeepsPace(active->holder);
+  const TimeMs hold_ms = waits_for_pace ? 4 * kHoldMs : kHoldMs;
+  if (reader.replay || active->page.entries.empty() ||
+      (!hopeless && env_.now < active->page_at + hold_ms))
+    return true;
+  Stall& stall = stalls_[session.token()];
+  std::erase_if(stall.readers, [this](uint64_t id) { return !active_.contains(id); });
+  stall.readers.push_back(reader.id);
+  stall.no_room = no_room;
+  active->stalled = true;
+  active->given.reset();
+  active->page = {};
+  Ask(session, reader, active);
+  return false;
+}
+
+bool Readers::ResumeStalled(Stall* stall) {
+  while (!stall->readers.empty() && !active_.contains(stall->readers.front()))
+    stall->readers.pop_front();
+  if (stall->readers.empty() || env_.now < stall->next_at) return false;
+  Active& active = active_.at(stall->readers.front());
+  Session* const session = sessions_.Find(active.session);
+  const StreamReader* const reader = session == nullptr ? nullptr : Find(*session, active.key);
+  if (reader == nullptr || !feeder_.HasRoom(*session, reader->options.qos)) return false;
+  stall->readers.pop_front();
+  stall->next_at = env_.now + kHoldMs;
+  stall->no_room = false;
+  active.stalled = false;
+  Ask(*session, *reader, &active);
+  return true;
+}
+
+void Readers::Weigh(Tally* memory) const {
+  for (const auto& [id, active] : active_) {
+    uint64_t bytes = 0;
+    for (const StreamPage::Entry& entry : active.page.entries)
+      bytes += entry.message->cost();
+    if (bytes > 0) memory->Add(active.holder, bytes);
+  }
 }
 
 void Readers::NoteMissed(const Session& session, StreamReader* reader, uint64_t missed) {
@@ -182,23 +274,28 @@ bool Readers::HandOn(uint64_t id) {
   const auto found = active_.find(id);
   Session* const session = found == active_.end() ? nullptr : sessions_.Find(found->second.session);
   if (session == nullptr) return false;
-  if (!cluster_.Serves(session->key)) return true;
   Active& active = found->second;
   StreamReader& reader = *Find(*session, active.key);
+  if (!cluster_.Serves(session->key)) return KeepPage(*session, reader, &active);
+  if (const auto stall = stalls_.find(session->token()); stall != stalls_.end())
+    stall->second.next_at = 0;
   StreamPage& page = active.page;
   if (!page.entries.empty() && !reader.replay && session->connected()) {
     const Connection& connection = connections_[session->connection];
-    if (connection.held != nullptr && connection.held->Waits(active.suback)) return true;
+    if (connection.held != nullptr && connection.held->Waits(active.suback))
+      return KeepPage(*session, reader, &active);
   }
   if (page.missed > 0) NoteMissed(*session, &reader, page.missed);
   if (reader.replay && reader.replay->end == 0) reader.replay->end = page.end;
   const size_t before = *active.given;
   for (size_t& at = *active.given; at < page.entries.size() && left_ > 0; ++at, --left_) {
+    if (!KeepsPace(active.holder)) break;
     const StreamPage::Entry& entry = page.entries[at];
     const bool given = reader.replay ? entry.sequence >= reader.replay->end ||
                                            feeder_.Refill(*session, reader, entry)
                                      : feeder_.GiveToClient(*session, &reader, entry);
     if (!given) break;
+    if (!reader.replay) CountToPace(*session, active.holder, entry.message->cost());
     reader.position = {page.next.life, entry.sequence + 1};
   }
   const bool moved = *active.given > before || page.asked.life == 0 || page.missed > 0;
@@ -213,11 +310,23 @@ bool Readers::HandOn(uint64_t id) {
   }
   if (moved) Record(*session, reader, &active);
   OpenGate(&active);
-  if (!active.given) Ask(reader, &active);
-  return active.given.has_value();
+  if (active.given) return left_ <= 0 || KeepPage(*session, reader, &active);
+  Ask(*session, reader, &active);
+  return false;
 }
 
+// The pace begins anew for a holder whose clients have taken most of what they were given.
 void Readers::Tick() {
+  std::map<UserKey, uint64_t> held;
+  std::set<uint64_t> counted;
+  for (const auto& [id, active] : active_) {
+    const Session* const session =
+        paces_.contains(active.holder) ? sessions_.Find(active.session) : nullptr;
+    if (session != nullptr && session->connected() && counted.insert(session->token()).second)
+      held[active.holder] += UntakenBytes(*session, connections_[session->connection]);
+  }
+  const uint64_t little = env_.PartOf(env_.limits.max_client_memory) / 8;
+  std::erase_if(paces_, [&](const auto& each) { return held[each.first] < little; });
   for (auto each = active_.begin(); each != active_.end();)
     Review((each++)->first);
 }
@@ -247,7 +356,7 @@ void Readers::Review(uint64_t id) {
   if (!reader.replay && FollowSuccessor(*session, &reader)) return;
   if (active.asked != OwnerOf(reader.stream) || !cluster_.IsUp(active.asked) ||
       env_.now >= active.asked_at + StreamRequest::kRepeatMs)
-    Ask(reader, &active);
+    Ask(*session, reader, &active);
 }
 
 bool Readers::FollowSuccessor(Session& session, StreamReader* reader) {

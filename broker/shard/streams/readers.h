@@ -2,8 +2,11 @@
 //
 // Purpose: each reader pulls one page at a time from its stream's shard, and Feeder hands the
 // messages on. The position is recorded in the commit that has those messages, so after a crash a
-// durable reader repeats at most what was in flight. Thread: confined to the shard. Limits:
-// kMessagesATurn for all readers; kMaxOfSession; kMaxReaders of each stream.
+// durable reader repeats at most what was in flight. A client's reader that cannot hand on its page
+// within kHoldMs is *stalled*: it drops the page, and asks again when its session has room. So a
+// slow client holds no page, and its holder's other readers go on. Thread: confined to the shard.
+// Limits: kMessagesATurn for all readers, whose holders take turns; kMaxOfSession; kMaxReaders of
+// each stream and holder; a holder's pace while memory is half used.
 #pragma once
 
 #include <cstdint>
@@ -15,16 +18,21 @@
 #include <utility>
 #include <vector>
 
+#include "broker/access/auth/turn_queue.h"
+#include "broker/base/rate.h"
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/streams/feeder.h"
+#include "broker/shard/topology/holdings.h"
 
 namespace skein::shard::streams {
 
-class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable> {
+class Readers
+    : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable, SessionTable, Quota> {
  public:
   static constexpr size_t kMaxOfSession = 100;
   static constexpr int kMessagesATurn = 256;
+  static constexpr TimeMs kHoldMs = 500;
 
   Readers(Uses uses, Feeder* feeder, publish::AckTracker* tracker)
       : Uses(uses), feeder_(*feeder), tracker_(*tracker) {}
@@ -49,6 +57,8 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
   bool Run();
   // Repeats requests, and lets the readers rest whose clients have gone.
   void Tick();
+  // Adds the pages to the memory of their holders.
+  void Weigh(Tally* memory) const;
 
   struct Progress {
     std::string stream;
@@ -62,9 +72,11 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
     SessionRef session;
     std::string key;
     std::string stream;
-    uint32_t tenant = 0;   // as in Session
+    UserKey holder = 0;
     StreamPage page = {};  // is being handed on while `given` has a value
     std::optional<size_t> given = {};
+    TimeMs page_at = 0;
+    bool stalled = false;
     ShardAddress asked = {};  // none: the last request was refused
     TimeMs asked_at = 0;
     TimeMs recorded_at = 0;
@@ -75,15 +87,31 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
     uint64_t suback = 0;
   };
 
+  // The stalled readers of one session. They ask one after the other, so that room for one message
+  // does not cause a read for each.
+  struct Stall {
+    std::deque<uint64_t> readers;
+    TimeMs next_at = 0;    // until then the last one that has asked waits for its page
+    bool no_room = false;  // since a reader last stalled
+  };
+
   Active& Activate(session::Session& session, session::StreamReader* reader);
   void Rest(uint64_t id);
   ShardAddress OwnerOf(const std::string& stream) const;
-  void Ask(const session::StreamReader& reader, Active* active);
+  void Ask(const session::Session& session, const session::StreamReader& reader, Active* active);
   void Record(session::Session& session, const session::StreamReader& reader, Active* active);
   void OpenGate(Active* active);
   void NoteMissed(const session::Session& session, session::StreamReader* reader, uint64_t missed);
   // Returns true if the page is not used up.
   bool HandOn(uint64_t id);
+  // Returns false if the holder's readers are ahead of their pace.
+  bool KeepsPace(UserKey holder) const;
+  void CountToPace(const session::Session& session, UserKey holder, uint64_t bytes);
+  // The page cannot be handed on now. Returns false if the reader has dropped it and is stalled.
+  bool KeepPage(const session::Session& session, const session::StreamReader& reader,
+                Active* active);
+  // Returns true if a reader has asked again.
+  bool ResumeStalled(Stall* stall);
   void EndReplay(session::Session& session, const session::StreamReader& reader, const char* why);
   void Review(uint64_t id);
   // Returns true if the reader's stream is no longer declared, and it begins another with its
@@ -92,9 +120,11 @@ class Readers : private Uses<Env, ClusterMap, Journal, Postbox, ConnectionTable,
 
   Feeder& feeder_;
   publish::AckTracker& tracker_;
-  std::map<uint64_t, Active> active_;                          // by StreamReader::id
-  std::map<std::pair<std::string, uint32_t>, size_t> counts_;  // of those, by stream and tenant
-  std::deque<uint64_t> with_page_;
+  std::map<uint64_t, Active> active_;                         // by StreamReader::id
+  std::map<std::pair<std::string, UserKey>, size_t> counts_;  // of those, by stream and holder
+  auth::TurnQueue<uint64_t> with_page_{SIZE_MAX};
+  std::map<uint64_t, Stall> stalls_;  // by the session's token
+  std::map<UserKey, Rate> paces_;
   std::vector<uint64_t> just_added_;
   uint64_t last_id_ = 0;
   int left_ = 0;

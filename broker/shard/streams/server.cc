@@ -8,11 +8,19 @@
 namespace skein::shard::streams {
 namespace {
 
-bool HasPlaceFor(const Stream& stream, const std::string& holder) {
+bool HasPlaceFor(const Stream& stream, UserKey holder) {
   if (stream.pullers.size() < kMaxReaders) return true;
-  const auto is_its = [&holder](const auto& each) { return each.second.holder == holder; };
-  return stream.pullers.size() < 2 * kMaxReaders &&
-         static_cast<size_t>(std::ranges::count_if(stream.pullers, is_its)) < kSparedReaders;
+  const auto is_its = [holder](const auto& each) { return each.second.holder == holder; };
+  const auto own = static_cast<size_t>(std::ranges::count_if(stream.pullers, is_its));
+  const size_t free = (2 * kMaxReaders) - stream.pullers.size();
+  return free > 0 && own < std::max(kSparedReaders, free / 2);
+}
+
+std::shared_ptr<const uint64_t> LoanOf(const auto& entries) {
+  uint64_t bytes = 0;
+  for (const auto& entry : entries)
+    bytes += entry.message->cost();
+  return std::make_shared<const uint64_t>(bytes);
 }
 
 }  // namespace
@@ -30,19 +38,22 @@ void Server::OnRequest(ShardAddress from, const StreamRequest& request) {
   const Stream::PullerKey key{from.index(), request.reader};
   if (request.kind == Kind::kLeave) {
     stream.pullers.erase(key);
+    stream.may_read = true;
     return;
   }
   if (!stream.pullers.contains(key)) {
-    std::string holder = env_.tenants.HolderOfTopic(request.filter);
+    const UserKey holder = KeyOfUser(request.holder);
     if (!HasPlaceFor(stream, holder)) return refuse(StreamPage::Status::kTooManyReaders);
-    stream.pullers.emplace(key, Puller{from, request.reader, std::move(holder)});
+    // It joins at the back, or a holder would gain turns by subscribing again.
+    stream.pullers.emplace(key, Puller{from, request.reader, holder}).first->second.turn = turns_;
   }
   Puller& puller = stream.pullers.at(key);
   puller.filter = request.filter;
   puller.asked = puller.at = request.from;
   puller.heard_at = env_.now;
+  const bool returns_page = std::exchange(puller.lent, nullptr) != nullptr;
   puller.asks = request.kind == Kind::kRead;
-  stream.may_read |= !Relocate(&stream, &puller);
+  stream.may_read |= !Relocate(&stream, &puller) || returns_page;
 }
 
 bool Server::Relocate(Stream* stream, Puller* puller) {
@@ -66,10 +77,10 @@ void Server::Answer(const Stream& stream, Puller* puller, StreamPage page) {
 
 void Server::Tick() {
   for (auto& [name, stream] : streams_) {
-    std::erase_if(stream.pullers, [this](const auto& each) {
-      return env_.now >= each.second.heard_at + StreamRequest::kForgetMs ||
-             !cluster_.IsUp(each.second.shard);
-    });
+    stream.may_read |= 0 < std::erase_if(stream.pullers, [this](const auto& each) {
+                         return env_.now >= each.second.heard_at + StreamRequest::kForgetMs ||
+                                !cluster_.IsUp(each.second.shard);
+                       });
     for (auto& [key, puller] : stream.pullers) {
       if (puller.asks && env_.now >= puller.heard_at + StreamRequest::kAnswerMs)
         Answer(stream, &puller);
@@ -85,24 +96,52 @@ bool Server::Run() {
   return pages_.free_reads != free_reads;
 }
 
-void Server::BeginReads(Stream* stream) {
-  uint64_t near = stream->end;
-  std::vector<Puller*> far;
-  for (auto& [key, puller] : stream->pullers) {
-    if (!puller.asks || puller.reading || puller.at.next >= stream->end) continue;
-    if (stream->end - puller.at.next <= kPageMessages) {
-      near = std::min(near, puller.at.next);
-    } else {
-      far.push_back(&puller);
-    }
+uint64_t Server::MostLent() const {
+  constexpr uint64_t kMost = 16 << 20;
+  const uint64_t memory = env_.limits.max_client_memory;
+  return memory == 0 ? kMost : std::clamp(memory / 64, pages_.bytes, kMost);
+}
+
+Server::Shares Server::SharesOf(const Stream& stream) {
+  Shares shares;
+  for (const auto& [key, puller] : stream.pullers) {
+    Share& share = shares[puller.holder];
+    share.turn = std::max(share.turn, puller.turn);
+    if (puller.lent != nullptr)
+      share.lent += *puller.lent / static_cast<uint64_t>(puller.lent.use_count());
   }
-  if (near < stream->end && !stream->shared_read.reading())
-    Read(stream, &stream->shared_read, near, nullptr);
+  return shares;
+}
+
+// A holder's near puller is its hindmost, so that one read serves them all.
+Puller* Server::TakeTurn(Stream* stream, bool near, Shares* shares) {
+  const uint64_t most_lent = MostLent();
+  Puller* next = nullptr;
+  std::pair<uint64_t, uint64_t> lowest;
+  for (auto& [key, puller] : stream->pullers) {
+    if (!puller.asks || puller.reading || puller.at.next >= stream->end ||
+        (stream->end - puller.at.next <= kPageMessages) != near)
+      continue;
+    const Share& share = shares->at(puller.holder);
+    const std::pair rank(share.turn, near ? puller.at.next : puller.turn);
+    if (share.lent >= most_lent || (next != nullptr && rank >= lowest)) continue;
+    next = &puller;
+    lowest = rank;
+  }
+  if (next != nullptr) shares->at(next->holder).turn = next->turn = ++turns_;
+  return next;
+}
+
+void Server::BeginReads(Stream* stream) {
+  Shares shares = SharesOf(*stream);
+  if (!stream->shared_read.reading()) {
+    if (const Puller* const next = TakeTurn(stream, /*near=*/true, &shares))
+      Read(stream, &stream->shared_read, next->at.next, nullptr);
+  }
   for (session::QueueCursor& cursor : stream->own_reads) {
-    if (cursor.reading() || far.empty()) continue;
-    const auto next = std::ranges::min_element(far, {}, &Puller::turn);
-    Read(stream, &cursor, (*next)->at.next, *next);
-    far.erase(next);
+    if (cursor.reading()) continue;
+    if (Puller* const next = TakeTurn(stream, /*near=*/false, &shares))
+      Read(stream, &cursor, next->at.next, next);
   }
 }
 
@@ -111,7 +150,6 @@ void Server::Read(Stream* stream, session::QueueCursor* cursor, uint64_t from, P
   session::StreamRange range{.below = stream->end};
   if (only != nullptr) {
     only->reading = true;
-    only->turn = ++turns_;
     key = {only->shard.index(), only->reader};
     range.filter = only->filter;
   }
@@ -131,30 +169,51 @@ void Server::OnPage(const Pull& pull, const CursorPage& page) {
   Stream* const stream = pull.stream;
   stream->may_read = true;
   const uint64_t next = page.end ? pull.below : page.next;
-  if (!pull.only) {
-    for (auto& [each, puller] : stream->pullers)
-      Serve(stream, &puller, page, next);
-  } else if (const auto found = stream->pullers.find(*pull.only); found != stream->pullers.end()) {
-    found->second.reading = false;
-    Serve(stream, &found->second, page, next);
+  if (!pull.only) return ServeAll(stream, page, next);
+  const auto found = stream->pullers.find(*pull.only);
+  if (found == stream->pullers.end()) return;
+  Puller& puller = found->second;
+  puller.reading = false;
+  std::vector<StreamPage::Entry> entries = Select(stream, &puller, page, next);
+  if (entries.empty()) return;
+  puller.lent = LoanOf(entries);
+  Answer(*stream, &puller, {.entries = std::move(entries)});
+}
+
+// The pullers of this node share the messages, but a link carries a copy for each of the others.
+void Server::ServeAll(Stream* stream, const CursorPage& page, uint64_t next) {
+  Shares shares = SharesOf(*stream);
+  for (auto& [key, puller] : stream->pullers) {
+    Share& share = shares.at(puller.holder);
+    const bool local = puller.shard.node() == env_.options.node;
+    const bool adds = !local || share.page == nullptr;
+    if (adds && share.lent >= MostLent()) continue;
+    std::vector<StreamPage::Entry> entries = Select(stream, &puller, page, next);
+    if (entries.empty()) continue;
+    if (local && adds) share.page = LoanOf(page.entries);
+    puller.lent = local ? share.page : LoanOf(entries);
+    if (adds) share.lent += *puller.lent;
+    Answer(*stream, &puller, {.entries = std::move(entries)});
   }
 }
 
 // Retention may have overtaken the read, and the page would not show that.
-void Server::Serve(Stream* stream, Puller* puller, const CursorPage& page, uint64_t next) {
+std::vector<StreamPage::Entry> Server::Select(Stream* stream, Puller* puller,
+                                              const CursorPage& page, uint64_t next) {
   session::StreamPosition& at = puller->at;
-  if (!puller->asks || at.next < page.from || at.next >= next || Relocate(stream, puller)) return;
-  StreamPage answer;
+  std::vector<StreamPage::Entry> entries;
+  if (!puller->asks || at.next < page.from || at.next >= next || Relocate(stream, puller))
+    return entries;
   for (const session::StoredDelivery& entry : page.entries) {
     const TimeMs time = entry.message->received_at();
     if (entry.sequence < at.next || time < at.since || !Shows(*entry.message, puller->filter))
       continue;
     at.since = 0;
-    answer.entries.push_back({entry.sequence, time, entry.message});
+    entries.push_back({entry.sequence, time, entry.message});
   }
   at.next = next;
   if (next >= stream->end) at.since = 0;
-  if (!answer.entries.empty()) Answer(*stream, puller, std::move(answer));
+  return entries;
 }
 
 bool Server::Shows(const mqtt::Message& message, std::string_view filter) const {

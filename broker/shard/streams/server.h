@@ -1,8 +1,11 @@
 // Answers the readers of this shard's streams, and operators' looks into them.
 //
 // Purpose: a request is answered with the next page that has a matching message. Readers near the
-// end share one read; each other one has reads of its own, which use the store's index. Thread:
-// confined to the shard. Limits: kMaxReaders and three reads at a time for each stream; kLooks.
+// end share one read; each other one has reads of its own, which use the store's index. Holders
+// take turns at the reads. A page counts to its reader's holder until that reader's next request,
+// so a holder's pages are bounded wherever they are: in mail, on a link or at the reader. Thread:
+// confined to the shard. Limits: for each stream, kMaxReaders, three reads at a time, and
+// MostLent() for each holder; kLooks.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +14,15 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "broker/shard/kernel/services.h"
 #include "broker/shard/streams/stream.h"
 
 namespace skein::shard::streams {
 
 inline constexpr size_t kMaxReaders = 1'000;
-// Beyond that, as many places again are for the tenants that have fewer readers than this.
+// Beyond that, as many places again are a reserve. A holder gets one while it has fewer readers
+// than this, or than half of the free places.
 inline constexpr size_t kSparedReaders = 10;
 
 // What an operator wants to see of a stream.
@@ -66,15 +71,30 @@ class Server : private Uses<Env, ClusterMap, Journal, Postbox> {
     LookQuery query;
   };
 
+  // What the pullers of one holder have of a stream.
+  struct Share {
+    uint64_t lent = 0;                          // bytes
+    uint64_t turn = 0;                          // of its last read
+    std::shared_ptr<const uint64_t> page = {};  // Puller::lent of the page that is being served
+  };
+  using Shares = absl::flat_hash_map<UserKey, Share>;
+
+  static Shares SharesOf(const Stream& stream);
+  // A holder with so many bytes of pages gets no further one.
+  uint64_t MostLent() const;
   void OnPage(const Pull& pull, const CursorPage& page);
   void OnPage(const OpenLook& open, CursorPage* page) const;
   // Returns true if the puller's position has changed, which is its answer then.
   bool Relocate(Stream* stream, Puller* puller);
   void Answer(const Stream& stream, Puller* puller, StreamPage page = {});
   void BeginReads(Stream* stream);
+  // Returns the puller whose turn it is among those near the end, or among the others; or null.
+  Puller* TakeTurn(Stream* stream, bool near, Shares* shares);
   void Read(Stream* stream, session::QueueCursor* cursor, uint64_t from, Puller* only);
-  // The page has the puller's messages below `next`.
-  void Serve(Stream* stream, Puller* puller, const CursorPage& page, uint64_t next);
+  void ServeAll(Stream* stream, const CursorPage& page, uint64_t next);
+  // Returns the puller's messages in the page, and moves its position to `next`.
+  std::vector<StreamPage::Entry> Select(Stream* stream, Puller* puller, const CursorPage& page,
+                                        uint64_t next);
   bool Shows(const mqtt::Message& message, std::string_view filter) const;
 
   StreamsByName& streams_;

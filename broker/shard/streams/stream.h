@@ -8,9 +8,11 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
+#include "broker/base/user_ledger.h"
 #include "broker/session/session.h"
 #include "broker/session/streams.h"
 #include "broker/shard/topology/shard_address.h"
@@ -21,10 +23,13 @@ namespace skein::shard::streams {
 struct Puller {
   ShardAddress shard;
   uint64_t reader = 0;
-  std::string holder = {};  // the tenant of its filter, see Seats::HolderOfTopic()
+  UserKey holder = 0;
   std::string filter = {};
   session::StreamPosition asked = {};
   session::StreamPosition at = {};  // nothing between the two matches
+  // The bytes of its last page, until its next request. A holder's pullers that got the same
+  // messages in memory share one.
+  std::shared_ptr<const uint64_t> lent = {};
   TimeMs heard_at = 0;
   uint64_t turn = 0;     // of its last read
   bool asks = false;     // it awaits a page

@@ -21,7 +21,7 @@ struct StreamRequest {
   // The values go over the wire.
   enum class Kind : uint8_t {
     kRead,
-    kRenew,  // the reader is still busy with its last page; there is no answer
+    kRenew,  // the reader wants no page now; there is no answer
     kLeave,
   };
 
@@ -30,6 +30,7 @@ struct StreamRequest {
   std::string stream = {};
   std::string filter = {};  // empty: all messages
   session::StreamPosition from = {};
+  std::string holder = {};  // of the reader's session
 };
 
 struct StreamPage {

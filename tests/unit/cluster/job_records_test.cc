@@ -34,8 +34,9 @@ TEST(JobRecordsTest, ARequestArrivesWhole) {
 
 TEST(StreamRecordsTest, ARequestAndItsPageArriveWhole) {
   const session::StreamPosition from{7, 8, kNever};
-  const auto request = std::get<shard::StreamRequest>(
-      OverALink(shard::StreamRequest{shard::StreamRequest::Kind::kRenew, 3, "s", "t/+", from}));
+  const auto request = std::get<shard::StreamRequest>(OverALink(
+      shard::StreamRequest{shard::StreamRequest::Kind::kRenew, 3, "s", "t/+", from, "u"}));
+  EXPECT_EQ(request.holder, "u");
   EXPECT_TRUE(request.kind == shard::StreamRequest::Kind::kRenew && request.reader == 3);
   EXPECT_TRUE(request.stream == "s" && request.filter == "t/+" && request.from == from);
   shard::StreamPage sent{.reader = 3, .asked = from, .next = {7, 10}, .missed = 1, .end = 11};

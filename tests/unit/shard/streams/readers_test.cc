@@ -301,21 +301,141 @@ TEST(StreamReadersTest, AReaderFollowsItsStreamToAnotherNode) {
   EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 605));
 }
 
-TEST(StreamReadersTest, AStreamHasAThousandReadersAtMost) {
-  StreamScene scene(WithStream());
-  std::deque<StreamClient> clients;
-  for (size_t i = 0; i <= kMaxReaders; ++i) {
-    if (i % Readers::kMaxOfSession == 0) {
-      clients.push_back({&scene.node(), {.id = "r" + std::to_string(i)}});
-      scene.Connect(&clients.back());
-    }
-    ASSERT_EQ(scene.Subscribe(&clients.back(), "t/" + std::to_string(i), "1h"),
-              i < kMaxReaders ? 1 : 0x97);
+// Clients with many readers, on a node whose holders may have one MiB of pages.
+class ManyReadersTest : public testing::Test {
+ protected:
+  static constexpr size_t kMostLent = 1 << 20;
+  static constexpr size_t kLarge = 200'000;
+
+  void Start(NodeOptions options = WithStream()) {
+    options.limits.max_client_memory = 64 * kMostLent;
+    scene_.emplace(options);
   }
-  EXPECT_THAT(ReasonOfSuback(clients.back()), HasSubstr("1,000 readers"));
-  clients.front().Drop();
-  scene.Pass(200);
-  EXPECT_EQ(scene.Subscribe(&clients.back(), "t/a", "1h"), 1);
+  StreamClient& Join(const std::string& user, uint16_t window = 10, ShardId at = 0) {
+    clients_.push_back(
+        {&scene_->node(), {"r" + std::to_string(clients_.size()), false, window, user}});
+    scene_->Connect(&clients_.back(), at);
+    return clients_.back();
+  }
+  // Does not run the node.
+  static void AddReaders(StreamClient* client, size_t count, const std::string& filter) {
+    for (size_t i = 1; i <= count; ++i)
+      client->Subscribe("$share/$since:" + std::to_string(i) + "h/" + filter);
+  }
+  uint64_t BytesOfPages() {
+    Tally memory;
+    scene_->node().core().streams().readers().Weigh(&memory);
+    return memory.total();
+  }
+
+  std::optional<StreamScene> scene_;
+  std::deque<StreamClient> clients_;
+};
+
+TEST_F(ManyReadersTest, AUserWithAThousandReadersLeavesPlacesForOthers) {
+  Start();
+  for (size_t i = 0; i < kMaxReaders; i += Readers::kMaxOfSession)
+    AddReaders(&Join("screen"), Readers::kMaxOfSession, "t/none");
+  StreamClient& last = Join("screen");
+  EXPECT_EQ(scene_->Subscribe(&last, "t/a", "1h"), 0x97);
+  EXPECT_THAT(ReasonOfSuback(last), HasSubstr("1,000 readers"));
+  StreamClient& backend = Join("backend");
+  AddReaders(&backend, 50, "t/a");
+  scene_->Publish({"t/a"});
+  EXPECT_EQ(scene_->ReadAll(&backend).size(), 50U);
+  clients_.front().Drop();
+  scene_->Pass(200);
+  EXPECT_EQ(scene_->Subscribe(&last, "t/a", "1h"), 1);
+}
+
+TEST_F(ManyReadersTest, AStalledClientKeepsNoPageAndMissesNothing) {
+  Start();
+  StreamClient& stalled = Join("user", /*window=*/1);
+  for (int i = 1; i <= 30; ++i)
+    scene_->Publish({"t/" + std::to_string(i), 1, 0, {}, kLarge});
+  for (int i = 1; i <= 30; ++i)
+    stalled.Subscribe("t/" + std::to_string(i), "earliest");
+  scene_->node().Settle();
+  EXPECT_THAT(BytesOfPages(), testing::AllOf(testing::Gt(0U), testing::Le(kMostLent + kLarge)));
+  scene_->Pass(2 * Readers::kHoldMs);
+  EXPECT_EQ(BytesOfPages(), 0U);
+  StreamClient& sibling = Join("user");
+  scene_->Subscribe(&sibling, "t/+", "earliest");
+  EXPECT_EQ(scene_->ReadNumbers(&sibling), Numbers(1, 30));
+  EXPECT_THAT(scene_->ReadNumbers(&stalled), testing::UnorderedElementsAreArray(Numbers(1, 30)));
+}
+
+TEST_F(ManyReadersTest, TheReadersOfAVerySlowClientTakeTurnsAndKeepTheirOrder) {
+  Start();
+  scene_->Publish({"t/a", 20});
+  scene_->Publish({"t/b", 20});
+  StreamClient& slow = Join("user", /*window=*/1);
+  slow.Subscribe("t/a", "earliest");
+  slow.Subscribe("t/b", "earliest");
+  std::map<std::string, std::vector<int>> got;
+  for (int i = 0; i < 20; ++i) {
+    scene_->Pass(2 * Readers::kHoldMs);
+    slow.Read();
+  }
+  for (const StreamClient::Message& message : slow.TakeMessages())
+    got[message.topic].push_back(std::stoi(message.payload));
+  EXPECT_EQ(got["t/a"], Numbers(1, 11));  // it had the first message before either was stalled
+  EXPECT_EQ(got["t/b"], Numbers(21, 29));
+}
+
+TEST_F(ManyReadersTest, WhileMemoryIsHalfUsedOnlyAUserWhoDoesNotAcknowledgeIsPaced) {
+  Start();
+  constexpr size_t kMessages = 200;
+  scene_->Publish({"t/a", kMessages, 0, {}, kLarge});
+  scene_->node().core().state().quota.memory_half_used = true;
+  for (int i = 0; i < 5; ++i)
+    Join("silent", 40).Subscribe("t/a", "earliest");
+  StreamClient& prompt = Join("prompt");
+  prompt.Subscribe("t/a", "earliest");
+  size_t got = 0;
+  for (int tick = 0; tick < 6; ++tick) {
+    got += scene_->ReadAll(&prompt).size();
+    scene_->Pass(Streams::kTickMs);
+  }
+  EXPECT_EQ(got, kMessages);
+  uint64_t in_flight = 0;
+  for (int i = 0; i < 5; ++i)
+    in_flight += scene_->node().session(clients_[i].options().id)->held_bytes();
+  EXPECT_THAT(in_flight, testing::AllOf(testing::Gt(8 * kMostLent), testing::Lt(16 * kMostLent)));
+}
+
+TEST_F(ManyReadersTest, UsersTakeTurnsHoweverManyReadersTheyHave) {
+  Start();
+  constexpr size_t kMessages = 1'500;
+  scene_->Publish({"t/a", kMessages, 0, {}, 8});
+  StreamClient& busy = Join("busy", 1'000);
+  StreamClient& other = Join("other", 1'000);
+  AddReaders(&busy, 100, "t/a");
+  AddReaders(&other, 1, "t/a");
+  size_t of_other = 0;
+  for (int step = 0; step < 100'000 && of_other < kMessages; ++step) {
+    scene_->node().Step();
+    busy.Read();
+    other.Read();
+    of_other += other.TakeMessages().size();
+  }
+  EXPECT_EQ(of_other, kMessages);
+  EXPECT_LT(busy.TakeMessages().size(), 10 * kMessages);
+}
+
+TEST_F(ManyReadersTest, ALinkCarriesOnlyAUsersShareOfPagesAtATime) {
+  Start(WithStreamOnThreeNodes());
+  const auto other =
+      static_cast<ShardId>((scene_->node().OwnerOf(scene_->stream().key.partition) + 1) % 3);
+  StreamClient& reader = Join("user", 10, other);
+  AddReaders(&reader, 30, "t/a");
+  scene_->ReadAll(&reader);
+  HeldMail held(&scene_->node());
+  held.HoldFor<StreamPage>(other);
+  scene_->Publish({"t/a", 1, 0, {}, kLarge});
+  EXPECT_LE(held.size(), (kMostLent / kLarge) + 1);
+  held.Deliver();
+  EXPECT_EQ(scene_->ReadAll(&reader).size(), 30U);
 }
 
 TEST(StreamRightsTest, AllDoesNotIncludeHistory) {
