@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
@@ -31,6 +32,25 @@ struct JsonOptions {
 };
 
 absl::StatusOr<nlohmann::json> ReadJson(std::string_view text, const JsonOptions& options = {});
+
+// ReadJson() in slices, for a thread that has other work. It needs JsonOptions::subject.
+class SlicedJsonReader {
+ public:
+  // `text` outlives the reader.
+  SlicedJsonReader(std::string_view text, const JsonOptions& options);
+  ~SlicedJsonReader();
+
+  // Reads until `budget` is used up, in units of the work for a byte of text. Returns the value,
+  // which belongs to the reader, or null while more is left.
+  absl::StatusOr<nlohmann::json*> Read(int64_t* budget);
+  // Estimates the memory of what was read so far.
+  size_t bytes() const;
+
+ private:
+  class Parser;
+  const std::unique_ptr<Parser> parser_;
+};
+
 // Like dump(), for a value that was read with JsonOptions::payload.
 std::string ExactJsonText(const nlohmann::json& value);
 // Checks the syntax and the depth of the text, and keeps none of its values in memory.
