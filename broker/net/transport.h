@@ -53,21 +53,6 @@ class Transport {
   // Best effort, does not block.
   virtual void Shutdown() = 0;
 
-  // What a transport wants that makes the MQTT client itself, as that of HTTP does.
-  struct Progress {
-    enum class Next : uint8_t {
-      kGoOn,
-      kEnd,            // the client leaves, and the connection closes
-      kAnotherClient,  // the client leaves, and the next bytes are the CONNECT of another one
-    };
-    Next next = Next::kGoOn;
-    TimeMs deadline = kNever;
-  };
-  // For such a transport, call it after Read() and Write(), and at the last deadline.
-  virtual Progress Advance(TimeMs /*now*/) { return {}; }
-  // What such a transport holds of messages.
-  virtual size_t buffered_bytes() const { return 0; }
-
   // The client's end as a proxy told it; null: the descriptor's peer.
   virtual const PeerAddress* peer() const { return nullptr; }
 

@@ -99,7 +99,6 @@ absl::Status Clustering::Join(const sigset_t& signals, shard::BrokerOptions* opt
   options->digest_interval_ms = config_.cluster_digest_interval_ms;
   options->drain_rate = config_.cluster_drain_rate;
   options->keep_connections = config_.cluster_keep_connections;
-  options->move_wait_ms = config_.cluster_move_wait_ms;
   options->hold_wills_ms = config_.cluster_hold_wills_ms;
   if (config_.coordinator() != nullptr) {
     absl::Status joined = JoinCoordinator(signals, options);

@@ -40,7 +40,8 @@ int AwaitReply(AskedNode& node, LiveMessages* live, const http::ReplyMatch& matc
     const ops::MessageProperties properties =
         ops::ValueOrEmpty(message.properties).value_or(ops::MessageProperties());
     const auto correlation = StrictBase64(properties.correlation_data_base64.value_or(""));
-    if (!match.Accepts(correlation.value_or(""), payload)) return true;
+    http::JsonMembers members(payload);
+    if (!match.Accepts(correlation.value_or(""), &members)) return true;
     code = PrintReply(node, message, payload);
     return false;
   };

@@ -102,6 +102,7 @@ shard::BrokerOptions MakeBrokerOptions(const config::Config& config, security::S
   options.node_name = config.node_id;
   options.client_events = config.sys_client_events;
   options.queue_prefix = config.queue_prefix;
+  options.move_wait_ms = config.cluster_move_wait_ms;
   options.qos0_after_ms = TimeMs{config.share_qos0_after} * 1'000;
   options.shares.usual = config.share_strategy;
   options.shares.groups.insert(config.share_groups.begin(), config.share_groups.end());

@@ -415,6 +415,12 @@ void Node::WaitAndStop() {
   log_.Log(LogLevel::kInfo, "broker.stopping", {{"signal", signal_number}});
   admin_.node().Stopping();
   const TimeMs signalled_at = broker_->Now();
+  // First, because a reply may need this node's devices and connectors.
+  broker_->AnswerCallers(signalled_at + (options_.config.cluster_drain_timeout_ms / 2), [] {
+    sigset_t pending;  // a second signal stays pending, so that it ends the drain, too
+    sigpending(&pending);
+    return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+  });
   keeper_.Stop();
   connectors_.Stop();
   if (cluster_ != nullptr) cluster_->Drain(signals_, signalled_at);

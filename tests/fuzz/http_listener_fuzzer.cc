@@ -56,8 +56,8 @@ void Converse(std::string_view input) {
   Gateway gateway(std::make_shared<ListenerOptions>(ListenerOptions{.origins = {"https://a"}}));
   gateway.OnHttp(input);
   for (TimeMs now = 0;;) {
-    const net::Transport::Progress progress = gateway.Advance(now);
-    if (progress.next == net::Transport::Progress::Next::kEnd) return;
+    const Gateway::Progress progress = gateway.Advance(now);
+    if (progress.next == Gateway::Progress::Next::kEnd) return;
     const std::string_view output = gateway.output();
     if (!output.empty()) {
       SKEIN_CHECK(output.starts_with("HTTP/1.1 "));
@@ -65,6 +65,8 @@ void Converse(std::string_view input) {
       gateway.OnSent(output.size());
     } else if (gateway.has_packets()) {
       ServePackets(&gateway);
+    } else if (int64_t budget = 500; progress.next == Gateway::Progress::Next::kParse) {
+      gateway.Parse(&budget);
     } else {
       now = progress.deadline;
     }

@@ -5,6 +5,7 @@ import collections
 import contextlib
 import json
 import random
+import select
 
 import mqtt_wire as wire
 import pytest
@@ -58,6 +59,37 @@ def test_a_request_survives_the_failover_of_its_devices_session(cluster):
         with contextlib.closing(wait_until(returned, 2 * DEADLINE, "the device is back")) as device:
             reply_to(device, device.take(), b"83")
             assert caller.answer().body == b"83"
+
+
+@pytest.mark.parametrize("step", ["stop", "drain", "rebalance"])
+def test_a_planned_step_lets_waiting_requests_finish(cluster, step):
+    node = cluster.nodes["a"]
+    cluster.wait_balanced()
+    with contextlib.ExitStack() as stack:
+        device = stack.enter_context(contextlib.closing(cluster.join("a", "pump")))
+        device.subscribe("in", qos=1)
+        callers, requests = [stack.enter_context(Caller(cluster.web["a"])) for _ in range(120)], []
+        for number, caller in enumerate(callers):
+            if number % 2:
+                caller.send("in?reply=out&timeout=5m", b"%d" % number)
+                requests.append(device.take())
+            else:
+                assert caller.post("nobody").status == 202
+        if step == "stop":
+            node.process.terminate()
+        else:
+            api(node, f"/api/v1/cluster/{step}", "POST", status=202)
+        idle = [caller.connection.sock for caller in callers[::2]]
+        assert select.select(idle, [], [], 3 * DEADLINE)[0], "the step closes idle connections"
+        if step == "rebalance":  # it may have picked the device
+            device = stack.enter_context(contextlib.closing(cluster.join("b")))
+        for request in requests:
+            reply_to(device, request, request.payload)
+        answers = [caller.answer() for caller in callers[1::2]]
+        assert [answer.body for answer in answers] == [request.payload for request in requests]
+        assert any(answer.headers["Connection"] == "close" for answer in answers)
+    if step == "stop":
+        cluster.drain("a")
 
 
 async def read_packet(reader, version):

@@ -17,7 +17,7 @@ from http_callers import Caller, basic, raw_answer, reply_to
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
 from secure import Certificates, SecureBroker, trusting
-from support.broker import free_port, wait_until
+from support.broker import Broker, free_port, wait_until
 from tenants import Tenant, config_of
 
 pytestmark = pytest.mark.asan
@@ -121,6 +121,15 @@ def test_a_device_answers_with_correlation_data(caller, subscriber, name):
         reply_to(device, device.take(), payload, [(wire.CONTENT_TYPE, "text/plain")])
         answer = caller.answer()
         assert (answer.status, answer.body, answer.headers["Content-Type"]) == (200, payload, "text/plain")
+
+
+def test_a_message_that_was_retained_earlier_is_no_reply(caller, subscriber, name):
+    device = subscriber(f"fleet/{name}/commands")
+    device.publish(f"fleet/{name}/replies", b"old", qos=1, retain=True)
+    caller.send(f"fleet/{name}/commands?reply=fleet/{name}/replies&match=any")
+    device.take()
+    device.publish(f"fleet/{name}/replies", b"new", qos=1, retain=True)
+    assert caller.answer().body == b"new"
 
 
 def test_a_right_that_was_revoked_is_missed_at_once(site, subscriber, name):
@@ -254,6 +263,25 @@ def test_a_certificate_logs_in_over_tls(tmp_path):
         assert caller.post("in", bytes(100_000)).status == 200
         assert caller.post("in?reply=out&timeout=2s").status == 504  # longer than the keep alive
         assert len(api(broker.running, "/api/v1/clients", username="portal")["clients"]) == 1
+
+
+def test_a_node_that_stops_waits_for_its_devices_replies_but_not_for_ever():
+    port = free_port()
+    with Broker.start(shards=2, arguments=["--listen", f"http://127.0.0.1:{port}"]) as node, Caller(port) as answered, \
+            Caller(port) as ignored, Caller(port) as idle, contextlib.closing(Client(node.address, 5)) as device:
+        device.handshake().subscribe("in", qos=1)
+        assert idle.post("nobody").status == 202
+        answered.send("in?reply=out&timeout=5m")
+        request = device.take()
+        ignored.send("in?reply=out&timeout=5m")
+        device.take()
+        node.process.terminate()
+        assert idle.connection.sock.recv(1) == b""
+        reply_to(device, request, b"83")
+        answer = answered.answer()
+        assert (answer.body, answer.headers["Connection"]) == (b"83", "close")
+        assert ignored.answer().status == 503
+        assert node.process.wait(DEADLINE) == 0
 
 
 def test_skeinmqctl_asks_a_device(site, subscriber, name):

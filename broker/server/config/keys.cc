@@ -194,8 +194,8 @@ constexpr Field kKeys[] = {
         "from this node to another by plan."),
     Number<&Config::cluster_move_wait_ms>(
         "cluster.move_wait_ms", Unit::kMilliseconds, {0, 60'000},
-        "How long a planned move waits for a client to acknowledge its messages in flight. 0: it "
-        "does not wait."),
+        "How long a planned move waits for a client to acknowledge its messages in flight, or for "
+        "an HTTP request to finish. 0: it does not wait."),
     Number<&Config::cluster_hold_wills_ms>(
         "cluster.hold_wills_ms", Unit::kMilliseconds, {0, 600'000},
         "How long the will of a client waits that a drain or a rebalance has disconnected. It is "

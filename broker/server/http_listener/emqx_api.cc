@@ -5,7 +5,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/base/random.h"
 #include "broker/base/status.h"
@@ -16,7 +15,8 @@ namespace skein::http {
 namespace {
 
 absl::Status WrongEmqxField(const std::string& name, const std::string& allowed) {
-  return absl::InvalidArgumentError(name + ": " + allowed);
+  constexpr size_t kShown = 64;
+  return absl::InvalidArgumentError(name.substr(0, kShown) + ": " + allowed);
 }
 
 // EMQX also takes a number or a flag in quotes, and a number in the place of a text.
@@ -112,20 +112,21 @@ Response EmqxResponseToOne(const Publication& message, mqtt::ReasonCode reason) 
 
 }  // namespace
 
-absl::StatusOr<PublishCall> ReadEmqxCall(Route route, std::string_view body) {
-  ASSIGN_OR_RETURN(const nlohmann::json json,
-                   ReadJson(body, {.subject = "the body", .max_values = 50 * kMaxBulkMessages}));
-  PublishCall call;
-  if (route == Route::kEmqxPublish) {
-    RETURN_IF_ERROR(ReadEmqxMessage(json, &call.messages.emplace_back()));
-    return call;
-  }
-  if (!json.is_array() || json.empty() || json.size() > kMaxBulkMessages)
+std::optional<absl::StatusOr<PublishCall>> EmqxCallReader::Read(int64_t* budget) {
+  constexpr int64_t kWorkOfMessage = 256;
+  ASSIGN_OR_RETURN(nlohmann::json* const json, json_.Read(budget));
+  if (json == nullptr) return std::nullopt;
+  const bool bulk = route_ == Route::kEmqxBulk;
+  if (bulk && (!json->is_array() || json->empty() || json->size() > kMaxBulkMessages))
     return WrongEmqxField("the body",
                           absl::StrCat("a list of 1 to ", kMaxBulkMessages, " messages"));
-  for (const nlohmann::json& each : json)
-    RETURN_IF_ERROR(ReadEmqxMessage(each, &call.messages.emplace_back()));
-  return call;
+  while (call_.messages.size() < (bulk ? json->size() : 1)) {
+    if (*budget <= 0) return std::nullopt;
+    const nlohmann::json object = std::move(bulk ? (*json)[call_.messages.size()] : *json);
+    RETURN_IF_ERROR(ReadEmqxMessage(object, &call_.messages.emplace_back()));
+    *budget -= kWorkOfMessage + static_cast<int64_t>(call_.messages.back().bytes());
+  }
+  return std::move(call_);
 }
 
 // The status of a list is the highest of its messages.

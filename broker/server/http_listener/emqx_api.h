@@ -5,16 +5,33 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
+#include "broker/base/json_reader.h"
 #include "broker/server/http_listener/publish_call.h"
 
 namespace skein::http {
 
 inline constexpr size_t kMaxBulkMessages = 1'000;
 
-absl::StatusOr<PublishCall> ReadEmqxCall(Route route, std::string_view body);
+class EmqxCallReader {
+ public:
+  // `body` outlives the reader.
+  EmqxCallReader(Route route, std::string_view body)
+      : route_(route), json_(body, {.subject = "the body", .max_values = 50 * kMaxBulkMessages}) {}
+
+  // Returns nothing if `budget` ends before the body does; see SlicedJsonReader::Read().
+  std::optional<absl::StatusOr<PublishCall>> Read(int64_t* budget);
+  size_t bytes() const { return json_.bytes(); }
+
+ private:
+  const Route route_;
+  SlicedJsonReader json_;
+  PublishCall call_;
+};
 
 // reasons: of the acknowledgement of each message.
 Response EmqxResponse(Route route, std::span<const Publication> messages,

@@ -5,7 +5,6 @@
 
 #include "broker/base/base64.h"
 #include "broker/base/check.h"
-#include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/server/http_listener/emqx_api.h"
@@ -24,7 +23,22 @@ Response AnswerToPlainPublish(const Publication& message, bool matched) {
   return {matched ? 200 : 202, JsonText(body)};
 }
 
+// A small body is copied, so that it leaves in one write with its head.
+Response AnswerWith(int status, const mqtt::MessagePtr& message, std::string_view content_type) {
+  constexpr size_t kCopiedBytes = 2 << 10;
+  const std::string type(content_type.size() <= kCopiedBytes ? content_type : "");
+  if (message->payload().size() > kCopiedBytes) return {status, {}, type, message};
+  return {status, std::string(message->payload()), type};
+}
+
 }  // namespace
+
+ParsedMessage::ParsedMessage(mqtt::MessagePtr whole)
+    : message(std::move(whole)), members(message->payload()) {
+  const mqtt::Properties properties = mqtt::PropertiesOf(*message);
+  correlation = properties.correlation_data;
+  content_type = properties.content_type;
+}
 
 void KeptFilters::Use(const std::string& filter, std::string* packets) {
   std::erase(filters_, filter);
@@ -41,6 +55,8 @@ Exchange::Exchange(Route route, PublishCall call, KeptFilters* kept, std::string
 }
 
 // Also to a filter that is kept: that changes no route, and the access rules may have changed.
+// With QoS 0 no message waits in a queue, so all callers get it in one fan-out. None is dropped,
+// because the gateway takes each at once.
 void Exchange::Subscribe(KeptFilters* kept) {
   constexpr uint8_t kNoRetainedMessages = 2;
   mqtt::Subscribe packet{.packet_id = kSubscribePacketId};
@@ -48,7 +64,7 @@ void Exchange::Subscribe(KeptFilters* kept) {
     if (filter.empty()) return;
     kept->Use(filter, &packets_);
     packet.entries.push_back({.filter = filter,
-                              .qos = Qos::kAtLeastOnce,
+                              .qos = Qos::kAtMostOnce,
                               .no_local = true,
                               .retain_handling = kNoRetainedMessages});
   };
@@ -119,15 +135,15 @@ std::optional<Response> Exchange::OnAcknowledged(mqtt::ReasonCode reason) {
   return Refusal(route_, 404, "no subscription matches '" + request().topic + "'");
 }
 
-std::optional<Response> Exchange::OnMessage(const mqtt::Publish& message) {
-  if (awaited_ == Awaited::kSuback || message.retain || early_) return std::nullopt;
+std::optional<Response> Exchange::OnMessage(std::string_view topic, ParsedMessage* parsed) {
+  if (awaited_ == Awaited::kSuback || early_) return std::nullopt;
   std::optional<Response> response;
-  if (call_.reply && message.topic == request().response_topic) {
-    if (call_.reply->Accepts(message.properties.correlation_data, message.payload))
-      response = {200, std::string(message.payload), std::string(message.properties.content_type)};
+  if (call_.reply && topic == request().response_topic) {
+    if (call_.reply->Accepts(parsed->correlation, &parsed->members))
+      response = AnswerWith(200, parsed->message, parsed->content_type);
   } else if (!call_.receipts.empty() &&
-             message.topic.starts_with(call_.receipts.substr(0, call_.receipts.size() - 1))) {
-    response = OnReceipt(message.payload);
+             topic.starts_with(call_.receipts.substr(0, call_.receipts.size() - 1))) {
+    response = OnReceipt(parsed);
   }
   if (settled()) return response;
   early_ = std::move(response);
@@ -135,16 +151,23 @@ std::optional<Response> Exchange::OnMessage(const mqtt::Publish& message) {
 }
 
 // A rule's result may have the same Correlation Data, so the topic counts, too.
-std::optional<Response> Exchange::OnReceipt(std::string_view payload) {
-  const absl::StatusOr<nlohmann::json> receipt = ReadJson(payload, {.payload = true});
-  if (!receipt.ok() || !receipt->is_object() ||
-      TextMember(*receipt, "correlation_base64") != Base64(request().id) ||
-      TextMember(*receipt, "topic") != request().topic)
+std::optional<Response> Exchange::OnReceipt(ParsedMessage* receipt) {
+  const auto has = [receipt](const std::string& name, const std::string& value) {
+    return receipt->members.TextOf(name) == JsonText(nlohmann::json(value));
+  };
+  if (!has("correlation_base64", Base64(request().id)) || !has("topic", request().topic))
     return std::nullopt;
-  const std::string outcome = TextMember(*receipt, "outcome");
-  device_has_it_ = outcome == "acknowledged";
+  device_has_it_ = has("outcome", "acknowledged");
   if (device_has_it_ && call_.reply) return std::nullopt;
-  return Response{device_has_it_ ? 200 : outcome == "expired" ? 504 : 502, std::string(payload)};
+  const int failure = has("outcome", "expired") ? 504 : 502;
+  return AnswerWith(device_has_it_ ? 200 : failure, receipt->message, "application/json");
+}
+
+size_t Exchange::bytes() const {
+  size_t all = call_.reply ? call_.reply->bytes() : 0;
+  for (const Publication& message : call_.messages)
+    all += message.bytes();
+  return all + (early_ && early_->message ? early_->message->cost() : 0);
 }
 
 Response Exchange::OnTimeout() const {

@@ -27,6 +27,16 @@ class KeptFilters {
   std::vector<std::string> filters_;  // the least recently used first
 };
 
+// A message with what has been parsed of it. All callers that get the message share one.
+struct ParsedMessage {
+  explicit ParsedMessage(mqtt::MessagePtr whole);
+
+  mqtt::MessagePtr message;  // the members below are views into it
+  std::string_view correlation;
+  std::string_view content_type;
+  JsonMembers members;
+};
+
 class Exchange {
  public:
   // Appends its packets to `packets`, which outlives it.
@@ -34,10 +44,11 @@ class Exchange {
 
   // These return the response, once it is known.
   std::optional<Response> OnPacket(const mqtt::Frame& frame);
-  std::optional<Response> OnMessage(const mqtt::Publish& message);
+  std::optional<Response> OnMessage(std::string_view topic, ParsedMessage* parsed);
   Response OnTimeout() const;
 
-  TimeMs timeout_ms() const { return call_.timeout_ms; }
+  // Of the messages that it holds.
+  size_t bytes() const;
   size_t acknowledged() const { return reasons_.size(); }
   // The broker has answered all packets, so the next request can use the same client.
   bool settled() const { return awaited_ == Awaited::kNothing; }
@@ -50,7 +61,7 @@ class Exchange {
   void PublishNext();
   std::optional<Response> OnSuback(const mqtt::Frame& frame);
   std::optional<Response> OnAcknowledged(mqtt::ReasonCode reason);
-  std::optional<Response> OnReceipt(std::string_view payload);
+  std::optional<Response> OnReceipt(ParsedMessage* receipt);
 
   const Route route_;
   PublishCall call_;

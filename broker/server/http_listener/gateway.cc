@@ -1,12 +1,12 @@
 #include "broker/server/http_listener/gateway.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/check.h"
 #include "broker/mqtt/client_codec.h"
 #include "broker/net/http_head.h"
-#include "broker/server/http_listener/emqx_api.h"
 
 namespace skein::http {
 namespace {
@@ -29,6 +29,9 @@ void Gateway::Enter(State state, TimeMs patience_ms) {
   state_ = state;
   patience_ms_ = patience_ms;
   deadline_ = kNever;
+  if (state == State::kParse) return;
+  emqx_reader_.reset();
+  std::string().swap(body_);
 }
 
 // --- from the caller ---
@@ -38,9 +41,13 @@ void Gateway::OnHttp(std::string_view bytes) {
   if (state_ == State::kClosing) return;
   input_.append(bytes);
   ReadInput();
-  const bool awaits_body = InRequest() && state_ != State::kExchange;
-  if (input_.size() > (awaits_body ? head_.body_bytes : 0) + kMostAheadBytes)
-    RespondAndClose(Refusal(head_.route, 503, "send a request only after the last response"));
+  const bool awaits_body = InRequest() && state_ < State::kParse;
+  if (input_.size() <= (awaits_body ? head_.body_bytes : 0) + kMostAheadBytes) return;
+  if (reply_) {  // no response can be put behind it
+    EmptyBuffer(&input_);
+    return Enter(State::kClosing);
+  }
+  RespondAndClose(Refusal(head_.route, 503, "send a request only after the last response"));
 }
 
 void Gateway::ReadInput() {
@@ -93,14 +100,38 @@ void Gateway::AwaitBody() {
 }
 
 void Gateway::TakeBody() {
-  std::string body = std::exchange(input_, input_.substr(head_.body_bytes));
-  body.resize(head_.body_bytes);
-  absl::StatusOr<PublishCall> call = head_.route == Route::kTopics
-                                         ? ReadTopicsCall(head_, std::move(body))
-                                         : ReadEmqxCall(head_.route, body);
-  if (!call.ok()) return Respond(Refusal(head_.route, 400, std::string(call.status().message())));
-  exchange_.emplace(head_.route, *std::move(call), &kept_, &packets_);
-  Enter(State::kExchange, exchange_->timeout_ms());
+  body_ = std::exchange(input_, input_.substr(head_.body_bytes));
+  body_.resize(head_.body_bytes);
+  if (head_.route != Route::kTopics)
+    emqx_reader_ = std::make_unique<EmqxCallReader>(head_.route, body_);
+  Enter(State::kParse);
+  const bool has_json = emqx_reader_ != nullptr || head_.target.find("match=") != std::string::npos;
+  if (int64_t all = INT64_MAX; !has_json || body_.size() <= kSmallJsonBytes) Parse(&all);
+}
+
+bool Gateway::Parse(int64_t* budget) {
+  constexpr int64_t kWorkOfMatchedByte = 8;  // a request with `match` is parsed in one step
+  if (state_ != State::kParse) return false;
+  if (emqx_reader_ == nullptr)
+    *budget -=
+        kWorkOfMatchedByte * static_cast<int64_t>(std::min(body_.size(), ReplyMatch::kMaxBytes));
+  std::optional<absl::StatusOr<PublishCall>> call = emqx_reader_ != nullptr
+                                                        ? emqx_reader_->Read(budget)
+                                                        : ReadTopicsCall(head_, std::move(body_));
+  if (!call) return true;
+  if (call->ok()) {
+    Enter(State::kExchange, (*call)->timeout_ms);
+    exchange_.emplace(head_.route, **std::move(call), &kept_, &packets_);
+  } else {
+    Respond(Refusal(head_.route, 400, std::string(call->status().message())));
+  }
+  return false;
+}
+
+size_t Gateway::buffered_bytes() const {
+  return input_.size() + body_.size() + (emqx_reader_ != nullptr ? emqx_reader_->bytes() : 0) +
+         (exchange_ ? exchange_->bytes() : 0) + packets_.size() + output_.size() +
+         (reply_ ? reply_->cost() : 0);
 }
 
 // --- to the caller ---
@@ -108,8 +139,9 @@ void Gateway::TakeBody() {
 // A publish that the broker has not answered may wait unread, behind a rate limit. It ends with the
 // connection, so that it is not sent after the caller has given up.
 void Gateway::Respond(const Response& response) {
-  head_.closes |= exchange_ && !exchange_->settled();
+  head_.closes |= idle_until_ != kNever || (exchange_ && !exchange_->settled());
   AppendResponse(head_, response, &output_);
+  reply_ = response.message;
   Enter(head_.closes ? State::kClosing : State::kHead);
   if (head_.closes) {
     EmptyBuffer(&input_);
@@ -125,12 +157,23 @@ void Gateway::RespondAndClose(const Response& response) {
   Respond(response);
 }
 
+std::string_view Gateway::output() const {
+  if (reply_ && output_sent_ >= output_.size())
+    return reply_->payload().substr(output_sent_ - output_.size());
+  return std::string_view(output_).substr(output_sent_);
+}
+
 void Gateway::OnSent(size_t bytes) {
   output_sent_ += bytes;
-  if (output_sent_ < output_.size()) return;
-  EmptyBuffer(&output_);
-  output_sent_ = 0;
+  if (!output().empty()) return;
+  DropOutput();
   ReadInput();
+}
+
+void Gateway::DropOutput() {
+  EmptyBuffer(&output_);
+  reply_ = {};
+  output_sent_ = 0;
 }
 
 // --- to and from the broker ---
@@ -158,7 +201,6 @@ void Gateway::OnMqtt(std::string_view bytes) {
 
 void Gateway::OnPacket(const mqtt::Frame& frame) {
   if (frame.type == mqtt::PacketType::kConnack) return OnConnack(frame);
-  if (frame.type == mqtt::PacketType::kPublish) return OnPublish(frame);
   if (frame.type == mqtt::PacketType::kDisconnect) return OnDisconnect(frame);
   if (frame.type == mqtt::PacketType::kPingresp && state_ == State::kLogin) {
     AwaitBody();
@@ -179,17 +221,15 @@ void Gateway::OnConnack(const mqtt::Frame& frame) {
   max_body_bytes_ = connack.properties.maximum_packet_size;
 }
 
-// Between requests a message is acknowledged and discarded.
-void Gateway::OnPublish(const mqtt::Frame& frame) {
-  mqtt::Publish message;
-  if (mqtt::DecodePublish(frame, mqtt::ProtocolVersion::k5, &message)) return;
-  if (message.qos != Qos::kAtMostOnce) {
-    char puback[mqtt::kMaxAckSize];
-    packets_.append(puback, mqtt::EncodeAck(mqtt::PacketType::kPuback, message.packet_id, {},
-                                            mqtt::ProtocolVersion::k5, puback));
-  }
-  if (!exchange_) return;
-  if (const std::optional<Response> response = exchange_->OnMessage(message)) Respond(*response);
+// Between requests a message is discarded.
+size_t Gateway::Deliver(const mqtt::MessagePtr& message, std::any* parsed) {
+  if (!exchange_) return 0;
+  if (!parsed->has_value()) parsed->emplace<ParsedMessage>(message);
+  ParsedMessage* const shared = std::any_cast<ParsedMessage>(parsed);
+  const bool was_parsed = shared->members.parsed();
+  if (const std::optional<Response> response = exchange_->OnMessage(message->topic(), shared))
+    Respond(*response);
+  return shared->members.parsed() != was_parsed ? message->payload().size() : 0;
 }
 
 void Gateway::OnDisconnect(const mqtt::Frame& frame) {
@@ -207,8 +247,8 @@ void Gateway::OnClosed() {
 
 // --- time ---
 
-net::Transport::Progress Gateway::Advance(TimeMs now) {
-  using Next = net::Transport::Progress::Next;
+Gateway::Progress Gateway::Advance(TimeMs now) {
+  using Next = Progress::Next;
   if (state_ == State::kOtherCaller) {
     from_broker_.clear();
     packets_.clear();
@@ -219,17 +259,23 @@ net::Transport::Progress Gateway::Advance(TimeMs now) {
     return {Next::kAnotherClient};
   }
   if (deadline_ <= now) OnDeadline();
+  const bool idle = state_ == State::kHead && input_.empty();
+  if (idle && idle_until_ <= now) Enter(State::kClosing);
   if (deadline_ == kNever) deadline_ = now + patience_ms_;
-  return {state_ == State::kClosing && output_.empty() ? Next::kEnd : Next::kGoOn, deadline_};
+  if (state_ == State::kClosing) return {output_.empty() ? Next::kEnd : Next::kGoOn, deadline_};
+  return {state_ == State::kParse ? Next::kParse : Next::kGoOn,
+          idle ? std::min(deadline_, idle_until_) : deadline_};
 }
 
 void Gateway::OnDeadline() {
   if (state_ == State::kExchange) return Respond(exchange_->OnTimeout());
   if (state_ == State::kLogin) return OnClosed();
+  if (state_ == State::kParse)
+    return Respond(
+        Refusal(head_.route, 503, "nothing was published: the body was not read in time"));
   if (output_.empty() && (state_ == State::kBody || !input_.empty()))
     return RespondAndClose(Refusal(head_.route, 408, "the request was not complete after 60 s"));
-  output_.clear();  // the caller does not read
-  output_sent_ = 0;
+  DropOutput();  // the caller does not read
   Enter(State::kClosing);
 }
 

@@ -6,20 +6,25 @@
 // most limits.max_packet_size; kIdleMs for a request to arrive, and for a response to leave.
 #pragma once
 
+#include <any>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "broker/net/transport.h"
+#include "broker/server/http_listener/emqx_api.h"
 #include "broker/server/http_listener/exchange.h"
+#include "broker/shard/kernel/caller_transport.h"
 
 namespace skein::http {
 
 class Gateway {
  public:
+  using Progress = shard::CallerTransport::Progress;
+
   static constexpr TimeMs kIdleMs = 60'000;
+  static constexpr size_t kSmallJsonBytes = 1 << 10;  // a larger body with JSON waits for Parse()
 
   explicit Gateway(std::shared_ptr<const ListenerOptions> options) : options_(std::move(options)) {}
   Gateway(const Gateway&) = delete;
@@ -28,22 +33,26 @@ class Gateway {
   void OnMqtt(std::string_view bytes);
   // The broker closes the connection. A request that is under way gets status 503.
   void OnClosed();
-  // See net::Transport.
-  net::Transport::Progress Advance(TimeMs now);
+
+  // See shard::CallerTransport.
+  Progress Advance(TimeMs now);
+  size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed);
+  bool Parse(int64_t* budget);
+  void EndAfterResponse(TimeMs idle_until) { idle_until_ = idle_until; }
+  size_t buffered_bytes() const;
 
   // For the broker.
   bool has_packets() const { return !packets_.empty(); }
   size_t TakePackets(char* buffer, size_t size);
-  // For the caller.
-  std::string_view output() const { return std::string_view(output_).substr(output_sent_); }
+  // For the caller. More may follow after OnSent().
+  std::string_view output() const;
   void OnSent(size_t bytes);
 
   // Of the request that has logged in.
   const std::string& forwarded_for() const { return login_.forwarded_for; }
-  size_t buffered_bytes() const { return input_.size() + output_.size() + from_broker_.size(); }
 
  private:
-  enum class State : uint8_t { kHead, kOtherCaller, kLogin, kBody, kExchange, kClosing };
+  enum class State : uint8_t { kHead, kOtherCaller, kLogin, kBody, kParse, kExchange, kClosing };
 
   struct Login {
     bool operator==(const Login&) const = default;
@@ -61,21 +70,24 @@ class Gateway {
   void TakeBody();
   void OnPacket(const mqtt::Frame& frame);
   void OnConnack(const mqtt::Frame& frame);
-  void OnPublish(const mqtt::Frame& frame);
   void OnDisconnect(const mqtt::Frame& frame);
   void OnDeadline();
   void Respond(const Response& response);
   void RespondAndClose(const Response& response);
+  void DropOutput();
   void Enter(State state, TimeMs patience_ms = kIdleMs);
   bool InRequest() const { return state_ != State::kHead && state_ != State::kClosing; }
 
   const std::shared_ptr<const ListenerOptions> options_;
   std::string input_;
+  std::string body_;  // in State::kParse
+  std::unique_ptr<EmqxCallReader> emqx_reader_;
   std::string output_;
+  mqtt::MessagePtr reply_;   // its payload follows output_, which is not empty then
   std::string from_broker_;  // an incomplete packet
   std::string packets_;
-  size_t searched_ = 0;  // of input_, for the end of a head
-  size_t output_sent_ = 0;
+  size_t searched_ = 0;     // of input_, for the end of a head
+  size_t output_sent_ = 0;  // of both
   size_t packets_taken_ = 0;
   Head head_;
   Login login_;
@@ -83,6 +95,7 @@ class Gateway {
   std::optional<Exchange> exchange_;
   TimeMs patience_ms_ = kIdleMs;
   TimeMs deadline_ = kNever;     // kNever: patience_ms_ begins at the next Advance()
+  TimeMs idle_until_ = kNever;   // kNever: the connection stays after a response
   uint32_t max_body_bytes_ = 0;  // 0: no client has logged in
   State state_ = State::kHead;
 };

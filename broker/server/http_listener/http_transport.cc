@@ -7,7 +7,7 @@
 namespace skein::http {
 namespace {
 
-class HttpTransport final : public net::Transport {
+class HttpTransport final : public shard::CallerTransport {
  public:
   HttpTransport(std::shared_ptr<const ListenerOptions> options,
                 std::unique_ptr<net::Transport> below, int fd)
@@ -18,6 +18,12 @@ class HttpTransport final : public net::Transport {
   net::IoResult Flush() override;
   Progress Advance(TimeMs now) override;
   void Shutdown() override;
+
+  size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed) override {
+    return gateway_.Deliver(message, parsed);
+  }
+  bool Parse(int64_t* budget) override { return gateway_.Parse(budget); }
+  void EndAfterResponse(TimeMs idle_until) override { gateway_.EndAfterResponse(idle_until); }
 
   bool wants_write() const override {
     return !gateway_.output().empty() || (below_ != nullptr && below_->wants_write());
@@ -85,7 +91,7 @@ net::IoResult HttpTransport::Flush() {
 }
 
 // A response that leaves may let the next request begin, so the gateway is asked again.
-net::Transport::Progress HttpTransport::Advance(TimeMs now) {
+HttpTransport::Progress HttpTransport::Advance(TimeMs now) {
   const Progress progress = gateway_.Advance(now);
   if (progress.next != Progress::Next::kGoOn || gateway_.output().empty()) return progress;
   if (Flush().status == net::IoStatus::kError) return {Progress::Next::kEnd};

@@ -1,6 +1,7 @@
 // The transport of an http:// or https:// listener.
 //
-// Purpose: see broker/net/transport.h. It moves the bytes of a Gateway, which has the limits.
+// Purpose: see broker/shard/kernel/caller_transport.h. It moves the bytes of a Gateway, which has
+// the limits.
 #pragma once
 
 #include <memory>

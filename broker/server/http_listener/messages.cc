@@ -196,9 +196,11 @@ void AppendResponse(const Head& request, const Response& response, std::string* 
   // A device chooses the content type of its reply.
   const bool typed = !response.content_type.empty() &&
                      std::ranges::all_of(response.content_type, absl::ascii_isprint);
-  absl::StrAppend(out, "HTTP/1.1 ", response.status, " ", text->second, "\r\nContent-Type: ",
-                  typed ? response.content_type.c_str() : "application/octet-stream",
-                  "\r\nContent-Length: ", response.body.size(), "\r\n");
+  absl::StrAppend(
+      out, "HTTP/1.1 ", response.status, " ", text->second,
+      "\r\nContent-Type: ", typed ? response.content_type.c_str() : "application/octet-stream",
+      "\r\nContent-Length: ",
+      response.message ? response.message->payload().size() : response.body.size(), "\r\n");
   if (request.closes) out->append("Connection: close\r\n");
   if (response.status == 401) out->append("WWW-Authenticate: Basic realm=\"SkeinMQ\"\r\n");
   if (response.status == 405) out->append("Allow: POST\r\n");

@@ -13,6 +13,7 @@
 
 #include "broker/base/address_range.h"
 #include "broker/mqtt/constants.h"
+#include "broker/mqtt/message.h"
 
 namespace skein::http {
 
@@ -30,6 +31,7 @@ struct Response {
   int status = 200;
   std::string body = {};
   std::string content_type = "application/json";
+  mqtt::MessagePtr message = {};  // if it is set, its payload is the body, and is not copied
 };
 
 struct Head {
@@ -55,6 +57,7 @@ Response Refusal(Route route, int status, std::string_view why);
 Response RefusalOf(Route route, mqtt::ReasonCode reason, std::string_view what);
 Response RefusalOfLogin(const Head& request, mqtt::ReasonCode reason);
 
+// Appends all but the payload of Response::message.
 void AppendResponse(const Head& request, const Response& response, std::string* out);
 
 }  // namespace skein::http

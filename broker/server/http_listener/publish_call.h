@@ -23,6 +23,10 @@ struct Publication {
   // Checks what a PUBLISH cannot have, and gives a message with QoS 1 or 2 an id if it has none.
   absl::Status Complete();
   void AppendPacket(PacketId packet_id, std::string* out) const;
+  size_t bytes() const {
+    return sizeof *this + topic.size() + payload.size() + id.size() + content_type.size() +
+           response_topic.size() + user_properties.size();
+  }
 
   std::string topic;
   std::string payload;

@@ -7,15 +7,24 @@
 namespace skein::http {
 namespace {
 
-// Returns an empty text if the payload has no such member, or if that is null.
-std::string MatchedMember(std::string_view payload, const std::string& field) {
-  const auto json = ReadJson(payload, {.max_bytes = ReplyMatch::kMaxBytes, .payload = true});
-  if (!json.ok() || !json->is_object()) return {};
-  const auto found = json->find(field);
-  return found == json->end() || found->is_null() ? "" : ExactJsonText(*found);
+std::string_view MatchedMember(JsonMembers* payload, const std::string& field) {
+  return payload->payload_bytes() <= ReplyMatch::kMaxBytes ? payload->TextOf(field) : "";
 }
 
 }  // namespace
+
+std::string_view JsonMembers::TextOf(const std::string& name) {
+  if (!texts_) {
+    texts_.emplace();
+    const auto json = ReadJson(payload_, {.payload = true});
+    if (!json.ok() || !json->is_object()) return {};
+    for (const auto& [key, value] : json->items()) {
+      if (!value.is_null()) texts_->emplace(key, ExactJsonText(value));
+    }
+  }
+  const auto found = texts_->find(name);
+  return found == texts_->end() ? std::string_view() : found->second;
+}
 
 absl::StatusOr<ReplyMatch> ReplyMatch::Of(std::string_view id, std::string_view field,
                                           std::string_view request) {
@@ -23,13 +32,14 @@ absl::StatusOr<ReplyMatch> ReplyMatch::Of(std::string_view id, std::string_view 
   match.id_ = id;
   match.field_ = field;
   if (field.empty() || field == kAny) return match;
-  match.value_ = MatchedMember(request, match.field_);
+  JsonMembers members(request);
+  match.value_ = MatchedMember(&members, match.field_);
   if (!match.value_.empty()) return match;
   return absl::InvalidArgumentError("match: the request is no JSON object of at most 64 KiB with " +
                                     ("the field '" + match.field_ + "'"));
 }
 
-bool ReplyMatch::Accepts(std::string_view correlation, std::string_view payload) const {
+bool ReplyMatch::Accepts(std::string_view correlation, JsonMembers* payload) const {
   if (!correlation.empty() || field_.empty()) return correlation == id_;
   return field_ == kAny || MatchedMember(payload, field_) == value_;
 }

@@ -6,12 +6,30 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
 
 namespace skein::http {
+
+// The members of a payload that is a JSON object. It is parsed once, at the first question.
+class JsonMembers {
+ public:
+  // `payload` outlives the object.
+  explicit JsonMembers(std::string_view payload) : payload_(payload) {}
+
+  // Returns the member as JSON, or an empty text if it is missing or null.
+  std::string_view TextOf(const std::string& name);
+  size_t payload_bytes() const { return payload_.size(); }
+  bool parsed() const { return texts_.has_value(); }
+
+ private:
+  std::string_view payload_;
+  std::optional<std::map<std::string, std::string>> texts_;
+};
 
 class ReplyMatch {
  public:
@@ -22,7 +40,8 @@ class ReplyMatch {
   static absl::StatusOr<ReplyMatch> Of(std::string_view id, std::string_view field,
                                        std::string_view request);
 
-  bool Accepts(std::string_view correlation, std::string_view payload) const;
+  bool Accepts(std::string_view correlation, JsonMembers* payload) const;
+  size_t bytes() const { return field_.size() + value_.size(); }
 
  private:
   std::string id_;

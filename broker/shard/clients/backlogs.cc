@@ -33,7 +33,7 @@ void Backlogs::Recount(Connection& connection) {
 uint64_t BacklogOf(const SessionTable& sessions, const ConnectionTable& connections,
                    const Connection& connection) {
   uint64_t bytes = connection.out.bytes() + connection.partial.capacity();
-  if (connection.http) bytes += connections.TransportOf(connection)->buffered_bytes();
+  if (connection.http) bytes += connections.CallerOf(connection).buffered_bytes();
   if (connection.auth != nullptr) bytes += connection.auth->packet.capacity();
   if (connection.aliases != nullptr) {
     for (const std::string& topic : connection.aliases->inbound)
@@ -54,7 +54,8 @@ void Backlogs::End(uint64_t least) {
     if (connection.session != kNoSession &&
         !quota_.LosesBacklogs(sessions_[connection.session].holder()))
       continue;
-    const bool reads = connection.out.empty();
+    const bool reads = connection.out.empty() &&
+                       !(connection.http && connections_.CallerOf(connection).wants_write());
     env_.stats.Hit(LimitHit::kMaxClientMemory);
     lifecycle_.Close(connection, EndCause::kClientMemory);
     // Who has not read what came before would not read why, either.

@@ -10,8 +10,34 @@ void ClientDrain::DisconnectAll() {
     relays_.AskOwnerToDisconnect(slot, /*gently=*/false);
 }
 
+void ClientDrain::BeginCallers() {
+  if (callers_ != Callers::kServed) return;
+  callers_ = Callers::kLeaving;
+  callers_until_ = dismissals_.DeadlineOf(env_.now);
+  next_at_ = env_.now;
+}
+
+void ClientDrain::DismissCallers() {
+  bool any_left = false;
+  for (ConnectionSlot slot = 0; slot < connections_.transport_slots(); ++slot) {
+    Connection& connection = connections_[slot];
+    if (!connection.http || !connection.open()) continue;
+    dismissals_.Dismiss(connection, EndCause::kNodeStops);
+    any_left = true;
+  }
+  if (any_left && env_.now < callers_until_) return;
+  callers_ = Callers::kGone;
+  env_.ports.progress->answered.fetch_add(1);
+}
+
+bool ClientDrain::NodeHasCallers() const {
+  return std::ranges::any_of(env_.options.listeners, &ListenerInfo::http) &&
+         env_.ports.progress->answered.load() < env_.options.count && env_.now < callers_until_;
+}
+
 void ClientDrain::BeginPaced() {
   if (phase_ == Phase::kDone) return DisconnectAll();
+  BeginCallers();
   if (phase_ == Phase::kNo) phase_ = Phase::kUnderWay;
   connections_.draining = true;
   next_at_ = env_.now;
@@ -19,8 +45,13 @@ void ClientDrain::BeginPaced() {
 
 void ClientDrain::Run() {
   next_at_ = env_.now + DrainPace::kStepMs;
+  if (callers_ == Callers::kLeaving) DismissCallers();
+  if (phase_ == Phase::kNo) {
+    if (callers_ == Callers::kGone) next_at_ = kNever;
+    return;
+  }
   if (phase_ == Phase::kUnderWay) {
-    if (!DisconnectSome()) return;
+    if (NodeHasCallers() || !DisconnectSome()) return;
     phase_ = Phase::kSettling;
     last_told_at_ = env_.now;
     settling_since_ = env_.now;

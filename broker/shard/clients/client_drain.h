@@ -2,7 +2,8 @@
 //
 // Purpose: a node that stops or is out of service disconnects all clients at once. A planned drain
 // dismisses them at the rate of DrainPace, waits for the last packets of moving connections, and
-// then reports the shard as empty. Thread: confined to the shard. Source of the rules:
+// then reports the shard as empty. The HTTP callers of all shards leave first, because they may
+// wait for the other clients' replies. Thread: confined to the shard. Source of the rules:
 // docs/adr/0028.
 #pragma once
 
@@ -25,6 +26,8 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
       : Uses(uses), lifecycle_(*lifecycle), dismissals_(*dismissals), relays_(*relays) {}
 
   void DisconnectAll();
+  // Dismisses the HTTP callers, and counts the shard in NodeProgress::answered once they have left.
+  void BeginCallers();
   // May be called again, to catch a client that was moving between two shards.
   void BeginPaced();
 
@@ -36,8 +39,11 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
 
  private:
   enum class Phase : uint8_t { kNo, kUnderWay, kSettling, kDone };
+  enum class Callers : uint8_t { kServed, kLeaving, kGone };
 
   void Run();
+  void DismissCallers();
+  bool NodeHasCallers() const;
   // Returns true once every client has been visited.
   bool DisconnectSome();
   // Returns false if the connection is closed, has no session, or has a durable one.
@@ -49,6 +55,8 @@ class ClientDrain final : public Module, private Uses<Env, ConnectionTable, Sess
   Dismissals& dismissals_;
   Relays& relays_;
   Phase phase_ = Phase::kNo;
+  Callers callers_ = Callers::kServed;
+  TimeMs callers_until_ = 0;
   TimeMs next_at_ = kNever;
   TimeMs settling_since_ = 0;
   TimeMs last_told_at_ = 0;

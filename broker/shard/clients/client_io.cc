@@ -41,7 +41,8 @@ ClientIo::ClientIo(Uses uses, PacketReader* reader, Lifecycle* lifecycle,
       backlogs_(*backlogs),
       sockets_(*env_.ports.sockets),
       listeners_(*env_.ports.listeners),
-      read_buffer_(new char[kReadBytes]) {}
+      read_buffer_(new char[kReadBytes]),
+      bodies_(uses) {}
 
 // --- how connections come and go -----------------------------------------------------------------
 
@@ -186,7 +187,8 @@ Connection* ClientIo::OfEvent(uint64_t id) const {
   return same ? &connection : nullptr;
 }
 
-void ClientIo::RunDeadlines() {
+void ClientIo::RunCallers() {
+  bodies_.Run();
   while (deadlines_.next() <= env_.now)
     connections_.MarkDirty(connections_[deadlines_.TakeNext()]);
 }
@@ -324,7 +326,7 @@ bool ClientIo::Settle(Connection& connection) {
     lifecycle_.OnTransportClosed(connection);
     return false;
   }
-  if (connection.http && !AdvanceHttp(connection, transport)) return true;
+  if (connection.http && !AdvanceHttp(connection)) return true;
   if (!connection.open()) {
     SettleLingering(connection, transport);
     return connection.may_linger || !connection.write_shut;
@@ -334,11 +336,12 @@ bool ClientIo::Settle(Connection& connection) {
   return true;
 }
 
-[[gnu::noinline]] bool ClientIo::AdvanceHttp(Connection& connection, net::Transport* transport) {
-  using Next = net::Transport::Progress::Next;
+[[gnu::noinline]] bool ClientIo::AdvanceHttp(Connection& connection) {
+  using Next = CallerTransport::Progress::Next;
   if (!connection.open()) return true;
-  const net::Transport::Progress progress = transport->Advance(env_.now);
-  if (progress.next == Next::kGoOn) {
+  const CallerTransport::Progress progress = connections_.CallerOf(connection).Advance(env_.now);
+  if (progress.next == Next::kGoOn || progress.next == Next::kParse) {
+    if (progress.next == Next::kParse) bodies_.Add(connection);
     deadlines_.Set(connection, progress.deadline);
     return true;
   }

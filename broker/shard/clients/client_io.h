@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/shard/clients/backlogs.h"
+#include "broker/shard/clients/body_turns.h"
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/listeners.h"
 #include "broker/shard/clients/packet_reader.h"
@@ -59,9 +60,9 @@ class ClientIo
   // announces such input.
   void ReadAgain();
   bool has_unread() const { return !read_again_.empty(); }
-  // Has the connections settled whose transports' deadlines have come.
-  void RunDeadlines();
-  TimeMs next_deadline() const { return deadlines_.next(); }
+  // Parses a slice of the HTTP callers' bodies, and has those settled whose deadlines have come.
+  void RunCallers();
+  TimeMs callers_due() const { return bodies_.empty() ? deadlines_.next() : env_.now; }
 
   // Writes the output, then shuts down or watches the socket as the connection's state requires.
   // Returns false if the caller must close the connection.
@@ -103,7 +104,7 @@ class ClientIo
   void ReadLater(Connection& connection);
   bool Write(Connection& connection, net::Transport* transport);
   // Returns false if another client has taken the place of the connection.
-  bool AdvanceHttp(Connection& connection, net::Transport* transport);
+  bool AdvanceHttp(Connection& connection);
   void EndHandshake(Connection& connection);
   void ForgetHandshake(const Connection& connection);
   void SettleLingering(Connection& connection, net::Transport* transport);
@@ -121,6 +122,7 @@ class ClientIo
   const std::unique_ptr<char[]> read_buffer_;
   std::vector<SlotAndGeneration> read_again_;
   TransportDeadlines deadlines_;
+  BodyTurns bodies_;
   std::unordered_map<ConnectionSlot, OpenHandshakes::Entry> open_handshakes_;  // this shard's
 };
 

@@ -63,13 +63,13 @@ class Clients final : public Module,
   void RecheckCertificates() { recheck_next_ = 0; }
   // Returns true if certificates remain to be checked in the next turn.
   bool OnTurn() override {
-    if (io_.next_deadline() <= env_.now) io_.RunDeadlines();
+    if (io_.callers_due() <= env_.now) io_.RunCallers();
     return recheck_next_ != kAllChecked && RecheckSome();
   }
 
   // --- output
   bool OnDurable(session::Lsn /*durable*/) override { return relays_.RunRouter(); }
-  TimeMs NextWake() const override { return std::min(relays_.next_at(), io_.next_deadline()); }
+  TimeMs NextWake() const override { return std::min(relays_.next_at(), io_.callers_due()); }
   void Move();
   // Writes or closes the connections of ConnectionTable::dirty. That may make some of them dirty
   // again.

@@ -13,10 +13,16 @@ bool HasLastingMessages(const session::Session& session) {
 }  // namespace
 
 void Dismissals::Dismiss(Connection& connection, EndCause cause) {
-  if (connection.state != Connection::State::kServing)
+  if (!connection.http && connection.state != Connection::State::kServing)
     return lifecycle_.SendAway(connection, cause);
   if (std::exchange(dismissed_[connection], true)) return;
-  Pause(connection);
+  if (connection.http) {
+    const TimeMs idle_ms = cause == EndCause::kRebalanced ? kNextRequestMs : kPromptMs;
+    connections_.CallerOf(connection).EndAfterResponse(env_.now + idle_ms);
+    connections_.MarkDirty(connection);
+  } else {
+    Pause(connection);
+  }
   Waiting waiting{{connection.slot, connection.generation}, cause, env_.now, env_.now};
   if (SendAwayIfDue(&waiting)) return;
   waiting_.push_back(waiting);
@@ -49,14 +55,23 @@ bool Dismissals::OwesAcks(const Connection& connection) const {
          env_.now < DeadlineOf(std::max(outbound->moved_at(), connection.connected_at));
 }
 
+bool Dismissals::MustWait(const Connection& connection, Waiting* waiting) const {
+  const TimeMs deadline = DeadlineOf(waiting->began);
+  if (connection.http) {
+    const bool rebalanced = waiting->cause == EndCause::kRebalanced;
+    return connection.open() && env_.now < (rebalanced ? last_deadline_ : deadline);
+  }
+  const bool owes = OwesAcks(connection);
+  if (owes) waiting->owed_at = env_.now;
+  const bool busy = owes || (AwaitsReplies(connection) && env_.now < waiting->owed_at + kPromptMs);
+  return busy && env_.now < deadline;
+}
+
 bool Dismissals::SendAwayIfDue(Waiting* waiting) {
   Connection* const connection =
       connections_.Find(waiting->connection.slot, waiting->connection.generation);
   if (connection == nullptr) return true;
-  const bool owes = OwesAcks(*connection);
-  if (owes) waiting->owed_at = env_.now;
-  const bool busy = owes || (AwaitsReplies(*connection) && env_.now < waiting->owed_at + kPromptMs);
-  if (busy && env_.now < DeadlineOf(waiting->began)) return false;
+  if (MustWait(*connection, waiting)) return false;
   lifecycle_.SendAway(*connection, waiting->cause);
   return true;
 }

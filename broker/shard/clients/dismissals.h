@@ -2,7 +2,8 @@
 //
 // Purpose: a paused client gets no further QoS 1 or 2 message; these wait in its queue, so no
 // publisher waits. A dismissed client is paused, and is sent away when it has acknowledged what it
-// has. Thread: confined to the shard. Limits: a wait lasts ShardOptions::move_wait_ms at most.
+// has. A dismissed HTTP caller leaves with its next response. Thread: confined to the shard.
+// Limits: a wait lasts ShardOptions::move_wait_ms at most, but rebalancing ends no HTTP request.
 // Source of the rules: docs/adr/0056.
 #pragma once
 
@@ -21,6 +22,9 @@ class Dismissals final : public Module, private Uses<Env, ConnectionTable, Sessi
   // A prompt client acknowledges within this time. A client's own publishes get as long for their
   // replies, because it may never stop publishing.
   static constexpr TimeMs kPromptMs = 100;
+  // Rebalancing leaves an idle caller this long for one more request, whose response can tell it of
+  // the end. A request that crosses the end of its connection fails.
+  static constexpr TimeMs kNextRequestMs = 1'000;
 
   Dismissals(Uses uses, Lifecycle* lifecycle, publish::Deliverer* deliverer)
       : Uses(uses), lifecycle_(*lifecycle), deliverer_(*deliverer) {}
@@ -62,6 +66,7 @@ class Dismissals final : public Module, private Uses<Env, ConnectionTable, Sessi
   };
 
   void Poll();
+  bool MustWait(const Connection& connection, Waiting* waiting) const;
   // Returns false while the wait goes on.
   bool SendAwayIfDue(Waiting* waiting);
 

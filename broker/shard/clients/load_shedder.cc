@@ -28,6 +28,8 @@ bool LoadShedder::AdmitRelayed(uint16_t listener) {
 
 Refusal LoadShedder::Judge(const Accepted& accepted) {
   if (retired_) return {"the node is drained or out of service", ShedReason::kDrained};
+  if (refuses_callers_ && env_.options.listeners[accepted.listener].http)
+    return {"the node is stopping", ShedReason::kDrained};
   if (overloaded_)
     return {"the node is overloaded (limits.max_loop_lag_ms)", ShedReason::kOverloaded};
   if (quota_.MemoryAdmitsNobody())

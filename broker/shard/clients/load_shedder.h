@@ -25,6 +25,8 @@ class LoadShedder : private Uses<Env, Quota, Diagnostics> {
   // A retired node sheds all new connections.
   void set_retired(bool retired) { retired_ = retired; }
   bool retired() const { return retired_; }
+  // Sheds all new HTTP connections, because the node stops.
+  void RefuseCallers() { refuses_callers_ = true; }
 
  private:
   Refusal Judge(const Accepted& accepted);
@@ -32,6 +34,7 @@ class LoadShedder : private Uses<Env, Quota, Diagnostics> {
 
   Listeners& listeners_;
   bool retired_ = false;
+  bool refuses_callers_ = false;
   bool overloaded_ = false;
   TimeMs logged_at_ = 0;
   uint64_t shed_ = 0;  // connections shed since logged_at_

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/shard/kernel/caller_transport.h"
 #include "broker/shard/kernel/drain_pace.h"
 #include "broker/shard/kernel/env.h"
 #include "broker/shard/kernel/sockets.h"
@@ -86,6 +87,10 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   // Null for plain TCP.
   net::Transport* TransportOf(const Connection& connection) const {
     return connection.slot < transports_.size() ? transports_[connection.slot].get() : nullptr;
+  }
+  // Needs Connection::http.
+  CallerTransport& CallerOf(const Connection& connection) const {
+    return static_cast<CallerTransport&>(*transports_[connection.slot]);
   }
   // Returns the transport that the connection has had.
   std::unique_ptr<net::Transport> SetTransport(const Connection& connection,

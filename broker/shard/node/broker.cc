@@ -1,6 +1,7 @@
 #include "broker/shard/node/broker.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "broker/base/status.h"
@@ -146,6 +147,14 @@ bool Broker::AwaitQueues(TimeMs patience) {
     const auto question = std::make_shared<inspect::Question>(order);
     return shard->Ask(question) && question->Await(std::max<TimeMs>(deadline - Now(), 0));
   });
+}
+
+void Broker::AnswerCallers(TimeMs until, const std::function<bool()>& aborts) {
+  if (std::ranges::none_of(options_.listeners, [](const auto& each) { return each.info.http; }))
+    return;
+  OnCluster(DrainBegun{.until = until, .stops = true});
+  while (shared_.progress.answered.load() < options_.shards && Now() < until && !aborts())
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
 }
 
 void Broker::Stop() {

@@ -59,6 +59,10 @@ class Broker {
   std::shared_ptr<void> HoldListeners();
   bool listeners_held() const { return shared_.listeners_held.load(); }
 
+  // Before a stop: refuses new HTTP connections, and waits for the responses of the others. Returns
+  // at `until`, or once aborts() is true. The thread that starts and stops.
+  void AnswerCallers(TimeMs until, const std::function<bool()>& aborts);
+
   // Other access rules; they hold on every shard on return. The thread that starts and stops.
   void SetRules(const std::shared_ptr<const auth::AccessRules>& rules);
 

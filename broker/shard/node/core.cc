@@ -72,8 +72,11 @@ void Core::OnClusterEvent(const ClusterEvent& event) {
                  [&](const DrainBegun& drain) {
                    if (drain.refuse_clients) clients_.shedder().set_retired(true);
                    state_.connections.drain_pace.Fit(clients_.size(), drain.until - state_.env.now);
-                   if (drain.stops) dismissals_.EndWaitsAt(drain.until);
                    surplus_.Stop();
+                   if (!drain.stops) return;
+                   dismissals_.EndWaitsAt(drain.until);
+                   clients_.shedder().RefuseCallers();
+                   drain_.BeginCallers();
                  },
                  [&](const CloseSockets& order) { surplus_.Begin(order); },
                  [&](const LinkUp& up) { cluster_events_.On(up); },

@@ -143,6 +143,20 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   return SendResult::kSent;
 }
 
+[[gnu::noinline]] Sender::SendResult Sender::SendToCaller(Connection& connection,
+                                                          const Publish& publish,
+                                                          const mqtt::MessagePtr& own) {
+  constexpr size_t kJsonBytesAStep = 8;
+  if (parsed_.whole.get() != publish.message.get()) parsed_ = {publish.message, {}};
+  if (!publish.retain)  // a message that was retained earlier is never a reply
+    env_.steps += connections_.CallerOf(connection).Deliver(own, &parsed_.parts) / kJsonBytesAStep;
+  env_.stats.bytes_out.Add(own->payload().size());
+  connection.traffic.bytes_out += own->payload().size();
+  CountPublish(connection, publish);
+  connections_.MarkDirty(connection);
+  return SendResult::kSent;
+}
+
 [[gnu::always_inline]] inline Sender::SendResult Sender::SendEncoded(Connection& connection,
                                                                      const Publish& publish,
                                                                      const mqtt::MessagePtr& own) {
@@ -156,6 +170,8 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   if (connection.v5()) {
     if (connection.internal) [[unlikely]]
       return SendWithReceipt(connection, publish);
+    if (connection.http) [[unlikely]]
+      return SendToCaller(connection, publish, own);
     shape.subscription_identifiers = publish.ids;
     if (message.has_expiry()) shape.expiry_left = message.expiry_left(env_.now);
   }
@@ -207,7 +223,7 @@ Sender::SendResult Sender::SendPublish(Connection& connection, const Publish& pu
   if (connection.prefix_bytes != 0) [[unlikely]]
     return SendToTenant(connection, publish);
   const bool plain = publish.ids.empty() && connection.topic_alias_maximum_out == 0;
-  if (plain && images != nullptr && images->worth_it())
+  if (plain && images != nullptr && images->worth_it() && !connection.http)
     return SendImage(connection, publish, images);
   return SendEncoded(connection, publish, publish.message);
 }

@@ -6,6 +6,7 @@
 // PUBLISH; replies always go out, the shard stops reading from who does not read them.
 #pragma once
 
+#include <any>
 #include <string_view>
 
 #include "broker/mqtt/encode.h"
@@ -68,6 +69,8 @@ class Sender : private Uses<Env, ConnectionTable, SessionTable, Tracing> {
   SendResult SendEncoded(Connection& connection, const Publish& publish,
                          const mqtt::MessagePtr& own);
   SendResult SendWithReceipt(Connection& connection, const Publish& publish);
+  SendResult SendToCaller(Connection& connection, const Publish& publish,
+                          const mqtt::MessagePtr& own);
   // Decides about an outbound alias: returns it, and whether the topic must be sent with it.
   uint16_t OutboundAlias(Connection& connection, std::string_view topic, bool* send_topic);
   void CountPublish(Connection& connection, const Publish& publish);
@@ -84,6 +87,12 @@ class Sender : private Uses<Env, ConnectionTable, SessionTable, Tracing> {
     mqtt::MessagePtr own;
   };
   Unmounted unmounted_;
+  // The last message for an HTTP caller, so that a fan-out parses it once.
+  struct Parsed {
+    mqtt::MessagePtr whole;
+    std::any parts;
+  };
+  Parsed parsed_;
 };
 
 }  // namespace skein::shard::publish

@@ -18,6 +18,7 @@ struct NodeProgress {
   std::atomic<uint32_t> enlisted{0};   // the peers wait for the shard, see routes::Enlistment
   std::atomic<uint32_t> recovered{0};  // the shard has ended the last process's connections
   std::atomic<uint32_t> serving{0};    // the shard admits clients
+  std::atomic<uint32_t> answered{0};   // the shard's HTTP callers have left, before a stop or drain
   std::atomic<uint32_t> emptied{0};    // the shard has finished a planned drain
   std::atomic<uint32_t> stopped{0};    // the shard stops, and has passed on what it has read
   // The node has not yet compared its retained messages with all linked peers, so it is not ready.

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/base64.h"
 #include "broker/mqtt/client_codec.h"
+#include "broker/mqtt/wire.h"
 
 namespace skein::http {
 namespace {
@@ -19,7 +20,7 @@ using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
-using Next = net::Transport::Progress::Next;
+using Next = Gateway::Progress::Next;
 
 std::string Post(const std::string& target, const std::string& body = "x",
                  const std::string& headers = "") {
@@ -51,7 +52,7 @@ class GatewayTest : public ::testing::Test {
   }
   void Connack(ReasonCode reason = ReasonCode::kSuccess) {
     mqtt::Connack packet{.reason = reason};
-    packet.properties.maximum_packet_size = 1'000;
+    packet.properties.maximum_packet_size = 1'000'000;
     packet.properties.Mark(mqtt::PropertyId::kMaximumPacketSize);
     std::string bytes;
     mqtt::EncodeConnack(packet, mqtt::ProtocolVersion::k5, &bytes);
@@ -61,17 +62,25 @@ class GatewayTest : public ::testing::Test {
     gateway_->OnMqtt(std::string("\x40\x03\x00\x01", 4) + static_cast<char>(reason));
   }
   void Suback() { gateway_->OnMqtt(std::string("\x90\x04\x00\x02\x00\x01", 6)); }
-  void Deliver(const std::string& topic, const std::string& payload, std::string_view id,
-               bool retain = false) {
-    Publication message;
-    message.topic = topic;
-    message.payload = payload;
-    message.id = id;
-    message.retain = retain;
-    message.content_type = "a\r\nSet-Cookie: b";
-    std::string bytes;
-    message.AppendPacket(9, &bytes);
-    gateway_->OnMqtt(bytes);
+  static mqtt::MessagePtr MessageOf(const std::string& topic, const std::string& payload,
+                                    std::string_view id = {}) {
+    std::string properties = "\x03";
+    mqtt::wire::AddBinary(&properties, "a\r\nSet-Cookie: b");
+    if (!id.empty()) mqtt::wire::AddBinary(&properties.append("\x09"), id);
+    return mqtt::Message::Make({.topic = topic, .properties = properties, .payload = payload});
+  }
+  void Deliver(const std::string& topic, const std::string& payload, std::string_view id) {
+    std::any parsed;
+    gateway_->Deliver(MessageOf(topic, payload, id), &parsed);
+  }
+  // Returns the number of slices.
+  int ParseBody() {
+    int slices = 0;
+    for (; gateway_->Advance(0).next == Next::kParse; ++slices) {
+      int64_t budget = 10'000;
+      gateway_->Parse(&budget);
+    }
+    return slices;
   }
   void Begin(const std::string& request) {
     Reset();
@@ -163,14 +172,13 @@ TEST_F(GatewayTest, OnlyTheMessageWithItsCorrelationDataIsTheReply) {
   Puback();
   Deliver("out", "none", "");
   Deliver("out", "other", "other");
-  Deliver("out", "retained", id(), /*retain=*/true);
   Deliver("elsewhere", "topic", id());
   EXPECT_EQ(Output(), "");
   Deliver("out", "right", id());
   const std::string response = Output();
   EXPECT_THAT(response, EndsWith("\r\n\r\nright"));
   EXPECT_THAT(response, Not(HasSubstr("Cookie")));
-  EXPECT_EQ(Packets(), "4 4 4 4 4");
+  EXPECT_EQ(Packets(), "");
 }
 
 TEST_F(GatewayTest, AFieldMatchesAReplyWithoutCorrelationData) {
@@ -236,6 +244,68 @@ TEST_F(GatewayTest, TheSeventeenthSubscriptionEndsTheOldest) {
     Suback();
     Packets();
   }
+}
+
+TEST_F(GatewayTest, ALargeReplyIsWrittenFromItsMessageAndCounts) {
+  Ask("reply=out&match=any");
+  Puback();
+  const mqtt::MessagePtr reply = MessageOf("out", std::string(100'000, 'x'));
+  std::any parsed;
+  gateway_->Deliver(reply, &parsed);
+  EXPECT_GT(gateway_->buffered_bytes(), 100'000U);
+  EXPECT_THAT(Output(), EndsWith("Content-Length: 100000\r\n\r\n"));
+  gateway_->OnSent(10);
+  EXPECT_TRUE(gateway_->output().data() == reply->payload().data() + 10);
+  EXPECT_EQ(Output().size(), 99'990U);
+  EXPECT_EQ(gateway_->buffered_bytes(), 0U);
+}
+
+TEST_F(GatewayTest, OnlyTheFirstCallerParsesAReply) {
+  const mqtt::MessagePtr reply = MessageOf("out", R"({"a":1,"b":2})");
+  std::any parsed;
+  size_t bytes = 0;
+  for (const auto& [field, matches] : {std::pair("a", false), {"b", true}, {"c", false}}) {
+    Ask(std::string("reply=out&match=") + field, R"({"a":2,"b":2,"c":2})");
+    Puback();
+    bytes += gateway_->Deliver(reply, &parsed);
+    EXPECT_EQ(!Output().empty(), matches) << field;
+  }
+  EXPECT_EQ(bytes, reply->payload().size());
+}
+
+TEST_F(GatewayTest, ALargeBodyIsParsedInSlicesAndCountsUntilItIsPublished) {
+  const std::string message = R"({"topic":"t","payload":")" + std::string(50'000, 'x') + "\"}";
+  Begin(Post("/api/v5/publish/bulk", "[" + message + "," + message + "]"));
+  EXPECT_FALSE(gateway_->has_packets());
+  EXPECT_GT(gateway_->buffered_bytes(), 100'000U);
+  EXPECT_GT(ParseBody(), 5);
+  EXPECT_GT(gateway_->buffered_bytes(), 100'000U);
+  EXPECT_EQ(Packets(), "3 12");
+  EXPECT_EQ(published_.payload.size(), 50'000U);
+
+  Begin(Post("/api/v5/publish/bulk", "[" + message + "," + std::string(100'000, '\n') + "x"));
+  EXPECT_GT(ParseBody(), 5);
+  EXPECT_THAT(Output(), StartsWith("HTTP/1.1 400"));
+  EXPECT_EQ(gateway_->buffered_bytes(), 0U);
+
+  Begin(Post("/topics/in?reply=out&match=topic", message));
+  EXPECT_EQ(ParseBody(), 1);
+  EXPECT_EQ(Packets(), "8");
+}
+
+TEST_F(GatewayTest, ADismissedCallerLeavesWithItsResponseOrWhenItIsIdle) {
+  Ask("reply=out");
+  Puback();
+  gateway_->EndAfterResponse(100);
+  EXPECT_EQ(gateway_->Advance(200).next, Next::kGoOn);
+  Deliver("out", "right", id());
+  EXPECT_THAT(Output(), testing::AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("Connection: close")));
+  EXPECT_EQ(gateway_->Advance(200).next, Next::kEnd);
+
+  Reset();
+  gateway_->EndAfterResponse(100);
+  EXPECT_EQ(gateway_->Advance(0).deadline, 100);
+  EXPECT_EQ(gateway_->Advance(100).next, Next::kEnd);
 }
 
 TEST_F(GatewayTest, AnIdleConnectionEndsWithoutAResponse) {
