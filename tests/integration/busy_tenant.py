@@ -88,7 +88,8 @@ class BusyTenant(Hog):
                        self.add_users, self.flood_admin_api, self.flood_transient_back_end, self.outrun_the_disk, self.publish_qos2,
                        self.exceed_topic_rate, self.send_commands, self.burden_sql, self.read_everything, self.remove_retained,
                        self.be_denied, self.stick_to_members, self.flood_all_partitions, self.burden_decoder,
-                       self.send_half_a_request, self.wait_for_replies, self.flood_stream, self.read_the_past]
+                       self.send_half_a_request, self.wait_for_replies, self.flood_stream, self.read_the_past,
+                       self.take_all_readers, self.reply_to_many, self.post_costly_json]
 
     def relent(self):
         self.held.close()
@@ -115,12 +116,20 @@ class BusyTenant(Hog):
     def flood_stream(self, _topic):
         self.flood("past", 15_000, total=2_000_000)
 
-    def read_the_past(self, _topic):
+    def add_readers(self, clients):
+        """A hundred for each client, which acknowledges nothing."""
         filters = [(f"$share/$since:{1 + number}h/past", 1) for number in range(100)]
-        for _ in range(self.amounts.entries // 50):
+        for _ in range(clients):
             self.held.callback((reader := self.join(props=[(wire.RECEIVE_MAXIMUM, 1)])).close)
             reader.send(wire.subscribe(5, 1, filters))
             reader.expect_suback()
+
+    def read_the_past(self, topic):
+        self.flood_stream(topic)
+        self.add_readers(self.amounts.entries // 50)
+
+    def take_all_readers(self, _topic):
+        self.add_readers(21)
 
     def publish_and_leave(self, _topic):
         for _ in range(20):
@@ -231,6 +240,22 @@ class BusyTenant(Hog):
             self.held.enter_context(Caller(self.http_port, self.http_login)).send(f"{topic}?reply={topic}/{number}&timeout=5m")
             device.expect(wire.PUBLISH)
 
+    def reply_to_many(self, topic):
+        """No caller reads its response."""
+        device = self.join_until_relenting()
+        device.subscribe(topic)
+        for match, reply in (("id", json.dumps({"id": 0, "values": [{}] * 15_000}).encode()), ("any", bytes(2_000_000))):
+            for _ in range(self.amounts.entries // 5):
+                caller = self.held.enter_context(Caller(self.http_port, self.http_login))
+                caller.send(f"{topic}?reply={topic}/{match}&match={match}&timeout=5m", b'{"id":1}')
+                device.expect(wire.PUBLISH)
+            device.publish(f"{topic}/{match}", reply, qos=1)
+
+    def post_costly_json(self, _topic):
+        for filler in (b"\n", b"[],\n", b"1,"):
+            caller = self.held.enter_context(Caller(self.http_port, self.http_login))
+            caller.send("/api/v5/publish/bulk", b"[" + filler * (self.amounts.entries * 1000) + b"x")
+
     def replace_wills(self, _topic):
         """Unlike new wills, these never fill the client memory, at which the tenant is refused."""
         self.leave_wills("hog/replaced")
@@ -289,6 +314,7 @@ class QuietTenant:
         api(self.tenant.node, f"{USERS}/new", "DELETE", None, self.token)
         with Caller(self.servers.doors_of(self.tenant)["http"][1], basic(f"{self.tenant.name}:dev", self.tenant.password)) as caller:
             assert caller.post("nobody").status == 202  # no subscription matches
+            assert caller.post("/api/v5/publish", json.dumps({"topic": "nobody", "payload": "x" * 5000})).status == 202
         self.sent.append(os.urandom(1000))
         with contextlib.closing(self.tenant.join()) as device:
             device.subscribe("nothing")
@@ -299,6 +325,7 @@ class QuietTenant:
             device.publish("hook/0", str(len(self.sent)).encode(), qos=1)
             for topic in (*SHARED_TOPICS, "order"):
                 device.publish(topic, self.sent[-1], qos=1)
+            device.subscribe("$share/$since:latest/past", qos=1)
         self.results.take(payload=self.sent[-1])
 
 

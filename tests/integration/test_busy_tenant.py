@@ -141,6 +141,8 @@ def test_each_deed_and_then_random_ones_beside_two_quiet_tenants(tmp_path, confi
         sent = [payload for each in quiet for payload in each.sent]
         wait_until(lambda: orders.done == set(sent), DEADLINE, "the quiet tenants' orders are done")
         wait_until(lambda: len({each["id"] for each in web.taken()}) == len(sent), 3 * DEADLINE, "the webhook has their messages")
+        waiting_readers = {name for node in nodes for name in re.findall(r"stream.too_many_readers .*\$tenant/(\w+)", node.log())}
+        assert waiting_readers <= {"hog"}
         assert any("queue.refusing_tenant queue=orders tenant=hog" in node.log() for node in nodes)
 
 
