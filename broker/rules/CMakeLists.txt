@@ -13,7 +13,11 @@ skein_library(formats UNIT adapters
 
 # SQL on one message, for the rules of connectors and the checks of shards.
 skein_library(rules UNIT adapters
-  SOURCES budget.cc checks.cc field_functions.cc message_table.cc portable_functions.cc query.cc time_formats.cc value_functions.cc
-  COLD_SOURCES namesakes.cc operand_types.cc portable_sql.cc sql_text.cc sql_tokens.cc sql_warnings.cc version_doubts.cc
+  SOURCES
+    budget.cc checks.cc field_functions.cc letter_case.cc message_table.cc portable_functions.cc query.cc time_formats.cc
+    value_functions.cc
+  COLD_SOURCES
+    operand_types.cc portable_sql.cc sql_edits.cc sql_meanings.cc sql_mistakes.cc sql_text.cc sql_tokens.cc sql_warnings.cc
+    version_doubts.cc
   PUBLIC_DEPS skein::base skein::formats skein::mqtt absl::statusor
   DEPS skein::json skein::payload skein::routing absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3)

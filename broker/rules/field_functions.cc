@@ -4,7 +4,6 @@
 #include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
-#include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -12,10 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/absl_view.h"
 #include "broker/base/json_reader.h"
+#include "broker/base/json_text.h"
+#include "broker/base/typed_text.h"
 #include "broker/mqtt/utf8.h"
 #include "broker/rules/message_table.h"
 #include "broker/rules/payload.h"
-#include "broker/rules/portable_sql.h"
 
 namespace skein::rules {
 namespace {
@@ -55,15 +55,16 @@ std::string ShownName(std::string_view name) {
   return plain ? std::string(name) : absl::CHexEscape(AsAbsl(name));
 }
 
-constexpr size_t kLongestNumber = 64;
-
-// Returns nothing unless the text is wholly a decimal number.
-std::optional<double> NumberIn(std::string_view text) {
+// Returns null unless the text is wholly a decimal number, or names a boolean.
+Json NumberIn(std::string_view text) {
+  constexpr size_t kLongestNumber = 64;
+  if (text.size() > kLongestNumber) return nullptr;
+  const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(AsAbsl(text)));
+  if (word == "true" || word == "false") return word == "true" ? 1 : 0;
+  if (int64_t whole = 0; absl::SimpleAtoi(word, &whole)) return whole;
   double value = 0;
-  const bool decimal = text.size() <= kLongestNumber &&
-                       text.find_first_not_of("0123456789+-.eE ") == std::string_view::npos;
-  if (decimal && absl::SimpleAtod(AsAbsl(text), &value) && std::isfinite(value)) return value;
-  return std::nullopt;
+  const bool decimal = word.find_first_not_of("0123456789+-.e") == std::string::npos;
+  return decimal && absl::SimpleAtod(word, &value) && std::isfinite(value) ? Json(value) : Json();
 }
 
 // These four return false if they cannot read a field of that type.
@@ -85,13 +86,7 @@ bool SetString(sqlite3_context* call, const Json& field) {
 bool SetAsNumber(sqlite3_context* call, const Json& field) {
   if (field.is_boolean()) return SetNumber(call, field.get<bool>() ? 1 : 0);
   if (!field.is_string()) return SetNumber(call, field);
-  const auto& text = field.get_ref<const std::string&>();
-  if (text.size() > kLongestNumber) return false;
-  const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
-  if (word == "true" || word == "false") return SetNumber(call, word == "true" ? 1 : 0);
-  if (int64_t whole = 0; absl::SimpleAtoi(word, &whole)) return SetNumber(call, whole);
-  const std::optional<double> value = NumberIn(word);
-  return value && SetNumber(call, *value);
+  return SetNumber(call, NumberIn(field.get_ref<const std::string&>()));
 }
 
 // Also a number or a boolean. See JsonOptions::keeps_digits for a binary value.
@@ -149,26 +144,99 @@ void FieldFunction(sqlite3_context* call, int count, sqlite3_value** arguments) 
   }
 }
 
-// Returns null if the value fits its use.
-const char* MisfitOf(sqlite3_value* value, FieldUse use) {
-  const int type = sqlite3_value_type(value);
-  if (type == SQLITE_NULL || (type == SQLITE_TEXT) == (use == FieldUse::kComparedWithText))
-    return nullptr;
-  if (use == FieldUse::kComparedWithText)
-    return " is a number, but is compared with a text; use as_text()";
-  if (use == FieldUse::kComparedWithNumber)
-    return " is a text, but is compared with a number; use as_number()";
-  return NumberIn(TextOf(value)) ? nullptr : " is a text, but is used as a number; use as_number()";
+// --- conversions ---
+
+bool IsSqlNumber(sqlite3_value* value) {
+  return sqlite3_value_type(value) == SQLITE_INTEGER || sqlite3_value_type(value) == SQLITE_FLOAT;
 }
 
-// The arguments are a value, its FieldUse and its name. Returns the value.
-void WatchFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+// Returns null if the value is no number, and has none.
+Json NumberOfValue(sqlite3_value* value) {
+  const int type = sqlite3_value_type(value);
+  if (type == SQLITE_INTEGER) return static_cast<int64_t>(sqlite3_value_int64(value));
+  if (type == SQLITE_FLOAT) return sqlite3_value_double(value);
+  return type == SQLITE_TEXT ? NumberIn(TextOf(value)) : Json();
+}
+
+void NoteNoNumber(sqlite3_context* call, sqlite3_value* name, const char* what) {
+  MessageTable& table = MessageTable::Of(call);
+  if (!table.input().message.payload.empty())
+    FieldNotes::Add(ShownName(TextOf(name)) + what, &table.notes().mistyped);
+}
+
+// A whole number has no decimal point, so that 7 and 7.0 stay equal.
+std::string TextOfNumber(const Json& number) {
+  std::string text = JsonText(number);
+  if (text.ends_with(".0")) text.resize(text.size() - 2);
+  return text;
+}
+
+bool BeginsWithNumber(std::string_view text) {
+  const size_t digit = text.find_first_not_of(" +-.");
+  return digit != std::string_view::npos && absl::ascii_isdigit(text[digit]);
+}
+
+// The arguments are a value, its Conversion and its name.
+void ConvertFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
   const Budget::Waiver waiver;
+  sqlite3_value* const value = arguments[0];
+  const auto conversion = static_cast<Conversion>(sqlite3_value_int(arguments[1]));
+  if (conversion == Conversion::kText && IsSqlNumber(value))
+    return SetText(call, TextOfNumber(NumberOfValue(value)));
+  if (conversion == Conversion::kText || sqlite3_value_type(value) != SQLITE_TEXT)
+    return sqlite3_result_value(call, value);
+  if (SetNumber(call, NumberOfValue(value))) return;
+  if (conversion == Conversion::kNumberIfAny ||
+      (conversion == Conversion::kCast && BeginsWithNumber(TextOf(value))))
+    return sqlite3_result_value(call, value);
+  NoteNoNumber(call, arguments[2], " is a text without a number, and gives NULL");
+}
+
+// The arguments are two values, whether their order matters, and the name of the comparison.
+// Returns a number that compares with 0 as the first value does with the second. Two texts are
+// equal only if they are the same, because "007" and "7" can be two ids.
+void CompareFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const Budget::Waiver waiver;
+  const int types[] = {sqlite3_value_type(arguments[0]), sqlite3_value_type(arguments[1])};
+  if (types[0] == SQLITE_NULL || types[1] == SQLITE_NULL) return;
+  const bool ordered = sqlite3_value_int(arguments[2]) != 0;
+  const bool has_number = IsSqlNumber(arguments[0]) || IsSqlNumber(arguments[1]);
+  if (ordered || has_number) {
+    const Json left = NumberOfValue(arguments[0]);
+    const Json right = NumberOfValue(arguments[1]);
+    if (left.is_number() && right.is_number())
+      return sqlite3_result_int(call, left < right ? -1 : (left == right ? 0 : 1));
+  }
+  if (has_number && ordered)
+    return NoteNoNumber(call, arguments[3], " compares a number with a text that has none");
+  if (has_number) return sqlite3_result_int(call, 1);
+  sqlite3_result_int(call, types[0] != types[1]
+                               ? types[0] - types[1]
+                               : BytesOfValue(arguments[0]).compare(BytesOfValue(arguments[1])));
+}
+
+// Returns the text of a JSON string, and any other value as it is.
+void UnquoteFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  const Budget::Waiver waiver;
+  if (sqlite3_value_type(arguments[0]) == SQLITE_TEXT && TextOf(arguments[0]).starts_with('"')) {
+    const std::string_view text = TextOf(arguments[0]);
+    if (!ChargeResult(call, text.size() / kParsedBytesPerStep)) return;
+    if (SetString(call, ReadJson(text).value_or(Json()))) return;
+  }
   sqlite3_result_value(call, arguments[0]);
-  const auto use = static_cast<FieldUse>(sqlite3_value_int(arguments[1]));
-  if (const char* const misfit = MisfitOf(arguments[0], use))
-    FieldNotes::Add(ShownName(TextOf(arguments[2])) + misfit,
-                    &MessageTable::Of(call).notes().mistyped);
+}
+
+// Counts the elements of a JSON list, and the characters of anything else.
+void LengthFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
+  const std::string_view text = TextOf(arguments[0]);
+  if (WithoutBlanks(text).starts_with('[')) {
+    const absl::StatusOr<const Json*> list = MessageTable::Of(call).ParseArgument(text);
+    if (!list.ok()) return SetError(call, list.status());
+    if (*list != nullptr) return sqlite3_result_int64(call, std::ssize(**list));
+  }
+  sqlite3_result_int64(call,
+                       std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; }));
 }
 
 constexpr auto kFieldFunctions = std::to_array<OwnFunction>({
@@ -184,13 +252,20 @@ constexpr auto kFieldFunctions = std::to_array<OwnFunction>({
     {"text", 0, FieldFunction<kTextReader>},
     {"text", 1, FieldFunction<kTextReader>},
     {"text", 2, FieldFunction<kTextReader>},
-    {"skein_watch", 3, WatchFunction},
+    {"skein_convert", 3, ConvertFunction},
+    {"skein_compare", 4, CompareFunction},
+    {"skein_unquote", 1, UnquoteFunction},
+    {"skein_length", 1, LengthFunction},
 });
 
 }  // namespace
 
 std::span<const OwnFunction> FieldFunctions() {
   return kFieldFunctions;
+}
+
+bool IsNumericText(std::string_view text) {
+  return NumberIn(text).is_number();
 }
 
 bool IsFieldPath(std::string_view path) {

@@ -3,13 +3,11 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
@@ -21,6 +19,7 @@
 #include "broker/rules/budget.h"
 #include "broker/rules/field_functions.h"
 #include "broker/rules/formats/formats.h"
+#include "broker/rules/letter_case.h"
 #include "broker/rules/payload.h"
 #include "broker/rules/sql_values.h"
 #include "broker/rules/value_functions.h"
@@ -119,13 +118,10 @@ void PropertyFunction(sqlite3_context* call, int /*count*/, sqlite3_value** argu
   }
 }
 
-// SQLite 3.40 rounds 27.95 up, and 3.46 down.
-void RoundFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
-  if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
-  const double scale = std::pow(10.0, std::clamp(sqlite3_value_int(arguments[1]), 0, 15));
-  const double value = sqlite3_value_double(arguments[0]);
-  const double rounded = std::round(value * scale) / scale;
-  sqlite3_result_double(call, std::isfinite(rounded) ? rounded : value);
+void PayloadFunction(sqlite3_context* call, int /*count*/, sqlite3_value** /*arguments*/) {
+  const absl::Status read =
+      MessageTable::Of(call).ReadColumn(static_cast<int>(Column::kPayloadBytes), call);
+  if (!read.ok()) SetError(call, read);
 }
 
 // Charges the worst case of a search first. The arguments are pattern, text and LIKE's ESCAPE.
@@ -133,49 +129,24 @@ template <bool kGlob>
 void MatchFunction(sqlite3_context* call, int count, sqlite3_value** arguments) {
   constexpr size_t kComparisonsPerStep = 32;
   if (sqlite3_value_type(arguments[1]) == SQLITE_NULL) return;
-  const std::string pattern(TextOf(arguments[0]));
-  const std::string text(TextOf(arguments[1]));
+  std::string pattern(TextOf(arguments[0]));
+  std::string text(TextOf(arguments[1]));
   const std::string escape(count == 3 ? TextOf(arguments[2]) : "");
   if (escape.size() > 1) return sqlite3_result_error(call, "ESCAPE takes one ASCII character", -1);
   if (!ChargeResult(call, text.size() * pattern.size() / kComparisonsPerStep)) return;
+  if (!kGlob && !std::ranges::all_of(pattern, absl::ascii_isascii)) {  // SQLite knows only A to Z
+    pattern = WithoutCase(pattern);
+    text = WithoutCase(text);
+  }
   const int difference = kGlob ? sqlite3_strglob(pattern.c_str(), text.c_str())
                                : sqlite3_strlike(pattern.c_str(), text.c_str(), escape[0]);
   sqlite3_result_int(call, difference == 0 ? 1 : 0);
 }
 
-// Of the Latin, Greek and Cyrillic letters beyond ASCII, which have two bytes in UTF-8.
-bool HasLetterOfCase(absl::string_view text, bool capital) {
-  for (size_t i = 0; i + 1 < text.size(); ++i) {
-    if ((text[i] & 0xE0) != 0xC0) continue;
-    const int code = ((text[i] & 0x1F) << 6) | (text[i + 1] & 0x3F);
-    const auto within = [code](int first, int last) { return code >= first && code <= last; };
-    const bool odd_capitals = within(u'Ĺ', u'ň') || within(u'Ź', u'ž');
-    if (within(u'Ā', u'ž') && (code % 2 == 1) == (odd_capitals == capital)) return true;
-    if (capital ? within(u'À', u'Þ') || within(u'Α', u'Ω') || within(u'Ѐ', u'Я')
-                : within(u'ß', u'ÿ') || within(u'α', u'ω') || within(u'а', u'џ'))
-      return true;
-  }
-  return false;
-}
-
-// Only a trial names the letters that stay, because a fleet's texts may have them all the time.
-template <bool kUpper>
-void CaseFunction(sqlite3_context* call, int /*count*/, sqlite3_value** arguments) {
-  if (sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
-  const absl::string_view text = AsAbsl(TextOf(arguments[0]));
-  const std::string changed = kUpper ? absl::AsciiStrToUpper(text) : absl::AsciiStrToLower(text);
-  sqlite3_result_text64(call, changed.data(), changed.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
-  MessageTable& table = MessageTable::Of(call);
-  if (table.input().names_missing && HasLetterOfCase(text, /*capital=*/!kUpper))
-    FieldNotes::Add("upper() and lower() change only A to Z; use replace() for other letters",
-                    &table.notes().mistyped);
-}
-
 constexpr OwnFunction kOwnFunctions[] = {
-    {"level", 1, LevelFunction},       {"property", 1, PropertyFunction},
-    {"round", 2, RoundFunction},       {"upper", 1, CaseFunction<true>},
-    {"lower", 1, CaseFunction<false>}, {"glob", 2, MatchFunction<true>},
-    {"like", 2, MatchFunction<false>}, {"like", 3, MatchFunction<false>}};
+    {"level", 1, LevelFunction},           {"property", 1, PropertyFunction},
+    {"skein_payload", 0, PayloadFunction}, {"glob", 2, MatchFunction<true>},
+    {"like", 2, MatchFunction<false>},     {"like", 3, MatchFunction<false>}};
 
 // --- a virtual table with one row ---
 

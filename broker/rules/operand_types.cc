@@ -10,26 +10,35 @@
 namespace skein::rules {
 namespace {
 
-// Otherwise a name such as `payload` may be the alias of anything.
-bool ReadsMessagesDirectly(Tokens tokens) {
+bool HasDerivedTable(Tokens tokens) {
   for (size_t i = 1; i < tokens.size(); ++i) {
-    if (BeginsDerivedTable(tokens, i)) return false;
+    if (BeginsDerivedTable(tokens, i)) return true;
   }
-  return HasAny(tokens, {"messages"}) || !IsAmong(TokenAt(tokens, 0), {"select"});
+  return false;
+}
+
+bool IsRowValue(Tokens operand) {
+  const std::vector<Tokens> columns = ArgumentsOf(operand);
+  return columns.size() > 1 && !HasAny(columns[0], {"from"});
+}
+
+// The name of the type, or else empty.
+std::string_view CastOf(Tokens operand) {
+  const bool cast = operand.size() > 2 && IsAmong(operand[0], {"cast"}) &&
+                    FirstTerm(operand).size() == operand.size();
+  return cast ? operand[operand.size() - 2] : "";
 }
 
 // A comparison gives 0 or 1.
 bool IsNumericOperator(std::string_view token) {
-  return IsArithmetic(token) ||
-         IsAmong(token, {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "is", "in", "not", "like",
-                         "glob", "between", "and", "or"});
+  return IsArithmetic(token) || IsOrdering(token) || IsEquality(token) ||
+         IsAmong(token, {"is", "in", "not", "like", "glob", "between", "and", "or"});
 }
 
 // The first operand, with the operator behind it if that decides about the type.
 Tokens HeadOfExpression(Tokens tokens) {
   const size_t size = FirstOperand(tokens).size();
-  const std::string_view next = TokenAt(tokens, size);
-  return tokens.first(IsNumericOperator(next) || IsAmong(next, {"collate"}) ? size + 1 : size);
+  return tokens.first(IsNumericOperator(TokenAt(tokens, size)) ? size + 1 : size);
 }
 
 SqlType TypeOfOperation(Tokens operand) {
@@ -38,15 +47,18 @@ SqlType TypeOfOperation(Tokens operand) {
   if (IsNumericOperator(TokenAt(operand, FirstOperand(operand).size()))) return SqlType::kNumber;
   const std::string_view operation = OperationOf(operand);
   if (TakesNumbers(operation) || IsNumberToken(ColumnOf(operand)) ||
-      IsAmong(ColumnOf(operand), {"true", "false"}) ||
+      IsAmong(ColumnOf(operand), {"true", "false"}) || IsNumericCast(CastOf(operand)) ||
       IsAmong(operation,
               {"number", "as_number", "count", "instr", "json_array_length", "length", "parse_time",
                "unixepoch", "int_be", "int_le", "uint_be", "uint_le", "float_be", "float_le"}))
     return SqlType::kNumber;
+  if (operation == "->") return SqlType::kJson;
   const bool text =
-      LiteralOf(operand) || IsAmong(operation, {"||", "->", "text", "as_text", "level", "property",
-                                                "hex", "base64", "lower", "upper", "trim",
-                                                "replace", "substr", "format_time", "strftime"});
+      LiteralOf(operand) || IsAmong(CastOf(operand), {"text", "string"}) ||
+      IsAmong(operation, {"||",          "text",     "as_text", "level",     "property",
+                          "hex",         "base64",   "lower",   "upper",     "trim",
+                          "ltrim",       "rtrim",    "replace", "substr",    "substring",
+                          "format_time", "strftime", "typeof",  "json_type", "group_concat"});
   return text ? SqlType::kText : SqlType::kUnknown;
 }
 
@@ -62,6 +74,32 @@ bool TakesNumbers(std::string_view function) {
                  {"abs",   "acos",  "asin", "atan",  "atan2", "avg", "ceil",  "cos",   "degrees",
                   "exp",   "floor", "ln",   "log10", "log2",  "mod", "pow",   "power", "radians",
                   "round", "sign",  "sin",  "sqrt",  "sum",   "tan", "total", "trunc"});
+}
+
+bool IsNumericCast(std::string_view type) {
+  return IsAmong(type, {"real", "float", "double", "int", "integer", "numeric"});
+}
+
+bool IsSqlFraction(Tokens expression, int depth) {
+  while (IsAmong(TokenAt(expression, 0), {"-", "+"}))
+    expression = expression.subspan(1);
+  if (expression.empty() || depth > OperandTypes::kDeepest) return false;
+  const auto is_fraction = [depth](Tokens each) { return IsSqlFraction(each, depth + 1); };
+  const std::string_view first = expression[0];
+  if (const Tokens head = FirstOperand(expression); head.size() < expression.size()) {
+    return FirstExpression(expression, SqlBinding::kSum).size() == expression.size() &&
+           (is_fraction(head) || is_fraction(expression.subspan(head.size() + 1)));
+  }
+  if (FirstTerm(expression).size() < expression.size()) return false;
+  if (IsNumberToken(first))
+    return first.find_first_of(".eE") != first.npos && first.find_first_of("xX") == first.npos;
+  if (IsAmong(CastOf(expression), {"real", "float", "double"})) return true;
+  if (IsAmong(first, {"abs", "sum"})) return is_fraction(expression.subspan(1));
+  if (IsAmong(first, {"ceil", "floor", "mod", "round", "sign", "trunc"})) return false;
+  if (IsAmong(first, {"float_be", "float_le", "pi"}) || TakesNumbers(first))
+    return TokenAt(expression, 1) == "(";
+  const std::vector<Tokens> choices = ChoicesOf(expression);
+  return !choices.empty() && std::ranges::all_of(choices, is_fraction);
 }
 
 bool BeginsDerivedTable(Tokens tokens, size_t at) {
@@ -102,8 +140,7 @@ std::vector<Tokens> ChoicesOf(Tokens term) {
   return choices;
 }
 
-OperandTypes::OperandTypes(Tokens statement)
-    : reads_messages_directly_(ReadsMessagesDirectly(statement)) {
+OperandTypes::OperandTypes(Tokens statement) : has_derived_table_(HasDerivedTable(statement)) {
   // An outer query stands in front of the subquery whose aliases it uses.
   for (int pass = 0; pass < kDeepest; ++pass) {
     const size_t known = fields_.size() + elements_.size();
@@ -118,28 +155,33 @@ OperandTypes::AliasTypes OperandTypes::ReadAliases(Tokens statement) {
   // A column of that name would hide the alias.
   for (const char* column : {"payload", "topic", "time", "retain", "id", "key", "type", "path"})
     types[column] = SqlType::kUnknown;
+  int depth = DepthChange(TokenAt(statement, 0));
   const auto add = [&](std::string_view name, Tokens operand, SqlType type) {
     AddAlias(name, operand);
     if (SqlType& known = types.try_emplace(NormalName(name), type).first->second; known != type)
       known = SqlType::kUnknown;
   };
   for (size_t i = 1; i + 1 < statement.size(); ++i) {
+    depth += DepthChange(statement[i]);
     const bool as = IsAmong(statement[i], {"as"});
     const bool without_as = EndsOperand(statement[i - 1]) && !IsAmong(statement[i - 1], {"as"}) &&
                             statement[i] != ")" && IsAmong(statement[i + 1], {",", ")", "from"});
     if (!as && !without_as) continue;
-    const bool collated = IsAmong(TokenAt(statement, i - 2), {"collate"});
-    const Tokens operand = collated ? statement.subspan(i - 2, 2) : LastOperand(statement.first(i));
+    const Tokens operand = LastOperand(statement.first(i));
     if (operand.size() == i) continue;  // no SELECT stands before it
     if (statement[i + 1] != "(") {
       const bool computed = IsNumericOperator(TokenAt(statement, i - operand.size() - 1));
-      add(statement[as ? i + 1 : i], operand, computed ? SqlType::kNumber : Of(operand));
+      const std::string_view name = statement[as ? i + 1 : i];
+      if (depth > 0) inner_aliases_.insert(NormalName(name));
+      add(name, operand, computed ? SqlType::kNumber : Of(operand));
       continue;
     }
     // WITH name(a, b) AS (SELECT x, y ...), or AS (VALUES (x, y) ...)
     const size_t list = IsAmong(TokenAt(statement, i + 2), {"values"}) ? i + 3 : i + 1;
     const std::vector<Tokens> names = ArgumentsOf(operand.subspan(1));
     const std::vector<Tokens> columns = ArgumentsOf(statement.subspan(list));
+    for (const Tokens name : names)
+      inner_aliases_.insert(NormalName(name[0]));
     for (size_t n = 0; n < std::min(names.size(), columns.size()); ++n)
       add(names[n][0], SelectedOperand(columns[n]), Of(SelectedOperand(columns[n])));
   }
@@ -147,7 +189,7 @@ OperandTypes::AliasTypes OperandTypes::ReadAliases(Tokens statement) {
 }
 
 void OperandTypes::AddAlias(std::string_view name, Tokens operand) {
-  if (HasAny(operand, {"cast", "collate"})) declared_.insert(NormalName(name));
+  if (Of(operand) == SqlType::kOpaque) opaque_.insert(NormalName(name));
   if (Of(operand) == SqlType::kField) fields_.insert(NormalName(name));
   if (IsElement(operand)) elements_.insert(NormalName(name));
 }
@@ -159,8 +201,13 @@ bool OperandTypes::IsElement(Tokens operand, int depth) const {
           }));
 }
 
+std::string_view OperandTypes::MessageColumnOf(Tokens operand) const {
+  const std::string_view column = ColumnOf(operand);
+  return has_derived_table_ && inner_aliases_.contains(NormalName(column)) ? "" : column;
+}
+
 SqlType OperandTypes::OfName(const std::string& name) const {
-  if (declared_.contains(name)) return SqlType::kUnknown;
+  if (opaque_.contains(name)) return SqlType::kOpaque;
   if (fields_.contains(name)) return SqlType::kField;
   const auto alias = aliases_.find(name);
   return alias == aliases_.end() ? SqlType::kUnknown : alias->second;
@@ -171,14 +218,18 @@ SqlType OperandTypes::OfChoices(Tokens term, int depth) const {
   for (const Tokens choice : ChoicesOf(term)) {
     if (!IsAmong(ColumnOf(choice), {"null"})) types.insert(Of(choice, depth + 1));
   }
-  if (types.contains(SqlType::kField)) return SqlType::kField;
+  for (const SqlType type : {SqlType::kOpaque, SqlType::kJson, SqlType::kField}) {
+    if (types.contains(type)) return type;
+  }
   return types.size() == 1 ? *types.begin() : SqlType::kUnknown;
 }
 
 SqlType OperandTypes::Of(Tokens operand, int depth) const {
   if (operand.empty() || depth > kDeepest) return SqlType::kUnknown;
   const std::string_view column = MessageColumnOf(operand);
-  if (IsAmong(column, {"payload", "topic", "client_id", "username", "time"})) return SqlType::kText;
+  if (HasAny(operand, {"collate"}) || IsRowValue(operand)) return SqlType::kOpaque;
+  if (IsAmong(column, {"payload"})) return SqlType::kJson;
+  if (IsAmong(column, {"topic", "client_id", "username", "time"})) return SqlType::kText;
   if (IsAmong(column, {"time_ms", "payload_size", "retain"})) return SqlType::kNumber;
   if (const SqlType type = TypeOfOperation(operand); type != SqlType::kUnknown) return type;
   if (!ColumnOf(operand).empty()) return OfName(NormalName(ColumnOf(operand)));

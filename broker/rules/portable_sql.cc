@@ -4,26 +4,19 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_replace.h"
-#include "broker/base/absl_view.h"
 #include "broker/rules/operand_types.h"
 #include "broker/rules/portable_functions.h"
+#include "broker/rules/sql_edits.h"
+#include "broker/rules/sql_meanings.h"
 #include "broker/rules/sql_tokens.h"
 
 namespace skein::rules {
 namespace {
 
-std::string SqlLiteral(std::string_view text) {
-  return "'" + absl::StrReplaceAll(AsAbsl(text), {{"'", "''"}}) + "'";
-}
-
 class SqlRewriter {
  public:
   SqlRewriter(std::string_view sql, bool marks_elements)
-      : tokens_(Tokenize(sql)),
-        texts_(tokens_.begin(), tokens_.end()),
-        types_(tokens_),
-        marks_elements_(marks_elements) {
+      : tokens_(Tokenize(sql)), edits_(tokens_), marks_elements_(marks_elements) {
     for (size_t i = 0; i < tokens_.size(); ++i) {
       has_bytes_ |= IsAmong(tokens_[i], {"payload_bytes", "unhex", "unbase64", "blob"}) ||
                     IsAmong(tokens_[i].substr(0, 2), {"x'"});
@@ -32,53 +25,26 @@ class SqlRewriter {
   }
 
   std::string Rewrite() && {
+    AddMeanings(tokens_, &edits_);
     for (size_t i = 0; i < tokens_.size(); ++i)
       Visit(i);
-    std::ranges::stable_sort(wraps_, {}, [](const Wrapping& each) { return each.inner.size(); });
-    for (const Wrapping& each : wraps_) {
-      TextFor(each.inner.front()).insert(0, " " + each.before);
-      TextFor(each.inner.back()) += each.after;
-    }
-    std::string sql;
-    for (size_t i = 0; i < tokens_.size(); ++i) {
-      if (i > 0 && tokens_[i - 1].end() != tokens_[i].begin()) sql += ' ';
-      sql += texts_[i];
-    }
-    return sql;
+    return std::move(edits_).Apply();
   }
 
  private:
-  struct Wrapping {
-    std::string before;
-    Tokens inner;
-    std::string after;
-  };
-
-  std::string& TextFor(const std::string_view& token) { return texts_[&token - tokens_.data()]; }
-  void Wrap(std::string before, Tokens inner, std::string after = ")") {
-    if (!inner.empty()) wraps_.push_back({std::move(before), inner, std::move(after)});
-  }
   bool IsElement(Tokens operand) const {
     return (operand.size() > 1 || !value_is_alias_) && IsAmong(ColumnOf(operand), {"value"});
   }
 
   void Visit(size_t at) {
     const Tokens all(tokens_);
-    if (IsNumberToken(all[at])) std::erase(texts_[at], '_');
+    if (IsNumberToken(all[at])) std::erase(edits_.TextFor(all[at]), '_');
     if (all[at] == "->" || all[at] == "->>") {
       GuardDocument(LastOperand(all.first(at)));
       GuardKey(FirstTerm(all.subspan(at + 1)));
-    } else if (const std::optional<SqlComparison> both = ComparisonAt(all, at)) {
-      WatchComparison(both->left, both->right);
-    } else if (IsArithmetic(all[at])) {
-      if (EndsOperand(TokenAt(all, at - 1))) Watch(LastOperand(all.first(at)), FieldUse::kAsNumber);
-      Watch(FirstOperand(all.subspan(at + 1)), FieldUse::kAsNumber);
     } else {
-      const std::vector<Tokens> arguments = ArgumentsOf(all.subspan(at + 1));
-      GuardCall(all[at], arguments);
-      WatchCall(all[at], arguments);
+      GuardCall(all[at], ArgumentsOf(all.subspan(at + 1)));
     }
-    WatchCondition(at);
   }
 
   void GuardCall(const std::string_view& name, const std::vector<Tokens>& arguments) {
@@ -88,8 +54,8 @@ class SqlRewriter {
       if (role == JsonRole::kPath && !IsPortablePath(LiteralOf(arguments[i]).value_or(""))) {
         // The versions differ on a NULL among several paths.
         if (arguments.size() > 2 && IsAmong(name, {"json_extract"}))
-          Wrap("ifnull(", arguments[i], ", '')");
-        Wrap("skein_path(", arguments[i]);
+          edits_.Wrap("ifnull(", arguments[i], ", '')");
+        edits_.Wrap("skein_path(", arguments[i]);
       }
       if (role == JsonRole::kValue) GuardValue(arguments[i]);
     }
@@ -99,26 +65,26 @@ class SqlRewriter {
   // MessageTable has checked the payload.
   void GuardDocument(Tokens document) {
     if (!IsAmong(ColumnOf(document), {"payload"}) && OperationOf(document) != "->")
-      Wrap("skein_json(", document);
+      edits_.Wrap("skein_json(", document);
   }
 
   void GuardKey(Tokens key) {
     const std::optional<std::string> literal = LiteralOf(key);
-    if (!literal || !IsPortablePath(PathOfKey(*literal))) return Wrap("skein_key(", key);
-    TextFor(key[0]) = SqlLiteral(PathOfKey(*literal));
+    if (!literal || !IsPortablePath(PathOfKey(*literal))) return edits_.Wrap("skein_key(", key);
+    edits_.TextFor(key[0]) = SqlLiteral(PathOfKey(*literal));
   }
 
   void GuardValue(Tokens value) {
     if (IsAmong(value[0], {"distinct", "all"})) value = value.subspan(1);
     if (marks_elements_) MarkElements(value);
-    if (has_bytes_ && !HasAny(value, {"order"})) Wrap("skein_value(", value);
+    if (has_bytes_ && !HasAny(value, {"order"})) edits_.Wrap("skein_value(", value);
   }
 
   void MarkElements(Tokens value, int depth = 0) {
     if (value.empty() || depth > OperandTypes::kDeepest) return;
     if (IsElement(value)) {
       const std::string table(value.front().begin(), value.back().begin());
-      Wrap("iif(" + table + "atom IS NULL, json(" + table + "value), ", value);
+      edits_.Wrap("iif(" + table + "atom IS NULL, json(" + table + "value), ", value);
     } else if (FirstTerm(value).size() == value.size()) {
       if (IsAmong(value[0], {"cast"}) && value.size() > 2)
         MarkElements(FirstOperand(value.subspan(2)), depth + 1);
@@ -137,87 +103,19 @@ class SqlRewriter {
         return path.empty() || path.starts_with(earlier);
       };
       if (std::ranges::any_of(edited, contains_it)) {
-        Wrap(std::string(name) + "(", Tokens(&name, &arguments[i - 1].back() + 1));
+        edits_.Wrap(std::string(name) + "(", Tokens(&name, &arguments[i - 1].back() + 1));
         edited.clear();
       }
-      if (path == "$") Wrap("json_quote(", arguments[i + 1]);
+      if (path == "$") edits_.Wrap("json_quote(", arguments[i + 1]);
       edited.push_back(path);
     }
   }
 
-  void WatchComparison(Tokens left, Tokens right) {
-    for (const auto& [one, other] : {std::pair(left, right), std::pair(right, left)}) {
-      const SqlType type = types_.Of(other);
-      if (type == SqlType::kNumber) Watch(one, FieldUse::kComparedWithNumber);
-      if (type == SqlType::kText) Watch(one, FieldUse::kComparedWithText);
-    }
-  }
-
-  void WatchCall(std::string_view name, const std::vector<Tokens>& arguments) {
-    if (arguments.empty()) return;
-    const Tokens first = arguments[0];
-    if (IsAmong(name, {"min", "max", "nullif"}) && arguments.size() > 1) {
-      WatchComparison(first, arguments[1]);
-    } else if (IsAmong(name, {"cast"}) && first.size() > 2) {
-      if (IsAmong(first.back(), {"real", "float", "double", "int", "integer", "numeric"}))
-        Watch(first.first(first.size() - 2), FieldUse::kAsNumber);
-    } else if (TakesNumbers(name)) {
-      for (const Tokens argument : arguments)
-        Watch(argument, FieldUse::kAsNumber);
-    }
-  }
-
-  // A field that is a whole condition. SQLite reads it as a number, so "true" is false.
-  void WatchCondition(size_t at) {
-    const std::string_view before = TokenAt(tokens_, at - 1);
-    if (IsAmong(before, {"between"})) within_between_ = true;
-    if (IsAmong(before, {"and"}) && std::exchange(within_between_, false)) return;
-    if (IsAmong(before, {"case"})) cases_have_conditions_.push_back(IsAmong(tokens_[at], {"when"}));
-    if (IsAmong(before, {"end"}) && !cases_have_conditions_.empty())
-      cases_have_conditions_.pop_back();
-    const Tokens operand = FirstOperand(Tokens(tokens_).subspan(at));
-    const size_t end = at + operand.size();
-    const std::string_view after = TokenAt(tokens_, end);
-    const bool begins = BeginsCondition(at) || (before == "(" && IsAmong(after, {"and", "or"}));
-    const bool ends = EndsExpression(after) || IsAmong(after, {"and", "or"}) || TestsTruth(end);
-    if (begins && ends) Watch(operand, FieldUse::kAsNumber);
-  }
-
-  bool BeginsCondition(size_t at) const {
-    const std::string_view before = TokenAt(tokens_, at - 1);
-    const std::string_view earlier = TokenAt(tokens_, at - 2);
-    if (IsAmong(before, {"when"}))
-      return !cases_have_conditions_.empty() && cases_have_conditions_.back();
-    if (before == "(") return IsAmong(earlier, {"iif"});
-    return IsAmong(before, {"", "where", "having", "on", "and", "or", "not"}) &&
-           !IsAmong(earlier, {"is"});
-  }
-
-  bool TestsTruth(size_t at) const {
-    const size_t value = IsAmong(TokenAt(tokens_, at + 1), {"not"}) ? at + 2 : at + 1;
-    return IsAmong(TokenAt(tokens_, at), {"is"}) &&
-           IsAmong(TokenAt(tokens_, value), {"true", "false"});
-  }
-
-  void Watch(Tokens operand, FieldUse use) {
-    constexpr size_t kLongestName = 80;
-    if (types_.Of(operand) != SqlType::kField) return;
-    if (IsNegated(tokens_, operand) && FirstTerm(operand).size() < operand.size()) return;
-    const std::string_view name(operand.front().begin(), operand.back().end());
-    Wrap("skein_watch(", operand,
-         ", " + std::to_string(static_cast<int>(use)) + ", " +
-             SqlLiteral(name.substr(0, kLongestName)) + ")");
-  }
-
   const std::vector<std::string_view> tokens_;
-  std::vector<std::string> texts_;  // what each token becomes
-  const OperandTypes types_;
-  std::vector<Wrapping> wraps_;
+  SqlEdits edits_;
   const bool marks_elements_;
   bool has_bytes_ = false;
   bool value_is_alias_ = false;
-  bool within_between_ = false;              // its AND is still to come
-  std::vector<bool> cases_have_conditions_;  // of each open CASE; otherwise its WHENs have values
 };
 
 }  // namespace

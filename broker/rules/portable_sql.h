@@ -1,17 +1,13 @@
 // Rewrites a statement so that all versions of SQLite give it one meaning (docs/adr/0064).
 //
 // Purpose: keys become full paths, and arguments on which the versions differ pass through the
-// guards of portable_functions.h. A JSON value in a comparison or a computation passes through
-// skein_watch() of MessageTable, which notes another type. Thread: pure.
+// guards of portable_functions.h. The result also has the edits of AddMeanings(). Thread: pure.
 #pragma once
 
 #include <string>
 #include <string_view>
 
 namespace skein::rules {
-
-// The second argument of skein_watch(), which notes a field whose type does not fit its use.
-enum class FieldUse : char { kComparedWithNumber, kComparedWithText, kAsNumber };
 
 // marks_elements: marks the objects and lists of json_each() as JSON. SQLite 3.45.1 does not do
 // that, and all versions lose the mark in groups and windows. The result is then invalid if `value`

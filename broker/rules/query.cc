@@ -17,6 +17,7 @@
 #include "broker/rules/message_table.h"
 #include "broker/rules/portable_functions.h"
 #include "broker/rules/portable_sql.h"
+#include "broker/rules/sql_mistakes.h"
 #include "broker/rules/sql_text.h"
 #include "broker/rules/sql_tokens.h"
 #include "broker/rules/sql_warnings.h"
@@ -28,7 +29,8 @@ namespace {
 constexpr const char* kAllowedFunctions =
     "number text as_number as_text level property "
     "base64 unbase64 unhex uint_be uint_le int_be int_le float_be float_le format_time parse_time "
-    "strftime unixepoch skein_json skein_key skein_path skein_value skein_watch "
+    "strftime unixepoch skein_json skein_key skein_path skein_value "
+    "skein_compare skein_convert skein_divide skein_length skein_payload skein_unquote "
     "-> ->> json json_array json_array_length json_extract json_group_array json_group_object "
     "json_insert json_object json_quote json_remove json_replace json_set json_type "
     "char glob hex instr length like lower ltrim replace rtrim substr substring trim unicode upper "
@@ -118,12 +120,19 @@ const FieldNotes& Query::notes() const {
   return table_->notes();
 }
 
+absl::Status Query::Mistake() const {
+  if (!status_.ok()) return absl::OkStatus();
+  RETURN_IF_ERROR(FindSqlMistake(sql_));
+  if (portable_) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "the broker cannot follow this SQL; nest it less, and put compound operands in parentheses");
+}
+
 std::vector<std::string> Query::Warnings() const {
   std::vector<std::string> warnings = SqlWarnings(sql_);
-  if (!portable_ && status_.ok())
-    warnings.emplace_back(
-        "the result may depend on the version of SQLite; simplify the SQL, and put the operands of "
-        "-> and ->> in parentheses");
+  // It often explains an error of SQLite, too.
+  const absl::Status mistake = status_.ok() ? Mistake() : FindSqlMistake(sql_);
+  if (!mistake.ok()) warnings.emplace_back(mistake.message());
   return warnings;
 }
 

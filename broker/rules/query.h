@@ -82,7 +82,9 @@ class Query {
   size_t steps() const { return steps_; }
   // Of the last Run().
   const FieldNotes& notes() const;
-  // What is doubtful about the SQL itself.
+  // Why a new definition may not have this SQL, although it runs. OK if status() is not.
+  absl::Status Mistake() const;
+  // What is doubtful about the SQL itself, and its mistake.
   std::vector<std::string> Warnings() const;
 
  private:

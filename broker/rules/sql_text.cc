@@ -80,6 +80,19 @@ absl::Status CheckSqlText(std::string_view sql) {
   return absl::OkStatus();
 }
 
+bool IsOneLine(std::string_view sql) {
+  return sql.find('\n') >= sql.size() - 1;
+}
+
+bool HidesClause(std::string_view comment) {
+  if (!comment.starts_with("--")) return false;
+  const std::string text(absl::StripAsciiWhitespace(AsAbsl(comment.substr(2))));
+  if (IsAmong(text.substr(0, text.find(' ')), {"where", "and", "or"})) return false;
+  return std::ranges::any_of(
+      SqlWords{" FROM MESSAGES", " FROM messages", " WHERE ", " AND ", " OR ", " UNION "},
+      [&](const char* word) { return text.find(word) != std::string::npos; });
+}
+
 absl::Status ErrorAt(std::string_view sql, size_t offset, std::string_view cause) {
   const std::string_view before = sql.substr(0, offset);
   const std::string_view in_line = before.substr(before.rfind('\n') + 1);

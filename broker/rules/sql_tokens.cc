@@ -55,23 +55,116 @@ int NestingChange(std::string_view token) {
 bool NamesFunction(std::string_view token) {
   return !token.empty() && (IsWordByte(token[0]) || token[0] == '"' || token[0] == '`') &&
          !IsAmong(token,
-                  {"select", "distinct", "all", "from", "on", "where", "by", "having", "limit",
-                   "offset", "and", "or", "not", "is", "between", "case", "when", "then", "else"});
+                  {"select", "distinct", "all",  "from", "on",   "where", "by",      "having",
+                   "limit",  "offset",   "and",  "or",   "not",  "is",    "between", "case",
+                   "when",   "then",     "else", "in",   "like", "glob",  "collate"});
 }
 
 bool JoinsTerms(std::string_view token) {
-  return IsAmong(token, {"||", "->", "->>"});
+  return IsAmong(token, {"||", "->", "->>", "collate"});
 }
 
-size_t StartOfLastTerm(Tokens tokens) {
+// Returns true if that token is the FILTER or OVER of a call.
+bool ExtendsCall(Tokens tokens, size_t at) {
+  if (TokenAt(tokens, at - 1) != ")") return false;
+  if (TokenAt(tokens, at + 1) == "(") return IsAmong(tokens[at], {"filter", "over"});
+  return IsAmong(TokenAt(tokens, at), {"over"}) && NamesFunction(TokenAt(tokens, at + 1));
+}
+
+constexpr int kCallExtensions = 2;
+
+// The index behind that token, or behind the parenthesis or CASE that it opens.
+size_t EndOfGroup(Tokens tokens, size_t at) {
+  for (int depth = 0; at < tokens.size();) {
+    depth += NestingChange(tokens[at++]);
+    if (depth <= 0) break;
+  }
+  return at;
+}
+
+size_t StartOfLastGroup(Tokens tokens) {
   size_t at = tokens.size();
   for (int depth = 0; at > 0;) {
     depth += NestingChange(tokens[--at]);
     if (depth >= 0) break;
   }
+  return at;
+}
+
+size_t StartOfLastTerm(Tokens tokens) {
+  size_t at = StartOfLastGroup(tokens);
+  for (int i = 0; i < kCallExtensions && at > 0 && ExtendsCall(tokens, at - 1); ++i)
+    at = StartOfLastGroup(tokens.first(at - 1));
   if (TokenAt(tokens, at) == "(" && NamesFunction(TokenAt(tokens, at - 1))) return at - 1;
   if (at >= 2 && tokens[at - 1] == "-" && JoinsTerms(tokens[at - 2])) return at - 1;
   return at >= 2 && tokens[at - 1] == "." ? at - 2 : at;
+}
+
+SqlBinding BindingOf(std::string_view token) {
+  if (token == "*" || token == "/" || token == "%") return SqlBinding::kProduct;
+  if (token == "+" || token == "-") return SqlBinding::kSum;
+  return IsAmong(token, {"&", "|", "<<", ">>"}) ? SqlBinding::kBits : SqlBinding::kNone;
+}
+
+// Returns true if the expression behind that token belongs to a comparison that the token begins.
+bool OpensComparand(Tokens tokens, size_t at) {
+  const std::string_view token = TokenAt(tokens, at);
+  if (IsAmong(token, {"not"})) return IsAmong(TokenAt(tokens, at - 1), {"is"});
+  if (IsAmong(token, {"and"}))
+    return IsAmong(TokenAt(tokens, at - LastExpression(tokens.first(at)).size() - 1), {"between"});
+  return IsOrdering(token) || IsEquality(token) ||
+         IsAmong(token, {"is", "in", "like", "glob", "escape", "between", "from"});
+}
+
+// list: from the parenthesis behind IN.
+std::vector<Tokens> ValuesOfList(Tokens list) {
+  if (!IsAmong(TokenAt(list, 1), {"select", "with", "values"})) return ArgumentsOf(list);
+  if (HasAny(FirstTerm(list), {"with", "values", "union", "intersect", "except"})) return {};
+  const size_t begin = IsAmong(TokenAt(list, 2), {"distinct", "all"}) ? 3 : 2;
+  const Tokens column = FirstExpression(list.subspan(begin));
+  const bool single = !column.empty() && column.back() != "*" &&
+                      IsAmong(TokenAt(list, begin + column.size()), {"from", "as", ")"});
+  return single ? std::vector{column} : std::vector<Tokens>();
+}
+
+// What stands behind that operator of a comparison.
+std::vector<Tokens> ValuesBehind(Tokens tokens, size_t at) {
+  Tokens rest = tokens.subspan(at + 1);
+  if (IsAmong(tokens[at], {"in"})) return ValuesOfList(rest);
+  if (IsAmong(tokens[at], {"is"})) {
+    if (IsAmong(TokenAt(rest, 0), {"not"})) rest = rest.subspan(1);
+    if (IsAmong(TokenAt(rest, 0), {"null", "true", "false", "distinct"})) return {};
+  }
+  const Tokens value = FirstExpression(rest);
+  const std::string_view next = TokenAt(rest, value.size());
+  if (IsAmong(TokenAt(rest, 0), {"not"}) || (IsOrdering(next) && !IsOrdering(tokens[at])))
+    return {};
+  if (!IsAmong(tokens[at], {"between"})) return {value};
+  if (!IsAmong(next, {"and"})) return {};  // the frame of a window
+  return {value, FirstExpression(rest.subspan(value.size() + 1))};
+}
+
+std::vector<Tokens> OperandsOfOperator(Tokens tokens, size_t at) {
+  const size_t end = IsAmong(TokenAt(tokens, at - 1), {"not"}) ? at - 1 : at;
+  const Tokens subject = LastExpression(tokens.first(end));
+  const size_t before = end - subject.size() - 1;
+  if (IsOrdering(tokens[at]) ? IsOrdering(TokenAt(tokens, before)) : OpensComparand(tokens, before))
+    return {};
+  std::vector<Tokens> operands = ValuesBehind(tokens, at);
+  if (!operands.empty()) operands.insert(operands.begin(), subject);
+  return operands;
+}
+
+// term: CASE subject WHEN value THEN ... END.
+std::vector<Tokens> OperandsOfCase(Tokens term) {
+  std::vector<Tokens> operands;
+  size_t begin = 1;
+  for (size_t i = 1; i < term.size(); i = EndOfGroup(term, i)) {
+    if (IsAmong(term[i], {operands.empty() ? "when" : "then"}))
+      operands.push_back(term.subspan(begin, i - begin));
+    if (IsAmong(term[i], {"when"})) begin = i + 1;
+  }
+  return operands;
 }
 
 }  // namespace
@@ -107,6 +200,14 @@ int DepthChange(std::string_view token) {
 
 bool IsArithmetic(std::string_view token) {
   return IsAmong(token, {"+", "-", "*", "/", "%", "&", "|", "~", "<<", ">>"});
+}
+
+bool IsOrdering(std::string_view token) {
+  return token == "<" || token == "<=" || token == ">" || token == ">=";
+}
+
+bool IsEquality(std::string_view token) {
+  return token == "=" || token == "==" || token == "<>" || token == "!=";
 }
 
 bool EndsOperand(std::string_view token) {
@@ -166,10 +267,9 @@ Tokens FirstTerm(Tokens tokens) {
     ++size;
   if (TokenAt(tokens, size + 1) == ".") size += 2;
   if (TokenAt(tokens, size + 1) == "(" && NamesFunction(tokens[size])) ++size;
-  for (int depth = 0; size < tokens.size();) {
-    depth += NestingChange(tokens[size++]);
-    if (depth <= 0) break;
-  }
+  size = EndOfGroup(tokens, size);
+  for (int i = 0; i < kCallExtensions && ExtendsCall(tokens, size); ++i)
+    size = EndOfGroup(tokens, size + 1);
   return tokens.first(size);
 }
 
@@ -185,6 +285,26 @@ Tokens LastOperand(Tokens tokens) {
   while (JoinsTerms(TokenAt(tokens, at - 1)))
     at = StartOfLastTerm(tokens.first(at - 1));
   return tokens.subspan(at);
+}
+
+// SQLite refuses a longer chain.
+Tokens FirstExpression(Tokens tokens, SqlBinding loosest) {
+  size_t size = FirstOperand(tokens).size();
+  for (int i = 0; i < kMaxSqlDepth && BindingOf(TokenAt(tokens, size)) >= loosest; ++i)
+    size += 1 + FirstOperand(tokens.subspan(size + 1)).size();
+  return tokens.first(size);
+}
+
+Tokens LastExpression(Tokens tokens, SqlBinding loosest) {
+  size_t at = tokens.size();
+  for (int i = 0;; ++i, --at) {
+    at -= LastOperand(tokens.first(at)).size();
+    while (IsAmong(TokenAt(tokens, at - 1), {"-", "+", "~"}) &&
+           !EndsOperand(TokenAt(tokens, at - 2)))
+      --at;
+    if (i == kMaxSqlDepth || BindingOf(TokenAt(tokens, at - 1)) < loosest)
+      return tokens.subspan(at);
+  }
 }
 
 bool IsNegated(Tokens tokens, Tokens operand) {
@@ -223,24 +343,19 @@ std::optional<std::string_view> FindTooDeep(Tokens tokens) {
 }
 
 std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at) {
-  const bool list = IsAmong(tokens[at], {"in"}) && TokenAt(tokens, at + 1) == "(";
-  const bool when = IsAmong(tokens[at], {"when"}) && !IsAmong(TokenAt(tokens, at - 1), {"case"});
-  if (!list && !when &&
-      !IsAmong(tokens[at], {"=", "==", "<>", "!=", "<", "<=", ">", ">=", "between", "is"}))
+  const std::string_view token = tokens[at];
+  SqlComparison found{{}, IsOrdering(token) || IsAmong(token, {"between", "min", "max"})};
+  if (IsAmong(token, {"case"})) {
+    found.operands = OperandsOfCase(FirstTerm(tokens.subspan(at)));
+  } else if (IsAmong(token, {"min", "max", "nullif"})) {
+    found.operands = ArgumentsOf(tokens.subspan(at + 1));
+    if (!found.operands.empty() && IsAmong(found.operands[0][0], {"distinct", "all"}))
+      found.operands[0] = found.operands[0].subspan(1);
+  } else if (found.ordered || IsEquality(token) || IsAmong(token, {"in", "is"})) {
+    found.operands = OperandsOfOperator(tokens, at);
+  }
+  if (found.operands.empty() || std::ranges::any_of(found.operands, std::ranges::empty))
     return std::nullopt;
-  const size_t end = IsAmong(TokenAt(tokens, at - 1), {"not"}) ? at - 1 : at;
-  const bool is = IsAmong(tokens[at], {"is"});
-  const size_t begin = list || (is && IsAmong(TokenAt(tokens, at + 1), {"not"})) ? at + 2 : at + 1;
-  if (is && IsAmong(TokenAt(tokens, begin), {"null", "true", "false", "distinct"}))
-    return std::nullopt;
-  SqlComparison found{LastOperand(tokens.first(end)), FirstOperand(tokens.subspan(begin))};
-  const size_t before = end - found.left.size() - 1;
-  if (found.left.empty() || found.right.empty() ||
-      (when && !IsAmong(TokenAt(tokens, before), {"case"})))
-    return std::nullopt;
-  if (IsArithmetic(TokenAt(tokens, before))) found.left = tokens.subspan(before, end - before);
-  if (IsArithmetic(TokenAt(tokens, begin + found.right.size())))
-    found.right = tokens.subspan(begin, found.right.size() + 1);
   return found;
 }
 

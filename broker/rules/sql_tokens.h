@@ -29,6 +29,8 @@ inline std::string_view TokenAt(Tokens tokens, size_t at) {
 }
 int DepthChange(std::string_view token);
 bool IsArithmetic(std::string_view token);
+bool IsOrdering(std::string_view token);
+bool IsEquality(std::string_view token);
 // Returns true if a - or * behind the token has two operands.
 bool EndsOperand(std::string_view token);
 // Returns true if no expression goes on with the token.
@@ -44,11 +46,15 @@ std::vector<Tokens> ArgumentsOf(Tokens call);
 enum class JsonRole : char { kNone, kDocument, kPath, kValue };
 JsonRole RoleOfArgument(std::string_view function, size_t index);
 
-// A term is a literal, a column, a call, a CASE or a parenthesis. An operand is a chain of terms
-// with ||, -> and ->> between them.
+// A term is a literal, a column, a call with its FILTER and OVER, a CASE or a parenthesis. An
+// operand is a chain of terms with ||, ->, ->> and COLLATE between them.
 Tokens FirstTerm(Tokens tokens);
 Tokens FirstOperand(Tokens tokens);
 Tokens LastOperand(Tokens tokens);
+// An expression is a chain of signed operands, with operators that bind at least so tightly.
+enum class SqlBinding : char { kNone, kBits, kSum, kProduct };
+Tokens FirstExpression(Tokens tokens, SqlBinding loosest = SqlBinding::kBits);
+Tokens LastExpression(Tokens tokens, SqlBinding loosest = SqlBinding::kBits);
 // Returns true if a sign stands in front of the operand, which is a part of `tokens`. It belongs to
 // the first term alone.
 bool IsNegated(Tokens tokens, Tokens operand);
@@ -63,11 +69,11 @@ inline constexpr int kMaxSqlDepth = 200;
 std::optional<std::string_view> FindTooDeep(Tokens tokens);
 
 struct SqlComparison {
-  Tokens left;
-  Tokens right;  // of BETWEEN, IN and CASE, the first value
+  std::vector<Tokens> operands;  // none is empty; the first is compared with each other one
+  bool ordered = false;          // it asks which is greater, and not whether they are equal
 };
-// Returns nothing unless that token compares two operands. A side with arithmetic is cut off after
-// its nearest operator.
+// Of an operator, BETWEEN, IN, IS, CASE, min(), max() or nullif() at that token. Returns nothing if
+// an operand is itself a comparison without parentheses.
 std::optional<SqlComparison> ComparisonAt(Tokens tokens, size_t at);
 
 }  // namespace skein::rules

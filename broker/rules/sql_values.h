@@ -40,4 +40,9 @@ inline std::string_view TextOf(sqlite3_value* value) {
   return text == nullptr ? "" : std::string_view(text, sqlite3_value_bytes(value));
 }
 
+inline std::string_view BytesOfValue(sqlite3_value* value) {
+  const auto* const bytes = static_cast<const char*>(sqlite3_value_blob(value));
+  return bytes == nullptr ? "" : std::string_view(bytes, sqlite3_value_bytes(value));
+}
+
 }  // namespace skein::rules

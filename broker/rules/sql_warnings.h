@@ -1,7 +1,7 @@
-// Finds valid SQL that cannot mean what it says, such as `payload > 80`.
+// Finds SQL that has two ordinary readings, such as substr(text, 5), which counts from 0 in EMQX.
 //
-// Purpose: releases have accepted these statements, so they keep running. docs/reference/sql.md
-// lists the warnings. Thread: pure. Limits: each kind is named once, with its first position.
+// Purpose: the broker cannot know which is meant. docs/reference/sql.md lists the warnings.
+// Thread: pure. Limits: each kind is named once, with its first position.
 #pragma once
 
 #include <string>

@@ -14,6 +14,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/base/base64.h"
 #include "broker/base/time_text.h"
+#include "broker/rules/letter_case.h"
 #include "broker/rules/time_formats.h"
 
 namespace skein::rules {
@@ -35,16 +36,83 @@ void CallUnlessNull(sqlite3_context* call, int count, sqlite3_value** values) {
   if (const SqlFault fault = kFunction(call, arguments)) sqlite3_result_error(call, fault, -1);
 }
 
-std::string_view BytesOfValue(sqlite3_value* value) {
-  const auto* const bytes = static_cast<const char*>(sqlite3_value_blob(value));
-  return bytes == nullptr ? "" : std::string_view(bytes, sqlite3_value_bytes(value));
-}
-
 void SetBytes(sqlite3_context* call, const std::string& bytes) {
   sqlite3_result_blob64(call, bytes.data(), bytes.size(), SQLITE_TRANSIENT);
 }
 
+// --- numbers ---
+
+bool IsIntegerValue(sqlite3_value* value) {
+  return sqlite3_value_numeric_type(value) == SQLITE_INTEGER;
+}
+
+bool IsNumericValue(sqlite3_value* value) {
+  return IsIntegerValue(value) || sqlite3_value_type(value) == SQLITE_FLOAT;
+}
+
+// As an integer if one can hold it, so that its text has no decimal point.
+void SetWhole(sqlite3_context* call, double whole) {
+  std::abs(whole) < 0x1p63 ? sqlite3_result_int64(call, static_cast<int64_t>(whole))
+                           : sqlite3_result_double(call, whole);
+}
+
+// An exact quotient of two integers is an integer.
+SqlFault DivideNumbers(sqlite3_context* call, SqlArguments arguments) {
+  if (std::ranges::all_of(arguments, IsIntegerValue)) {
+    const int64_t dividend = sqlite3_value_int64(arguments[0]);
+    const int64_t divisor = sqlite3_value_int64(arguments[1]);
+    if (divisor != 0 && dividend != INT64_MIN && dividend % divisor == 0) {
+      sqlite3_result_int64(call, dividend / divisor);
+      return nullptr;
+    }
+  }
+  if (const double divisor = sqlite3_value_double(arguments[1]); divisor != 0)
+    sqlite3_result_double(call, sqlite3_value_double(arguments[0]) / divisor);
+  return nullptr;
+}
+
+SqlFault TakeRemainder(sqlite3_context* call, SqlArguments arguments) {
+  if (std::ranges::all_of(arguments, IsIntegerValue)) {
+    if (const int64_t divisor = sqlite3_value_int64(arguments[1]); divisor != 0)
+      sqlite3_result_int64(call, divisor == -1 ? 0 : sqlite3_value_int64(arguments[0]) % divisor);
+  } else if (std::ranges::all_of(arguments, IsNumericValue)) {
+    sqlite3_result_double(  // SQLite makes NULL of a NaN
+        call, std::fmod(sqlite3_value_double(arguments[0]), sqlite3_value_double(arguments[1])));
+  }
+  return nullptr;
+}
+
+template <double (*kRound)(double)>
+SqlFault RoundToWhole(sqlite3_context* call, SqlArguments arguments) {
+  if (IsIntegerValue(arguments[0])) {
+    sqlite3_result_value(call, arguments[0]);
+  } else if (IsNumericValue(arguments[0])) {
+    SetWhole(call, kRound(sqlite3_value_double(arguments[0])));
+  }
+  return nullptr;
+}
+
+// SQLite 3.40 rounds 27.95 up, and 3.46 down.
+SqlFault RoundToDigits(sqlite3_context* call, SqlArguments arguments) {
+  const int digits = arguments.size() > 1 ? std::clamp(sqlite3_value_int(arguments[1]), 0, 15) : 0;
+  const double scale = std::pow(10.0, digits);
+  const double value = sqlite3_value_double(arguments[0]);
+  const double rounded = std::round(value * scale) / scale;
+  digits == 0 ? SetWhole(call, rounded)
+              : sqlite3_result_double(call, std::isfinite(rounded) ? rounded : value);
+  return nullptr;
+}
+
 // --- texts ---
+
+template <std::string (*kChange)(std::string_view)>
+SqlFault ChangeCase(sqlite3_context* call, SqlArguments arguments) {
+  const std::string_view text = TextOf(arguments[0]);
+  // A letter beyond ASCII is looked up in a table.
+  const size_t lookups = std::ranges::count_if(text, [](char c) { return (c & 0xC0) == 0xC0; });
+  if (ChargeResult(call, lookups)) SetText(call, kChange(text));
+  return nullptr;
+}
 
 // SQLite's own removes only blanks, and devices end their lines with CR and LF.
 template <bool kLeft, bool kRight>
@@ -205,6 +273,15 @@ SqlFault ConvertTime(sqlite3_context* call, SqlArguments arguments) {
 }
 
 constexpr auto kValueFunctions = std::to_array<OwnFunction>({
+    {"skein_divide", 2, CallUnlessNull<DivideNumbers>},
+    {"mod", 2, CallUnlessNull<TakeRemainder>},
+    {"ceil", 1, CallUnlessNull<RoundToWhole<::ceil>>},
+    {"floor", 1, CallUnlessNull<RoundToWhole<::floor>>},
+    {"trunc", 1, CallUnlessNull<RoundToWhole<::trunc>>},
+    {"round", 1, CallUnlessNull<RoundToDigits>},
+    {"round", 2, CallUnlessNull<RoundToDigits>},
+    {"upper", 1, CallUnlessNull<ChangeCase<InUpperCase>>},
+    {"lower", 1, CallUnlessNull<ChangeCase<InLowerCase>>},
     {"trim", 1, CallUnlessNull<TrimWhiteSpace<true, true>>},
     {"ltrim", 1, CallUnlessNull<TrimWhiteSpace<true, false>>},
     {"rtrim", 1, CallUnlessNull<TrimWhiteSpace<false, true>>},

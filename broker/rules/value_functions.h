@@ -1,4 +1,4 @@
-// The functions of a rule for texts, bytes and times (docs/reference/sql.md).
+// The functions of a rule for numbers, texts, bytes and times (docs/reference/sql.md).
 //
 // Purpose: they depend only on their arguments, and not on SQLite's version or the clock. A NULL
 // argument gives NULL. Errors: any other argument that does not fit ends the statement, so that no

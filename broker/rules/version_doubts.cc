@@ -89,6 +89,14 @@ bool PassesElementsOn(Tokens tokens, const OperandTypes& types) {
 
 }  // namespace
 
+const char* VersionMistake(Tokens tokens, size_t at) {
+  if (IsAmong(tokens[at], {"rowid", "_rowid_"}) || ReadsIdOfElements(tokens, at))
+    return kInternalNumberDoubt;
+  const auto sorts = [&](Tokens argument) { return SortsInAggregate(tokens[at], argument); };
+  return std::ranges::any_of(ArgumentsOf(tokens.subspan(at + 1)), sorts) ? kSortedAggregateDoubt
+                                                                         : nullptr;
+}
+
 std::vector<VersionDoubt> VersionDoubts(Tokens tokens, const OperandTypes& types) {
   std::vector<VersionDoubt> doubts;
   const bool passes_elements_on = PassesElementsOn(tokens, types);
@@ -96,11 +104,8 @@ std::vector<VersionDoubt> VersionDoubts(Tokens tokens, const OperandTypes& types
     const std::string_view token = tokens[at];
     if (MayBeMisrounded(token) && !IsComparedWithTolerance(tokens, at))
       doubts.push_back({token, kFractionDoubt});
-    if (IsAmong(token, {"rowid", "_rowid_"}) || ReadsIdOfElements(tokens, at))
-      doubts.push_back({token, kInternalNumberDoubt});
     const std::vector<Tokens> arguments = ArgumentsOf(tokens.subspan(at + 1));
     for (size_t i = 0; i < arguments.size(); ++i) {
-      if (SortsInAggregate(token, arguments[i])) doubts.push_back({token, kSortedAggregateDoubt});
       if (passes_elements_on && RoleOfArgument(token, i) == JsonRole::kValue &&
           types.IsElement(arguments[i]))
         doubts.push_back({arguments[i][0], kPassedElementDoubt});

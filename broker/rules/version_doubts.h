@@ -1,6 +1,6 @@
 // The places of a statement whose meaning depends on the version of SQLite (docs/adr/0064).
 //
-// Purpose: what PortableSql() cannot rewrite gets a warning that names a portable form.
+// Purpose: what PortableSql() cannot rewrite is refused or gets a warning, with a portable form.
 // Thread: pure.
 #pragma once
 
@@ -17,6 +17,9 @@ struct VersionDoubt {
   const char* text;
 };
 
+// Of a form that always differs. Returns null if that token begins none.
+const char* VersionMistake(Tokens tokens, size_t at);
+// Of the forms that differ only for some values.
 std::vector<VersionDoubt> VersionDoubts(Tokens tokens, const OperandTypes& types);
 
 }  // namespace skein::rules

@@ -50,27 +50,20 @@ SAME = [
     Row("as_text()", "12E4", payload=b"12E4"),
     Row("parse_time('20240527104012', '%Y%m%d%H%M%S')", 1716806412000), Row("parse_time('2026-045', '%Y-%j')", 1771027200000),
     Row("parse_time('27.5.2024  12:40:12.5 +02', '%d.%m.%Y %H:%M:%E3S %z')", 1716806412500),
+    Row("as_number('used') / as_number('total')", 0.95), Row("(as_number('used') - 32) * 5 / 2", 157.5),
+    Row("coalesce(as_number('used'), 0.0) / 100", 0.95), Row("as_number('angle') % 360", 10.5),
+    Row("trunc(as_number('used') / 10)", 9),  # AWS divides integers so
+    Row("'level/' || round(1.5)", "level/2"), Row("floor(1.5) || '%'", "1%"), Row("CAST(as_text('id') AS STRING)", "AB12-0042"),
+    Row("hex(payload)", "01FFC4", payload=FRAME), Row("base64(payload)", "Af/E", payload=FRAME),
+    Row("upper(payload)", "ON", payload=b"on"), Row("payload LIKE 'ON%'", 1, payload=b"ON"),
+    Row("upper(as_text('city'))", "KÖLN"), Row("lower('ŁA 5°')", "ła 5°"),
+    Row("length(payload->'list')", 3), Row("length(payload)", 2, payload=b"[1,2]"), Row("json_array_length(payload, '$.list')", 3),
 ]
 DIFFERENT = [
-    Row("as_number('used') / as_number('total')", 0.95, "1.0 * as_number('used') / as_number('total')", "1.0 * a / b"),
-    Row("(as_number('used') - 32) * 5 / 2", 157.5, "(as_number('used') - 32.0) * 5 / 2", "1.0 * a / b"),
-    Row("coalesce(as_number('used'), 0.0) / 100", 0.95, "CAST(as_number('used') AS REAL) / 100", "1.0 * a / b"),
-    Row("as_number('used') / 10", 9, "trunc(as_number('used') / 10)", "trunc(a / b)"),  # AWS divides as we do
-    Row("as_number('angle') % 360", 10.5, "mod(as_number('angle'), 360)", "mod(a, b)"),
     Row("as_text('id') + as_text('city')", "AB12-0042Köln", "as_text('id') || as_text('city')", "||"),
-    Row("'level/' || round(1.5)", "level/2", "'level/' || CAST(round(1.5) AS INTEGER)", "AS INTEGER"),
-    Row("floor(1.5) || '%'", "1%", "CAST(floor(1.5) AS INTEGER) || '%'", "AS INTEGER"),
     Row("topic =~ 'a/+'", 1, "level(1) = 'a'", "level()"),
-    Row("CAST(as_text('id') AS STRING)", "AB12-0042", "CAST(as_text('id') AS TEXT)", "AS TEXT"),
     Row("CAST(as_text('on') AS BOOLEAN)", 1, "as_number('on')", "as_number()"),
-    Row("hex(payload)", "01FFC4", "hex(payload_bytes)", "payload_bytes", FRAME),
-    Row("base64(payload)", "Af/E", "base64(payload_bytes)", "payload_bytes", FRAME),
     Row("hex(255)", "FF", "hex(substr(payload_bytes, 2, 1))", "pass bytes", FRAME),
-    Row("upper(payload)", "ON", "upper(as_text())", "as_text()", b"on"),
-    Row("payload LIKE 'ON%'", 1, "as_text() LIKE 'ON%'", "as_text()", b"ON"),
-    Row("upper(as_text('city'))", "KÖLN", "upper(replace(as_text('city'), 'ö', 'Ö'))", "replace()"),
-    Row("lower('ŁA 5°')", "ła 5°", "lower(replace('ŁA 5°', 'Ł', 'ł'))", "replace()"),
-    Row("length(payload->'list')", 3, "json_array_length(payload, '$.list')", "json_array_length()"),
     Row("substr(as_text('id'), 0, 4)", "AB12", "substr(as_text('id'), 1 + 0, 4)", "1 + 0, 4"),
     Row("substring('012345', 1, 3)", "12", "substr('012345', 1 + 1, 2)", "is a length"),
     Row("format_time(as_number('ms'), 'yyyy-MM-dd')", "2024-05-27", "format_time(as_number('ms'), '%Y-%m-%d')", "%Y-%m-%d"),
@@ -81,7 +74,6 @@ DIFFERENT = [
     Row("substr(as_text('id'), 1, 3)", "B12", "substr(as_text('id'), 1 + 1, 3)", "1 + 5"),
     Row("as_number('list[1]')", 4, "as_number('$.list[0]')", "$.list[0]"),
     Row("as_text(payload->'list', '[2]')", "5", "as_text(payload->'list', '$[1]')", "$.list[0]"),
-    Row("length(payload)", 2, "json_array_length(payload)", "json_array_length()", b"[1,2]"),
     Row("CAST(-1.5 AS INT)", -2, "CAST(floor(-1.5) AS INT)", "floor(x)"),
     Row("CAST(as_number('x') AS INTEGER)", -2, "CAST(floor(as_number('x')) AS INTEGER)", "floor(x)"),
     Row("CAST(payload->>'used' * -0.1 AS INTEGER)", -10, "CAST(floor(payload->>'used' * -0.1) AS INTEGER)", "floor(x)"),
@@ -141,5 +133,5 @@ def test_a_time_that_does_not_exist_is_an_error(site, text, form):
 
 
 def test_a_definition_gets_the_warning_when_it_is_applied(site, tmp_path):
-    (file := tmp_path / "c.yaml").write_text("checks: [{name: c, topics: [a], require: \"as_number('a') / as_number('b') < 1\"}]")
-    assert "check 'c': require: line 1, column 16: an integer divided" in site.control("apply", "-f", file)
+    (file := tmp_path / "c.yaml").write_text("checks: [{name: c, topics: [a], require: \"substr(topic, 5) = 'a'\"}]")
+    assert "check 'c': require: line 1, column 1: the first character" in site.control("apply", "-f", file)

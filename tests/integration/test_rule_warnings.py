@@ -30,37 +30,12 @@ def trials(site, condition, payload):
     ("text() = '1'", "1", "the payload is a JSON number"),
     ("as_number('t') > 80", '{"t": "85 C"}', "finds no number"),
     ("as_text('t') = 'a'", '{"t": ["a"]}', "JSON array"),
-    ("payload->>'t' > 80", '{"t": "20"}', "payload->>'t' is a text"),
-    *((each, '{"t": "20"}', "is a text") for each in (
-        "coalesce(payload->>'t', 0) > 80", "payload->>'t' > 40 * 2", "70 + 10 < payload->>'t'", "CASE payload->>'t' WHEN 20 THEN 1 END")),
-    *((each, '{"t": "20"}', "is a text, but is compared") for each in (
-        "(SELECT u > 80 FROM (SELECT r.t u FROM (SELECT payload->>'t' AS t) r))", "(SELECT max(value) FROM json_each(payload)) > 80",
-        "(WITH r(a, t) AS (SELECT 1, payload->>'t') SELECT t > 80 FROM r)", "max(payload->>'t', 80) IS NULL", "payload->>'t' < time_ms",
-        "CASE WHEN 1 THEN payload->>'t' END > 80")),
-    *((each, '{"t": "fault"}', "is used as a number") for each in (
+    ("payload->>'t' > 80", '{"t": "fault"}', "payload->>'t' > 80 compares a number with a text"),
+    *((each, '{"t": "fault"}', "is a text without a number") for each in (
         "payload->>'t' * 1.8 + 32 > 80", "100 - payload->>'t' > 80", "round(payload->>'t', 1) > 80", "CAST(payload->>'t' AS REAL) > 80",
         "(SELECT avg(value) FROM json_each(payload))", "(SELECT t / 10.0 FROM (SELECT payload->>'t' AS t))", "1 AND payload->>'t'")),
-    ("payload->>'t' > payload->>'limit'", "{}", "two fields"),
-    ("-payload->>'t' * 2", '{"t": 1}', "the sign belongs"),
-    ("CASE level(2) WHEN 7 THEN 1 END", "", "a text with a number"),
-    ("'1' = (json_extract(payload, '$.t'))", '{"t": 1}', "is a number"),
-    ("(SELECT 1 FROM json_each(payload) WHERE value > 80)", '["1", "2"]', "value is a text"),
     ("(SELECT 1 FROM json_each(payload) WHERE as_number(value, '$') > 80)", '["a", "b"]', "finds no number"),
-    ("(SELECT 1 FROM json_each(payload) WHERE number(value) > 80)", "[90]", "is a path"),
-    *((each, "{}", "a text with a number") for each in (
-        "payload > 80", "-1.5 <= messages.payload", "level(2) NOT IN (7, 8)", "payload->'t' BETWEEN 1 AND 2", "number('t') = '7'")),
-    ("payload = 'ON'", "ON", "has quotes"),
-    ("payload_bytes = 'ON'", "ON", "bytes equal no text"),
-    ("username <> NULL", "", "IS NOT NULL"),
-    ("10 < number() < 20", "30", "BETWEEN"),
-    ("topic = 'a/+'", "", "wildcards"),
-    ("level(0) = 'a'", "", "level(1)"),
-    ("'a/' + topic", "", "||"),
-    ("json_object('on', true)", "", "json('true')"),
-    ("json_object('data', payload_base64)", "", "base64(payload_bytes)"),
     ("payload->>'engine.t' > 80", "{}", "one key"),
-    ("payload->>'$.a[x]'", "{}", "JSON path"),
-    ("(SELECT group_concat(key ORDER BY key) FROM json_each(payload))", "{}", "3.44"),
     ("1 -- only hot ones and number('t') > 80", "", "comment")])
 def test_a_trial_warns(site, condition, payload, warning):
     for trial in trials(site, condition, payload):
@@ -68,7 +43,19 @@ def test_a_trial_warns(site, condition, payload, warning):
         assert warning in only
 
 
+@pytest.mark.parametrize(("condition", "form"), [
+    ("username <> NULL", "IS NOT NULL"),
+    ("(SELECT 1 FROM json_each(payload) WHERE number(value) > 80)", "is a path"),
+    ("payload->>'$.a[x]'", "JSON path"),
+    ("(SELECT group_concat(key ORDER BY key) FROM json_each(payload))", "3.44")])
+def test_a_trial_refuses_what_is_never_right(site, condition, form):
+    for trial in trials(site, condition, "{}"):
+        assert trial["result"] == "invalid" and form in " ".join([trial["error"], *trial["warnings"]])
+
+
 @pytest.mark.parametrize(("condition", "payload"), [
+    ("NOT payload > 80", "21.5"),
+    ("payload->>'t' < 80 AND level(2) = 7", '{"t": "21.5"}'),
     ("as_number('t') > 80", '{"t": "85.5"}'),
     ("number('t') IS NULL", '{"t": null}'),
     ("number() IS NULL", ""),
@@ -101,10 +88,23 @@ def test_a_running_rule_counts_and_logs_them(site):
     assert "hush-hush" not in str(site.running.log())
 
 
+def check_config(file):
+    return subprocess.run([program(), "--check-config", "--config", file], capture_output=True, text=True, check=False)
+
+
 def test_a_file_and_the_api_warn_but_accept(site, tmp_path):
     (file := tmp_path / "c.yaml").write_text(yaml.safe_dump({
-        "connectors": [rule("SELECT topic FROM messages -- hot ones WHERE number('t') > 80\n", "w", **{"from": "hall/t, yard/t"})],
-        "checks": [{"name": "c", "topics": ["a"], "require": "payload > 80"}]}))
-    done = subprocess.run([program(), "--check-config", "--config", file], capture_output=True, text=True, check=True)
-    for shown in (done.stdout + done.stderr, site.control("apply", "-f", file)):
-        assert says("'w': from: 'hall/t, yard/t' is one filter", "'w': select: line 1, column 28", "'c': require: line 1, column 9")(shown)
+        "connectors": [rule("SELECT substr(topic, 5) AS topic FROM messages", "w", **{"from": "hall/t, yard/t"})]}))
+    done = check_config(file)
+    assert done.returncode == 0
+    for shown in (done.stderr, site.control("apply", "-f", file)):
+        assert says("'w': from: 'hall/t, yard/t' is one filter", "'w': select: line 1, column 8")(shown)
+
+
+def test_a_file_and_the_api_refuse_a_mistake(site, tmp_path):
+    (file := tmp_path / "c.yaml").write_text(yaml.safe_dump({
+        "connectors": [rule("SELECT topic FROM messages -- hot ones WHERE number('t') > 80\n", "m")],
+        "checks": [{"name": "c", "topics": ["a"], "require": "username <> NULL"}]}))
+    done = check_config(file)
+    assert done.returncode == 2 and says("'m': select: line 1, column 28", "'c': require: line 1, column 10")(done.stderr)
+    assert "checks/c: require: line 1, column 10" in site.control("apply", "-f", file, code=3)

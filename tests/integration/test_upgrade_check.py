@@ -1,5 +1,7 @@
 """`skeinmqctl upgrade-check` names who has a right only by absence."""
 
+import json
+
 import pytest
 from builtin_users import ALLOW_ALL, add_user, ctl, start_node
 from tenants import back_end, config_of
@@ -10,7 +12,8 @@ QUEUES = [{"name": "jobs", "from": "fleet/+/job"}, {"name": "tenant.print", "fro
 
 
 def losses(node):
-    return sorted(line.split(";")[0] for line in ctl(node, "upgrade-check").stdout.splitlines())
+    lines = json.loads(ctl(node, "upgrade-check", "--json", code=1).stdout)["lost_rights"]
+    return sorted(line.split(";")[0] for line in lines)
 
 
 def test_users_without_roles_readers_of_queues_and_tokens_are_listed(tmp_path):
@@ -35,7 +38,7 @@ def test_users_without_roles_readers_of_queues_and_tokens_are_listed(tmp_path):
 def test_under_a_rule_file_only_the_present_workers_are_listed(tmp_path):
     with start_node(tmp_path, config_of(queues=QUEUES, **{"authorization.file": ALLOW_ALL})) as node:
         add_user(node, "bare")
-        assert losses(node) == ["no built-in user and no present worker loses a right"]
+        assert ctl(node, "upgrade-check").stdout == "nothing found\n"
         (worker := back_end(node)).subscribe("$share/jobs/fleet/+/job", qos=1)
-        assert "anonymous clients may lose the jobs of queue 'jobs'; its grant (" + ALLOW_ALL in ctl(node, "upgrade-check").stdout
+        assert "anonymous clients may lose the jobs of queue 'jobs'; its grant (" + ALLOW_ALL in ctl(node, "upgrade-check", code=1).stdout
         worker.disconnect()

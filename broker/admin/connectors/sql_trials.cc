@@ -25,6 +25,11 @@ ops::SqlTrial SqlTrialOf(const char* result, const absl::Status& status, ops::Te
 
 ops::SqlTrial TryWithFormat(const ops::SqlTrialRequest& body, const connectors::Spec& spec,
                             const mqtt::MessagePtr& message, const rules::Format* format) {
+  using Kind = rules::Query::Kind;
+  const absl::Status mistake = body.select.empty()
+                                   ? rules::Query(Kind::kCondition, body.require).Mistake()
+                                   : rules::Query(Kind::kSelect, body.select).Mistake();
+  if (!mistake.ok()) return SqlTrialOf("invalid", mistake, {});
   ops::SqlTrial trial = SqlTrialOf("passed", absl::OkStatus(), {});
   if (!body.select.empty()) trial = TrySelect(spec, message, format);
   if (!body.require.empty()) trial = TryCondition(body.require, *message, format);

@@ -71,6 +71,20 @@ void ReviewSql(const std::string& place, const rules::Query& query, Problems* pr
     problems->warnings.push_back(place + warning);
 }
 
+void RefuseSqlMistakes(const Config& config, Problems* problems) {
+  using Kind = rules::Query::Kind;
+  const auto check = [problems](const std::string& place, Kind kind, const std::string& sql) {
+    if (const absl::Status mistake = rules::Query(kind, sql).Mistake(); !mistake.ok())
+      problems->errors.push_back(absl::StrCat(place, mistake.message()));
+  };
+  for (const connectors::Spec& spec : config.connectors) {
+    if (!spec.select.empty())
+      check("connector '" + spec.name + "': select: ", Kind::kSelect, spec.select);
+  }
+  for (const PayloadCheck& each : config.checks)
+    check("check '" + each.name + "': require: ", Kind::kCondition, each.require);
+}
+
 }  // namespace
 
 void ReviewDefinitions(const Config& config, Problems* problems) {
@@ -112,6 +126,7 @@ void CheckDefinitions(const Config& config, Problems* problems) {
   CheckDeclaredQueues(config, problems);
   CheckQueueRules(config, problems);
   CheckTopicMetrics(config, problems);
+  RefuseSqlMistakes(config, problems);
   if (!problems->errors.empty()) return;
   CheckTargets(config, problems);
   CheckStreams(config, problems);

@@ -42,6 +42,20 @@ absl::StatusOr<std::optional<Step>> PlanPut(Entry wanted, const ByKey& stored, c
   return Step{old, std::move(wanted)};
 }
 
+// SQL that is stored already may stay, so that a file from before a refusal can be applied again.
+absl::Status CheckNewSql(const Step& step) {
+  const bool is_check = step.after->kind == "checks";
+  const std::string field = is_check ? "require" : "select";
+  const std::string sql = step.after->Field(field);
+  if (sql.empty() || (step.before && step.before->Field(field) == sql)) return absl::OkStatus();
+  using Kind = rules::Query::Kind;
+  const absl::Status mistake =
+      rules::Query(is_check ? Kind::kCondition : Kind::kSelect, sql).Mistake();
+  if (mistake.ok()) return mistake;
+  return absl::InvalidArgumentError(
+      absl::StrCat(step.after->key(), ": ", field, ": ", mistake.message()));
+}
+
 // A paused entry counts, too, since resuming it is not refused.
 absl::Status CheckCount(const config::Config& files, const ByKey& all, const std::string& kind) {
   const std::map<std::string, std::pair<size_t, size_t>> used_of_most = {
@@ -159,7 +173,9 @@ absl::StatusOr<std::vector<Step>> PlanSteps(const config::Config& files,
                                            " is in the nodes' files; change it there");
     wanted.insert(entry.key());
     ASSIGN_OR_RETURN(std::optional<Step> step, PlanPut(entry, by_key, wish));
-    if (step) steps.push_back(*std::move(step));
+    if (!step) continue;
+    RETURN_IF_ERROR(CheckNewSql(*step));
+    steps.push_back(*std::move(step));
   }
   for (const auto& [key, entry] : by_key) {
     const bool pruned = wish.prune && entry.owner == wish.owner && !wanted.contains(key);

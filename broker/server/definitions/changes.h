@@ -2,7 +2,8 @@
 //
 // Purpose: all of it is planned against one table, or refused. Thread: any that may wait for files.
 // Limits: as in the files, which count too; kMaxFilterLists. Errors: FailedPrecondition if a name
-// is taken, or has another owner; InvalidArgument for a cycle; ResourceExhausted at a limit.
+// is taken, or has another owner; InvalidArgument for a cycle, or a mistake in new SQL;
+// ResourceExhausted at a limit.
 #pragma once
 
 #include <optional>

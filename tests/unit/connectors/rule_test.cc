@@ -79,7 +79,7 @@ TEST(RuleSql, ConvertsWhatDevicesSend) {
   for (
       const auto& [expression, payload, wanted] : SqlCases{
           {"as_number('t') + 1", R"({"t":" 85.5 "})", "86.5"},
-          {"as_number('t') / 2", R"({"t":"+007"})", "3"},
+          {"as_number('t') / 2", R"({"t":"+007"})", "3.5"},
           {"as_number('t')", R"({"t":"-1E3"})", "-1000.0"},
           {"as_number('leak') = true", R"({"leak":true})", "1"},
           {"as_number() = false", "False", "1"},

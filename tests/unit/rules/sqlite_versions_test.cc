@@ -40,6 +40,7 @@ constexpr auto kMeanings = std::to_array<Meaning>({
     {"payload->>CASE WHEN n THEN 'a.b' END", "2"},
     {"CASE WHEN n THEN payload END->>'a.b'", "2"},
     {"1 + messages.payload->>/* key */'a.b' * 2", "5"},
+    {"payload COLLATE nocase ->> 'a.b'", "2"},
     {"payload->>NULL", "NULL"},
     {"payload->'l'->1", "2.50"},
     {"payload->'l'->>'0'", "NULL"},
@@ -172,12 +173,6 @@ TEST(SqliteVersions, AFractionIsReadExactlyOrGetsAWarning) {
     }
   }
   EXPECT_LT(warned, kFractions / 50);
-}
-
-TEST(SqliteVersions, WhatCannotBeRewrittenRunsWithAWarning) {
-  Query query(Query::Kind::kCondition, "payload COLLATE nocase ->> 'a'");
-  EXPECT_THAT(query.Warnings(), testing::ElementsAre(testing::HasSubstr("version of SQLite")));
-  EXPECT_EQ(query.Run({{"a", {}, R"({"a":1})"}})->size(), 1U);
 }
 
 }  // namespace

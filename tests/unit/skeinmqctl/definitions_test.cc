@@ -1,8 +1,10 @@
 #include "broker/admin/operations/definitions.h"
 
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "broker/admin/operations/connectors.h"
+#include "broker/admin/operations/settings.h"
 #include "tests/support/temp_folder.h"
 #include "tests/unit/skeinmqctl/fake_node.h"
 
@@ -36,6 +38,37 @@ TEST(DefinitionCommandsTest, ListNamesErrorsAndNodesThatLag) {
   EXPECT_EQ(result.err,
             "skeinmqctl: jobs on b: full\n"
             "skeinmqctl: node b has not applied the last change yet\n");
+}
+
+TEST(DefinitionCommandsTest, UpgradeCheckListsTheSqlThatChanges) {
+  ops::Definitions all;
+  all.definitions = {{{"checks", "filed", "file", "active"}},
+                     {{"queues", "jobs", "file", "active"}}};
+  const auto store = [&all](const char* name, const char* condition) {
+    all.definitions.push_back({{"checks", name, "api", "active"}});
+    all.definitions.back().fields = ops::Any(ops::Json{{"require", condition}});
+  };
+  store("same",
+        "trunc(as_number('a') / 2) > 1.0 * time_ms / 3 AND payload->>'s' = 'ON' AND time_ms % 2");
+  FakeNode unaffected;
+  unaffected.Answer<ops::ListDefinitions>({all});
+  unaffected.Answer<ops::GetConfig>({ops::Config{}});
+  const CommandResult nothing = unaffected.Run({"upgrade-check"});
+  EXPECT_EQ(std::pair(nothing.code, nothing.out),
+            (std::pair<int, std::string>(kExitOk, "nothing found\n")));
+
+  store("ratio", "as_number('a') / 100 > 0.5");
+  FakeNode node;
+  node.Answer<ops::ListDefinitions>({all});
+  node.Answer<ops::GetConfig>(
+      {ops::Config{"a", {{"checks[0].name", "filed"}, {"checks[0].require", "level(0)"}}}});
+  const CommandResult result = node.Run({"upgrade-check"});
+  EXPECT_EQ(result.code, kExitProblem);
+  EXPECT_EQ(result.out,
+            "SQL in the node's files that must change before the upgrade:\n"
+            "  checks/filed: line 1, column 1: the first level is level(1)\n"
+            "Rules and checks whose results can change:\n"
+            "  checks/ratio: / keeps the fraction; write trunc(a / b) to drop it\n");
 }
 
 TEST(DefinitionCommandsTest, ExportAndShowPrintTheYaml) {

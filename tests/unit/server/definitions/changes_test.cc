@@ -70,6 +70,15 @@ std::string RuleText(const std::string& name, const std::string& from, const std
          "'], select: SELECT topic FROM messages}";
 }
 
+TEST_F(ChangesTest, AMistakeInSqlIsRefusedUnlessItIsStoredAlready) {
+  const std::string text = "checks: [{name: c, topics: [a], require: username <> NULL}]";
+  EXPECT_THAT(Apply(text),
+              testing::StartsWith("checks/c: require: line 1, column 10: a comparison with NULL"));
+  const std::vector<Entry> stored = ReadDocument("doc", text, files())->entries;
+  EXPECT_THAT(Merge(files(), stored).flaws, testing::IsEmpty());
+  EXPECT_TRUE(PlanSteps(files(), stored, {.wanted = stored, .owner = "ci"}).ok());
+}
+
 TEST_F(ChangesTest, ACallerNamesNoSecretFileOrAddress) {
   for (const char* const fields :
        {"type: http, url: 'http://127.0.0.1:1/'", "target: web, url: 'http://127.0.0.1:1/'",
