@@ -25,8 +25,8 @@ struct DeclaredQueue {
   uint64_t max_bytes = 0;
   QueueRule::Drop queue_drop = QueueRule::Drop::kDefault;
   QueueRule::WhenFull when_full = QueueRule::WhenFull::kDefault;
-  bool queue_qos0 = false;
-  bool upgrade_qos0 = false;
+  bool queue_qos0 = true;
+  bool upgrade_qos0 = true;
 
   uint32_t max_deliveries = 20;
   uint32_t ack_deadline_seconds = 0;  // 0: none

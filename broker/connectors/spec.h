@@ -62,7 +62,7 @@ struct Spec {
   Lines from;
   uint16_t window = 1'000;
   uint32_t max_refusals = 20;
-  bool queue_qos0 = false;
+  bool queue_qos0 = true;
   std::string ca_file;
   std::string cert_file;
   std::string key_file;

@@ -17,7 +17,7 @@ bool IsFilter(std::string_view text) {
 }
 
 std::optional<TopicPattern> TopicPattern::Parse(std::string_view line) {
-  std::vector<std::string> words = {"", "out", "0", "", ""};
+  std::vector<std::string> words = {"", "out", "1", "", ""};
   std::istringstream in{std::string(line)};
   size_t count = 0;
   for (std::string word; in >> std::quoted(word); words[count++] = word) {

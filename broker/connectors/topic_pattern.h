@@ -1,7 +1,7 @@
 // Which topics a bridge carries, and what they are called on the other side.
 //
 // Purpose: a `topic` line of mosquitto.conf: PATTERN [out|in|both [QOS [LOCAL-PREFIX
-// REMOTE-PREFIX]]], with "" for an empty word. Thread: pure.
+// REMOTE-PREFIX]]], with "" for an empty word. Unlike there, the default QoS is 1. Thread: pure.
 #pragma once
 
 #include <optional>
@@ -28,7 +28,7 @@ struct TopicPattern {
 
   Side local;
   Side remote;
-  Qos qos = Qos::kAtMostOnce;
+  Qos qos = Qos::kAtLeastOnce;
 };
 
 // One that a connector may subscribe to; it may be shared.

@@ -58,6 +58,8 @@ Checker::Verdict Checker::Judge(Input input, uint64_t* steps) {
     verdict.failed.push_back(&check);
     verdict.why = absl::StrCat("check '", check.name, "': ", met.message());
     verdict.refused = check.refuses;
+    verdict.unjudged =
+        absl::IsOutOfRange(met) || absl::IsResourceExhausted(met) || !condition->status().ok();
     if (verdict.refused) break;
   }
   return verdict;

@@ -2,7 +2,7 @@
 //
 // Purpose: a message is checked where it enters the broker: in PublishHandler, EdgeRouter, Wills
 // and OperatorDesk. Thread: each shard has a Checker; the copies of a Check share its counter.
-// Limits: kMaxChecks, whose filters are searched one by one; kCheckBounds for each.
+// Limits: kMaxChecks, whose filters are searched one by one; those of Query for each.
 #pragma once
 
 #include <array>
@@ -42,6 +42,8 @@ class Checker {
   struct Verdict {
     std::vector<const Check*> failed;  // valid until the next Set()
     bool refused = false;
+    bool unjudged =
+        false;        // the check that `why` names has met a limit, so the message may be valid
     std::string why;  // names a failed check; one that refuses, if there is one
 
     void Count() const;

@@ -75,9 +75,7 @@ void FieldNotes::Add(std::string note, std::vector<std::string>* list) {
 }
 
 Query::Query(Kind kind, std::string_view sql)
-    : sql_(sql),
-      bounds_(kind == Kind::kSelect ? kRuleBounds : kCheckBounds),
-      table_(std::make_unique<MessageTable>(bounds_.payload_bytes)) {
+    : sql_(sql), table_(std::make_unique<MessageTable>(kMaxPayloadBytes)) {
   status_.Update(Prepare(kind, sql));
 }
 
@@ -98,7 +96,7 @@ absl::Status Query::Open() {
     return absl::InternalError(absl::StrCat("SQLite does not start: ", sqlite3_errmsg(database_)));
   sqlite3_db_config(database_, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);  // else "topik" is a text
   sqlite3_limit(database_, SQLITE_LIMIT_LENGTH,
-                static_cast<int>(kValueBytesPerPayloadByte * bounds_.payload_bytes));
+                static_cast<int>(kValueBytesPerPayloadByte * kMaxPayloadBytes));
   sqlite3_limit(database_, SQLITE_LIMIT_EXPR_DEPTH, kMaxSqlDepth);
   sqlite3_set_authorizer(database_, Authorize, nullptr);
   return absl::OkStatus();
@@ -142,7 +140,7 @@ absl::Status Query::Compile(Kind kind, std::string_view sql) {
   const bool condition = kind == Kind::kCondition;
   const std::string text =
       condition ? absl::StrCat(AsAbsl(kConditionPrefix), AsAbsl(sql), "\n)") : std::string(sql);
-  const Budget budget(kRuleBounds.steps);
+  const Budget budget(kMaxSteps);
   const int code = sqlite3_prepare_v2(database_, text.c_str(), -1, &statement_, nullptr);
   RETURN_IF_ERROR(budget.status());
   if (code != SQLITE_OK) return PrepareError(sql, condition ? kConditionPrefix.size() : 0);
@@ -186,7 +184,7 @@ absl::Status Query::NameColumns(std::string_view sql) {
 absl::StatusOr<std::vector<Row>> Query::Run(const Input& input) {
   RETURN_IF_ERROR(status_);
   std::vector<Row> rows;
-  const Budget budget(bounds_.steps);
+  const Budget budget(kMaxSteps);
   table_->SetInput(&input);
   const absl::Status read = ReadRows(&rows);
   sqlite3_reset(statement_);
@@ -201,6 +199,7 @@ absl::StatusOr<std::vector<Row>> Query::Run(const Input& input) {
 
 absl::Status Query::ReadRows(std::vector<Row>* rows) {
   for (int code = sqlite3_step(statement_); code != SQLITE_DONE; code = sqlite3_step(statement_)) {
+    if (code == SQLITE_TOOBIG) return absl::OutOfRangeError(sqlite3_errmsg(database_));
     if (code != SQLITE_ROW) return absl::InvalidArgumentError(sqlite3_errmsg(database_));
     if (rows->size() == kMaxRows)
       return absl::ResourceExhaustedError(

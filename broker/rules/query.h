@@ -2,7 +2,7 @@
 //
 // Purpose: the engine of rules and checks. A statement can only read its message, so the same
 // message always gives the same rows. Thread: one at a time; each query has its own database.
-// Limits: kRuleBounds, kCheckBounds and kMaxRows.
+// Limits: kMaxPayloadBytes, kMaxSteps and kMaxRows.
 #pragma once
 
 #include <cstddef>
@@ -24,12 +24,8 @@ namespace skein::rules {
 class Format;
 class MessageTable;
 
-struct Bounds {
-  size_t payload_bytes;  // applies if the statement reads the payload
-  size_t steps;          // see Budget
-};
-inline constexpr Bounds kRuleBounds = {64u << 10, 100'000};
-inline constexpr Bounds kCheckBounds = {4u << 10, 4'000};  // a check runs on a shard
+inline constexpr size_t kMaxPayloadBytes = 64u << 10;  // applies if the statement reads the payload
+inline constexpr size_t kMaxSteps = 100'000;           // see Budget
 inline constexpr size_t kMaxRows = 1'000;
 
 struct Input {
@@ -77,6 +73,7 @@ class Query {
 
   // An error begins with the line and the column, where it has a position.
   const absl::Status& status() const { return status_; }
+  // OUT_OF_RANGE and RESOURCE_EXHAUSTED name a limit that has ended the statement.
   absl::StatusOr<std::vector<Row>> Run(const Input& input);
   // The cost of the last Run().
   size_t steps() const { return steps_; }
@@ -97,7 +94,6 @@ class Query {
   absl::Status ReadValue(int column, Row* row);
 
   const std::string sql_;
-  const Bounds bounds_;
   const std::unique_ptr<MessageTable> table_;
   sqlite3* database_ = nullptr;
   sqlite3_stmt* statement_ = nullptr;

@@ -33,6 +33,8 @@ inline void SetText(sqlite3_context* result, std::string_view text) {
 
 inline void SetError(sqlite3_context* result, const absl::Status& status) {
   sqlite3_result_error(result, std::string(status.message()).c_str(), -1);
+  if (absl::IsOutOfRange(status))
+    sqlite3_result_error_code(result, SQLITE_TOOBIG);  // keeps the text
 }
 
 inline std::string_view TextOf(sqlite3_value* value) {

@@ -210,7 +210,7 @@ def test_a_refusal_of_the_topic_that_is_tried_instead_loses_no_message(tmp_path,
 
 
 def test_what_waits_shows_in_the_queues_and_qos_0_is_not_discarded_quietly(tmp_path, remote):
-    connector = bridge(remote, "t/# out 1")
+    connector = bridge(remote, "t/# out 1", queue_qos0=False)
     with Site(tmp_path, connector) as site:
         site.wait(state="running")
         site.control("connectors", "pause", "b")

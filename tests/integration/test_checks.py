@@ -32,7 +32,7 @@ def test_each_kind_of_publish(tmp_path):
         backend, device = listener(site, TOPIC), site.join("d")
         trace = api(site.running, "/api/v1/traces", "POST", {"topic": TOPIC}, status=201)["id"]
         for payload in (b"", b"{}", b'{"temperature": "warm"}', b"{temperature: 20}", b'{"temperature": 20, "temperature": 200}',
-                        b"\xff", b"[" * 4000, GOOD + b" " * 4096):
+                        b"\xff", b"[" * 4000, GOOD + b" " * 65536):
             device.publish(TOPIC, payload, 1, ok=[0x99], props=[(wire.TOPIC_ALIAS, 1)])
         old = site.join("old", 4, will=wire.will(TOPIC, BAD, 1, True))
         for qos in (0, 1, 2):
@@ -53,6 +53,20 @@ def test_each_kind_of_publish(tmp_path):
         assert why in [event["why"] for event in api(site.running, f"/api/v1/traces/{trace}")["events"]]
         assert why in site.control("clients", "show", "d")
         assert api(site.running, "/api/v1/explain", topic=TOPIC, payload="1")["receivers"][0]["would"] == "drop"
+
+
+def test_a_large_reading_is_judged_or_not_acknowledged(tmp_path):
+    with Site(tmp_path, checks=CHECKS) as site:
+        backend, large = listener(site, TOPIC), GOOD.ljust(65536)
+        site.join("old", 4).publish(TOPIC, large, 1)
+        backend.take(payload=large)
+        for qos in (1, 2):
+            old = site.join("old", 4)
+            old.send(wire.publish(4, TOPIC, large + b" ", qos, packet_id=1))
+            old.expect_closed()
+        site.join("old", 4).publish(TOPIC, GOOD, 2)
+        backend.take(payload=GOOD)
+        assert failures(site.running) == 2
 
 
 def test_checks_reload_and_a_wrong_one_changes_nothing(tmp_path):

@@ -50,7 +50,7 @@ def test_the_example_of_the_documents_sends_signed_batches(tmp_path, web):
         guest.publish("fleet/7/telemetry", b'{"a": [1]}', qos=2, retain=True, props=[(wire.USER_PROPERTY, ("k", "v"))])
         guest.publish("fleet/7/telemetry", 'ä "text"'.encode(), qos=0)
         guest.publish("fleet/7/telemetry", b"\xff", qos=1)
-        site.wait(queued_messages=2)
+        site.wait(queued_messages=3)
         site.control("connectors", "resume", "crm")
         site.wait(sent=3, queued_messages=0)
         first, second, third = web.taken()

@@ -93,7 +93,7 @@ def test_an_offline_session_keeps_them_through_a_crash(tmp_path, granted):
 
 @pytest.mark.parametrize(("topic", "config"), [
     ("t/#", {"queue_rules": [{**RULE, "upgrade_qos0": True}]}),
-    ("$share/g/t/#", {"queues": [{"name": "g", "from": "t/#", "upgrade_qos0": True}]}),
+    ("$share/g/t/#", {"queues": [{"name": "g", "from": "t/#"}]}),
 ], ids=["session", "declared queue"])
 def test_upgraded_ones_wait_for_their_puback(tmp_path, topic, config):
     with Site(tmp_path, **config) as site:
@@ -153,11 +153,24 @@ def test_an_offline_member_keeps_them_for_its_group(tmp_path):
         assert sorted(int(worker.take(qos=0).payload) for _ in range(500)) == list(range(500))
 
 
+@pytest.mark.parametrize("qos", [0, 1])
+def test_a_bridge_with_its_defaults_keeps_messages_over_a_restart(tmp_path, qos):
+    with Mosquitto(tmp_path / "remote") as remote, Site(tmp_path, bridge(remote, "t/# out", name="h")) as site:
+        site.wait(state="running")
+        site.control("connectors", "pause", "h")
+        far, device = guest(remote, "t/#"), site.guest()
+        for number in range(50):
+            device.publish("t/a", b"%d" % number, qos)
+        site.wait(queued_messages=50)
+        site.again("stop").control("connectors", "resume", "h")
+        assert [int(far.take(qos=1).payload) for _ in range(50)] == list(range(50))
+
+
 def test_a_bridge_gets_the_setting_by_a_reload(tmp_path):
     with Mosquitto(tmp_path / "remote") as remote, \
-            Site(tmp_path, bridge(remote, "t/#", name="h"), queue_rules=[{"queue_qos0": True}]) as site:
+            Site(tmp_path, bridge(remote, "t/# out 0", name="h"), queue_rules=[{"queue_qos0": True}]) as site:
         assert not api(site.running, "/api/v1/clients/%24connector%2Fh")["queue_qos0"], "rules are for clients"
-        site.reconfigure(bridge(remote, "t/#", name="h", queue_qos0=True))
+        site.reconfigure(bridge(remote, "t/# out 0", name="h", queue_qos0=True))
         site.wait(state="running", queue_qos0=True)
         far, steps = guest(remote, "t/#", qos=0), Steps(site, topic="t/#")
         explained(site, would="queue", why="it stays on disk until the target has it (queue_qos0)")
@@ -177,7 +190,7 @@ def test_postgres_is_away_and_the_node_restarts(tmp_path, db, count):
             wait_until(lambda: len(read) >= count, DEADLINE + count / 500, "they are published")
         return read
 
-    with Site(tmp_path, db.connector(INSERT, queue_qos0=True)) as site:
+    with Site(tmp_path, db.connector(INSERT)) as site:
         site.wait(state="running")
         db.server.end()
         numbers = send()
@@ -190,7 +203,7 @@ def test_postgres_is_away_and_the_node_restarts(tmp_path, db, count):
 @pytest.mark.slow
 @pytest.mark.parametrize("with_session", [False, pytest.param(True, marks=pytest.mark.nightly)])
 def test_the_queues_move_to_another_node_and_back(tmp_path, db, with_session):
-    config = write_config(tmp_path, [db.connector(INSERT, queue_qos0=True)], queue_rules=[RULE] if with_session else [])
+    config = write_config(tmp_path, [db.connector(INSERT)], queue_rules=[RULE] if with_session else [])
     with contextlib.closing(Cluster(tmp_path, arguments=["--config", config])) as cluster:
         owner = wait_for(cluster.nodes["a"], "db", state="running")["node"]
         edge = min(set(cluster.nodes) - {owner})

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 
 import pytest
 from support.broker import program
@@ -23,6 +24,8 @@ def test_configurations(release):
     changed = {}
     for each in recorded(release, "configurations"):
         today = settings_of(program(), each["text"]) or {}
+        # These are defaults now, and defaults of a list's entries are not printed.
+        today = {key: "true" for key in each["settings"] if re.fullmatch(r"(connectors|queues)\.\d+\.\w+_qos0", key)} | today
         if differences := {key: (value, today.get(key)) for key, value in each["settings"].items() if today.get(key) != value}:
             changed[each["text"]] = differences
     assert not changed

@@ -78,8 +78,3 @@ def test_data_sets_templates_and_properties_are_decoded_and_a_state_is_not(site)
     assert [each["value"] for each in message["metrics"]] == [
         [{"step": -7, "label": "a"}],
         {"template": "Motor", "version": None, "definition": False, "parameters": {"poles": 4}, "metrics": [speed]}]
-
-
-def test_a_connector_that_would_lose_qos_0_gets_a_warning(site):
-    (warning,) = apply(site.running, {"connectors": [{**RECIPE["connectors"][0], "queue_qos0": False}]})["warnings"]
-    assert "connector 'sparkplug'" in warning and "queue_qos0: true" in warning

@@ -19,7 +19,7 @@ PLAIN = """{name: plain, type: republish, from: [plain], select: "SELECT 'out' A
 
 def config_with(delay):
     return f"""
-queues: [{{name: jobs, from: job}}]
+queues: [{{name: jobs, from: job, queue_qos0: false}}]
 connectors:
   - {{name: later, type: republish, from: [later], delay: {delay}, select: "SELECT 'out' AS topic FROM messages", publish_to: [out]}}
   - {PLAIN}
@@ -108,7 +108,7 @@ def test_a_queue_reports_the_qos0_jobs_that_it_drops(site):
     assert sum(metrics.value(node, "skeinmq_messages_dropped_total", reason="qos0_job") for node in nodes) == 20
     assert sum(metrics.value(node, "skeinmq_work_queue_deliveries_total", queue="jobs", outcome="qos0_dropped") for node in nodes) == 20
     (problem,) = [each for client in api(site.node(), "/api/v1/problems", kind="dropped")["clients"] for each in client["problems"]]
-    assert problem["count"] == 20 and "upgrade_qos0" in problem["text"]
+    assert problem["count"] == 20 and "queue_qos0: false" in problem["text"]
     site.wait_log("queue.qos0_dropped")
     warnings = [line for line in site.log().splitlines() if "queue.qos0_dropped" in line]
-    assert len(warnings) < 20 and "upgrade_qos0" in warnings[0]
+    assert len(warnings) < 20 and "queue_qos0: false" in warnings[0]

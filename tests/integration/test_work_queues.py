@@ -115,7 +115,7 @@ def test_a_workers_own_bound_costs_a_declared_queue_no_job(tmp_path):
 @pytest.mark.parametrize("kind", ["single", "etcd"])
 def test_a_declared_queue_keeps_qos0_beside_a_hung_worker_and_a_watcher(tmp_path, kind):
     with Site(tmp_path, kind) as site:
-        site.restart("queues: [{name: jobs, from: plant/+/job, queue_qos0: true}]")
+        site.restart("queues: [{name: jobs, from: plant/+/job, upgrade_qos0: false}]")
         site.publish(TOPIC, range(10), qos=0)
         wait_until(lambda: site.queue("jobs")["queued_messages"] == 10, DEADLINE, "the messages are queued")
         look, hung = site.worker(GROUP, qos=0), site.worker(GROUP, props=[(wire.RECEIVE_MAXIMUM, 1)])

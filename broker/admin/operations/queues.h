@@ -93,7 +93,7 @@ struct WorkQueue {
               "Failed deliveries after which the job was tried again.");
   SKEIN_FIELD(Nullable<uint64_t>, dead_total, "Jobs that became dead letters.");
   SKEIN_FIELD(NullableOrUnknown<uint64_t>, qos0_dropped_total,
-              "QoS 0 jobs that no worker could take at once. A queue with upgrade_qos0 keeps them "
+              "QoS 0 jobs that no worker could take at once. A queue with queue_qos0 keeps them "
               "instead.");
   SKEIN_FIELD(Nullable<bool>, paused,
               "The queue collects jobs, but hands none out. null if it is not declared.");

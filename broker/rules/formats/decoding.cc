@@ -42,10 +42,14 @@ void Decoding::Fail(std::string_view at, std::string_view cause) {
   result_.status = absl::InvalidArgumentError(absl::StrCat(place, AsAbsl(cause)));
 }
 
+void Decoding::GiveUp(std::string_view cause) {
+  if (ok()) result_.status = absl::OutOfRangeError(AsAbsl(cause));
+}
+
 void Decoding::Spend(size_t steps) {
   result_.cost += steps;
   if (result_.cost > max_cost_ && ok())
-    Fail({}, absl::StrCat("it has too many values for ", max_cost_, " bytes of JSON"));
+    GiveUp(absl::StrCat("it has too many values for ", max_cost_, " bytes of JSON"));
 }
 
 void Decoding::NoteUnknown(uint32_t number, std::string_view message) {
@@ -89,7 +93,7 @@ void Decoding::BeginValue() {
 
 void Decoding::Open(char bracket) {
   if (++depth_ > kMaxJsonDepth)
-    Fail({}, absl::StrCat("it is nested more than ", kMaxJsonDepth, " levels deep"));
+    GiveUp(absl::StrCat("it is nested more than ", kMaxJsonDepth, " levels deep"));
   Literal({&bracket, 1});
 }
 

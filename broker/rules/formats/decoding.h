@@ -35,6 +35,8 @@ class Decoding {
   bool ok() const { return result_.status.ok(); }
   // at: a view into the payload that begins at the fault.
   void Fail(std::string_view at, std::string_view cause);
+  // Like Fail(), but the payload may be valid. The error is OUT_OF_RANGE.
+  void GiveUp(std::string_view cause);
   // For work that writes nothing.
   void Spend(size_t steps);
   void NoteUnknown(uint32_t number, std::string_view message);

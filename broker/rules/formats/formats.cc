@@ -33,18 +33,19 @@ void Format::Write(std::string_view topic, std::string_view payload, Decoding* o
 Decoded Format::Decode(std::string_view topic, std::string_view payload, size_t max_bytes) const {
   Decoding out(payload, kJsonBytesPerByte * max_bytes);
   if (!status().ok()) {
-    out.Fail({}, std::string(status().message()));
+    out.GiveUp(std::string(status().message()));
   } else if (payload.size() > max_bytes) {
-    out.Fail({}, absl::StrCat("it has ", payload.size(), " bytes; allowed: ", max_bytes));
+    out.GiveUp(absl::StrCat("it has ", payload.size(), " bytes; allowed: ", max_bytes));
   } else {
     Write(topic, payload, &out);
   }
   Decoded decoded = std::move(out).Finish();
   if (decoded.status.ok()) return decoded;
   const bool json = payload.size() <= max_bytes && payload.starts_with('{') && IsJson(payload);
-  decoded.status = absl::InvalidArgumentError(
-      absl::StrCat("the format '", spec_.name, "' cannot decode the payload: ",
-                   json && status().ok() ? "it is JSON" : decoded.status.message()));
+  decoded.status =
+      absl::Status(decoded.status.code(),
+                   absl::StrCat("the format '", spec_.name, "' cannot decode the payload: ",
+                                json && status().ok() ? "it is JSON" : decoded.status.message()));
   return decoded;
 }
 

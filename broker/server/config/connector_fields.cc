@@ -1,5 +1,7 @@
 // The fields of an entry of `connectors` and of `targets`, see record_lists.h.
+#include <algorithm>
 #include <array>
+#include <optional>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_split.h"
@@ -57,7 +59,8 @@ constexpr Field kConnectorFields[] = {
                        "kafka_consumer: of what it publishes."),
     Flag<&Spec::queue_qos0>(
         "queue_qos0",
-        "mqtt, http, kafka, postgres, republish: QoS 0 messages wait for the target on disk, too."),
+        "mqtt, http, kafka, postgres, republish: QoS 0 messages wait for the target on disk, too. "
+        "With `qos: 0`, or if all outgoing `topics` have QoS 0, the default is false."),
     Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
                           "Messages under way, and so the most that a failure repeats. With "
                           "`format: lines` the default is 60000."),
@@ -74,7 +77,9 @@ constexpr Field kConnectorFields[] = {
         "topics",
         "a list of PATTERN [out|in|both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]], in quotes if it "
         "begins with #",
-        "mqtt: as the `topic` lines of mosquitto.conf; the first that fits decides.", IsPattern)
+        "mqtt: as the `topic` lines of mosquitto.conf, but the default QoS is 1; the first that "
+        "fits decides.",
+        IsPattern)
         .Usually("required for mqtt"),
     Text<&Spec::client_id>("client_id", "a text",
                            "mqtt: at the remote broker, which keeps a session under it.", IsGiven)
@@ -153,7 +158,7 @@ constexpr Field kConnectorFields[] = {
         .Usually("required for republish"),
     Number<&Spec::delay_ms>("delay", Unit::kMilliseconds, {0, 2'592'000'000},
                             "republish: each message waits so long after it was received. It "
-                            "switches `queue_qos0` on."),
+                            "needs `queue_qos0`."),
 };
 
 constexpr Field ConnectorField(std::string_view name) {
@@ -228,6 +233,17 @@ RecordList::Use UseInTarget(const Field& field, const void* record) {
   return own ? UseOf(field, record) : RecordList::Use::kNone;
 }
 
+// The operator has asked for messages that may be lost.
+bool SendsOnlyQos0(const Spec& spec) {
+  if (spec.type != connectors::Type::kMqtt) return spec.qos == Qos::kAtMostOnce;
+  std::optional<Qos> highest;
+  for (const std::string& line : spec.topics) {
+    const auto pattern = connectors::TopicPattern::Parse(line);
+    if (pattern && pattern->local.sends) highest = std::max(highest, std::optional(pattern->qos));
+  }
+  return highest == Qos::kAtMostOnce;
+}
+
 // Databases take telemetry of many devices, of which one must not stop the others. InfluxDB 3
 // answers once a second, so the window has to hold the points of two seconds.
 std::string_view DefaultOfType(const Field& field, const void* record) {
@@ -236,7 +252,9 @@ std::string_view DefaultOfType(const Field& field, const void* record) {
   const bool lines = spec.format == connectors::Format::kLines;
   if (field.name == "max_refusals" && (postgres || lines)) return "unlimited";
   if (field.name == "timeout" && spec.type == connectors::Type::kKafka) return "5m";
-  if (field.name == "queue_qos0" && spec.delay_ms > 0) return "true";
+  if (field.name == "queue_qos0" && spec.delay_ms == 0 &&
+      (spec.type == connectors::Type::kKafkaConsumer || SendsOnlyQos0(spec)))
+    return "false";
   if (field.name == "window" && lines) return "60000";
   if (field.name == "batch" && lines) return "5000";
   if (field.name == "batch" && postgres) return "500";

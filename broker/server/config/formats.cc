@@ -8,7 +8,6 @@
 #include "broker/access/auth/topic_rules.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
-#include "broker/connectors/rule_graph.h"
 #include "broker/routing/topic.h"
 #include "broker/server/config/cluster_peers.h"
 #include "broker/server/config/definition_rules.h"
@@ -93,14 +92,6 @@ void WarnOfHiddenFilters(const PayloadFormat& earlier, const PayloadFormat& late
   }
 }
 
-bool ReadsTopicsOf(const connectors::Spec& spec, const PayloadFormat& format) {
-  return std::ranges::any_of(spec.from, [&format](const std::string& from) {
-    return IsValidFilter(from) && std::ranges::any_of(format.topics, [&](const std::string& each) {
-             return connectors::ShareTopics(routing::ParseFilter(from).topic_filter, each);
-           });
-  });
-}
-
 }  // namespace
 
 constinit const RecordList kPayloadFormats = FormatList();
@@ -133,16 +124,6 @@ std::vector<std::string> WarningsOfFormats(const Config& config) {
   for (auto format = config.formats.begin(); format != config.formats.end(); ++format) {
     for (auto earlier = config.formats.begin(); earlier != format; ++earlier)
       WarnOfHiddenFilters(*earlier, *format, &warnings);
-    if (format->type != rules::FormatType::kSparkplug) continue;
-    for (const connectors::Spec& spec : config.connectors) {
-      if (spec.queue_qos0 || spec.type == connectors::Type::kKafkaConsumer ||
-          !ReadsTopicsOf(spec, *format))
-        continue;
-      warnings.push_back(absl::StrCat("connector '", spec.name, "': Sparkplug's births and data (",
-                                      format->name,
-                                      ") have QoS 0, which is lost unless the "
-                                      "connector has queue_qos0: true"));
-    }
   }
   return warnings;
 }

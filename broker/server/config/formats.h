@@ -14,7 +14,7 @@ namespace skein::config {
 absl::Status ValidateFormats(const Config& config, const std::string& file, const Origins& origins);
 // before: has formats that need not be compiled again.
 rules::Formats FormatsOf(const Config& config, const rules::Formats& before = {});
-// Of formats that never apply, and of connectors that would lose Sparkplug's messages.
+// Of formats that never apply.
 std::vector<std::string> WarningsOfFormats(const Config& config);
 
 }  // namespace skein::config

@@ -388,7 +388,7 @@ constexpr Field kDeclaredQueueFields[] = {
     Flag<&DeclaredQueue::queue_qos0>("queue_qos0", "QoS 0 messages wait for a worker, too."),
     Flag<&DeclaredQueue::upgrade_qos0>("upgrade_qos0",
                                        "Workers get QoS 0 messages with QoS 1, which departs from "
-                                       "MQTT. It switches `queue_qos0` on."),
+                                       "MQTT. With `queue_qos0: false` the default is false."),
     Number<&DeclaredQueue::max_deliveries>(
         "max_deliveries", Unit::kCount, {1, UINT32_MAX},
         "After so many failed deliveries, a job is a dead letter.")
@@ -481,8 +481,14 @@ constinit const RecordList kTopicLimits =
     ListOf<&Config::topic_limits>(kTopicLimitFields, "a map of these");
 constinit const RecordList kTopicMetrics =
     ListOf<&Config::topic_metrics>(kTopicMetricFields, "a map of these");
-constinit const RecordList kDeclaredQueues =
-    ListOf<&Config::queues>(kDeclaredQueueFields, "a map of these");
+constinit const RecordList kDeclaredQueues = [] {
+  RecordList list = ListOf<&Config::queues>(kDeclaredQueueFields, "a map of these");
+  list.own_default = [](const Field& field, const void* record) -> std::string_view {
+    const bool keeps = static_cast<const DeclaredQueue*>(record)->queue_qos0;
+    return field.name == "upgrade_qos0" && !keeps ? "false" : "";
+  };
+  return list;
+}();
 constinit const RecordList kTenantList =
     ListOf<&Config::tenant_list>(kTenantFields, "a map of these");
 constinit const RecordList kQueueRules =

@@ -110,10 +110,10 @@ absl::Status CheckResult(const config::Config& files, ByKey all, const std::vect
   return CheckGraph(GraphOf(files, all), results_before, steps);
 }
 
-config::Config WithFormatsAndConnectors(const config::Config& files, const ByKey& all) {
+config::Config WithFormats(const config::Config& files, const ByKey& all) {
   std::vector<Entry> entries;
   for (const auto& [key, entry] : all) {
-    if (entry.kind == "formats" || entry.kind == "connectors") entries.push_back(entry);
+    if (entry.kind == "formats") entries.push_back(entry);
   }
   return Merge(files, entries).config;
 }
@@ -198,8 +198,8 @@ std::vector<std::string> WarningsOfFormatChanges(const config::Config& files,
     new_entries[entry.key()] = entry;
   const auto is_format = [](const auto& each) { return each.second.kind == "formats"; };
   if (files.formats.empty() && std::ranges::none_of(new_entries, is_format)) return {};
-  const config::Config before = WithFormatsAndConnectors(files, old_entries);
-  const config::Config after = WithFormatsAndConnectors(files, new_entries);
+  const config::Config before = WithFormats(files, old_entries);
+  const config::Config after = WithFormats(files, new_entries);
   std::vector<std::string> warnings = config::WarningsOfFormats(after);
   for (const std::string& known : config::WarningsOfFormats(before))
     std::erase(warnings, known);

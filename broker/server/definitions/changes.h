@@ -41,7 +41,7 @@ struct Step {
 // Returns no step for an entry that stays as it is.
 absl::StatusOr<std::vector<Step>> PlanSteps(const config::Config& files,
                                             const std::vector<Entry>& stored, const Wish& wish);
-// What `wanted` newly makes doubtful about formats, also together with other definitions.
+// What `wanted` newly makes doubtful about formats.
 std::vector<std::string> WarningsOfFormatChanges(const config::Config& files,
                                                  const std::vector<Entry>& stored,
                                                  const std::vector<Entry>& wanted);

@@ -1,6 +1,8 @@
 #include "broker/server/mosquitto/bridges.h"
 
 #include <algorithm>
+#include <iomanip>
+#include <sstream>
 
 #include "absl/strings/str_split.h"
 #include "broker/base/typed_text.h"
@@ -37,6 +39,15 @@ std::vector<std::string> BridgeUrls(const MosquittoSetting& addresses, bool tls)
   return urls;
 }
 
+// mosquitto's default is QoS 0, and ours is 1.
+std::string WithExplicitQos(const std::string& line) {
+  std::istringstream in(line);
+  int words = 0;
+  for (std::string word; in >> std::quoted(word);)
+    ++words;
+  return line + (words == 1 ? " out 0" : (words == 2 ? " 0" : ""));
+}
+
 std::vector<std::string> BridgeTopics(const MosquittoSettings& bridge, MosquittoResult* result) {
   std::vector<std::string> topics;
   for (const MosquittoSetting& setting : bridge.all()) {
@@ -44,7 +55,7 @@ std::vector<std::string> BridgeTopics(const MosquittoSettings& bridge, Mosquitto
     const size_t comment = std::min(setting.value.find(" #"), setting.value.find("\t#"));
     const std::string line(WithoutBlanks(std::string_view(setting.value).substr(0, comment)));
     if (connectors::TopicPattern::Parse(line))
-      topics.push_back(line);
+      topics.push_back(WithExplicitQos(line));
     else
       result->errors.push_back(Concat(
           setting.where,

@@ -168,12 +168,18 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
       Trace(connection, session, trace::Step::kAllowed, "only counted: " + checks.why);
   }
   if (found.room.nearly_full && !of_one_tenant) rates_.Throttle(connection);
-  if (found.malformed || checks.refused) {
+  if (checks.refused && checks.unjudged && !connection.v5()) {
+    RefuseAtLimit(connection, session,
+                  {ReasonCode::kPayloadFormatInvalid, "a check could not judge the message"});
+  } else if (found.malformed || checks.refused) {
     RefusePublish(
         connection, ReasonCode::kPayloadFormatInvalid,
         found.malformed ? "the payload is not the UTF-8 it says it is" : checks.why.c_str());
   } else if (found.costly) {
-    RefuseCostly(connection, session);
+    env_.stats.Hit(LimitHit::kMaxMatchSteps);
+    RefuseAtLimit(
+        connection, session,
+        {ReasonCode::kQuotaExceeded, "more than limits.max_match_steps to find its subscribers"});
   } else if (dispatcher_.CountRefusal(found.room)) {
     if (of_one_tenant) {
       RefusePublish(connection, ReasonCode::kQuotaExceeded,
@@ -259,15 +265,14 @@ void PublishHandler::RefusePublish(Connection& connection, ReasonCode reason, co
   AnswerRefused(connection, reason);
 }
 
-// Nobody has been given the message: the answer is 0x97, or the end of the connection where there
-// are no reason codes.
-void PublishHandler::RefuseCostly(Connection& connection, Session& session) {
-  constexpr const char* kRule = "more than limits.max_match_steps to find its subscribers";
-  env_.stats.Hit(LimitHit::kMaxMatchSteps);
+// The message may be valid, but nobody has been given it. The answer is the error's code, or the
+// end of the connection where there are no reason codes.
+void PublishHandler::RefuseAtLimit(Connection& connection, Session& session,
+                                   const mqtt::Error& error) {
   if (connection.v5() || publish_.qos == Qos::kAtMostOnce)
-    return RefusePublish(connection, ReasonCode::kQuotaExceeded, kRule);
+    return RefusePublish(connection, error.code, error.rule);
   if (publish_.qos == Qos::kExactlyOnce) session.inbound().Forget(publish_.packet_id);
-  Refuse(connection, {ReasonCode::kQuotaExceeded, kRule});
+  Refuse(connection, error);
 }
 
 void PublishHandler::AnswerRefused(Connection& connection, ReasonCode reason) {

@@ -94,7 +94,7 @@ class PublishHandler final : public Module,
     lifecycle_.Close(connection, error);
   }
   void RefusePublish(Connection& connection, mqtt::ReasonCode reason, const char* rule);
-  void RefuseCostly(Connection& connection, session::Session& session);
+  void RefuseAtLimit(Connection& connection, session::Session& session, const mqtt::Error& error);
   void RefuseFlood(Connection& connection);
   void TellFateOfQos0(Connection& connection, mqtt::ReasonCode reason);
   void AnswerRefused(Connection& connection, mqtt::ReasonCode reason);

@@ -42,7 +42,7 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "a queue is full, and queue_rules say when_full: refuse; the publish is refused",
     "the tenant's queues are full, and this is the largest: its max_queued_bytes",
     "a member of its shared group answered with an error code",
-    "QoS 0, and no worker could take the job at once; upgrade_qos0 on the queue would keep it"};
+    "QoS 0, and no worker could take the job at once; the queue has queue_qos0: false"};
 
 inline std::string_view DropText(DropReason reason) {
   return kDropTexts[static_cast<size_t>(reason)];

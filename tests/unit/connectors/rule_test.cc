@@ -209,16 +209,34 @@ TEST(RuleSql, SplitsTheLargestBatch) {
 TEST(RuleSql, ACheckWorksAfterItHasRunOutOfSteps) {
   rules::Query condition(rules::Query::Kind::kCondition,
                          "(SELECT count(DISTINCT key) FROM json_each(payload)) IN (1, 2, 3)");
-  for (size_t count = 1'000; count < 2'000; count += 100) {
+  for (size_t count = 25'000; count < 30'000; count += 1'000) {
     EXPECT_TRUE(absl::IsResourceExhausted(Require(&condition, {{"a", {}, ListOfOnes(count)}})));
     EXPECT_TRUE(Require(&condition, {{"a", {}, "[1]"}}).ok());
   }
 }
 
+TEST(RuleSql, ACheckTellsItsLimitsFromABadMessage) {
+  const auto unjudged = [](const char* condition, const std::string& payload) {
+    rules::Checker checker;
+    checker.Set({{"c", {"a"}, condition}});
+    uint64_t steps = 0;
+    const rules::Checker::Verdict verdict = checker.Judge({{"a", {}, payload}}, &steps);
+    EXPECT_TRUE(verdict.refused) << condition;
+    return verdict.unjudged;
+  };
+  EXPECT_FALSE(unjudged("as_number('t') > 0", ListOfOnes(32'000)));
+  EXPECT_FALSE(unjudged("as_number('t') > 0", "{t: 1}"));
+  for (const char* condition : {"as_number('t') > 0", "payload->>'t' > 0", "hex(payload) = ''"})
+    EXPECT_TRUE(unjudged(condition, ListOfOnes(33'000)));
+  EXPECT_TRUE(unjudged("as_number('t') > 0", std::string(40, '[') + std::string(40, ']')));
+  EXPECT_TRUE(unjudged("(SELECT count(*) FROM json_each(payload) a, json_each(payload) b)",
+                       ListOfOnes(300)));
+}
+
 TEST(RuleSql, AStatementDoesNotPayForWhatTheBrokerAdds) {
   rules::Query condition(rules::Query::Kind::kCondition,
                          "(SELECT count(*) FROM json_each(payload) WHERE value > 0)");
-  EXPECT_TRUE(Require(&condition, {{"a", {}, ListOfOnes(750)}}).ok());
+  EXPECT_TRUE(Require(&condition, {{"a", {}, ListOfOnes(18'000)}}).ok());
 }
 
 TEST(RuleLoops, OnlyMarksFromARuleCount) {

@@ -276,9 +276,11 @@ TEST(Formats, ACheckReadsTheJsonAndPaysForIt) {
   };
   EXPECT_EQ(why("450000ac41"), "");
   EXPECT_THAT(why("450000ac"), HasSubstr("check 'c': the format 'f' cannot decode"));
-  EXPECT_THAT(why(Repeated("0801", 2'049)), HasSubstr("allowed: 4096"));
-  EXPECT_THAT(why(Repeated("820100", 1'000)), HasSubstr("too many values"));
-  EXPECT_GE(steps, kCheckBounds.steps);
+  EXPECT_THAT(why(Repeated("0801", 32'769)), HasSubstr("allowed: 65536"));
+  EXPECT_THAT(why(Repeated("820100", 16'000)), HasSubstr("too many values"));
+  EXPECT_GE(steps, kMaxSteps / 2);
+  EXPECT_TRUE(checker.Judge({{"a", {}, BytesOfHex(Repeated("820100", 16'000))}}, &steps).unjudged);
+  EXPECT_FALSE(checker.Judge({{"a", {}, BytesOfHex("450000ac")}}, &steps).unjudged);
 }
 
 TEST(Formats, ARuleRepublishesTheJsonOnlyIfItSelectsThePayload) {

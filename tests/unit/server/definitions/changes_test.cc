@@ -129,6 +129,25 @@ TEST_F(ChangesTest, AMistakeHasItsLineAndChangesNothing) {
   EXPECT_EQ(table().revision(), 0);
 }
 
+TEST_F(ChangesTest, Qos0IsKeptUnlessTheDefinitionSaysOtherwise) {
+  ASSERT_THAT(Apply(R"(
+connectors:
+  - {name: a, target: web, from: a}
+  - {name: b, target: web, from: a, qos: 0}
+  - {name: c, target: sites, client_id: c, topics: [a out 0, b]}
+  - {name: d, target: sites, client_id: d, topics: [a out 0, b in]}
+queues: [{name: x, from: a}, {name: y, from: a, queue_qos0: false}]
+)"),
+              testing::StartsWith("+"));
+  const config::Config all = merged().config;
+  std::string keeping;
+  for (const connectors::Spec& spec : all.connectors)
+    keeping += spec.queue_qos0 ? spec.name : "";
+  EXPECT_EQ(keeping, "ac");
+  EXPECT_TRUE(FindQueue(all.queues, "x")->upgrade_qos0);
+  EXPECT_FALSE(FindQueue(all.queues, "y")->Keeps(Qos::kAtMostOnce));
+}
+
 TEST_F(ChangesTest, AnExportChangesNothing) {
   ASSERT_EQ(Apply(R"(
 connectors:

@@ -9,6 +9,11 @@
 namespace skein::shard::groups {
 namespace {
 
+DeclaredQueue QueueWithoutQos0(bool paused = false) {
+  return {
+      .name = "g", .from = "jobs/#", .queue_qos0 = false, .upgrade_qos0 = false, .paused = paused};
+}
+
 // The parameter is the number of shards, and of nodes.
 class Qos0JobsTest : public testing::TestWithParam<std::pair<ShardId, NodeNumber>> {
  protected:
@@ -27,7 +32,8 @@ class Qos0JobsTest : public testing::TestWithParam<std::pair<ShardId, NodeNumber
     return crew_.Total([&](ShardId at) { return crew_.node().Dropped(reason, at); });
   }
 
-  Crew crew_{{.shards = GetParam().first, .nodes = GetParam().second, .queues = {{"g", "jobs/#"}}}};
+  Crew crew_{
+      {.shards = GetParam().first, .nodes = GetParam().second, .queues = {QueueWithoutQos0()}}};
 };
 
 INSTANTIATE_TEST_SUITE_P(Sizes, Qos0JobsTest,
@@ -61,10 +67,10 @@ TEST_P(Qos0JobsTest, APausedQueueHandsOutNoneAndCountsThem) {
   crew_["watcher"].qos = Qos::kAtMostOnce;
   crew_.Join("watcher");
   crew_.Join("worker");
-  Declare({.name = "g", .from = "jobs/#", .paused = true});
+  Declare(QueueWithoutQos0(/*paused=*/true));
   crew_.Publish(20, Qos::kAtMostOnce);
   EXPECT_EQ(Counted(), 20);
-  Declare({"g", "jobs/#"});
+  Declare(QueueWithoutQos0());
   crew_.Publish(20, Qos::kAtMostOnce);
   EXPECT_EQ(crew_.Sorted(), Numbers(21, 40));
 }

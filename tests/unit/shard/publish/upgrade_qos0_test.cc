@@ -17,7 +17,7 @@ QueueRules UpgradingRules() {
 }
 
 NodeOptions WithUpgradingQueue(NodeOptions options) {
-  options.queues = {{.name = "g", .from = "jobs/#", .upgrade_qos0 = true}};
+  options.queues = {{.name = "g", .from = "jobs/#"}};
   return options;
 }
 

@@ -23,7 +23,7 @@ export const endReason = (code: string): string => END_REASONS.get(code) ?? code
 
 const LOSS_REASONS = new Map(Object.entries({
   qos0_slow: "A subscriber read too slowly (QoS 0)",
-  qos0_job: "No worker could take a QoS 0 job, and its queue lacks upgrade_qos0",
+  qos0_job: "No worker could take a QoS 0 job, and its queue has queue_qos0: false",
   queue_full: "A queue reached its limit of messages",
   queue_bytes: "A queue reached its limit of bytes",
   tenant_queue_bytes: "A tenant's queues reached their quota",

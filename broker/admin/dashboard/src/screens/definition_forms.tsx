@@ -72,7 +72,7 @@ const QUEUE_FIELDS: [field: string, label: string, placeholder: string][] = [
 export function QueueForm({ stored, close, saved }: { stored?: Definition; close: () => void; saved: () => void }) {
   const tenant = useTenant();
   const [fields, setFields] = useState<Fields>({
-    ...(stored ? stored.fields : { upgrade_qos0: true }),
+    ...stored?.fields,
     name: tenant.ownGroup(stored?.name ?? ""), from: tenant.ownTopic(listOf(stored?.fields?.from)[0]),
   });
   const text = (field: string) => String(fields[field] ?? "");
@@ -93,8 +93,8 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
       {!stored && tenant.name && <p class="small">No other tenant can have a queue of the same name.</p>}
       <Field label="Jobs are the messages on" placeholder="jobs/#" {...bound("from")} mono required />
       <Check
-        label="Keep QoS 0 jobs, and send them with QoS 1" checked={text("upgrade_qos0") === "true"}
-        onInput={(on) => setFields((old) => ({ ...old, upgrade_qos0: on }))}
+        label="Keep QoS 0 jobs" checked={text("queue_qos0") !== "false" || text("upgrade_qos0") === "true"}
+        onInput={(on) => setFields((old) => ({ ...old, queue_qos0: on ? "" : false, upgrade_qos0: "" }))}
       />
       <details class="more">
         <summary>Retries and limits</summary>

@@ -206,7 +206,7 @@ export function QueueScreen({ name, route }: { name: string; route: Route }) {
           {!!data.qos0_dropped_total && !data.settings?.queue_qos0 && (
             <div class="notice notice-warn" role="status">
               The queue has dropped {plural(data.qos0_dropped_total, "QoS 0 job")} that no worker could take at once.
-              Set <span class="mono">upgrade_qos0</span> to keep such jobs.
+              Remove <span class="mono">queue_qos0: false</span> to keep such jobs.
             </div>
           )}
           <Tiles queue={data} samples={data.samples} />
