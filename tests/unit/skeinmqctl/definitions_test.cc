@@ -4,7 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/operations/connectors.h"
+#include "broker/admin/operations/queues.h"
 #include "broker/admin/operations/settings.h"
+#include "broker/admin/operations/users.h"
 #include "tests/support/temp_folder.h"
 #include "tests/unit/skeinmqctl/fake_node.h"
 
@@ -40,6 +42,12 @@ TEST(DefinitionCommandsTest, ListNamesErrorsAndNodesThatLag) {
             "skeinmqctl: node b has not applied the last change yet\n");
 }
 
+void AnswerWithoutUsers(FakeNode* node) {
+  node->Answer<ops::ListQueues>({ops::WorkQueues{}});
+  node->Answer<ops::ListRoles>({ops::Roles{}});
+  node->Answer<ops::ListUsers>({ops::Users{}});
+}
+
 TEST(DefinitionCommandsTest, UpgradeCheckListsTheSqlThatChanges) {
   ops::Definitions all;
   all.definitions = {{{"checks", "filed", "file", "active"}},
@@ -51,6 +59,7 @@ TEST(DefinitionCommandsTest, UpgradeCheckListsTheSqlThatChanges) {
   store("same",
         "trunc(as_number('a') / 2) > 1.0 * time_ms / 3 AND payload->>'s' = 'ON' AND time_ms % 2");
   FakeNode unaffected;
+  AnswerWithoutUsers(&unaffected);
   unaffected.Answer<ops::ListDefinitions>({all});
   unaffected.Answer<ops::GetConfig>({ops::Config{}});
   const CommandResult nothing = unaffected.Run({"upgrade-check"});
@@ -59,6 +68,7 @@ TEST(DefinitionCommandsTest, UpgradeCheckListsTheSqlThatChanges) {
 
   store("ratio", "as_number('a') / 100 > 0.5");
   FakeNode node;
+  AnswerWithoutUsers(&node);
   node.Answer<ops::ListDefinitions>({all});
   node.Answer<ops::GetConfig>(
       {ops::Config{"a", {{"checks[0].name", "filed"}, {"checks[0].require", "level(0)"}}}});
