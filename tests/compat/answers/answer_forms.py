@@ -30,6 +30,8 @@ ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind:
                          r"rule \d+: \w+: allowed: publish, |only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
 # Wrong figures of a release: the field, what it was, and what it must be. Each has a line in docs/upgrading.md.
 CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
+# Queues and connectors keep QoS 0 by default. These are the client ids of their sessions; their own objects have none.
+KEEPS_QOS0 = re.compile(r"|\$queue/.+|\$connector/[^/]+")
 # The scene's worker lags only if a waiting job has come within 100 ms of its last acknowledgement. Otherwise the queue has all of them.
 SAME_AS = {"connected; one member of the group is picked; the group keeps the job on disk for this transient member":
            "the member lags: members with room come first, and take the jobs that wait for it"}
@@ -143,6 +145,8 @@ def expected_now(old, path):
         return old.replace(f"ersion {RECORDED_VERSION}\npartitions ", f"ersion {NEWEST}\npartitions ")
     if path in ("cluster_version", "newest_cluster_version") and old == RECORDED_VERSION:
         return NEWEST
+    if isinstance(old, dict) and KEEPS_QOS0.fullmatch(str(old.get("client_id", ""))):
+        return old | {name: True for name in ("queue_qos0", "upgrade_qos0") if old.get(name) is False}
     return CORRECTED.get((path, old), old) if isinstance(old, int) else old
 
 
@@ -151,8 +155,6 @@ def differences(old, new, known, path=""):
     old = expected_now(old, path)
     if path == "receivers[].why" and (new, old) in SAME_AS.items():
         return
-    if path == "checks[].trial.warnings" and old == []:  # the scene's check has length(payload), whose warning is an addition
-        new = [each for each in new if "length() counts the characters of JSON" not in each]
     if path in ("room.users", "room.roles"):  # they grow with the machine's memory
         old, new = kind_of(old), kind_of(new)
     if isinstance(old, dict) and isinstance(new, dict):
