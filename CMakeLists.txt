@@ -46,6 +46,8 @@ find_path(RDKAFKA_INCLUDE librdkafka/rdkafka.h REQUIRED)
 find_library(RDKAFKA_LIBRARY rdkafka REQUIRED)
 find_package(PostgreSQL 14 REQUIRED) # libpq with pipeline mode
 find_package(SQLite3 3.40 REQUIRED)
+find_path(UNISTRING_INCLUDE unicase.h REQUIRED)
+find_library(UNISTRING_LIBRARY unistring REQUIRED)
 find_package(ZLIB REQUIRED)
 find_path(XXHASH_INCLUDE xxhash.h REQUIRED)
 find_package(yaml-cpp CONFIG REQUIRED)

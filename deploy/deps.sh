@@ -26,7 +26,7 @@ set -euo pipefail
 # Tools run on this machine; libraries are of the machine that is compiled for.
 tools="cmake ninja-build git protobuf-compiler protobuf-compiler-grpc libcli11-dev nlohmann-json3-dev"
 libraries="libabsl-dev libargon2-dev libcrypt-dev libcurl4-openssl-dev libgrpc++-dev libprotobuf-dev librocksdb-dev libspdlog-dev libssl-dev
-  libpq-dev libprotoc-dev librdkafka-dev libsqlite3-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
+  libpq-dev libprotoc-dev librdkafka-dev libsqlite3-dev libunistring-dev libxxhash-dev libyaml-cpp-dev prometheus-cpp-dev zlib1g-dev"
 test_libraries="libgtest-dev libgmock-dev libbenchmark-dev"
 databases="influxdb pgbouncer postgresql" # the tests start their own; each has a service of that name
 
@@ -38,12 +38,17 @@ system=$([[ ! -r /etc/os-release ]] || (. /etc/os-release && echo "${ID-}-${VERS
 run_libraries() {
   echo libargon2-1 libcrypt1 libpq5 libprometheus-cpp-core1.0 librdkafka1 libsqlite3-0 zlib1g
   case $system in
-    debian-12) echo libabsl20220623 libcurl4 libfmt9 libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libssl3 libyaml-cpp0.7 ;;
+    debian-12)
+      echo libabsl20220623 libcurl4 libfmt9 libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libssl3 libyaml-cpp0.7
+      echo libunistring2
+      ;;
     debian-13)
       echo libabsl20240722 libcurl4t64 libfmt10 libgrpc++1.51t64 libprotobuf32t64 librocksdb9.10 libspdlog1.15 libssl3t64 libyaml-cpp0.8
+      echo libunistring5
       ;;
     ubuntu-24.04)
       echo libabsl20220623t64 libcurl4t64 libfmt9 libgrpc++1.51t64 libprotobuf32t64 librocksdb8.9 libspdlog1.12 libssl3t64 libyaml-cpp0.8
+      echo libunistring5
       ;;
     *) echo "$libraries" libfmt-dev ;; # each depends on its library
   esac

@@ -20,4 +20,5 @@ skein_library(rules UNIT adapters
     operand_types.cc portable_sql.cc sql_edits.cc sql_meanings.cc sql_mistakes.cc sql_text.cc sql_tokens.cc sql_warnings.cc
     version_doubts.cc
   PUBLIC_DEPS skein::base skein::formats skein::mqtt absl::statusor
-  DEPS skein::json skein::payload skein::routing absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3)
+  DEPS skein::json skein::payload skein::routing absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
+    ${UNISTRING_LIBRARY})

@@ -1,7 +1,7 @@
-// Upper and lower case of the Latin, Greek, Cyrillic and Armenian letters in UTF-8.
+// Upper and lower case of UTF-8 text, by libunistring.
 //
-// Purpose: the results do not depend on the machine's locales. Other bytes stay as they are.
-// Thread: pure. Limits: linear.
+// Purpose: the results do not depend on the machine's locales. Bytes that are not UTF-8 become
+// U+FFFD. Thread: pure. Limits: linear.
 #pragma once
 
 #include <string>

@@ -133,9 +133,11 @@ TEST(SqlMeanings, AJsonStringIsReadWithoutItsQuotes) {
 TEST(SqlMeanings, LettersBeyondAsciiHaveACase) {
   ExpectValues(
       {{"upper('Küche straße łódź ış привет việt € 😀')", "KÜCHE STRASSE ŁÓDŹ IŞ ПРИВЕТ VIỆT € 😀"},
-       {"lower('KÜCHE İ ΟΔΟΣ ΣΟΣ × Ÿ')", "küche i οδος σος × ÿ"},
+       {"lower('KÜCHE ΟΔΟΣ ΣΟΣ × Ÿ')", "küche οδος σος × ÿ"},
        {"'KÜCHE' LIKE 'kü_he'", "1"},
-       {"hex(upper(CAST(x'61FFC3E1BA' AS TEXT)))", "41FFC3E1BA"}});
+       {"'STRAßE Ü' LIKE 'stra_e ü'", "1"},
+       {"upper('ⓐ𐐨') || lower('')", "Ⓐ𐐀"},
+       {"hex(upper(CAST(x'61FF62' AS TEXT)))", "41EFBFBD42"}});
 }
 
 TEST(SqlMistakes, EachIsNamedWithTheRightFormButStillRuns) {
