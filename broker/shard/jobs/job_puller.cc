@@ -4,15 +4,19 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/shard/groups/queue_names.h"
+
 namespace skein::shard::groups {
 namespace {
 
-// The worker has no right to the group, or has followed its queue to a filter about which acl_url
-// has not answered yet. It would decline the jobs, and they would rest.
-bool IsBarredFrom(const Permissions& permissions, const session::Session& worker,
+// The worker has no right to its declared queue, or has followed it to a filter about which acl_url
+// has not answered yet. It would decline the jobs, and they would rest. In another group it has to
+// decline them, so that they end.
+bool IsBarredFrom(const Env& env, const Permissions& permissions, const session::Session& worker,
                   std::string_view group) {
   const bool judged = worker.access_epoch == permissions.epoch() && !worker.check_each;
-  if (judged && !worker.asks_about_topics) return false;
+  if ((judged && !worker.asks_about_topics) || FindByGroup(env.options, group) == nullptr)
+    return false;
   return permissions.RuleForFilter(permissions.PrincipalOf(worker), group).access ==
          auth::Access::kDeny;
 }
@@ -116,7 +120,7 @@ void JobPuller::ListWorkers(const routing::SharedGroup& group) {
     session::Session& worker = sessions_[member.session];
     if (!worker.connected() || !cluster_.Serves(worker.key)) continue;
     if (stored && (!IsWorker(member) || (!worker.recorded() && !copies_.CanKeep(worker)))) continue;
-    if (IsBarredFrom(permissions_, worker, group.text())) continue;
+    if (IsBarredFrom(env_, permissions_, worker, group.text())) continue;
     workers_here_.push_back(&worker);
   }
 }
