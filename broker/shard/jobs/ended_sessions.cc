@@ -427,7 +427,8 @@ bool EndedSessions::Settle(Queue* queue) {
       env_.stats.messages_redispatched.Add();
       EndItem(*queue, item,
               item.sent && IsDead(item) ? LostWithSession() : queues::Fate::PassedOn());
-    } else if ((fate == Fate::kNobody && !env_.declared.Follow(&item.group) &&
+    } else if ((fate == Fate::kNobody &&
+                !FollowQueue(env_, cluster_, queue->client_id, *item.message, &item.group) &&
                 !AwaitsMember(*queue, item)) ||
                (fate == Fate::kLater && gives_up)) {
       Drop(*queue, item, queue->unwanted);

@@ -29,6 +29,7 @@
 
 #include "broker/session/queue_charge.h"
 #include "broker/shard/groups/alarm.h"
+#include "broker/shard/groups/queue_successor.h"
 #include "broker/shard/jobs/group_offers.h"
 #include "broker/shard/jobs/job_records.h"
 #include "broker/shard/jobs/transit_queue.h"

@@ -40,12 +40,6 @@ class QueueFinder {
     }
     return nullptr;
   }
-  // Returns false if the group has no successor.
-  bool Follow(routing::ShareRef* group) const {
-    const DeclaredQueue* const queue = SuccessorOf(group->text());
-    if (queue != nullptr) *group = routing::ShareRef(queue->Group());
-    return queue != nullptr;
-  }
 
   // Returns null if the group has none.
   [[gnu::always_inline]] const DeclaredQueue* Of(const routing::ShareRef& group) const {
