@@ -84,7 +84,8 @@ void RetainedCorrections::OnOwnerLost(session::PartitionId partition) {
 }
 
 void RetainedCorrections::OnOwnerUnlinked(session::PartitionId partition) {
-  if (cluster_.IsOurPart(partition) && !cluster_.IsSaidToBeServed(partition))
+  if (cluster_.IsOurPart(partition) && !cluster_.IsSaidToBeServed(partition) &&
+      !cluster_.HasAnnouncedStop(cluster_.OwnerOf(partition)))
     cut_short_.Add(partition);
   OnOwnerLost(partition);
 }

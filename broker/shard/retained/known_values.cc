@@ -208,8 +208,11 @@ void KnownValues::RestoreStoredEntry(PartitionId partition, const session::Store
     entries::v1::RetainedWatermark value;
     SKEIN_CHECK(value.ParseFromString(stored.value))
         << "a damaged entry in partition " << partition;
-    // A publish that has waited for the stopped owner may have ended with its own node.
-    const bool failed_over = !value.has_heir() && value.writer() != env_.options.node;
+    // A publish that has waited for the stopped owner may have ended with its own node. A process
+    // that has heard of that stop would have seen such a failure.
+    const auto writer = static_cast<NodeNumber>(value.writer());
+    const bool failed_over =
+        !value.has_heir() && writer != env_.options.node && !cluster_.HasAnnouncedStop(writer);
     parts_[partition] = {value.time_ms(), value.complete() && !failed_over,
                          value.has_heir() ? static_cast<NodeNumber>(value.heir()) : kNoNode};
   }

@@ -170,6 +170,32 @@ TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOwnerIsKilledDuringItsD
   )");
 }
 
+// The parameter: the hand-over has begun, and the coordinator has not answered.
+class UnfinishedDrainTest : public LinkCorrectionsTest, public ::testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(HandOver, UnfinishedDrainTest, ::testing::Bool());
+
+TEST_P(UnfinishedDrainTest, TheFailoverRepeatsNoValue) {
+  SubscribeWithQos1();
+  Play("p> publish 1 c/1 new q1 retain\np< puback 1\nd< publish c/1 new q1 #1\nd> puback 1");
+  Play("d drops");
+  node().table_runs = false;
+  for (const NodeNumber peer : {NodeNumber{0}, NodeNumber{1}})
+    node().Tell(peer, EvictionChanged{.node = 2, .planned = true});
+  if (GetParam()) Play("give @d2 1");
+  node().Stop(2);
+  Play("wait 100");
+  node().Die(2);
+  for (const NodeNumber peer : {NodeNumber{0}, NodeNumber{1}}) {
+    node().Lose(peer, 2);
+    node().Tell(peer, EvictionChanged{.node = 2, .evicted = true, .planned = true});
+  }
+  node().table_runs = true;
+  Play(GetParam() ? "wait 100" : "take @d2 1");
+  Run(7);
+  Play("d> connect id=@d2 keep expiry=9000 keepalive=0 at=0\nd< connack present");
+  Run(3);
+}
+
 // Node 1 relays the subscriber. Only the old owner sees that its link to that edge ends.
 TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOldOwnerLosesALink) {
   const std::string connect = "d> connect id=@d2 keep expiry=9000 keepalive=0 at=";
