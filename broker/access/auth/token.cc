@@ -65,12 +65,13 @@ const char* CheckClaims(const json& claims, const TokenOptions& options, int64_t
     const auto issuer = claims.find("iss");
     if (issuer == claims.end() || *issuer != options.issuer) return "jwt: another issuer";
   }
+  *expires_at = exp.value_or(0);
+  if (!options.checks_audience) return nullptr;
   // RFC 7519 4.1.3: only a recipient that the claim names may accept the token.
   if (options.audience.empty() && claims.contains("aud"))
     return "jwt: the token has aud, and the authenticator has no audience";
   if (!options.audience.empty() && !HasAudience(claims, options.audience))
     return "jwt: another audience";
-  *expires_at = exp.value_or(0);
   return nullptr;
 }
 

@@ -19,6 +19,7 @@ struct TokenOptions {
   std::vector<TokenAlgorithm> algorithms;  // those that are accepted
   std::string issuer;                      // empty: any
   std::string audience;                    // empty: the token must not have one
+  bool checks_audience = true;             // false: the caller judges `aud` itself
   int64_t leeway_seconds = 30;             // by how much clocks may differ
   bool require_expiry = true;              // a token without `exp` is refused
   size_t max_bytes = kMaxTokenBytes;

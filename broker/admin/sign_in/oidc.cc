@@ -97,6 +97,7 @@ absl::StatusOr<std::string> Oidc::Verify(std::string_view token) const {
   wanted.algorithms = {kRs256, kRs384, kRs512, kPs256, kPs384,
                        kPs512, kEs256, kEs384, kEs512, kEdDsa};
   wanted.issuer = options_.issuer;
+  wanted.checks_audience = false;  // see CheckAudience()
   wanted.max_bytes = kMaxBearerBytes;
   const int64_t now = absl::ToUnixSeconds(absl::Now());
   auth::TokenVerdict verdict = auth::VerifyToken(token, *keys, wanted, now);
