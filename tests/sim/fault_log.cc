@@ -106,8 +106,10 @@ bool FaultLog::LackedLink(size_t node, Period period) const {
   });
 }
 
-bool FaultLog::WasImpaired(Period period) const {
-  return Ever(period, [](const State& state) { return state.impaired; });
+bool FaultLog::LackedStore(size_t node, Period period) const {
+  return Ever(period, [node](const State& state) {
+    return node < state.nodes.size() && !state.nodes[node].reaches_store;
+  });
 }
 
 bool FaultLog::WasUnavailable(size_t partition, Period period) const {

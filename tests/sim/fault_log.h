@@ -28,8 +28,9 @@ class FaultLog {
 
   struct Node {
     bool runs = true;
-    bool serves = true;            // it accepts clients
-    bool drains = false;           // it was told to stop, or is no longer a member
+    bool serves = true;   // it accepts clients
+    bool drains = false;  // it was told to stop, or is no longer a member
+    bool reaches_store = true;
     std::vector<bool> links = {};  // by peer: mail passes both ways. Its own entry equals `runs`.
     std::vector<size_t> owners = {};  // by partition, as this node has last read them
     // By partition: it is out of reach, or recovers. Record() fills this in.
@@ -61,8 +62,8 @@ class FaultLog {
   bool WasCutOff(size_t node, size_t partition, Period period) const;
   // The node had no link to one of its peers.
   bool LackedLink(size_t node, Period period) const;
-  // See State::impaired.
-  bool WasImpaired(Period period) const;
+  // The node ran, and did not reach the coordinator.
+  bool LackedStore(size_t node, Period period) const;
   // The partition moved, or a node that served clients could not deliver to its owner.
   bool WasUnavailable(size_t partition, Period period) const;
   // The node or the partition's owner was drained, or the partition moved.

@@ -22,7 +22,8 @@ FaultLog::Node Machines::Describe(const Machine& machine) const {
   const bool member = entry != store_.nodes.end() && entry->second.counted();
   FaultLog::Node node{.runs = Runs(self),
                       .serves = Serves(self),
-                      .drains = Runs(self) && (machine.drain || machine.retired || !member)};
+                      .drains = Runs(self) && (machine.drain || machine.retired || !member),
+                      .reaches_store = !Runs(self) || machine.is.reaches_store};
   for (shard::NodeNumber peer = 0; peer < nodes(); ++peer) {
     node.links.push_back(peer == self ? node.runs
                                       : node_->Sees(self, peer) && node_->Sees(peer, self) &&

@@ -98,7 +98,7 @@ class Exceptions {
     const size_t node = log_.OwnerAt(own_.partition, own_.asked_at);
     return (own_.sent_away || own_.abandoned) &&
            (log_.LackedLink(own_.edge, open) || log_.LackedLink(node, open) ||
-            log_.WasImpaired(open));
+            log_.LackedStore(own_.edge, open) || log_.LackedStore(node, open));
   }
 
   // Each new owner stores the will again, so only the time just before the failure counts.

@@ -161,6 +161,9 @@ TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
           s.later.clear();
         })},
        {"the coordinator is out of reach", "held", holding([](Story& s) {
+          s.faults.Change(19'000, [](auto* state) { state->nodes[kOwner].reaches_store = false; });
+        })},
+       {"a disk is slow", kFault, holding([](Story& s) {
           s.faults.Change(19'000, [](auto* state) { state->impaired = true; });
         })},
        {"it has missed messages", "held", holding(gap)},
