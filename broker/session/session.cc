@@ -5,6 +5,8 @@
 #include "broker/access/auth/principal.h"
 #include "broker/base/hash.h"
 #include "broker/base/large_payload.h"
+#include "broker/session/assigned_ids.h"
+#include "broker/session/client_hash.h"
 #include "broker/session/queue_payloads.h"
 
 namespace skein::session {
@@ -17,7 +19,8 @@ Session::Session(std::string client_id, SessionSlot slot, uint64_t token)
       client_hash_(HashOf(client_id_)) {}
 
 uint32_t Session::HashOf(std::string_view client_id) {
-  return static_cast<uint32_t>(StableHash(client_id)) | 1;
+  const auto hash = static_cast<uint32_t>(StableHash(client_id));
+  return IsHttpId(client_id) ? HashOfHttpCaller(hash) : HashOfMqttClient(hash);
 }
 
 Session::~Session() = default;

@@ -1,12 +1,10 @@
 // `skeinmqctl pending`: the clients for which a publish still waits.
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/tenants/names.h"
 #include "broker/routing/topic.h"
 #include "cmd/skeinmqctl/message_lists.h"
 #include "cmd/skeinmqctl/publish_wait.h"
@@ -96,35 +94,12 @@ int ListPendingClients(AskedNode& node, const ops::PendingQuery& query,
   return ReportPendingGaps(node, *all);
 }
 
-// Tenants choose their ids independently. Returns false, and sets the node's `code`, unless the
-// messages that the query selects belong to one tenant, or all to none.
-bool CheckSingleTenant(AskedNode& node, const ops::PendingQuery& query) {
-  std::map<std::string, std::string> tenant_of_topic;
-  const auto note = [&tenant_of_topic](const ops::Pending& page) {
-    for (const ops::PendingClient& row : page.clients) {
-      std::string& tenant = tenant_of_topic[row.topic];  // a back end may read a tenant's topic
-      if (tenant.empty()) tenant = tenants::TenantOfId(row.client_id);
-    }
-    return true;
-  };
-  if (!AskAllPending<ops::ListPending>(node, {query, ops::kMostRows}, note)) return false;
-  const auto differ = [](const auto& a, const auto& b) { return a.second != b.second; };
-  const auto found = std::ranges::adjacent_find(tenant_of_topic, differ);
-  if (found == tenant_of_topic.end()) return true;
-  node.Fail("nothing is withdrawn, since the id is in use in more than one tenant, as on " +
-                CellOf(found->first) + " and " + CellOf(std::next(found)->first) +
-                "; add --tenant or --filter",
-            kExitUsage);
-  return false;
-}
-
 int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
                            const PendingLine& line) {
   if (line.id.empty() && routing::HasWildcard(line.filter) && !line.yes && IsInteractive() &&
       !Confirm(node, "Withdraw every message under '" + line.filter + "' from all clients on " +
                          node.server.url + "?"))
     return node.code;
-  if (!node.tenant && line.filter.empty() && !CheckSingleTenant(node, query)) return node.code;
   const auto all = AskAllPending<ops::WithdrawPending>(node, {query, line.force},
                                                        [](const ops::Pending&) { return true; });
   if (!all) return node.code;

@@ -110,12 +110,13 @@ def test_a_reply_is_not_taken_for_its_command(site, name, sender):
     client.publish(reply_to, b"applied", qos=1, props=request[:1])
     client.publish(reply_to, b"with all properties", qos=1, props=request)
     assert waiting_ids(site, name) == waiting_ids(site, name, "--filter", f"{name}/#") == [asleep]
-    assert pending(site, "withdraw", name)["withdrawn"] == 1
-    assert pending(site, "count", name)["waiting"] == 0
+    client.publish(reply_to, b"and a question", qos=1, props=[request[0], (wire.RESPONSE_TOPIC, f"{name}/answers")])
+    assert pending(site, "withdraw", name, *([] if sender == "operator" else ["--filter", f"{name}/config"]))["withdrawn"] == 1
+    assert asleep not in waiting_ids(site, name)
     again = ctl(site.node(), "pending", "withdraw", name, code=1)
     assert again.stdout == "0 messages withdrawn\n" and reply_to in again.stderr
     app = site.join(f"{name}-app", **DURABLE)
-    assert [app.take().payload for _ in range(2)] == [b"applied", b"with all properties"]
+    assert [app.take().payload for _ in range(3)] == [b"applied", b"with all properties", b"and a question"]
 
 
 def test_wait_sums_up_the_receipts(site, name):
@@ -148,7 +149,9 @@ def test_a_tenant_sees_and_withdraws_only_its_own(tmp_path):
         for name in ("acme", "zeta"):
             Tenant(node, name).leave_queue("door", "config")
             ctl(node, "--tenant", name, "publish", "config", "--id", "v1")
-        assert "more than one tenant" in ctl(node, "pending", "withdraw", "v1", code=2).stderr
+        for words in ([], ["--filter", "#"], ["--filter", "tenants/+/config"]):
+            left = ctl(node, "pending", "withdraw", "v1", *words, code=1)
+            assert left.stdout == "0 messages withdrawn\n" and "another tenant's" in left.stderr
         assert re.search(r"^door .* config$", ctl(node, "--tenant", "acme", "pending", "list", "v1").stdout, re.M)
         assert ctl(node, "--tenant", "acme", "pending", "withdraw", "v1").stdout == "1 message withdrawn\n"
         assert [row["client_id"] for row in api(node, "/api/v1/pending", id="v1")["clients"]] == ["$tenant/zeta:door"]
@@ -161,8 +164,8 @@ def test_a_withdrawal_leaves_a_tenants_request_with_the_same_id(tmp_path):
             tenant.leave_queue("door", "config")
         ctl(node, "publish", "tenants/acme/config", "--id", "1")
         zeta.join().publish("config", qos=1, props=[(wire.CORRELATION_DATA, b"1"), (wire.RESPONSE_TOPIC, "replies")])
-        assert ctl(node, "pending", "withdraw", "1").stdout == "1 message withdrawn\n"
-        assert ctl(node, "--tenant", "zeta", "pending", "withdraw", "1").stdout == "1 message withdrawn\n"
+        assert ctl(node, "pending", "withdraw", "1", "--filter", "tenants/acme/#").stdout == "1 message withdrawn\n"
+        assert ctl(node, "--tenant", "zeta", "pending", "withdraw", "1", "--filter", "config").stdout == "1 message withdrawn\n"
 
 
 def test_postgresql_keeps_the_outcomes(tmp_path):

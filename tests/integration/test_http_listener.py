@@ -70,6 +70,13 @@ def test_a_publish_gets_the_status_of_its_fate(caller, subscriber, name, qos):
         assert (answer.status, answer.json["reason_code"]) == (status, reason)
 
 
+def test_the_id_of_a_publish_finds_and_withdraws_it(site, caller, subscriber, name):
+    durable(subscriber, name).disconnect()
+    given = caller.post(f"fleet/{name}/commands?qos=1").json["id"]
+    assert ctl(site, "pending", "count", given).stdout == "waiting for 1 client (1 offline)\n"
+    assert ctl(site, "pending", "withdraw", given).stdout == "1 message withdrawn\n"
+
+
 def test_logins_that_fail(site):
     tied = basic("tied", add_user(site, "tied", "--role", "backend", "--client-id", "tied"))
     for login, status in ((None, 401), (basic("backend", "wrong"), 401), ("Bearer wrong", 401), (tied, 403)):

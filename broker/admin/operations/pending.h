@@ -20,8 +20,9 @@ struct PendingQuery {
   SKEIN_FIELD(
       std::string, filter,
       "Only topics that match this topic filter. It or `id` is needed. Without a filter, or with "
-      "one that ends in #, `id` selects only what an operator has published, and requests with a "
-      "Response Topic. A request in a tenant's topics also needs that tenant's `prefix`.");
+      "one that ends in #, `id` selects what an operator or an HTTP caller has published; a list "
+      "adds requests with a Response Topic. To withdraw by `id` in a tenant's topics, give that "
+      "tenant's `prefix`, or a filter inside the tenant.");
   SKEIN_FIELD(std::string, prefix, "Only clients whose id begins so.");
   SKEIN_FIELD(std::string, cursor, "`next` of the page before.");
 };

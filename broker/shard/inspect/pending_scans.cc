@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
+#include "broker/session/client_hash.h"
 
 namespace skein::shard::inspect {
 namespace {
@@ -25,16 +26,24 @@ bool IsPending(const session::StoredDelivery& entry, const PendingQuery& query, 
          (query.id.empty() || mqtt::PropertiesOf(message).correlation_data == query.id);
 }
 
-// Any client can set any Correlation Data, and a reply has that of its command. So the id alone
-// selects only what an operator has published, and the requests (MQTT 5, 3.3.2.3.5) that stay
-// within the query's tenant. A filter that names the topic's levels selects every message.
-bool IsMeantById(const Env& env, const mqtt::Message& message, const PendingQuery& query) {
-  if (query.id.empty() || (!query.filter.empty() && !query.filter.ends_with('#'))) return true;
-  if (message.client_hash() == 0) return true;
+// Some devices copy all properties of the request into their reply.
+bool LooksLikeRequest(const mqtt::Message& message) {
   const std::string_view reply_to = mqtt::PropertiesOf(message).response_topic;
-  // Some devices copy all properties of the request into their reply.
-  if (reply_to.empty() || reply_to == message.topic()) return false;
-  return query.id_prefix.starts_with(env.tenants.HolderOfTopic(message.topic()));
+  return !reply_to.empty() && reply_to != message.topic();
+}
+
+// Any client can set any Correlation Data, tenants choose it independently, and a reply has that
+// of its command. So a withdrawal by id stays in the tenant that the query names, and removes an
+// MQTT client's message only with a filter that names the topic's levels. A list may guess.
+bool IsMeantById(const Env& env, const mqtt::Message& message, const PendingQuery& query) {
+  if (query.id.empty()) return true;
+  const std::string holder = env.tenants.HolderOfTopic(message.topic());
+  const bool in_tenant =
+      query.id_prefix.starts_with(holder) || env.tenants.HolderOfTopic(query.filter) == holder;
+  const bool is_certain = !session::IsHashOfMqttClient(message.client_hash()) ||
+                          (!query.filter.empty() && !query.filter.ends_with('#'));
+  if (query.withdraws) return is_certain && in_tenant;
+  return is_certain || (in_tenant && LooksLikeRequest(message));
 }
 
 }  // namespace
