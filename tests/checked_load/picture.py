@@ -65,6 +65,7 @@ class Device(Participant):
         policy = DEVICE._replace(session_expiry=3600) if number % 2 else DEVICE
         super().__init__(fleet, f"d{number}", policy, number, [f"config/d{number}"], 4 if number % 5 == 0 else 5)
         self.retains = number % 7 != 0
+        self.will_is_held = self.retains or number % 2 == 1
 
     def connect_fields(self):
         return {**super().connect_fields(), "will": wire.will(f"status/{self.name}", b"offline", 1, self.retains)}
@@ -77,10 +78,11 @@ class Device(Participant):
 class BackEnd(Participant):
     def __init__(self, fleet):
         super().__init__(fleet, "back-end", SUBSCRIBER, 0, ["status/#"])
-        self.wills = 0
+        self.wills = []  # their topics
 
     def on_publish(self, packet):
-        self.wills += packet.payload == b"offline"
+        if packet.payload == b"offline":
+            self.wills.append(packet.topic)
         super().on_publish(packet)
 
 

@@ -394,7 +394,8 @@ def test_sql_is_tried(node):
         return api(node, "/api/v1/rules/try", "POST", {"topic": "a", "payload": "%65536d" % 7, **fields}, status=status)
     assert tried(select="SELECT number() + 1 AS payload")["rows"][0]["payload"] == "8"
     assert tried(select="SELECT 'b' AS topic", publish_to=["c"])["result"] == "dead"
-    assert [tried(require=sql)["result"] for sql in ("topic = 'a'", "number()", "(")] == ["passed", "failed", "invalid"]
+    results = {"topic = 'a'": "passed", "number() = 7": "passed", "number() = 8": "failed", "(": "invalid"}
+    assert {sql: tried(require=sql)["result"] for sql in results} == results
     for wrong in ({}, {"select": 1}, {"select": "1", "require": "1"}, {"select": "1", "publish_to": [1]}):
         tried(400, **wrong)
 

@@ -53,7 +53,7 @@ def stall(cluster, picture, name):
 def test_a_restart_publishes_no_held_will_and_a_stall_leaves_none_last(tmp_path):
     with pictured(tmp_path, 60, {"cluster.hold_wills_ms": "10m"}) as (cluster, picture):
         restart(cluster, picture, "b")
-        assert picture.back_end.wills == 0
+        assert not {f"status/{each.name}" for each in picture.devices if each.will_is_held} & set(picture.back_end.wills)
         stall(cluster, picture, "c")
 
 
@@ -61,7 +61,7 @@ def test_a_restart_publishes_no_held_will_and_a_stall_leaves_none_last(tmp_path)
 def test_a_fleet_through_a_rolling_restart_scaling_and_stalls(tmp_path):
     with pictured(tmp_path, 1000, {}) as (cluster, picture):
         def report(step, began):
-            print(f"{step}: jobs at {picture.rate_after(began):.2f} of the full rate, {picture.back_end.wills} wills so far")
+            print(f"{step}: jobs at {picture.rate_after(began):.2f} of the full rate, {len(picture.back_end.wills)} wills so far")
         report("start", time.monotonic())
         for name in "abc":
             report(f"restart of {name}", restart(cluster, picture, name))

@@ -140,13 +140,13 @@ def without_open_users(old):
 
 def expected_now(old, path):
     if isinstance(old, dict):
+        if KEEPS_QOS0.fullmatch(str(old.get("client_id", ""))):
+            old = old | {name: True for name in ("queue_qos0", "upgrade_qos0") if old.get(name) is False}
         return without_open_users(old)
     if isinstance(old, str):  # a backup's file FORMAT, or its end
         return old.replace(f"ersion {RECORDED_VERSION}\npartitions ", f"ersion {NEWEST}\npartitions ")
     if path in ("cluster_version", "newest_cluster_version") and old == RECORDED_VERSION:
         return NEWEST
-    if isinstance(old, dict) and KEEPS_QOS0.fullmatch(str(old.get("client_id", ""))):
-        return old | {name: True for name in ("queue_qos0", "upgrade_qos0") if old.get(name) is False}
     return CORRECTED.get((path, old), old) if isinstance(old, int) else old
 
 

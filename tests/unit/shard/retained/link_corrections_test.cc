@@ -171,7 +171,8 @@ TEST_F(LinkCorrectionsTest, TheHeirReviewsAPartitionWhoseOwnerIsKilledDuringItsD
 }
 
 // The parameter: the hand-over has begun, and the coordinator has not answered.
-class UnfinishedDrainTest : public LinkCorrectionsTest, public ::testing::WithParamInterface<bool> {};
+class UnfinishedDrainTest : public LinkCorrectionsTest,
+                            public ::testing::WithParamInterface<bool> {};
 INSTANTIATE_TEST_SUITE_P(HandOver, UnfinishedDrainTest, ::testing::Bool());
 
 TEST_P(UnfinishedDrainTest, TheFailoverRepeatsNoValue) {
