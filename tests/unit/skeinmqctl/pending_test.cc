@@ -45,7 +45,6 @@ TEST(PendingCommandsTest, WithdrawTellsForWhomItIsTooLate) {
   ops::Pending forced;
   forced.withdrawn = 1;
   FakeNode node;
-  node.Answer<ops::ListPending>({late});
   const auto& asked = node.Answer<ops::WithdrawPending>({late, forced});
   const CommandResult result = node.Run({"pending", "withdraw", "v2"});
   EXPECT_EQ(result.out, "3 messages withdrawn\n");
@@ -55,19 +54,17 @@ TEST(PendingCommandsTest, WithdrawTellsForWhomItIsTooLate) {
   EXPECT_TRUE(asked.at(1).parameters.force);
 }
 
-TEST(PendingCommandsTest, WithdrawRefusesAnIdThatSeveralTenantsUse) {
-  ops::Pending one;
-  one.clients = {{.client_id = "$tenant/acme:door", .topic = "tenants/acme/config"},
-                 {.client_id = "archive", .topic = "tenants/acme/config"}};
-  ops::Pending two = one;
-  two.clients.push_back({.client_id = "$tenant/zeta:door", .topic = "tenants/zeta/config"});
+TEST(PendingCommandsTest, WithdrawFailsIfTheNodesHaveLeftOutAllMessages) {
+  ops::Pending none;
+  none.other_topic = "tenants/zeta/config";
+  ops::Pending some = none;
+  some.withdrawn = 1;
   FakeNode node;
-  node.Answer<ops::ListPending>({one, two});
-  const auto& asked = node.Answer<ops::WithdrawPending>({ops::Pending()});
+  node.Answer<ops::WithdrawPending>({none, some});
+  const CommandResult result = node.Run({"pending", "withdraw", "v1"});
+  EXPECT_THAT(result.err, HasSubstr("left out, as on tenants/zeta/config"));
+  EXPECT_EQ(result.code, kExitProblem);
   EXPECT_EQ(node.Run({"pending", "withdraw", "v1"}).code, kExitOk);
-  EXPECT_THAT(node.Run({"pending", "withdraw", "v1"}).err, HasSubstr("add --tenant or --filter"));
-  EXPECT_EQ(asked.size(), 1U);
-  EXPECT_EQ(node.Run({"pending", "withdraw", "v1", "--filter", "tenants/+/config"}).code, kExitOk);
 }
 
 }  // namespace
