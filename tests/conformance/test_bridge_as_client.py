@@ -77,7 +77,7 @@ def bridged(remote, broker_from_file):
 
 @as_client
 def test_it_publishes_with_the_handshake_of_each_qos(bridged, remote, join):
-    publisher = join(4, to=bridged())
+    publisher = join(4, to=bridged(queue_qos0=False))
     remote.admit()
     publisher.publish("out/a", b"m", qos=1)
     remote.link.send(wire.ack(4, PUBACK, remote.take(1)))
