@@ -58,17 +58,15 @@ inline absl::StatusOr<Levels> ParseFilter(std::string_view filter, Rule::Syntax 
       level.kind = Level::Kind::kHash;
     } else if (text.find_first_of("+#") != std::string_view::npos) {
       return refuse("'+' and '#' stand for whole levels");
-    } else if (syntax == Rule::Syntax::kAclTopic) {
+    } else if (syntax == Rule::Syntax::kAclTopic || (text.find("%u") == std::string_view::npos &&
+                                                     text.find("%c") == std::string_view::npos)) {
       level.text = text;
     } else if (text == "%u") {
       level.kind = Level::Kind::kUser;
     } else if (text == "%c") {
       level.kind = Level::Kind::kClient;
-    } else if (text.find("%u") != std::string_view::npos ||
-               text.find("%c") != std::string_view::npos) {
-      level = {Level::Kind::kMixed, std::string(text)};
     } else {
-      level.text = text;
+      level = {Level::Kind::kMixed, std::string(text)};
     }
     if (level.kind == Level::Kind::kHash && more) return refuse("'#' is the last level");
     levels.push_back(std::move(level));
