@@ -1,7 +1,8 @@
 // What Session::HashOf() of a publisher's id tells about the publisher.
 //
-// Purpose: a stored message names its publisher only by that hash. It is odd for an MQTT client,
-// even for a caller on an http:// listener, and 0 for the broker and its operators. Thread: pure.
+// Purpose: a stored message names its publisher only by that hash. An MQTT client's hash is an odd
+// number, and that of a caller on an http:// listener is an even number above 0. Messages of the
+// broker and its operators have the hash 0. Thread: pure.
 #pragma once
 
 #include <cstdint>
