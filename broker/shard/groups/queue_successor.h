@@ -1,11 +1,16 @@
 // Where a job goes if its queue has got another `from` while the job was on its way.
 //
-// Thread: confined to the shard. Limits: linear in the declared queues.
+// Purpose: a queue's session joins its new group before it leaves the old one, and it outlives the
+// queue's declaration. So the routes always lead to it, whichever declaration this shard has.
+// Thread: confined to the shard. Limits: one match of the topic, and a pass over the queues.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "broker/base/declared_queue.h"
+#include "broker/routing/group_weight.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/kernel/env.h"
@@ -13,26 +18,32 @@
 
 namespace skein::shard::groups {
 
-// Returns the queue that takes the jobs of a group that has ended, or null. In a cluster this node
-// may not have seen that change, so the group's name decides. The topic must then match the queue's
-// `from`, because any client can make a group with that name.
-inline const DeclaredQueue* FindSuccessor(const Env& env, const ClusterMap& cluster,
-                                          std::string_view group, std::string_view topic) {
-  const DeclaredQueue* queue = env.declared.SuccessorOf(group);
-  if (queue != nullptr || !cluster.clustered()) return queue;
-  queue = FindQueue(env.options.queues, routing::ParseFilter(group).share_name);
-  if (queue == nullptr || queue->HasGroup(group)) return nullptr;
-  return routing::TopicMatchesFilter(topic, queue->from) ? queue : nullptr;
+// Returns the group that takes the jobs of a group that has ended. Any client can make a group with
+// a queue's name. So a topic outside the queue's `from` follows only a change that this shard has
+// seen.
+inline std::optional<std::string> FindSuccessor(const Env& env, const ClusterMap& cluster,
+                                                std::string_view group, std::string_view topic) {
+  std::optional<std::string> successor;
+  if (cluster.has_others()) {
+    const std::string_view name = routing::ParseFilter(group).share_name;
+    env.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
+      if (filter != group && routing::ParseFilter(filter).share_name == name &&
+          routing::GroupTraits::Of(shares).declared)
+        successor = filter;
+    });
+  }
+  return successor ? successor : env.declared.SuccessorOf(group);
 }
 
 // Gives a job that has left the session `source` the present group of its queue. Returns false if
 // it has that group already, or no queue.
 inline bool FollowQueue(const Env& env, const ClusterMap& cluster, std::string_view source,
                         const mqtt::Message& job, routing::ShareRef* group) {
-  const DeclaredQueue* queue = FindDeclared(env.options, source);
-  if (queue == nullptr) queue = FindSuccessor(env, cluster, group->text(), job.topic());
-  if (queue == nullptr || queue->HasGroup(group->text())) return false;
-  *group = routing::ShareRef(queue->Group());
+  const DeclaredQueue* const queue = FindDeclared(env.options, source);
+  const std::optional<std::string> successor =
+      queue != nullptr ? queue->Group() : FindSuccessor(env, cluster, group->text(), job.topic());
+  if (!successor || *successor == group->text()) return false;
+  *group = routing::ShareRef(*successor);
   return true;
 }
 

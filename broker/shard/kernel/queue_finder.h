@@ -4,8 +4,9 @@
 // Limits: another group than the last costs a pass over the declared queues.
 #pragma once
 
-#include <algorithm>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -23,22 +24,23 @@ class QueueFinder {
     group_ = {};
     queue_ = nullptr;
     for (const DeclaredQueue& old : before) {
-      const auto now = std::ranges::find(queues, old.name, &DeclaredQueue::name);
-      if (now == queues.end() || now->from == old.from) continue;
-      if (former_.size() == kMaxDeclaredQueues) former_.erase(former_.begin());
-      former_.push_back(old);
+      const DeclaredQueue* const now = FindQueue(queues, old.name);
+      if (now != nullptr && now->from == old.from) continue;
+      if (former_.size() == kMaxDeclaredQueues) former_.pop_back();
+      former_.insert(former_.begin(), old);
     }
   }
 
-  // Returns the queue that has had this group until its `from` changed, or null. Jobs that were on
-  // their way then still name that group.
-  const DeclaredQueue* SuccessorOf(std::string_view group) const {
+  // Returns the latest group of the queue that has had this group before. Jobs that were on their
+  // way then still name that group. A queue that is no longer declared stays in its latest group.
+  std::optional<std::string> SuccessorOf(std::string_view group) const {
     for (const DeclaredQueue& old : former_) {
       if (!old.HasGroup(group)) continue;
-      const auto now = std::ranges::find(queues_, old.name, &DeclaredQueue::name);
-      return now == queues_.end() || now->from == old.from ? nullptr : &*now;
+      const DeclaredQueue* latest = FindQueue(queues_, old.name);
+      if (latest == nullptr) latest = FindQueue(former_, old.name);
+      return latest->from == old.from ? std::nullopt : std::optional(latest->Group());
     }
-    return nullptr;
+    return std::nullopt;
   }
 
   // Returns null if the group has none.
@@ -57,7 +59,7 @@ class QueueFinder {
   }
 
   std::span<const DeclaredQueue> queues_;
-  std::vector<DeclaredQueue> former_;  // the newest last
+  std::vector<DeclaredQueue> former_;  // changed or removed; the newest first
   mutable routing::ShareRef group_;
   mutable const DeclaredQueue* queue_ = nullptr;
 };

@@ -297,11 +297,11 @@ void Dispatcher::ResumeGroups() {
   for (const auto& [group, messages] : paused_.TakeDue()) {
     for (const groups::PausedGroups::Held& held : messages) {
       Gate gate;
-      const DeclaredQueue* const successor =
-          groups::FindSuccessor(env_, cluster_, group, held.message->topic());
-      if (!SendToGroup(held, group, &gate) &&
-          (successor == nullptr || !SendToGroup(held, successor->Group(), &gate)))
-        env_.stats.Drop(DropReason::kNoSubscriber);
+      if (!SendToGroup(held, group, &gate)) {
+        const auto successor = groups::FindSuccessor(env_, cluster_, group, held.message->topic());
+        if (!successor || !SendToGroup(held, *successor, &gate))
+          env_.stats.Drop(DropReason::kNoSubscriber);
+      }
       tracker_.Answer(tracker_.Asked(held.number), gate.lsn, gate.refused);
     }
   }

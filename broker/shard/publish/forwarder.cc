@@ -163,6 +163,13 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   return true;
 }
 
+void Forwarder::SendToSuccessor(const mqtt::MessagePtr& message, uint64_t dedup_id,
+                                PublicationId number, std::string_view group) {
+  const DedupId dedup{dedup_id, /*repeated=*/dedup_id != 0};
+  if (const auto successor = groups::FindSuccessor(env_, cluster_, group, message->topic()))
+    SendGroupPart(cluster_.self(), *successor, message, dedup, number, {});
+}
+
 // --- from others ---
 
 PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) {
@@ -233,14 +240,11 @@ Asker Forwarder::PassOn(ForwardedPublish* mail, const Asker& asker, const Partit
     const bool passed = PassToGroup(mail->message, mail->dedup, number, group,
                                     mail->trail == nullptr ? GroupTrail() : *mail->trail);
     if (passed || number == kNoPublication) continue;
-    const DeclaredQueue* const queue =
-        groups::FindSuccessor(env_, cluster_, group, mail->message->topic());
     // There may be members whose nodes have not said so yet, as when this one has just started.
     if (!cluster_.KnowsAllRoutes(env_.now)) {
       tracker_.Find(number)->refused = true;
-    } else if (queue != nullptr) {
-      const DedupId dedup{mail->dedup.id, /*repeated=*/mail->dedup.id != 0};
-      SendGroupPart(cluster_.self(), queue->Group(), mail->message, dedup, number, {});
+    } else {
+      SendToSuccessor(mail->message, mail->dedup.id, number, group);
     }
   }
   return number == kNoPublication ? asker : tracker_.Asked(number);
@@ -260,8 +264,10 @@ void Forwarder::OnPeerDown(NodeNumber peer) {
       if (part.queue != kNoPartition) {
         tracker_.HoldJob(number, part);
       } else {  // somebody else of each group gets it
-        for (const std::string& group : part.groups)
-          SendToGroup(message, dedup, number, group, {});
+        for (const std::string& group : part.groups) {
+          if (!SendToGroup(message, dedup, number, group, {}))
+            SendToSuccessor(message, dedup.id, number, group);
+        }
       }
     }
     if (!stored) doubtful_.AddIfInDoubt(number);

@@ -106,6 +106,9 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   }
   void SendPart(const Part& part, const mqtt::MessagePtr& message, const DedupId& dedup,
                 PublicationId number, GroupTrail* trail = nullptr);
+  // For a group that has ended because its queue has got another `from`. Else it does nothing.
+  void SendToSuccessor(const mqtt::MessagePtr& message, uint64_t dedup_id, PublicationId number,
+                       std::string_view group);
   void AskToReturnJob(ShardAddress to, ForwardedPublish* mail);
   // Takes out of its scope what this shard does not serve, or not before something that comes
   // again.

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "tests/unit/shard/groups/layouts.h"
@@ -144,6 +145,88 @@ TEST(RedefinedQueue, JobsThatAwaitAMoveFollowTheirQueueThoughItWasRemovedInBetwe
   crew.node().disk_runs = true;
   crew.Connect("b");
   crew.Finish(16);
+}
+
+// Four jobs are on their way from their publishers' shards to the worker or to the queue.
+class JobsInTransitTest : public ::testing::Test {
+ protected:
+  static constexpr NodeNumber kNodes = 3;
+  static constexpr int kJobs = 4;
+
+  struct Letter {
+    ShardId from = 0;
+    ShardId to = 0;
+    Mail mail;
+  };
+
+  // The queue has its session on one node, the worker on the next, the publishers on the third.
+  JobsInTransitTest() {
+    crew_["worker"].durable = false;
+    crew_["worker"].shard = (queue_node_ + 1) % kNodes;
+    for (int key = 0; key < Crew::kKeys; ++key)
+      crew_["publisher" + std::to_string(key)].shard = publishers_node_;
+    crew_.Join("worker");
+    crew_.Run(200);
+    crew_.node().on_mail = [this](ShardId from, ShardId to, Mail* mail) {
+      if (!std::holds_alternative<ForwardedPublish>(*mail)) return true;
+      letters_.push_back({from, to, std::move(*mail)});
+      return false;
+    };
+    crew_.Publish(kJobs);
+    crew_.node().on_mail = nullptr;
+    EXPECT_EQ(letters_.size(), kJobs);
+  }
+
+  void Arrive() {
+    for (Letter& letter : letters_)
+      crew_.node().Bring(letter.from, letter.to, std::move(letter.mail));
+  }
+  void ExpectAllDone(const std::string& from) {
+    crew_.Run(200);
+    Declare(&crew_, {{"g", from}});
+    crew_.Join("worker", "$queue/g");
+    crew_.Run(5'000);
+    EXPECT_EQ(crew_.acknowledged().size(), kJobs);
+    EXPECT_EQ(crew_.Sorted(), Numbers(1, kJobs));
+  }
+
+  Crew crew_{Declaring({.nodes = kNodes})};
+  const NodeNumber queue_node_ = crew_.node().OwnerOf(crew_.node().PartitionOf("$queue/g"));
+  const NodeNumber publishers_node_ = (queue_node_ + 2) % kNodes;
+  std::vector<Letter> letters_;
+};
+
+TEST_F(JobsInTransitTest, FollowAQueueThatIsRemovedAfterTheChange) {
+  Declare(&crew_, {{"g", "other/#"}});
+  crew_.Run(200);
+  Declare(&crew_, {});
+  Arrive();
+  ExpectAllDone("other/#");
+}
+
+TEST_F(JobsInTransitTest, FollowAQueueThatIsDeclaredAgainWithAnotherFilter) {
+  Declare(&crew_, {});
+  Declare(&crew_, {{"g", "other/#"}});
+  crew_.Run(200);
+  Arrive();
+  ExpectAllDone("other/#");
+}
+
+TEST_F(JobsInTransitTest, FollowAChangeThatOnlyTheQueuesNodeHasSeen) {
+  crew_.Leave("worker");
+  crew_.node().definitions().queues = {{"g", "jobs/+"}};
+  crew_.node().AdoptDefinitions(queue_node_);
+  crew_.Run(200);
+  Arrive();
+  ExpectAllDone("jobs/+");
+}
+
+TEST_F(JobsInTransitTest, FollowTheirQueueWhenTheirLinkBreaks) {
+  Declare(&crew_, {{"g", "jobs/+"}});
+  crew_.Run(200);
+  crew_.node().Part(publishers_node_, letters_.front().to);
+  crew_.node().Join(publishers_node_, letters_.front().to);
+  ExpectAllDone("jobs/+");
 }
 
 TEST_P(RedefinedQueueTest, APausedQueueCollectsAndSendsNothing) {
