@@ -143,22 +143,26 @@ bool FaultLog::WasTakenAcrossCut(size_t partition, Period period, TimeMs until) 
   return false;
 }
 
-bool FaultLog::HadUnknownSessions(Period period) const {
-  std::set<std::pair<size_t, size_t>> unknown;  // by node and partition
+bool FaultLog::LackedRoutes(size_t node, Period period) const {
+  std::set<size_t> unknown;  // partitions
   for (const auto& [lasted, state] : entries_) {
-    for (size_t node = 0; node < state.nodes.size(); ++node) {
-      const bool starts = !state.nodes[node].serves || state.nodes[node].drains;
-      bool lacks = false;
-      for (size_t partition = 0; partition < state.partitions.size(); ++partition) {
-        if (starts) unknown.emplace(node, partition);
-        if (!state.nodes[node].waits[partition]) unknown.erase({node, partition});
-        lacks |= unknown.contains({node, partition});
-      }
-      // A node may begin to omit receipts just before it serves.
-      if (lacks && Overlap(lasted, {period.from - kSettleMs, period.to}) &&
-          Ever(period, [node](const State& then) { return then.nodes[node].serves; }))
-        return true;
+    if (node >= state.nodes.size()) return false;
+    const bool starts = !state.nodes[node].serves || state.nodes[node].drains;
+    for (size_t partition = 0; partition < state.partitions.size(); ++partition) {
+      if (starts) unknown.insert(partition);
+      if (!state.nodes[node].waits[partition]) unknown.erase(partition);
     }
+    if (!unknown.empty() && Overlap(lasted, period)) return true;
+  }
+  return false;
+}
+
+bool FaultLog::HadUnknownSessions(Period period) const {
+  for (size_t node = 0; node < last_given_.nodes.size(); ++node) {
+    // A node may begin to omit receipts just before it serves.
+    if (LackedRoutes(node, {period.from - kSettleMs, period.to}) &&
+        Ever(period, [node](const State& state) { return state.nodes[node].serves; }))
+      return true;
   }
   return false;
 }

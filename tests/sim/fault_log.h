@@ -64,6 +64,8 @@ class FaultLog {
   bool LackedLink(size_t node, Period period) const;
   // The node ran, and did not reach the coordinator.
   bool LackedStore(size_t node, Period period) const;
+  // The node had not yet reached every partition since it started, or returned to the cluster.
+  bool LackedRoutes(size_t node, Period period) const;
   // The partition moved, or a node that served clients could not deliver to its owner.
   bool WasUnavailable(size_t partition, Period period) const;
   // The node or the partition's owner was drained, or the partition moved.

@@ -94,11 +94,12 @@ class Exceptions {
     if (!rules_.holds_wills || !own_.durable || ReturnedAt() == kNever) return false;
     const Period open = {own_.asked_at, ReturnedAt()};
     if (log_.WasDrained(own_.edge, own_.partition, open)) return true;
-    // A node that has been cut off sends its clients away, too.
+    // A node that has been cut off sends its clients away too, until it has caught up.
     const size_t node = log_.OwnerAt(own_.partition, own_.asked_at);
     return (own_.sent_away || own_.abandoned) &&
            (log_.LackedLink(own_.edge, open) || log_.LackedLink(node, open) ||
-            log_.LackedStore(own_.edge, open) || log_.LackedStore(node, open));
+            log_.LackedStore(own_.edge, open) || log_.LackedStore(node, open) ||
+            log_.LackedRoutes(node, open));
   }
 
   // Each new owner stores the will again, so only the time just before the failure counts.

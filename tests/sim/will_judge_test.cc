@@ -146,6 +146,10 @@ TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
   };
   const auto drain = [](Story& s) { s.faults.Drain(kEdge, 19'000); };
   const auto gap = [](Story& s) { s.faults.Cut(kEdge, kThird, {19'000, 19'900}); };
+  const auto restart = [](Story& s, size_t node) {
+    s.faults.Kill(node, 8'000);
+    s.faults.Start(node, 9'000);
+  };
   ExpectOfLostWill(
       {{"its node drains", "held", holding(drain)},
        {"no will is held", kFault, drain},
@@ -169,6 +173,15 @@ TEST(WillJudgeTest, AWillIsHeldOnlyIfTheBrokerHadACauseToSendItsClientAway) {
        {"it has missed messages", "held", holding(gap)},
        {"its session's node was cut off", "held", holding([](Story& s) {
           s.faults.Cut(kOwner, kThird, {15'000, 19'900});
+        })},
+       {"its session's node has not caught up", "held", holding([&](Story& s) {
+          s.faults.resumes = false;
+          restart(s, kOwner);
+        })},
+       {"that node has caught up", kFault, holding([&](Story& s) { restart(s, kOwner); })},
+       {"another node has not caught up", kFault, holding([&](Story& s) {
+          s.faults.resumes = false;
+          restart(s, kThird);
         })},
        {"it was not sent away for that", kFault, holding([&](Story& s) {
           gap(s);
