@@ -84,35 +84,10 @@ class Pattern {
         acl_(rule.syntax != Rule::Syntax::kOurs) {}
 
   // The levels of a topic name that match.
-  bool Matches(std::string_view topic) const {
-    if (HiddenTopic(topic)) return false;
-    bool more = true;
-    size_t at = 0;
-    for (; more; ++at) {
-      const std::string_view text = NextLevel(&topic, &more);
-      if (at == levels_.size()) return false;
-      const One one = At(at);
-      if (one.kind == One::kRest) return true;
-      if (one.kind == One::kNothing || (one.kind == One::kText && !Is(one, text))) return false;
-    }
-    return at == levels_.size() || RestAt(at);
-  }
+  bool Matches(std::string_view topic) const { return Includes</*kIsFilter=*/false>(topic); }
 
   // Every topic that matches `filter` matches this.
-  bool Covers(std::string_view filter) const {
-    if (HiddenTopic(filter)) return false;
-    bool more = true;
-    size_t at = 0;
-    for (; more; ++at) {
-      const std::string_view text = NextLevel(&filter, &more);
-      if (at == levels_.size()) return false;
-      const One one = At(at);
-      if (one.kind == One::kRest) return true;
-      if (one.kind == One::kNothing || text == "#") return false;
-      if (one.kind == One::kText && !Is(one, text)) return false;
-    }
-    return at == levels_.size() || RestAt(at);
-  }
+  bool Covers(std::string_view filter) const { return Includes</*kIsFilter=*/true>(filter); }
 
   // Some topic matches both.
   bool Overlaps(std::string_view filter) const {
@@ -140,6 +115,22 @@ class Pattern {
     std::string_view text;
     bool mixed = false;  // `text` has placeholders
   };
+
+  template <bool kIsFilter>
+  bool Includes(std::string_view name) const {
+    if (HiddenTopic(name)) return false;
+    bool more = true;
+    size_t at = 0;
+    for (; more; ++at) {
+      const std::string_view text = NextLevel(&name, &more);
+      if (at == levels_.size()) return false;
+      const One one = At(at);
+      if (one.kind == One::kRest) return true;
+      if (one.kind == One::kNothing || (kIsFilter && text == "#")) return false;
+      if (one.kind == One::kText && !Is(one, text)) return false;
+    }
+    return at == levels_.size() || RestAt(at);
+  }
 
   bool Is(const One& one, std::string_view level) const {
     if (!one.mixed) return one.text == level;
