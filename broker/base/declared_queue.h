@@ -23,8 +23,8 @@ struct DeclaredQueue {
   // As in QueueRule.
   uint32_t max_messages = 0;
   uint64_t max_bytes = 0;
-  QueueRule::Drop queue_drop = QueueRule::Drop::kDefault;
-  QueueRule::WhenFull when_full = QueueRule::WhenFull::kDefault;
+  QueueDrop queue_drop = QueueDrop::kDefault;
+  WhenFull when_full = WhenFull::kDefault;
   bool queue_qos0 = true;
   bool upgrade_qos0 = true;
 

@@ -6,24 +6,31 @@
 // shard.
 #pragma once
 
-#include <algorithm>
+#include <array>
 #include <cstdint>
+#include <string_view>
 
 #include "broker/base/types.h"
 
 namespace skein {
 
-// Which message goes when a session's queue is full.
+// Which message goes when a queue that drops is full. To name one is to choose dropping.
 enum class QueueDrop : uint8_t {
-  kNewest,  // the one that just came
-  kOldest,  // the one that has waited longest and was not sent
+  kDefault,  // the newest
+  kNewest,   // the one that just came
+  kOldest,   // the one that has waited longest and was not sent
 };
+inline constexpr auto kQueueDropWords =
+    std::to_array<std::string_view>({"default", "newest", "oldest"});
 
-// What happens at the node's quota of queued bytes.
-enum class WhenNodeFull : uint8_t {
-  kDrop,    // the largest queue of the user who holds most gives way
-  kRefuse,  // publishers are refused (0x97)
+// What a full queue does; see session/queue_policy.h.
+enum class WhenFull : uint8_t {
+  kDefault,
+  kDrop,    // it loses messages
+  kRefuse,  // the publishers of its topics are throttled, then refused (0x97)
 };
+inline constexpr auto kWhenFullWords =
+    std::to_array<std::string_view>({"default", "drop", "refuse"});
 
 struct Limits {
   // As max_queued_messages and max_queued_bytes: no bound.
@@ -98,25 +105,23 @@ struct Limits {
   uint32_t max_session_expiry = UINT32_MAX;
   // Messages waiting in one session's queue. Beyond: what queue_drop says, counted.
   uint32_t max_queued_messages = kAnyMessages;
-  QueueDrop queue_drop = QueueDrop::kNewest;
+  QueueDrop queue_drop = QueueDrop::kDefault;
   // Bytes of messages that one session waits for or has not acknowledged. Beyond: as above.
   uint64_t max_queued_bytes = kAnyBytes;
   // Bytes of messages in memory for one session. Beyond: no more are sent until some are
   // acknowledged; a transient session without a max_queued_bytes loses its connection (0x97).
   uint64_t max_session_memory = 64u << 20;
-  // Bytes of the messages of all durable sessions of a node: what is on its disk. Near it: what
-  // when_node_full says.
+  // Bytes of the messages of all durable sessions of a node: what is on its disk. Near it: the
+  // largest queue of the user who holds most is full.
   uint64_t max_total_queued_bytes = uint64_t{4} << 30;
-  WhenNodeFull when_node_full = WhenNodeFull::kDrop;
-  // How much of that the sessions of one user may have; percent. Beyond: as for one session.
+  WhenFull when_node_full = WhenFull::kDefault;
+  // How much of that the sessions of one user may have; percent. Beyond: its queues are full.
   uint32_t max_user_queued_percent = 100;
-  // The share is never smaller than this; bytes. It has no key: see the configuration's loader.
-  uint64_t least_user_queued_bytes = 0;
   // Bytes in the queue of one connector, and as many of its dead letters; no bound of clients'
-  // queues holds for them. Beyond: what queue_drop says.
+  // queues holds for them. Beyond: the queue is full, and dead letters are dropped.
   uint64_t max_connector_queued_bytes = uint64_t{4} << 30;
-  // Bytes in the queues and dead letters of all connectors of a node. Near it: the largest gives
-  // way.
+  // Bytes in the queues and dead letters of all connectors of a node. Near it: the largest is
+  // full.
   uint64_t max_total_connector_bytes = kAnyBytes;
   // Memory that clients use on a node, whatever for; bytes, 0 = half of what the process may have.
   // Beyond: shard/memory_watch.h.
@@ -154,6 +159,11 @@ struct Limits {
   uint64_t max_outbox_bytes = uint64_t{4} << 30;
   // Memory for the frames that copies on offline nodes have missed. Beyond: they get snapshots.
   uint64_t max_catch_up_bytes = 128u << 20;
+  // The limit of that name is not configured, and follows from the disk (config/disk_quotas.h).
+  bool derives_total_queued_bytes = false;
+  bool derives_connector_queued_bytes = false;
+  bool derives_total_connector_bytes = false;
+  bool derives_outbox_bytes = false;
 
   // --- retained messages
   // ----------------------------------------------------------------------------------- Retained
@@ -177,10 +187,8 @@ struct Limits {
 
   // Bytes that the sessions of one user may have on a node. UINT64_MAX: only the quota binds them.
   uint64_t UserQueuedBytes() const {
-    if (max_user_queued_percent == 100 || least_user_queued_bytes >= max_total_queued_bytes)
-      return UINT64_MAX;
-    const uint64_t share = max_total_queued_bytes / 100 * max_user_queued_percent;
-    return std::max(share, least_user_queued_bytes);
+    if (max_user_queued_percent == 100) return UINT64_MAX;
+    return max_total_queued_bytes / 100 * max_user_queued_percent;
   }
 
   bool operator==(const Limits&) const = default;

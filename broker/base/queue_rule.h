@@ -11,20 +11,17 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/base/limits.h"
+
 namespace skein {
 
 struct QueueRule {
-  enum class Drop : uint8_t { kDefault, kNewest, kOldest };
-  // With kDefault, a queue at its own limit drops messages. At the node's limit,
-  // Limits::when_node_full decides.
-  enum class WhenFull : uint8_t { kDefault, kDrop, kRefuse };
-
   // Empty matches all; a '*' at the end stands for any rest. An anonymous client has no user name.
   std::string user_name;
   std::string client_id;
   uint32_t max_queued_messages = 0;  // 0: as Limits says
   uint64_t max_queued_bytes = 0;     // 0: as Limits says
-  Drop queue_drop = Drop::kDefault;
+  QueueDrop queue_drop = QueueDrop::kDefault;
   WhenFull when_full = WhenFull::kDefault;
   bool queue_qos0 = false;    // durable sessions only
   bool upgrade_qos0 = false;  // subscriptions of QoS 1 and 2 get QoS 0 with QoS 1

@@ -38,7 +38,7 @@ enum class DropReason : uint8_t {
   kUserQueueBytes,   // max_user_queued_percent of the session's user
   kClientMemory,     // max_client_memory of the node: the publisher is told
   kLargestQueue,     // the queue gives way at max_total_queued_bytes or max_total_connector_bytes
-  kQueueRefuses,     // a queue is full, and its rule says when_full: refuse: the publisher is told
+  kQueueRefuses,     // a queue is full, and refuses: the publisher is told
   kTenantQueues,     // the queue gives way at its tenant's max_queued_bytes
   kRejected,  // a worker has answered with an error code, and its group keeps no dead letters
   kQos0Job,   // no worker of a declared queue could take it, and the queue does not keep QoS 0

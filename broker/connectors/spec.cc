@@ -60,13 +60,12 @@ std::vector<std::string> OriginFilters(const std::vector<Spec>& specs) {
 
 QueueRules WithConnectorRules(QueueRules rules, const std::vector<Spec>& specs) {
   for (const Spec& spec : specs) {
-    const bool republishes = spec.type == Type::kRepublish;
-    if (spec.queue_qos0 || republishes)
-      rules.push_back({.client_id = QueueIdOf(spec.name),
-                       .queue_qos0 = spec.queue_qos0,
-                       .of_connector = true,
-                       .republishes = republishes,
-                       .delay_ms = spec.delay_ms});
+    rules.push_back({.client_id = QueueIdOf(spec.name),
+                     .when_full = spec.when_full,
+                     .queue_qos0 = spec.queue_qos0,
+                     .of_connector = true,
+                     .republishes = spec.type == Type::kRepublish,
+                     .delay_ms = spec.delay_ms});
   }
   return rules;
 }

@@ -63,6 +63,7 @@ struct Spec {
   uint16_t window = 1'000;
   uint32_t max_refusals = 20;
   bool queue_qos0 = true;
+  WhenFull when_full = WhenFull::kDefault;
   std::string ca_file;
   std::string cert_file;
   std::string key_file;
@@ -118,7 +119,7 @@ struct Spec {
 bool WantsOrigin(const Spec& spec);
 // The topic filters of all that do.
 std::vector<std::string> OriginFilters(const std::vector<Spec>& specs);
-// Returns the rules, and one more for each connector that has queue_qos0 or republishes.
+// Returns the rules, and one more for each connector.
 QueueRules WithConnectorRules(QueueRules rules, const std::vector<Spec>& specs);
 // Whether one of `from` matches.
 bool Subscribes(const Spec& spec, std::string_view topic);

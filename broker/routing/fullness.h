@@ -15,7 +15,7 @@ namespace skein::routing {
 enum class Fullness : uint8_t {
   kNone,
   kNearly,  // publishers are throttled
-  kQueue,   // publishes are refused: the queue is at its limit, and its rule says to refuse
+  kQueue,   // publishes are refused: the queue is full
   kNode,    // publishes are refused: the node's queues are at their quota
   kDisk,    // publishes are refused: the disk is nearly full
 };

@@ -8,6 +8,7 @@
 #include "broker/session/assigned_ids.h"
 #include "broker/session/client_hash.h"
 #include "broker/session/queue_payloads.h"
+#include "broker/session/queue_policy.h"
 
 namespace skein::session {
 
@@ -53,22 +54,23 @@ QueueBounds Session::Bounds(const Limits& limits) const {
   QueueBounds bounds{limits.max_queued_messages, MaxQueuedBytes(limits), Room::kFullBytes,
                      limits.queue_drop == QueueDrop::kOldest};
   if (of_stream) return {Limits::kAnyMessages, Limits::kAnyBytes};
+  const WhenFull when_full = rule == nullptr ? WhenFull::kDefault : rule->when_full;
+  bounds.refuses =
+      recorded() ? AlwaysRefuses(client_id_, rule, limits) : when_full == WhenFull::kRefuse;
   if (of_connector()) {
-    if (notes_ != nullptr && notes_->cap < limits.max_connector_queued_bytes)
-      return {Limits::kAnyMessages, notes_->cap, Room::kConnectorGivesWay, bounds.drops_oldest};
-    return {Limits::kAnyMessages, limits.max_connector_queued_bytes, Room::kFullConnector,
-            bounds.drops_oldest};
+    const bool capped = notes_ != nullptr && notes_->cap < limits.max_connector_queued_bytes;
+    bounds.messages = Limits::kAnyMessages;
+    bounds.bytes = capped ? notes_->cap : limits.max_connector_queued_bytes;
+    bounds.bytes_bound = capped ? Room::kConnectorGivesWay : Room::kFullConnector;
+    return bounds;
   }
-  const QueueRule::WhenFull when_full =
-      rule == nullptr ? QueueRule::WhenFull::kDefault : rule->when_full;
-  bounds.refuses = when_full == QueueRule::WhenFull::kRefuse;
   if (rule != nullptr && rule->max_queued_messages != 0)
     bounds.messages = rule->max_queued_messages;
-  if (rule != nullptr && rule->queue_drop != QueueRule::Drop::kDefault)
-    bounds.drops_oldest = rule->queue_drop == QueueRule::Drop::kOldest;
+  if (rule != nullptr && rule->queue_drop != QueueDrop::kDefault)
+    bounds.drops_oldest = rule->queue_drop == QueueDrop::kOldest;
   if (!recorded() && bounds.bytes == Limits::kAnyBytes) {
     bounds.bytes = limits.max_session_memory;
-    if (when_full == QueueRule::WhenFull::kDefault) bounds.bytes_bound = Room::kFullMemory;
+    if (when_full == WhenFull::kDefault) bounds.bytes_bound = Room::kFullMemory;
   }
   if (notes_ != nullptr && notes_->inherited_messages > 0 && !bounds.refuses) {
     if (bounds.messages != Limits::kAnyMessages) bounds.messages += notes_->inherited_messages;
@@ -77,6 +79,7 @@ QueueBounds Session::Bounds(const Limits& limits) const {
   if (notes_ != nullptr && notes_->cap < bounds.bytes) {
     bounds.bytes = notes_->cap;
     bounds.bytes_bound = Room::kGivesWay;
+    bounds.refuses = RefusesAtQuota(limits);
   }
   if (notes_ != nullptr && notes_->tenant_cap < bounds.bytes) {
     bounds.bytes = notes_->tenant_cap;
@@ -85,17 +88,13 @@ QueueBounds Session::Bounds(const Limits& limits) const {
   return bounds;
 }
 
-bool RefusesAtQuota(const QueueRule* rule, const Limits& limits) {
-  if (rule == nullptr || rule->when_full == QueueRule::WhenFull::kDefault)
-    return limits.when_node_full == WhenNodeFull::kRefuse;
-  return rule->when_full == QueueRule::WhenFull::kRefuse;
+bool Session::RefusesAtQuota(const Limits& limits) const {
+  return session::RefusesAtQuota(client_id_, rule, limits);
 }
 
-// A node that drops has no room only when its queues do not give way fast enough.
+// The node has no room only when its queues do not give way fast enough, so then all refuse.
 bool Session::Refuses(Room bound, const Limits& limits) const {
-  if (bound == Room::kFullTotal)
-    return limits.when_node_full == WhenNodeFull::kDrop || RefusesAtQuota(limits);
-  return bound != Room::kFree && rule != nullptr && rule->when_full == QueueRule::WhenFull::kRefuse;
+  return bound == Room::kFullTotal || (bound != Room::kFree && Bounds(limits).refuses);
 }
 
 Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* message) const {

@@ -102,9 +102,6 @@ struct QueueBounds {
   bool keeps_newest() const { return drops_oldest && !refuses && IsOwnBound(bytes_bound); }
 };
 
-// Queues with this rule, which may be null, lose nothing at the node's quota.
-bool RefusesAtQuota(const QueueRule* rule, const Limits& limits);
-
 class Session {
  public:
   // Index of the connection that serves the session, in its shard.
@@ -176,7 +173,7 @@ class Session {
     return stored.bytes + (outbound_ == nullptr ? 0 : outbound_->bytes());
   }
   QueueBounds Bounds(const Limits& limits) const;
-  bool RefusesAtQuota(const Limits& limits) const { return session::RefusesAtQuota(rule, limits); }
+  bool RefusesAtQuota(const Limits& limits) const;
   // A message that meets this bound is refused to its publisher; else a message is dropped.
   bool Refuses(Room bound, const Limits& limits) const;
   // Whether a message of `cost` bytes may wait. With the message itself, a large payload that a
@@ -188,6 +185,11 @@ class Session {
     return budget_ != nullptr &&
            (budget_->may_exceed() ||
             (budget_->whole != nullptr && budget_->whole->used > budget_->whole->maximum));
+  }
+  // The queues of its user have reached Limits::UserQueuedBytes().
+  bool over_user_share() const {
+    return budget_ != nullptr && budget_->account != nullptr &&
+           budget_->charged() >= budget_->limit();
   }
   // Forgets what was in memory: the store has it.
   void DropOutbound() {

@@ -33,6 +33,7 @@ class TenantPortions {
     // As in QueueNotes.
     uint64_t cap = UINT64_MAX;
     uint64_t tenant_cap = UINT64_MAX;
+    bool refused = false;  // as queues::FullPortions has last found it
   };
 
   TenantPortions() = default;

@@ -26,7 +26,7 @@ skein_library(shard_core UNIT core
     clients/forced_closes.cc clients/lifecycle.cc clients/load_shedder.cc clients/packet_handler.cc clients/packet_reader.cc
     clients/persisted_wills.cc clients/publish_handler.cc clients/rate_limiter.cc clients/relayed_clients.cc clients/relays.cc
     clients/session_manager.cc clients/subscribe_handler.cc clients/timers.cc clients/topic_questions.cc clients/wills.cc
-    quotas/full_dead_letters.cc quotas/full_queues.cc quotas/quota_enforcer.cc
+    quotas/full_portions.cc quotas/full_queues.cc quotas/quota_enforcer.cc
     partition/copies.cc partition/copy_table.cc partition/handover.cc partition/log_receiver.cc partition/log_sender.cc
     partition/partition_loader.cc partition/payload_exchange.cc
     inspect/client_scan.cc inspect/client_search.cc

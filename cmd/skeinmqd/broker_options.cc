@@ -7,7 +7,9 @@
 
 #include "broker/base/cache_bytes.h"
 #include "broker/server/config/checks.h"
+#include "broker/server/config/disk_quotas.h"
 #include "broker/server/process/process_limits.h"
+#include "storage/rocksdb/data_dir.h"
 
 namespace skein {
 namespace {
@@ -53,6 +55,14 @@ uint64_t DiskSizeAt(const std::string& folder) {
   return error ? 0 : disk.capacity;
 }
 
+config::Disk DiskOf(const config::Config& config) {
+  if (config.data_dir.empty()) return {};
+  const bool clustered = config.coordinator() != nullptr || !config.cluster_peers.empty();
+  const absl::StatusOr<storage::Format> format = storage::ReadFormat(config.data_dir);
+  return {DiskSizeAt(config.data_dir), clustered ? config.cluster_copies : 1,
+          format.ok() && !format->quotas_from_disk};
+}
+
 // Both grow in whole multiples of their defaults, so that similar machines get the same limits.
 void GrowRetainedLimits(const std::string& data_dir, Limits* limits) {
   constexpr uint64_t kMemoryAMessage = 500;  // the index takes a sixth of that; half with expiries
@@ -71,6 +81,7 @@ shard::Definitions MakeDefinitions(const config::Config& config) {
   made.limits = config.limits;
   FitToMemory(!config.data_dir.empty(), &made.limits);
   GrowRetainedLimits(config.data_dir, &made.limits);
+  config::DeriveQuotas(DiskOf(config), &made.limits);
   made.queues = config.queues;
   made.auto_subscribe = config.auto_subscribe;
   made.queue_rules = connectors::WithConnectorRules(config.queue_rules, config.connectors);

@@ -22,9 +22,9 @@ absl::Status Failed(const std::string& what, const std::string& path) {
 }
 
 absl::Status WriteFormat(const std::string& data_dir, const Format& format) {
-  return WriteFile(
-      data_dir + "/FORMAT", 0640,
-      absl::StrCat("version ", format.version, "\npartitions ", format.partitions, "\n"));
+  return WriteFile(data_dir + "/FORMAT", 0640,
+                   absl::StrCat("version ", format.version, "\npartitions ", format.partitions,
+                                "\n", format.quotas_from_disk ? "quotas_from_disk 1\n" : ""));
 }
 
 }  // namespace
@@ -43,6 +43,8 @@ absl::StatusOr<Format> ReadFormat(const std::string& data_dir) {
       versioned = true;
     } else if (name == "partitions") {
       format.partitions = static_cast<uint32_t>(value);
+    } else if (name == "quotas_from_disk") {
+      format.quotas_from_disk = value != 0;
     }
   }
   if (!versioned) return absl::DataLossError(absl::StrCat(path, ": not a FORMAT file"));
@@ -73,7 +75,7 @@ absl::Status CheckNoOutboxPages(const std::string& data_dir) {
 absl::Status RaiseFormat(const std::string& data_dir, uint32_t version) {
   const absl::StatusOr<Format> format = ReadFormat(data_dir);
   if (!format.ok() || format->version >= version) return format.status();
-  return WriteFormat(data_dir, {version, format->partitions});
+  return WriteFormat(data_dir, {version, format->partitions, format->quotas_from_disk});
 }
 
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path,
@@ -128,7 +130,7 @@ absl::Status DataDir::CheckFormat(uint32_t partitions) {
           path_, " holds a database, but not the file FORMAT that says of which kind"));
     }
     // Its sync of the folder is also the one of db.
-    return WriteFormat(path_, {kFirstClusterVersion, partitions});
+    return WriteFormat(path_, {kFirstClusterVersion, partitions, /*quotas_from_disk=*/true});
   }
   if (!format.ok()) return format.status();
   if (format->version > kFormatVersion) {

@@ -22,6 +22,8 @@ inline constexpr uint32_t kFormatVersion = kNewestClusterVersion;
 struct Format {
   uint32_t version = kFirstClusterVersion;
   uint32_t partitions = 0;
+  // The directory has never had fixed default quotas. Programs that do not know the line skip it.
+  bool quotas_from_disk = false;
 };
 
 // The content of <data_dir>/FORMAT. NotFound: there is none.

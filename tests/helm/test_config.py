@@ -96,7 +96,7 @@ def disk_limits(tmp_path, connectors, *arguments):
     (values := tmp_path / f"{connectors}.yaml").write_text(yaml.safe_dump({"config": {"connectors": hooks}}))
     documents = render("-f", str(values), *arguments)
     limits = definitions_of(documents)["limits"]
-    del limits["when_node_full"]
+    del limits["max_user_queued_percent"]
     mib = {key: None if value == "unlimited" else int(value.removesuffix("MiB")) for key, value in limits.items()}
     return mib, mib["max_total_connector_bytes"]
 
@@ -121,8 +121,8 @@ def test_the_chart_does_not_undercut_a_limit_for_connectors(tmp_path, key):
     assert mib[key] == 2000 and quota in (2000, None)
 
 
-@pytest.mark.parametrize("values, wanted", [((), "drop"), (("--set", "config.limits.when_node_full=refuse"), "refuse")])
-def test_the_largest_queue_gives_way_unless_the_values_say_otherwise(tmp_path, values, wanted):
+@pytest.mark.parametrize("values, wanted", [((), "default"), (("--set", "config.limits.when_node_full=drop"), "drop")])
+def test_a_full_queue_refuses_unless_the_values_say_otherwise(tmp_path, values, wanted):
     documents = render("-f", str(CHART / "ci/single-values.yaml"), *values)
     variables = documents["StatefulSet", "mq-skeinmq"]["spec"]["template"]["spec"]["containers"][0]["env"]
     environment = {each["name"]: each["value"].replace("/etc/skeinmq/config", f"{tmp_path}/etc/skeinmq/config")

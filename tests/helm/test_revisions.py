@@ -178,7 +178,7 @@ def test_an_older_image_gets_nothing_that_it_lacks():
 
 def test_an_older_image_gets_newer_defaults_as_variables():
     documents = render(*WITH_RULE, *OLDER)
-    for key in ("when_node_full", "max_total_connector_bytes"):
+    for key in ("max_user_queued_percent", "max_total_connector_bytes"):
         assert key not in config_of(documents) and f"SKEINMQ_LIMITS_{key.upper()}" in json.dumps(template_of(documents))
 
 

@@ -27,8 +27,8 @@ void Commands::Configure(shard::NodeOptions* options) {
   options->queues = {{.name = "durable", .from = "cmd/4", .max_messages = 8},
                      {.name = "transient", .from = "cmd/5"}};
   options->queue_rules = {
-      {.client_id = "d0", .max_queued_messages = 3, .queue_drop = QueueRule::Drop::kOldest},
-      {.client_id = "d1", .max_queued_messages = 3, .queue_drop = QueueRule::Drop::kNewest}};
+      {.client_id = "d0", .max_queued_messages = 3, .queue_drop = QueueDrop::kOldest},
+      {.client_id = "d1", .max_queued_messages = 3, .queue_drop = QueueDrop::kNewest}};
 }
 
 Commands::Commands(Machines* machines, Books* books, uint64_t seed)

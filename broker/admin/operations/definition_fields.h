@@ -64,7 +64,7 @@ struct DefinitionFields {
   SKEIN_FIELD(Any, max_messages, "Of queues.", kNumberOrText);
   SKEIN_FIELD(Any, max_bytes, "Of queues, streams.", kNumberOrText);
   SKEIN_FIELD(Any, queue_drop, "Of queues.", kText);
-  SKEIN_FIELD(Any, when_full, "Of queues.", kText);
+  SKEIN_FIELD(Any, when_full, "Of connectors, queues.", kText);
   SKEIN_FIELD(Any, upgrade_qos0, "Of queues.", kFlag);
   SKEIN_FIELD(Any, max_deliveries, "Of queues.", kNumberOrText);
   SKEIN_FIELD(Any, ack_deadline, "Of queues.", kNumberOrText);

@@ -8,14 +8,11 @@
 #include <vector>
 
 #include "broker/admin/operations/stored.h"
+#include "broker/base/limits.h"
 
 namespace skein::ops {
 
-// By QueueRule::Drop, QueueRule::WhenFull and groups::HoldUp::Cause.
-inline constexpr auto kQueueDropWords =
-    std::to_array<std::string_view>({"default", "newest", "oldest"});
-inline constexpr auto kWhenFullWords =
-    std::to_array<std::string_view>({"default", "drop", "refuse"});
+// By groups::HoldUp::Cause.
 inline constexpr auto kHoldUpCauses =
     std::to_array<std::string_view>({"retry", "unfinished", "window_full", "no_worker"});
 

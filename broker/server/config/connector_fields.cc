@@ -61,6 +61,8 @@ constexpr Field kConnectorFields[] = {
         "queue_qos0",
         "mqtt, http, kafka, postgres, republish: QoS 0 messages wait for the target on disk, too. "
         "With `qos: 0`, or if all outgoing `topics` have QoS 0, the default is false."),
+    Word<&Spec::when_full>("when_full", kWhenFullWords,
+                           "mqtt, http, kafka, postgres, republish: as in queue_rules."),
     Number<&Spec::window>("window", Unit::kCount, {1, 60'000},
                           "Messages under way, and so the most that a failure repeats. With "
                           "`format: lines` the default is 60000."),
@@ -197,16 +199,18 @@ struct FieldNames {
 constexpr FieldNames kFieldsOfType[] = {
     {"url topics client_id",
      "max_refusals username password version try_private keep_alive retained_from alpn "
-     "host hosts clean_session outgoing_retain max_rate timeout queue_qos0"},
+     "host hosts clean_session outgoing_retain max_rate timeout queue_qos0 when_full"},
     {"url from",
      "max_refusals qos headers signing_secret format batch concurrency timeout payload publisher "
-     "queue_qos0 select"},
+     "queue_qos0 when_full select"},
     {"brokers from topic",
-     "max_refusals qos headers properties key payload publisher timeout queue_qos0 select"},
+     "max_refusals qos headers properties key payload publisher timeout queue_qos0 "
+     "when_full select"},
     {"brokers from topic group", "qos properties payload retain"},
     {"url from",
-     "max_refusals qos username password batch concurrency timeout sql table publisher queue_qos0"},
-    {"from select publish_to", "qos queue_qos0 delay"},
+     "max_refusals qos username password batch concurrency timeout sql table publisher queue_qos0 "
+     "when_full"},
+    {"from select publish_to", "qos queue_qos0 when_full delay"},
 };
 constexpr const char* kFieldsOfAll = "name type target window ca_file cert_file key_file";
 

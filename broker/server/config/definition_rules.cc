@@ -27,8 +27,8 @@ void CheckDeclaredQueues(const Config& config, Problems* problems) {
 void CheckQueueRules(const Config& config, Problems* problems) {
   for (size_t i = 0; i < config.queue_rules.size(); ++i) {
     const QueueRule& rule = config.queue_rules[i];
-    if (rule.when_full != QueueRule::WhenFull::kRefuse || rule.client_id.empty() ||
-        !rule.user_name.empty() || config.user_name_is_client_id)
+    if (rule.when_full != WhenFull::kRefuse || rule.client_id.empty() || !rule.user_name.empty() ||
+        config.user_name_is_client_id)
       continue;
     problems->warnings.push_back("queue_rules[" + std::to_string(i) +
                                  "]: any client that takes the client id '" + rule.client_id +

@@ -65,7 +65,9 @@ std::string PrintMarkdown() {
   std::string text = kHead;
   for (const Key& key : Keys()) {
     const std::string usual = GetKey(key, defaults);
-    AppendRow(std::string(key.name), usual.empty() ? "" : "`" + usual + "`", key, &text);
+    const std::string quoted = usual.empty() ? "" : "`" + usual + "`";
+    AppendRow(std::string(key.name), key.usual.empty() ? quoted : std::string(key.usual), key,
+              &text);
   }
   for (const Key& key : Keys()) {
     if (key.records == nullptr) continue;

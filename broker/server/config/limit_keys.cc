@@ -7,9 +7,6 @@ constexpr uint64_t kMany = 1'000'000'000'000;
 // The largest packet that MQTT can express: a remaining length of 268,435,455 and a 5-byte header.
 constexpr uint64_t kLargestPacket = 268'435'460;
 
-constexpr std::string_view kQueueDrops[] = {"newest", "oldest"};
-constexpr std::string_view kWhenNodeFull[] = {"drop", "refuse"};
-
 constexpr Field kLimitKeys[] = {
     Number<&Limits::max_packet_size>(
         "limits.max_packet_size", Unit::kBytes, {64, kLargestPacket},
@@ -99,8 +96,9 @@ constexpr Field kLimitKeys[] = {
         .OrUnlimited()
         .Reloads(),
     Word<&Limits::queue_drop>(
-        "limits.queue_drop", kQueueDrops,
-        "Which message is dropped (and counted) when a session's queue is full.")
+        "limits.queue_drop", kQueueDropWords,
+        "Which message a full queue drops; default: the newest. With another value, clients' "
+        "sessions drop instead of refusing.")
         .Reloads(),
     Number<&Limits::queue_page_messages>("limits.queue_page_messages", Unit::kCount, {1, 1'000'000},
                                          "A durable session's messages that are kept in memory for "
@@ -130,31 +128,33 @@ constexpr Field kLimitKeys[] = {
         "limits.max_queued_bytes is unlimited. Beyond: such a client is disconnected (0x97)."),
     Number<&Limits::max_total_queued_bytes>(
         "limits.max_total_queued_bytes", Unit::kBytes, {kMiB, kTiB},
-        "The node's quota: bytes of the messages of all of its durable sessions. Near it: what "
-        "limits.when_node_full says.")
+        "The node's quota: bytes of the messages of all of its durable sessions and declared "
+        "queues. Near it: the largest queue of the user who holds most is full.")
+        .Usually("3/8 of the disk, divided by the copies")
         .Reloads(),
     Word<&Limits::when_node_full>(
-        "limits.when_node_full", kWhenNodeFull,
-        "drop: the largest queue of the user who holds most loses messages. refuse: publishers are "
-        "refused (0x97). Where limits.max_total_queued_bytes is set and this is not: refuse, and "
-        "limits.max_user_queued_percent is 50 unless set; of a quota of 4GiB or more, a user then "
-        "still gets at least 4GiB.")
+        "limits.when_node_full", kWhenFullWords,
+        "What a full queue does. default: it refuses its publishers (0x97), but a queue with a "
+        "queue_drop and a session with a bound drop messages. drop: every queue drops. refuse: as "
+        "default, but at the node's quota every queue refuses.")
         .Reloads(),
     Number<&Limits::max_user_queued_percent>(
         "limits.max_user_queued_percent", Unit::kCount, {1, 100},
         "How much of the quota the sessions of one user may have, "
-        "in percent. Beyond: as for one session.")
+        "in percent. Beyond: its queues are full.")
         .Reloads(),
     Number<&Limits::max_connector_queued_bytes>(
         "limits.max_connector_queued_bytes", Unit::kBytes, {kKiB, kTiB},
         "Bytes in the queue of one connector, and as many of its dead letters; no limit of "
-        "clients' queues holds for them. Beyond: what queue_drop says.")
+        "clients' queues holds for them. Beyond: the queue is full, and dead letters are dropped.")
+        .Usually("the connectors' quota")
         .OrUnlimited()
         .Reloads(),
     Number<&Limits::max_total_connector_bytes>(
         "limits.max_total_connector_bytes", Unit::kBytes, {kMiB, Limits::kAnyBytes},
         "The connectors' quota: bytes in the queues and dead letters of all connectors and rules "
-        "that the node runs. Near it: the largest of these queues loses messages.")
+        "that the node runs. Near it: the largest of these queues is full.")
+        .Usually("1/8 of the disk, divided by the copies")
         .OrUnlimited()
         .Reloads(),
     Number<&Config::max_users>("limits.max_users", Unit::kCount, {0, 10'000'000'000},
@@ -187,6 +187,7 @@ constexpr Field kLimitKeys[] = {
         "limits.max_outbox_bytes", Unit::kBytes, {kMiB, kTiB},
         "Bytes of messages kept for durable sessions of nodes that cannot be reached. Beyond: "
         "their publishers are refused (0x97).")
+        .Usually("1/8 of the disk, divided by the copies")
         .Reloads(),
     Number<&Limits::max_catch_up_bytes>(
         "limits.max_catch_up_bytes", Unit::kBytes, {16 * kMiB, kTiB},

@@ -273,23 +273,15 @@ void CheckBans(const Config& config, Problems* problems) {
   }
 }
 
-void CompleteRetained(const Origins& origins, Config* config) {
+void NoteDerivedLimits(const Origins& origins, Config* config) {
   if (config->data_dir.empty()) return;
-  config->limits.derives_retained_messages = !origins.contains("limits.max_retained_messages");
-  config->limits.derives_retained_bytes = !origins.contains("limits.max_retained_bytes");
-}
-
-// A quota that is given alone refuses, and then no user may fill it for the others. But a quota
-// that was raised leaves each user the room that the default one gives.
-void CompleteQuota(const Origins& origins, Limits* limits) {
-  if (!origins.contains("limits.max_total_queued_bytes") ||
-      origins.contains("limits.when_node_full"))
-    return;
-  limits->when_node_full = WhenNodeFull::kRefuse;
-  if (origins.contains("limits.max_user_queued_percent")) return;
-  limits->max_user_queued_percent = 50;
-  const uint64_t usual = Limits().max_total_queued_bytes;
-  if (limits->max_total_queued_bytes >= usual) limits->least_user_queued_bytes = usual;
+  Limits& limits = config->limits;
+  limits.derives_retained_messages = !origins.contains("limits.max_retained_messages");
+  limits.derives_retained_bytes = !origins.contains("limits.max_retained_bytes");
+  limits.derives_total_queued_bytes = !origins.contains("limits.max_total_queued_bytes");
+  limits.derives_connector_queued_bytes = !origins.contains("limits.max_connector_queued_bytes");
+  limits.derives_total_connector_bytes = !origins.contains("limits.max_total_connector_bytes");
+  limits.derives_outbox_bytes = !origins.contains("limits.max_outbox_bytes");
 }
 
 // A template with an unset variable writes them. So does --print-config, hence no error.
@@ -465,8 +457,7 @@ Config Load(const Sources& sources, Problems* problems, Origins* origins) {
   ReplaceListeners(sources.listen, &config, problems);
   if (!sources.listen.empty()) (*origins)["listeners"] = "flag";
   if (!config.tenants_file.empty()) ReadTenantsFile(&config, problems);
-  CompleteQuota(*origins, &config.limits);
-  CompleteRetained(*origins, &config);
+  NoteDerivedLimits(*origins, &config);
   TellApart(&config);
   CompleteAuthenticators(&config);
   Check(config, *origins, problems);

@@ -29,8 +29,6 @@ constexpr std::string_view kNames[] = {"cn", "dns", "uri", "email", "subject"};
 constexpr std::string_view kUnknownUser[] = {"ignore", "deny"};
 constexpr std::string_view kDialects[] = {"emqx", "go_auth"};
 constexpr std::string_view kResponses[] = {"result", "status", "json", "text"};
-constexpr std::string_view kRuleDrops[] = {"default", "newest", "oldest"};
-constexpr std::string_view kRuleWhenFull[] = {"default", "drop", "refuse"};
 
 bool IsAuthenticatorName(std::string_view text) {
   return !text.empty() && text.size() <= 64 && text.find(',') == text.npos;
@@ -383,8 +381,9 @@ constexpr Field kDeclaredQueueFields[] = {
     Number<&DeclaredQueue::max_bytes>("max_bytes", Unit::kBytes, {0, Limits::kAnyBytes},
                                       "Their bytes; 0: limits.max_queued_bytes.")
         .OrUnlimited(),
-    Word<&DeclaredQueue::queue_drop>("queue_drop", kRuleDrops, "Instead of limits.queue_drop."),
-    Word<&DeclaredQueue::when_full>("when_full", kRuleWhenFull, "As in queue_rules."),
+    Word<&DeclaredQueue::queue_drop>("queue_drop", kQueueDropWords,
+                                     "Instead of limits.queue_drop."),
+    Word<&DeclaredQueue::when_full>("when_full", kWhenFullWords, "As in queue_rules."),
     Flag<&DeclaredQueue::queue_qos0>("queue_qos0", "QoS 0 messages wait for a worker, too."),
     Flag<&DeclaredQueue::upgrade_qos0>("upgrade_qos0",
                                        "Workers get QoS 0 messages with QoS 1, which departs from "
@@ -435,12 +434,11 @@ constexpr Field kQueueRuleFields[] = {
     Number<&QueueRule::max_queued_bytes>("max_queued_bytes", Unit::kBytes, {0, Limits::kAnyBytes},
                                          "Instead of limits.max_queued_bytes; 0: that one.")
         .OrUnlimited(),
-    Word<&QueueRule::queue_drop>("queue_drop", kRuleDrops, "Instead of limits.queue_drop."),
+    Word<&QueueRule::queue_drop>("queue_drop", kQueueDropWords, "Instead of limits.queue_drop."),
     Word<&QueueRule::when_full>(
-        "when_full", kRuleWhenFull,
+        "when_full", kWhenFullWords,
         "At a bound of the queue, and at the node's quota. drop: messages are dropped. refuse: "
-        "publishers are throttled, then refused (0x97), and nothing is dropped. default: drop, and "
-        "at the node's quota what limits.when_node_full says."),
+        "publishers are throttled, then refused (0x97). default: as limits.when_node_full says."),
     Flag<&QueueRule::queue_qos0>(
         "queue_qos0",
         "A durable session queues QoS 0 messages while its client is offline or slow."),

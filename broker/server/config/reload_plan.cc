@@ -115,9 +115,11 @@ ReloadPlan PlanReload(const Config& running, const Origins& running_origins, con
   }
   PlanListeners(running, next, &plan);
   if (plan.needs_restart.empty()) plan.origins = next_origins;
-  plan.config.limits.derives_retained_messages = next.limits.derives_retained_messages;
-  plan.config.limits.derives_retained_bytes = next.limits.derives_retained_bytes;
-  plan.config.limits.least_user_queued_bytes = next.limits.least_user_queued_bytes;
+  for (bool Limits::*const derives :
+       {&Limits::derives_retained_messages, &Limits::derives_retained_bytes,
+        &Limits::derives_total_queued_bytes, &Limits::derives_connector_queued_bytes,
+        &Limits::derives_total_connector_bytes, &Limits::derives_outbox_bytes})
+    plan.config.limits.*derives = next.limits.*derives;
   return plan;
 }
 

@@ -72,7 +72,8 @@ void CheckStreams(const Config& config, Problems* problems) {
     if (!names.insert(stream.name).second) flaw = "the name is given twice";
     if (!flaw.empty())
       problems->errors.push_back(absl::StrCat("stream '", stream.name, "': ", flaw));
-    if (stream.max_bytes >= config.limits.max_total_queued_bytes)
+    if (!config.limits.derives_total_queued_bytes &&
+        stream.max_bytes >= config.limits.max_total_queued_bytes)
       problems->warnings.push_back(absl::StrCat(
           "stream '", stream.name, "': max_bytes is not below limits.max_total_queued_bytes, so ",
           "that quota will remove its oldest messages first"));

@@ -25,7 +25,7 @@ QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
   for (const DeclaredStream& stream : env_.options.streams) {
     QueueRule& rule = all.emplace_back();
     rule.client_id = session::StreamIdOf(stream.name);
-    rule.when_full = QueueRule::WhenFull::kDrop;
+    rule.when_full = WhenFull::kDrop;
     rule.queue_qos0 = true;
   }
   all.insert(all.end(), rules.begin(), rules.end());

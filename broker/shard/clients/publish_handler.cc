@@ -149,9 +149,10 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
 }
 
 [[gnu::noinline]] bool PublishHandler::PassesChecks(Connection& connection, Session& session) {
-  const PublishIntake::Findings found =
+  PublishIntake::Findings found =
       intake_.Check(publish_, {session.client_id(), session.user_name()});
   if (!found.any()) return true;
+  if (intake_.IsOwnQueuesTrouble(publish_.topic, session, found.room)) found.room = {};
   const bool of_one_tenant =
       connection.internal && intake_.IsOneTenantsTrouble(publish_, connection, found.room);
   const rules::Checker::Verdict& checks = found.checks;

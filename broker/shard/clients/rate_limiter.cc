@@ -154,8 +154,7 @@ RateLimiter::Verdict RateLimiter::CountOwn(Connection& connection, size_t bytes)
 void RateLimiter::Throttle(Connection& connection) {
   env_.stats.publish_rate_limited.Add();
   RatesOf(connection).throttled_until = env_.now + kThrottleMs;
-  Report(connection,
-         [] { return std::string("a subscriber's queue with when_full: refuse is nearly full"); });
+  Report(connection, [] { return std::string("a subscriber's queue is nearly full"); });
 }
 
 TimeMs RateLimiter::ReadyAtByRates(const Connection& connection) const {

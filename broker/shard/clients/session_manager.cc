@@ -141,6 +141,7 @@ void SessionManager::Free(Session& session) {
   if (session.of_client()) env_.stats.sessions.Add(-1);
   if (session.of_stream) streams_.OnEnded(session);
   env_.tenants.Bind(&session, {});
+  quota_.SetFullness(&session, routing::Fullness::kNone);
   sessions_.Erase(session);
 }
 

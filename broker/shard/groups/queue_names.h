@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "broker/session/queue_ids.h"
+#include "broker/session/queue_policy.h"
 #include "broker/shard/topology/options.h"
 
 namespace skein::shard::groups {
@@ -33,7 +34,7 @@ inline const DeclaredQueue* FindByGroup(const CommonOptions& options, std::strin
 // Returns true if `filter` is the group of a declared queue that never drops a job.
 inline bool IsRefusingQueue(const CommonOptions& options, std::string_view filter) {
   const DeclaredQueue* const queue = FindByGroup(options, filter);
-  return queue != nullptr && queue->when_full == QueueRule::WhenFull::kRefuse;
+  return queue != nullptr && session::QueueRefuses(*queue, options.limits);
 }
 
 // Returns the shared subscription that a client means by `filter`, or nothing if the filter stands

@@ -203,7 +203,7 @@ std::vector<EndedSessions::Charged> EndedSessions::charged() const {
     if (!queue.charge) continue;
     const QueueRule* const rule = FindQueueRule(quota_.rules, queue.user_name, queue.client_id);
     all.push_back({id, KeyOfUser(queue.holder()), queue.charge->bytes(), queue.charge->weight(),
-                   queue.cut.refuses || session::RefusesAtQuota(rule, env_.limits),
+                   queue.cut.refuses || session::RefusesAtQuota(queue.client_id, rule, env_.limits),
                    queue.cut.declared});
   }
   return all;

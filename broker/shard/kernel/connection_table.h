@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/shard/kernel/caller_transport.h"
@@ -115,6 +116,11 @@ class ConnectionTable : private Uses<Env, TimerWheel> {
   // connections whose end waits until Connection::linger_until is durable.
   std::vector<SlotAndGeneration> overflowed;
   std::vector<SlotAndGeneration> closing;
+  void NoteOverflow(ConnectionSlot slot) {
+    Connection& connection = (*this)[slot];
+    if (!std::exchange(connection.overflowed, true))
+      overflowed.push_back({slot, connection.generation});
+  }
   bool draining = false;  // the node is sending its clients away
   DrainPace drain_pace{env_.PartOf(env_.options.drain_rate)};
 

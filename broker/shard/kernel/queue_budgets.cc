@@ -27,7 +27,6 @@ QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
 void QueueBudgets::SetLimits(const ShardOptions& options) {
   const Limits& limits = options.limits;
   if (untold()) node_.Publish(seat_, Tell());
-  refuses_ = !of_connectors() && limits.when_node_full == WhenNodeFull::kRefuse;
   node_.SetQuota(of_connectors() ? limits.max_total_connector_bytes
                                  : limits.max_total_queued_bytes);
   if (own_user_maximum_ != limits.UserQueuedBytes()) {
@@ -130,8 +129,12 @@ uint64_t QueueBudgets::MarginAt(uint64_t quota) const {
   return std::clamp(std::max(message_bytes_, others_.message_bytes), quota / 64, quota / 4);
 }
 
-uint64_t QueueBudgets::LevelAt(uint64_t quota) const {
-  return quota - std::max(quota / 16, refuses_ ? MarginAt(quota) + (2 * (quota / 64)) : 0);
+double QueueBudgets::FullFrom(uint64_t refusing) const {
+  const auto part_left = [refusing](uint64_t from, uint64_t to) {
+    return static_cast<double>(to - std::clamp(refusing, from, to)) /
+           static_cast<double>(to - from);
+  };
+  return std::max(part_left(level_, quota_), part_left(quota_, quota_ + overdraft()) / 64);
 }
 
 void QueueBudgets::Judge() {
@@ -152,7 +155,7 @@ void QueueBudgets::Judge() {
   quota_ = own_quota_ + extra;
   level_ = LevelAt(own_quota_) + extra;
   if (of_connectors()) return;
-  const uint64_t ceiling = refuses_ ? quota_ : quota_ + overdraft();
+  const uint64_t ceiling = quota_ + overdraft();
   all_->maximum = ceiling - std::min(others_.bytes, ceiling);
   const bool full = used() + MarginAt(own_quota_) + (full_ ? own_quota_ / 64 : 0) > ceiling;
   if (std::exchange(full_, full) != full) node_.WakeAll();

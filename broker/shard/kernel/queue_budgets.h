@@ -4,7 +4,7 @@
 // near the whole node is to its quota. Clients without a user name count among all only. Owner and
 // thread: Quota, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
 // raised by NodeQueues::extra(); Limits::UserQueuedBytes() for a user. Connectors have an
-// instance of their own, with Limits::max_total_connector_bytes, which never refuses a publisher.
+// instance of their own, with Limits::max_total_connector_bytes, which is never full() as a whole.
 #pragma once
 
 #include <algorithm>
@@ -24,8 +24,8 @@ namespace skein::shard {
 
 class QueueBudgets {
  public:
-  // Where queues give way, the node holds so much beyond its quota at least before it refuses:
-  // cutting a queue takes a moment.
+  // The node holds so much beyond its quota at least before all queues refuse. It is for short
+  // queues, and for what arrives while a queue is being cut or its routes are being marked.
   static constexpr uint64_t kLeastOverdraft = uint64_t{64} << 20;
 
   enum class For : uint8_t { kClients, kConnectors };
@@ -62,15 +62,16 @@ class QueueBudgets {
   uint64_t quota() const { return quota_; }
   // Bytes of the whole node.
   uint64_t used() const { return all_->counted() + others_.bytes; }
-  // Above this queues give way.
+  // Above this, the largest queues are full.
   uint64_t level() const { return level_; }
   bool over_level() const { return used() > level_; }
   // Returns true if a queue of `bytes` may have to give way, should the node hold `more`.
   bool Endangers(uint64_t bytes, uint64_t more) const;
   // Half of the overdraft is used up.
   bool far_over_quota() const { return used() > quota_ + (overdraft() / 2); }
-  // Publishers may soon be refused.
-  bool nearly_full() const { return full_ || used() > (refuses_ ? level_ : quota_); }
+  // Returns the size from which a queue is full, relative to the largest one, if queues that refuse
+  // hold so many bytes. It falls from 1 at level() to 1/64 at quota(), and to 0 beyond it.
+  double FullFrom(uint64_t refusing) const;
   // Messages that would have to wait are refused, until there is room for some.
   bool full() const { return full_; }
 
@@ -82,7 +83,7 @@ class QueueBudgets {
   NodeQueues::Usage Tell();
   void Judge();
   uint64_t MarginAt(uint64_t quota) const;
-  uint64_t LevelAt(uint64_t quota) const;
+  static uint64_t LevelAt(uint64_t quota) { return quota - (quota / 16); }
   void SetUserMaximum(uint64_t bytes);
   // The maximum that leaves the user a little room above its queues.
   uint64_t JustAbove(const session::NodeAccount& user) const {
@@ -98,7 +99,6 @@ class QueueBudgets {
   const std::unique_ptr<NodeQueues> alone_;
   NodeQueues& node_;
   const ShardId seat_;
-  bool refuses_ = false;
   uint64_t own_quota_ = 0;  // NodeQueues::quota(), as of the last Judge()
   uint64_t own_user_maximum_ = 0;
   uint64_t quota_ = 0;

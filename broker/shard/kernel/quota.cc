@@ -1,5 +1,7 @@
 #include "broker/shard/kernel/quota.h"
 
+#include <utility>
+
 #include "broker/routing/topic.h"
 
 namespace skein::shard {
@@ -46,9 +48,29 @@ bool Quota::MayAddOne(Resource resource, uint64_t count, uint64_t bound,
 bool Quota::IsNearlyFull(const session::Session& session) const {
   if (!session.connected() || !session.has_queued()) return false;
   const session::QueueBounds bounds = session.Bounds(env_.limits);
-  if (bounds.refuses && Reaches(session, bounds, 8)) return true;
-  return session.budgeted() && env_.limits.when_node_full == WhenNodeFull::kRefuse &&
-         session.RefusesAtQuota(env_.limits) && budgets.over_level();
+  return bounds.refuses && Reaches(session, bounds, 8);
+}
+
+bool Quota::NearsRefusal(const session::Session& session) const {
+  if (!session.has_queued()) return false;
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  return bounds.refuses && (Reaches(session, bounds, 4) || session.over_user_share());
+}
+
+// Far over the quota, the user has many short queues, or clients that do not acknowledge.
+bool Quota::IsUserFull(const session::Session& session) const {
+  if (!session.budgeted() || (session.connected() && session.held_bytes() == 0)) return false;
+  if (session.over_user_share() && session.Bounds(env_.limits).refuses) return true;
+  return budgets.far_over_quota() && heaviest_users.contains(KeyOfUser(session.holder())) &&
+         session.RefusesAtQuota(env_.limits);
+}
+
+bool Quota::SetFullness(session::Session* session, routing::Fullness fullness) {
+  const routing::Fullness before = std::exchange(session->fullness, fullness);
+  marked_ += fullness != routing::Fullness::kNone ? 1 : 0;
+  marked_ -= before != routing::Fullness::kNone ? 1 : 0;
+  tight |= marked_ > 0;
+  return before != fullness;
 }
 
 bool Quota::RefusesTopic(std::string_view topic) const {
@@ -74,10 +96,10 @@ bool Quota::HasRoomToReplay(const session::Session& queue, const session::Sessio
 routing::Fullness Quota::FullnessOf(const session::Session& session) const {
   using routing::Fullness;
   if (session.recorded() && journal_.disk_full()) return Fullness::kDisk;
-  if (session.connected() && !session.has_queued()) return Fullness::kNone;
-  if (session.budgeted() && budgets.full() &&
-      session.Refuses(session::Room::kFullTotal, env_.limits))
-    return Fullness::kNode;
+  const bool keeps_up = session.connected() && !session.has_queued();
+  if (!keeps_up && session.budgeted() && budgets.full()) return Fullness::kNode;
+  if (IsUserFull(session)) return Fullness::kQueue;
+  if (keeps_up) return Fullness::kNone;
   const session::QueueBounds bounds = session.Bounds(env_.limits);
   // Hysteresis: a full queue stays full until a sixteenth of its bound is free.
   const uint64_t parts = session.fullness == Fullness::kQueue ? 16 : 0;

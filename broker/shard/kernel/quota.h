@@ -8,11 +8,13 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "broker/shard/kernel/heavy_users.h"
 #include "broker/shard/kernel/journal.h"
 #include "broker/shard/kernel/memory_watch.h"
@@ -39,10 +41,19 @@ class Quota : private Uses<Env, Journal> {
   bool RefusesTopic(std::string_view topic) const;
   // Call when the session's queue has changed. FullQueues checks it this turn, if it may be full.
   void Review(session::Session& session) {
-    if ((!tight && session.fullness == routing::Fullness::kNone) || session.in_review) return;
-    session.in_review = true;
+    if (session.in_review) return;
+    if (!tight && session.fullness == routing::Fullness::kNone && !NearsRefusal(session)) return;
+    tight = session.in_review = true;
     reviews.push_back({session.slot(), session.token()});
   }
+  // Call when a portion of the session may have become full. FullPortions checks it soon.
+  void ReviewPortions(const session::Session& session) {
+    portion_reviews.try_emplace(session.token(), SessionRef{session.slot(), session.token()});
+  }
+  // Returns true if that is a change.
+  bool SetFullness(session::Session* session, routing::Fullness fullness);
+  // A queue of this shard throttles or refuses publishers.
+  bool any_marked() const { return marked_ > 0 || !refused_filters.empty(); }
   // Returns true if a connector's dead letters can move to its queue, and lose none to the
   // connectors' quota.
   bool HasRoomToReplay(const session::Session& queue, const session::Session& dead) const;
@@ -76,7 +87,11 @@ class Quota : private Uses<Env, Journal> {
   // Room is short, so each PUBLISH is checked before its first delivery.
   bool tight = false;
   std::vector<SessionRef> reviews;
-  // Each is inside one tenant, and publishes to it are refused. Set by queues::FullDeadLetters.
+  std::map<uint64_t, SessionRef> portion_reviews;  // by token
+  // The users who held most in the last round of QuotaEnforcer. Far over the quota, all their
+  // queues that refuse are full.
+  absl::flat_hash_set<UserKey> heaviest_users;
+  // Each is inside one tenant, and publishes to it are refused. Set by queues::FullPortions.
   using Filters = std::set<std::string, std::less<>>;
   Filters refused_filters;
   // No queue has to be searched for expired messages before these times.
@@ -84,6 +99,10 @@ class Quota : private Uses<Env, Journal> {
   TimeMs thorough_sweep_due = kNever;
 
  private:
+  bool NearsRefusal(const session::Session& session) const;
+  bool IsUserFull(const session::Session& session) const;
+
+  size_t marked_ = 0;  // sessions whose fullness is not kNone
   std::array<HeavyUsers, kResources> heavy_;
 };
 

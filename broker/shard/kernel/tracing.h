@@ -39,7 +39,7 @@ inline constexpr std::array<std::string_view, kDropReasonNames.size()> kDropText
     "clients use too much memory: limits.max_client_memory; the publish is refused",
     "the node's queues are full, and this is the largest: limits.max_total_queued_bytes, or for a "
     "connector max_total_connector_bytes",
-    "a queue is full, and queue_rules say when_full: refuse; the publish is refused",
+    "a subscriber's queue is full; the publish is refused",
     "the tenant's queues are full, and this is the largest: its max_queued_bytes",
     "a member of its shared group answered with an error code",
     "QoS 0, and no worker could take the job at once; the queue has queue_qos0: false"};

@@ -21,7 +21,7 @@ Core::~Core() {
 }
 
 void Core::Start() {
-  if (ApplyQueueRules()) LookForRoom();
+  ApplyQueueRules();
   for (Module* const module : modules_)
     module->OnStart();
 }
@@ -106,8 +106,9 @@ void Core::LookForRoom() {
   QueueBudgets& budgets = state_.quota.budgets;
   room_signal_ = budgets.node().signal();
   if (state_.env.options.count > 1) budgets.Exchange();
-  state_.quota.tight = rules_refuse_ || state_.quota.pressure == Pressure::kNoPublishes ||
-                       state_.journal.disk_full() || budgets.nearly_full() ||
+  state_.quota.tight = state_.quota.any_marked() ||
+                       state_.quota.pressure == Pressure::kNoPublishes ||
+                       state_.journal.disk_full() || budgets.over_level() || budgets.full() ||
                        (state_.cluster.has_others() && state_.env.Routes()->marked() > 0);
 }
 
@@ -118,11 +119,7 @@ void Core::ChangePressure(Pressure pressure) {
 }
 
 bool Core::ApplyQueueRules() {
-  const QueueRules all = declared_.WithOwnRules(state_.env.options.queue_rules);
-  rules_refuse_ = std::any_of(all.begin(), all.end(), [](const QueueRule& rule) {
-    return rule.when_full == QueueRule::WhenFull::kRefuse;
-  });
-  return manager_.SetQueueRules(all);
+  return manager_.SetQueueRules(declared_.WithOwnRules(state_.env.options.queue_rules));
 }
 
 void Core::Redefine(const Definitions& definitions) {

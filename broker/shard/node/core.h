@@ -202,7 +202,6 @@ class Core : private Parts {
   void OnDurable();
 
   uint64_t room_signal_ = 0;  // see NodeQueues::signal()
-  bool rules_refuse_ = false;
   bool has_tenants_ = false;
   bool more_work_ = false;
   bool stopping_ = false;

@@ -102,7 +102,7 @@ class Parts {
         // Connections end before waiting clients are admitted and paused clients are read again.
         closes_, will_logins_, will_doubts_, own_mail_, questions_, admission_, reader_,
         // Queues are measured after this turn's deliveries.
-        streams_, tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_letters_,
+        streams_, tenant_queues_, enforcer_, connector_enforcer_, trimmer_, full_portions_,
         full_queues_, clients_, drain_);
   }
 
@@ -248,8 +248,8 @@ class Parts {
   groups::JobFailures failures_{uses_, &ended_, &ends_, &ordered_workers_};
   groups::DeadLetterReplays replays_{uses_, &stored_, &deliverer_, &owners_, &groups_alarm_};
   groups::JobPurges purges_{uses_, &stored_, &deliverer_, &groups_alarm_};
-  queues::FullDeadLetters full_letters_{uses_, &portions_, &routes_, &report_};
-  queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_letters_};
+  queues::FullPortions full_portions_{uses_, &portions_, &routes_, &report_};
+  queues::FullQueues full_queues_{uses_, &routes_, &report_, &full_portions_};
   streams::Streams streams_{uses_, &access_, &stored_, &deliverer_, &fanout_, &tracker_, &owners_};
   clients::SessionManager manager_{uses_,      &stored_,       &ends_,   &ended_,
                                    &owners_,   &routes_,       &wills_,  &presence_,

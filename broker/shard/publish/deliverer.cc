@@ -75,7 +75,8 @@ void Deliverer::Offer(Publication* publication, Session& session, Qos granted, b
     judgement = JudgeQueueing(session, *message, env_.limits, disk_full);
   if (judgement.verdict != Verdict::kSend) {
     if (env_.tenants.used() && !disk_full) [[unlikely]]
-      judgement = tenant_caps_.Judge(session, *message, publication->share, judgement);
+      judgement = tenant_caps_.Judge(session, *message, publication->share,
+                                     publication->anyhow || publication->dedup.repeated, judgement);
     if (judgement.verdict == Verdict::kDrop) return Refuse(publication, session, qos, judgement);
   }
   if (qos == Qos::kAtMostOnce) {
@@ -231,7 +232,8 @@ bool Deliverer::MakeRoom(const Publication& publication, Session& session, Qos q
   const uint64_t held_before = session.held_bytes();
   for (int dropped = 0; room != Room::kFree; ++dropped) {
     if (room == Room::kFullMemory) {
-      Overflow(session);
+      // The message is queued, so that another member gets it if it is a shared group's.
+      if (session.connected()) connections_.NoteOverflow(session.connection);
       break;
     }
     const bool must_read =
@@ -258,17 +260,9 @@ bool Deliverer::MakeRoom(const Publication& publication, Session& session, Qos q
         session.held_bytes() + delivery.cost <= std::max(held_before, may_hold))
       break;
     // It takes the room that its own queue has made: the node has no more than before.
-    if (room == Room::kFullTotal && session.Refuses(room, env_.limits)) break;
+    if (room == Room::kFullTotal) break;
   }
   return true;
-}
-
-// The message is queued, so that another member gets it if it is a shared group's.
-void Deliverer::Overflow(const Session& session) {
-  if (!session.connected()) return;
-  Connection& connection = connections_[session.connection];
-  if (!std::exchange(connection.overflowed, true))
-    connections_.overflowed.push_back({connection.slot, connection.generation});
 }
 
 void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
@@ -281,11 +275,14 @@ void Deliverer::Queue(Session& session, Delivery delivery, Gate* gate) {
     session.notes().expiry.Append(at, delivery.sequence);
     quota_.NoteSweep(at, at);
   }
+  if (session.recorded()) {
+    if (session.budgeted()) quota_.budgets.NoteMessage(delivery.cost);
+    delivery.lsn = journal_.Record(session, EnqueuedOf(delivery, 0), gate);
+    stored_.Add(&session, std::move(delivery));
+  } else {
+    session.outbound().Enqueue(std::move(delivery));
+  }
   quota_.Review(session);
-  if (!session.recorded()) return session.outbound().Enqueue(std::move(delivery));
-  if (session.budgeted()) quota_.budgets.NoteMessage(delivery.cost);
-  delivery.lsn = journal_.Record(session, EnqueuedOf(delivery, 0), gate);
-  stored_.Add(&session, std::move(delivery));
 }
 
 void Deliverer::TraceQueued(const Session& session, const mqtt::Message& message) {
@@ -319,6 +316,8 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
   Delivery& d = sent.delivery;
   if (session.recorded()) {
     journal_.OnPacketIdUsed(session, sent.id);
+    if (quota_.tight) [[unlikely]]
+      quota_.Review(session);
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is
     // repeated. So does a message that gets a receipt, which must know whether it was sent.

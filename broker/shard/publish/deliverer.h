@@ -158,7 +158,6 @@ class Deliverer final
                 const session::Delivery& delivery, session::Room room);
   // A queue that must be read before it is cut is far over a quota, so it drops new messages.
   bool OutrunsTrimmer(const session::Session& session, const mqtt::Message& message) const;
-  void Overflow(const session::Session& session);
   void Queue(session::Session& session, session::Delivery delivery, Gate* gate);
   void NoteWhyQueued(const session::Session& session, Connection* connection);
   void SendInFlight(session::Session& session, Connection& connection, session::Delivery delivery,

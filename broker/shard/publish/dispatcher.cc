@@ -89,7 +89,7 @@ Dispatcher::Outcome Dispatcher::Refuse(const mqtt::Message& message, DropReason 
 Dispatcher::Outcome Dispatcher::PublishHere(const mqtt::MessagePtr& message, Gate* gate,
                                             const Options& options) {
   Outcome outcome;
-  Publication publication{message, gate};
+  Publication publication{.message = message, .gate = gate, .anyhow = options.anyhow};
   if (message->retain()) {
     const mqtt::MessagePtr kept = RetainHere(message, gate, options.retain_at);
     outcome.retained_full = !kept;

@@ -380,8 +380,7 @@ Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cos
   const bool at_once = connection != nullptr && HasRoom(*connection, env_.limits) &&
                        session.SendsAtOnce(connection->send_window(), env_.limits);
   const bool fits = at_once || session.RoomFor(cost, env_.limits) != session::Room::kFullTotal;
-  return fits || !session.Refuses(session::Room::kFullTotal, env_.limits) ? fullness
-                                                                          : Fullness::kNode;
+  return fits ? fullness : Fullness::kNode;
 }
 
 Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {

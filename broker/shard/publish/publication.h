@@ -26,6 +26,7 @@ struct Publication {
   bool stored_job = false;    // a transient member needs a copy on disk, see groups::JobCopies
   bool frees_disk = false;    // it moves from another queue, so a full disk does not stop it
   bool lent = false;          // an ordered queue has chosen the worker and the moment
+  bool anyhow = false;        // a will: it has no publisher who could be refused
   PartitionSet refused = {};  // one of their sessions needs the repetition
 };
 

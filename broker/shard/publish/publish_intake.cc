@@ -5,9 +5,17 @@
 
 #include "broker/access/auth/topic_rules.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/routing/topic.h"
 #include "broker/shard/publish/origins.h"
 
 namespace skein::shard::publish {
+namespace {
+
+bool IsByQueue(const Dispatcher::RoomVerdict& room) {
+  return room.refused ? room.refused->reason == DropReason::kQueueRefuses : room.nearly_full;
+}
+
+}  // namespace
 
 [[gnu::noinline]] bool PublishIntake::FitsInsideTenant(mqtt::Publish publish,
                                                        const Connection& connection) const {
@@ -27,14 +35,23 @@ size_t PublishIntake::PrefixAmongTenants(const mqtt::Publish& publish,
 // A queue that all tenants share would also refuse the same topic of a tenant that does not exist.
 bool PublishIntake::IsOneTenantsTrouble(const mqtt::Publish& publish, const Connection& connector,
                                         const Dispatcher::RoomVerdict& room) {
-  const bool by_queue =
-      room.refused ? room.refused->reason == DropReason::kQueueRefuses : room.nearly_full;
-  const size_t prefix_bytes = by_queue ? PrefixAmongTenants(publish, connector) : 0;
+  const size_t prefix_bytes = IsByQueue(room) ? PrefixAmongTenants(publish, connector) : 0;
   if (prefix_bytes == 0) return false;
   const std::string strangers =
       env_.tenants.PrefixOf("~").append(publish.topic.substr(prefix_bytes));
   const Dispatcher::RoomVerdict others = dispatcher_.JudgeRoom(strangers, publish.qos, 0);
   return !others.refused && (room.refused || !others.nearly_full);
+}
+
+bool PublishIntake::IsOwnQueuesTrouble(std::string_view topic, const session::Session& publisher,
+                                       const Dispatcher::RoomVerdict& room) const {
+  if (!IsByQueue(room) || quota_.budgets.far_over_quota()) return false;
+  const bool marked = publisher.fullness != routing::Fullness::kNone ||
+                      (publisher.portions() != nullptr && quota_.RefusesTopic(topic));
+  return marked && std::ranges::any_of(publisher.subscriptions, [&](const auto& each) {
+           const std::string_view filter = subscriptions_.text(each.first);
+           return routing::TopicMatchesFilter(topic, routing::ParseFilter(filter).topic_filter);
+         });
 }
 
 PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,

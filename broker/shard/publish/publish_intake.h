@@ -41,7 +41,7 @@ struct Excess {
   return std::nullopt;
 }
 
-class PublishIntake : private Uses<Env, Quota> {
+class PublishIntake : private Uses<Env, SubscriptionTable, Quota> {
  public:
   // In the order of the checks. They stop at the first finding that refuses the message.
   struct Findings {
@@ -67,6 +67,11 @@ class PublishIntake : private Uses<Env, Quota> {
   // Returns true if such a connector has met a full queue that serves only the topic's tenant.
   bool IsOneTenantsTrouble(const mqtt::Publish& publish, const Connection& connector,
                            const Dispatcher::RoomVerdict& room);
+
+  // Returns true if the publisher's own queue may be the cause. Such a publisher is let through: a
+  // rule or a back end that publishes while it consumes could otherwise never empty its queue.
+  bool IsOwnQueuesTrouble(std::string_view topic, const session::Session& publisher,
+                          const Dispatcher::RoomVerdict& room) const;
 
   // Returns false if Check() would find nothing, as for most messages.
   [[gnu::always_inline]] bool NeedsCheck(const mqtt::Publish& publish) const {

@@ -101,15 +101,24 @@ void DropReport::Refusing(Session& session) {
             {"queued_bytes", session.held_bytes()}});
 }
 
-void DropReport::RefusingTenant(const Session& letters, std::string_view tenant,
+void DropReport::RefusingTenant(const Session& queue, std::string_view tenant,
                                 const session::TenantPortions::Portion& portion) {
-  if (!env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, tenant, letters.client_id()}, env_.now))
+  if (!env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, tenant, queue.client_id()}, env_.now))
     return;
-  env_.Log(LogLevel::kWarn, "queue.refusing_tenant",
-           {{"queue", session::QueueNameOf(letters.client_id())},
+  const uint64_t messages = portion.held[session::TenantPortions::kMessages];
+  const uint64_t bytes = portion.held[session::TenantPortions::kBytes];
+  if (queue.of_dead_letters()) {
+    return env_.Log(LogLevel::kWarn, "queue.refusing_tenant",
+                    {{"queue", session::QueueNameOf(queue.client_id())},
+                     {"tenant", tenant},
+                     {"dead_letters", messages},
+                     {"bytes", bytes}});
+  }
+  env_.Log(LogLevel::kWarn, "queue.refusing",
+           {{"client_id", queue.client_id()},
             {"tenant", tenant},
-            {"dead_letters", portion.held[session::TenantPortions::kMessages]},
-            {"bytes", portion.held[session::TenantPortions::kBytes]}});
+            {"queued_messages", messages},
+            {"queued_bytes", bytes}});
 }
 
 bool DropReport::MayWarn(std::string_view client_id, std::string_view user_name,

@@ -43,8 +43,8 @@ class DropReport : private Uses<Env, Diagnostics> {
   bool LostQos0Job(std::string_view group, const mqtt::Message& message);
   // Publishers are refused from now on, since the session's queue is at a bound.
   void Refusing(session::Session& session);
-  // A shared queue has begun to refuse a tenant's jobs, because of its portion of the dead letters.
-  void RefusingTenant(const session::Session& letters, std::string_view tenant,
+  // A shared queue has begun to refuse a tenant, because of its portion of it or its dead letters.
+  void RefusingTenant(const session::Session& queue, std::string_view tenant,
                       const session::TenantPortions::Portion& portion);
 
  private:

@@ -8,6 +8,7 @@
 #include "broker/access/tenants/names.h"
 #include "broker/mqtt/codec.h"
 #include "broker/routing/topic.h"
+#include "broker/session/queue_policy.h"
 #include "broker/shard/kernel/group_names.h"
 #include "broker/shard/queues/stored_queues.h"
 
@@ -17,6 +18,9 @@ using session::Session;
 using session::TenantPortions;
 
 namespace {
+
+// In a shared queue that refuses, a tenant may hold so many times what is still free.
+constexpr uint64_t kTimesFree = 3;
 
 TenantPortions& ProvidePortions(Session* session) {
   std::unique_ptr<TenantPortions>& portions = session->notes().portions;
@@ -46,8 +50,8 @@ tenants::Seat& Portions::SeatAt(uint32_t number) {
 bool Portions::HasPortionFor(const Session& session, const routing::ShareRef* group) const {
   if (session.tenant != 0 || !session.recorded() || session.of_stream) return false;
   const DeclaredQueue* const queue = group == nullptr ? nullptr : env_.declared.Of(*group);
-  return queue == nullptr || queue->when_full != QueueRule::WhenFull::kRefuse ||
-         !session.of_client() || session.Bounds(env_.limits).refuses;
+  return queue == nullptr || !session::QueueRefuses(*queue, env_.limits) || !session.of_client() ||
+         session.Bounds(env_.limits).refuses;
 }
 
 Portions::SeatNumber Portions::OpenIfOfTenant(Session& session, const mqtt::Message& message,
@@ -186,6 +190,25 @@ Portions::Amount Portions::HeldBy(const Session& session, SeatNumber seat) {
       session.stored.bytes + (outbound == nullptr ? 0 : outbound->queued_bytes());
   return {session.unsent_messages() - total[Measure::kMessages],
           bytes - std::min(bytes, total[Measure::kBytes])};
+}
+
+session::Room Portions::WhyRefuses(const Session& session, SeatNumber seat, const Amount& more,
+                                   const Amount& slack) const {
+  using session::Room;
+  const Portion& portion = *session.portions()->Find(seat);
+  const auto own = [&](Measure measure) {
+    return std::max(portion.held[measure] + more[measure], slack[measure]) - slack[measure];
+  };
+  if (own(Measure::kBytes) > portion.limit()) return BoundOf(session, portion);
+  const auto is_short = [&](Measure measure, uint64_t held, uint64_t bound) {
+    return own(measure) / kTimesFree > bound - std::min(bound, held + more[measure]);
+  };
+  const session::QueueBounds bounds = session.Bounds(env_.limits);
+  Room bound = Room::kFree;
+  if (is_short(Measure::kBytes, session.held_bytes(), bounds.bytes)) bound = bounds.bytes_bound;
+  if (is_short(Measure::kMessages, session.unsent_messages(), bounds.messages)) bound = Room::kFull;
+  return bound != Room::kFree && ServesOthers(session, *env_.tenants[seat].tenant) ? bound
+                                                                                   : Room::kFree;
 }
 
 bool Portions::IsMixed(const Session& session) {

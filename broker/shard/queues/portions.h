@@ -67,6 +67,10 @@ class Portions : private Uses<Env, SessionTable, SubscriptionTable, Quota> {
     if (portion.tenant_cap <= portion.cap) return session::Room::kFullTenant;
     return session.of_connector() ? session::Room::kConnectorGivesWay : session::Room::kGivesWay;
   }
+  // For a queue that refuses. Returns the bound at which the tenant gets no room for `more`,
+  // or kFree. slack: so much of the portion is not counted.
+  session::Room WhyRefuses(const session::Session& session, SeatNumber seat, const Amount& more,
+                           const Amount& slack = {}) const;
   // Returns true if more than one portion may have messages.
   static bool IsMixed(const session::Session& session);
   // Sizes within a sixteenth count as equal.

@@ -18,8 +18,6 @@ namespace {
 
 // While the trimmer reads, a queue takes a sixteenth and so much more than its bound.
 constexpr Portions::Amount kOverrun = {4'096, uint64_t{2} << 20};
-// In a shared queue that refuses, a tenant may hold so many times what is still free.
-constexpr uint64_t kTimesFree = 3;
 // Stands for the shared queues where the overdraft is divided among a tenant's queues.
 constexpr uint64_t kSharedQueues = 16;
 
@@ -53,7 +51,7 @@ bool TenantCaps::IsOverdrawn(uint32_t seat) {
 // The node's queues give way too slowly, and it would soon refuse all publishers.
 bool TenantCaps::FloodsNode(uint32_t seat) {
   const QueueBudgets& node = quota_.budgets;
-  return node.far_over_quota() && env_.limits.when_node_full == WhenNodeFull::kDrop &&
+  return node.far_over_quota() &&
          portions_.SeatAt(seat).queued_bytes() > node.used() / 2 / env_.options.count;
 }
 
@@ -80,7 +78,7 @@ void TenantCaps::Cap(Session* session, uint32_t seat, uint64_t bytes) {
     capped.sessions.push_back({session->slot(), session->token()});
   }
   env_.tenants.NoteHit(&env_.tenants[seat], tenants::Quota::kQueuedBytes, session->client_id());
-  quota_.Review(*session);
+  whole ? quota_.Review(*session) : quota_.ReviewPortions(*session);
 }
 
 void TenantCaps::LiftCaps(uint32_t seat) {
@@ -101,7 +99,7 @@ void TenantCaps::LiftCaps(uint32_t seat) {
 // --- one message ---
 
 Judgement TenantCaps::Judge(Session& session, const mqtt::Message& message,
-                            const routing::ShareRef* group, Judgement judgement) {
+                            const routing::ShareRef* group, bool spared, Judgement judgement) {
   if (!session.recorded() ||
       (judgement.verdict != Verdict::kQueue && judgement.room == Room::kFree))
     return judgement;
@@ -114,8 +112,7 @@ Judgement TenantCaps::Judge(Session& session, const mqtt::Message& message,
                               ? session.held_bytes()
                               : Portions::HeldBy(session, portion)[Portions::Measure::kBytes];
     const bool large = held + message.cost() > even;
-    if (large && FloodsNode(seat) && !session.Refuses(Room::kGivesWay, env_.limits) &&
-        session.budgeted())
+    if (large && FloodsNode(seat) && !session.RefusesAtQuota(env_.limits) && session.budgeted())
       return DropAt(Room::kGivesWay);
     if (IsOverdrawn(seat) && large) {
       Cap(&session, seat, std::max(held, even));
@@ -123,42 +120,35 @@ Judgement TenantCaps::Judge(Session& session, const mqtt::Message& message,
         judgement = publish::JudgeQueueing(session, message, env_.limits, /*disk_full=*/false);
     }
   }
+  if (session.portions() == nullptr) return judgement;
+  const bool refuses = session.Bounds(env_.limits).refuses;
   // The broker repeats a refused message of its own, such as a presence event, before all others.
-  if (session.portions() == nullptr ||
-      (auth::IsEventTopic(message.topic()) && session.Bounds(env_.limits).refuses))
-    return judgement;
-  if (const Room bound =
-          portion == 0 ? Room::kFree : RoomInPortion(session, portion, message.cost());
-      bound != Room::kFree)
-    return DropAt(bound);
+  if (refuses && auth::IsEventTopic(message.topic())) return judgement;
+  if (portion != 0) {
+    const Room bound = refuses ? RoomInRefusing(session, portion, message, spared)
+                               : RoomInDropping(session, portion, message.cost());
+    if (bound != Room::kFree) return DropAt(bound);
+  }
   return judgement.room == Room::kFree ? judgement
                                        : JudgeAtBound(session, portion, message.cost(), judgement);
 }
 
-Room TenantCaps::ReserveFor(const Session& session, SeatNumber seat, uint64_t cost,
-                            const session::QueueBounds& bounds) const {
-  const Portions::Amount own = Portions::HeldBy(session, seat);
-  const auto is_short = [](uint64_t part, uint64_t held, uint64_t bound) {
-    return part / kTimesFree > bound - std::min(bound, held);
-  };
-  Room bound = Room::kFree;
-  if (is_short(own[Portions::Measure::kBytes] + cost, session.held_bytes() + cost, bounds.bytes))
-    bound = bounds.bytes_bound;
-  if (is_short(own[Portions::Measure::kMessages] + 1, session.unsent_messages() + 1,
-               bounds.messages))
-    bound = Room::kFull;
-  return bound != Room::kFree && portions_.ServesOthers(session, *env_.tenants[seat].tenant)
-             ? bound
-             : Room::kFree;
+// Marks on routes keep most publishers away from a full portion. A will, a repeated message and the
+// session's own message pass them, and cannot wait, so those get some more room.
+Room TenantCaps::RoomInRefusing(Session& session, SeatNumber seat, const mqtt::Message& message,
+                                bool spared) {
+  const uint64_t cost = message.cost();
+  if (portions_.WhyRefuses(session, seat, {2, 2 * cost}) == Room::kFree) return Room::kFree;
+  if (!session.portions()->Find(seat)->refused) quota_.ReviewPortions(session);
+  spared |= message.client_hash() == session.client_hash();
+  return portions_.WhyRefuses(session, seat, {1, cost}, spared ? kOverrun : Portions::Amount());
 }
 
-Room TenantCaps::RoomInPortion(Session& session, SeatNumber seat, uint64_t cost) {
+Room TenantCaps::RoomInDropping(Session& session, SeatNumber seat, uint64_t cost) {
   const Portions::Portion& portion = *session.portions()->Find(seat);
   const uint64_t held = portion.held[Portions::Measure::kBytes];
-  const session::QueueBounds bounds = session.Bounds(env_.limits);
-  if (held + cost <= portion.limit())
-    return bounds.refuses ? ReserveFor(session, seat, cost, bounds) : Room::kFree;
-  if (bounds.refuses || !bounds.drops_oldest || cost > portion.limit() ||
+  if (held + cost <= portion.limit()) return Room::kFree;
+  if (!session.Bounds(env_.limits).drops_oldest || cost > portion.limit() ||
       OutrunsTrimmer(held, portion.limit(), Portions::Measure::kBytes))
     return Portions::BoundOf(session, portion);
   trimmer_.TrimPortions(session, /*awaited=*/false);

@@ -23,8 +23,10 @@ class TenantCaps : private Uses<Env, SessionTable, Quota> {
       : Uses(uses), portions_(*portions), trimmer_(*trimmer) {}
 
   // Returns `judgement`, which is that of the queue as a whole, or what replaces it.
+  // spared: it is a will, or may have been acknowledged already.
   publish::Judgement Judge(session::Session& session, const mqtt::Message& message,
-                           const routing::ShareRef* group, publish::Judgement judgement);
+                           const routing::ShareRef* group, bool spared,
+                           publish::Judgement judgement);
 
   // Tells the tenant what the shard's queues hold.
   tenants::Tenant::Queues Report(uint32_t seat);
@@ -35,11 +37,10 @@ class TenantCaps : private Uses<Env, SessionTable, Quota> {
  private:
   bool IsOverdrawn(uint32_t seat);
   bool FloodsNode(uint32_t seat);
-  // Returns the bound that keeps room for other tenants in a queue that refuses, or kFree.
-  session::Room ReserveFor(const session::Session& session, session::SeatNumber seat, uint64_t cost,
-                           const session::QueueBounds& bounds) const;
-  // Returns the bound of the portion at which the message has no place, or kFree.
-  session::Room RoomInPortion(session::Session& session, session::SeatNumber seat, uint64_t cost);
+  // Each returns the bound of the portion at which the message has no place, or kFree.
+  session::Room RoomInRefusing(session::Session& session, session::SeatNumber seat,
+                               const mqtt::Message& message, bool spared);
+  session::Room RoomInDropping(session::Session& session, session::SeatNumber seat, uint64_t cost);
   publish::Judgement JudgeAtBound(session::Session& session, session::SeatNumber seat,
                                   uint64_t cost, const publish::Judgement& judgement);
 

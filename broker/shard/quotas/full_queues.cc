@@ -12,7 +12,7 @@ bool FullQueues::RunSome() {
   const bool node_full = quota_.budgets.full();
   const bool disk_full = journal_.disk_full();
   if (node_full && !node_full_) WarnNodeFull();
-  if (node_full != node_full_ || disk_full != disk_full_) next_ = 0;
+  if (node_full != node_full_ || disk_full != disk_full_ || AreUsersDue()) next_ = 0;
   node_full_ = node_full;
   disk_full_ = disk_full;
   for (const SessionRef& ref : std::exchange(quota_.reviews, {})) {
@@ -24,8 +24,18 @@ bool FullQueues::RunSome() {
   }
   const bool more = next_ < slots;
   if (!more) next_ = SIZE_MAX;
-  busy_ = more || node_full || disk_full;
+  busy_ = more || node_full || disk_full || review_users_at_ != kNever;
   return more;
+}
+
+bool FullQueues::AreUsersDue() {
+  const bool may_be_full = quota_.budgets.far_over_quota() ||
+                           (env_.limits.max_user_queued_percent < 100 && quota_.any_marked());
+  if (next_ != SIZE_MAX ||
+      (review_users_at_ == kNever ? !may_be_full : env_.now < review_users_at_))
+    return false;
+  review_users_at_ = may_be_full ? env_.now + kReviewUsersMs : kNever;
+  return true;
 }
 
 void FullQueues::Review(Session& session) {
@@ -38,13 +48,13 @@ void FullQueues::Review(Session& session) {
     since = std::min(since, env_.now);
   }
   if (session.of_dead_letters()) {
-    letters_.Watch(session);
+    portions_.WatchLetters(session);
   } else if (session.of_queue()) {
     const Session* const letters = sessions_.Find(session::DeadLettersIdOf(session.client_id()));
-    session.notes().dead_letters_full = letters != nullptr && letters_.CloseQueue(*letters);
+    session.notes().dead_letters_full = letters != nullptr && portions_.CloseQueue(*letters);
   }
   const Fullness fullness = quota_.FullnessOf(session);
-  if (std::exchange(session.fullness, fullness) == fullness) return;
+  if (!quota_.SetFullness(&session, fullness)) return;
   // If the dead letters are the cause, their own session has reported it.
   const bool for_letters = session.of_queue() && session.notes().dead_letters_full;
   if (fullness == Fullness::kQueue && !for_letters) report_.Refusing(session);

@@ -29,6 +29,7 @@ UserHolding HoldingOf(UserKey user, const Holdings& own, const Holdings& node) {
 struct Most {
   uint64_t bytes = 0;           // the maximum among users with a queue to cut or cap
   uint64_t dropping_bytes = 0;  // the maximum among all users
+  uint64_t any_bytes = 0;       // the same, of queues of both kinds
   bool refuses = false;         // the heaviest user's largest queue refuses
 };
 
@@ -36,6 +37,7 @@ Most MostOf(const Holdings& node) {
   Most most;
   for (const auto& [user, holding] : node.users) {
     most.dropping_bytes = std::max(most.dropping_bytes, holding.dropping.bytes);
+    most.any_bytes = std::max(most.any_bytes, holding.bytes());
     const bool refuses = holding.refusing.largest > holding.dropping.largest;
     if (!refuses && holding.dropping.largest == 0) continue;
     if (std::pair(holding.bytes(), refuses) <= std::pair(most.bytes, most.refuses)) continue;
@@ -43,6 +45,21 @@ Most MostOf(const Holdings& node) {
     most.refuses = refuses;
   }
   return most;
+}
+
+// A queue's size relative to the largest queue of its user, times that user's relative to `most`.
+double RelativeSize(uint64_t bytes, const UserHolding& user, uint64_t most) {
+  const auto ratio = [](uint64_t part, uint64_t whole) {
+    return part >= whole ? 1 : static_cast<double>(part) / static_cast<double>(whole);
+  };
+  return ratio(bytes, std::max({user.refusing.largest, user.dropping.largest,
+                                user.dropping.largest_sent})) *
+         ratio(user.bytes(), most);
+}
+
+bool HasCap(Session& session) {
+  return session.notes().cap != UINT64_MAX ||
+         (session.portions() != nullptr && session.portions()->any_cap);
 }
 
 }  // namespace
@@ -86,7 +103,7 @@ bool QuotaEnforcer::Step() {
       phase_ = Phase::kIdle;
       return true;
     case Phase::kWeigh:
-      if (VisitSlice([this](const Session& session) { Weigh(session); })) Report();
+      if (VisitSlice([this](Session& session) { Weigh(session); })) Report();
       return true;
     case Phase::kAwaitResult: {
       const std::shared_ptr<const Holdings> node = budgets_.node().ResultOf(reported_round_);
@@ -159,7 +176,6 @@ void QuotaEnforcer::SweepIfDue(Session& session) {
 // --- choosing the queues to cut ---
 
 bool QuotaEnforcer::Refuses(const Session& session) const {
-  if (!of_clients()) return false;
   const auto refuses = [this](std::string_view group) {
     return groups::IsRefusingQueue(env_.options, group);
   };
@@ -167,7 +183,7 @@ bool QuotaEnforcer::Refuses(const Session& session) const {
          groups::WorksOnlyFor(subscriptions_, session, refuses);
 }
 
-void QuotaEnforcer::Weigh(const Session& session) {
+void QuotaEnforcer::Weigh(Session& session) {
   const UserKey user = UserOf(session);
   scale_.Weigh(session, user, &holdings_);
   const uint64_t bytes = session.held_bytes();
@@ -182,6 +198,7 @@ void QuotaEnforcer::Weigh(const Session& session) {
   queue.refuses = Refuses(session);
   if (QueueTrimmer::ChoosesTenants(session) && session.portions()->counted())
     WeighPortions(session, &queue);
+  if (queue.refuses && queue.bytes == 0) SetFull(queue, false);  // it consists of portions
   Add(queue);
 }
 
@@ -206,7 +223,8 @@ void QuotaEnforcer::Add(const Queue& queue) {
   const uint64_t weight = std::max<uint64_t>(queue.weight, 1);
   UserHolding& holding = holdings_.users[queue.user];
   (queue.refuses ? holding.refusing : holding.dropping)
-      .Add({weight, queue.can_be_cut ? queue.bytes : 0, queue.sent / queue.holders(), queue.sent});
+      .Add({weight, queue.can_be_cut || queue.refuses ? queue.bytes : 0,
+            queue.sent / queue.holders(), queue.sent});
   if (queue.refuses) holdings_.refusing += weight;
   queues_.push_back(queue);
 }
@@ -222,40 +240,59 @@ void QuotaEnforcer::Report() {
   phase_ = Phase::kAwaitResult;
 }
 
-// Queues that refuse cannot be cut. If the largest queue refuses, it is capped, and the other
-// queues may use the rest of the quota, a sixteenth at least.
+// Queues that refuse cannot be cut. If the largest queue refuses, the queues that drop may use the
+// rest of the quota, a sixty-fourth at least.
 void QuotaEnforcer::Choose(const Holdings& node) {
+  constexpr double kAbout = 0.875;  // a sixteenth less than the largest, of both queues and users
   const Most most = MostOf(node);
   cut_ = false;
-  if (of_clients()) scale_.Judge(node);
-  LiftCapsOfLesserUsers(node, most.dropping_bytes);
+  if (of_clients()) {
+    scale_.Judge(node);
+    quota_.heaviest_users.clear();
+    for (const auto& [user, holding] : node.users) {
+      if (IsAbout(holding.bytes(), most.any_bytes)) quota_.heaviest_users.insert(user);
+    }
+  }
   if (budgets_.node().streams().bytes > budgets_.quota() / kStepsOfQuota) queues_.clear();
   if (of_clients()) EvictSome(node, most.dropping_bytes);
-  const bool node_drops = env_.limits.when_node_full == WhenNodeFull::kDrop;
   const uint64_t step = budgets_.quota() / kStepsOfQuota;
   uint64_t target = budgets_.level() - step;
-  if (node_drops && most.refuses)
-    target = std::max(budgets_.quota() - step, node.refusing + (budgets_.quota() / 16));
+  if (most.refuses)
+    target = std::max(budgets_.quota() - step, node.refusing + (budgets_.quota() / 64));
   beyond_quota_ = static_cast<int64_t>(target - budgets_.quota());
+  const double full_from = kAbout * budgets_.FullFrom(node.refusing);
   std::erase_if(queues_, [&](const Queue& queue) {
-    if (!queue.can_be_cut || !budgets_.over_level()) return true;
+    if (!budgets_.over_level()) return true;
     const UserHolding user = HoldingOf(queue.user, holdings_, node);
-    if (!queue.refuses) {
-      return !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
-             !IsAbout(queue.bytes, user.dropping.largest);
+    if (queue.refuses) {
+      SetFull(queue,
+              queue.can_be_cut && RelativeSize(queue.bytes, user, most.any_bytes) >= full_from);
+      return true;
     }
-    const bool largest =
-        IsAbout(user.bytes(), most.bytes) &&
-        IsAbout(queue.bytes, std::max(user.refusing.largest, user.dropping.largest));
-    Session* const session = sessions_.Find(queue.session);
-    if (node_drops && session != nullptr && (largest || node.refusing > budgets_.level()))
-      Cap(*session, queue.portion, queue.portion != 0 ? queue.bytes : session->held_bytes());
-    return true;
+    return !queue.can_be_cut || !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
+           !IsAbout(queue.bytes, user.dropping.largest);
   });
+  LiftCapsOfLesserUsers(node, most.dropping_bytes);
   std::stable_sort(queues_.begin(), queues_.end(),
                    [](const Queue& a, const Queue& b) { return a.bytes < b.bytes; });
   holdings_ = {};
   phase_ = Phase::kCut;
+}
+
+// A client that is connected may catch up, so it gets some room in which publishers are throttled.
+void QuotaEnforcer::SetFull(const Queue& queue, bool full) {
+  Session* const session = queue.ended != 0 ? nullptr : sessions_.Find(queue.session);
+  if (session == nullptr) return;
+  if (full) {
+    const uint64_t bytes = queue.portion != 0 ? queue.bytes : session->held_bytes();
+    return Cap(*session, queue.portion, bytes + (session->connected() ? bytes / 64 : 0));
+  }
+  if (session->notes_if_any() == nullptr) return;
+  if (queue.portion == 0) {
+    if (std::exchange(session->notes().cap, UINT64_MAX) != UINT64_MAX) quota_.Review(*session);
+  } else if (auto* const portion = session->portions()->Find(queue.portion)) {
+    portion->cap = UINT64_MAX;
+  }
 }
 
 void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
@@ -263,7 +300,8 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
     Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
     const UserHolding user = HoldingOf(UserOf(*session), holdings_, node);
-    if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return false;
+    if (Refuses(*session)) return !HasCap(*session);
+    if (IsAbout(user.dropping.bytes, most)) return false;
     LiftCap(*session);
     return true;
   });
@@ -330,8 +368,7 @@ bool QuotaEnforcer::CutSome() {
 
 void QuotaEnforcer::Cap(Session& session, session::SeatNumber portion, uint64_t bytes) {
   session::TenantPortions* const portions = session.portions();
-  if (session.notes().cap == UINT64_MAX && (portions == nullptr || !portions->any_cap))
-    capped_.push_back({session.slot(), session.token()});
+  if (!HasCap(session)) capped_.push_back({session.slot(), session.token()});
   uint64_t* cap = &session.notes().cap;
   if (portion != 0) {
     auto* const found = portions == nullptr ? nullptr : portions->Find(portion);
@@ -341,7 +378,7 @@ void QuotaEnforcer::Cap(Session& session, session::SeatNumber portion, uint64_t 
   }
   *cap = std::min(*cap, bytes);
   capped_at_ = env_.now;
-  quota_.Review(session);
+  portion == 0 ? quota_.Review(session) : quota_.ReviewPortions(session);
 }
 
 void QuotaEnforcer::LiftCaps() {

@@ -3,15 +3,16 @@
 // Purpose: finds the queues in which messages have expired, soon if room is short, else every
 // kSweepEveryMs. When the node holds more than QueueBudgets::level(), it takes part in a round
 // (NodeQueues): expired messages go first. Then the largest queues of the heaviest users get a cap,
-// which acts like a queue bound, and are cut down to it. A queue that refuses is only capped. A
-// portion of a shared queue counts as a queue of its tenant. Sent messages cannot be cut. If they
-// are most of a user's bytes and the node is far over its quota, the sessions with the most sent
-// bytes are evicted. No queue is cut while streams can give way. The same rounds serve UserScale.
-// Thread: confined to the shard. Limits: kSlice sessions a turn; a round cuts a sixteenth of a
-// queue at most, and sizes within a sixteenth count as equal.
+// which acts like a queue bound. A queue that drops is cut down to its cap. A queue that refuses
+// stays as it is, so the less room is left, the smaller queues get a cap too
+// (QueueBudgets::FullFrom). A portion of a shared queue counts as a queue of its tenant. Sent
+// messages cannot be cut. If they are most of a user's bytes and the node is far over its quota,
+// the dropping sessions with the most sent bytes are evicted. No queue is capped while streams can
+// give way. The same rounds serve UserScale. Thread: confined to the shard. Limits: kSlice sessions
+// a turn; a round cuts a sixteenth of a queue at most, and sizes within a sixteenth count as equal.
 //
-// A second instance keeps the connectors' quota. There each queue counts as a user, none refuses,
-// and no session is evicted. It sweeps only before its rounds.
+// A second instance keeps the connectors' quota. There each queue counts as a user, and no session
+// is evicted. It sweeps only before its rounds.
 #pragma once
 
 #include <algorithm>
@@ -34,7 +35,7 @@ class QuotaEnforcer final : public Module,
   static constexpr size_t kSlice = 2'000;
   static constexpr TimeMs kSweepEveryMs = 20'000;
   // After this delay a round without effect is repeated, and caps are lifted if there is room.
-  static constexpr TimeMs kReviseMs = 10'000;
+  static constexpr TimeMs kReviseMs = 5'000;
 
   QuotaEnforcer(Uses uses, QueueBudgets* budgets, QueueTrimmer* trimmer,
                 groups::EndedSessions* ended, DropReport* report, clients::Lifecycle* lifecycle,
@@ -103,12 +104,14 @@ class QuotaEnforcer final : public Module,
   void BeginFindExpired(bool thorough);
   void SweepIfDue(session::Session& session);
   bool Refuses(const session::Session& session) const;
-  void Weigh(const session::Session& session);
+  void Weigh(session::Session& session);
   // Adds the portions, and takes them out of *queue.
   void WeighPortions(const session::Session& session, Queue* queue);
   void Add(const Queue& queue);
   void Report();
   void Choose(const Holdings& node);
+  // Gives a queue that refuses a cap at about its size, or takes its cap away.
+  void SetFull(const Queue& queue, bool full);
   void LiftCapsOfLesserUsers(const Holdings& node, uint64_t most);
   void EvictSome(const Holdings& node, uint64_t most);
   bool CutSome();

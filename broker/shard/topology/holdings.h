@@ -21,7 +21,7 @@ inline constexpr size_t kUsersReported = 64;
 // Bytes in some queues.
 struct Holding {
   uint64_t bytes = 0;
-  uint64_t largest = 0;       // of the queues that can be cut
+  uint64_t largest = 0;       // of the queues that refuse, or can be cut
   uint64_t sent = 0;          // the part of `bytes` that was sent, and so cannot be cut
   uint64_t largest_sent = 0;  // in one queue
 

@@ -131,8 +131,9 @@ reloads. Variables override both. .mq.newerLimits has the defaults that older pr
 {{- /* Connectors take half of the outbox's room. */ -}}
 {{- if and $eighth (or $given.connectors $given.targets) }}{{ $_ = set $whole.limits "max_outbox_bytes" $eighth }}{{ end -}}
 
+{{- /* During a rollout, pods of 5ea6ad70 would give each user only half of a quota that is set, and drop beyond it. */ -}}
+{{- $newer := dict "max_user_queued_percent" 100 -}}
 {{- /* The connectors' quota must not undercut a limit that the values give to one connector. As a variable it would override envFrom. */ -}}
-{{- $newer := dict "when_node_full" "drop" -}}
 {{- $limited := contains "max_connector_queued_bytes" (toJson $given) -}}
 {{- $quota := and (not (lower $variables | regexMatch "max_(connector_queued|total_connector)_bytes")) $eighth -}}
 {{- if and $quota (or $current (not (or $limited (and $v.envFrom (not $given.connectors))))) -}}

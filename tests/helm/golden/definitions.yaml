@@ -19,7 +19,7 @@ limits:
   max_retained_bytes: 1024MiB
   max_total_connector_bytes: 512MiB
   max_total_queued_bytes: 1536MiB
-  when_node_full: drop
+  max_user_queued_percent: 100
 listeners:
 - authentication:
   - users

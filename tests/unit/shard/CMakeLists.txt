@@ -41,7 +41,8 @@ skein_test(shard_test
     clients/rate_test.cc clients/recheck_test.cc clients/relay_test.cc clients/session_user_test.cc clients/takeover_test.cc
     clients/held_wills_test.cc clients/late_wills_test.cc clients/queue_rights_test.cc clients/will_logins_test.cc
     quotas/connector_quota_test.cc quotas/heavy_users_test.cc quotas/queue_quota_test.cc quotas/queue_refusal_test.cc
-    quotas/full_dead_letters_test.cc quotas/more_room_test.cc quotas/shared_queue_test.cc
+    quotas/full_dead_letters_test.cc quotas/more_room_test.cc quotas/default_refusal_test.cc
+    quotas/shared_queue_test.cc
     partition/catch_up_test.cc partition/failover_test.cc partition/gentle_move_test.cc partition/move_test.cc
     partition/snapshot_sender_test.cc
     inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc inspect/session_walk_test.cc

@@ -103,7 +103,7 @@ void QueueScene::Leave(const std::string& id) {
 }
 
 std::vector<int> QueueScene::Publish(const Burst& burst) {
-  const std::string id = "publisher" + std::to_string(burst.shard);
+  const std::string id = burst.by.empty() ? "publisher" + std::to_string(burst.shard) : burst.by;
   if (!clients_.contains(id)) Add({id, "", burst.shard, "", false});
   Client& client = clients_.at(id);
   if (!Connected(id)) Connect(&client);
@@ -123,6 +123,8 @@ std::vector<int> QueueScene::Publish(const Burst& burst) {
     options.payload.resize(burst.payload_bytes, ' ');
     Send(client, testing_support::EncodePublish(options));
     auto answer = Next(client);
+    while (answer && answer->type == mqtt::PacketType::kPublish)
+      answer = Next(client);
     if (!answer) {  // it is throttled
       node_.Advance(clients::RateLimiter::kThrottleMs);
       answer = Next(client);

@@ -34,6 +34,8 @@ struct Burst {
   ShardId shard = 0;  // of its publisher
   std::optional<uint32_t> expiry_seconds = std::nullopt;
   size_t payload_bytes = 1'000;
+  std::string by =
+      {};  // a consumer, which then skips its messages; empty: a client that only publishes
 };
 
 class QueueScene : private Logger {

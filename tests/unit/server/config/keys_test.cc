@@ -42,7 +42,6 @@ TEST(Keys, EveryLimitHasAKey) {
     ++fields;
     // A field derives_X says that the key of max_X is not set.
     const std::string name = std::regex_replace((*it)[1].str(), std::regex("^derives_"), "max_");
-    if (name == "least_user_queued_bytes") continue;  // it follows from the quota's keys
     const std::string key = name == "ack_wait_ms" ? "storage.ack_wait" : "limits." + name;
     EXPECT_NE(FindKey(key), nullptr) << name;
   }

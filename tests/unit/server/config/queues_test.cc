@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "broker/server/config/disk_quotas.h"
 #include "broker/server/config/keys.h"
 #include "broker/server/config/loader.h"
 #include "broker/server/config/reload_plan.h"
@@ -20,41 +21,47 @@ Config LoadQueues(const std::string& yaml, Problems* problems) {
   return Load(sources, problems);
 }
 
-TEST(QueueKeysTest, AQuotaThatIsGivenAloneRefusesAndBoundsEachUser) {
+TEST(QueueKeysTest, AQuotaChangesNothingElse) {
   Problems problems;
-  const auto at_quota = [&problems](const std::string& keys) {
-    const Limits limits = LoadQueues("limits: {" + keys + "}", &problems).limits;
-    return std::pair(limits.when_node_full, limits.max_user_queued_percent);
-  };
-  EXPECT_EQ(at_quota(""), std::pair(WhenNodeFull::kDrop, 100U));
-  EXPECT_EQ(at_quota("max_total_queued_bytes: 1GiB"), std::pair(WhenNodeFull::kRefuse, 50U));
-  EXPECT_EQ(at_quota("max_total_queued_bytes: 1GiB, max_user_queued_percent: 80"),
-            std::pair(WhenNodeFull::kRefuse, 80U));
-  EXPECT_EQ(at_quota("max_total_queued_bytes: 1GiB, when_node_full: drop"),
-            std::pair(WhenNodeFull::kDrop, 100U));
-  EXPECT_EQ(at_quota("when_node_full: refuse"), std::pair(WhenNodeFull::kRefuse, 100U));
+  Limits usual = LoadQueues("data_dir: /d", &problems).limits;
+  usual.max_total_queued_bytes = 1 << 30;
+  usual.derives_total_queued_bytes = false;
+  EXPECT_EQ(LoadQueues("{data_dir: /d, limits: {max_total_queued_bytes: 1GiB}}", &problems).limits,
+            usual);
   EXPECT_THAT(problems.errors, testing::IsEmpty());
 }
 
-TEST(QueueKeysTest, AHigherQuotaNeverGivesAUserLessRoom) {
+// In MiB: the queues, all connectors, one connector and the outbox.
+std::vector<uint64_t> QuotasOn(const Disk& disk, const std::string& keys = "") {
   Problems problems;
-  const auto room = [&problems](const std::string& keys) {
-    const Limits limits = LoadQueues("limits: {" + keys + "}", &problems).limits;
-    return std::min(limits.UserQueuedBytes(), limits.max_total_queued_bytes);
-  };
-  for (const std::string other :
-       {"", "when_node_full: drop,", "when_node_full: refuse,", "max_user_queued_percent: 30,"}) {
-    uint64_t with_lower_quota = 0;
-    for (const int mib : {1, 1'024, 4'095, 4'096, 4'097, 5'120, 8'191, 8'192, 8'193, 1 << 20}) {
-      const std::string keys = other + "max_total_queued_bytes: " + std::to_string(mib) + "MiB";
-      if (mib == 4'096) with_lower_quota = std::max(with_lower_quota, room(other));
-      EXPECT_GE(room(keys), with_lower_quota) << keys;
-      with_lower_quota = room(keys);
-    }
-  }
-  EXPECT_EQ(room("max_total_queued_bytes: 5GiB"), uint64_t{4} << 30);
-  EXPECT_EQ(room("max_total_queued_bytes: 100GiB"), uint64_t{50} << 30);
-  EXPECT_THAT(problems.errors, testing::IsEmpty());
+  Limits limits = LoadQueues("{data_dir: /d, limits: {" + keys + "}}", &problems).limits;
+  DeriveQuotas(disk, &limits);
+  return {limits.max_total_queued_bytes >> 20, limits.max_total_connector_bytes >> 20,
+          limits.max_connector_queued_bytes >> 20, limits.max_outbox_bytes >> 20};
+}
+constexpr uint64_t kDiskGiB = uint64_t{1} << 30;
+constexpr uint64_t kNoQuota = Limits::kAnyBytes >> 20;
+
+TEST(DiskQuotasTest, TheyFollowFromTheDiskAndTheCopies) {
+  EXPECT_THAT(QuotasOn({kDiskGiB}), testing::ElementsAre(384, 128, 128, 128));
+  EXPECT_THAT(QuotasOn({240 * kDiskGiB, 3}), testing::ElementsAre(30'720, 10'240, 10'240, 10'240));
+  EXPECT_THAT(QuotasOn({}), testing::ElementsAre(4'096, kNoQuota, 4'096, 4'096));
+}
+
+TEST(DiskQuotasTest, AnUpgradeLowersNone) {
+  EXPECT_THAT(QuotasOn({8 * kDiskGiB, 2, true}),
+              testing::ElementsAre(4'096, kNoQuota, 4'096, 4'096));
+  EXPECT_THAT(QuotasOn({240 * kDiskGiB, 3, true}),
+              testing::ElementsAre(30'720, kNoQuota, 10'240, 10'240));
+}
+
+TEST(DiskQuotasTest, WhatIsConfiguredHolds) {
+  EXPECT_THAT(QuotasOn({kDiskGiB}, "max_total_queued_bytes: 4GiB, max_outbox_bytes: 2MiB"),
+              testing::ElementsAre(4'096, 128, 128, 2));
+  EXPECT_THAT(QuotasOn({kDiskGiB}, "max_connector_queued_bytes: 500MiB"),
+              testing::ElementsAre(384, kNoQuota, 500, 128));
+  EXPECT_THAT(QuotasOn({kDiskGiB}, "max_total_connector_bytes: 500MiB"),
+              testing::ElementsAre(384, 500, 500, 128));
 }
 
 TEST(QueueKeysTest, AQuotaThatIsRaisedByAReloadGivesWhatItGivesAtAStart) {
@@ -71,9 +78,9 @@ TEST(QueueKeysTest, RulesAreReadAsTheyArePrinted) {
   - {client_id: dev-*, max_queued_messages: 100, queue_drop: oldest}
 )",
                                    &problems);
-  const QueueRules rules = {{"archive", "", 0, Limits::kAnyBytes, QueueRule::Drop::kDefault,
-                             QueueRule::WhenFull::kRefuse},
-                            {"", "dev-*", 100, 0, QueueRule::Drop::kOldest}};
+  const QueueRules rules = {
+      {"archive", "", 0, Limits::kAnyBytes, QueueDrop::kDefault, WhenFull::kRefuse},
+      {"", "dev-*", 100, 0, QueueDrop::kOldest}};
   EXPECT_EQ(config.queue_rules, rules);
   EXPECT_EQ(LoadQueues(PrintYaml(config), &problems).queue_rules, rules);
   EXPECT_THAT(problems.errors, testing::IsEmpty());

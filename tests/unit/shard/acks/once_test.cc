@@ -160,8 +160,10 @@ TEST_F(RefusedOnceTest, AnotherMessageWithItsPacketIdIsNotTakenForIt) {
 TEST(OnceAndFullTest, WhatAFullNodeHasRefusedIsNoDuplicateWhenItComesAgain) {
   NodeOptions options = ThreeNodes();
   options.limits.max_total_queued_bytes = 4'500;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
   Transcript t(options);
+  for (ShardId shard = 0; shard < t.node().shards(); shard += options.shards)
+    t.node().core(shard).state().quota.budgets.all().Add(
+        QueueBudgets::kLeastOverdraft);  // it is used up
   t.Play(Script(R"(
     s> connect id=@s1 keep expiry=1000 at=2
     s< connack

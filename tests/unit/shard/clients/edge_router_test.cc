@@ -190,7 +190,7 @@ TEST(EdgeRouterTest, TheWillFollowsTheRoutedMessages) {
 
 TEST(EdgeRouterTest, OnlyAQueueThatIsAboutToRefuseNeedsTheOwner) {
   NodeOptions options{.nodes = 3};
-  options.queue_rules = {{"", "", 20, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kRefuse}};
+  options.queue_rules = {{"", "", 20, 0, QueueDrop::kDefault, WhenFull::kRefuse}};
   RelayedDevice test(options);
   test.Play("s> puback 1\n s drops");
   for (int i = 0; i < 20; ++i)

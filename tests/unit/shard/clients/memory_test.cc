@@ -62,7 +62,6 @@ constexpr const char* kOfflineSessions = R"(
 TEST(QueueBytesTest, TheNodesQuotaRefusesBeforeAnybodyHasTheMessage) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = 4'500;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
   Transcript t(options);
   t.Play(kOfflineSessions);
   t.Play(R"(
@@ -84,13 +83,13 @@ TEST(QueueBytesTest, TheNodesQuotaRefusesBeforeAnybodyHasTheMessage) {
     q> publish 1 t/6 bytes:1000 q1
     q< closed
   )");
-  EXPECT_EQ(t.node().Dropped(DropReason::kTotalQueueBytes), 3u);
+  EXPECT_EQ(t.node().Dropped(DropReason::kQueueRefuses), 3u);
 }
 
 TEST(QueueBytesTest, AUserCannotFillTheNodesQuota) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = 4'500;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
+  options.limits.when_node_full = WhenFull::kDrop;
   options.limits.max_user_queued_percent = 50;
   Transcript t(options);
   t.Play(kOfflineSessions);

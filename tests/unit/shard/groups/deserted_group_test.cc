@@ -131,7 +131,7 @@ TEST_P(DesertedGroupTest, TheFullQueueOfAForgottenWorkerRefusesNoJobThatPassesIt
   QueueRule& rule = options.queue_rules.emplace_back();
   rule.client_id = "gone*";
   rule.max_queued_messages = 1;
-  rule.when_full = QueueRule::WhenFull::kRefuse;
+  rule.when_full = WhenFull::kRefuse;
   Crew crew(options);
   crew.AllAway({"gone"});
   crew.Publish(1);

@@ -158,7 +158,7 @@ TEST_P(FailureTest, WithoutDeadLettersAnErrorCodeIsACountedDrop) {
 }
 
 TEST_P(FailureTest, DeadLettersObeyWhenFull) {
-  for (const auto when_full : {QueueRule::WhenFull::kDrop, QueueRule::WhenFull::kRefuse}) {
+  for (const auto when_full : {WhenFull::kDrop, WhenFull::kRefuse}) {
     Crew crew(Declaring(
         Options(), {.name = "g", .from = "jobs/#", .max_messages = 5, .when_full = when_full}));
     crew["a"].rejects = true;
@@ -170,7 +170,7 @@ TEST_P(FailureTest, DeadLettersObeyWhenFull) {
     const uint64_t dropped =
         crew.Total([&](ShardId at) { return crew.node().Dropped(DropReason::kQueueFull, at); });
     EXPECT_EQ(WaitingIn(&crew, kDeadJobs), 5U);
-    EXPECT_EQ(dropped, when_full == QueueRule::WhenFull::kDrop ? 15U : 0U);
+    EXPECT_EQ(dropped, when_full == WhenFull::kDrop ? 15U : 0U);
     EXPECT_EQ(crew.acknowledged().size(), 5 + dropped);
     PurgeQueue(&crew, kDeadJobs);
     crew.Publish(1);

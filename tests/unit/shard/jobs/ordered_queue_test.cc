@@ -223,7 +223,7 @@ TEST_P(OrderedQueueTest, TheBoundIsThatOfTheWholeQueueAndSparesRunningJobs) {
   Crew crew(Ordered({.name = "g",
                      .from = "jobs/#",
                      .max_messages = 20,
-                     .queue_drop = QueueRule::Drop::kOldest,
+                     .queue_drop = QueueDrop::kOldest,
                      .window = 1}));
   JoinHung(&crew, "a");
   crew.Publish(1);
@@ -265,7 +265,8 @@ TEST_P(OrderedQueueTest, BacklogsOfWorkersEnterTheQueueInOrderAndAboveItsBound) 
   crew.Publish(200);
   crew.Leave("b");
   crew.node().Redefine([](Definitions* all) {
-    all->queues = {{.name = "g", .from = "jobs/#", .max_messages = 10}};
+    all->queues = {
+        {.name = "g", .from = "jobs/#", .max_messages = 10, .when_full = WhenFull::kDrop}};
   });
   crew.Run(1'500);
   crew.Leave("a");
@@ -283,7 +284,7 @@ TEST_P(OrderedQueueTest, InheritedJobsRaiseTheBoundAlsoAfterARestart) {
   Crew crew(options);
   crew.AllAway({"a"});
   crew.Publish(200);
-  declared = {{.name = "g", .from = "jobs/#", .max_messages = 10}};
+  declared = {{.name = "g", .from = "jobs/#", .max_messages = 10, .when_full = WhenFull::kDrop}};
   crew.node().Redefine([&declared](Definitions* all) { all->queues = declared; });
   crew.Run(3'000);
   ASSERT_EQ(UnsentIn(&crew), 200U);
@@ -298,6 +299,17 @@ TEST_P(OrderedQueueTest, InheritedJobsRaiseTheBoundAlsoAfterARestart) {
   crew.Run(1'000);
   crew.Publish(20);
   EXPECT_EQ(UnsentIn(&crew), 10U);
+}
+
+TEST_P(OrderedQueueTest, ByDefaultItRefusesAtItsBound) {
+  Crew crew(Ordered({.name = "g", .from = "jobs/#", .max_messages = 10}));
+  crew.Run(1'000);
+  for (int jobs = 0; jobs < 20; ++jobs) {
+    crew.Publish(1);
+    crew.Run(10);
+  }
+  EXPECT_EQ(UnsentIn(&crew), 10U);
+  EXPECT_EQ(crew.node().Dropped(DropReason::kQueueFull), 0U);
 }
 
 TEST_P(OrderedQueueTest, ADeletedQueueGivesItsJobsToNobody) {

@@ -114,7 +114,7 @@ TEST_P(BacklogTest, NoBoundOfTheMemberOrItsNodeCostsAMessage) {
     NodeOptions options = Options();
     if (at_quota) {
       options.limits.max_total_queued_bytes = 100'000;
-      options.limits.when_node_full = WhenNodeFull::kRefuse;
+      options.limits.when_node_full = WhenFull::kRefuse;
     } else {
       options.limits.max_queued_messages = 20;
     }

@@ -240,10 +240,9 @@ TEST_P(WorkQueueTest, AMemberGetsJobsOnceItHasRaisedItsQos) {
 // --- a declared queue ---
 
 TEST_P(WorkQueueTest, ADeclaredQueueRefusesAtItsBoundBesideHungAndOfflineWorkers) {
-  Crew crew(Declaring(Options(), {.name = "g",
-                                  .from = "jobs/#",
-                                  .max_messages = 50,
-                                  .when_full = QueueRule::WhenFull::kRefuse}));
+  Crew crew(Declaring(
+      Options(),
+      {.name = "g", .from = "jobs/#", .max_messages = 50, .when_full = WhenFull::kRefuse}));
   crew.AllAway({"offline"});
   JoinHung(&crew, "hung");
   for (int i = 0; i < 300; ++i) {

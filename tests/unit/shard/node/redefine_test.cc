@@ -294,7 +294,7 @@ TEST(RedefinedLimits, ALowerQuotaDiscardsNothingAndThenBinds) {
 TEST(RedefinedLimits, AHigherQuotaEndsTheRefusals) {
   NodeOptions options{.shards = 2};
   options.limits.max_total_queued_bytes = 400'000;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
+  options.limits.when_node_full = WhenFull::kRefuse;
   QueueScene scene(options);
   scene.Away({"d", "t", 1, "user"});
   ASSERT_LT(scene.Publish({"t", 500}).size(), 400);

@@ -173,7 +173,7 @@ TEST(DeliveryTest, QueuedBytesOfOneAndOfAll) {
   NodeOptions options;
   options.limits.max_queued_bytes = 3'000;
   options.limits.max_total_queued_bytes = 4'500;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
+  options.limits.when_node_full = WhenFull::kRefuse;
   Transcript t(options);
   t.Play(R"(
     d> connect keep expiry=100
@@ -192,12 +192,14 @@ TEST(DeliveryTest, QueuedBytesOfOneAndOfAll) {
     p< puback 1
     p< puback 2
     p< puback 3
-    p> publish 1 e bytes:1000 q1 + publish 2 e bytes:1700 q1
+    p> publish 1 e bytes:2100 q1
     p< puback 1
+    wait 10
+    p> publish 2 e bytes:100 q1
     p< puback 2 0x97
   )");
   EXPECT_EQ(t.node().Dropped(DropReason::kQueueBytes), 1u);
-  EXPECT_EQ(t.node().Dropped(DropReason::kTotalQueueBytes), 1u);
+  EXPECT_EQ(t.node().Dropped(DropReason::kQueueRefuses), 1u);
   EXPECT_LE(t.node().core().state().quota.budgets.all().used, 4'500u);
 }
 

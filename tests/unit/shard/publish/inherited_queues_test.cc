@@ -8,7 +8,7 @@ namespace skein::shard::publish {
 namespace {
 
 // Node 1 has the queue "b", and node 2 the queue "c" and the copy of "b". Each is 80 % of a quota.
-class InheritedQueuesTest : public testing::TestWithParam<WhenNodeFull> {
+class InheritedQueuesTest : public testing::TestWithParam<WhenFull> {
  protected:
   static constexpr uint64_t kQuota = 1'000'000;
   static constexpr size_t kBytes = 9'800;  // with its overhead about a hundredth of the quota
@@ -120,7 +120,7 @@ TEST(InheritedUserQueuesTest, AfterALeaveAllStaysAndALittleMoreFits) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Modes, InheritedQueuesTest,
-                         testing::Values(WhenNodeFull::kDrop, WhenNodeFull::kRefuse));
+                         testing::Values(WhenFull::kDrop, WhenFull::kRefuse));
 
 }  // namespace
 }  // namespace skein::shard::publish

@@ -63,7 +63,7 @@ TEST(PayloadQuotaTest, APayloadCountsOnceUntilTheLastQueueLetsGo) {
 
 TEST(PayloadQuotaTest, AUsersPartCountsItOnceAndAQueuesOwnBoundInFull) {
   NodeOptions options = QuotaOf(6);  // three images for the user
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
+  options.limits.when_node_full = WhenFull::kRefuse;
   options.limits.max_user_queued_percent = 50;
   options.limits.max_queued_bytes = (2 * kImageBytes) + 1'000;
   QueueScene scene(options);
@@ -75,7 +75,9 @@ TEST(PayloadQuotaTest, AUsersPartCountsItOnceAndAQueuesOwnBoundInFull) {
 }
 
 TEST(PayloadQuotaTest, AFleetWithOneImageLosesNothingToAForgottenSubscriber) {
-  QueueScene scene(QuotaOf(8));
+  NodeOptions options = QuotaOf(8);
+  options.limits.when_node_full = WhenFull::kDrop;
+  QueueScene scene(options);
   EnrolFleet(&scene);
   scene.Away({"forgotten", "noise", 1, "backend"});
   scene.Publish({"image", 1, 0, {}, kImageBytes});
@@ -86,7 +88,9 @@ TEST(PayloadQuotaTest, AFleetWithOneImageLosesNothingToAForgottenSubscriber) {
 }
 
 TEST(PayloadQuotaTest, ImagesThatAllQueuesShareGiveWayAtTheQuota) {
-  QueueScene scene(QuotaOf(8));
+  NodeOptions options = QuotaOf(8);
+  options.limits.when_node_full = WhenFull::kDrop;
+  QueueScene scene(options);
   EnrolFleet(&scene);
   EXPECT_EQ(scene.Publish({"image", 20, 0, {}, kImageBytes}), Numbers(1, 20));
   scene.node().Advance(queues::QuotaEnforcer::kReviseMs);

@@ -145,7 +145,7 @@ TEST(UpgradeQos0Test, AnOrderedQueueKeepsTheOrderOfEachTopic) {
 TEST(UpgradeQos0Test, AQueueThatRefusesDropsThemAtItsBound) {
   NodeOptions options = WithUpgradingQueue({});
   options.queues[0].max_messages = 10;
-  options.queues[0].when_full = QueueRule::WhenFull::kRefuse;
+  options.queues[0].when_full = WhenFull::kRefuse;
   Crew crew(options);
   crew.Publish(30, Qos::kAtMostOnce);
   EXPECT_EQ(crew.node().Dropped(DropReason::kQueueFull), 20);

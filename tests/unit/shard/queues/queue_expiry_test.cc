@@ -77,7 +77,7 @@ TEST(QueueExpiryTest, AndInMemory) {
 }
 
 TEST(QueueExpiryTest, AndAtTheNodesQuotaOnAnotherShard) {
-  for (const WhenNodeFull when : {WhenNodeFull::kDrop, WhenNodeFull::kRefuse}) {
+  for (const WhenFull when : {WhenFull::kDrop, WhenFull::kRefuse}) {
     NodeOptions options;
     options.shards = 2;
     options.limits.max_total_queued_bytes = 200'000;
@@ -96,7 +96,7 @@ TEST(QueueExpiryTest, AndAtTheNodesQuotaOnAnotherShard) {
 TEST(QueueExpiryTest, AndInAQueueThatRefuses) {
   NodeOptions options;
   options.shards = 2;
-  options.queue_rules = {{"", "", 3, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kRefuse}};
+  options.queue_rules = {{"", "", 3, 0, QueueDrop::kDefault, WhenFull::kRefuse}};
   QueueScene scene(options);
   scene.Away({"d", "t", 1});
   EXPECT_EQ(scene.Publish({"t", 4, 0, 1}), Numbers(1, 3));

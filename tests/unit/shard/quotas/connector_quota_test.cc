@@ -1,4 +1,4 @@
-// Connectors share one quota, at which the largest of their queues gives way.
+// Connectors share one quota, at which the largest of their queues gives way if it drops.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -21,6 +21,7 @@ class ConnectorQuotaTest : public testing::Test {
     NodeOptions options;
     options.shards = 2;
     options.limits.max_total_connector_bytes = kShared;
+    options.limits.when_node_full = WhenFull::kDrop;
     return options;
   }
   // Each message is about a hundredth of the quota. No publisher is ever refused.
@@ -40,7 +41,6 @@ TEST_F(ConnectorQuotaTest, TheLargestQueueGivesWayToOneOnAnotherShard) {
   for (const QueueDrop drop : {QueueDrop::kNewest, QueueDrop::kOldest}) {
     NodeOptions options = Options();
     options.limits.queue_drop = drop;
-    options.limits.when_node_full = WhenNodeFull::kRefuse;
     QueueScene scene(options);
     scene.Listen({kA, "a", 0});
     scene.Listen({kB, "b", 1});

@@ -16,10 +16,9 @@ class FullDeadLettersTest : public LayoutTest {
   static constexpr const char* kLetters = "$queue/g/dead";
 
   NodeOptions Sharing(uint32_t max_messages, ShareStrategy strategy = ShareStrategy::kRoundRobin) {
-    NodeOptions options = Declaring(Options(strategy), {.name = "g",
-                                                        .from = from_,
-                                                        .max_messages = max_messages,
-                                                        .when_full = QueueRule::WhenFull::kRefuse});
+    NodeOptions options = Declaring(
+        Options(strategy),
+        {.name = "g", .from = from_, .max_messages = max_messages, .when_full = WhenFull::kRefuse});
     options.complete = [this](ShardOptions* /*shard*/, Ports* ports) {
       tenants::Registry& registry = registries_.try_emplace(ports->routes, nullptr).first->second;
       registry.Configure({.listed = {{"busy", {.name = "busy", .max_queued_bytes = busy_quota_}},

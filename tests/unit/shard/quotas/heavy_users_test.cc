@@ -28,6 +28,7 @@ class HeavyUserTest : public testing::Test {
   void Start(NodeOptions options) {
     if (options.limits.max_total_queued_bytes == Limits().max_total_queued_bytes)
       options.limits.max_total_queued_bytes = kSharedQuota;
+    options.limits.when_node_full = WhenFull::kDrop;
     scene_.emplace(options);
     scene().Away({"archive", "good", 0, "good"});
     ASSERT_EQ(scene().Publish({"good", 20}), Numbers(1, 20));
@@ -130,7 +131,6 @@ TEST_F(HeavyUserTest, NorDoesItOnceItsClientsAreOffline) {
 
 TEST_F(HeavyUserTest, WhatIsSentAtOnceMeetsTheUsersBound) {
   NodeOptions options;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
   options.limits.max_user_queued_percent = 25;
   Start(options);
   scene().Listen({"h", "hog", 0, "hog", true, 256});

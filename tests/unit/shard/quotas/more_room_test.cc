@@ -17,7 +17,7 @@ NodeOptions SharingQuota(ShardId shards, uint64_t quota, uint32_t percent) {
   NodeOptions options;
   options.shards = shards;
   options.limits.max_total_queued_bytes = quota;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
+  options.limits.when_node_full = WhenFull::kDrop;
   options.limits.max_user_queued_percent = percent;
   return options;
 }

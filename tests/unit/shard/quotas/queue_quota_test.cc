@@ -20,6 +20,7 @@ NodeOptions WithQuota(ShardId shards) {
   NodeOptions options;
   options.shards = shards;
   options.limits.max_total_queued_bytes = kSmallQuota;
+  options.limits.when_node_full = WhenFull::kDrop;
   return options;
 }
 
@@ -138,6 +139,7 @@ TEST(QueueQuotaTest, AQueueThatGaveWayTakesMessagesAgainWhenThereIsRoom) {
 TEST(QueueQuotaTest, TheNewestAreFoundAcrossALongGapAndAmongLargeMessages) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = 8'000'000;
+  options.limits.when_node_full = WhenFull::kDrop;
   QueueScene scene(options);
   scene.Away({"a", "a"});
   scene.Away({"b", "b"});
@@ -153,7 +155,7 @@ TEST(QueueQuotaTest, TheNewestAreFoundAcrossALongGapAndAmongLargeMessages) {
 TEST(QueueRulesTest, TheFirstRuleThatMatchesAppliesAndChangesWithAReload) {
   NodeOptions options;
   options.limits.max_queued_messages = 5;
-  options.queue_rules = {{"ann", "", 2, 0, QueueRule::Drop::kOldest}, {"", "dev*", 3}};
+  options.queue_rules = {{"ann", "", 2, 0, QueueDrop::kOldest}, {"", "dev*", 3}};
   QueueScene scene(options);
   scene.Away({"dev1", "t", 0, "ann"});
   scene.Away({"dev2", "t", 0, "bob"});

@@ -12,7 +12,7 @@ namespace {
 constexpr uint64_t kRefusingQuota = 100'000;  // about 95 messages
 
 QueueRule Refusing(const std::string& user, uint32_t messages = 0) {
-  return {user, "", messages, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kRefuse};
+  return {user, "", messages, 0, QueueDrop::kDefault, WhenFull::kRefuse};
 }
 
 // Nodes, shards of each, and the filter of the queue that is full. That one is on the last shard.
@@ -64,11 +64,10 @@ TEST_P(RefusalTest, AtTheBoundOfARule) {
 TEST_P(RefusalTest, AtTheNodesQuota) {
   NodeOptions options = Options();
   options.limits.max_total_queued_bytes = kRefusingQuota;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
   QueueScene scene(options);
   Begin(&scene);
   const std::vector<int> acknowledged = scene.Publish({"t", 120});
-  EXPECT_GE(acknowledged.size(), 90U);
+  EXPECT_GE(scene.Used(), kRefusingQuota * 15 / 16);
   EXPECT_LE(scene.Used(), kRefusingQuota);
   Check(&scene, acknowledged);
 }
@@ -175,6 +174,7 @@ TEST(RefusingQueueTest, AtTheQuotaItStopsItsOwnPublishersAndNoOthers) {
   NodeOptions options;
   options.shards = 2;
   options.limits.max_total_queued_bytes = 4 * kRefusingQuota;
+  options.limits.when_node_full = WhenFull::kDrop;
   options.queue_rules = {Refusing("archive")};
   QueueScene scene(options);
   scene.Away({"archive", "archive", 1, "archive"});
@@ -190,18 +190,16 @@ TEST(RefusingQueueTest, AtTheQuotaItStopsItsOwnPublishersAndNoOthers) {
   EXPECT_EQ(scene.Drain("archive"), archived);
 }
 
-TEST(RefusingQueueTest, AQueueThatDropsGivesWayOnANodeThatRefuses) {
+TEST(RefusingQueueTest, ALargerQueueThatDropsGivesWayFirst) {
   NodeOptions options;
   options.limits.max_total_queued_bytes = kRefusingQuota;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
-  options.queue_rules = {
-      {"viewer", "", 0, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kDrop}};
+  options.queue_rules = {{"viewer", "", 0, 0, QueueDrop::kDefault, WhenFull::kDrop}};
   QueueScene scene(options);
   scene.Away({"viewer", "#", 0, "viewer"});
   scene.Away({"archive", "t"});
   EXPECT_EQ(scene.Publish({"other", 200}).size(), 200U);
-  const std::vector<int> archived = scene.Publish({"t", 70});
-  EXPECT_EQ(archived.size(), 70U);
+  const std::vector<int> archived = scene.Publish({"t", 40});
+  EXPECT_EQ(archived.size(), 40U);
   EXPECT_EQ(scene.Drain("archive"), archived);
 }
 

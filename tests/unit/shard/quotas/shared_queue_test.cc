@@ -71,6 +71,7 @@ NodeOptions Dropping(QueueDrop drop, ShardId shards = 1) {
   NodeOptions options;
   options.shards = shards;
   options.limits.queue_drop = drop;
+  options.limits.when_node_full = WhenFull::kDrop;
   return options;
 }
 
@@ -159,9 +160,8 @@ TEST_P(SharedQueueTest, AConnectorsQueueSparesTheQuietTenant) {
 TEST(SharedRefusingQueueTest, OnlyTheTenantWhoFillsItIsRefused) {
   for (const uint64_t busy_quota : {0, 50'000}) {
     NodeOptions options;
-    options.queue_rules = {{.user_name = "backend",
-                            .max_queued_messages = 200,
-                            .when_full = QueueRule::WhenFull::kRefuse}};
+    options.queue_rules = {
+        {.user_name = "backend", .max_queued_messages = 200, .when_full = WhenFull::kRefuse}};
     SharedQueue test(options, busy_quota);
     test.scene().Away({"backend", "tenants/+/up", 0, "backend"});
     std::vector<int> acknowledged;
@@ -174,11 +174,37 @@ TEST(SharedRefusingQueueTest, OnlyTheTenantWhoFillsItIsRefused) {
   }
 }
 
+// By default, at the node's quota, at a tenant's quota and at a connector's bound.
+TEST(SharedRefusingQueueTest, ARefusedTenantsMessageReachesNobody) {
+  for (const std::string id : {"backend", "$connector/hook"}) {
+    for (const uint64_t busy_quota : {0, 50'000}) {
+      for (const ShardId shards : {1, 2}) {
+        SCOPED_TRACE(testing::Message() << id << " " << busy_quota << " " << shards);
+        NodeOptions options;
+        options.shards = shards;
+        options.limits.max_total_queued_bytes = options.limits.max_connector_queued_bytes = 300'000;
+        SharedQueue test(options, busy_quota);
+        test.scene().Away({id, "tenants/+/up", static_cast<ShardId>(shards - 1), "backend"});
+        test.scene().Listen({"live", "tenants/+/up", 0, "", false});
+        std::vector<int> acknowledged;
+        for (int round = 0; round < 10; ++round) {
+          std::ranges::copy(test.Send("busy", 50), std::back_inserter(acknowledged));
+          test.Look();
+        }
+        EXPECT_LT(acknowledged.size(), 300U);
+        std::ranges::copy(test.Flood(3, 5), std::back_inserter(acknowledged));
+        EXPECT_EQ(test.scene().Drain("live"), acknowledged);
+        EXPECT_EQ(test.ExpectToDrain(acknowledged, id), acknowledged.size());
+        EXPECT_EQ(test.Send("busy", 3).size(), 3U);
+      }
+    }
+  }
+}
+
 TEST(SharedRefusingQueueTest, LargeMessagesDoNotJumpTheReserve) {
   NodeOptions options;
-  options.queue_rules = {{.user_name = "backend",
-                          .max_queued_bytes = 1 << 20,
-                          .when_full = QueueRule::WhenFull::kRefuse}};
+  options.queue_rules = {
+      {.user_name = "backend", .max_queued_bytes = 1 << 20, .when_full = WhenFull::kRefuse}};
   SharedQueue test(options);
   test.scene().Away({"backend", "tenants/+/up", 0, "backend"});
   EXPECT_EQ(test.scene().Publish({"tenants/busy/up", 2, 0, {}, 700'000}), Numbers(1, 1));
@@ -198,9 +224,8 @@ TEST(SharedQueueGapsTest, CutsBesideAGapMakeNoNewOne) {
 
 TEST(SharedRefusingQueueTest, AQueueOfOneTenantTakesItsWholeBound) {
   NodeOptions options;
-  options.queue_rules = {{.user_name = "backend",
-                          .max_queued_messages = 200,
-                          .when_full = QueueRule::WhenFull::kRefuse}};
+  options.queue_rules = {
+      {.user_name = "backend", .max_queued_messages = 200, .when_full = WhenFull::kRefuse}};
   SharedQueue test(options);
   test.scene().Away({"backend", "tenants/busy/up", 0, "backend"});
   EXPECT_EQ(test.Send("busy", 210), Numbers(1, 200));

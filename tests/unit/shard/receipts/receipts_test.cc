@@ -146,15 +146,14 @@ TEST_F(ReceiptsTest, ExpiryAndSizeEndAMessageWhereverItIs) {
 }
 
 TEST_F(ReceiptsTest, AFullQueueDropsItsOldestOrTheNewMessage) {
-  QueueRule rule{
-      .client_id = "d", .max_queued_messages = 1, .queue_drop = QueueRule::Drop::kOldest};
+  QueueRule rule{.client_id = "d", .max_queued_messages = 1, .queue_drop = QueueDrop::kOldest};
   Begin({.queue_rules = {rule}}, "rm=1");
   t_->PlayAndCount("p> publish 1 c/sent m q1");
   Queue("loaded");
   Queue("stored");
   Play("d drops");
   Queue("stays");
-  rule.queue_drop = QueueRule::Drop::kNewest;
+  rule.queue_drop = QueueDrop::kNewest;
   node().SetQueueRules({rule});
   Queue("new");
   Play("wait 101000");
@@ -164,7 +163,7 @@ TEST_F(ReceiptsTest, AFullQueueDropsItsOldestOrTheNewMessage) {
 }
 
 TEST_F(ReceiptsTest, EachMessageThatGivesWayAtTheQuotaHasAReceipt) {
-  for (const auto drop : {QueueRule::Drop::kOldest, QueueRule::Drop::kNewest}) {
+  for (const auto drop : {QueueDrop::kOldest, QueueDrop::kNewest}) {
     NodeOptions options{.queue_rules = {{.queue_drop = drop}}};
     options.limits.max_total_queued_bytes = 400'000;
     Begin(options);
@@ -181,7 +180,7 @@ TEST_F(ReceiptsTest, EachMessageThatGivesWayAtTheQuotaHasAReceipt) {
 }
 
 TEST_F(ReceiptsTest, AQueueThatWaitsForItsCutStaysNearTheQuota) {
-  NodeOptions options{.queue_rules = {{.queue_drop = QueueRule::Drop::kOldest}}};
+  NodeOptions options{.queue_rules = {{.queue_drop = QueueDrop::kOldest}}};
   options.limits.max_total_queued_bytes = 1'000'000;
   options.limits.max_user_queued_percent = 10;
   Begin(options, "user=dev");
@@ -258,7 +257,8 @@ class JobReceiptsTest : public ReceiptsTest {
  protected:
   JobReceiptsTest() {
     NodeOptions options;
-    options.queues = {{.name = "q", .from = "c/+", .max_messages = 3}};
+    options.queues = {
+        {.name = "q", .from = "c/+", .max_messages = 3, .when_full = WhenFull::kDrop}};
     Begin(options);
     Play("d> unsubscribe 2 c/#\nd< unsuback 2 0x00");
   }
@@ -363,9 +363,9 @@ TEST_F(ReceiptsTest, ARefusedReceiptIsPublishedAgain) {
 }
 
 TEST_F(ReceiptsTest, RefusedReceiptsAreBoundedAndTheirLossIsCounted) {
-  NodeOptions options{.queue_rules = {{.client_id = "auditor",
-                                       .max_queued_messages = 1,
-                                       .when_full = QueueRule::WhenFull::kRefuse}}};
+  NodeOptions options{
+      .queue_rules = {
+          {.client_id = "auditor", .max_queued_messages = 1, .when_full = WhenFull::kRefuse}}};
   options.limits.max_topic_bytes = UINT16_MAX;
   Begin(options, "max=100");
   const std::string name(60'000, 'x');

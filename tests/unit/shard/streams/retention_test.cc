@@ -118,7 +118,7 @@ TEST(StreamQuotaTest, AStreamGivesWayBeforeASmallerOrLargerQueueOfAnyShard) {
 TEST(StreamQuotaTest, AStreamMakesNoNodeRefusePublishes) {
   NodeOptions options = WithStream(1'000'000);
   options.limits.max_total_queued_bytes = 400'000;
-  options.limits.when_node_full = WhenNodeFull::kRefuse;
+  options.limits.when_node_full = WhenFull::kRefuse;
   StreamScene scene(options);
   scene.Away({"d", "q", 0, "user"});
   scene.Publish({"t/a", 500});

@@ -19,7 +19,7 @@ TEST(DataDir, MakesTheFoldersAboveItAndWritesTheFormat) {
   const TempFolder temp;
   const std::string path = temp / "var/lib/skein/";
   ASSERT_EQ(Refusal(path), "");
-  EXPECT_EQ(ReadAll(path + "/FORMAT"), "version 1\npartitions 4\n");
+  EXPECT_EQ(ReadAll(path + "/FORMAT"), "version 1\npartitions 4\nquotas_from_disk 1\n");
   EXPECT_TRUE(std::filesystem::is_directory(path + "/db"));
   const auto format = ReadFormat(path);
   ASSERT_TRUE(format.ok());
@@ -59,7 +59,7 @@ TEST(DataDir, TheFormatRisesAndNeverFalls) {
   ASSERT_EQ(Refusal(temp.path()), "");
   ASSERT_TRUE(RaiseFormat(temp.path(), 2).ok());
   ASSERT_TRUE(RaiseFormat(temp.path(), 1).ok());
-  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 2\npartitions 4\n");
+  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 2\npartitions 4\nquotas_from_disk 1\n");
   EXPECT_EQ(Refusal(temp.path()), "");
 }
 
@@ -96,7 +96,7 @@ TEST(DataDir, GoesOnAfterACrashBeforeTheFormatWasWritten) {
   std::filesystem::create_directory(temp / "db");
   WriteAll(temp / "FORMAT.new", "vers");
   EXPECT_EQ(Refusal(temp.path()), "");
-  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 1\npartitions 4\n");
+  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 1\npartitions 4\nquotas_from_disk 1\n");
 }
 
 TEST(DataDir, NamesThePathThatCannotBeMade) {

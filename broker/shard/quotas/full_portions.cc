@@ -1,4 +1,4 @@
-#include "broker/shard/quotas/full_dead_letters.h"
+#include "broker/shard/quotas/full_portions.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/base/typed_text.h"
+#include "broker/routing/topic.h"
 
 namespace skein::shard::queues {
 namespace {
@@ -28,13 +29,13 @@ bool HasEvenPart(uint64_t own, uint64_t all, uint64_t bound, size_t portions) {
 
 }  // namespace
 
-void FullDeadLetters::Watch(const session::Session& letters) {
+void FullPortions::WatchLetters(const session::Session& letters) {
   if (letters.Bounds(env_.limits).refuses)
     watched_.try_emplace(letters.token(), SessionRef{letters.slot(), letters.token()});
 }
 
 // Letters without a tenant have no filter of their own, so they can only close the whole queue.
-bool FullDeadLetters::CloseQueue(const session::Session& letters) const {
+bool FullPortions::CloseQueue(const session::Session& letters) const {
   if (letters.fullness != routing::Fullness::kQueue) return false;
   if (letters.portions() == nullptr || portions_.SharedFilterOf(letters).empty()) return true;
   if (!letters.portions()->counted()) return false;
@@ -45,7 +46,7 @@ bool FullDeadLetters::CloseQueue(const session::Session& letters) const {
          rest[Portions::Measure::kBytes] >= bounds.bytes;
 }
 
-void FullDeadLetters::AddRefusedFilters(session::Session& letters, Quota::Filters* filters) {
+void FullPortions::AddFiltersOfLetters(session::Session& letters, Quota::Filters* filters) {
   using Measure = Portions::Measure;
   const std::string_view from = portions_.SharedFilterOf(letters);
   const session::QueueBounds bounds = letters.Bounds(env_.limits);
@@ -66,22 +67,61 @@ void FullDeadLetters::AddRefusedFilters(session::Session& letters, Quota::Filter
   }
 }
 
-void FullDeadLetters::Look() {
-  look_at_ = env_.now + kLookEveryMs;
-  std::erase_if(watched_,
-                [this](const auto& each) { return sessions_.Find(each.second) == nullptr; });
-  Quota::Filters filters;
-  for (const auto& [token, ref] : watched_) {
-    session::Session& letters = *sessions_.Find(ref);
-    AddRefusedFilters(letters, &filters);
-    // CloseQueue() may have another answer, although the letters are as full as before.
-    if (session::Session* const queue = sessions_.Find(session::QueueIdOf(letters.client_id())))
-      quota_.Review(*queue);
+std::vector<std::string_view> FullPortions::FiltersOf(const session::Session& queue) const {
+  std::vector<std::string_view> filters;
+  for (const auto& [id, handle] : queue.subscriptions) {
+    const auto filter = routing::ParseFilter(subscriptions_.text(id));
+    if (subscriptions_.options(handle).qos != Qos::kAtMostOnce &&
+        (filter.share_name.empty() || queue.of_queue()))
+      filters.push_back(filter.topic_filter);
   }
+  return filters;
+}
+
+bool FullPortions::AddFiltersOfQueue(session::Session& queue, Quota::Filters* filters) {
+  using Measure = Portions::Measure;
+  if (queue.portions() == nullptr) return false;
+  const bool refuses = queue.Bounds(env_.limits).refuses;
+  const std::vector<std::string_view> own = FiltersOf(queue);
+  bool any = false;
+  for (auto& [seat, portion] : queue.portions()->all()) {
+    const uint64_t messages = portion.held[Measure::kMessages];
+    const bool full =
+        refuses && messages > 0 &&
+        portions_.WhyRefuses(queue, seat, {1, portion.held[Measure::kBytes] / messages}) !=
+            session::Room::kFree;
+    const bool was_full = std::exchange(portion.refused, full);
+    if (!full) continue;
+    const tenants::Tenant& tenant = *env_.tenants[seat].tenant;
+    if (!was_full) report_.RefusingTenant(queue, tenant.name(), portion);
+    for (const std::string_view filter : own) {
+      std::string inside = FilterInside(tenant.prefix(), filter);
+      if (!inside.empty()) filters->insert(std::move(inside));
+    }
+    any = true;
+  }
+  return any;
+}
+
+void FullPortions::Look() {
+  look_at_ = env_.now + kLookEveryMs;
+  watched_.merge(std::exchange(quota_.portion_reviews, {}));
+  Quota::Filters filters;
+  std::erase_if(watched_, [&](const auto& each) {
+    session::Session* const session = sessions_.Find(each.second);
+    if (session == nullptr) return true;
+    if (!session->of_dead_letters()) return !AddFiltersOfQueue(*session, &filters);
+    AddFiltersOfLetters(*session, &filters);
+    // CloseQueue() may have another answer, although the letters are as full as before.
+    if (session::Session* const queue = sessions_.Find(session::QueueIdOf(session->client_id())))
+      quota_.Review(*queue);
+    return false;
+  });
   std::vector<std::string> changed;
   std::ranges::set_symmetric_difference(filters, quota_.refused_filters,
                                         std::back_inserter(changed));
   quota_.refused_filters = std::move(filters);
+  quota_.tight |= quota_.any_marked();
   for (const std::string& filter : changed)
     routes_.OnRefusedFilter(filter);
 }
