@@ -129,10 +129,9 @@ uint64_t QueueBudgets::MarginAt(uint64_t quota) const {
   return std::clamp(std::max(message_bytes_, others_.message_bytes), quota / 64, quota / 4);
 }
 
-double QueueBudgets::FullFrom(uint64_t refusing) const {
-  const auto part_left = [refusing](uint64_t from, uint64_t to) {
-    return static_cast<double>(to - std::clamp(refusing, from, to)) /
-           static_cast<double>(to - from);
+double QueueBudgets::FullFrom() const {
+  const auto part_left = [this](uint64_t from, uint64_t to) {
+    return static_cast<double>(to - std::clamp(used(), from, to)) / static_cast<double>(to - from);
   };
   return std::max(part_left(level_, quota_), part_left(quota_, quota_ + overdraft()) / 64);
 }

@@ -69,9 +69,9 @@ class QueueBudgets {
   bool Endangers(uint64_t bytes, uint64_t more) const;
   // Half of the overdraft is used up.
   bool far_over_quota() const { return used() > quota_ + (overdraft() / 2); }
-  // Returns the size from which a queue is full, relative to the largest one, if queues that refuse
-  // hold so many bytes. It falls from 1 at level() to 1/64 at quota(), and to 0 beyond it.
-  double FullFrom(uint64_t refusing) const;
+  // Returns the size from which a queue is full, relative to the largest one. It falls from 1 at
+  // level() to 1/64 at quota(), and to 0 beyond it.
+  double FullFrom() const;
   // Messages that would have to wait are refused, until there is room for some.
   bool full() const { return full_; }
 

@@ -225,7 +225,6 @@ void QuotaEnforcer::Add(const Queue& queue) {
   (queue.refuses ? holding.refusing : holding.dropping)
       .Add({weight, queue.can_be_cut || queue.refuses ? queue.bytes : 0,
             queue.sent / queue.holders(), queue.sent});
-  if (queue.refuses) holdings_.refusing += weight;
   queues_.push_back(queue);
 }
 
@@ -240,8 +239,8 @@ void QuotaEnforcer::Report() {
   phase_ = Phase::kAwaitResult;
 }
 
-// Queues that refuse cannot be cut. If the largest queue refuses, the queues that drop may use the
-// rest of the quota, a sixty-fourth at least.
+// If the largest queue drops, cutting it frees the room. If it refuses, the smaller queues of both
+// kinds share the room that is left.
 void QuotaEnforcer::Choose(const Holdings& node) {
   constexpr double kAbout = 0.875;  // a sixteenth less than the largest, of both queues and users
   const Most most = MostOf(node);
@@ -255,21 +254,16 @@ void QuotaEnforcer::Choose(const Holdings& node) {
   }
   if (budgets_.node().streams().bytes > budgets_.quota() / kStepsOfQuota) queues_.clear();
   if (of_clients()) EvictSome(node, most.dropping_bytes);
-  const uint64_t step = budgets_.quota() / kStepsOfQuota;
-  uint64_t target = budgets_.level() - step;
-  if (most.refuses)
-    target = std::max(budgets_.quota() - step, node.refusing + (budgets_.quota() / 64));
+  const uint64_t target = budgets_.level() - (budgets_.quota() / kStepsOfQuota);
   beyond_quota_ = static_cast<int64_t>(target - budgets_.quota());
-  const double full_from = kAbout * budgets_.FullFrom(node.refusing);
+  const double full_from = kAbout * (most.refuses ? budgets_.FullFrom() : 1);
   std::erase_if(queues_, [&](const Queue& queue) {
     if (!budgets_.over_level()) return true;
     const UserHolding user = HoldingOf(queue.user, holdings_, node);
-    if (queue.refuses) {
-      SetFull(queue,
-              queue.can_be_cut && RelativeSize(queue.bytes, user, most.any_bytes) >= full_from);
-      return true;
-    }
-    return !queue.can_be_cut || !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
+    const bool large = RelativeSize(queue.bytes, user, most.any_bytes) >= full_from;
+    if (queue.refuses) SetFull(queue, queue.can_be_cut && large);
+    return queue.refuses || !queue.can_be_cut || (most.refuses && !large) ||
+           !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
            !IsAbout(queue.bytes, user.dropping.largest);
   });
   LiftCapsOfLesserUsers(node, most.dropping_bytes);

@@ -43,13 +43,12 @@ void Tally::Shorten() {
 void Holdings::Add(const Holdings& other) {
   for (const auto& [user, holding] : other.users)
     users[user].Add(holding);
-  refusing += other.refusing;
   for (size_t i = 0; i < kResources; ++i)
     tallies.at(i).Add(other.tallies.at(i));
 }
 
 Holdings Holdings::Shortened() const {
-  Holdings part{LargestUsersOf(users, std::mem_fn(&UserHolding::bytes)), refusing, tallies};
+  Holdings part{LargestUsersOf(users, std::mem_fn(&UserHolding::bytes)), tallies};
   for (Tally& tally : part.tallies)
     tally.Shorten();
   return part;

@@ -70,7 +70,6 @@ inline constexpr size_t kResources = 3;
 
 struct Holdings {
   absl::flat_hash_map<UserKey, UserHolding> users;  // the users with queued bytes
-  uint64_t refusing = 0;                            // bytes in all queues that refuse
   std::array<Tally, kResources> tallies;
 
   Tally& of(Resource resource) { return tallies.at(static_cast<size_t>(resource)); }

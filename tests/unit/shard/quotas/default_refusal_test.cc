@@ -64,6 +64,19 @@ TEST_P(DefaultRefusalTest, AFleetOfEqualQueuesLeavesRoomForAShortOne) {
   EXPECT_EQ(scene.Drain("device7"), acknowledged);
 }
 
+TEST_P(DefaultRefusalTest, AQueueThatDropsLosesNothingForALargerOneThatRefuses) {
+  NodeOptions options = Options();
+  options.queue_rules = {{.user_name = "viewer", .when_full = WhenFull::kDrop}};
+  QueueScene scene(options);
+  scene.Away({"first", "first"});
+  scene.Away({"second", "second", Last()});
+  scene.Away({"viewer", "viewer", Last(), "viewer"});
+  const std::vector<int> shown = scene.Publish({"viewer", 100});
+  scene.Publish({"first", 550});
+  EXPECT_LT(scene.Publish({"second", 500}).size(), 500U);
+  EXPECT_EQ(scene.Drain("viewer"), shown);
+}
+
 TEST_P(DefaultRefusalTest, OtherFullQueuesFlowSoonAfterOneIsRemoved) {
   QueueScene scene(Options());
   scene.Away({"retired", "retired", Last()});
