@@ -105,6 +105,8 @@ struct QueueBudget {
   uint64_t limit() const {
     return account == nullptr ? maximum : std::max(maximum, account->raised.load());
   }
+  bool heavy() const { return whole != nullptr && used >= whole->heavy_from; }
+  uint64_t heavy_maximum() const { return maximum - std::min(maximum, reserve); }
   // A quick test: false if charged() is within limit().
   bool may_exceed() const { return account == nullptr ? used > maximum : charged() > limit(); }
   // One more message with this payload would not count it again.
@@ -120,6 +122,10 @@ struct QueueBudget {
 
   uint64_t used = 0;  // each message with its whole cost
   uint64_t maximum = UINT64_MAX;
+  // Of the shard's whole: a part that uses `heavy_from` or more, and cannot be cut, leaves the last
+  // `reserve` bytes of the maximum to the other users.
+  uint64_t heavy_from = UINT64_MAX;
+  uint64_t reserve = 0;
   uint64_t in_portions = 0;  // of a tenant, beside `used`; see TenantPortions
   bool of_connectors = false;
   QueueBudget* whole = nullptr;          // of which this is a part

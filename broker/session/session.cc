@@ -106,10 +106,11 @@ Room Session::RoomFor(uint64_t cost, const Limits& limits, const mqtt::Message* 
     return bounds.bytes_bound;
   for (const QueueBudget* each = budget_.get(); each != nullptr; each = each->whole) {
     const uint64_t needed = each->charged() + cost;
-    if (needed <= each->limit() || of_stream) continue;
+    const bool heavy = bounds.refuses && each == budget_->whole && budget_->heavy();
+    const uint64_t limit = heavy ? each->heavy_maximum() : each->limit();
+    if (needed <= limit || of_stream) continue;
     if (message != nullptr && message->has_large_payload() &&
-        needed - message->large_payload()->bytes().size() <= each->limit() &&
-        each->Counts(*message))
+        needed - message->large_payload()->bytes().size() <= limit && each->Counts(*message))
       continue;
     if (each->whole == nullptr) return Room::kFullTotal;
     if (!bounds.refuses) return Room::kFullUser;
@@ -123,7 +124,9 @@ Room Session::RoomToSend(const mqtt::Message& message, const Limits& limits) con
     const bool of_user = each->whole != nullptr;
     const uint64_t charged = each->charged();
     const uint64_t beyond = charged - std::min(charged, each->limit());
-    if (beyond <= (of_user ? each->limit() / 4 : kUnderWayBytes)) continue;
+    const bool heavy =
+        !of_user && budget_->heavy() && charged > each->heavy_maximum() && Bounds(limits).refuses;
+    if (!heavy && beyond <= (of_user ? each->limit() / 4 : kUnderWayBytes)) continue;
     if (message.has_large_payload() && each->Counts(message)) continue;
     if (!of_user) return Room::kFullTotal;
     if (!Bounds(limits).refuses) return Room::kFullUser;

@@ -184,7 +184,7 @@ class Session {
   [[gnu::always_inline]] bool over_budget() const {
     return budget_ != nullptr &&
            (budget_->may_exceed() ||
-            (budget_->whole != nullptr && budget_->whole->used > budget_->whole->maximum));
+            (budget_->whole != nullptr && budget_->whole->used > budget_->whole->heavy_maximum()));
   }
   // The queues of its user have reached Limits::UserQueuedBytes().
   bool over_user_share() const {

@@ -169,7 +169,7 @@ def test_each_overtaken_message_keeps_its_own_reason(tmp_path, web):
 def test_its_queue_has_a_limit_of_its_own_and_the_largest_message_can_be_a_dead_letter(tmp_path, web):
     web.answer = lambda request: 503
     limits = {"max_queued_messages": 2, "max_connector_queued_bytes": "20KiB", "max_packet_size": 1024}
-    with Site(tmp_path, {**HOOK, "url": web.url, "window": 1}, limits=limits) as site:
+    with Site(tmp_path, {**HOOK, "url": web.url, "window": 1, "when_full": "drop"}, limits=limits) as site:
         publish(site, *["x" * 1012] * 30)
         dropped = metrics.value(site.running, "skeinmq_limit_hits_total", limit="max_connector_queued_bytes")
         assert 10 <= dropped <= 14

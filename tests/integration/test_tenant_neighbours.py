@@ -129,7 +129,7 @@ def test_the_jobs_of_a_replaced_worker_outlast_the_quota(tmp_path):
 @pytest.mark.parametrize("kind", ["in flight", "refusing"])
 def test_small_queues_do_not_pay_for_a_large_one_that_cannot_be_cut(tmp_path, kind):
     rules = [{"client_id": "$tenant/acme:large", "when_full": "refuse"}] if kind == "refusing" else []
-    with start_node(tmp_path, config_of(queue_rules=rules)) as node:
+    with start_node(tmp_path, config_of(queue_rules=rules, limits={"when_node_full": "drop"})) as node:
         acme, devices = Tenant(node, "acme"), "abcdefgh"  # on both shards
         for name in devices:
             acme.leave_queue(name, "command")

@@ -11,7 +11,7 @@ from mqtt_client import DEADLINE
 from persistence import LASTING
 from support.broker import wait_until
 from support.metrics import value
-from tenants import Tenant, back_end, burst, config_of
+from tenants import QUOTA_EXCEEDED, Tenant, back_end, burst, config_of
 
 pytestmark = pytest.mark.asan
 
@@ -71,6 +71,23 @@ def test_a_broadcast_to_offline_devices_costs_the_neighbour_nothing(tmp_path, qu
             assert value(node, "skeinmq_queue_quota_used_bytes") < most
             assert sender.expect(wire.PUBACK).reason == 0
         assert acme.figure("messages_dropped") > 0 == globex.figure("messages_dropped")
+
+
+@pytest.mark.parametrize("quota", [MIB, 0], ids=["own quota", "no quota"])
+@pytest.mark.parametrize("offline", [True, False], ids=["offline", "mute"])
+def test_by_default_such_a_broadcast_is_refused_and_the_neighbour_goes_on(tmp_path, quota, offline):
+    with start_node(tmp_path, config_of(limits={"max_total_queued_bytes": "32MiB"})) as node:
+        acme, globex = Tenant(node, "acme", max_queued_bytes=quota), Tenant(node, "globex")
+        globex.leave_queue("app", "up")
+        devices = [acme.join(f"d{number}", lasting=True) for number in range(300)]
+        for device in devices:
+            device.subscribe("cmd", qos=1)
+            if offline:
+                device.disconnect()
+        assert burst(acme.join(), [("cmd", bytes(15_000))] * 60)[-1] == QUOTA_EXCEEDED
+        for _ in range(20):
+            assert burst(globex.join(), [("up", b"x")]) == [0]
+        assert acme.figure("messages_dropped") == 0
 
 
 def test_a_rule_sets_aside_what_one_tenants_queue_refuses(tmp_path):

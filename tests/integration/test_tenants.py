@@ -26,7 +26,7 @@ def node(tmp_path_factory):
     config = config_of(queues=[{"name": "all", "from": "tenants/+/job"}, {"name": "tenant.own", "from": "tenants/queued/task"},
                                {"name": "billing", "from": "tenants/billed/use"}],
                        receipts=[{"topics": ["tenants/+/cmd"]}], stamps=[{"topics": ["tenants/+/stamped"]}], presence={"events": True},
-                       queue_rules=[{"user_name": "kept:*", "queue_qos0": True}, {"user_name": "strict:*", "when_full": "refuse"}])
+                       queue_rules=[{"user_name": "kept:*", "queue_qos0": True}, {"user_name": "lossy:*", "when_full": "drop"}])
     with start_node(tmp_path_factory.mktemp("tenants"), config) as started:
         yield started
 
@@ -317,8 +317,8 @@ def test_its_publishers_share_a_rate(acme, quota, most):
     acme.wait_warning(quota)
 
 
-def test_the_largest_queue_gives_way_and_has_the_whole_quota(node, acme):
-    acme.set(max_queued_bytes=200_000)
+def test_the_largest_queue_gives_way_and_has_the_whole_quota(node):
+    acme = Tenant(node, "lossy", max_queued_bytes=200_000)
     for name in "abcdef":
         acme.leave_queue(name, "large" if name == "a" else "small")
     publisher = acme.join()

@@ -17,7 +17,8 @@ QueueBudgets::QueueBudgets(const ShardOptions& options, NodeQueues* node,
                            std::function<void()> wake, For whom)
     : alone_(node == nullptr ? std::make_unique<NodeQueues>(1) : nullptr),
       node_(node == nullptr ? *alone_ : *node),
-      seat_(node == nullptr ? ShardId{0} : options.id) {
+      seat_(node == nullptr ? ShardId{0} : options.id),
+      shards_(options.count) {
   all_->of_connectors = whom == For::kConnectors;
   all_->node = node_.payloads();
   node_.SetWake(seat_, std::move(wake));
@@ -38,15 +39,15 @@ void QueueBudgets::SetLimits(const ShardOptions& options) {
 }
 
 std::shared_ptr<session::QueueBudget> QueueBudgets::Of(std::string_view user) {
-  if (user.empty()) return all_;
+  if (of_connectors()) return all_;
   if (users_.size() >= look_at_) Forget();
   std::weak_ptr<session::QueueBudget>& known = users_[std::string(user)];
   std::shared_ptr<session::QueueBudget> budget = known.lock();
   if (budget == nullptr) {
     budget = std::make_shared<session::QueueBudget>();
-    budget->maximum = user_maximum_;
+    budget->maximum = user.empty() ? UINT64_MAX : user_maximum_;
     budget->whole = all_.get();
-    if (user_maximum_ != UINT64_MAX) budget->Join(node_.AccountOf(std::string(user)));
+    if (budget->maximum != UINT64_MAX) budget->Join(node_.AccountOf(std::string(user)));
     known = budget;
   }
   return budget;
@@ -59,6 +60,7 @@ void QueueBudgets::Forget() {
 
 NodeQueues::Usage QueueBudgets::Tell() {
   told_used_ = all_->used;
+  tell_at_ = told_used_ + (kLeastOverdraft / 16 / shards_);
   told_message_bytes_ = message_bytes_;
   return {all_->without_payloads(), message_bytes_};
 }
@@ -75,7 +77,7 @@ void QueueBudgets::Inherit(uint64_t bytes) {
 }
 
 void QueueBudgets::InheritFor(std::string_view user) {
-  if (own_user_maximum_ == UINT64_MAX) return;
+  if (own_user_maximum_ == UINT64_MAX || user.empty()) return;
   const auto known = users_.find(std::string(user));
   const auto budget = known == users_.end() ? nullptr : known->second.lock();
   if (budget != nullptr) Raise(budget->account, UINT64_MAX);
@@ -95,7 +97,7 @@ void QueueBudgets::SetUserMaximum(uint64_t bytes) {
   user_maximum_ = bytes;
   for (const auto& [user, known] : users_) {
     const std::shared_ptr<session::QueueBudget> budget = known.lock();
-    if (budget == nullptr) continue;
+    if (budget == nullptr || user.empty()) continue;
     if (bytes != UINT64_MAX) {
       if (budget->account == nullptr) budget->Join(node_.AccountOf(user));
       Raise(budget->account, budget->limit());
@@ -156,6 +158,8 @@ void QueueBudgets::Judge() {
   if (of_connectors()) return;
   const uint64_t ceiling = quota_ + overdraft();
   all_->maximum = ceiling - std::min(others_.bytes, ceiling);
+  all_->reserve = overdraft() / 4;
+  all_->heavy_from = std::max(used(), quota_) / 4 / shards_;
   const bool full = used() + MarginAt(own_quota_) + (full_ ? own_quota_ / 64 : 0) > ceiling;
   if (std::exchange(full_, full) != full) node_.WakeAll();
 }

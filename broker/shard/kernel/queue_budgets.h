@@ -1,9 +1,9 @@
 // What durable sessions may have on the disk.
 //
 // Purpose: counts the bytes of their messages, of all on this shard and of each user, and knows how
-// near the whole node is to its quota. Clients without a user name count among all only. Owner and
-// thread: Quota, confined to the shard. Limits: Limits::max_total_queued_bytes for the node,
-// raised by NodeQueues::extra(); Limits::UserQueuedBytes() for a user. Connectors have an
+// near the whole node is to its quota. Clients without a user name count as one user, who has no
+// share. Owner and thread: Quota, confined to the shard. Limits: Limits::max_total_queued_bytes for
+// the node, raised by NodeQueues::extra(); Limits::UserQueuedBytes() for a user. Connectors have an
 // instance of their own, with Limits::max_total_connector_bytes, which is never full() as a whole.
 #pragma once
 
@@ -49,6 +49,8 @@ class QueueBudgets {
   void NoteMessage(uint64_t cost) { message_bytes_ = cost; }
   // The other shards do not know yet what this one holds.
   bool untold() const { return all_->used != told_used_ || message_bytes_ != told_message_bytes_; }
+  // It has grown so much that they must hear of it within this turn, as in a broadcast.
+  bool has_grown() const { return all_->used > tell_at_; }
   // Tells them, and hears what they hold.
   void Exchange();
 
@@ -99,6 +101,7 @@ class QueueBudgets {
   const std::unique_ptr<NodeQueues> alone_;
   NodeQueues& node_;
   const ShardId seat_;
+  const uint64_t shards_;
   uint64_t own_quota_ = 0;  // NodeQueues::quota(), as of the last Judge()
   uint64_t own_user_maximum_ = 0;
   uint64_t quota_ = 0;
@@ -110,6 +113,7 @@ class QueueBudgets {
   size_t look_at_ = kFew;
   uint64_t message_bytes_ = 0;
   uint64_t told_used_ = 0;
+  uint64_t tell_at_ = 0;
   uint64_t told_message_bytes_ = 0;
   NodeQueues::Usage others_;
   uint64_t level_ = 0;

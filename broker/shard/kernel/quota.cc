@@ -61,7 +61,7 @@ bool Quota::NearsRefusal(const session::Session& session) const {
 bool Quota::IsUserFull(const session::Session& session) const {
   if (!session.budgeted() || (session.connected() && session.held_bytes() == 0)) return false;
   if (session.over_user_share() && session.Bounds(env_.limits).refuses) return true;
-  return budgets.far_over_quota() && heaviest_users.contains(KeyOfUser(session.holder())) &&
+  return budgets.far_over_quota() && session.budget().heavy() &&
          session.RefusesAtQuota(env_.limits);
 }
 

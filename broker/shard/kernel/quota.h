@@ -14,7 +14,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "broker/shard/kernel/heavy_users.h"
 #include "broker/shard/kernel/journal.h"
 #include "broker/shard/kernel/memory_watch.h"
@@ -41,6 +40,10 @@ class Quota : private Uses<Env, Journal> {
   bool RefusesTopic(std::string_view topic) const;
   // Call when the session's queue has changed. FullQueues checks it this turn, if it may be full.
   void Review(session::Session& session) {
+    if (budgets.has_grown()) [[unlikely]] {
+      budgets.Exchange();
+      tight |= budgets.over_level();
+    }
     if (session.in_review) return;
     if (!tight && session.fullness == routing::Fullness::kNone && !NearsRefusal(session)) return;
     tight = session.in_review = true;
@@ -88,9 +91,6 @@ class Quota : private Uses<Env, Journal> {
   bool tight = false;
   std::vector<SessionRef> reviews;
   std::map<uint64_t, SessionRef> portion_reviews;  // by token
-  // The users who held most in the last round of QuotaEnforcer. Far over the quota, all their
-  // queues that refuse are full.
-  absl::flat_hash_set<UserKey> heaviest_users;
   // Each is inside one tenant, and publishes to it are refused. Set by queues::FullPortions.
   using Filters = std::set<std::string, std::less<>>;
   Filters refused_filters;

@@ -316,7 +316,7 @@ void Deliverer::SendInFlight(Session& session, Connection& connection, Delivery 
   Delivery& d = sent.delivery;
   if (session.recorded()) {
     journal_.OnPacketIdUsed(session, sent.id);
-    if (quota_.tight) [[unlikely]]
+    if (quota_.tight || quota_.budgets.has_grown()) [[unlikely]]
       quota_.Review(session);
     // What follows such a message waits behind it, so that order holds. A connector's
     // messages wait, too: after a crash they have the same receipt, and only its window is

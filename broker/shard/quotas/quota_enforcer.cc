@@ -245,13 +245,7 @@ void QuotaEnforcer::Choose(const Holdings& node) {
   constexpr double kAbout = 0.875;  // a sixteenth less than the largest, of both queues and users
   const Most most = MostOf(node);
   cut_ = false;
-  if (of_clients()) {
-    scale_.Judge(node);
-    quota_.heaviest_users.clear();
-    for (const auto& [user, holding] : node.users) {
-      if (IsAbout(holding.bytes(), most.any_bytes)) quota_.heaviest_users.insert(user);
-    }
-  }
+  if (of_clients()) scale_.Judge(node);
   if (budgets_.node().streams().bytes > budgets_.quota() / kStepsOfQuota) queues_.clear();
   if (of_clients()) EvictSome(node, most.dropping_bytes);
   const uint64_t target = budgets_.level() - (budgets_.quota() / kStepsOfQuota);
