@@ -28,4 +28,7 @@ inline constexpr SessionSlot kNoSession = UINT32_MAX;
 // One thread of the broker, 0 .. shards-1.
 using ShardId = uint16_t;
 
+// How many nodes of a new cluster store each partition, unless cluster.copies says otherwise.
+inline constexpr uint32_t kDefaultCopies = 3;
+
 }  // namespace skein

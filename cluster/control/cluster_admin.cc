@@ -99,7 +99,7 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
       {}, {}, known.node.may_promise, known.lost, known.node.store_silent_ms, known.state_missing};
   ops::Cluster& status = view.status;
   status.members = MembersOf(known);
-  status.copies = config_.cluster_copies;
+  status.copies = parts_.coordinator->policy().DueCopies(known.state);
   status.min_copies = config_.cluster_min_copies;
   status.missing_copies = ops::UnlessEmpty(known.node.missing_copies);
   status.at_risk_since = ops::TimeOrNull(known.node.counts.at_risk_since);

@@ -223,7 +223,7 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   options->store = joined->store;
   options->damaged = joined->damaged;
   options->lease_ms = TimeMs{config_.cluster_lease_seconds} * 1'000;
-  options->copies = config_.cluster_copies;
+  options->copies = static_cast<uint32_t>(coordinator_->policy().copies);
   options->min_copies = config_.cluster_min_copies;
   options->members = joined->members;
   for (const RowEntry& entry : joined->rows) {

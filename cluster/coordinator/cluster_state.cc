@@ -244,6 +244,7 @@ std::string Format(const ClusterState& state) {
   }
   if (!state.deal.empty())
     object.update({{"deal", FormatDeal(state.deal)}, {"dealt_for", state.dealt_for}});
+  if (state.copies != 0) object["copies"] = state.copies;
   return WithUnknown(std::move(object), state.unknown).dump();
 }
 
@@ -262,7 +263,8 @@ absl::StatusOr<ClusterState> ParseState(std::string_view text) {
           kNewestClusterVersion, ": use the newer skeinmqd"));
     }
     state.unknown = UnknownOf(object, {"format", "cluster_version", "id", "version", "nodes",
-                                       "rows", "deal", "dealt_for"});
+                                       "rows", "deal", "dealt_for", "copies"});
+    state.copies = object.value("copies", 0U);
     state.id = object.value("id", std::string());
     state.version = object.value("version", uint64_t{0});
     std::set<NodeNumber> numbers;

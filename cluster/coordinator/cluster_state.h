@@ -6,6 +6,7 @@
 // text that makes no sense is refused as a whole.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -74,6 +75,7 @@ struct ClusterState {
   std::string unknown;
   Deal deal;              // empty: there is none yet; see placement.h
   std::string dealt_for;  // a digest of the nodes that it was made for
+  uint32_t copies = 0;    // of the node that registered last; 0: no node has recorded its number
   bool operator==(const ClusterState&) const = default;
 
   const NodeEntry* Find(shard::NodeNumber number) const;
@@ -93,10 +95,20 @@ absl::StatusOr<ClusterState> ParseState(std::string_view text);
 
 // The settings cluster.copies, min_copies and replace_after.
 struct CopyPolicy {
-  size_t copies = 2;
+  size_t copies = 2;  // 0: not set, see ChooseCopies()
   size_t min_copies = 1;
   TimeMs replace_after_ms = 300'000;
+  bool fits_nodes = false;  // a cluster of fewer nodes than `copies` lacks nothing
 
+  // A higher number acts on all nodes at once: the first node that has it is not ready until the
+  // others have given it its copies, and a rolling restart waits for that.
+  size_t CopiesIn(const ClusterState& state) const {
+    return std::max<size_t>(copies, state.copies);
+  }
+  // A partition with fewer living copies is at risk.
+  size_t DueCopies(const ClusterState& state) const {
+    return fits_nodes ? std::min(CopiesIn(state), state.nodes.size()) : CopiesIn(state);
+  }
   // The node has been offline for so long that others are to have its copies.
   bool HasGivenUp(const NodeEntry& node, TimeMs now) const {
     return !node.counted() && now - node.since >= replace_after_ms;

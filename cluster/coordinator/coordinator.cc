@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/base/status.h"
 #include "cluster/coordinator/patient_store.h"
+#include "cluster/coordinator/placement.h"
 
 namespace skein::cluster {
 
@@ -109,6 +110,7 @@ absl::StatusOr<Membership> Coordinator::Join(const std::function<bool()>& give_u
                         "the last in-sync copies of these partitions were on the data directory "
                         "that this node had before: they go on from older copies, or empty"}});
   }
+  options_.policy = ChooseCopies(options_.policy, state_);
   core_.emplace(MembershipOptions{options_.node, Self(), options_.policy, options_.lease_ms,
                                   options_.evict_ms, shared_.evictions(), options_.log,
                                   options_.guards_budget},
@@ -128,6 +130,7 @@ absl::Status Coordinator::JoinThroughStore() {
   RETURN_IF_ERROR(shared_.file().Save());
   return shared_.Commit([&](ClusterState* state) {
     const bool forms = state->version == 0;
+    state->copies = static_cast<uint32_t>(ChooseCopies(options_.policy, *state).copies);
     const absl::StatusOr<size_t> lost =
         Register(options_.node, Self(), state, shared_.file().restored || shared_.file().has_data);
     lost_ = std::max(lost_, lost.value_or(0));

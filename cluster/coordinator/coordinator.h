@@ -93,6 +93,8 @@ class Coordinator final : public shard::Placement {
   // Registers the node; waits for the store as long as `give_up` does not say true, but for a node
   // that knows the cluster not longer than kStartMs.
   absl::StatusOr<Membership> Join(const std::function<bool()>& give_up);
+  // After Join(), it has the number of copies.
+  const CopyPolicy& policy() const { return options_.policy; }
   // From now on the node lives.
   void Start(CoordinatorEvents events);
   // View() shows it on return.

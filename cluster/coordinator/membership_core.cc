@@ -431,7 +431,7 @@ void MembershipCore::Wish(ClusterState* state) {
   WishRows(state);
   std::erase_if(state->nodes, [&](const auto& node) {
     // A node that was given up long ago is forgotten, for example after a scale-down.
-    const bool forgotten = options_.policy.HasGivenUp(node.second, wall_ - kForgetMs);
+    const bool forgotten = MayForget(node.second, *state, options_.policy, wall_ - kForgetMs);
     const bool leaves = node.second.number == self_ && intent_ == Intent::kLeave && peers_synced_ &&
                         now_ - drained_at_ >= kSecondMs;  // its clients had time to go
     return (forgotten || leaves) && CopiesOf(node.first, *state) == 0;

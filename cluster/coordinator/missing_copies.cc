@@ -47,7 +47,7 @@ std::vector<std::string> MissingCopies::Explain(const ClusterState& state,
   }
   if (counts.unplaced > 0) {
     causes.push_back(absl::StrCat(counts.unplaced, " partitions have no node for another copy; ",
-                                  "cluster.copies needs ", policy_.copies, " nodes"));
+                                  "cluster.copies needs ", policy_.DueCopies(state), " nodes"));
   }
   return causes;
 }

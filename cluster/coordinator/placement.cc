@@ -62,16 +62,35 @@ void ReturnOfflinePartitions(ClusterState* state) {
 
 }  // namespace
 
+CopyPolicy ChooseCopies(CopyPolicy configured, const ClusterState& state) {
+  constexpr size_t kFormerDefault = 2;  // of the releases that did not record their number
+  if (configured.copies != 0) return configured;
+  const size_t dealt = state.deal.empty() ? 0 : state.deal.front().size();
+  const size_t unrecorded = state.version == 0 ? kDefaultCopies : std::max(dealt, kFormerDefault);
+  configured.copies =
+      std::max(state.copies != 0 ? state.copies : unrecorded, configured.min_copies);
+  configured.fits_nodes = true;
+  return configured;
+}
+
+bool MayForget(const NodeEntry& node, const ClusterState& state, const CopyPolicy& policy,
+               TimeMs now) {
+  const bool scaled_away = node.since == 0;  // see GiveUpScaledAway()
+  return policy.HasGivenUp(node, now) &&
+         (!policy.fits_nodes || scaled_away || state.nodes.size() > policy.CopiesIn(state));
+}
+
 Deal DealOf(const ClusterState& state, const CopyPolicy& policy, TimeMs now) {
   const std::vector<Candidate> nodes = NodesToDeal(state, policy, now);
   if (state.cluster_version < kEvenDealVersion || nodes.empty()) return Deal(state.rows.size());
-  if (StoredCopies(state, nodes) == std::min(policy.copies, nodes.size())) return state.deal;
+  const size_t copies = policy.CopiesIn(state);
+  if (StoredCopies(state, nodes) == std::min(copies, nodes.size())) return state.deal;
   Deal before = state.deal;
   // The first deal begins where older cluster versions have put the partitions.
   for (auto partition = static_cast<uint32_t>(before.size()); partition < state.rows.size();
        ++partition)
-    before.push_back(Wanted(partition, nodes, policy.copies, policy.min_copies));
-  return Redeal(before, nodes, policy.copies);
+    before.push_back(Wanted(partition, nodes, copies, policy.min_copies));
+  return Redeal(before, nodes, copies);
 }
 
 void StoreDeal(const CopyPolicy& policy, TimeMs now, ClusterState* state) {
@@ -80,7 +99,7 @@ void StoreDeal(const CopyPolicy& policy, TimeMs now, ClusterState* state) {
   if (state->cluster_version < kEvenDealVersion || absl::c_any_of(state->nodes, drains)) return;
   const std::vector<Candidate> nodes = NodesToDeal(*state, policy, now);
   // Not for fewer copies: nodes differ in cluster.copies while a change of it is rolled out.
-  if (StoredCopies(*state, nodes) >= std::min(policy.copies, nodes.size())) return;
+  if (StoredCopies(*state, nodes) >= std::min(policy.CopiesIn(*state), nodes.size())) return;
   ReturnOfflinePartitions(state);
   state->deal = DealOf(*state, policy, now);
   state->dealt_for = SignatureOf(nodes);
@@ -95,7 +114,7 @@ Deal WantedBy(const ClusterState& state, const CopyPolicy& policy, TimeMs now, c
   Deal wanted;
   for (uint32_t partition = 0; partition < state.rows.size(); ++partition) {
     std::vector<shard::NodeNumber> first = deal[partition];
-    size_t copies = policy.copies;
+    size_t copies = policy.CopiesIn(state);
     // The present owner keeps the partition until the dealt one serves, so that it moves only once.
     const shard::NodeNumber owner = state.rows[partition].row.owner;
     if (!first.empty() && !serves(first.front()) && serves(owner)) {

@@ -9,6 +9,14 @@
 
 namespace skein::cluster {
 
+// Returns the policy of a node that joins `state`. Without cluster.copies it takes the cluster's
+// number, which is kDefaultCopies in a new cluster.
+CopyPolicy ChooseCopies(CopyPolicy configured, const ClusterState& state);
+// Returns true if a node without copies may be taken from the state. A failed node stays while the
+// cluster has none in its place, so that its copies count as missing.
+bool MayForget(const NodeEntry& node, const ClusterState& state, const CopyPolicy& policy,
+               TimeMs now);
+
 // Returns the deal for the state's nodes, which takes some milliseconds unless it is the stored
 // one. Its rows are empty before cluster version 4.
 Deal DealOf(const ClusterState& state, const CopyPolicy& policy, TimeMs now);

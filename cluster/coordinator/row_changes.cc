@@ -17,7 +17,7 @@ bool RowChanges::CanWait(const Asked& asked, const ClusterState& state) const {
   const replication::Row& from = asked.change.from;
   const replication::Row& to = asked.change.to;
   if (now_ - asked.at >= kMostYieldMs || from.owner != to.owner || from.in_sync == to.in_sync ||
-      std::min(from.in_sync.size(), to.in_sync.size()) < rows_.policy().copies)
+      std::min(from.in_sync.size(), to.in_sync.size()) < rows_.policy().CopiesIn(state))
     return false;
   // While the change is open, the shard can neither drop a failed copy nor hand the partition over.
   const auto is_member = [&state](const replication::Copy& copy) {

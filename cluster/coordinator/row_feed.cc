@@ -10,9 +10,11 @@ namespace skein::cluster {
 bool RowFeed::Ranking::Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall) {
   std::vector<Candidate> now = CandidatesOf(state, policy, wall);
   const bool dealt = state.cluster_version >= kEvenDealVersion;
-  const bool changed = now != candidates || wanted.empty() || (dealt && stored != state.deal);
+  const bool changed =
+      now != candidates || copies != policy.CopiesIn(state) || (dealt && stored != state.deal);
   if (changed) {
     candidates = std::move(now);
+    copies = policy.CopiesIn(state);
     if (dealt) stored = state.deal;
     deal = DealOf(state, policy, wall);
   }
@@ -55,6 +57,7 @@ std::vector<shard::PlacedRow> RowFeed::Update(const ClusterState& state, TimeMs 
 void RowFeed::Count(const ClusterState& state, TimeMs wall) {
   const NodeEntry& own = *state.Find(self_);
   const TimeMs at_risk_before = std::exchange(counts_, {}).at_risk_since;
+  const size_t due = policy_.DueCopies(state);
   TimeMs since = kNever;
   for (const shard::PlacedRow& placed : rows_) {
     const size_t living = state.LivingCopies(placed.row);
@@ -69,9 +72,9 @@ void RowFeed::Count(const ClusterState& state, TimeMs wall) {
         has_source && !in_sync && absl::c_linear_search(placed.wanted, self_) ? 1 : 0;
     counts_.needed += !has_source && in_sync ? 1 : 0;
     counts_.unassigned += placed.row.owner == shard::kNoNode && placed.row.epoch == 0 ? 1 : 0;
-    if (living >= std::max(policy_.copies, policy_.min_copies)) continue;
+    if (living >= std::max(due, policy_.min_copies)) continue;
     since = std::min(since, wall);
-    counts_.unplaced += has_source && placed.wanted.size() < policy_.copies ? 1 : 0;
+    counts_.unplaced += has_source && placed.wanted.size() < due ? 1 : 0;
     // A node may have failed before this process began.
     for (const shard::NodeNumber number : placed.wanted) {
       const NodeEntry& node = *state.Find(number);

@@ -51,12 +51,13 @@ class RowFeed {
  private:
   // Who should have each partition.
   struct Ranking {
-    // True: the nodes have changed.
+    // True: the nodes or the number of copies have changed.
     bool Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall);
 
     std::vector<Candidate> candidates;
+    size_t copies = 0;
     std::optional<Deal> stored;  // nothing: the cluster version has no deal
-    Deal deal;                   // computed from those two
+    Deal deal;                   // computed from those three
     uint64_t version = 0;        // of the state
     Deal wanted;
   };

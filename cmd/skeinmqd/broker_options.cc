@@ -59,7 +59,8 @@ config::Disk DiskOf(const config::Config& config) {
   if (config.data_dir.empty()) return {};
   const bool clustered = config.coordinator() != nullptr || !config.cluster_peers.empty();
   const absl::StatusOr<storage::Format> format = storage::ReadFormat(config.data_dir);
-  return {DiskSizeAt(config.data_dir), clustered ? config.cluster_copies : 1,
+  const uint32_t copies = config.cluster_copies != 0 ? config.cluster_copies : kDefaultCopies;
+  return {DiskSizeAt(config.data_dir), clustered ? copies : 1,
           format.ok() && !format->quotas_from_disk};
 }
 

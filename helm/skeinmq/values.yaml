@@ -158,8 +158,8 @@ cluster:
   port: 7883
   # -- The internal certificate names this many pods. replicaCount cannot be larger.
   maxReplicas: 32
-  # -- On how many pods each durable session is kept: with 2 the loss of any one machine loses nothing.
-  copies: 2
+  # -- On how many pods each durable session is kept. 0: a cluster keeps its number, and a new one has 3, or as many as it has pods.
+  copies: 0
   # -- Nothing is acknowledged that is on fewer pods; 2 goes with three copies.
   minCopies: 1
   # -- The pod's label that names its zone: copies are in different ones. Kubernetes sets this one from 1.35 on.

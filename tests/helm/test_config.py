@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 import yaml
-from chart import CI, WITH_ETCD, definitions_of, helm, render, CHART
+from chart import CI, WITH_ETCD, config_of, definitions_of, helm, render, CHART
 from rendered_config import check, secret
 from support.broker import program
 
@@ -206,3 +206,10 @@ def test_service_accounts_log_in_first_and_need_no_role(tmp_path):
     assert config["listeners"][0]["authentication"] == ["service-accounts", "users"]
     assert "serviceAccountToken" in str(documents["StatefulSet", "mq-skeinmq"]) and ("Role", "mq-skeinmq") not in documents
     assert check(tmp_path, documents, "mq-skeinmq", {}).returncode == 0
+
+
+def test_the_number_of_copies_is_left_to_the_cluster_unless_the_values_set_it():
+    def cluster(*values):
+        return yaml.safe_load(config_of(render(*values)))["cluster"]
+    assert "copies" not in cluster() and "copies" not in cluster("--set", "cluster.minCopies=3")
+    assert cluster("--set", "cluster.copies=2")["copies"] == 2

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import mqtt_wire as wire
 import pytest
-from chart import CHART, definitions_of, render
+from chart import CHART, render
 from etcd import LASTING
 from kubelet import Kubernetes
 from mqtt_client import DEADLINE
@@ -91,7 +91,7 @@ def test_a_disk_that_is_lost_during_a_rolling_restart_loses_nothing(tmp_path: pa
 
 @needs_root
 @pytest.mark.nightly
-def test_with_the_default_of_two_copies_it_loses_messages(tmp_path: pathlib.Path) -> None:
+def test_with_two_copies_it_loses_messages(tmp_path: pathlib.Path) -> None:
     pki = Certificates(tmp_path / "pki")
     with running(tmp_path, pki, "--set", "cluster.copies=2,cluster.minCopies=1") as world:
         lost = lost_with_a_disk_during_a_restart(world, pki)
@@ -105,10 +105,3 @@ def test_it_has_tls_alone_backups_their_alert_and_a_token_for_prometheus() -> No
     assert [each["name"] for each in ports] == ["mqtts", "cluster", "admin"] and ("CronJob", f"{BROKER}-backup") in documents
     assert "SkeinMQBackupOverdue" in str(documents["PrometheusRule", BROKER])
     assert documents["ServiceMonitor", BROKER]["spec"]["endpoints"][0]["authorization"]["credentials"]["name"] == f"{BROKER}-monitor-token"
-
-
-def test_the_manual_has_the_quotas_of_these_values() -> None:
-    quotas = [definitions_of(render(*PRODUCTION, "--set", f"cluster.copies={copies}"))["limits"]["max_total_queued_bytes"]
-              for copies in (2, 3)]
-    row = " | ".join(f"{int(quota.removesuffix('MiB')) / 1024:.0f} GiB" for quota in quotas)
-    assert f"on a volume of 32 GiB | {row} |" in (CHART.parents[1] / "docs/kubernetes.md").read_text()

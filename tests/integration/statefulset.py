@@ -99,7 +99,8 @@ class Pods(EtcdCluster):
                        "SKEINMQ_CLUSTER_SEEDS": ",".join(f"127.0.0.1:{port}" for port in self.ports.values())}
         self.nodes[name] = Broker.start(
             shards=self.shards, data_dir=self.folder / name, environment=environment, wait=False,
-            settings={**coordinator, "cluster.kubernetes_account": self.api.account, **self.common, **settings},
+            settings={**coordinator, "cluster.kubernetes_account": self.api.account, "cluster.copies": self.copies,
+                      **self.common, **settings},
             arguments=["--node-id", name, "--cluster-listen", f"127.0.0.1:{self.ports[name]}", *self.arguments])
 
     def state(self):

@@ -90,7 +90,7 @@ def test_a_broker_is_killed_while_the_api_server_is_away(release):
 @needs_machine
 @pytest.mark.parametrize("replicas", [3, 1])
 def test_an_alert_fires_when_no_broker_is_up(release, replicas):
-    release.start(f"replicaCount={replicas},cluster.copies={min(replicas, 2)},probes.liveness.failureThreshold=100")
+    release.start(f"replicaCount={replicas},probes.liveness.failureThreshold=100")
     pods = release.pods().values()
     for pod in pods:
         faults.freeze(pod)

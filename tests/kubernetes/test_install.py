@@ -106,7 +106,7 @@ def test_a_reinstall_without_the_volumes_begins_anew(release, replicas):
     release.install()
     delete_everything(release)
     assert release.api.call("GET", release.lease)
-    release.start(f"replicaCount={replicas},cluster.copies={min(replicas, 2)}")
+    release.start(f"replicaCount={replicas}")
     assert release.finish()["alerts"] == []
 
 

@@ -41,7 +41,7 @@ def test_5_to_3_spends_no_time_on_one_copy(release):
     release.skeinmqctl(0, "backup", "--to=/tmp/backups")
     wait_calm(release)
     figures = release.finish(fewest_copies=min(copies))
-    assert len(copies) > 1 and min(copies) == 2 and figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
+    assert len(copies) > 1 and min(copies) == 3 and figures["seconds_on_one_copy"] == 0 and figures["alerts"] == []
 
 
 @pytest.mark.parametrize("percent", [45, 55, 80], ids=["45_percent", "55_percent", "80_percent"])

@@ -33,7 +33,8 @@ std::vector<ops::ConfigValue> ValuesOf(const config::Config& config,
   return values;
 }
 
-void ConfigBoard::Post(const config::Config& config, const config::Origins& origins) {
+void ConfigBoard::Post(config::Config config, const config::Origins& origins, uint32_t copies) {
+  if (config.coordinator() != nullptr) config.cluster_copies = copies;
   values_.Set(ValuesOf(config, origins));
   digests_.Set(config::DigestsOf(config));
 }

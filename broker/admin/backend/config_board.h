@@ -27,7 +27,8 @@ class ConfigBoard {
  public:
   static constexpr int kReloadMs = 15'000;  // a million users take seconds
 
-  void Post(const config::Config& config, const config::Origins& origins);
+  // copies: the number that the node runs with, also if cluster.copies is not set.
+  void Post(config::Config config, const config::Origins& origins, uint32_t copies);
   bool TakeAsked();
   void Answer(const absl::Status& status);
 

@@ -91,6 +91,7 @@ Digests DigestsOf(const Config& config) {
     }
     digests[name] = DigestText(sum);
   }
+  if (config.cluster_copies == 0) digests.erase("cluster.copies");
   return digests;
 }
 

@@ -112,13 +112,14 @@ void CheckCoordinator(const Config& config, bool named, Problems* problems) {
   if (!config.cluster_listen) refuse(key + ": needs cluster.listen");
   if (config.data_dir.empty())
     refuse(key + ": needs data_dir, where the node keeps its copies of sessions");
-  if (config.durability != Durability::kFsync && config.cluster_copies > 1)
+  const uint32_t copies = config.cluster_copies != 0 ? config.cluster_copies : kDefaultCopies;
+  if (config.durability != Durability::kFsync && copies > 1)
     refuse(
         "storage.durability: must be fsync with cluster.copies above 1, which promise that the "
         "loss of a node loses nothing");
-  if (config.cluster_min_copies > config.cluster_copies) {
+  if (config.cluster_min_copies > copies) {
     refuse("cluster.min_copies: got " + std::to_string(config.cluster_min_copies) +
-           "; allowed: at most cluster.copies, which is " + std::to_string(config.cluster_copies));
+           "; allowed: at most cluster.copies, which is " + std::to_string(copies));
   }
   if (!named) {
     refuse(key + ": needs node.id, another one for each node: two '" + config.node_id +

@@ -337,7 +337,7 @@ struct Config {
   }
   uint32_t cluster_lease_seconds = 5;
   uint32_t cluster_evict_after = 3;  // seconds
-  uint32_t cluster_copies = 2;
+  uint32_t cluster_copies = 0;       // 0: not set
   uint32_t cluster_min_copies = 1;
   uint32_t cluster_version = 0;          // 0: not set
   uint32_t cluster_replace_after = 300;  // seconds

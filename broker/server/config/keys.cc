@@ -163,9 +163,9 @@ constexpr Field kKeys[] = {
         "With a coordinator: a node that is silent for so long is evicted. The times after which a "
         "node with a broken link or a slow disk steps aside follow from it."),
     Number<&Config::cluster_copies>(
-        "cluster.copies", Unit::kCount, {1, 5},
-        "On how many nodes each durable session is kept, with a coordinator: "
-        "with 2 it outlives one node's disk. Where there are fewer nodes, on all."),
+        "cluster.copies", Unit::kCount, {0, 5},
+        "On how many nodes each durable session is kept, with a coordinator. Where there are fewer "
+        "nodes, on all. 0: the cluster keeps its number, and a new cluster has 3."),
     Number<&Config::cluster_min_copies>("cluster.min_copies", Unit::kCount, {1, 5},
                                         "Nothing is acknowledged that is on fewer nodes: "
                                         "publishers and durable clients are refused instead."),

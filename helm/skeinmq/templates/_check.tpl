@@ -14,7 +14,7 @@
   {{- fail "replicaCount: without a cluster (cluster.enabled: false) there is one node" -}}
 {{- else if and (not $v.cluster.enabled) $v.autoscaled -}}
   {{- fail "autoscaled: without a cluster (cluster.enabled: false) there is one node" -}}
-{{- else if and $v.cluster.enabled (gt (int $v.cluster.minCopies) (int $v.cluster.copies)) -}}
+{{- else if and $v.cluster.enabled (gt (int $v.cluster.minCopies) (default 3 $v.cluster.copies | int)) -}}
   {{- fail "cluster.minCopies: at most cluster.copies" -}}
 {{- else if and $v.cluster.enabled (not (or .mq.lease .mq.etcd $v.etcd.external.endpoints)) -}}
   {{- fail "etcd.external.endpoints: name an etcd, or let the chart bring one (etcd.enabled: true)" -}}

@@ -98,7 +98,9 @@ cluster:
 name: {{ default .mq.name $cluster.name | quote }}
 listen: "{{ .mq.anyAddress }}:{{ $cluster.port }}"
 drain_timeout_ms: {{ .Values.drain.seconds }}s
-copies: {{ $cluster.copies }}
+{{- with $cluster.copies }}
+copies: {{ int . }}
+{{- end }}
 {{- if gt (int $cluster.minCopies) 1 }}
 min_copies: {{ $cluster.minCopies }}
 {{- end }}
@@ -197,7 +199,7 @@ a lower one would cut what is queued. Connectors have a quota of their own (skei
 */}}
 {{- define "skeinmq.diskLimits" -}}
 {{- $volume := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
-{{- $own := divf $volume (ternary .Values.cluster.copies 1 .Values.cluster.enabled) -}}
+{{- $own := divf $volume (ternary (default 2 .Values.cluster.copies) 1 .Values.cluster.enabled) -}}
 {{- $queues := mulf $own 0.375 -}}
 {{- $running := dig "limits" "max_total_queued_bytes" "" .mq.running.config | toString -}}
 {{- $running = default (dig "metadata" "annotations" "skeinmq/queue-quota" "" .mq.running.access) $running -}}
@@ -211,6 +213,6 @@ max_{{ $key }}_bytes: {{ int64 $mebibytes | max 1 | min 1048576 }}MiB
 
 {{/* The connectors' quota. */}}
 {{- define "skeinmq.eighthOfVolume" -}}
-{{- $copies := ternary .Values.cluster.copies 1 .Values.cluster.enabled -}}
+{{- $copies := ternary (default 2 .Values.cluster.copies) 1 .Values.cluster.enabled -}}
 {{- divf (include "skeinmq.mebibytes" .Values.persistence.size) 8 $copies | int64 | max 1 | min 1048576 }}MiB
 {{- end -}}

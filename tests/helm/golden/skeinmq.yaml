@@ -4,7 +4,6 @@ admin:
 cluster:
   ca_file: /etc/skeinmq/node-tls/ca.crt
   cert_file: /etc/skeinmq/node-tls/tls.crt
-  copies: 2
   drain_timeout_ms: 60s
   key_file: /etc/skeinmq/node-tls/tls.key
   kubernetes: mq-skeinmq

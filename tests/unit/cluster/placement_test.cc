@@ -207,6 +207,41 @@ TEST_F(PlacementTest, FinalizingEvensOutWhatAnOlderVersionHasPlacedIfTheQueuesFi
   ExpectEven();
 }
 
+TEST_F(PlacementTest, ANewClusterHasThreeCopiesAndAnyOtherKeepsItsNumber) {
+  const auto chosen = [this](size_t configured, size_t min_copies = 1) {
+    return ChooseCopies({configured, min_copies}, ParseState(Format(state_)).value()).copies;
+  };
+  EXPECT_EQ(chosen(0), 3);
+  state_.version = 1;
+  EXPECT_EQ(chosen(0), 2);
+  EXPECT_EQ(chosen(0, /*min_copies=*/3), 3);
+  Resize(5);
+  policy_.copies = 4;
+  Settle();
+  EXPECT_EQ(chosen(0), 4);
+  state_.copies = 1;
+  EXPECT_EQ(chosen(0), 1);
+  EXPECT_EQ(chosen(5), 5);
+}
+
+TEST_F(PlacementTest, ASmallClusterLacksNoCopyButOneWithAFailedNodeDoes) {
+  policy_ = ChooseCopies({.copies = 0}, state_);
+  Resize(2);
+  EXPECT_EQ(policy_.DueCopies(state_), 2);
+  EXPECT_EQ(ChooseCopies({.copies = 3}, state_).DueCopies(state_), 3);
+  NodeEntry& failed = state_.nodes.at(Pod(0));
+  failed.SetAway(1, "it is silent");
+  const TimeMs late = 2 * policy_.replace_after_ms;
+  Resize(3);
+  EXPECT_FALSE(MayForget(failed, state_, policy_, late));
+  EXPECT_EQ(policy_.DueCopies(state_), 3);
+  Resize(4);
+  EXPECT_TRUE(MayForget(failed, state_, policy_, late));
+  Resize(2);
+  failed.since = 0;  // it was scaled away
+  EXPECT_TRUE(MayForget(failed, state_, policy_, late));
+}
+
 // The fixture of cluster state 4.
 TEST_F(PlacementTest, AStoredDealIsReadAndWrittenBackUnchanged) {
   std::string text =
