@@ -109,7 +109,8 @@ int ImportConfiguration(const ImportOptions& options, std::ostream& out, std::os
   char host[256] = "";
   gethostname(host, sizeof host - 1);
   const mosquitto::MosquittoImport import =
-      mosquitto::ImportMosquitto({options.file, std::move(*text)}, &ReadConfFolder, host);
+      mosquitto::ImportMosquitto({options.file, std::move(*text)}, &ReadConfFolder, host,
+                                 access(kPackageToken, F_OK) == 0 ? kPackageToken : "");
   for (const std::string& note : import.notes)
     err << note << "\n";
   for (const std::string& error : import.errors)

@@ -199,6 +199,13 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
     problems.errors.resize(usage_errors);
   if (line.repair && options->config.data_dir.empty())
     problems.errors.push_back("--repair: needs a data directory (--data-dir or the key data_dir)");
+  if (!options->sources.file.empty() && !options->origins.contains("data_dir") &&
+      !line.print_config && problems.errors.empty()) {
+    problems.errors.push_back(
+        options->sources.file +
+        ": key 'data_dir' is missing; name a folder for durable sessions and retained messages, "
+        "or write data_dir: \"\" to keep them in memory and lose them with the process");
+  }
   if (only_asked) Tell("warning", problems.warnings, err);
   if (line.check_config) Tell("note", problems.notes, err);
   Tell("error", problems.errors, err);

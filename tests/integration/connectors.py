@@ -258,4 +258,5 @@ def in_one_batch(site):
 
 
 def run_program(tmp_path, flag, *connectors):
-    return subprocess.run([program(), flag, "--config", write_config(tmp_path, connectors)], capture_output=True, text=True, check=False)
+    return subprocess.run([program(), "--data-dir=data", flag, "--config", write_config(tmp_path, connectors)], capture_output=True,
+                          text=True, check=False)

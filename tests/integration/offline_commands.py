@@ -56,7 +56,7 @@ def passwd(*arguments, password=None, code=0):
 def check_config(folder, config, code=0):
     """What --check-config writes to standard error."""
     (folder / "b.yaml").write_text(config)
-    done = subprocess.run([program(), "--check-config", "-c", "b.yaml"], cwd=folder, capture_output=True, text=True, timeout=DEADLINE,
-                          check=False)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "-c", "b.yaml"], cwd=folder, capture_output=True, text=True,
+                          timeout=DEADLINE, check=False)
     assert done.returncode == code, done.stderr
     return done.stderr

@@ -53,8 +53,8 @@ def test_roles_of_tokens(start_broker, tmp_path):
 
 def test_mistakes_are_told(tmp_path):
     def check(text, *arguments):
-        done = subprocess.run([program(), "--check-config", *configure(tmp_path, text), *arguments], capture_output=True, text=True,
-                              timeout=60)
+        done = subprocess.run([program(), "--data-dir=data", "--check-config", *configure(tmp_path, text), *arguments], capture_output=True,
+                              text=True, timeout=60)
         return done.returncode, done.stderr
     certificates = Certificates(tmp_path / "certificates")
     cert, key = certificates.files("server")

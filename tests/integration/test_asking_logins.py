@@ -135,7 +135,8 @@ def test_a_listener_names_the_logins_that_escape(tmp_path, web):
                  for name, chain in chains.items()]
     logins = [{"name": "users", "type": "password_file", "file": f"{tmp_path}/users"}, web.authenticator()]
     (tmp_path / "c.yaml").write_text(yaml.safe_dump({"listeners": listeners, "authentication": logins, **OPEN}))
-    said = subprocess.run([program(), "--check-config", "--config", tmp_path / "c.yaml"], capture_output=True, text=True, check=True).stderr
+    said = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", tmp_path / "c.yaml"], capture_output=True, text=True,
+                          check=True).stderr
     assert "'mixed': no acl_url is asked about the clients of 'users' and anonymous clients; without rules they may do everything" in said
     assert "'beside': no acl_url is asked about the clients of 'users';" in said and "'judged'" not in said
 
@@ -204,5 +205,6 @@ def test_other_ways_to_escape_are_named(tmp_path, web):
                  {"url": "tcp://127.0.0.1:0", "name": "open", "allow_anonymous": True}]
     logins = [asking(web, "fleet", "postgres", **database)]
     (tmp_path / "c.yaml").write_text(yaml.safe_dump({"listeners": listeners, "authentication": logins, **OPEN}))
-    said = subprocess.run([program(), "--check-config", "--config", tmp_path / "c.yaml"], capture_output=True, text=True, check=True).stderr
+    said = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", tmp_path / "c.yaml"], capture_output=True, text=True,
+                          check=True).stderr
     assert "'fleet': acl_url is never asked" in said and "'open': no acl_url is asked about anonymous clients" in said

@@ -262,5 +262,6 @@ def test_no_client_gets_at_its_sessions_or_topics(tmp_path):
     ([{**KAFKA, "topic": "a b"}], "topic: allowed"),
 ])
 def test_a_mistake_names_its_place(tmp_path, connectors, error):
-    done = subprocess.run([program(), "--check-config", "--config", write_config(tmp_path, connectors)], capture_output=True, text=True)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", write_config(tmp_path, connectors)],
+                          capture_output=True, text=True)
     assert done.returncode == 2 and error in done.stderr and "skeinmq.yaml:" in done.stderr and "hush" not in done.stderr, done

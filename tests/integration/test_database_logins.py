@@ -411,7 +411,7 @@ def test_a_row_by_the_name_in_a_certificate(server, tmp_path):
     ({"cache_allowed": 5}, "for the type http"), ({"password": "${secret:db}"}, "needs secrets_dir")])
 def test_a_mistake_is_named(tmp_path, fields, said):
     (file := tmp_path / "broker.yaml").write_text(config_of({"url": "postgresql://mq@127.0.0.1/db", "query": QUERY, **fields}))
-    done = subprocess.run([program(), "--check-config", "--config", file], capture_output=True, text=True, check=False)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", file], capture_output=True, text=True, check=False)
     assert said in done.stderr and (done.returncode == 0) == (said == "no ORDER BY")
 
 

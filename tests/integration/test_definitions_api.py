@@ -139,7 +139,8 @@ def test_the_files_and_properties_of_a_target_reach_its_connector(tmp_path):
     def said(fields):
         targets = [{"name": "bus", "type": "kafka", "brokers": ["127.0.0.1:1"], **fields}]
         file = write_config(tmp_path, [{"name": "k", "target": "bus", "from": ["#"], "topic": "t"}], targets=targets)
-        return subprocess.run([program(), "--check-config", "--config", file], capture_output=True, text=True, check=False).stderr
+        return subprocess.run([program(), "--data-dir=data", "--check-config", "--config", file], capture_output=True, text=True,
+                              check=False).stderr
     assert "no.such.property" in said({"properties": {"no.such.property": "1"}})
     assert "/absent/ca" in said({"ca_file": "/absent/ca"})
     assert "/absent/" in said({"cert_file": "/absent/cert", "key_file": "/absent/key"})

@@ -149,7 +149,8 @@ def test_a_check_skips_only_what_needs_an_absent_file(tmp_path):
 
     def check(*flags, **fields):
         file = write_config(tmp_path, [{**hook, **fields}], authorization={"file": f"{tmp_path}/acl.yaml"})
-        return subprocess.run([program(), "--check-config", "--config", file, *flags], capture_output=True, text=True, check=False)
+        return subprocess.run([program(), "--data-dir=data", "--check-config", "--config", file, *flags], capture_output=True, text=True,
+                              check=False)
     assert check().returncode == 2
     skipped = check("--skip-absent-files")
     assert skipped.returncode == 0 and "secrets/crm is absent" in skipped.stderr and "acl.yaml is absent" in skipped.stderr, skipped

@@ -225,7 +225,7 @@ def test_each_applied_folder_has_its_own_schemas(site, tmp_path):
     ({"type": "protobuf", "proto": "message A {}", "imports": ["b.proto"]}, "a map from a file's name to its text")])
 def test_a_file_with_a_wrong_format_is_refused(tmp_path, fields, error):
     config = write_config(tmp_path, [], formats=[{"name": "f", "topics": ["a"], **fields}])
-    done = subprocess.run([program(), "--check-config", "--config", config], capture_output=True, text=True, check=False)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", config], capture_output=True, text=True, check=False)
     assert done.returncode == 2 and error in done.stdout + done.stderr, done
 
 

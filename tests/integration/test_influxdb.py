@@ -73,5 +73,5 @@ def test_kills_neither_lose_nor_double_a_point(tmp_path, influx, kills, between)
 ])
 def test_a_value_of_a_device_needs_its_encoding(tmp_path, changes, error):
     config = write_config(tmp_path, [example("influxdb.md", headers={"a": "b"}, **changes)])
-    done = subprocess.run([program(), "--check-config", "--config", config], capture_output=True, text=True, check=False)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", config], capture_output=True, text=True, check=False)
     assert done.returncode == 2 and error in done.stderr, done

@@ -47,15 +47,26 @@ def test_version():
 
 def test_check_config_of_a_good_file(tmp_path):
     file = tmp_path / "good.yaml"
-    file.write_text("log:\n  level: warn\n  format: json\nlisteners:\n  - tcp://127.0.0.1:0\nlimits.max_inflight: 20\n")
+    file.write_text("data_dir: data\nlog:\n  level: warn\n  format: json\nlisteners:\n  - tcp://127.0.0.1:0\nlimits.max_inflight: 20\n")
     code, _, err = run("--config", str(file), "--check-config")
     assert (code, err) == (0, "")
+
+
+def test_a_file_has_to_say_where_the_data_goes(tmp_path):
+    (file := tmp_path / "broker.yaml").write_text("log.level: warn\n")
+    for arguments in (["--check-config"], []):
+        code, _, err = run("--config", str(file), *arguments)
+        assert code == 2 and "'data_dir' is missing" in err
+    assert run("--config", str(file), "--check-config", "--data-dir", "data")[0] == 0
+    assert run("--config", str(file), "--check-config", environment={"SKEINMQ_DATA_DIR": "data"})[0] == 0
+    file.write_text('data_dir: ""\n')
+    assert run("--config", str(file), "--check-config")[0] == 0
 
 
 def test_check_config_looks_at_the_files_that_it_names(tmp_path):
     file = tmp_path / "skeinmq.yaml"
     file.write_text(f"authentication: [{{name: users, type: password_file, file: {tmp_path}/none.txt}}]\n"
-                    "listeners: [{url: 'tcp://127.0.0.1:0', authentication: [users]}]\n")
+                    "listeners: [{url: 'tcp://127.0.0.1:0', authentication: [users]}]\ndata_dir: data\n")
     code, _, err = run("--config", str(file), "--check-config")
     assert code == 2 and "'users'" in err and "none.txt: cannot be read" in err
 
@@ -194,7 +205,7 @@ def test_configuration_file_runs(tmp_path):
     port = free_port()
     file = tmp_path / "broker.yaml"
     file.write_text(f"node:\n  id: from-file\nshards: 1\nlog:\n  format: json\nlisteners:\n  - url: tcp://127.0.0.1:{port}\n"
-                    "    name: here\nlimits:\n  receive_maximum: 5\n")
+                    "    name: here\nlimits:\n  receive_maximum: 5\ndata_dir: ''\n")
     with open(tmp_path / "log", "wb") as log:
         process = subprocess.Popen([program(), "--config", str(file)], stdin=subprocess.DEVNULL, stderr=log)
     try:

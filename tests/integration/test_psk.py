@@ -34,8 +34,8 @@ def publishes(port, identity, key, *more, environment=None):
 
 def check(folder, listener, *arguments):
     (folder / "check.yaml").write_text(LOGINS)
-    return subprocess.run([program(), "--config", folder / "check.yaml", "--listen", listener, *(arguments or ["--check-config"])],
-                          capture_output=True, text=True, timeout=DEADLINE, check=False)
+    return subprocess.run([program(), "--set=data_dir=", "--config", folder / "check.yaml", "--listen", listener,
+                          *(arguments or ["--check-config"])], capture_output=True, text=True, timeout=DEADLINE, check=False)
 
 
 @pytest.mark.parametrize("with_certificate", [False, True])

@@ -199,6 +199,6 @@ def test_connectors_and_installations_give_different_ids(tmp_path, web):
     ({"signing_secret": ["whsec_" + base64.b64encode(b"hush" * 6).decode(), "0123456789abcdef" * 2, "a plain text of some length"]}, ""),
 ])
 def test_what_a_receiver_would_misread_gets_a_warning(tmp_path, web, fields, warning):
-    done = subprocess.run([program(), "--check-config", "--config", write_config(tmp_path, [hook(web, **fields)])], capture_output=True,
-                          text=True, check=True)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", write_config(tmp_path, [hook(web, **fields)])],
+                          capture_output=True, text=True, check=True)
     assert warning in done.stderr and ("connector 'h'" in done.stderr) == bool(warning) and "aHVz" not in done.stderr

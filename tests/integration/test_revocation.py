@@ -208,7 +208,7 @@ def test_admin_tokens_and_anonymous_clients_are_revoked_by_a_reload(tmp_path, ru
     configure(True, "ann", "bob")
     admin, node = free_port(), Server(tmp_path)
     node.port, node.address = port, ("127.0.0.1", port)
-    node.command = [program(), "--config", str(config), "--shards", "1", "--admin-listen", f"127.0.0.1:{admin}"]
+    node.command = [program(), "--config", str(config), "--set=data_dir=", "--shards", "1", "--admin-listen", f"127.0.0.1:{admin}"]
     with node:
         wait_until(lambda: accepts(("127.0.0.1", admin)), DEADLINE, "the admin API listens")
         assert (connack(port), status("bob")) == (0, 200)
@@ -256,8 +256,8 @@ def test_a_rule_that_trusts_the_client_id_is_named(tmp_path, topic, more, warns)
     (tmp_path / "acl.yaml").write_text(f"rules:\n- {{deny: all, topics: [a/%c]}}\n- {{allow: all, topics: ['{topic}']}}\n")
     (tmp_path / "config").write_text("listeners: [{url: 'tcp://127.0.0.1:0', authentication: [u]}]\nauthorization.file: acl.yaml\n"
                                      "authentication: [{name: u, type: password_file, file: users}]\n" + more)
-    done = subprocess.run([program(), "--check-config", "--config", "config"], cwd=tmp_path, capture_output=True, text=True,
-                          timeout=DEADLINE, check=True)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", "config"], cwd=tmp_path, capture_output=True,
+                          text=True, timeout=DEADLINE, check=True)
     assert ("acl.yaml:3: %c allows by the client id" in done.stderr) == warns
 
 

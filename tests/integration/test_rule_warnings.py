@@ -89,7 +89,7 @@ def test_a_running_rule_counts_and_logs_them(site):
 
 
 def check_config(file):
-    return subprocess.run([program(), "--check-config", "--config", file], capture_output=True, text=True, check=False)
+    return subprocess.run([program(), "--data-dir=data", "--check-config", "--config", file], capture_output=True, text=True, check=False)
 
 
 def test_a_file_and_the_api_warn_but_accept(site, tmp_path):

@@ -243,7 +243,8 @@ def test_trials_explain_and_trace(tmp_path):
     ({"checks": [{"name": "c", "topics": [topic], "require": "1"} for topic in "ab"]}, "the name is given twice")])
 def test_a_mistake_is_named(tmp_path, config, error):
     (tmp_path / "c.yaml").write_text(yaml.safe_dump(config))
-    done = subprocess.run([program(), "--check-config", "--config", tmp_path / "c.yaml"], capture_output=True, text=True, check=False)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", tmp_path / "c.yaml"], capture_output=True, text=True,
+                          check=False)
     assert done.returncode == 2 and error in done.stderr
 
 

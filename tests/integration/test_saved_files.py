@@ -98,8 +98,8 @@ def test_check_config_names_the_lines(tmp_path):
     (tmp_path / "b.yaml").write_text(
         "listeners: ['tcp://127.0.0.1:1883?authentication=u,j']\nauthorization.file: acl.yaml\nadmin.token_file: token\n"
         "authentication: [{name: u, type: password_file, file: users}, {name: j, type: jwt, secret_file: key}]\n")
-    done = subprocess.run([program(), "--check-config", "-c", "b.yaml"], cwd=tmp_path, capture_output=True, text=True, timeout=DEADLINE,
-                          check=True)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "-c", "b.yaml"], cwd=tmp_path, capture_output=True, text=True,
+                          timeout=DEADLINE, check=True)
     assert sorted(re.findall(r"skeinmqd: (\w+: \S+):", done.stderr)) == [
         "note: acl.yaml:2", "note: key:1", "note: users:1", "warning: key:1", "warning: users:3", "warning: users:4", "warning: users:5"]
     assert "plain text" not in done.stderr

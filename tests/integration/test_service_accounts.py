@@ -112,6 +112,6 @@ def test_a_pod_without_a_token_says_which_file_is_missing(tmp_path, api):
 def test_the_check_names_a_mistake(tmp_path, change, code, complaint):
     entry = {name: value for name, value in {**PODS, **change}.items() if value is not None}
     (tmp_path / "c.yaml").write_text(yaml.safe_dump({"authentication": [entry], "listeners": ["tcp://127.0.0.1:0?authentication=pods"]}))
-    done = subprocess.run([program(), "--check-config", "--config", tmp_path / "c.yaml"], env={}, capture_output=True, text=True,
-                          timeout=DEADLINE, check=False)
+    done = subprocess.run([program(), "--data-dir=data", "--check-config", "--config", tmp_path / "c.yaml"], env={}, capture_output=True,
+                          text=True, timeout=DEADLINE, check=False)
     assert done.returncode == code and complaint in done.stdout + done.stderr, done

@@ -123,7 +123,7 @@ def test_a_listener_gets_a_tenants_users_only_with_the_tenant(tmp_path):
                                   listeners=[{"url": f"tcp://127.0.0.1:{address[1]}", "allow_anonymous": False, **fields}]))
     configure()
     (folder := tmp_path / "node").mkdir()
-    command = [program(), "--config", str(file), "--admin-listen", "127.0.0.1:0"]
+    command = [program(), "--config", str(file), "--set=data_dir=", "--admin-listen", "127.0.0.1:0"]
     with open(folder / "stdout", "wb") as out, open(folder / "stderr", "wb") as err:
         node = Broker(address, subprocess.Popen(command, stdout=out, stderr=err), folder, command)
     with node:

@@ -80,7 +80,7 @@ std::vector<std::string> ErrorsOfResult(const std::string& yaml, config::Config*
 }  // namespace
 
 MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder,
-                                std::string_view host) {
+                                std::string_view host, const std::string& admin_token_file) {
   MosquittoResult result;
   const MosquittoConf conf = ReadMosquittoConf(file, read_folder, &result);
   if (!result.errors.empty()) return {.errors = std::move(result.errors)};
@@ -93,6 +93,8 @@ MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_f
   const ImportedListeners imported = ImportListeners(conf, &result);
   NotePlugins(conf, &result);
   const std::vector<YamlRecord> bridges = ImportBridges(conf, host, &result);
+  result.keys.emplace("data_dir", "");  // without `persistence`, mosquitto keeps nothing either
+  if (!admin_token_file.empty()) result.keys["admin.token_file"] = admin_token_file;
 
   MosquittoImport import;
   import.errors = std::move(result.errors);

@@ -19,8 +19,8 @@ struct MosquittoImport {
   config::Config config;            // what a node makes of `yaml`
 };
 
-// host: see ImportBridges().
+// host: see ImportBridges(). admin_token_file: empty if the machine has none.
 MosquittoImport ImportMosquitto(const SourceFile& file, const ReadFolder& read_folder,
-                                std::string_view host);
+                                std::string_view host, const std::string& admin_token_file);
 
 }  // namespace skein::mosquitto

@@ -24,7 +24,7 @@ absl::StatusOr<std::vector<SourceFile>> NoFolder(const std::string& path) {
 }
 
 MosquittoImport Import(const std::string& text, const ReadFolder& folder = NoFolder) {
-  return ImportMosquitto({"m.conf", text}, folder, "here");
+  return ImportMosquitto({"m.conf", text}, folder, "here", "");
 }
 
 // What a node makes of the result; there must be one.
@@ -36,6 +36,13 @@ config::Config Loaded(const std::string& text) {
   config::ReadYaml("result", import.yaml, &config, &problems);
   EXPECT_THAT(problems.errors, IsEmpty()) << import.yaml;
   return config;
+}
+
+TEST(Import, TheResultChoosesItsStorageAndKeepsThePackagesToken) {
+  const MosquittoImport import = ImportMosquitto({"m.conf", ""}, NoFolder, "here", "/etc/token");
+  EXPECT_EQ(import.config.admin_token_file, "/etc/token");
+  EXPECT_THAT(import.yaml, HasSubstr("data_dir: \"\"\n"));
+  EXPECT_THAT(Import("").yaml, Not(HasSubstr("token_file")));
 }
 
 config::Listener FirstListener(const std::string& text) {
