@@ -122,6 +122,15 @@ def test_a_row_names_the_tenant_whose_topics_checks_and_rules_see(server, tmp_pa
         expect_revoked(ann)
 
 
+def test_a_query_that_only_mentions_a_tenant_logs_nobody_in_at_two_tenants_listeners(server, tmp_path):
+    db = Devices(server)
+    db.ask("INSERT INTO devices (name) VALUES ('ann')")
+    listeners = {tenant: f"tcp://127.0.0.1:0?authentication=fleet&tenant={tenant}" for tenant in ("acme", "zeta")}
+    with SecureBroker(tmp_path, listeners, config_of(db.fields(query=QUERY + " AND name <> 'tenant'"))) as broker:
+        assert answer_to(("127.0.0.1", broker.port("zeta")), "ann", "secret") != 0
+        broker.running.wait_log("it needs the column tenant")
+
+
 def test_a_query_tells_namesakes_apart_by_the_listeners_tenant(server, tmp_path):
     db = Devices(server)
     db.ask("INSERT INTO devices (name, extra) VALUES ('ann', 'acme'), ('ann', 'zeta'), ('bob', 'acme'), ('backend', '')")

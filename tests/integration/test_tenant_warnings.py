@@ -17,7 +17,7 @@ DATABASE = {"type": "postgres", "url": "postgresql://mq@127.0.0.1:1/mq?sslmode=d
 QUERY = "SELECT password_hash FROM devices WHERE name = ${username}"
 
 
-def checked(folder, tenants=("acme", "zeta"), authenticator=None, **keys):
+def checked(folder, tenants=("acme", "zeta"), authenticator=None, code=0, **keys):
     """What --check-config says about a listener for each of the tenants."""
     (folder / "secret").write_text("s" * 40)
     (folder / "passwords").write_text("")
@@ -27,7 +27,7 @@ def checked(folder, tenants=("acme", "zeta"), authenticator=None, **keys):
               "authentication": [{"name": "fleet", **(authenticator or {"type": "builtin"})}], **keys}
     (folder / "node.yaml").write_text(json.dumps(config))
     done = subprocess.run([program(), "--config", "node.yaml", "--check-config"], cwd=folder, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done
+    assert done.returncode == code, done
     return done.stderr
 
 
@@ -54,10 +54,17 @@ def test_the_first_tenant_of_the_admin_api_brings_that_warning(tmp_path):
     ({"type": "password_file", "file": "passwords"}, True), ({"type": "builtin"}, False),
     (JWT, True), ({**JWT, "tenant_claim": "org"}, False),
     ({"type": "http", "url": "http://127.0.0.1:1/"}, True), ({"type": "http", "url": "http://127.0.0.1:1/", "read_tenant": True}, False),
-    ({**DATABASE, "query": QUERY}, True), ({**DATABASE, "query": QUERY + " AND org = ${tenant}"}, False)])
+    ({**DATABASE, "query": QUERY + " AND org = ${tenant}"}, False),
+    ({**DATABASE, "query": QUERY.replace("SELECT", "SELECT org AS Tenant,")}, False)])
 def test_listeners_of_two_tenants_that_share_their_logins(tmp_path, authenticator, warns):
     assert ("also works on the listener of 'zeta'" in checked(tmp_path, authenticator=authenticator)) == warns
     assert "names no tenant" not in checked(tmp_path, ["acme", "acme"], authenticator)
+
+
+@pytest.mark.parametrize("query", [QUERY, QUERY + " AND tenant_id IN (SELECT id FROM tenants)"])
+def test_a_query_that_two_tenants_share_must_tell_them_apart(tmp_path, query):
+    assert "test ${tenant} in the query" in checked(tmp_path, authenticator={**DATABASE, "query": query}, code=2)
+    assert "names no tenant" not in checked(tmp_path, ["acme", "acme"], {**DATABASE, "query": query})
 
 
 def test_what_outlives_a_tenant_is_named_at_its_deletion_and_to_its_namesake(tmp_path):

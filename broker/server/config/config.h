@@ -192,6 +192,7 @@ struct Authenticator {
   RowHash hash = RowHash::kAuto;
   SaltPosition salt_position = SaltPosition::kSuffix;
   uint32_t concurrency = 4;
+  bool serves_tenants = false;  // derived: listeners of several tenants ask it
   // certificate
   CertificateName from = CertificateName::kCommonName;
   bool client_id_must_match = false;

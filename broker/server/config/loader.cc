@@ -224,6 +224,8 @@ void CompleteAuthenticators(Config* config) {
   for (Authenticator& each : config->authentication) {
     if (each.type == AuthenticatorType::kBuiltin && !each.unknown_user_given)
       each.unknown_user_denied = true;
+    if (each.type == AuthenticatorType::kPostgres)
+      each.serves_tenants = ServesSeveralTenants(*config, each);
   }
 }
 
@@ -477,7 +479,7 @@ void Check(const Config& config, const Origins& origins, Problems* problems) {
   if (problems->errors.empty()) {
     CheckCluster(config, origins.contains("node.id"), problems);
     CheckListeners(config, problems);
-    WarnAboutTenancy(config, problems);
+    CheckTenancy(config, problems);
   }
 }
 

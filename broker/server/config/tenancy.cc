@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "broker/access/tenants/names.h"
@@ -136,6 +135,17 @@ std::vector<NamedDefinition> DefinitionsNaming(const Config& config, const Tenan
   return all;
 }
 
+// The word stands in `${tenant}`, or names a column. LoginQuery checks the columns of each row.
+bool MayTellTenants(const std::string& query) {
+  const auto ends_word = [](char c) { return !absl::ascii_isalnum(c) && c != '_'; };
+  const std::string sql = absl::StrCat(" ", absl::AsciiStrToLower(query), " ");
+  constexpr std::string_view kWord = "tenant";
+  for (size_t at = sql.find(kWord); at != sql.npos; at = sql.find(kWord, at + 1)) {
+    if (ends_word(sql[at - 1]) && ends_word(sql[at + kWord.size()])) return true;
+  }
+  return false;
+}
+
 // Returns what makes the authenticator tell tenants apart, or null if it does so already.
 const char* HowToNameTenants(const Authenticator& each) {
   if (each.uses_builtin_users()) return nullptr;
@@ -145,9 +155,9 @@ const char* HowToNameTenants(const Authenticator& each) {
     case AuthenticatorType::kHttp:
       return each.read_tenant ? nullptr : "set read_tenant, unless the server tests the listener";
     case AuthenticatorType::kPostgres:
-      return absl::StrContains(absl::AsciiStrToLower(each.query), "tenant")
+      return MayTellTenants(each.query)
                  ? nullptr
-                 : "test ${tenant} in the query";
+                 : "test ${tenant} in the query, or return the column tenant";
     default:
       return "give each listener its own";
   }
@@ -160,22 +170,28 @@ bool ShareLogins(const Authenticator& each, const Listener& a, const Listener& b
          (each.type != AuthenticatorType::kCertificate || a.client_ca_file == b.client_ca_file);
 }
 
-void WarnIfShared(const Config& config, const Authenticator& each, Problems* problems) {
-  const char* const remedy = HowToNameTenants(each);
-  if (remedy == nullptr) return;
+// Returns two tenants on whose listeners the same logins are tried; else none.
+std::vector<std::string> TenantsSharing(const Config& config, const Authenticator& each) {
   std::vector<const Listener*> earlier;
   for (const Listener& listener : config.listeners) {
     if (listener.tenant.empty() || std::ranges::count(listener.authentication, each.name) == 0)
       continue;
     for (const Listener* const other : earlier) {
-      if (!ShareLogins(each, *other, listener)) continue;
-      problems->warnings.push_back(absl::StrCat(
-          "authentication '", each.name, "': it names no tenant, so a login of the tenant '",
-          other->tenant, "' also works on the listener of '", listener.tenant, "'; ", remedy));
-      return;
+      if (ShareLogins(each, *other, listener)) return {other->tenant, listener.tenant};
     }
     earlier.push_back(&listener);
   }
+  return {};
+}
+
+void CheckIfShared(const Config& config, const Authenticator& each, Problems* problems) {
+  const char* const remedy = HowToNameTenants(each);
+  const std::vector<std::string> tenants = TenantsSharing(config, each);
+  if (remedy == nullptr || tenants.empty()) return;
+  (each.type == AuthenticatorType::kPostgres ? problems->errors : problems->warnings)
+      .push_back(absl::StrCat("authentication '", each.name,
+                              "': it names no tenant, so a login of the tenant '", tenants[0],
+                              "' also works on the listener of '", tenants[1], "'; ", remedy));
 }
 
 std::vector<std::string> WarningsOfChecks(const Config& config) {
@@ -208,12 +224,16 @@ std::vector<std::string> WarningsForFirstTenant(const Config& config) {
   return ConfiguresTenants(config) ? std::vector<std::string>() : WarningsOfChecks(config);
 }
 
-void WarnAboutTenancy(const Config& config, Problems* problems) {
+bool ServesSeveralTenants(const Config& config, const Authenticator& each) {
+  return !TenantsSharing(config, each).empty();
+}
+
+void CheckTenancy(const Config& config, Problems* problems) {
   if (!ConfiguresTenants(config)) return;
   for (std::string& warning : WarningsOfChecks(config))
     problems->warnings.push_back(std::move(warning));
   for (const Authenticator& each : config.authentication)
-    WarnIfShared(config, each, problems);
+    CheckIfShared(config, each, problems);
   const auto of_customer = [](const AdminToken& token) { return !token.tenant.empty(); };
   if (config.metrics == MetricsAccess::kOpen &&
       std::ranges::any_of(config.admin_tokens, of_customer)) {

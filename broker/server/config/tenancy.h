@@ -16,11 +16,12 @@
 
 namespace skein::config {
 
-// Adds only warnings, since releases have accepted all of these settings.
-void WarnAboutTenancy(const Config& config, Problems* problems);
+void CheckTenancy(const Config& config, Problems* problems);
+// Returns true if the listeners of different tenants try the same logins with it.
+bool ServesSeveralTenants(const Config& config, const Authenticator& each);
 
 // Returns the warnings that are due once the admin API has made a tenant. There are none if the
-// configuration itself has tenants, since WarnAboutTenancy() has given them.
+// configuration itself has tenants, since CheckTenancy() has given them.
 std::vector<std::string> WarningsForFirstTenant(const Config& config);
 
 // Returns the labels of metrics, as name and value, that stand for something of particular tenants:

@@ -75,7 +75,8 @@ std::string_view FirstToken(std::string_view sql) {
   return sql.substr(0, std::min(sql.find(closing, 1), sql.size()) + 1);
 }
 
-absl::Status CheckColumns(const json& row, const json& rules, bool needs_user_name) {
+absl::Status CheckColumns(const json& row, const json& rules, bool needs_user_name,
+                          bool needs_tenant) {
   const auto wrong = [](const auto&... words) {
     return absl::FailedPreconditionError(absl::StrCat(words...));
   };
@@ -86,6 +87,8 @@ absl::Status CheckColumns(const json& row, const json& rules, bool needs_user_na
   }
   if (needs_user_name && !row.contains("username"))
     return wrong("query: without ${username} it needs the column username");
+  if (needs_tenant && !row.contains("tenant"))
+    return wrong("query: for several tenants, without ${tenant} it needs the column tenant");
   if (row.contains("acl") && !rules.is_null())
     return wrong("query: the column acl and acl_query exclude each other");
   if (rules.empty()) return absl::OkStatus();
@@ -230,6 +233,7 @@ absl::StatusOr<LoginQuery> LoginQuery::Parse(const std::string& query,
   LoginQuery made;
   RETURN_IF_ERROR(made.AppendSubquery("query", query, kLoginTexts, 1));
   made.proves_user_name_ = std::ranges::count(made.placeholders_, 0) > 0;
+  made.tests_tenant_ = std::ranges::count(made.placeholders_, 3) > 0;
   made.texts_.back() += acl_query.empty() ? ", ''" : ", ";
   if (acl_query.empty()) return made;
   RETURN_IF_ERROR(made.AppendSubquery("acl_query", acl_query, kRuleTexts, auth::kMaxClaimRules));
@@ -277,7 +281,8 @@ absl::StatusOr<LoginRow> LoginQuery::ReadRow(const std::string& rows, const std:
   ASSIGN_OR_RETURN(json acl, ReadJson(rules.empty() ? "null" : rules, {"the result of acl_query"}));
   if (!found.is_array() || found.empty() || !(acl.is_array() || acl.is_null()))
     return absl::FailedPreconditionError("the result is no list of rows");
-  RETURN_IF_ERROR(CheckColumns(found[0], acl, !proves_user_name_));
+  RETURN_IF_ERROR(
+      CheckColumns(found[0], acl, !proves_user_name_, given.serves_tenants && !tests_tenant_));
   if (found.size() > 1) return LoginRow{"postgres: the query returns more than one row"};
   if (acl.size() > auth::kMaxClaimRules) return LoginRow{"postgres: more than 1,000 rules"};
   const json answer = AsAnswer(std::move(found[0]), std::move(acl));

@@ -70,6 +70,7 @@ class LoginQuery {
   std::vector<std::string> texts_ = {"SELECT "};  // before, between and after the placeholders
   std::vector<size_t> placeholders_;              // each a position in LoginNames
   bool proves_user_name_ = false;
+  bool tests_tenant_ = false;
   std::vector<std::string> warnings_;
 };
 
