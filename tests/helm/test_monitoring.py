@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 import yaml
-from chart import CHART, ROOT, definitions_of, render
+from chart import CHART, ROOT, definitions_of, helm, render
 
 RULES = CHART / "monitoring" / "alerts.yaml"
 WHO = 'namespace="iot",job="mq",instance="mq-0"'
@@ -280,15 +280,15 @@ def test_the_token_for_a_monitor_in_another_namespace_is_also_there():
     assert copy["metadata"]["namespace"] == "monitoring" and copy["data"] == documents["Secret", "mq-skeinmq-monitor-token"]["data"]
 
 
-def test_where_the_chart_generates_no_token_a_monitor_gets_yours_or_the_admin_token():
-    values = ("-f", str(CHART / "examples/argocd.yaml"), "--set", "serviceMonitor.enabled=true,admin.monitorSecret=")
+def test_where_the_chart_generates_no_token_a_monitor_gets_yours_or_none():
+    values = ("-f", str(CHART / "examples/argocd.yaml"), "--set", "serviceMonitor.enabled=true")
 
     def endpoint(documents):
         return documents["ServiceMonitor", "mq-skeinmq"]["spec"]["endpoints"][0]
-    for metrics in ("open", "token"):
-        documents = render(*values, "--set", f"config.admin.metrics={metrics}")
-        assert endpoint(documents)["authorization"]["credentials"]["name"] == "mq-admin"
-        assert "tokens" not in definitions_of(documents)["admin"], "no volume has such a file"
+    documents = render(*values)
+    assert "authorization" not in endpoint(documents)
+    assert "tokens" not in definitions_of(documents)["admin"], "no volume has such a file"
+    assert "set admin.monitorSecret" in helm("helm4", "template", "mq", CHART, *values, "--set", "config.admin.metrics=token", code=1)
     documents = render(*values, "--set", "config.admin.metrics=token,admin.monitorSecret=mine")
     assert endpoint(documents)["authorization"]["credentials"]["name"] == "mine" and ("Secret", "mine") not in documents
     assert [each["role"] for each in definitions_of(documents)["admin"]["tokens"]] == ["read"]

@@ -41,7 +41,7 @@ def test_a_monitor_for_which_no_token_can_be_generated_is_named(notes):
     assert "The podMonitor sends" not in (usual := notes("--set", "podMonitor.enabled=true")) and "WARNING" not in usual
     assert "sends no token" in notes("--set", "podMonitor.enabled=true,podMonitor.namespace=monitoring")
     without = ("-f", str(CHART / "examples/argocd.yaml"), "--set", "podMonitor.enabled=true,admin.monitorSecret=")
-    assert "WARNING: the podMonitor sends the admin token" in notes(*without)
+    assert "sends no token" in (shown := notes(*without)) and "Set admin.monitorSecret" in shown
 
 
 def test_each_field_with_a_secret_is_named(notes):

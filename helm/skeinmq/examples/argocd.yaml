@@ -1,7 +1,7 @@
 # Values for Argo CD, which renders without the cluster: every rendering is the same. The Secrets come from elsewhere (External
 # Secrets, Sealed Secrets), certificates from cert-manager.
 secrets: {generate: false}
-admin: {existingSecret: mq-admin} # key `token`; for Prometheus, add monitorSecret
+admin: {existingSecret: mq-admin} # key `token`
 auth:
   enabled: false
   users: [{name: backend, secret: mq-backend}] # key `password`

@@ -70,7 +70,10 @@ monitorTokens:
   {{- $reads := and .enabled (not .tokenSecret) (or (eq $home $namespace) (eq (toString ($v.config.admin).metrics) "token")) }}
   {{- if and $reads $reader }}{{ $readers = append $readers $home }}{{ end }}
   {{- $copy := and (ne $home $namespace) $canMake (not $v.admin.monitorSecret) (print $name "-scrape-token") }}
-  {{ $kind }}: "{{ or .tokenSecret (and $reads (or $copy $reader $v.admin.existingSecret)) "" }}"
+  {{- if and $reads (not $reader) (eq (toString ($v.config.admin).metrics) "token") }}
+    {{- fail (printf "%s: with config.admin.metrics: token and secrets.generate: false, set admin.monitorSecret" $kind) }}
+  {{- end }}
+  {{ $kind }}: "{{ or .tokenSecret (and $reads (or $copy $reader)) "" }}"
   {{- end }}
 monitorSecret: "{{ if or $readers $v.admin.monitorSecret }}{{ $reader }}{{ end }}"
 {{- /* The file of the token with the role `read`. The chart's own admin Secret always has it, so a first monitor replaces no pod. */}}
