@@ -13,9 +13,6 @@ namespace skein::session {
 
 inline constexpr std::string_view kConnectorIdPrefix = "$connector/";
 
-// Its sessions end when a running owner has not seen it for so long: it is no longer configured.
-inline constexpr TimeMs kConnectorExpiryMs = 24 * 3'600'000;
-
 // The first user property of each PUBLISH to a connector that has subscribed with an identifier:
 // "{time of receipt} {sequence in the queue} {Message::client_hash()}". The first two are the same
 // in each repetition.
@@ -50,6 +47,11 @@ inline bool IsMarkOfRule(std::string_view name, std::string_view value) {
 inline std::string_view PartitionKey(std::string_view client_id) {
   if (!IsConnectorId(client_id)) return QueueIdOf(client_id);
   return client_id.substr(0, client_id.find('/', kConnectorIdPrefix.size()));
+}
+
+// The second session of a connector or a queue.
+inline bool KeepsDeadLetters(std::string_view client_id) {
+  return PartitionKey(client_id).size() < client_id.size();
 }
 
 }  // namespace skein::session

@@ -13,9 +13,6 @@ namespace skein::session {
 
 inline constexpr std::string_view kQueueIdPrefix = "$queue/";
 
-// A queue ends when its owner has run for so long without declaring it.
-inline constexpr TimeMs kUndeclaredQueueExpiryMs = 24 * 3'600'000;
-
 inline bool IsQueueId(std::string_view client_id) {
   return client_id.starts_with(kQueueIdPrefix);
 }

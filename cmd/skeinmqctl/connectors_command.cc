@@ -39,6 +39,7 @@ void PrintConnectors(AskedNode& node, const ops::Connectors& answer) {
     node.out << "notice of " << CellOf(row.name) << " at " << CellOf(row.last_notice_at) << ": "
              << CellOf(row.last_notice) << "\n";
   }
+  TellUndeclared(node, "connectors");
   node.TellSilent(answer.silent_nodes);
 }
 
@@ -104,15 +105,17 @@ int ListRules(AskedNode& node) {
   std::optional<ops::Connectors> answer = node.Ask<ops::ListConnectors>();
   if (!answer) return node.code;
   std::erase_if(answer->connectors, std::not_fn(IsRule));
-  return PrintList(node, *answer, &ops::Connectors::connectors,
-                   {{"NAME", &Connector::name},
-                    {"NODE", &Connector::node},
-                    {"STATE", &Connector::state},
-                    {"SENT", &Connector::sent},
-                    {"FILTERED", &Connector::filtered},
-                    {"QUEUED", &Connector::queued_messages},
-                    {"DEAD", &Connector::dead_letters},
-                    {"FROM", &Connector::topics}});
+  const int code = PrintList(node, *answer, &ops::Connectors::connectors,
+                             {{"NAME", &Connector::name},
+                              {"NODE", &Connector::node},
+                              {"STATE", &Connector::state},
+                              {"SENT", &Connector::sent},
+                              {"FILTERED", &Connector::filtered},
+                              {"QUEUED", &Connector::queued_messages},
+                              {"DEAD", &Connector::dead_letters},
+                              {"FROM", &Connector::topics}});
+  TellUndeclared(node, "connectors");
+  return code;
 }
 
 // Nothing: the node's `code` is set.

@@ -14,6 +14,7 @@
 #include "broker/server/config/definition_rules.h"
 #include "cmd/skeinmqctl/differences.h"
 #include "cmd/skeinmqctl/formats_command.h"
+#include "cmd/skeinmqctl/message_lists.h"
 #include "cmd/skeinmqctl/node_commands.h"
 #include "cmd/skeinmqctl/table.h"
 #include "cmd/skeinmqctl/terminal_text.h"
@@ -110,6 +111,17 @@ int SendDocument(AskedNode& node, const DefinitionOptions& options, bool dry_run
   return answer->changes.empty() ? kExitOk : kExitProblem;
 }
 
+// kind: empty for all.
+void PrintUndeclared(const ops::Definitions& all, std::string_view kind, std::ostream& out) {
+  if (!all.undeclared) return;
+  for (const ops::Undeclared& each : *all.undeclared) {
+    if (!kind.empty() && each.kind != kind) continue;
+    out << CellOf(each.kind) << "/" << CellOf(each.name) << " is not declared, and keeps "
+        << CountedAs(each.messages, "message") << "; declare it again, or run `skeinmqctl "
+        << CellOf(each.kind) << " delete " << CellOf(each.name) << " --force`\n";
+  }
+}
+
 int ListDefinitions(AskedNode& node) {
   using Row = ops::Definition;
   return node.Show<ops::ListDefinitions>({}, [&node](const ops::Definitions& answer) {
@@ -121,6 +133,7 @@ int ListDefinitions(AskedNode& node) {
                 {"OWNER", &Row::owner},
                 {"REVISION", &Row::revision}},
                node.out);
+    PrintUndeclared(answer, {}, node.out);
     for (const Row& row : answer.definitions) {
       for (const ops::DefinitionError& each : row.errors)
         Fail(row.name + " on " + each.node + ": " + EscapeControls(each.error), node.err);
@@ -232,6 +245,11 @@ void AddDocumentCommands(CLI::App* app, NodeCommands* commands) {
 }
 
 }  // namespace
+
+void TellUndeclared(AskedNode& node, std::string_view kind) {
+  if (node.json || node.tenant) return;
+  if (const auto all = node.Peek<ops::ListDefinitions>()) PrintUndeclared(*all, kind, node.out);
+}
 
 void AddDefinitionCommands(CLI::App* app, NodeCommands* commands) {
   AddDocumentCommands(app, commands);

@@ -119,4 +119,7 @@ void AddTenantCommands(CLI::App* app, NodeCommands* commands);
 void AddTraceCommands(CLI::App* app, NodeCommands* commands);
 void AddUpgradeCheckCommand(CLI::App* app, NodeCommands* commands);
 
+// Prints a line for each definition of that kind that has vanished, below a table.
+void TellUndeclared(AskedNode& node, std::string_view kind);
+
 }  // namespace skein::ctl

@@ -74,6 +74,7 @@ int ListWorkQueues(AskedNode& node) {
                               {"DONE", &Row::done_total},
                               {"OLDEST", &Row::waiting_since},
                               {"PAUSED", &Row::paused}});
+  TellUndeclared(node, "queues");
   if (!node.json) node.TellSilent(all->silent_nodes);
   return kExitOk;
 }

@@ -61,6 +61,7 @@ int ListDeclaredStreams(AskedNode& node) {
       node.out << "replay of " << CellOf(row.name) << " into " << CellOf(replay.into) << ": "
                << CountedAs(replay.left, "message") << " left\n";
   }
+  TellUndeclared(node, "streams");
   node.TellSilent(all->silent_nodes);
   return kExitOk;
 }

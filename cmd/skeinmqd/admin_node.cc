@@ -182,6 +182,10 @@ absl::StatusOr<ops::NodeOverview> AdminNode::Overview(bool with_history) {
   for (const shard::inspect::DroppingClient& client : census->dropping)
     overview.dropping_clients->push_back(
         {client.client_id, std::string(client.limit), client.dropped});
+  std::vector<ops::Undeclared> undeclared;
+  for (const auto& [definition, messages] : census->undeclared)
+    undeclared.push_back({std::string(definition.kind), definition.name, messages});
+  overview.undeclared = ops::UnlessEmpty(undeclared);
   overview.reload_refused = reload_refused_.load();
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   AddListeners(config_, broker, &overview);

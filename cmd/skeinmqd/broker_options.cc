@@ -87,6 +87,9 @@ shard::Definitions MakeDefinitions(const config::Config& config) {
   made.auto_subscribe = config.auto_subscribe;
   made.queue_rules = connectors::WithConnectorRules(config.queue_rules, config.connectors);
   made.origin_filters = connectors::OriginFilters(config.connectors);
+  made.connectors.emplace();
+  for (const connectors::Spec& spec : config.connectors)
+    made.connectors->insert(spec.name);
   made.streams = config.streams;
   for (const DeclaredStream& stream : config.streams)
     made.origin_filters.insert(made.origin_filters.end(), stream.from.begin(), stream.from.end());

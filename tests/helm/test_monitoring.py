@@ -59,6 +59,8 @@ CASES = {
                                 {"skeinmq_coordinator_state_missing{%s}": "0x9 1x9"}, 11),
     "StreamReaderPassed": ({'skeinmq_stream_readers_passed_total{%s,stream="readings"}': "0x60"},
                            {'skeinmq_stream_readers_passed_total{%s,stream="readings"}': "0x9 1x9"}, 11),
+    "DefinitionVanished": ({'skeinmq_undeclared_messages{%s,kind="streams",name="readings"}': "0x60"},
+                           {'skeinmq_undeclared_messages{%s,kind="streams",name="readings"}': "7x60"}, 10),
     "NodeDown": ({'skeinmq_peer_up{%s,peer="b"}': "1x60", 'skeinmq_peer_up{namespace="iot",job="mq",instance="mq-1",peer="b"}': "0x60"},
                  {'skeinmq_peer_up{%s,peer="b"}': "1x10 0x60"}, 20),
     "PartitionsUnavailable": ({"skeinmq_partitions_unavailable{%s}": "0x60"}, {"skeinmq_partitions_unavailable{%s}": "0x9 85x60"}, 15),
@@ -150,14 +152,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 53
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 54
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "53 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "54 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):

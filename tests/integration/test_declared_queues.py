@@ -133,7 +133,7 @@ def test_a_queue_follows_its_declaration(single):
     single.restart("queues: [{name: jobs, from: other}]").publish("other", [2])
     single.join().publish("plant/1/job", b"3", qos=1, ok=[0x10])
     single.restart("").wait_log("queue.undeclared queue=jobs messages=2")
-    assert [each["filter"] for each in single.queue("jobs")["subscription_list"]] == ["$share/jobs/other"]
+    wait_until(lambda: not single.queue("jobs")["subscription_list"], DEADLINE, "it stops collecting")
     api(single.node(), path_of("jobs") + "/session", "DELETE")
     assert ask(single.node(), path_of("jobs"))[0] == 404
 

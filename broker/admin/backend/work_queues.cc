@@ -25,6 +25,7 @@ absl::StatusOr<inspect::WorkQueueReport> AdminWorkQueues::Report(
 absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, Letters letters) {
   struct Begun {
     bool moving = false;
+    bool undeclared = false;
     uint64_t letters = 0;
   };
   const std::string id = std::string(session::kQueueIdPrefix) + name;
@@ -33,6 +34,7 @@ absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, Letter
     const session::Session* const queue = state.sessions.Find(id);
     if (queue == nullptr) return std::nullopt;
     if (!state.cluster.Serves(queue->key)) return Begun{.moving = true};
+    if (queue->subscriptions.empty()) return Begun{.undeclared = true};
     const session::Session* const dead = state.sessions.Find(session::DeadLettersIdOf(id));
     if (dead == nullptr) return Begun{};
     shard::groups::DeadLetterReplays& replays = core->dead_letter_replays();
@@ -43,6 +45,7 @@ absl::StatusOr<uint64_t> AdminWorkQueues::Replay(const std::string& name, Letter
   const absl::Status missing = absl::NotFoundError("this node does not have the queue");
   ASSIGN_OR_RETURN(const Begun begun, FindOnShards<Begun>(node_.serving(), begin, missing));
   if (begun.moving) return absl::UnavailableError("the queue is moving to another node; try again");
+  if (begun.undeclared) return absl::FailedPreconditionError("the queue is no longer declared");
   return begun.letters;
 }
 

@@ -8,6 +8,7 @@
 #include "broker/access/users/directory.h"
 #include "broker/admin/clients/clients.h"
 #include "broker/admin/cluster/node.h"
+#include "broker/admin/operations/status.h"
 #include "broker/admin/operations/stored.h"
 #include "broker/admin/stored/stored_messages.h"
 #include "broker/server/definitions/keeper.h"
@@ -87,15 +88,9 @@ Lagging FindLagging(const ApiOptions& api, catalog::Revision revision,
   return lagging;
 }
 
-// A session of a partition that nobody serves now would be missed.
-bool EndSessionsEverywhere(const ApiOptions& api, const Entry& entry) {
-  const auto all_served = [&api] { return api.node->CountUnserved().value_or(1) == 0; };
-  if (!all_served()) return false;
-  const bool ended_here = EndSessionsHere(api, entry.key()).has_value();
-  auto others = AskNodes<ops::EndDefinitionSessions>(api.peers, {.patience_ms = kLongPatienceMs},
-                                                     {entry.kind, entry.name});
-  others.CountFailuresAsSilent();
-  return ended_here && SilentMembers(api, others.silent).empty() && all_served();
+std::vector<ops::Undeclared> UndeclaredHere(const ApiOptions& api) {
+  const absl::StatusOr<ops::NodeOverview> own = api.node->Overview(/*with_history=*/false);
+  return own.ok() && own->undeclared ? *own->undeclared : std::vector<ops::Undeclared>();
 }
 
 }  // namespace
@@ -149,21 +144,49 @@ absl::StatusOr<uint64_t> CountBacklog(const ApiOptions& api, const Entry& entry)
   return messages;
 }
 
+std::vector<ops::Undeclared> ListUndeclared(const ApiOptions& api) {
+  std::vector<ops::Undeclared> all = UndeclaredHere(api);
+  auto others = AskNodes<ops::GetOverview>(api.peers, {.patience_ms = kShortPatienceMs}, {});
+  for (const ops::NodeOverview& node : others.TakeRows(&ops::GetOverview::Part::nodes)) {
+    if (node.undeclared) all.insert(all.end(), node.undeclared->begin(), node.undeclared->end());
+  }
+  return all;
+}
+
+bool IsAmong(const Entry& named, const std::vector<ops::Undeclared>& undeclared) {
+  return std::ranges::any_of(undeclared, [&named](const ops::Undeclared& each) {
+    return each.kind == named.kind && each.name == named.name;
+  });
+}
+
 // The asking node may be late: the name can be in use again, by the catalog or by the files.
 Result<ops::EndDefinitionSessions::Answer> EndSessionsHere(const ApiOptions& api,
-                                                           const std::string& key) {
+                                                           const Entry& named) {
   const std::vector<Entry> entries = definitions::EntriesOf(api.users->catalog().table());
-  const auto entry = std::ranges::find(entries, key, &Entry::key);
-  if (entry == entries.end() || !entry->deleted ||
-      api.definitions->progress().applied < entry->revision)
+  const auto entry = std::ranges::find(entries, named.key(), &Entry::key);
+  if (entry == entries.end()) {
+    if (!IsAmong(named, UndeclaredHere(api))) return ops::EndDefinitionSessions::Answer{false};
+  } else if (!entry->deleted || api.definitions->progress().applied < entry->revision) {
     return Fail(409, "this node has not stopped it");
-  if (definitions::KeysOfDefinitions(*api.definitions->files()).contains(key))
+  }
+  if (definitions::KeysOfDefinitions(*api.definitions->files()).contains(named.key()))
     return ops::EndDefinitionSessions::Answer{false};
-  for (const std::string& id : SessionIdsOf(*entry)) {
+  for (const std::string& id : SessionIdsOf(named)) {
     const absl::Status ended = api.clients->EndSession(id);
     if (!ended.ok() && !absl::IsNotFound(ended)) return Fail(ended);
   }
   return ops::EndDefinitionSessions::Answer{true};
+}
+
+// A session of a partition that nobody serves now would be missed.
+bool EndSessionsEverywhere(const ApiOptions& api, const Entry& named) {
+  const auto all_served = [&api] { return api.node->CountUnserved().value_or(1) == 0; };
+  if (!all_served()) return false;
+  const bool ended_here = EndSessionsHere(api, named).has_value();
+  auto others = AskNodes<ops::EndDefinitionSessions>(api.peers, {.patience_ms = kLongPatienceMs},
+                                                     {named.kind, named.name});
+  others.CountFailuresAsSilent();
+  return ended_here && SilentMembers(api, others.silent).empty() && all_served();
 }
 
 void FinishDeletions(const ApiOptions& api) {

@@ -39,8 +39,14 @@ void AwaitPeersShards(Peers* peers, catalog::Revision revision);
 // Returns the messages and dead letters of a connector or a queue, wherever they are.
 absl::StatusOr<uint64_t> CountBacklog(const ApiOptions& api, const definitions::Entry& entry);
 
+// Of the nodes that answer.
+std::vector<ops::Undeclared> ListUndeclared(const ApiOptions& api);
+bool IsAmong(const definitions::Entry& named, const std::vector<ops::Undeclared>& undeclared);
+
+// Both end the sessions of a definition that is deleted or undeclared. False: some may be left.
 Result<ops::EndDefinitionSessions::Answer> EndSessionsHere(const ApiOptions& api,
-                                                           const std::string& key);
+                                                           const definitions::Entry& named);
+bool EndSessionsEverywhere(const ApiOptions& api, const definitions::Entry& named);
 // Ends the sessions of the deleted entries, and frees their names. The rest stays for a later call.
 void FinishDeletions(const ApiOptions& api);
 

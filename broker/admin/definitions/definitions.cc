@@ -89,6 +89,7 @@ Result<ops::Definitions> ListDefinitions(UserApi& api, const Call<ops::ListDefin
   for (const auto& each : nodes.answers) {
     if (each.value) all.nodes.push_back({each.node, each.value->revision});
   }
+  all.undeclared = ops::UnlessEmpty(ListUndeclared(api));
   all.silent_nodes = nodes.silent;
   return all;
 }
@@ -316,9 +317,29 @@ DefinitionResult PutDefinition(UserApi& api, const Call<ops::PutDefinition>& cal
   return CommitSteps(api, call.request, planner, warnings);
 }
 
+bool IsUndeclared(UserApi& api, const Entry& named) {
+  const Entries stored = definitions::EntriesOf(api.users->catalog().table());
+  return named.has_sessions() && std::ranges::count(stored, named.key(), &Entry::key) == 0 &&
+         !definitions::KeysOfDefinitions(*api.definitions->files()).contains(named.key()) &&
+         IsAmong(named, ListUndeclared(api));
+}
+
+DefinitionResult DeleteUndeclared(UserApi& api, const Request& request, const Entry& named,
+                                  bool force) {
+  const Steps steps = {{named, std::nullopt, /*ends_sessions=*/true}};
+  if (!force) RETURN_IF_ERROR(CheckBacklogs(api, steps));
+  const bool ended = EndSessionsEverywhere(api, named) && !IsAmong(named, ListUndeclared(api));
+  AuditSteps(api, request, steps, ended ? 200 : 503);
+  if (!ended) return Fail(503, "a node has not confirmed the deletion; try again");
+  return WithRevision(ops::DefinitionChanges{{{named.kind, named.name, "delete"}}},
+                      definitions::RevisionOfDefinitions(api.users->catalog().table()), 200);
+}
+
 DefinitionResult DeleteDefinition(UserApi& api, const Call<ops::DeleteDefinition>& call) {
   ASSIGN_OR_RETURN(const Entry named, EntryInPath(api, call.parameters));
   ASSIGN_OR_RETURN(definitions::Wish wish, WishOf(call.parameters));
+  if (call.request.if_match.empty() && IsUndeclared(api, named))
+    return DeleteUndeclared(api, call.request, named, wish.force);
   return CommitSteps(api, call.request, [&](const Entries& stored) -> absl::StatusOr<Steps> {
     ASSIGN_OR_RETURN(wish.unwanted, FindToChange(api, call.request, stored, named));
     return PlanWish(api, stored, wish);
@@ -328,7 +349,7 @@ DefinitionResult DeleteDefinition(UserApi& api, const Call<ops::DeleteDefinition
 Result<ops::EndDefinitionSessions::Answer> EndDefinitionSessions(
     UserApi& api, const Call<ops::EndDefinitionSessions>& call) {
   ASSIGN_OR_RETURN(const Entry named, EntryInPath(api, call.parameters));
-  return EndSessionsHere(api, named.key());
+  return EndSessionsHere(api, named);
 }
 
 // A connector keeps its pause in its own sessions, whatever its source.

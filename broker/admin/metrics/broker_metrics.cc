@@ -152,6 +152,14 @@ void AddStreams(const shard::inspect::CensusFigures& census, TimeMs now, Sheet* 
       &Stream::readers_passed);
 }
 
+void AddUndeclared(const shard::inspect::CensusFigures& census, Sheet* sheet) {
+  Family kept = sheet->Gauge(
+      "skeinmq_undeclared_messages",
+      "Messages and dead letters of a connector, queue or stream that is no longer declared.");
+  for (const auto& [definition, messages] : census.undeclared)
+    kept.Set({{"kind", std::string(definition.kind)}, {"name", definition.name}}, messages);
+}
+
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
   const shard::inspect::CensusFigures& census = figures.census;
   const std::array<std::pair<std::string, const shard::inspect::CensusFigures::Kind*>, 2> kinds = {
@@ -202,6 +210,7 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
                AgeInSeconds(census.queued_since, figures.now));
   AddDeclaredQueues(census, figures.now, sheet);
   AddStreams(census, figures.now, sheet);
+  AddUndeclared(census, sheet);
   sheet->Gauge("skeinmq_inflight_messages", "QoS 1 and 2 messages sent and not acknowledged.",
                census.inflight_messages);
   sheet->Gauge("skeinmq_retained_messages", "Retained messages; each node has them all.",

@@ -54,4 +54,14 @@ struct Page {
               "The cursor of the next page; null: this is the last one.");
 };
 
+struct Undeclared {
+  SKEIN_OBJECT(Undeclared,
+               "A connector, queue or stream whose definition has vanished. It takes no new "
+               "messages, and keeps the others until it is declared again or deleted.");
+  static constexpr std::string_view kKinds[] = {"connectors", "queues", "streams"};
+  SKEIN_FIELD(std::string, kind, "", {.one_of = kKinds});
+  SKEIN_FIELD(std::string, name);
+  SKEIN_FIELD(uint64_t, messages, "With its dead letters.");
+};
+
 }  // namespace skein::ops

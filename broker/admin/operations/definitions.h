@@ -68,6 +68,7 @@ struct Definitions : FromAllNodes {
   SKEIN_OBJECT(Definitions);
   SKEIN_FIELD(uint64_t, revision, "Of the last change of any definition.");
   SKEIN_FIELD(std::vector<Definition>, definitions);
+  SKEIN_FIELD(std::optional<std::vector<Undeclared>>, undeclared, "Absent if there are none.");
   SKEIN_FIELD(std::vector<DefinitionTarget>, targets);
   SKEIN_FIELD(std::vector<DefinitionsOfNode>, nodes);
   SKEIN_INHERIT(FromAllNodes);
@@ -199,6 +200,7 @@ struct DeleteDefinition : Operation {
   SKEIN_OPERATION(DeleteDefinition, .method = "DELETE", .path = "/api/v1/definitions/{kind}/{name}",
                   .role = Role::kAdmin, .tag = "connectors",
                   .summary = "Delete a definition, with its backlog and dead letters",
+                  .description = "It also deletes what is left of one that is `undeclared`.",
                   .statuses = StatusesOfDefinitionChange({{404}, {412}}), .takes_if_match = true,
                   .writes_catalog = true);
   using Parameters = OfOwnedDefinition;

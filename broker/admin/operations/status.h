@@ -148,6 +148,7 @@ struct NodeOverview : NodeFigures {
   SKEIN_FIELD(std::optional<std::vector<DroppingClient>>, dropping_clients,
               "The five clients that have lost most messages to a bound, of those that lost some "
               "in the last five minutes.");
+  SKEIN_FIELD(std::optional<std::vector<Undeclared>>, undeclared, "Absent if there are none.");
   SKEIN_FIELD(std::vector<ListenerUrl>, websocket_listeners);
   SKEIN_FIELD(std::optional<std::vector<ListenerFigures>>, listeners);
   SKEIN_FIELD(std::optional<Nullable<uint64_t>>, disk_free_bytes,

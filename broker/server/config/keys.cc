@@ -62,7 +62,8 @@ constexpr Field kKeys[] = {
     Text<&Config::data_dir>(
         "data_dir", kPath,
         "Folder for what outlives the process: durable sessions, their queues, retained messages. "
-        "Empty: all is kept in memory and lost with the process."),
+        "Required with a configuration file. Empty: all is kept in memory and lost with the "
+        "process."),
     Word<&Config::durability>(
         "storage.durability", kDurabilities,
         "What an acknowledgement means: on the disk; in the operating system (survives the "

@@ -76,6 +76,7 @@ void DeclaredQueues::Provide(PartitionId partition) {
 
 void DeclaredQueues::OnRedefined(const Definitions& before) {
   if (before.queues == env_.options.queues && before.streams == env_.options.streams &&
+      before.connectors == env_.options.connectors &&
       before.has_all_queues == env_.options.has_all_queues)
     return;
   for (const DeclaredQueue& old : before.queues) {
@@ -117,7 +118,8 @@ void DeclaredQueues::ProvidePostponed() {
 void DeclaredQueues::ReviewSessions(const PartitionSet& partitions) {
   sessions_.ForEach([&](Session& session) {
     if (session.recorded() && !partitions.Has(session.key.partition)) return;
-    if (session.of_queue() || session.of_stream) return manager_.ReviewExpiry(session);
+    manager_.WarnIfUndeclared(session);
+    manager_.StopIfUndeclared(session);
     if (!session.shares || !session.of_client()) return;
     manager_.FollowQueues(session);
     if (session.connected()) pump_(session);

@@ -4,7 +4,7 @@
 // module makes that member before its partition is served, and keeps its subscription as declared.
 // Its jobs reach the workers as the backlog of any offline member does. When the declarations
 // change, each partition's queues and workers follow as soon as it is served. SessionManager
-// expires a queue that is no longer declared. The sessions of streams are made here, too. Thread:
+// stops a queue that is no longer declared. The sessions of streams are made here, too. Thread:
 // confined to the shard. Limits: kMaxDeclaredQueues.
 #pragma once
 

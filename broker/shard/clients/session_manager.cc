@@ -8,6 +8,7 @@
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/groups/queue_followers.h"
 #include "broker/shard/groups/queue_names.h"
+#include "broker/shard/kernel/undeclared.h"
 #include "broker/shard/retained/retained_order.h"
 
 namespace skein::shard::clients {
@@ -77,15 +78,8 @@ void SessionManager::NoteIfCutOff(const Session& session) {
   if (session.last_seen.EndedBy(session::kNodeLost, env_.now)) outdated_.OnNodeLost(session);
 }
 
-bool SessionManager::IsUndeclaredQueue(const Session& session) const {
-  if (session.of_stream)
-    return FindStream(env_.options.streams, session::StreamNameOf(session.client_id())) == nullptr;
-  return session.of_queue() && groups::FindDeclared(env_.options, session.client_id()) == nullptr;
-}
-
 TimeMs SessionManager::ExpiryOf(const Session& session, TimeMs offline_since) const {
-  if (session.of_connector()) return env_.now + session::kConnectorExpiryMs;
-  if (IsUndeclaredQueue(session)) return env_.now + session::kUndeclaredQueueExpiryMs;
+  if (session.of_connector()) return kNever;
   return session::ExpiryDeadline(offline_since, session.expiry_seconds);
 }
 
@@ -97,6 +91,7 @@ void SessionManager::OnTimer(Session& session) {
     env_.stats.sessions_expired.Add();
     return End(session, SessionEndCause::kExpired);
   }
+  StopIfUndeclared(session);
   if (session.will_due <= env_.now) wills_.Publish(&session);
   constexpr TimeMs kDisputePauseMs = 10'000;  // see Env::trusts_clock
   if (session.expires_at <= env_.now)
@@ -105,7 +100,8 @@ void SessionManager::OnTimer(Session& session) {
 }
 
 void SessionManager::StartTimer(Session& session) {
-  if (session.NextDeadline() != kNever) wheel_.Schedule(&session.timer(), session.NextDeadline());
+  const TimeMs due = StillCollects(session) ? env_.now : session.NextDeadline();
+  if (due != kNever) wheel_.Schedule(&session.timer(), due);
 }
 
 void SessionManager::End(Session& session, SessionEndCause cause) {
@@ -175,7 +171,11 @@ void SessionManager::ReplaceSubscriptions(Session& session, std::string_view fil
   // The new route first, so that no publisher sees neither.
   journal_.Record(session, session::Subscribed{filter, options}, nullptr);
   AddSubscription(session, filter, options);
-  for (const auto& [old, handle] : before) {
+  Unsubscribe(session, before);
+}
+
+void SessionManager::Unsubscribe(Session& session, const Session::Subscriptions& filters) {
+  for (const auto& [old, handle] : filters) {
     journal_.Record(session, session::Unsubscribed{subscriptions_.text(old)}, nullptr);
     EraseSubscription(session, old);
   }
@@ -285,33 +285,39 @@ Session& SessionManager::Restore(session::SessionImage& image) {
   WarnIfUndeclared(session);
   const bool was_connected = image.disconnected_at == kNever;
   if (was_connected) NoteIfCutOff(session);  // its client may be back before BeginRestored()
-  if (was_connected || session.NextDeadline() != kNever)
+  if (was_connected || session.NextDeadline() != kNever || StillCollects(session))
     restored_.push_back({{session.slot(), session.token()}, was_connected});
   return session;
 }
 
 void SessionManager::WarnIfUndeclared(const Session& session) const {
-  if (!IsUndeclaredQueue(session) || session.of_dead_letters() || !env_.options.has_all_queues)
-    return;
+  const std::optional<Undeclared> lacking = FindUndeclared(env_.options, session);
+  if (!lacking || session::KeepsDeadLetters(session.client_id())) return;
+  const uint64_t messages = session.waiting_messages();
+  constexpr char kText[] = "it takes no new messages, and is kept until it is declared or deleted";
   if (session.of_stream) {
-    return env_.Log(
-        LogLevel::kWarn, "stream.undeclared",
-        {{"stream", session::StreamNameOf(session.client_id())},
-         {"messages", session.waiting_messages()},
-         {"text", "the stream is not in this node's configuration, and ends in 24 hours"}});
+    env_.Log(LogLevel::kWarn, "stream.undeclared",
+             {{"stream", lacking->name}, {"messages", messages}, {"text", kText}});
+  } else if (session.of_queue()) {
+    env_.Log(LogLevel::kWarn, "queue.undeclared",
+             {{"queue", lacking->name}, {"messages", messages}, {"text", kText}});
+  } else if (messages > 0) {
+    env_.Log(LogLevel::kWarn, "connector.undeclared",
+             {{"connector", lacking->name}, {"messages", messages}, {"text", kText}});
   }
-  env_.Log(LogLevel::kWarn, "queue.undeclared",
-           {{"queue", session::QueueNameOf(session.client_id())},
-            {"messages", session.waiting_messages()},
-            {"text", "the queue is not in this node's configuration, and ends in 24 hours"}});
 }
 
-void SessionManager::ReviewExpiry(Session& queue) {
-  WarnIfUndeclared(queue);
-  if (IsUndeclaredQueue(queue) == (queue.expires_at != kNever)) return;
-  queue.expires_at = ExpiryOf(queue, env_.now);
-  wheel_.Cancel(&queue.timer());
-  StartTimer(queue);
+// The subscriptions of a connector's second session are its notes. A connected connector is about
+// to stop.
+bool SessionManager::StillCollects(const Session& session) const {
+  return FindUndeclared(env_.options, session) && !session.subscriptions.empty() &&
+         !session.connected() && !session::KeepsDeadLetters(session.client_id());
+}
+
+void SessionManager::StopIfUndeclared(Session& session) {
+  if (!StillCollects(session)) return;
+  owners_.OnSessionEnd(session);
+  Unsubscribe(session, Session::Subscriptions(session.subscriptions));
 }
 
 void SessionManager::FollowQueues(Session& session) {

@@ -74,8 +74,9 @@ class SessionManager final : public Module,
 
   // Moves a worker into the groups that its queues have now. Its jobs stay with it.
   void FollowQueues(session::Session& session);
-  // The session of a queue or a stream expires only while that is not declared.
-  void ReviewExpiry(session::Session& queue);
+  // See undeclared.h. The second one ends the subscriptions, so the partition must be served.
+  void WarnIfUndeclared(const session::Session& session) const;
+  void StopIfUndeclared(session::Session& session);
 
   // What a durable session has on the disk counts for its user, whose rule it gets.
   void CountForUser(session::Session* session);
@@ -95,8 +96,8 @@ class SessionManager final : public Module,
   void EraseSubscription(session::Session& session, routing::FilterId filter);
   void MoveSubscription(session::Session& session, const std::string& filter,
                         const DeclaredQueue& queue);
-  void WarnIfUndeclared(const session::Session& session) const;
-  bool IsUndeclaredQueue(const session::Session& session) const;
+  bool StillCollects(const session::Session& session) const;
+  void Unsubscribe(session::Session& session, const session::Session::Subscriptions& filters);
   void DropSubscriptions(session::Session& session);
   TimeMs ExpiryOf(const session::Session& session, TimeMs offline_since) const;
   void Free(session::Session& session);

@@ -1,7 +1,7 @@
 // Where a job goes if its queue has got another `from` while the job was on its way.
 //
-// Purpose: a queue's session joins its new group before it leaves the old one, and it outlives the
-// queue's declaration. So the routes always lead to it, whichever declaration this shard has.
+// Purpose: a queue's session joins its new group before it leaves the old one. So while its owner
+// declares it, the routes lead to it, whichever declaration this shard has.
 // Thread: confined to the shard. Limits: one match of the topic, and a pass over the queues.
 #pragma once
 

@@ -17,6 +17,8 @@ void CensusFigures::Merge(const CensusFigures& other) {
   add(&durable, other.durable);
   work.Merge(other.work);
   streams.insert(streams.end(), other.streams.begin(), other.streams.end());
+  for (const auto& [definition, messages] : other.undeclared)
+    undeclared[definition] += messages;
   shared_subscriptions += other.shared_subscriptions;
   queued_messages += other.queued_messages;
   dead_letters += other.dead_letters;
@@ -74,6 +76,8 @@ bool Census::Step(const ShardState& state, const JobKeepers& keepers) {
 void Census::Count(const Session& session, const ShardState& state) {
   if (session.recorded() && session.budgeted())
     figures_.partition_bytes[session.key.partition] += session.weight();
+  if (const auto lacking = FindUndeclared(state.env.options, session))
+    figures_.undeclared[*lacking] += session.waiting_messages();
   if (session.of_stream) return;  // nobody waits for its messages
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
   if (!session.of_queue()) ++(session.connected() ? kind.connected : kind.offline);
@@ -90,9 +94,7 @@ void Census::Count(const Session& session, const ShardState& state) {
     figures_.queued_bytes += outbound->queued_bytes();
   }
   figures_.queued_messages += waiting;
-  // The second session of a connector or a queue has its dead letters.
-  if (session::PartitionKey(session.client_id()).size() < session.client_id().size())
-    figures_.dead_letters += waiting;
+  if (session::KeepsDeadLetters(session.client_id())) figures_.dead_letters += waiting;
   if (!session.of_dead_letters())  // they wait for an operator, and have their own alert
     figures_.queued_since = std::min(figures_.queued_since, session.queued_since());
   const session::QueueNotes* const notes = session.notes_if_any();

@@ -15,6 +15,7 @@
 #include "broker/shard/inspect/dropping_client.h"
 #include "broker/shard/inspect/work_queue_scan.h"
 #include "broker/shard/kernel/state.h"
+#include "broker/shard/kernel/undeclared.h"
 #include "broker/shard/streams/streams.h"
 
 namespace skein::shard::inspect {
@@ -27,6 +28,7 @@ struct CensusFigures {
   };
   WorkQueueReport work;
   std::vector<streams::Figures> streams;
+  std::map<Undeclared, uint64_t> undeclared;  // their messages and dead letters
   Kind transient;
   Kind durable;
   uint64_t shared_subscriptions = 0;  // of those

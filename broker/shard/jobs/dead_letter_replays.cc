@@ -55,7 +55,7 @@ DeadLetterReplays::Step DeadLetterReplays::Move(Session* letters,
                                                 const session::StoredDelivery& letter, bool oldest,
                                                 uint64_t* left) {
   Session* const queue = QueueOf(*letters);
-  if (queue == nullptr || *left == 0) return Step::kFinish;
+  if (queue == nullptr || queue->subscriptions.empty() || *left == 0) return Step::kFinish;
   if (!queues::StillWaits(*letters, letter)) return Step::kNext;
   if (!HasRoom(*queue)) return Step::kPause;
   const routing::SharedGroup& group = subscriptions_.GroupAt(queue->subscriptions.begin()->first);

@@ -32,7 +32,7 @@ class QueueFinder {
   }
 
   // Returns the latest group of the queue that has had this group before. Jobs that were on their
-  // way then still name that group. A queue that is no longer declared stays in its latest group.
+  // way then still name that group. The workers of a removed queue stay in its latest group.
   std::optional<std::string> SuccessorOf(std::string_view group) const {
     for (const DeclaredQueue& old : former_) {
       if (!old.HasGroup(group)) continue;

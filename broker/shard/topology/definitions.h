@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,6 +51,7 @@ struct Definitions {
   std::vector<std::string> origin_filters;  // see broker/shard/publish/origins.h
   bool presence = false;                    // see Presence
   bool has_users = false;                   // false: all clients are one user
+  std::optional<std::set<std::string, std::less<>>> connectors = {};  // names; nothing: not known
 
   bool operator==(const Definitions&) const = default;
 };

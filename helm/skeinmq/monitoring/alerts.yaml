@@ -298,6 +298,16 @@ groups:
             Retention removed messages before a reader had them. The log event `stream.reader_passed` names the reader. Raise the
             stream's `max_bytes` or `max_age`, or make the reader faster. See docs/streams.md#limits.
           runbook_url: docs/reference/alerts.md#skeinmqstreamreaderpassed
+      - alert: SkeinMQDefinitionVanished
+        expr: max by (namespace, job, kind, name) (skeinmq_undeclared_messages) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.kind }}/{{ $labels.name }} is no longer declared, and keeps {{ $value }} messages"
+          description: >-
+            It takes no new messages. Declare it again, or run `skeinmqctl definitions delete KIND NAME --force`. See
+            docs/definitions.md#when-a-definition-vanishes.
+          runbook_url: docs/reference/alerts.md#skeinmqdefinitionvanished
       - alert: SkeinMQTenantAtQuota
         expr: sum by (namespace, job, tenant) (rate(skeinmq_tenant_quota_hits_total[5m])) > 0
         for: 15m

@@ -79,8 +79,8 @@ tenants: {file: /etc/skeinmq/config/tenants.yaml}
 {{- if $v.connectorSecret }}
 secrets_dir: /etc/skeinmq/connectors
 {{- end }}
-{{- if $v.persistence.enabled }}
 data_dir: /var/lib/skeinmq
+{{- if $v.persistence.enabled }}
 limits: {{- include "skeinmq.diskLimits" . | nindent 2 }}
 {{- end }}
 {{- if or $v.cluster.enabled $v.cluster.version }}

@@ -23,23 +23,19 @@ class DeclaredQueuesTest : public ::testing::Test {
   std::vector<DeclaredQueue> queues_ = {{"g", "jobs/#"}};
 };
 
-TEST_F(DeclaredQueuesTest, OnlyAnUndeclaredQueueEndsAndNoEventSaysSo) {
+TEST_F(DeclaredQueuesTest, AQueueThatVanishesAtARestartStopsCollectingAndStays) {
   queues_.push_back({"removed", "jobs/#"});
-  QueueScene scene(Declaring({.presence = true}));
+  QueueScene scene(Declaring({}));
   Node& node = scene.node();
-  scene.Away({"watcher", "$events/#"});
   scene.Publish({"jobs/a", 3});
   queues_.pop_back();
   node.Crash();
-  node.Advance(session::kUndeclaredQueueExpiryMs - 60'000);
+  node.Advance(100);
+  scene.Publish({"jobs/a", 2});
+  node.Advance(48 * 3'600'000);
   ASSERT_NE(node.session("$queue/removed"), nullptr);
-  const uint64_t events = scene.session("watcher").waiting_messages();
-  ASSERT_GT(events, 0);
-  node.Advance(120'000);
-  EXPECT_EQ(node.session("$queue/removed"), nullptr);
-  EXPECT_EQ(scene.session("watcher").waiting_messages(), events);
-  ASSERT_NE(node.session("$queue/g"), nullptr);
-  EXPECT_EQ(node.session("$queue/g")->waiting_messages(), 3);
+  EXPECT_EQ(node.session("$queue/removed")->waiting_messages(), 3);
+  EXPECT_EQ(node.session("$queue/g")->waiting_messages(), 5);
 }
 
 TEST_F(DeclaredQueuesTest, AQueueMovesWithItsPartition) {

@@ -327,14 +327,20 @@ TEST_P(OrderedQueueTest, ADeletedQueueGivesItsJobsToNobody) {
   EXPECT_EQ(crew.node().session("$queue/g"), nullptr);
 }
 
-TEST_P(OrderedQueueTest, WorkersDrainAQueueThatIsNoLongerDeclared) {
+TEST_P(OrderedQueueTest, AQueueThatVanishesUnderItsWorkersGoesOnWhenItIsDeclaredAgain) {
   Crew crew(Ordered());
   crew.Publish(100);
   crew["a"].job_ms = 10;
   crew.Join("a");
   crew.Run(200);
-  crew.node().Redefine([](Definitions* all) { all->queues.clear(); });
-  crew.Finish(100);
+  std::vector<DeclaredQueue> queues;
+  const auto exchange = [&queues](Definitions* all) { all->queues.swap(queues); };
+  crew.node().Redefine(exchange);
+  crew.Run(15'000);
+  EXPECT_LT(crew.done().size(), 100U);
+  crew.node().Redefine(exchange);
+  crew.Run(15'000);
+  EXPECT_EQ(std::set<int>(crew.done().begin(), crew.done().end()).size(), 100U);
 }
 
 // --- the cluster ---

@@ -122,31 +122,6 @@ TEST(RedefinedQueue, AWorkerJoinsItsNewGroupBeforeItLeavesTheOldOne) {
   EXPECT_THAT(first_change, testing::Each(testing::Pair(testing::_, "$share/g/jobs/+")));
 }
 
-// The jobs of a removed queue move to the workers, and new ones wait for the end of that move.
-TEST(RedefinedQueue, JobsThatAwaitAMoveFollowTheirQueueThoughItWasRemovedInBetween) {
-  NodeOptions options{.nodes = 2};
-  options.shares.usual = ShareStrategy::kHashTopic;
-  Crew crew(Declaring(options));
-  crew.AllAway({"a", "b"});
-  crew.Publish(8);
-  Declare(&crew, {});
-  crew.Run(10'000);
-  crew.node().on_mail = [&](ShardId /*from*/, ShardId /*to*/, Mail* mail) {
-    const auto* const change = std::get_if<RouteChange>(mail);
-    if (change != nullptr && routing::GroupWeight::Decode(change->weight).pausing)
-      crew.node().disk_runs = false;
-    return true;
-  };
-  crew.Connect("a");
-  crew.RunUntil([&] { return !crew.node().disk_runs; });
-  crew.node().on_mail = nullptr;
-  crew.Publish(8);
-  Declare(&crew, {{"g", "jobs/+"}});
-  crew.node().disk_runs = true;
-  crew.Connect("b");
-  crew.Finish(16);
-}
-
 // Four jobs are on their way from their publishers' shards to the worker or to the queue.
 class JobsInTransitTest : public ::testing::Test {
  protected:
@@ -243,16 +218,35 @@ TEST_P(RedefinedQueueTest, APausedQueueCollectsAndSendsNothing) {
   EXPECT_EQ(crew.Sorted(), Numbers(1, 55));
 }
 
-TEST(RedefinedQueue, OnlyAQueueThatStaysUndeclaredExpires) {
-  Crew crew(Declaring({}));
-  Declare(&crew, {{"g", "jobs/#"}, {"removed", "jobs/#"}});
+TEST_P(RedefinedQueueTest, AnUndeclaredQueueKeepsItsJobsUntilItIsDeclaredAgain) {
+  Crew crew(Options());
+  Declare(&crew, {{.name = "g", .from = "jobs/#", .when_full = WhenFull::kRefuse}});
   crew.Publish(3);
   Declare(&crew, {});
-  crew.node().Advance(session::kUndeclaredQueueExpiryMs / 2);
-  Declare(&crew, {{"g", "jobs/#"}});
-  crew.node().Advance(session::kUndeclaredQueueExpiryMs);
+  crew.Publish(5);
+  crew.Run(200);
+  crew.node().Crash();
+  crew.node().Advance(48 * 3'600'000);
   EXPECT_EQ(WaitingIn(&crew), 3);
-  EXPECT_EQ(crew.node().session("$queue/removed"), nullptr);
+  Declare(&crew, {{"g", "jobs/+"}});
+  crew.Join("worker", "$queue/g");
+  crew.Finish(3);
+  EXPECT_EQ(crew.Sorted(), Numbers(1, 3));
+}
+
+TEST(RedefinedConnector, AnUndeclaredOneStopsCollectingAndKeepsItsQueueAndItsNotes) {
+  QueueScene scene({.shards = 2});
+  scene.Listen({"$connector/c", "t", 1});
+  scene.Listen({"$connector/c/dead", "$dead/c/note/paused", 1});
+  scene.Publish({"t", 3});
+  scene.node().Redefine([](Definitions* next) { next->connectors.emplace(); });
+  scene.node().Crash();
+  scene.node().Advance(100);
+  scene.Publish({"t", 5});
+  scene.node().Advance(48 * 3'600'000);
+  ASSERT_NE(scene.node().session(scene.IdOf("$connector/c")), nullptr);
+  EXPECT_EQ(scene.session("$connector/c").waiting_messages(), 3);
+  EXPECT_EQ(scene.session("$connector/c/dead").subscriptions.size(), 1);
 }
 
 TEST(RedefinedQueue, AnOutdatedCatalogChangesNoSession) {

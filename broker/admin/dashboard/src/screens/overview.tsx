@@ -42,6 +42,10 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
   if (waiting) found.push(`${plural(waiting, "message")} wait${waiting === 1 ? "s" : ""} in outboxes for offline nodes.`);
   for (const node of overview.nodes.filter((each) => each.reload_refused))
     found.push(`${node.node} has not applied all changes of its configuration; config.refused in its log says why.`);
+  for (const { kind, name, messages } of overview.nodes.flatMap((node) => node.undeclared ?? []).filter((each) => each.messages > 0)) {
+    const remedy = `Declare it again, or run skeinmqctl ${kind} delete ${name} --force.`;
+    found.push(`${kind}/${name} is no longer declared, and keeps ${plural(messages, "message")}. ${remedy}`);
+  }
   // The list of problems has all other clients that lose messages, but not connectors or the clients of an older release.
   const unlisted = overview.nodes.flatMap(({ lost_total, dropping_clients = [] }) =>
     dropping_clients.filter((client) => lost_total === undefined || client.client_id.startsWith("$connector/")));
