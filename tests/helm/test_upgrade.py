@@ -96,8 +96,18 @@ def test_the_higher_quota_stays_in_later_upgrades_but_one_of_the_values_does_not
         api.objects.update(documents_of(helm("helm4", "template", "mq", CHART, "--namespace", "iot", "--dry-run=server", "--is-upgrade",
                                              "--disable-openapi-validation", "--kube-apiserver", api.url, *arguments)))
         return definitions_of(api.objects)["limits"]["max_total_queued_bytes"]
+    api.objects.update(render())  # as with two copies
     assert [quota(), quota("--set", "config.limits.max_total_queued_bytes=2048MiB"), quota()] == ["1536MiB", "2048MiB", "1536MiB"]
     assert [quota("--set", "cluster.copies=3") for _ in range(2)] == ["1536MiB"] * 2
+
+
+def test_the_quotas_of_a_new_release_allow_for_three_copies_also_after_an_upgrade(api):
+    api.objects.clear()
+    for arguments in ((), ("--is-upgrade",), ("--is-upgrade",)):
+        api.objects.update(documents_of(helm("helm4", "template", "mq", CHART, "--namespace", "iot", "--dry-run=server",
+                                             "--disable-openapi-validation", "--kube-apiserver", api.url, *arguments)))
+        limits = definitions_of(api.objects)["limits"]
+        assert (limits["max_total_queued_bytes"], limits["max_total_connector_bytes"]) == ("1023MiB", "341MiB")  # rounded down
 
 
 @pytest.mark.servers

@@ -6,6 +6,7 @@ auth:
   enabled: false
   users: [{name: backend, secret: mq-backend}] # key `password`
   rules: {default: deny, rules: [{allow: all, users: [backend], topics: ["#"]}]}
+cluster: {copies: 3} # so that the quotas allow for them
 internalTls: {mode: certManager}
 backup:
   schedule: "17 3 * * *"

@@ -199,7 +199,7 @@ a lower one would cut what is queued. Connectors have a quota of their own (skei
 */}}
 {{- define "skeinmq.diskLimits" -}}
 {{- $volume := include "skeinmq.mebibytes" .Values.persistence.size | float64 -}}
-{{- $own := divf $volume (ternary (default 2 .Values.cluster.copies) 1 .Values.cluster.enabled) -}}
+{{- $own := divf $volume (include "skeinmq.sizedForCopies" .) -}}
 {{- $queues := mulf $own 0.375 -}}
 {{- $running := dig "limits" "max_total_queued_bytes" "" .mq.running.config | toString -}}
 {{- $running = default (dig "metadata" "annotations" "skeinmq/queue-quota" "" .mq.running.access) $running -}}
@@ -213,6 +213,18 @@ max_{{ $key }}_bytes: {{ int64 $mebibytes | max 1 | min 1048576 }}MiB
 
 {{/* The connectors' quota. */}}
 {{- define "skeinmq.eighthOfVolume" -}}
-{{- $copies := ternary (default 2 .Values.cluster.copies) 1 .Values.cluster.enabled -}}
+{{- $copies := include "skeinmq.sizedForCopies" . -}}
 {{- divf (include "skeinmq.mebibytes" .Values.persistence.size) 8 $copies | int64 | max 1 | min 1048576 }}MiB
+{{- end -}}
+
+{{/*
+The number of copies that the quotas allow for. Without cluster.copies, a new release has three, and one from 5ea6ad70
+has two. A tool that only renders the chart cannot tell them apart, and must not lower the quotas of a running cluster.
+*/}}
+{{- define "skeinmq.sizedForCopies" -}}
+{{- $running := .mq.running -}}
+{{- $noted := dig "metadata" "annotations" "skeinmq/sized-for-copies" "" $running.access -}}
+{{- $new := and $running.visible (not (or $running.exists (hasKey $running.claims .mq.name))) -}}
+{{- $unset := ternary 3 (default 2 $noted) $new -}}
+{{- ternary (default $unset .Values.cluster.copies) 1 .Values.cluster.enabled | int -}}
 {{- end -}}

@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: ConfigMap
 {{ include "skeinmq.metadata" (dict "root" $ "name" (print $mq.name "-access")
-  "annotations" (and $mq.queueQuota (dict "skeinmq/queue-quota" $mq.queueQuota))) }}
+  "annotations" (and $mq.queueQuota (dict "skeinmq/queue-quota" $mq.queueQuota "skeinmq/sized-for-copies" (include "skeinmq.sizedForCopies" $)))) }}
 data:
   acl.yaml: | {{- nindent 4 $mq.rules }}
   {{- if or (dig "tenants" "file" "" $mq.config) (dig "data" "tenants.yaml" "" $mq.running.access) }}
