@@ -78,9 +78,12 @@ std::string_view PackedLastSeen::address() const {
   return {bytes_.get() + sizeof(PackedHead), ReadPackedHead(bytes_.get()).sizes[0]};
 }
 
+TimeMs PackedLastSeen::disconnected_at() const {
+  return empty() ? 0 : ReadPackedHead(bytes_.get()).disconnected_at;
+}
+
 bool PackedLastSeen::EndedBy(std::string_view reason, TimeMs since) const {
-  return !empty() && ReadPackedHead(bytes_.get()).disconnected_at >= since &&
-         Unpack().reason == reason;
+  return !empty() && disconnected_at() >= since && Unpack().reason == reason;
 }
 
 size_t PackedLastSeen::size() const {

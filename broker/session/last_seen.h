@@ -62,6 +62,7 @@ class PackedLastSeen {
 
   bool empty() const { return bytes_ == nullptr; }
   std::string_view address() const;  // empty if it is not known
+  TimeMs disconnected_at() const;    // 0 if it is not known
   // Returns true if the connection has ended for that reason, at `since` or later.
   bool EndedBy(std::string_view reason, TimeMs since) const;
   // Both need !empty().

@@ -51,9 +51,9 @@ skein_library(shard_core UNIT core
     quotas/tenant_queues.cc quotas/user_scale.cc
     partition/cluster_events.cc partition/row_proposer.cc partition/snapshot_sender.cc partition/wind_down.cc
     inspect/census.cc inspect/diagnosis.cc inspect/evidence_scan.cc inspect/explain.cc inspect/operator_desk.cc inspect/password_scan.cc
-    inspect/pending_scans.cc
+    inspect/filling_queue.cc inspect/fullest_queues.cc inspect/pending_scans.cc inspect/queue_forecast.cc
     inspect/dead_letter_sweeps.cc inspect/question_queue.cc inspect/route_scan.cc inspect/withdrawals.cc inspect/work_queue_scan.cc
-    node/startup.cc node/tenant_purge.cc
+    node/session_purge.cc node/startup.cc node/tenant_purge.cc
   PUBLIC_DEPS skein::auth skein::base skein::mqtt skein::replication skein::routing skein::session skein::trace absl::flat_hash_map
     skein::catalog skein::net skein::rules skein::tenants
     absl::btree absl::flat_hash_set absl::node_hash_map

@@ -7,12 +7,17 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
+#include <climits>
 #include <memory>
 #include <ostream>
 #include <thread>
 
+#include "absl/strings/str_cat.h"
 #include "broker/admin/operations/clients.h"
 #include "cmd/skeinmqctl/lists.h"
+#include "cmd/skeinmqctl/message_lists.h"
+#include "cmd/skeinmqctl/question.h"
+#include "cmd/skeinmqctl/seconds.h"
 
 namespace skein::ctl {
 namespace {
@@ -22,6 +27,19 @@ constexpr char kClientSearchHelp[] = "A part of the client id or user name, or a
 template <size_t N>
 CLI::IsMember IsOneOfKinds(const std::array<std::string_view, N>& names) {
   return CLI::IsMember(std::vector<std::string>(names.begin(), names.end()));
+}
+
+// The filters that `list` and `delete` share. Returns --offline-for, and then the others.
+std::array<CLI::Option*, 5> AddClientFilters(CLI::App* command, auto* query) {
+  return {
+      AddOption(command, "--offline-for", "DURATION", &query->offline_for_seconds,
+                "Only clients that have been offline for this long, such as 30d")
+          ->transform(AsSeconds(1, INT_MAX)),
+      AddOption(command, "--search", "TEXT", &query->search, kClientSearchHelp),
+      AddOption(command, "--address", "ADDRESS", &query->address,
+                "Only this IP address or CIDR range"),
+      AddOption(command, "--prefix", "TEXT", &query->prefix, "Only client ids that begin with it"),
+      AddOption(command, kUserFlag, "NAME", &query->username, "Only this user's")};
 }
 
 struct ClientListLine {
@@ -63,10 +81,7 @@ void AddClientListCommand(CLI::App* clients, NodeCommands* commands) {
       clients, "list", "Show clients, by client id",
       [line](AskedNode& node) { return ListClients(node, line->query, line->limit); });
   commands->SetScope(list, Scope::kTenant);
-  AddOption(list, "--search", "TEXT", &query->search, kClientSearchHelp);
-  AddOption(list, "--address", "ADDRESS", &query->address, "Only this IP address or CIDR range");
-  AddOption(list, "--prefix", "TEXT", &query->prefix, "Only client ids that begin with it");
-  AddOption(list, kUserFlag, "NAME", &query->username, "Only this user's");
+  AddClientFilters(list, query);
   AddOption(list, "--listener", "NAME", &query->listener, "Only clients of this listener");
   AddOption(list, "--node", "ID", &query->node, "Only clients connected to this node");
   auto* const connected = list->add_flag_callback(
@@ -165,8 +180,73 @@ int KickClient(AskedNode& node, const std::string& client_id) {
   return node.Do<ops::DisconnectClient>({{client_id}}, "disconnected");
 }
 
-int DeleteClient(AskedNode& node, const std::string& client_id) {
-  return node.Do<ops::DeleteSession>({{client_id}}, "session deleted");
+std::string SessionsText(const ops::DeletedSessions& counts) {
+  return absl::StrCat(CountedAs(counts.sessions, "session"), " with ",
+                      CountedAs(counts.messages, "queued message"));
+}
+
+// Returns false if the node's `code` is set.
+bool ConfirmDeletion(AskedNode& node, ops::DeleteSessions::Parameters query) {
+  query.dry_run = true;
+  const auto found = node.Ask<ops::DeleteSessions>({query});
+  if (!found) return false;
+  const bool whole = found->missed_partitions == 0;
+  return (whole && found->sessions == 0) ||
+         Confirm(node, absl::StrCat("Delete ", whole ? "" : "at least ", SessionsText(*found),
+                                    " on ", node.server.url, "?"));
+}
+
+int DeleteOfflineClients(AskedNode& node, ops::DeleteSessions::Parameters query, bool yes) {
+  query.prefix =
+      query.prefix ? node.tenant.ClientId(*query.prefix) : ops::UnlessEmpty(node.tenant.IdPrefix());
+  if (query.username) query.username = node.tenant.UserName(*query.username);
+  if (!query.dry_run && !yes && IsInteractive() && !ConfirmDeletion(node, query)) return node.code;
+  ops::DeletedSessions all;
+  do {
+    const auto pass = node.Ask<ops::DeleteSessions>({query});
+    if (!pass && all.sessions > 0) node.Note(SessionsText(all) + " deleted before that");
+    if (!pass) return node.code;
+    const ops::SessionCounts before = std::exchange(all, *pass);
+    all.sessions += before.sessions;
+    all.messages += before.messages;
+    all.bytes += before.bytes;
+  } while (all.more);
+  node.Print(ops::Encode(all),
+             SessionsText(all) + (query.dry_run ? " would be deleted" : " deleted"));
+  node.TellSilent(all.silent_nodes);
+  if (all.missed_partitions == 0) return kExitOk;
+  return node.Fail("the sessions of " + CountedAs(all.missed_partitions, "partition") +
+                   " were not searched; try again when all nodes are upgraded and have settled");
+}
+
+struct DeleteLine {
+  std::string client_id;
+  ops::DeleteSessions::Parameters query;
+  bool yes = false;
+};
+
+void AddDeleteCommand(CLI::App* clients, NodeCommands* commands) {
+  const auto line = std::make_shared<DeleteLine>();
+  const auto run = [line](AskedNode& node) {
+    if (line->query.offline_for_seconds != 0)
+      return DeleteOfflineClients(node, line->query, line->yes);
+    if (line->client_id.empty())
+      return node.Fail("CLIENT or --offline-for is required", kExitUsage);
+    return node.Do<ops::DeleteSession>({{node.tenant.ClientId(line->client_id)}},
+                                       "session deleted");
+  };
+  CLI::App* const command = commands->Add(
+      clients, "delete",
+      "End a client's session, or all that have been offline for long, with their queues", run);
+  commands->SetScope(command, Scope::kTenant);
+  CLI::Option* const one = command->add_option("CLIENT", line->client_id, "Its client id");
+  const auto filters = AddClientFilters(command, &line->query);
+  CLI::Option* const offline_for = filters.front()->excludes(one);
+  for (CLI::Option* const filter : std::span(filters).subspan(1))
+    filter->needs(offline_for);
+  command->add_flag("--dry-run", line->query.dry_run, "Only count the sessions and their messages")
+      ->needs(offline_for);
+  command->add_flag("-y,--yes", line->yes, "Do not ask on a terminal");
 }
 
 struct DeletedSessions {
@@ -307,7 +387,7 @@ void AddClientCommands(CLI::App* app, NodeCommands* commands) {
   };
   add("show", "Show one client, its problems and its subscriptions", &ShowClient);
   add("kick", "Disconnect a client; it may reconnect", &KickClient);
-  add("delete", "End a client's session, with subscriptions and queue", &DeleteClient);
+  AddDeleteCommand(clients, commands);
   CLI::App* const delete_all = commands->Add(
       clients, "delete-all", "End all sessions of a user, with subscriptions and queues",
       [name](AskedNode& node) { return DeleteClientsOf(node, *name); });

@@ -48,6 +48,7 @@ constexpr std::string_view kExamples[] = {
     "clients show pump-7 --tenant acme",
     "clients kick pump-7",
     "clients delete pump-7",
+    "clients delete --offline-for 30d --dry-run",
     "clients delete-all --user pump-7",
     "queues list",
     "queues show jobs",

@@ -66,6 +66,23 @@ void AddDrops(const ShardStats& totals, ops::NodeFigures* figures) {
   figures->lost_total = lost;
 }
 
+ops::FillingQueue FillingQueueOf(const shard::inspect::FillingQueue& queue, TimeMs now) {
+  ops::Nullable<uint64_t> seconds_left;
+  if (queue.seconds_left) seconds_left = *queue.seconds_left;
+  return {.client_id = queue.client_id,
+          .kind = std::string(queue.kind_name()),
+          .name = std::string(queue.name()),
+          .username = ops::OrNull(queue.user_name),
+          .offline_since = ops::TimeOrNull(queue.offline_since),
+          .queued_messages = queue.messages,
+          .queued_bytes = queue.bytes,
+          .limit = queue.key,
+          .room = queue.room(),
+          .refusing = queue.refusing,
+          .seconds_left = seconds_left,
+          .text = queue.Describe(now)};
+}
+
 void AddDisk(const std::string& data_dir, ops::NodeOverview* overview) {
   overview->disk_free_bytes.emplace();  // null
   overview->disk_size_bytes.emplace();
@@ -186,6 +203,9 @@ absl::StatusOr<ops::NodeOverview> AdminNode::Overview(bool with_history) {
   for (const auto& [definition, messages] : census->undeclared)
     undeclared.push_back({std::string(definition.kind), definition.name, messages});
   overview.undeclared = ops::UnlessEmpty(undeclared);
+  overview.filling_queues.emplace();
+  for (const shard::inspect::FillingQueue& queue : census->filling)
+    overview.filling_queues->push_back(FillingQueueOf(queue, broker.Now()));
   overview.reload_refused = reload_refused_.load();
   overview.outbox_messages = static_cast<uint64_t>(totals.outbox_messages.value());
   AddListeners(config_, broker, &overview);

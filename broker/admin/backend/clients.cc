@@ -45,6 +45,10 @@ struct EndOrder {
   EndResult result = EndResult::kUnknown;
 };
 
+shard::ProblemKind ProblemOf(const inspect::FillingQueue& queue) {
+  return queue.refusing ? shard::ProblemKind::kQueueFull : shard::ProblemKind::kQueueFilling;
+}
+
 struct EventScan {
   bool Step(const shard::ShardState& state) {
     for (const shard::ClientEvent& event : state.diagnostics.events.events())
@@ -162,8 +166,15 @@ absl::StatusOr<ops::ListEvents::Part> AdminClients::EventsOf(
 }
 
 absl::StatusOr<inspect::ClientIds> AdminClients::Suspects(const inspect::SuspectQuery& query) {
-  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::SuspectScan>(node_.broker(), query));
-  std::vector<inspect::ClientIds> lists;
+  ASSIGN_OR_RETURN(const auto broker, node_.broker());
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::SuspectScan>(broker, query));
+  std::vector<inspect::ClientIds> lists(1);
+  const inspect::ClientSearch search(query.search);
+  for (const inspect::FillingQueue& queue : broker->filling_queues()) {
+    if ((!query.kind || *query.kind == ProblemOf(queue)) &&
+        (search.MatchesName(queue.client_id) || search.MatchesName(queue.user_name)))
+      lists.front().push_back(queue.client_id);
+  }
   for (const auto& scan : scans)
     lists.push_back(scan->Take());
   return inspect::MergeSuspects(lists);
@@ -171,11 +182,20 @@ absl::StatusOr<inspect::ClientIds> AdminClients::Suspects(const inspect::Suspect
 
 absl::StatusOr<inspect::EvidenceByClient> AdminClients::EvidenceOn(
     const inspect::ClientIds& client_ids) {
-  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::EvidenceScan>(node_.broker(), client_ids));
+  ASSIGN_OR_RETURN(const auto broker, node_.broker());
+  ASSIGN_OR_RETURN(const auto scans, ScanShards<inspect::EvidenceScan>(broker, client_ids));
   inspect::EvidenceByClient all;
   for (const auto& scan : scans) {
     for (auto& [client_id, evidence] : scan->Take())
       all[client_id].Merge(std::move(evidence));
+  }
+  for (const inspect::FillingQueue& queue : broker->filling_queues()) {
+    const auto found = all.find(queue.client_id);
+    if (found == all.end()) continue;
+    shard::Incident incident{.kind = ProblemOf(queue), .count = 1, .at = broker->Now()};
+    incident.event.reason = queue.Describe(incident.at);
+    incident.event.rule = queue.key;
+    found->second.incidents.push_back(std::move(incident));
   }
   return all;
 }
@@ -200,6 +220,16 @@ absl::Status AdminClients::EndSession(const std::string& client_id) {
     if (order->result == EndResult::kDone) status = absl::OkStatus();
   }
   return status;
+}
+
+absl::StatusOr<shard::SessionPurge::Result> AdminClients::EndSessions(
+    const shard::SessionPurge::Order& order) {
+  ASSIGN_OR_RETURN(const auto passes, AskShards<shard::SessionPurge>(node_.serving(), order,
+                                                                     &shard::SessionPurge::Step));
+  shard::SessionPurge::Result all;
+  for (const auto& pass : passes)
+    all.Merge(pass->result());
+  return all;
 }
 
 absl::Status AdminClients::CountPasswords(auth::PasswordUses* uses) {

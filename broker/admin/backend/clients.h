@@ -30,6 +30,8 @@ class AdminClients final : public Clients {
       const inspect::ClientIds& client_ids) override;
   absl::Status Kick(const std::string& client_id) override;
   absl::Status EndSession(const std::string& client_id) override;
+  absl::StatusOr<shard::SessionPurge::Result> EndSessions(
+      const shard::SessionPurge::Order& order) override;
   absl::Status CountPasswords(auth::PasswordUses* uses) override;
   absl::StatusOr<tenants::Purged> Purge(const std::string& tenant);
 

@@ -2,6 +2,7 @@
 #include "broker/admin/clients/clients.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "broker/admin/clients/events.h"
@@ -62,6 +63,7 @@ absl::StatusOr<inspect::ClientQuery> ClientQueryOf(const ops::ListClients::Param
                              .connected = asked.connected,
                              .order = ClientOrderOf(asked),
                              .limit = asked.limit};
+  if (asked.offline_for_seconds) query.offline_for = TimeMs{*asked.offline_for_seconds} * 1'000;
   if (asked.search) query.search.emplace(*asked.search);
   if (asked.address && !query.address.emplace(*asked.address).may_be_address())
     return absl::InvalidArgumentError("address: such as 192.0.2.7, 192.0.2.0/24 or 192.0.");
@@ -190,12 +192,72 @@ Result<ops::DeletedSession> DeleteSession(const ApiOptions& api,
   return ops::DeletedSession{true};
 }
 
+void AuditDeletion(const ApiOptions& api, const Call<ops::DeleteSessions>& call,
+                   const absl::StatusOr<shard::SessionPurge::Result>& done) {
+  const ops::DeleteSessions::Parameters& asked = call.parameters;
+  if (asked.dry_run || (done.ok() && done->sessions == 0)) return;
+  api.log->Log(LogLevel::kAudit, "sessions.deleted",
+               {{"operator", call.request.who},
+                {"peer", call.request.peer},
+                {"offline_for_seconds", asked.offline_for_seconds},
+                {"prefix", asked.prefix.value_or("")},
+                {"user", asked.username.value_or("")},
+                {"search", asked.search.value_or("")},
+                {"address", asked.address.value_or("")},
+                {"sessions", done.ok() ? done->sessions : 0},
+                {"messages", done.ok() ? done->messages : 0},
+                {"outcome", done.ok() ? "applied" : "unknown"}});
+}
+
+Result<ops::DeleteSessions::Part> DeleteOwnSessions(const ApiOptions& api,
+                                                    const Call<ops::DeleteSessions>& call) {
+  const ops::DeleteSessions::Parameters& asked = call.parameters;
+  // A script's unset variable must not select every session.
+  if (asked.prefix == "" || asked.username == "" || asked.search == "")
+    return Fail(400, "prefix, username and search must not be empty");
+  ops::ListClients::Parameters filters;
+  filters.offline_for_seconds = asked.offline_for_seconds;
+  filters.prefix = asked.prefix.value_or("");
+  filters.username = asked.username;
+  filters.search = asked.search;
+  filters.address = asked.address;
+  ASSIGN_OR_RETURN(const auto query, ClientQueryOf(filters, {}));
+  const auto done = api.clients->EndSessions({query, asked.dry_run});
+  AuditDeletion(api, call, done);
+  if (!done.ok()) return done.status();
+  return ops::DeleteSessions::Part{{done->sessions, done->messages, done->bytes, done->more},
+                                   done->covered};
+}
+
+Result<ops::DeletedSessions> DeleteSessions(const ApiOptions& api,
+                                            const Call<ops::DeleteSessions>& call) {
+  ASSIGN_OR_RETURN(const auto partitions, api.node->Table());
+  const Result<ops::DeleteSessions::Part> mine = DeleteOwnSessions(api, call);
+  if (mine.status() == 400) return mine.ToResponse();
+  auto parts = GatherParts(api, call, mine, kLongPatienceMs);
+  parts.CountFailuresAsSilent();
+  ops::DeletedSessions all;
+  std::set<uint32_t> covered;
+  for (const auto& each : parts.answers) {
+    if (!each.value) continue;
+    all.sessions += each.value->sessions;
+    all.messages += each.value->messages;
+    all.bytes += each.value->bytes;
+    all.more |= each.value->more;
+    covered.insert(each.value->covered.begin(), each.value->covered.end());
+  }
+  all.missed_partitions = partitions.size() - covered.size();
+  all.silent_nodes = parts.silent;
+  return all;
+}
+
 }  // namespace
 
 void AddClientRoutes(const ApiOptions& api, Router* router) {
   router->Add<ops::ListClients>(&api, ListOwnClients, MergeClients);
   router->Add<ops::GetClient>(&api, FindOwnClient, FindClient);
   router->Add<ops::DeleteSession>(&api, DeleteSession);
+  router->Add<ops::DeleteSessions>(&api, DeleteOwnSessions, DeleteSessions);
   router->Add<ops::DisconnectClient>(&api, DisconnectClient);
   AddSubscriptionRoutes(api, router);
   AddEventRoutes(api, router);

@@ -15,6 +15,7 @@
 #include "broker/admin/operations/clients.h"
 #include "broker/shard/inspect/client_scan.h"
 #include "broker/shard/inspect/evidence_scan.h"
+#include "broker/shard/node/session_purge.h"
 
 namespace skein::admin {
 
@@ -49,6 +50,9 @@ class Clients {
   virtual absl::Status Kick(const std::string& client_id) = 0;
   // Returns when it is gone for good.
   virtual absl::Status EndSession(const std::string& client_id) = 0;
+  // One pass on every shard.
+  virtual absl::StatusOr<shard::SessionPurge::Result> EndSessions(
+      const shard::SessionPurge::Order& order) = 0;
   // Adds this node's sessions to the passwords that *uses names.
   virtual absl::Status CountPasswords(auth::PasswordUses* uses) = 0;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <string_view>
 
 namespace skein::metrics {
@@ -160,6 +161,20 @@ void AddUndeclared(const shard::inspect::CensusFigures& census, Sheet* sheet) {
     kept.Set({{"kind", std::string(definition.kind)}, {"name", definition.name}}, messages);
 }
 
+void AddFillingQueues(const shard::inspect::CensusFigures& census, Sheet* sheet) {
+  Family family = sheet->Gauge(
+      "skeinmq_queue_time_left_seconds",
+      "Until a queue is full. 0: it refuses; +Inf: it has little room, but does not grow. Only for "
+      "five queues that refuse, and the five that will be full first.");
+  for (const shard::inspect::FillingQueue& queue : census.filling) {
+    const double left = queue.seconds_left ? static_cast<double>(*queue.seconds_left) : HUGE_VAL;
+    family.Set({{"client_id", queue.client_id},
+                {"kind", std::string(queue.kind_name())},
+                {"name", std::string(queue.name())}},
+               queue.refusing ? 0 : left);
+  }
+}
+
 void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
   const shard::inspect::CensusFigures& census = figures.census;
   const std::array<std::pair<std::string, const shard::inspect::CensusFigures::Kind*>, 2> kinds = {
@@ -208,6 +223,7 @@ void AddSessions(const BrokerFigures& figures, Sheet* sheet) {
   sheet->Gauge("skeinmq_queue_oldest_age_seconds",
                "How long the oldest of them has waited, about; at most since the start.",
                AgeInSeconds(census.queued_since, figures.now));
+  AddFillingQueues(census, sheet);
   AddDeclaredQueues(census, figures.now, sheet);
   AddStreams(census, figures.now, sheet);
   AddUndeclared(census, sheet);

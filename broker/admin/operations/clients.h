@@ -125,6 +125,12 @@ struct Client {
   SKEIN_FIELD(NullableOrUnknown<LastSeen>, last_seen, "null while it is connected.");
 };
 
+inline constexpr std::string_view kAboutAddress =
+    "An IP address, a CIDR range, or the beginning of an address. An offline client has its last "
+    "address.";
+inline constexpr std::string_view kAboutOfflineFor =
+    "Only clients that have been offline for at least this long.";
+
 struct Clients : Page, FromAllNodes {
   SKEIN_OBJECT(Clients);
   SKEIN_FIELD(std::vector<Client>, clients);
@@ -151,9 +157,8 @@ struct ListClients : Operation {
                    {.one_of = shard::inspect::kClientOrderNames});
     SKEIN_INHERIT(PageQuery);
     SKEIN_FIELD(std::optional<std::string>, search, kAboutClientSearch);
-    SKEIN_FIELD(std::optional<std::string>, address,
-                "An IP address, a CIDR range, or the beginning of an address. An offline client "
-                "has its last address.");
+    SKEIN_FIELD(std::optional<std::string>, address, kAboutAddress);
+    SKEIN_FIELD(std::optional<uint32_t>, offline_for_seconds, kAboutOfflineFor, {.least = 1});
   };
   struct Part {
     SKEIN_OBJECT(Part);
@@ -234,6 +239,48 @@ struct DeleteSession : Operation {
   using Parameters = OfClient;
   using Nodes = FirstThatHasIt;
   using Answer = DeletedSession;
+};
+
+struct SessionCounts {
+  SKEIN_OBJECT(SessionCounts);
+  SKEIN_FIELD(uint64_t, sessions);
+  SKEIN_FIELD(uint64_t, messages, "In their queues. The jobs of a shared group stay in the group.");
+  SKEIN_FIELD(uint64_t, bytes, "Of those messages.");
+  SKEIN_FIELD(bool, more, "Ask again: one request works for about a second.");
+};
+
+struct DeletedSessions : SessionCounts, FromAllNodes {
+  SKEIN_OBJECT(DeletedSessions);
+  SKEIN_INHERIT(SessionCounts, FromAllNodes);
+  SKEIN_FIELD(uint64_t, missed_partitions,
+              "Not searched, because they were moving, or their node is among `silent_nodes`.");
+};
+
+// It has a path of its own, so that an older release cannot take it for another request.
+struct DeleteSessions : Operation {
+  SKEIN_OPERATION(DeleteSessions, .method = "DELETE", .path = "/api/v1/sessions",
+                  .role = Role::kAdmin, .tag = "clients",
+                  .summary = "End the sessions of clients that have been offline for long",
+                  .description =
+                      "Their subscriptions and queues are deleted, and their waiting wills are "
+                      "published. Connectors, declared queues and streams are never ended.");
+  struct Parameters {
+    SKEIN_REQUEST(Parameters);
+    SKEIN_FIELD(uint32_t, offline_for_seconds, kAboutOfflineFor, {.required = true, .least = 1});
+    SKEIN_FIELD(std::optional<std::string>, prefix,
+                "Of the client id. `$tenant/NAME:` selects a tenant's clients.");
+    SKEIN_FIELD(std::optional<std::string>, username, "Of this user.");
+    SKEIN_FIELD(std::optional<std::string>, search, kAboutClientSearch);
+    SKEIN_FIELD(std::optional<std::string>, address, kAboutAddress);
+    SKEIN_FIELD(bool, dry_run, "Only count them.");
+  };
+  struct Part : SessionCounts {
+    SKEIN_OBJECT(Part);
+    SKEIN_INHERIT(SessionCounts);
+    SKEIN_FIELD(std::vector<uint32_t>, covered);  // partitions
+  };
+  using Nodes = PartsOf<Part>;
+  using Answer = DeletedSessions;
 };
 
 struct Event {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/admin/operations/common.h"
+#include "broker/shard/inspect/filling_queue.h"
 
 namespace skein::ops {
 
@@ -120,6 +121,24 @@ struct DroppingClient {
   SKEIN_FIELD(uint64_t, dropped_messages);
 };
 
+struct FillingQueue {
+  SKEIN_OBJECT(FillingQueue, "A queue that is full, nearly full, or will be full within a day.");
+  SKEIN_FIELD(std::string, client_id, "Of its session.", {.holds = Holds::kClientId});
+  SKEIN_FIELD(std::string, kind, "A rule is a connector.",
+              {.one_of = shard::inspect::kQueueKindNames});
+  SKEIN_FIELD(std::string, name, "The client id, or the name of the definition.");
+  SKEIN_FIELD(Nullable<std::string>, username);
+  SKEIN_FIELD(Nullable<Time>, offline_since, "null: it is connected, or has no client.");
+  SKEIN_FIELD(uint64_t, queued_messages);
+  SKEIN_FIELD(uint64_t, queued_bytes);
+  SKEIN_FIELD(std::string, limit, "The setting that it reaches first.");
+  SKEIN_FIELD(uint64_t, room, "Left below that limit: bytes, or messages if it counts those.");
+  SKEIN_FIELD(bool, refusing, "It is full, and its publishers are refused.");
+  SKEIN_FIELD(Nullable<uint64_t>, seconds_left,
+              "At its recent growth. null: it is full, or does not grow.");
+  SKEIN_FIELD(std::string, text, "For people, with the remedy. Its wording may change.");
+};
+
 struct ListenerUrl {
   SKEIN_OBJECT(ListenerUrl);
   SKEIN_FIELD(std::string, name);
@@ -149,6 +168,8 @@ struct NodeOverview : NodeFigures {
               "The five clients that have lost most messages to a bound, of those that lost some "
               "in the last five minutes.");
   SKEIN_FIELD(std::optional<std::vector<Undeclared>>, undeclared, "Absent if there are none.");
+  SKEIN_FIELD(std::optional<std::vector<FillingQueue>>, filling_queues,
+              "Up to five queues that refuse, and the five that will be full first.");
   SKEIN_FIELD(std::vector<ListenerUrl>, websocket_listeners);
   SKEIN_FIELD(std::optional<std::vector<ListenerFigures>>, listeners);
   SKEIN_FIELD(std::optional<Nullable<uint64_t>>, disk_free_bytes,

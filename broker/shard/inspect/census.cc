@@ -34,6 +34,7 @@ void CensusFigures::Merge(const CensusFigures& other) {
   queued_since = std::min(queued_since, other.queued_since);
   for (const DroppingClient& client : other.dropping)
     Add(client);
+  fullest.Merge(other.fullest);
   filters = std::max(filters, other.filters);
   route_bytes += other.route_bytes;
   for (const auto& [node, count] : other.routes)
@@ -70,6 +71,7 @@ bool Census::Step(const ShardState& state, const JobKeepers& keepers) {
   }
   if (next_ < state.sessions.slots()) return false;
   figures_.work = work_.report();
+  figures_.fullest = fullest_.Take(state);
   return true;
 }
 
@@ -79,6 +81,7 @@ void Census::Count(const Session& session, const ShardState& state) {
   if (const auto lacking = FindUndeclared(state.env.options, session))
     figures_.undeclared[*lacking] += session.waiting_messages();
   if (session.of_stream) return;  // nobody waits for its messages
+  fullest_.Count(session, state);
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
   if (!session.of_queue()) ++(session.connected() ? kind.connected : kind.offline);
   kind.subscriptions += session.subscriptions.size();

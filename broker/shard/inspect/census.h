@@ -13,6 +13,7 @@
 
 #include <string>
 #include "broker/shard/inspect/dropping_client.h"
+#include "broker/shard/inspect/fullest_queues.h"
 #include "broker/shard/inspect/work_queue_scan.h"
 #include "broker/shard/kernel/state.h"
 #include "broker/shard/kernel/undeclared.h"
@@ -44,6 +45,8 @@ struct CensusFigures {
   // Since when the longest of the queues has not been empty; kNever: all are.
   TimeMs queued_since = kNever;
   std::vector<DroppingClient> dropping;  // who has lost most first
+  QueueLoads fullest;
+  std::vector<FillingQueue> filling;  // what QueueForecast makes of them; only for a whole node
   // Filters that somebody has subscribed to, on any node; of shard 0 only, as are routes.
   uint64_t filters = 0;
   uint64_t route_bytes = 0;
@@ -73,6 +76,7 @@ class Census {
 
   SessionSlot next_ = 0;
   WorkQueueScan work_;
+  FullestQueues fullest_;
   CensusFigures figures_;
 };
 

@@ -50,6 +50,12 @@ uint64_t RankIn(ClientOrder order, uint64_t queued_messages, const Traffic& traf
   return 0;
 }
 
+TimeMs OfflineSince(const Session& session) {
+  if (session.connected() || !session.of_client()) return kNever;
+  const TimeMs since = session.last_seen.disconnected_at();
+  return since == 0 ? kNever : since;
+}
+
 ClientRow RowOf(const Session& session, const ShardState& state) {
   ClientRow row;
   row.client_id = session.client_id();
@@ -131,34 +137,31 @@ bool ClientScan::Step(const ShardState& state) {
   return found_.empty();
 }
 
-bool ClientScan::Wanted(const Session& session, const ShardState& state) const {
-  if (query_.connected && *query_.connected != session.connected()) return false;
-  if (!session.client_id().starts_with(query_.prefix) || session.of_stream) return false;
-  if (!session.of_client() && query_.prefix.empty() && query_.order != ClientOrder::kQueued)
-    return false;
+bool ClientQuery::Wants(const Session& session, const ShardState& state) const {
+  if (connected && *connected != session.connected()) return false;
+  if (offline_for && OfflineSince(session) > state.env.ExpiryNow() - *offline_for) return false;
+  if (!session.client_id().starts_with(prefix) || session.of_stream) return false;
+  if (!session.of_client() && prefix.empty() && order != ClientOrder::kQueued) return false;
   // The list of "$queue/" is the list of the declared queues.
-  if (session.of_dead_letters() && !query_.prefix.empty() && query_.prefix != session.client_id())
-    return false;
-  if (!query_.after.empty() && session.client_id() <= query_.after) return false;
-  if (query_.user_name && *query_.user_name != session.user_name()) return false;
-  if (!query_.listener && !query_.node) return true;
+  if (session.of_dead_letters() && !prefix.empty() && prefix != session.client_id()) return false;
+  if (!after.empty() && session.client_id() <= after) return false;
+  if (user_name && *user_name != session.user_name()) return false;
+  if (!listener && !node) return true;
   const Connection* const connection = ConnectionOf(session, state);
   if (connection == nullptr) return false;
-  if (query_.node && *query_.node != state.connections.EdgeOf(*connection)) return false;
-  return !query_.listener || *query_.listener == state.connections.ListenerName(*connection);
+  if (node && *node != state.connections.EdgeOf(*connection)) return false;
+  return !listener || *listener == state.connections.ListenerName(*connection);
 }
 
-bool ClientScan::MatchesSearch(const Session& session, const ShardState& state,
-                               size_t* cost) const {
-  if (query_.address && !HasAddress(*query_.address, session, state, cost)) return false;
-  return !query_.search || query_.search->MatchesName(session.client_id()) ||
-         query_.search->MatchesName(session.user_name()) ||
-         HasAddress(*query_.search, session, state, cost);
+bool ClientQuery::Finds(const Session& session, const ShardState& state, size_t* cost) const {
+  if (address && !HasAddress(*address, session, state, cost)) return false;
+  return !search || search->MatchesName(session.client_id()) ||
+         search->MatchesName(session.user_name()) || HasAddress(*search, session, state, cost);
 }
 
 size_t ClientScan::Visit(const Session& session, const ShardState& state) {
   size_t cost = 0;
-  if (!Wanted(session, state)) return cost;
+  if (!query_.Wants(session, state)) return cost;
   uint64_t rank = 0;
   if (query_.order != ClientOrder::kClientId) {
     const Connection* const connection = ConnectionOf(session, state);
@@ -170,7 +173,7 @@ size_t ClientScan::Visit(const Session& session, const ShardState& state) {
     const Key& last = std::prev(found_.end())->first;
     if (std::tie(last.first, last.second) <= std::tie(rank, session.client_id())) return cost;
   }
-  if (!MatchesSearch(session, state, &cost)) return cost;
+  if (!query_.Finds(session, state, &cost)) return cost;
   found_.emplace(Key(rank, session.client_id()), SessionRef{session.slot(), session.token()});
   if (found_.size() > query_.limit) {
     found_.erase(std::prev(found_.end()));

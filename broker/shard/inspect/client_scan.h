@@ -40,7 +40,16 @@ inline constexpr auto kClientOrderNames = std::to_array<std::string_view>(
 // Clients are listed by this number, the smallest first, and then by client id.
 uint64_t RankIn(ClientOrder order, uint64_t queued_messages, const Traffic& traffic);
 
+// When the session's client went offline. kNever: it is connected, the session has no client, or
+// the time is not known.
+TimeMs OfflineSince(const session::Session& session);
+
 struct ClientQuery {
+  // A session is listed if both are true.
+  bool Wants(const session::Session& session, const ShardState& state) const;
+  // Tests `search` and `address`. Adds to *cost if it has to ask a socket for its address.
+  bool Finds(const session::Session& session, const ShardState& state, size_t* cost) const;
+
   std::string
       prefix;  // of the client id; connectors and declared queues need one, or the order by queue
   std::optional<ClientSearch> search;  // in client id, user name and address
@@ -52,6 +61,7 @@ struct ClientQuery {
   std::string after;               // only greater client ids
   ClientOrder order = ClientOrder::kClientId;
   size_t limit = 100;
+  std::optional<TimeMs> offline_for = {};  // at least; see OfflineSince()
 };
 
 struct ClientRow {
@@ -133,9 +143,6 @@ class ClientScan {
   // RankIn(), then the client id.
   using Key = std::pair<uint64_t, std::string>;
 
-  bool Wanted(const session::Session& session, const ShardState& state) const;
-  // Adds to *cost if it has to ask a socket for its address.
-  bool MatchesSearch(const session::Session& session, const ShardState& state, size_t* cost) const;
   // Returns its cost, as kSlice counts.
   size_t Visit(const session::Session& session, const ShardState& state);
 

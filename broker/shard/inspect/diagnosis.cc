@@ -66,18 +66,11 @@ bool IsCurrent(const Incident& incident, const Evidence& evidence) {
     case ProblemKind::kForeignPrefix:
       return remembered || (login.connected && !reconnected);
     case ProblemKind::kStarving:
+    case ProblemKind::kQueueFilling:
+    case ProblemKind::kQueueFull:
       return true;
   }
   return false;
-}
-
-std::string Counted(uint64_t count, const char* noun) {
-  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
-}
-
-std::string SpanText(TimeMs span) {
-  const auto seconds = static_cast<uint64_t>(std::max<TimeMs>((span + 500) / 1'000, 1));
-  return seconds < 120 ? Counted(seconds, "second") : Counted(seconds / 60, "minute");
 }
 
 // " from 192.0.2.7:51234", or nothing if the value is not known.
@@ -145,11 +138,25 @@ std::string ProblemText(const Problem& problem, const std::vector<std::string>& 
                           causes);
     case ProblemKind::kRejecting:
       return absl::StrCat("It rejected ", Counted(problem.count, "message"), causes);
+    case ProblemKind::kQueueFilling:
+    case ProblemKind::kQueueFull:
+      return event.reason;
   }
   return {};
 }
 
 }  // namespace
+
+std::string Counted(uint64_t count, const char* noun) {
+  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+std::string SpanText(TimeMs span) {
+  const auto seconds = static_cast<uint64_t>(std::max<TimeMs>((span + 500) / 1'000, 1));
+  const uint64_t hours = seconds / 3'600;
+  if (hours >= 2) return hours < 48 ? Counted(hours, "hour") : Counted(hours / 24, "day");
+  return seconds < 120 ? Counted(seconds, "second") : Counted(seconds / 60, "minute");
+}
 
 void Evidence::Merge(Evidence other) {
   if (now == 0) now = other.now;

@@ -56,4 +56,9 @@ std::vector<Problem> Diagnose(const Evidence& evidence);
 // Returns true if evidence from other nodes could complete a reconnect loop.
 bool MayBeLooping(const Evidence& evidence);
 
+// "1 message", "2 messages".
+std::string Counted(uint64_t count, const char* noun);
+// In one unit, from seconds to days.
+std::string SpanText(TimeMs span);
+
 }  // namespace skein::shard::inspect

@@ -21,13 +21,14 @@ enum class EventKind : uint8_t {
   kDisconnected,
   kRefused,
   kDropped,
+  kRefusing,
   kPublishDenied,
   kSubscribeDenied,
   kProblem,  // any other; the reason begins with its kind
 };
 inline constexpr auto kEventNames = std::to_array<std::string_view>(
-    {"client.connected", "client.disconnected", "client.refused", "queue.dropped", "publish.denied",
-     "subscribe.denied", "client.problem"});
+    {"client.connected", "client.disconnected", "client.refused", "queue.dropped", "queue.refusing",
+     "publish.denied", "subscribe.denied", "client.problem"});
 
 struct ClientEvent {
   uint64_t number = 0;  // of all shards of the node, in order

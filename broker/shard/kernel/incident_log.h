@@ -40,11 +40,13 @@ enum class ProblemKind : uint8_t {
   kExpired,
   kRejecting,      // it answers messages with an error code
   kUnknownFields,  // in a payload with a format
+  kQueueFilling,   // see inspect::QueueForecast
+  kQueueFull,      // it refuses its publishers
 };
 inline constexpr auto kProblemNames = std::to_array<std::string_view>(
     {"login_refused", "takeover", "closed", "reconnect_loop", "subscribe_denied", "publish_denied",
      "stalled", "dropped", "foreign_prefix", "starving", "throttled", "check_failed", "dead_letter",
-     "job_failed", "expired", "rejecting", "unknown_fields"});
+     "job_failed", "expired", "rejecting", "unknown_fields", "queue_filling", "queue_full"});
 
 // What the access rules were asked. kNone: something else has denied the request.
 enum class DeniedAction : uint8_t { kNone, kPublish, kRetain, kWill, kSubscribe };

@@ -52,6 +52,7 @@ class Seats {
   bool empty() const { return numbers_.empty(); }
   uint32_t last() const { return static_cast<uint32_t>(seats_.size()); }
   Seat& operator[](uint32_t number) { return seats_[number - 1]; }
+  const Seat& operator[](uint32_t number) const { return seats_[number - 1]; }
   // Returns null if the client id is not of a tenant.
   Seat* OfClient(std::string_view client_id);
   // Returns the seat of the tenant that the topic is about, see Registry::About(); 0: there is

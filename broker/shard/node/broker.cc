@@ -188,7 +188,15 @@ std::optional<inspect::CensusFigures> Broker::TakeCensus(TimeMs patience) const 
     sum.Merge(asked.census->figures());
   }
   shared_.queues->NotePartitions(sum.partition_bytes);
+  const MutexLock lock(forecast_mutex_);
+  forecast_.Update(sum.fullest, Now());
+  sum.filling = forecast_.filling();
   return sum;
+}
+
+std::vector<inspect::FillingQueue> Broker::filling_queues() const {
+  const MutexLock lock(forecast_mutex_);
+  return forecast_.filling();
 }
 
 std::vector<net::Endpoint> Broker::endpoints() const {

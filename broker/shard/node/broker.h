@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "broker/base/mutex.h"
 #include "broker/shard/inspect/census.h"
+#include "broker/shard/inspect/queue_forecast.h"
 #include "broker/shard/node/shard.h"
 
 namespace skein::shard {
@@ -114,6 +115,8 @@ class Broker {
   // Counts what the shards have, which costs them a look at each session. Any thread but theirs,
   // after Start(). Nothing if one of them does not answer in time; milliseconds.
   std::optional<inspect::CensusFigures> TakeCensus(TimeMs patience) const;
+  // As the last census has found them. Any thread.
+  std::vector<inspect::FillingQueue> filling_queues() const;
   // What the broker says about itself. Any thread, after Start().
   void PublishOwn(std::vector<OwnMessage> messages) {
     shared_.shards.front()->inbox().SetOwnMessages(std::move(messages));
@@ -158,6 +161,8 @@ class Broker {
   BrokerShared shared_;
   std::vector<std::unique_ptr<session::SessionStore>> stores_;
   std::vector<std::thread> threads_;
+  mutable Mutex forecast_mutex_;
+  mutable inspect::QueueForecast forecast_ ABSL_GUARDED_BY(forecast_mutex_);
 };
 
 }  // namespace skein::shard

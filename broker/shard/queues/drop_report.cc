@@ -93,10 +93,16 @@ void DropReport::Refusing(Session& session) {
   const session::QueueBounds bounds = session.Bounds(env_.limits);
   const session::Room bound =
       session.unsent_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
+  const LimitHit limit = publish::WhyFull(bound).limit;
+  const std::string key = KeyOfQueueBound(limit, session.rule);
+  ClientEvent& event =
+      diagnostics_.events.Add(env_.now, EventKind::kRefusing, session.client_id(), {}, {},
+                              key + ": its publishers are refused", session.user_name());
+  event.rule = key;
   env_.Log(LogLevel::kWarn, "queue.refusing",
            {{"client_id", session.client_id()},
             {"user", session.user_name()},
-            {"limit", kLimitNames[static_cast<size_t>(publish::WhyFull(bound).limit)]},
+            {"limit", kLimitNames[static_cast<size_t>(limit)]},
             {"queued_messages", session.waiting_messages()},
             {"queued_bytes", session.held_bytes()}});
 }

@@ -43,7 +43,14 @@ class FakeClients final : public Clients {
     return answer;
   }
   absl::Status EndSession(const std::string&) override { return answer; }
+  absl::StatusOr<shard::SessionPurge::Result> EndSessions(
+      const shard::SessionPurge::Order& order) override {
+    purge_asked = order;
+    return purged;
+  }
 
+  std::optional<shard::SessionPurge::Order> purge_asked;
+  shard::SessionPurge::Result purged;
   shard::inspect::ClientList list;
   absl::StatusOr<DepartedClient> departed = absl::NotFoundError("there is none");
   absl::Status answer = absl::NotFoundError("there is none");

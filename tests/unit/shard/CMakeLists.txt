@@ -47,5 +47,5 @@ skein_test(shard_test
     partition/snapshot_sender_test.cc
     inspect/diagnosis_test.cc inspect/explain_test.cc inspect/operator_desk_test.cc inspect/route_scan_test.cc inspect/session_walk_test.cc
     node/cluster_test.cc node/inbox_test.cc node/invariants_test.cc node/peer_links_test.cc node/shards_and_restart_test.cc
-    node/own_mail_test.cc node/redefine_test.cc
+    inspect/queue_forecast_test.cc node/own_mail_test.cc node/redefine_test.cc node/session_purge_test.cc
   DEPS skein_shard_harness skein_test_support skein::cluster_link skein::cluster_wire skein::shard skein::storage_memory)

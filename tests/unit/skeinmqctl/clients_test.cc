@@ -109,6 +109,17 @@ TEST(ClientCommandsTest, DeleteEndsOneSessionOrAllOfAUser) {
   EXPECT_EQ(asked.at(2).parameters.client_id, "b");
 }
 
+TEST(ClientCommandsTest, DeleteAddsUpItsPassesAndSaysWhatItMissed) {
+  FakeNode node;
+  const auto& asked = node.Answer<ops::DeleteSessions>(
+      {ops::DeletedSessions{{2, 10, 100, true}}, ops::DeletedSessions{{1, 5, 50}, {{"n2"}}, 85}});
+  const CommandResult result = node.Run({"clients", "delete", "--offline-for", "30d"});
+  EXPECT_EQ(result.out, "3 sessions with 15 queued messages deleted\n");
+  EXPECT_THAT(result.err, testing::HasSubstr("85 partitions were not searched"));
+  EXPECT_EQ(result.code, kExitProblem);
+  EXPECT_EQ(asked.at(1).parameters.offline_for_seconds, 30U * 86'400);
+}
+
 TEST(ClientCommandsTest, EventsFollowsFromTheLastOne) {
   FakeNode node;
   ops::Events answer;
