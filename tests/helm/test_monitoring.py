@@ -90,7 +90,7 @@ CASES = {
                    {'skeinmq_limit_hits_total{%s,limit="max_session_memory"}': "0x27 1x30"}, 30),
     "QueueRefuses": ({'skeinmq_messages_dropped_total{%s,reason="queue_refuses"}': "0x9 7x50"},
                      {'skeinmq_messages_dropped_total{%s,reason="queue_refuses"}': "0+5x60"}, 30),
-    "QueueGrowth": ({"skeinmq_queued_messages{%s}": "500000x60"}, {"skeinmq_queued_messages{%s}": "0+1200x60"}, 55),
+    "QueueFilling": ({"skeinmq_queue_time_left_seconds{%s}": "_x28 600 stale"}, {"skeinmq_queue_time_left_seconds{%s}": "9000-60x60"}, 30),
     "ConnectionChurn": ({'skeinmq_connections_accepted_total{%s,listener="mqtt"}': "0+600x60", "skeinmq_connections{%s}": "10000x60"},
                         {'skeinmq_connections_accepted_total{%s,listener="mqtt"}': "0+3000x60", "skeinmq_connections{%s}": "10000x60"}, 30),
     "AuthFailureSpike": ({'skeinmq_authentications_total{%s,result="bad_credentials"}': "0+100x60",
@@ -124,10 +124,6 @@ CASES = {
     "ConnectorDown": ({'skeinmq_connector_state{%s,connector="c",state="running"}': "1x9 0x2 1x60"},
                       {'skeinmq_connector_state{%s,connector="c",state="running"}': "1x9 0x60"}, 20),
     "ConnectorBehind": ({"skeinmq_connector_oldest_seconds{%s}": "5x60"}, {"skeinmq_connector_oldest_seconds{%s}": "0+60x60"}, 20),
-    "ConnectorQueueFull": ({"skeinmq_connector_queue_bytes{%s}": "70x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"},
-                           {"skeinmq_connector_queue_bytes{%s}": "90x60", "skeinmq_connector_queue_limit_bytes{%s}": "100x60"}, 20),
-    "ConnectorQuotaFull": ({"skeinmq_connectors_quota_used_bytes{%s}": "70x60", "skeinmq_connectors_quota_bytes{%s}": "100x60"},
-                           {"skeinmq_connectors_quota_used_bytes{%s}": "90x60", "skeinmq_connectors_quota_bytes{%s}": "100x60"}, 20),
     "ConnectorDeadLetters": ({"skeinmq_connector_dead_letters{%s}": "0x60"}, {"skeinmq_connector_dead_letters{%s}": "1x60"}, 20),
     "CheckRefuses": ({'skeinmq_check_failures_total{%s,action="count"}': "0+5x60"},
                      {'skeinmq_check_failures_total{%s,action="refuse"}': "0+5x60"}, 20),
@@ -152,14 +148,14 @@ def rules():
 
 
 def test_each_rule_has_a_case_and_the_names_are_those_of_the_issue():
-    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 54
+    assert {rule["alert"] for rule in rules()} == {f"SkeinMQ{name}" for name in CASES} and len(CASES) == 52
     for rule in rules():
         assert rule["labels"]["severity"] in ("warning", "critical") and rule["annotations"]["summary"]
 
 
 def test_promtool_takes_the_rules():
     done = subprocess.run(["promtool", "check", "rules", RULES], capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "54 rules found" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "52 rules found" in done.stdout, done.stdout + done.stderr
 
 
 def test_each_fires_when_it_should_and_not_before(tmp_path):
@@ -360,6 +356,41 @@ def test_the_alert_for_dropped_messages_names_the_client_and_the_limit(tmp_path)
     path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}))
     done = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+SEE_PROBLEMS = "`skeinmqctl clients problems` lists such queues with their limits. See docs/queues.md#when-a-queue-fills."
+
+
+@pytest.mark.parametrize("alert, kind, name, seconds, summary, remedy", [
+    ("Filling", "session", "o'ld", "10800", "Queue o'ld (session) is running out of room, and will be full in 3h 0m 0s",
+     r"If the session's client will not return, run `skeinmqctl clients delete -- 'o'\''ld'`. If it is connected, make it faster."),
+    ("Filling", "work_queue", "jobs", "+Inf", "Queue jobs (work_queue) is running out of room",
+     "Start or add workers for the declared queue."),
+    ("Refuses", "connector", "crm", "0", "A full queue refuses its publishers: crm (connector)",
+     "Repair the connector's target: `skeinmqctl connectors show crm` has its last error."),
+    ("Refuses", "dead_letters", "jobs", "0", "A full queue refuses its publishers: jobs (dead_letters)",
+     "Replay or drop the dead letters.")])
+def test_a_queue_that_fills_has_one_alert_with_its_name_the_time_left_and_the_remedy(tmp_path, alert, kind, name, seconds, summary, remedy):
+    series = {f'skeinmq_queue_time_left_seconds{{{WHO},client_id="id",kind="{kind}",name="{name}"}}': f"{seconds} " * 6,
+              f'skeinmq_messages_dropped_total{{{WHO},reason="queue_refuses"}}': f"0+{5 if alert == 'Refuses' else 0}x5"}
+    labels = {"namespace": "iot", "job": "mq", "kind": kind, "name": name, "severity": "critical" if alert == "Refuses" else "warning"}
+    (runbook,) = [rule["annotations"]["runbook_url"] for rule in rules() if rule["alert"] == f"SkeinMQQueue{alert}"]
+    annotations = {"summary": summary, "description": f"{remedy} {SEE_PROBLEMS}", "runbook_url": runbook}
+    test = {"interval": "1m", "input_series": [{"series": key, "values": values.strip()} for key, values in series.items()],
+            "alert_rule_test": [{"eval_time": "5m", "alertname": f"SkeinMQQueue{each}",
+                                 "exp_alerts": [{"exp_labels": labels, "exp_annotations": annotations}] if each == alert else []}
+                                for each in ("Filling", "Refuses")]}
+    path = tmp_path / "test.yaml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}))
+    done = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, timeout=300, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_alert_for_refusals_ends_with_its_queue(tmp_path):
+    series = {f'skeinmq_queue_time_left_seconds{{{WHO},kind="session",name="old"}}': "0x9 stale",
+              f'skeinmq_messages_dropped_total{{{WHO},reason="queue_refuses"}}': "0+5x10 50x20"}
+    alerts = 'count(ALERTS{alertname="SkeinMQQueueRefuses"})'
+    promtool_test(tmp_path, series, [(alerts, 9, 1), *((alerts, minute, None) for minute in range(10, 18))])
 
 
 def anchor(title):

@@ -98,7 +98,8 @@ def labels_of(name: str, scrape: str) -> str:
     for series in re.findall(rf"^{name}(?:_count)?\{{(.*)\}}", scrape, re.M):
         for label, value in re.findall(r'(\w+)="(.*?)"', series):
             values.setdefault(label, {})[value] = None
-    return "; ".join(f"`{label}`: {', '.join(found)}" if label in ENUMERATED_LABELS else code(label) for label, found in values.items())
+    return "; ".join(f"`{label}`: {', '.join(found)}" if found and label in ENUMERATED_LABELS else code(label)
+                     for label, found in values.items())
 
 
 def drop_reasons() -> list[tuple[str, str]]:

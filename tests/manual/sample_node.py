@@ -15,7 +15,7 @@ PATIENCE = 60
 # The labels of the metrics that get a series only by an event which these nodes do not have.
 WITHOUT_SERIES = {"skeinmq_client_dropped_messages": ("client_id", "limit"), "skeinmq_refusals_total": ("code",),
                   "skeinmq_feed_lag_changes": ("peer",), "skeinmq_connector_rows_total": ("connector",),
-                  "skeinmq_undeclared_messages": ("kind", "name")}
+                  "skeinmq_undeclared_messages": ("kind", "name"), "skeinmq_queue_time_left_seconds": ("client_id", "kind", "name")}
 COMMON = {"node.id": "a", "data_dir": "data", "shards": 1, "admin.listen": "127.0.0.1:0", "storage.reserve_bytes": "1MiB"}
 
 

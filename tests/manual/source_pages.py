@@ -53,14 +53,20 @@ def reason_codes() -> str:
                 "## Why connections end", table(["Code", "Text in `skeinmqctl events` and the log"], sorted(set(endings))))
 
 
+def without_templates(annotation: str) -> str:
+    """A label or the value becomes its name in capitals, and every branch of a condition is shown."""
+    text = re.sub(r"\{\{ (?:if|else|end)\b.*?\}\}", "", annotation)
+    return re.sub(r"\{\{ \$(?:labels\.)?(\w+).*?\}\}", lambda found: found[1].upper(), text)
+
+
 def alerts() -> str:
     parts = []
     for group in yaml.safe_load(read(ALERTS))["groups"]:
         parts.append(f"## {group['name'].removeprefix('skeinmq-').capitalize()}")
         for rule in group["rules"]:
-            summary = re.sub(r"\{\{ \$(?:labels\.)?(\w+).*?\}\}", lambda found: found[1].upper(), rule["annotations"]["summary"])
+            summary, description = (without_templates(rule["annotations"][each]) for each in ("summary", "description"))
             row = (summary, rule["labels"]["severity"], rule.get("for", "0s"))
-            parts += [f"### {rule['alert']}", table(["Summary", "Severity", "After"], [row]), cell(rule["annotations"]["description"])]
+            parts += [f"### {rule['alert']}", table(["Summary", "Severity", "After"], [row]), cell(description)]
     return page("Alerts", ALERTS, f"[alerts.yaml](../../{ALERTS}) has the expressions.", *parts)
 
 

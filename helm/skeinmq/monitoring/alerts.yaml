@@ -216,15 +216,34 @@ groups:
             `skeinmqctl events --kind queue.dropped` names the client that loses messages. If the client will never return, delete its
             session. If the client is slow, raise the queue's limit, or add subscribers. See docs/queues.md.
           runbook_url: docs/reference/alerts.md#skeinmqqueuedrops
-      - alert: SkeinMQQueueRefuses
-        expr: sum by (namespace, job) (rate(skeinmq_messages_dropped_total{reason=~"queue_refuses|total_queue_bytes"}[5m])) > 0
-        for: 1m
+      - alert: SkeinMQQueueFilling
+        expr: min by (namespace, job, kind, name) (skeinmq_queue_time_left_seconds) > 0
+        for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} publishes a second are refused, since a queue is full"
-          description: >-
-            Find the full queue with `skeinmqctl clients list --slow`. Bring that queue's client back online, or raise the limit. See
-            docs/queues.md.
+          summary: >-
+            Queue {{ $labels.name }} ({{ $labels.kind }}) is running out of room{{ if lt $value 1e9 }},
+            and will be full in {{ $value | humanizeDuration }}{{ end }}
+          description: &full_queue_remedy >-
+            {{ if eq $labels.kind "session" }}If the session's client will not return, run
+            `skeinmqctl clients delete -- '{{ $labels.name | reReplaceAll "'" "'\\''" }}'`. If it is connected, make it faster.
+            {{ else if eq $labels.kind "work_queue" }}Start or add workers for the declared queue.
+            {{ else if eq $labels.kind "connector" }}Repair the connector's target: `skeinmqctl connectors show {{ $labels.name }}` has its
+            last error. {{ else if eq $labels.kind "dead_letters" }}Replay or drop the dead letters.
+            {{ end }}`skeinmqctl clients problems` lists such queues with their limits. See docs/queues.md#when-a-queue-fills.
+          runbook_url: docs/reference/alerts.md#skeinmqqueuefilling
+      # No queue is named if it is a tenant's and the scrape has no token, or if only one tenant's part of it is full.
+      - alert: SkeinMQQueueRefuses
+        expr: |-
+          min by (namespace, job, kind, name) (skeinmq_queue_time_left_seconds) == 0
+            or (sum by (namespace, job) (rate(skeinmq_messages_dropped_total{reason=~"queue_refuses|total_queue_bytes"}[5m])) > 0
+              unless on (namespace, job) min_over_time(skeinmq_queue_time_left_seconds[6m]) == 0)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A full queue refuses its publishers{{ if $labels.name }}: {{ $labels.name }} ({{ $labels.kind }}){{ end }}
+          description: *full_queue_remedy
           runbook_url: docs/reference/alerts.md#skeinmqqueuerefuses
       - alert: SkeinMQQueueHeadroom
         expr: max by (namespace, job) (skeinmq_queue_leave_excess_bytes) > 0
@@ -244,18 +263,6 @@ groups:
           description: >-
             The node will soon drop or refuse messages. Start the offline nodes, add a node, or reconnect offline subscribers.
           runbook_url: docs/reference/alerts.md#skeinmqoverquota
-      - alert: SkeinMQQueueGrowth
-        expr: |-
-          sum by (namespace, job) (skeinmq_queued_messages) > 10000
-            and sum by (namespace, job) (deriv(skeinmq_queued_messages[15m])) > 10
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: Queues grow all the time; {{ $value }} messages wait
-          description: >-
-            Reconnect offline subscribers. Spread a slow subscriber's load with a shared subscription. See
-            docs/clients.md#a-back-end-as-a-shared-group.
-          runbook_url: docs/reference/alerts.md#skeinmqqueuegrowth
       - alert: SkeinMQWorkQueueBehind
         expr: max by (namespace, job, queue) (skeinmq_work_queue_oldest_age_seconds) > 900
         for: 5m
@@ -521,25 +528,6 @@ groups:
           description: >-
             If the connector is paused, resume it. Otherwise raise the connector's `window`, `batch` or `concurrency`.
           runbook_url: docs/reference/alerts.md#skeinmqconnectorbehind
-      - alert: SkeinMQConnectorQueueFull
-        expr: skeinmq_connector_queue_bytes / skeinmq_connector_queue_limit_bytes > 0.8
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: The queue of connector {{ $labels.connector }} is {{ $value | humanizePercentage }} full
-          description: >-
-            Repair the system that the connector writes to, or raise `limits.max_connector_queued_bytes`.
-          runbook_url: docs/reference/alerts.md#skeinmqconnectorqueuefull
-      - alert: SkeinMQConnectorQuotaFull
-        expr: skeinmq_connectors_quota_used_bytes / skeinmq_connectors_quota_bytes > 0.8
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: The connectors of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their quota
-          description: >-
-            Find the largest queue with `skeinmqctl connectors list`, before it loses messages. Repair its target, replay or drop its dead
-            letters, or raise `limits.max_total_connector_bytes`. See docs/connectors.md#when-the-target-is-down.
-          runbook_url: docs/reference/alerts.md#skeinmqconnectorquotafull
       - alert: SkeinMQConnectorDeadLetters
         expr: max by (namespace, job, connector) (skeinmq_connector_dead_letters) > 0
         for: 1m
