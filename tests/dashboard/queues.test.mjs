@@ -11,6 +11,7 @@ let broker;
 
 before(async () => {
   const queues = ["welds", "paint", "scrap", "glue", "steps"].map((name) => `{name: ${name}, from: ${name}/+, window: 1}`);
+  queues.push("{name: tight, from: tight/+, max_messages: 5, when_full: refuse}");
   broker = await new Broker([`queues: [${queues.join(", ")}]`, "shared_subscriptions: {groups: [steps=hash_topic]}"]).ready();
   browser = await startBrowser();
 });
@@ -158,5 +159,20 @@ test("an ordered queue names the worker and the job that hold it up", async () =
   const row = visit.page.getByRole("row", { name: /window is full/ });
   assert.match(await row.innerText(), /steps-worker\s+steps\/slow/);
   assert.deepEqual([await visit.findings(), await visit.cutOff()], [[], []]);
+  await visit.close();
+});
+
+test("the overview names a queue before it is full and when it refuses, and leads to it", async () => {
+  const source = await joined("tight-source");
+  for (let job = 0; job < 4; job++) await source.publishAsync("tight/a", "part", { qos: 1 });
+  const visit = await signedIn("#/overview");
+  await visit.page.locator(".notice-warn[data-test=filling]", { hasText: "Start or add workers" }).waitFor();
+  await source.publishAsync("tight/a", "part", { qos: 1 });
+  const notice = visit.page.locator(".notice-bad[data-test=filling]", { hasText: "Its publishers are refused" });
+  await notice.waitFor();
+  await visit.pictures("full-queue");
+  assert.deepEqual([await visit.findings(), await visit.cutOff()], [[], []]);
+  await notice.getByRole("link", { name: "$queue/tight" }).click();
+  await visit.text("$share/tight/tight/+");
   await visit.close();
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathOf, segment } from "../../../broker/admin/dashboard/src/lib/api";
-import type { NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/api_types";
+import type { FillingQueue, NodeOverview, Overview } from "../../../broker/admin/dashboard/src/lib/api_types";
 import { reachable } from "../../../broker/admin/dashboard/src/lib/broker";
 import { jsonFile, passwordFile } from "../../../broker/admin/dashboard/src/lib/download";
 import { bytes, count, duration, expiry, latency, moment, plural, rate, short } from "../../../broker/admin/dashboard/src/lib/format";
@@ -23,6 +23,7 @@ import { parseQuota, QUOTAS, quotaText } from "../../../broker/admin/dashboard/s
 import { treeOf } from "../../../broker/admin/dashboard/src/lib/tree";
 import { visible } from "../../../broker/admin/dashboard/src/lib/visible";
 import { merge } from "../../../broker/admin/dashboard/src/screens/events";
+import { fillingQueues } from "../../../broker/admin/dashboard/src/screens/filling_queues";
 import { recentLosses } from "../../../broker/admin/dashboard/src/screens/loss";
 import { troubles } from "../../../broker/admin/dashboard/src/screens/overview";
 import { ledBy, ranges } from "../../../broker/admin/dashboard/src/screens/partitions";
@@ -213,6 +214,14 @@ test("what is wrong is said in words", () => {
   assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { dropping_clients }))), [
     "archive has lost 12 messages at limits.max_total_queued_bytes.",
   ]);
+});
+
+test("queues that refuse come first, and those that do not grow last", () => {
+  const queue = (client_id: string, seconds_left: number | null, refusing = false) =>
+    ({ client_id, seconds_left, refusing }) as FillingQueue;
+  const a = node("a", { filling_queues: [queue("late", 900), queue("still", null)] });
+  const b = node("b", { filling_queues: [queue("full", null, true), queue("soon", 5)] });
+  assert.deepEqual(fillingQueues(overview(1, a, b, node("older"))).map((each) => each.client_id), ["full", "soon", "late", "still"]);
 });
 
 test("a listener's address as the browser reaches it", () => {

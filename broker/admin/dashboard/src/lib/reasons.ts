@@ -61,4 +61,6 @@ export const PROBLEM_KINDS = new Map<Problem["kind"], string>([
   ["expired", "Messages expired"],
   ["rejecting", "Rejects messages"],
   ["unknown_fields", "Unknown fields"],
+  ["queue_filling", "Queue is filling"],
+  ["queue_full", "Queue is full"],
 ]);

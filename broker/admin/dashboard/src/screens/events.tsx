@@ -15,11 +15,11 @@ const MOST = 500; // the oldest go
 
 const KINDS: [BrokerEvent["kind"] | "", string][] = [
   ["", "All"], ["client.refused", "Refused"], ["client.connected", "Connected"], ["client.disconnected", "Disconnected"],
-  ["queue.dropped", "Dropped"], ["publish.denied", "Publish denied"], ["subscribe.denied", "Subscribe denied"],
-  ["client.problem", "Problem"],
+  ["queue.dropped", "Dropped"], ["queue.refusing", "Queue full"], ["publish.denied", "Publish denied"],
+  ["subscribe.denied", "Subscribe denied"], ["client.problem", "Problem"],
 ];
 const TONES: Record<string, Tone> = {
-  refused: "bad", dropped: "bad", "publish denied": "bad", "subscribe denied": "bad", problem: "bad", connected: "good",
+  refused: "bad", dropped: "bad", refusing: "bad", "publish denied": "bad", "subscribe denied": "bad", problem: "bad", connected: "good",
 };
 
 const keyOf = (event: BrokerEvent) => `${event.node}:${event.id}`;

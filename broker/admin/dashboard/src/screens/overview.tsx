@@ -11,6 +11,7 @@ import { Chart } from "../ui/chart";
 import { ClusterMap } from "../ui/cluster_map";
 import { Loading, Problem, Segments, Title } from "../ui/parts";
 import { Tile } from "../ui/tile";
+import { FillingNotices } from "./filling_queues";
 import { LossNotice, LossTotals, recentLosses } from "./loss";
 import { NodeTables, syncTime } from "./nodes";
 import { ProblemsNotice } from "./problems";
@@ -164,6 +165,7 @@ export function OverviewScreen({ history, error }: { history: History; error: un
           {cluster && (connectors || noConnectors) && (
             <Health cluster={cluster} overview={overview} connectors={connectors?.connectors ?? []} />
           )}
+          <FillingNotices overview={overview} />
           <LossNotice losses={recentLosses(samples)} />
           <ProblemsNotice />
           <Tiles samples={samples} />
