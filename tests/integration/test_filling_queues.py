@@ -82,7 +82,7 @@ def test_one_command_deletes_the_offline_sessions_of_all_nodes(small, name):  # 
 @pytest.fixture
 def defined(start_broker, tmp_path):
     """A node with a definition of each kind. Nothing listens where the connector writes to."""
-    settings = {"limits.max_connector_queued_bytes": MIB, "tenants.list": [{"name": "acme"}],
+    settings = {"limits.max_connector_queued_bytes": MIB, "tenants.list": [{"name": "acme", "max_queued_bytes": MIB}],
                 "queues": [{"name": "jobs", "from": "in", "max_messages": 3_000}],
                 "streams": [{"name": "history", "from": ["in"], "max_bytes": "1MiB"}],
                 "connectors": [{"name": "crm", "type": "http", "url": f"http://127.0.0.1:{free_port()}/", "from": ["in"]}]}
@@ -105,6 +105,16 @@ def test_a_connector_and_a_declared_queue_are_announced_and_never_deleted(define
     assert run(defined, "clients delete --offline-for 1s --tenant acme") == "0 sessions with 0 queued messages deleted\n"
     assert run(defined, "clients delete --offline-for 1s --prefix $") == "0 sessions with 0 queued messages deleted\n"
     assert run(defined, "clients delete --offline-for 1s") == "1 session with 0 queued messages deleted\n"
+
+
+def test_a_shared_queue_is_announced_at_a_tenants_quota(defined):
+    defined.away(5, "backend", "tenants/+/up")
+    publisher = Publisher(defined.join(5), "tenants/acme/up")
+    feed(publisher, 5, lambda: filling(defined).get("backend", {}).get("seconds_left"), "the queue has a time left")
+    assert filling(defined)["backend"]["limit"] == "the tenant's max_queued_bytes"
+    feed(publisher, 200, lambda: filling(defined)["backend"]["refusing"], "the queue refuses the tenant")
+    (event, *_) = defined.api("events?kind=queue.refusing")["events"]
+    assert event["reason"] == "the tenant's max_queued_bytes: the publishers of tenant acme are refused"
 
 
 def test_a_mistake_deletes_nothing(start_broker):

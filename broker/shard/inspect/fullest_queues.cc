@@ -21,8 +21,19 @@ uint64_t MillionthsOf(uint64_t used, uint64_t most) {
 // A queue that is closed by its dead letters is not the cause, and neither is a full disk.
 bool IsFullAndRefuses(const Session& session) {
   const session::QueueNotes* const notes = session.notes_if_any();
-  return session.fullness == routing::Fullness::kQueue &&
-         (notes == nullptr || !notes->dead_letters_full);
+  if (session.fullness == routing::Fullness::kQueue)
+    return notes == nullptr || !notes->dead_letters_full;
+  return session.portions() != nullptr &&
+         std::ranges::any_of(session.portions()->all(),
+                             [](const auto& each) { return each.second.refused; });
+}
+
+// A shared queue counts towards a tenant's quota with that tenant's portion.
+uint64_t BytesOfTenant(const Session& session, uint32_t seat) {
+  if (seat == session.tenant) return session.held_bytes();
+  if (session.portions() == nullptr) return 0;
+  const auto* const portion = session.portions()->Find(static_cast<session::SeatNumber>(seat));
+  return portion == nullptr ? 0 : portion->held[session::TenantPortions::kBytes];
 }
 
 // Dead letters may be dropped. A queue that drops already is a DroppingClient.
@@ -81,25 +92,40 @@ void FullestQueues::Count(const Session& session, const ShardState& state) {
     if (bounds.bytes != Limits::kAnyBytes && session::IsOwnBound(bounds.bytes_bound))
       Offer(kBytes, MillionthsOf(bytes, bounds.bytes), session, &session);
   }
+  if (session.portions() != nullptr) {
+    for (const auto& [seat, portion] : session.portions()->all())
+      CountForTenant(session, seat, state);
+  }
   if (session.of_connector()) Offer(kConnectors, 0, session, &session);
   if (!session.budgeted()) return;
   if (session.holder().empty()) {
     anonymous_bytes_ += session.weight();
     return Offer(kAnonymous, 0, session, nullptr);
   }
-  const uint64_t held = session.budget().counted();
-  Offer(kUsers, held, session, &session.budget());
-  if (session.tenant == 0) return;
-  const uint64_t most =
-      state.env.tenants[session.tenant].tenant->quota(tenants::Quota::kQueuedBytes);
-  if (most != 0) Offer(kTenants, MillionthsOf(held, most), session, &session.budget());
+  const session::QueueBudget& budget = session.budget();
+  Offer(kUsers, budget.counted(), session, &budget);
+  if (budget.limit() != UINT64_MAX)
+    Offer(kShares, MillionthsOf(budget.charged(), budget.limit()), session, &budget);
+  CountForTenant(session, session.tenant, state);
 }
 
-void FullestQueues::Offer(List list, uint64_t urgency, const Session& session, const void* holder) {
+void FullestQueues::CountForTenant(const Session& session, uint32_t seat, const ShardState& state) {
+  if (seat == 0 || BytesOfTenant(session, seat) == 0) return;
+  const tenants::Tenant* const tenant = state.env.tenants[seat].tenant.get();
+  const uint64_t most = tenant->quota(tenants::Quota::kQueuedBytes);
+  if (most == 0) return;
+  const uint64_t held =
+      seat == session.tenant ? session.budget().counted() : BytesOfTenant(session, seat);
+  Offer(kTenants, MillionthsOf(held, most), session, tenant, seat);
+}
+
+void FullestQueues::Offer(List list, uint64_t urgency, const Session& session, const void* holder,
+                          uint32_t seat) {
   std::vector<Entry>& entries = lists_[list];
   const Entry entry{{RoughSize(urgency), RoughSize(session.held_bytes()), session.client_hash()},
                     holder,
-                    {session.slot(), session.token()}};
+                    {session.slot(), session.token()},
+                    seat};
   if (entries.size() == kKept && entry.rank < entries.back().rank) return;
   const auto place =
       std::ranges::find_if(entries, [&](const Entry& each) { return each.rank < entry.rank; });
@@ -112,30 +138,35 @@ void FullestQueues::Offer(List list, uint64_t urgency, const Session& session, c
   if (entries.size() > kKept) entries.pop_back();
 }
 
-QueueLoad FullestQueues::LoadOf(List list, const Session& session, const ShardState& state) {
+QueueLoad FullestQueues::LoadOf(List list, const Session& session, uint32_t seat,
+                                const ShardState& state) {
   const session::QueueBounds bounds = session.Bounds(state.env.limits);
   QueueLoad load{{session.client_id(), std::string(session.user_name()), session.listed_messages(),
                   session.held_bytes(), OfflineSince(session)}};
   load.holder = session.of_connector() ? std::string_view(session.client_id()) : session.holder();
+  load.part = load.bytes;
   load.refuses = bounds.refuses;
   load.chosen = IsFullAndRefuses(session);
   load.refusing = load.chosen;
   load.silent = IsSilent(session, bounds, state.env.now);
   if (list == kRefusing) {
-    const bool by_messages = MillionthsOf(session.unsent_messages(), bounds.messages) >
-                             MillionthsOf(load.bytes, bounds.bytes);
-    list = by_messages ? kMessages : kBytes;
-  }
-  if (list == kMessages) {
+    SetLimit(queues::ReachedLimit(session, state.env.limits), load.bytes, load.bytes, &load);
+  } else if (list == kMessages) {
     SetLimit(LimitHit::kMaxQueuedMessages, session.unsent_messages(), bounds.messages, &load);
   } else if (list == kBytes) {
     SetLimit(publish::WhyFull(bounds.bytes_bound).limit, load.bytes, bounds.bytes, &load);
+  } else if (list == kShares) {
+    SetLimit(LimitHit::kMaxUserQueued, session.budget().charged(), session.budget().limit(), &load);
   } else if (list == kTenants) {
-    SetQuota(*state.env.tenants[session.tenant].tenant, &load);
+    const tenants::Tenant& tenant = *state.env.tenants[seat].tenant;
+    SetQuota(tenant, &load);
+    load.holder = tenants::IdPrefixOf(tenant.name());
+    load.part = BytesOfTenant(session, seat);
   } else if (list == kConnectors) {
     SetQuota(LimitHit::kMaxTotalConnectorBytes, state.quota.connector_budgets, &load);
   } else {
     SetQuota(LimitHit::kMaxTotalQueuedBytes, state.quota.budgets, &load);
+    load.refuses = session.RefusesAtQuota(state.env.limits);
     load.refusing |= session.fullness == routing::Fullness::kNode;
   }
   load.key = queues::KeyOfQueueBound(load.limit, session.rule);
@@ -149,10 +180,11 @@ QueueLoads FullestQueues::Take(const ShardState& state) const {
   for (size_t list = 0; list < lists_.size(); ++list) {
     for (const Entry& entry : lists_[list]) {
       const Session* const session = state.sessions.Find(entry.session);
-      if (session == nullptr || (list == kTenants && session->tenant == 0)) continue;
-      QueueLoad load = LoadOf(static_cast<List>(list), *session, state);
-      if (list == kUsers && session->budgeted())
-        loads.held[load.holder] = session->budget().counted();
+      if (session == nullptr || (list == kTenants && BytesOfTenant(*session, entry.seat) == 0))
+        continue;
+      if ((list == kShares || list == kUsers) && !session->budgeted()) continue;
+      QueueLoad load = LoadOf(static_cast<List>(list), *session, entry.seat, state);
+      if (list == kUsers) loads.held[load.holder] = session->budget().counted();
       if (list == kConnectors) loads.held[load.holder] = load.bytes;
       // A queue that refuses is shown only at the limit that it has reached.
       if (load.chosen == (list == kRefusing)) loads.queues.push_back(std::move(load));

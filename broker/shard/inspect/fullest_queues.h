@@ -1,9 +1,9 @@
 // The few queues of a shard that are nearest to a limit, for QueueForecast.
 //
-// Purpose: a part of the census. A queue has up to four limits: its own in messages and in bytes,
-// its tenant's quota, and the quota of the node or of the connectors. At a quota, the largest queue
-// of the holder who has most is full first. Thread: the shard's; the result on any. Limits: kKept
-// queues for each kind of limit, and kKeptOfHolder of one holder at a quota.
+// Purpose: a part of the census. A queue can reach its own bounds in messages and bytes, its user's
+// share, its tenants' quotas, and the quota of the node or of the connectors. At a quota, the
+// largest queue of the holder who has most is full first. Thread: the shard's; the result on any.
+// Limits: kKept queues for each kind of limit, and kKeptOfHolder of one holder at a quota.
 #pragma once
 
 #include <array>
@@ -22,6 +22,7 @@ namespace skein::shard::inspect {
 // One queue at one of its limits, without `seconds_left`.
 struct QueueLoad : FillingQueue {
   std::string holder = {};  // its user or tenant; a connector's queue is its own holder
+  uint64_t part = 0;        // of `bytes`, what counts towards the limit
   // It is never announced, but it can be the queue that gives way in place of the others.
   bool silent = false;
   bool chosen = false;  // it refuses at a bound or a cap of its own, whatever the other queues hold
@@ -49,15 +50,28 @@ class FullestQueues {
 
  private:
   // Clients without a user name have their own list, because their sum is known only at the end.
-  enum List : uint8_t { kRefusing, kMessages, kBytes, kTenants, kUsers, kAnonymous, kConnectors };
+  enum List : uint8_t {
+    kRefusing,
+    kMessages,
+    kBytes,
+    kShares,
+    kTenants,
+    kUsers,
+    kAnonymous,
+    kConnectors
+  };
   struct Entry {
     std::tuple<uint64_t, uint64_t, uint32_t> rank;  // the greatest first
     const void* holder = nullptr;
     SessionRef session;
+    uint32_t seat = 0;  // only in kTenants
   };
 
-  void Offer(List list, uint64_t urgency, const session::Session& session, const void* holder);
-  static QueueLoad LoadOf(List list, const session::Session& session, const ShardState& state);
+  void CountForTenant(const session::Session& session, uint32_t seat, const ShardState& state);
+  void Offer(List list, uint64_t urgency, const session::Session& session, const void* holder,
+             uint32_t seat = 0);
+  static QueueLoad LoadOf(List list, const session::Session& session, uint32_t seat,
+                          const ShardState& state);
 
   std::array<std::vector<Entry>, kConnectors + 1> lists_;
   uint64_t anonymous_bytes_ = 0;

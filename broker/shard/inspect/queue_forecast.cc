@@ -10,14 +10,17 @@ namespace {
 
 constexpr double kNoEnd = std::numeric_limits<double>::infinity();
 
-bool IsQuota(LimitHit limit) {
-  return limit == LimitHit::kMaxTotalQueuedBytes || limit == LimitHit::kMaxTotalConnectorBytes ||
-         limit == LimitHit::kTenantQueuedBytes;
+bool IsOfOneHolder(LimitHit limit) {
+  return limit == LimitHit::kTenantQueuedBytes || limit == LimitHit::kMaxUserQueued;
 }
 
-// Only a tenant's quota is for a single holder.
+bool IsQuota(LimitHit limit) {
+  return limit == LimitHit::kMaxTotalQueuedBytes || limit == LimitHit::kMaxTotalConnectorBytes ||
+         IsOfOneHolder(limit);
+}
+
 std::pair<LimitHit, std::string> QuotaOf(const QueueLoad& load) {
-  return {load.limit, load.limit == LimitHit::kTenantQueuedBytes ? load.holder : ""};
+  return {load.limit, IsOfOneHolder(load.limit) ? load.holder : ""};
 }
 
 void ForgetUnseen(auto* trends, TimeMs now) {
@@ -99,15 +102,15 @@ QueueForecast::Outlook QueueForecast::OutlookOf(const QueueLoad& load, const Que
     return trend.PerSecond(now, load.room());
   };
   const bool shared = IsQuota(load.limit) && !load.chosen;
-  const double own =
-      rate_of(queues_[{load.limit, load.client_id}], shared ? load.bytes : load.used);
+  const double own = rate_of(queues_[{load.limit, load.holder + '\0' + load.client_id}],
+                             shared ? load.part : load.used);
   // The sum falls for a while when another queue is deleted.
   const double all = shared ? std::max(own, rate_of(quotas_[QuotaOf(load)], load.used)) : own;
   Outlook outlook{&load, own > 0};
   if (all > 0) outlook.seconds = static_cast<double>(load.room()) / all;
   const double growth = own > 0 ? own * outlook.seconds : 0;
   const auto held = loads.held.find(load.holder);
-  outlook.final_bytes = static_cast<double>(load.bytes) + growth;
+  outlook.final_bytes = static_cast<double>(load.part) + growth;
   outlook.final_held = static_cast<double>(held == loads.held.end() ? 0 : held->second) + growth;
   return outlook;
 }

@@ -65,8 +65,8 @@ class QueueForecast {
 
   Outlook OutlookOf(const QueueLoad& load, const QueueLoads& loads, TimeMs now);
 
-  Trends queues_;  // by client id
-  Trends quotas_;  // by tenant, if the quota is a tenant's
+  Trends queues_;  // by holder and client id
+  Trends quotas_;  // by holder, if the quota has only one
   uint64_t placement_ = 0;
   std::vector<FillingQueue> filling_;
 };

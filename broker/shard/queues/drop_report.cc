@@ -20,6 +20,24 @@ std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule) {
   return LimitKey(bound);
 }
 
+LimitHit ReachedLimit(const Session& session, const Limits& limits) {
+  const LimitHit quota =
+      session.of_connector() ? LimitHit::kMaxTotalConnectorBytes : LimitHit::kMaxTotalQueuedBytes;
+  if (session.portions() != nullptr) {
+    for (const auto& [seat, portion] : session.portions()->all()) {
+      if (portion.refused && portion.limit() != UINT64_MAX)
+        return portion.cap < portion.tenant_cap ? quota : LimitHit::kTenantQueuedBytes;
+    }
+  }
+  // A queue refuses a little below its bound while it drains, and to keep room for other tenants.
+  const session::QueueBounds bounds = session.Bounds(limits);
+  if (session.held_bytes() >= bounds.bytes && session.unsent_messages() < bounds.messages)
+    return publish::WhyFull(bounds.bytes_bound).limit;
+  if (session.unsent_messages() > bounds.messages / 2) return LimitHit::kMaxQueuedMessages;
+  if (session.held_bytes() > bounds.bytes / 2) return publish::WhyFull(bounds.bytes_bound).limit;
+  return session.over_user_share() ? LimitHit::kMaxUserQueued : quota;
+}
+
 // The messages are counted for the node when the session ends.
 void DropReport::Overflowed(Session& session) {
   Lost(session, LimitHit::kMaxSessionMemory, session.waiting_messages());
@@ -88,21 +106,21 @@ void DropReport::Warn(const Loss& loss) {
   incident.event = event;
 }
 
+void DropReport::AddRefusalEvent(const Session& queue, std::string_view whom) {
+  const std::string key = KeyOfQueueBound(ReachedLimit(queue, env_.limits), queue.rule);
+  ClientEvent& event =
+      diagnostics_.events.Add(env_.now, EventKind::kRefusing, queue.client_id(), {}, {},
+                              key + ": " + std::string(whom) + " are refused", queue.user_name());
+  event.rule = key;
+}
+
 void DropReport::Refusing(Session& session) {
   if (!MayWarn(session.client_id(), session.user_name(), &session.notes().next_warning)) return;
-  const session::QueueBounds bounds = session.Bounds(env_.limits);
-  const session::Room bound =
-      session.unsent_messages() >= bounds.messages ? session::Room::kFull : bounds.bytes_bound;
-  const LimitHit limit = publish::WhyFull(bound).limit;
-  const std::string key = KeyOfQueueBound(limit, session.rule);
-  ClientEvent& event =
-      diagnostics_.events.Add(env_.now, EventKind::kRefusing, session.client_id(), {}, {},
-                              key + ": its publishers are refused", session.user_name());
-  event.rule = key;
+  AddRefusalEvent(session, "its publishers");
   env_.Log(LogLevel::kWarn, "queue.refusing",
            {{"client_id", session.client_id()},
             {"user", session.user_name()},
-            {"limit", kLimitNames[static_cast<size_t>(limit)]},
+            {"limit", kLimitNames[static_cast<size_t>(ReachedLimit(session, env_.limits))]},
             {"queued_messages", session.waiting_messages()},
             {"queued_bytes", session.held_bytes()}});
 }
@@ -111,6 +129,7 @@ void DropReport::RefusingTenant(const Session& queue, std::string_view tenant,
                                 const session::TenantPortions::Portion& portion) {
   if (!env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, tenant, queue.client_id()}, env_.now))
     return;
+  AddRefusalEvent(queue, "the publishers of tenant " + std::string(tenant));
   const uint64_t messages = portion.held[session::TenantPortions::kMessages];
   const uint64_t bytes = portion.held[session::TenantPortions::kBytes];
   if (queue.of_dead_letters()) {

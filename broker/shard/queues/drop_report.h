@@ -13,6 +13,8 @@ namespace skein::shard::queues {
 
 // The configuration key that sets this bound for a session. rule: the session's, or null.
 std::string KeyOfQueueBound(LimitHit bound, const QueueRule* rule);
+// The limit at which a queue, or a tenant's portion of it, refuses.
+LimitHit ReachedLimit(const session::Session& session, const Limits& limits);
 
 class DropReport : private Uses<Env, Diagnostics> {
  public:
@@ -49,6 +51,7 @@ class DropReport : private Uses<Env, Diagnostics> {
 
  private:
   void Warn(const Loss& loss);
+  void AddRefusalEvent(const session::Session& queue, std::string_view whom);
   bool MayWarn(std::string_view client_id, std::string_view user_name, TimeMs* next_warning);
 };
 

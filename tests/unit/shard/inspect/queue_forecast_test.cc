@@ -56,16 +56,16 @@ class ForecastTest : public testing::Test {
  protected:
   static constexpr uint64_t kQuota = 1'000'000;  // about 900 messages
 
-  void Begin(QueueRules rules = {}) {
+  void Begin(QueueRules rules = {}, uint32_t user_percent = 100) {
     NodeOptions options;
     options.shards = 2;
     options.limits.max_total_queued_bytes = kQuota;
-    options.limits.when_node_full = WhenNodeFull::kDrop;
+    options.limits.max_user_queued_percent = user_percent;
     options.queue_rules = std::move(rules);
     scene_.emplace(options);
   }
-  static QueueRule Rule(const std::string& user, uint32_t messages, QueueRule::WhenFull when_full) {
-    return {user, "", messages, 0, QueueRule::Drop::kDefault, when_full};
+  static QueueRule Rule(const std::string& user, uint32_t messages, WhenFull when_full) {
+    return {user, "", messages, 0, QueueDrop::kDefault, when_full};
   }
   // Each second has the bursts, and then a census.
   void Run(int seconds, const std::vector<Burst>& bursts = {}) {
@@ -97,7 +97,7 @@ class ForecastTest : public testing::Test {
 };
 
 TEST_F(ForecastTest, TheTimeLeftAtTheQuotaComesTrue) {
-  Begin({Rule("backend", 0, QueueRule::WhenFull::kRefuse)});
+  Begin();
   scene_->Away({"old", "t", 1, "backend"});
   scene_->Away({"small", "u", 0, "device"});
   const std::vector<Burst> traffic = {{"t", 20}, {"u", 2}};
@@ -157,8 +157,7 @@ TEST_F(ForecastTest, TheUserWhoHoldsMostIsNamedAndNotTheLargestQueue) {
 }
 
 TEST_F(ForecastTest, ABoundOfItsOwnIsAnnouncedUnlessTheSessionIsToDropThere) {
-  Begin({Rule("strict", 50, QueueRule::WhenFull::kRefuse),
-         Rule("sensor", 50, QueueRule::WhenFull::kDrop)});
+  Begin({Rule("strict", 50, WhenFull::kRefuse), Rule("sensor", 50, WhenFull::kDrop)});
   scene_->Away({"strict", "t", 0, "strict"});
   scene_->Away({"sensor", "t", 0, "sensor"});
   scene_->Away({"large", "l", 1, "backend"});
@@ -174,6 +173,17 @@ TEST_F(ForecastTest, ABoundOfItsOwnIsAnnouncedUnlessTheSessionIsToDropThere) {
   EXPECT_THAT(events, testing::Contains(testing::AllOf(
                           testing::Field(&ClientEvent::kind, EventKind::kRefusing),
                           testing::Field(&ClientEvent::client_id, scene_->IdOf("strict")))));
+}
+
+TEST_F(ForecastTest, AUsersShareIsALimit) {
+  Begin({}, /*user_percent=*/10);
+  scene_->Away({"old", "t", 0, "backend"});
+  Run(4, {{"t", 10}});
+  EXPECT_EQ(First().key, "limits.max_user_queued_percent");
+  EXPECT_NEAR(static_cast<double>(First().seconds_left.value()), 6, 1);
+  Run(8, {{"t", 10}});
+  EXPECT_TRUE(First().refusing);
+  EXPECT_EQ(First().key, "limits.max_user_queued_percent");
 }
 
 TEST(FillingQueueTest, EachKindHasItsRemedyAndANameIsOnlyAnArgument) {

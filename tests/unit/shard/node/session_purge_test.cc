@@ -35,8 +35,7 @@ bool HasSession(QueueScene* scene, const std::string& id) {
 TEST(SessionPurgeTest, OnlyClientsThatStayedOfflineGoAndTheirTopicsFlowAgain) {
   NodeOptions options;
   options.shards = 2;
-  options.queue_rules = {
-      {"backend", "", 3, 0, QueueRule::Drop::kDefault, QueueRule::WhenFull::kRefuse}};
+  options.queue_rules = {{"backend", "", 3, 0, QueueDrop::kDefault, WhenFull::kRefuse}};
   QueueScene scene(options);
   scene.Away({"gone", "t", 1, "backend"});
   scene.Away({"back", "u"});
