@@ -83,7 +83,7 @@ def test_one_command_deletes_the_offline_sessions_of_all_nodes(small, name):  # 
 def defined(start_broker, tmp_path):
     """A node with a definition of each kind. Nothing listens where the connector writes to."""
     settings = {"limits.max_connector_queued_bytes": MIB, "tenants.list": [{"name": "acme", "max_queued_bytes": MIB}],
-                "queues": [{"name": "jobs", "from": "in", "max_messages": 3_000}],
+                "queues": [{"name": "jobs", "from": "in", "max_messages": 3_000}, {"name": "tenant.print", "from": "tenants/acme/job"}],
                 "streams": [{"name": "history", "from": ["in"], "max_bytes": "1MiB"}],
                 "connectors": [{"name": "crm", "type": "http", "url": f"http://127.0.0.1:{free_port()}/", "from": ["in"]}]}
     config = tmp_path / "skeinmq.yaml"
@@ -109,9 +109,13 @@ def test_a_connector_and_a_declared_queue_are_announced_and_never_deleted(define
 
 def test_a_shared_queue_is_announced_at_a_tenants_quota(defined):
     defined.away(5, "backend", "tenants/+/up")
+    printer = defined.join(5)
+    for _ in range(200):  # twice the quota, which does not bound the tenant's own declared queue
+        printer.publish("tenants/acme/job", bytes(10_000), qos=1)
     publisher = Publisher(defined.join(5), "tenants/acme/up")
     feed(publisher, 5, lambda: filling(defined).get("backend", {}).get("seconds_left"), "the queue has a time left")
-    assert filling(defined)["backend"]["limit"] == "the tenant's max_queued_bytes"
+    (queue,) = filling(defined).values()
+    assert queue["limit"] == "the tenant's max_queued_bytes" and queue["room"] > queue["queued_bytes"]
     feed(publisher, 200, lambda: filling(defined)["backend"]["refusing"], "the queue refuses the tenant")
     (event, *_) = defined.api("events?kind=queue.refusing")["events"]
     assert event["reason"] == "the tenant's max_queued_bytes: the publishers of tenant acme are refused"

@@ -5,6 +5,7 @@
 
 #include "broker/shard/inspect/client_scan.h"
 #include "broker/shard/inspect/dropping_client.h"
+#include "broker/shard/kernel/group_names.h"
 #include "broker/shard/queues/delivery_policy.h"
 #include "broker/shard/queues/drop_report.h"
 
@@ -75,6 +76,8 @@ void QueueLoads::Merge(const QueueLoads& other) {
   queues.insert(queues.end(), other.queues.begin(), other.queues.end());
   for (const auto& [holder, bytes] : other.held)
     held[holder] += bytes;
+  for (const auto& [holder, bytes] : other.exempt)
+    exempt[holder] += bytes;
   placement += other.placement;
 }
 
@@ -114,6 +117,14 @@ void FullestQueues::CountForTenant(const Session& session, uint32_t seat, const 
   const tenants::Tenant* const tenant = state.env.tenants[seat].tenant.get();
   const uint64_t most = tenant->quota(tenants::Quota::kQueuedBytes);
   if (most == 0) return;
+  const DeclaredQueue* const queue =
+      session.of_queue()
+          ? FindQueue(state.env.options.queues, session::QueueNameOf(session.client_id()))
+          : nullptr;
+  if (queue != nullptr && tenants::OwnsQueue(tenant->prefix(), *queue)) {
+    exempt_[tenants::IdPrefixOf(tenant->name())] += BytesOfTenant(session, seat);
+    return;
+  }
   const uint64_t held =
       seat == session.tenant ? session.budget().counted() : BytesOfTenant(session, seat);
   Offer(kTenants, MillionthsOf(held, most), session, tenant, seat);
@@ -174,7 +185,7 @@ QueueLoad FullestQueues::LoadOf(List list, const Session& session, uint32_t seat
 }
 
 QueueLoads FullestQueues::Take(const ShardState& state) const {
-  QueueLoads loads{{}, {{"", anonymous_bytes_}}, state.cluster.moves()};
+  QueueLoads loads{{}, {{"", anonymous_bytes_}}, state.cluster.moves(), exempt_};
   for (session::PartitionId id = 0; id < state.env.options.partitions; ++id)
     loads.placement += state.cluster.IsServedHere(id) ? 1 : 0;
   for (size_t list = 0; list < lists_.size(); ++list) {

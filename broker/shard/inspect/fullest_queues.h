@@ -34,6 +34,8 @@ struct QueueLoads {
   std::vector<QueueLoad> queues;
   std::map<std::string, uint64_t> held;  // bytes by holder, at the node's or the connectors' quota
   uint64_t placement = 0;                // changes when partitions come or go
+  // By tenant: the bytes of its own declared queues. They are in `used`, but fill no other queue.
+  std::map<std::string, uint64_t> exempt = {};
 };
 
 // Rounds down by an eighth at most. Queues of about one size thus keep their order as they grow.
@@ -75,6 +77,7 @@ class FullestQueues {
 
   std::array<std::vector<Entry>, kConnectors + 1> lists_;
   uint64_t anonymous_bytes_ = 0;
+  std::map<std::string, uint64_t> exempt_;
 };
 
 }  // namespace skein::shard::inspect

@@ -118,10 +118,14 @@ QueueForecast::Outlook QueueForecast::OutlookOf(const QueueLoad& load, const Que
 void QueueForecast::Update(const QueueLoads& loads, TimeMs now) {
   // The queues that come with a partition are no growth.
   if (std::exchange(placement_, loads.placement) != loads.placement) quotas_.clear();
+  std::vector<QueueLoad> queues = loads.queues;
   std::vector<Outlook> outlooks;
-  outlooks.reserve(loads.queues.size());
-  for (const QueueLoad& load : loads.queues)
+  for (QueueLoad& load : queues) {
+    const auto exempt = loads.exempt.find(load.holder);
+    if (load.limit == LimitHit::kTenantQueuedBytes && exempt != loads.exempt.end())
+      load.used -= std::min(load.used, exempt->second);
     outlooks.push_back(OutlookOf(load, loads, now));
+  }
   ForgetUnseen(&queues_, now);
   ForgetUnseen(&quotas_, now);
   std::ranges::sort(outlooks, {}, &Outlook::Order);
