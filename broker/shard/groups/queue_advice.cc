@@ -22,7 +22,7 @@ std::optional<MissedQueue> MissedByGroup(const Env& env, std::string_view prefix
   const DeclaredQueue* queue = FindQueue(env.options.queues, name);
   if (queue == nullptr && !prefix.empty())
     queue = FindQueue(env.options.queues, tenants::OwnGroupName(name));
-  if (queue == nullptr || !IsVisible(prefix, *queue)) return std::nullopt;
+  if (queue == nullptr || queue->unconfirmed || !IsVisible(prefix, *queue)) return std::nullopt;
   return WithOtherFilter(*queue);
 }
 
@@ -33,6 +33,7 @@ std::optional<MissedQueue> MissedByAlias(const Env& env, std::string_view prefix
   const std::string name =
       std::string(prefix.empty() ? "" : tenants::kGroupPrefix).append(typed.substr(0, slash));
   if (auto missed = MissedByGroup(env, prefix, name)) return missed;
+  if (!env.options.has_all_queues) return std::nullopt;  // the name may be one of the catalog
   for (const DeclaredQueue& queue : env.options.queues) {
     if (!IsVisible(prefix, queue)) continue;
     if (slash != typed.npos && typed.substr(slash + 1) == queue.from.substr(prefix.size()))
@@ -78,8 +79,7 @@ std::string MissedQueue::Advice(std::string_view prefix) const {
 std::optional<MissedQueue> FindMissedQueue(const Env& env, std::string_view prefix,
                                            std::string_view group, bool alias) {
   const routing::ParsedFilter parsed = routing::ParseFilter(group);
-  if (!parsed.shared() || !env.options.has_all_queues || FindByGroup(env.options, group) != nullptr)
-    return std::nullopt;
+  if (!parsed.shared() || FindByGroup(env.options, group) != nullptr) return std::nullopt;
   if (alias && tenants::OwnGroupName(parsed.share_name) == "$queue")
     return MissedByAlias(env, prefix, parsed.topic_filter.substr(prefix.size()));
   return MissedByGroup(env, prefix, parsed.share_name);
