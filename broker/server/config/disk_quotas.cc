@@ -17,11 +17,12 @@ void DeriveQuotas(const Disk& disk, Limits* limits) {
   // The connectors' quota must not undercut the limit that an operator has given each of them.
   if (!limits->derives_connector_queued_bytes) return;
   if (limits->derives_total_connector_bytes) derive(1, &limits->max_total_connector_bytes);
-  // One connector may fill the quota.
+  // One connector may fill the quota, and beyond that keep what a failover or a reload has brought.
+  uint64_t& one = limits->max_connector_queued_bytes;
   if (limits->max_total_connector_bytes == Limits::kAnyBytes) {
-    derive(1, &limits->max_connector_queued_bytes);
+    derive(1, &one);
   } else {
-    limits->max_connector_queued_bytes = limits->max_total_connector_bytes;
+    one = std::max(one, limits->max_total_connector_bytes);
   }
 }
 

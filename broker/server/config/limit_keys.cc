@@ -147,7 +147,7 @@ constexpr Field kLimitKeys[] = {
         "limits.max_connector_queued_bytes", Unit::kBytes, {kKiB, kTiB},
         "Bytes in the queue of one connector, and as many of its dead letters; no limit of "
         "clients' queues holds for them. Beyond: the queue is full, and dead letters are dropped.")
-        .Usually("the connectors' quota")
+        .Usually("`4GiB`, or the connectors' quota if that is more")
         .OrUnlimited()
         .Reloads(),
     Number<&Limits::max_total_connector_bytes>(

@@ -43,7 +43,7 @@ constexpr uint64_t kDiskGiB = uint64_t{1} << 30;
 constexpr uint64_t kNoQuota = Limits::kAnyBytes >> 20;
 
 TEST(DiskQuotasTest, TheyFollowFromTheDiskAndTheCopies) {
-  EXPECT_THAT(QuotasOn({kDiskGiB}), testing::ElementsAre(384, 128, 128, 128));
+  EXPECT_THAT(QuotasOn({kDiskGiB}), testing::ElementsAre(384, 128, 4'096, 128));
   EXPECT_THAT(QuotasOn({240 * kDiskGiB, 3}), testing::ElementsAre(30'720, 10'240, 10'240, 10'240));
   EXPECT_THAT(QuotasOn({}), testing::ElementsAre(4'096, kNoQuota, 4'096, 4'096));
 }
@@ -57,11 +57,11 @@ TEST(DiskQuotasTest, AnUpgradeLowersNone) {
 
 TEST(DiskQuotasTest, WhatIsConfiguredHolds) {
   EXPECT_THAT(QuotasOn({kDiskGiB}, "max_total_queued_bytes: 4GiB, max_outbox_bytes: 2MiB"),
-              testing::ElementsAre(4'096, 128, 128, 2));
+              testing::ElementsAre(4'096, 128, 4'096, 2));
   EXPECT_THAT(QuotasOn({kDiskGiB}, "max_connector_queued_bytes: 500MiB"),
               testing::ElementsAre(384, kNoQuota, 500, 128));
   EXPECT_THAT(QuotasOn({kDiskGiB}, "max_total_connector_bytes: 500MiB"),
-              testing::ElementsAre(384, 500, 500, 128));
+              testing::ElementsAre(384, 500, 4'096, 128));
 }
 
 TEST(QueueKeysTest, AQuotaThatIsRaisedByAReloadGivesWhatItGivesAtAStart) {
