@@ -193,5 +193,5 @@ def test_the_stored_form_opens(tmp_path):
     """See tests/compat/README.md."""
     site, facts = unpack("work-queues", tmp_path)
     done = set()
-    with site, Worker(site.start().wait_whole().nodes["a"].address, done, durable=False):
+    with site, Worker(site.restart(DECLARATION).nodes["a"].address, done, durable=False):
         wait_until(lambda: done == set(range(facts["jobs"])), DEADLINE, "all jobs are done")

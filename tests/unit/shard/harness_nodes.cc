@@ -344,9 +344,19 @@ Node::Routes Node::RoutesOfSessions() const {
         group.stored |= flags && worker && session.recorded();
         group.declared |= session.of_queue();
         if (session.of_queue() && groups::IsOrderedQueue(state.env, key.first)) group.holders = 1;
-        routes[key] = shared ? group.Encode() : 1;
+        const routing::Fullness own =
+            worker ? state.quota.FullnessOf(session) : routing::Fullness::kNone;
+        const bool first = !routes.contains(key);
+        group.fullness = first    ? own
+                         : shared ? std::min(group.fullness, own)
+                                  : std::max(group.fullness, own);
+        routes[key] = shared ? group.Encode() : routing::WeightOf(group.fullness);
       }
     });
+    for (const std::string& filter : state.quota.refused_filters) {
+      uint32_t& weight = routes[{filter, ClusterMap::ToRoute(state.cluster.self())}];
+      weight = std::max(weight, routing::WeightOf(routing::Fullness::kQueue));
+    }
   }
   return routes;
 }
