@@ -70,9 +70,9 @@ void Books::Received(size_t session, const std::string& topic, const std::string
   ++received_;
   SessionBook& book = sessions_[session];
   const std::string who = book.client_id + " got " + payload;
-  const bool wanted = std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
-                                  [&](auto& s) { return Matches(s.filter, topic); });
-  if (!wanted) return Broken(who + ", which it has not subscribed to");
+  const auto wanted =
+      std::ranges::find_if(book.subscriptions, [&](auto& s) { return Matches(s.filter, topic); });
+  if (wanted == book.subscriptions.end()) return Broken(who + ", which it has not subscribed to");
   const int times = ++book.received[payload];
   const bool shared =
       std::any_of(book.subscriptions.begin(), book.subscriptions.end(),
@@ -81,8 +81,8 @@ void Books::Received(size_t session, const std::string& topic, const std::string
     if (shared) return;  // a job can run twice while its queue's filter changes
     if (book.durable && times > 1) Broken(who + ", a will, twice");
     if (times == 1)
-      wills_.Received(payload,
-                      {book.client_id, book.partition, at, book.last_connection, book.hinted});
+      wills_.Received(payload, {book.client_id, book.partition, at, book.last_connection,
+                                book.hinted, wanted->acknowledged});
     return;
   }
   const auto known = by_payload_.find(payload);

@@ -183,7 +183,7 @@ void Client::OnClosed() {
               << (sent_away_ ? ", was sent away" : "") << "\n";
   ConnectionBook& connection = books_.wills().last(number_);
   connection.closed_at = node_.now();
-  connection.watched_at_end = books_.AreWillsWatched();
+  connection.closed_event = books_.now();
   connection.sent_away = sent_away_;
   if (leaving_) {
     // Who is told that the connection has ended knows that the broker took DISCONNECT in.

@@ -31,7 +31,7 @@ class Exceptions {
       if (IsSentByNewOwner(queued_by)) return WillExcuse::kSentByNewOwner;
       if (IsSentByEdge(queued_by)) return WillExcuse::kSentByEdge;
     }
-    if (IsRepeatedToNewSubscriber(arrival.at)) return WillExcuse::kNewSubscriber;
+    if (IsRepeatedToNewSubscriber(arrival)) return WillExcuse::kNewSubscriber;
     if (log_.WasUnavailable(arrival.partition, {own_.closed_at - FaultLog::kSettleMs, queued_by}))
       return WillExcuse::kSubscriberIsOut;
     // The outbox that a failed node has left delays what follows, also for a served session.
@@ -129,9 +129,10 @@ class Exceptions {
   }
 
   // Only a subscriber that has had the first attempt recognises the repeat.
-  bool IsRepeatedToNewSubscriber(TimeMs arrived_at) const {
+  bool IsRepeatedToNewSubscriber(const WillJudge::Arrival& arrival) const {
     const size_t owner = log_.OwnerAt(own_.partition, own_.closed_at);
-    return !own_.watched_at_end && log_.EndOf(owner, own_.closed_at) <= arrived_at;
+    return arrival.subscribed_event > own_.closed_event &&
+           log_.EndOf(owner, own_.closed_at) <= arrival.at;
   }
 
   const WillJudge::Rules& rules_;

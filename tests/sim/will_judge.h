@@ -31,10 +31,10 @@ struct ConnectionBook {
   TimeMs asked_at = 0;          // CONNECT
   TimeMs accepted_at = kNever;  // CONNACK
   TimeMs closed_at = kNever;
-  bool watched = false;        // at its CONNACK, a durable session had subscribed to wills
-  bool watched_at_end = true;  // the same, when it was closed
-  bool sent_away = false;      // the broker has sent DISCONNECT
-  bool abandoned = false;      // the client left it open, and connected again
+  bool watched = false;                // at its CONNACK, a durable session had subscribed to wills
+  uint64_t closed_event = UINT64_MAX;  // closed_at, in the order of Books::Next()
+  bool sent_away = false;              // the broker has sent DISCONNECT
+  bool abandoned = false;              // the client left it open, and connected again
   Farewell farewell = Farewell::kNone;
 };
 
@@ -78,6 +78,7 @@ class WillJudge {
     TimeMs at = 0;
     std::map<int, int> newest = {};  // by client: the newest connection that it has heard from
     bool hinted = false;             // see SessionBook
+    uint64_t subscribed_event = 0;   // its SUBACK, in the order of Books::Next()
   };
 
   // A client's connections are numbered from 1.

@@ -39,6 +39,7 @@ struct Case {
   std::function<void(Story&)> tell;
 };
 constexpr const char* kFault = "a fault";
+constexpr uint64_t kSubscribed = 100;  // the event of the subscriber's SUBACK
 
 std::string VerdictOn(const Case& each, bool late) {
   Story story;
@@ -47,7 +48,8 @@ std::string VerdictOn(const Case& each, bool late) {
   judge.Open(0, story.first);
   for (const ConnectionBook& connection : story.later)
     judge.Open(0, connection);
-  if (late) judge.Received("w", {"subscriber", kThird, 40'000, {{0, 2}}, story.hinted});
+  if (late)
+    judge.Received("w", {"subscriber", kThird, 40'000, {{0, 2}}, story.hinted, kSubscribed});
   const std::vector<std::string> broken = judge.Judge(story.rules, story.faults.log());
   EXPECT_EQ(judge.counts().judged, 1u);
   if (!broken.empty()) return kFault;
@@ -264,7 +266,7 @@ TEST(WillJudgeTest, ANewOwnerSendsAWillLateOnlyIfItWasCutFromTheOldOne) {
 TEST(WillJudgeTest, AFailoverRepeatsAWillOnlyToASubscriberThatHasComeSince) {
   const auto story = [](size_t failed, bool watched) {
     return [=](Story& s) {
-      s.first.watched_at_end = watched;
+      s.first.closed_event = watched ? kSubscribed + 1 : kSubscribed - 1;
       s.faults.Kill(failed, 30'000);
     };
   };
