@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "absl/container/btree_map.h"
+#include "broker/base/types.h"
 #include "broker/session/queue_budget.h"
 
 namespace skein::session {
@@ -33,7 +34,8 @@ class TenantPortions {
     // As in QueueNotes.
     uint64_t cap = UINT64_MAX;
     uint64_t tenant_cap = UINT64_MAX;
-    bool refused = false;  // as queues::FullPortions has last found it
+    bool refused = false;   // as queues::FullPortions has last found it
+    TimeMs refused_at = 0;  // when that began
   };
 
   TenantPortions() = default;

@@ -18,6 +18,7 @@ namespace {
 
 // While the trimmer reads, a queue takes a sixteenth and so much more than its bound.
 constexpr Portions::Amount kOverrun = {4'096, uint64_t{2} << 20};
+constexpr TimeMs kMarksSpreadMs = 1'000;  // then every node that is in reach has them
 // Stands for the shared queues where the overdraft is divided among a tenant's queues.
 constexpr uint64_t kSharedQueues = 16;
 
@@ -133,13 +134,17 @@ Judgement TenantCaps::Judge(Session& session, const mqtt::Message& message,
                                        : JudgeAtBound(session, portion, message.cost(), judgement);
 }
 
-// Marks on routes keep most publishers away from a full portion. A will, a repeated message and the
-// session's own message pass them, and cannot wait, so those get some more room.
+// Marks on routes keep publishers away from a full portion. What still comes when all nodes have
+// them cannot wait: a will, the session's own message, or an outbox, which would hold up the other
+// tenants' messages. So those get some more room.
 Room TenantCaps::RoomInRefusing(Session& session, SeatNumber seat, const mqtt::Message& message,
                                 bool spared) {
   const uint64_t cost = message.cost();
   if (portions_.WhyRefuses(session, seat, {2, 2 * cost}) == Room::kFree) return Room::kFree;
-  if (!session.portions()->Find(seat)->refused) quota_.ReviewPortions(session);
+  const Portions::Portion& portion = *session.portions()->Find(seat);
+  if (!portion.refused) quota_.ReviewPortions(session);
+  spared |= portion.refused && env_.now >= portion.refused_at + kMarksSpreadMs &&
+            message.qos() != Qos::kAtMostOnce;
   spared |= message.client_hash() == session.client_hash();
   return portions_.WhyRefuses(session, seat, {1, cost}, spared ? kOverrun : Portions::Amount());
 }

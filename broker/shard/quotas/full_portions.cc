@@ -93,7 +93,10 @@ bool FullPortions::AddFiltersOfQueue(session::Session& queue, Quota::Filters* fi
     const bool was_full = std::exchange(portion.refused, full);
     if (!full) continue;
     const tenants::Tenant& tenant = *env_.tenants[seat].tenant;
-    if (!was_full) report_.RefusingTenant(queue, tenant.name(), portion);
+    if (!was_full) {
+      portion.refused_at = env_.now;
+      report_.RefusingTenant(queue, tenant.name(), portion);
+    }
     for (const std::string_view filter : own) {
       std::string inside = FilterInside(tenant.prefix(), filter);
       if (!inside.empty()) filters->insert(std::move(inside));

@@ -201,6 +201,24 @@ TEST(SharedRefusingQueueTest, ARefusedTenantsMessageReachesNobody) {
   }
 }
 
+TEST(SharedRefusingQueueTest, AFullPortionDoesNotHoldUpAnOutbox) {
+  NodeOptions options;
+  options.nodes = 2;
+  options.fixed = true;
+  options.limits.hold_ms = 0;
+  SharedQueue test(options, /*busy_quota=*/5'000);
+  test.scene().Away({"backend", "tenants/+/up", 1, "backend"});
+  std::vector<int> acknowledged = test.Flood(3, 0);
+  test.scene().node().Kill(1);
+  std::ranges::copy(test.Send("busy", 400), std::back_inserter(acknowledged));
+  std::ranges::copy(test.Send("quiet", 1), std::back_inserter(acknowledged));
+  ASSERT_EQ(acknowledged.size(), 404U);
+  test.scene().node().Revive(1);
+  for (int steps = 0; steps < 100; ++steps)
+    test.scene().node().Advance(100);
+  EXPECT_EQ(test.scene().session("backend").waiting_messages(), 404U);
+}
+
 TEST(SharedRefusingQueueTest, LargeMessagesDoNotJumpTheReserve) {
   NodeOptions options;
   options.queue_rules = {
