@@ -14,6 +14,7 @@ sys.path[:0] = [str(TESTS / folder) for folder in ("", "integration", "conforman
 import stored  # noqa: E402  (the paths above are needed first)
 import stored_version3  # noqa: E402
 import stored_version4  # noqa: E402
+import stored_version5  # noqa: E402
 from admin_client import ask  # noqa: E402
 from deployment import FIXTURES, PREFIX, Deployment, pack  # noqa: E402
 from support.versions import RELEASES  # noqa: E402
@@ -54,6 +55,9 @@ def fill(site, release, web):
         stored_version3.write_all(site)
     if RELEASES[release] >= 4:
         facts["version4"] = stored_version4.write_all(site)
+    if RELEASES[release] >= 5:
+        facts["version5"] = True
+        stored_version5.write_all(site)
     stored.write_queues(site)
     stored.write_groups(site)
     facts["packet_ids"] = stored.write_handshakes(site)

@@ -28,7 +28,8 @@ def write_definitions(site: Deployment) -> None:
 def check_definitions(site: Deployment) -> None:
     wait_for_catalog(*site.nodes.values())
     for node in site.nodes.values():
-        assert sorted(each["owner"] or "" for each in listed(node).values()) == ["", *["git"] * 5]
+        owners = [each["owner"] or "" for each in listed(node).values() if each["kind"] not in ("formats", "streams")]
+        assert sorted(owners) == ["", *["git"] * 5]
     wait_connector(site, "hot-plant", state="running")
     publisher, backend = site.connect("publisher"), site.connect("backend")
     backend.subscribe("alarms/plant", "+/stamped", qos=1)

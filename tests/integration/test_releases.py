@@ -4,6 +4,7 @@ import pytest
 import stored
 import stored_version3
 import stored_version4
+import stored_version5
 from admin_client import control
 from deployment import FIXTURES, unpack
 from support.versions import RELEASES
@@ -37,6 +38,8 @@ def test_everything_is_there(fixture, tmp_path):
             stored_version3.check_all(site)
         if "version4" in facts:
             stored_version4.check_all(site, facts["version4"])
+        if "version5" in facts:
+            stored_version5.check_all(site)
         version = RELEASES[fixture.split("/")[0]]
         for name, node in site.nodes.items():
             assert site.status(name)["cluster_version"] == version
