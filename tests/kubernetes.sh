@@ -9,7 +9,6 @@
 #   -k EXPRESSION        selects scenarios; --collect-only lists them; -n 3 runs three at a time
 #
 #   SKEINMQD         this tree's program, with its skeinmqctl and skeinmq-bench beside it; default: the release build
-#   OLDER_SKEINMQD   a program of 8d1647b; default: the one that tests/helm/mixed_versions.sh has built. Without it that upgrade is skipped.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -72,9 +71,6 @@ fi
 
 export SKEINMQD=${SKEINMQD-$root/build/release/cmd/skeinmqd/skeinmqd}
 [[ -x $SKEINMQD ]] || refuse "there is no $SKEINMQD: build it, or set SKEINMQD"
-for built in "$root"/build/older/8d1647b*/build/cmd/skeinmqd/skeinmqd; do
-  [[ ! -x $built ]] || export OLDER_SKEINMQD=${OLDER_SKEINMQD-$built}
-done
 "$python" "$here/images.py" "$SCENARIO_FOLDER/images.tar"
 PATH=$PATH:$programs/bin SCENARIO_IMAGE=localhost/skeinmq:$(sed -n 's/^version: //p' "$root/helm/skeinmq/Chart.yaml") \
   "$here/machine.sh" "$SCENARIO_FOLDER" "$python" "$here/cluster.py" "${scenarios[@]}"

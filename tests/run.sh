@@ -280,7 +280,6 @@ test_upgrade_from() { # COMMIT
 }
 
 test_kubernetes() {
-  step "8d1647b: build" - "$root/tests/helm/mixed_versions.sh" 8d1647b --collect-only
   step "Kubernetes" "$results/kubernetes.xml" "$root/tests/kubernetes.sh" -n "$((jobs + 1))" --junitxml="$results/kubernetes.xml"
   step "Kubernetes with IPv6" "$results/ipv6.xml" "$root/tests/kubernetes.sh" --ipv6 -k ipv6 --junitxml="$results/ipv6.xml"
   step "rehearsal of a release" "$results/rehearsal.xml" "$root/tests/rehearse.sh" "$root/build/release" --junitxml="$results/rehearsal.xml"
@@ -372,9 +371,7 @@ run_long_lane() {
       test_hostile release 1
       ;;
     upgrades)
-      test_upgrade_from 8d1647b
-      test_upgrade_from 25255be
-      test_upgrade_from e8d8298
+      test_upgrade_from 5ea6ad70
       test_upgrade_from 1790aa85
       ;;
     kubernetes) ! has_micromamba tests/kubernetes.sh || test_kubernetes ;;

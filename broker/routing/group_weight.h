@@ -3,9 +3,9 @@
 // Purpose: the one encoding of that route's weight. Usually it is 2 for each connected member, 1 if
 // all are offline, or the mark of full queues (fullness.h). A group that keeps its order also says
 // where its backlog is, so that newer messages are queued behind the backlog. Such a weight has the
-// fullness in its lowest four bits, and is used from cluster version 2 on. From version 3 on, the
-// highest bit marks a weight with flags: an even one has only `stored`. Thread: pure. Limits: in an
-// odd weight each count is capped at 255; with flags, holders and receivers at 63.
+// fullness in its lowest four bits. The highest bit marks a weight with flags: an even one has only
+// `stored`. Thread: pure. Limits: in an odd weight each count is capped at 255; with flags, holders
+// and receivers at 63.
 #pragma once
 
 #include <algorithm>
@@ -81,7 +81,7 @@ struct GroupWeight {
                         .declared = (weight & kDeclared) != 0,
                         .lagging = (weight & kLagging) != 0,
                         .watching = (weight & kWatching) != 0};
-    // Only a connected worker can lag, so the two flags share a bit. Older nodes refuse a new bit.
+    // Only a connected worker can lag, so the two flags share a bit.
     if (!decoded.has_connected_worker()) std::swap(decoded.lagging, decoded.deserted);
     return decoded;
   }

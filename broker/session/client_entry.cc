@@ -56,15 +56,6 @@ std::optional<ClientEntry> DecodeClientEntry(PartitionId partition, const Stored
                      DecodeWillLogin(value.login())};
 }
 
-std::string LegacyNameOf(const ClientEntry& entry) {
-  if (entry.kind == EntryKind::kPresenceNumbers)
-    return std::string(kLegacyNumbers) + std::to_string(entry.up_to);
-  if (entry.kind == EntryKind::kWill && entry.claim == 0) return entry.client_id;
-  return std::string(entry.kind == EntryKind::kWill ? kLegacyWill : kLegacyOnline) +
-         std::to_string(entry.claim) + (entry.edge ? "@" + std::to_string(*entry.edge) : "") + "/" +
-         entry.client_id;
-}
-
 std::optional<ClientEntry> LegacyEntryOf(const SessionImage& image) {
   const std::string& name = image.client_id;
   ClientEntry entry{EntryKind::kWill, image.key};

@@ -1,8 +1,8 @@
 // What the owner of a client id stores of it beside its session.
 //
-// Purpose: presence and wills as values, and their two forms in a store: entries, and below cluster
-// version 2 sessions with names that no client can have. Only client_entry.cc knows those names.
-// Thread: values.
+// Purpose: presence and wills as values, and their two forms in a store: entries, and in data of
+// cluster version 1 sessions with names that no client can have. Only client_entry.cc knows those
+// names. Thread: values.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ struct ClientEntry {
   mqtt::MessagePtr will = {};
   std::optional<uint32_t> edge = {};  // the node of the connection; none: the one that wrote this
   TimeMs due = kNever;
-  WillLoginPtr login = {};  // with a claim, or if it is held; from cluster version 5 on
+  WillLoginPtr login = {};  // with a claim, or if it is held
 };
 
 // The value of its PutEntry.
@@ -32,8 +32,7 @@ std::string EncodeClientEntry(const ClientEntry& entry);
 // None: the value is damaged.
 std::optional<ClientEntry> DecodeClientEntry(PartitionId partition, const StoredEntry& stored);
 
-// The client id of the session that stands for it below cluster version 2.
-std::string LegacyNameOf(const ClientEntry& entry);
+// Reads a session that stands for an entry in data of cluster version 1.
 // None: the session is no such entry.
 std::optional<ClientEntry> LegacyEntryOf(const SessionImage& image);
 

@@ -24,14 +24,11 @@ inline PacketId ArbitraryPacketId(std::string_view client_id, uint64_t seed) {
   return static_cast<PacketId>(kPacketIdsPerRecord + (StableHash(client_id, seed) % kChoices));
 }
 
-// Returns the first packet id of a session that is loaded. can_record: the cluster version allows
-// NextPacketId. Without that record, each load would skip to the same id.
-inline PacketId PacketIdAfterLoad(const SessionImage& image, bool can_record, TimeMs now) {
+// Returns the first packet id of a session that is loaded.
+inline PacketId PacketIdAfterLoad(const SessionImage& image) {
   const bool recorded = image.next_packet_id != 0;
   const PacketId next = recorded ? image.next_packet_id : PacketId{1};
   if (image.disconnected_at != kNever && (recorded || image.last_sent == 0)) return next;
-  if (!recorded && !can_record)
-    return ArbitraryPacketId(image.client_id, static_cast<uint64_t>(now));
   return static_cast<PacketId>(((next - 1 + kPacketIdsSkipped) % UINT16_MAX) + 1);
 }
 

@@ -60,7 +60,7 @@ struct WillRecord {
   uint32_t delay_seconds = 0;
   // Rules that came with the credentials had a say. They are not stored, see WillLogin.
   bool trusted = false;
-  WillLoginPtr login = {};  // from cluster version 5 on
+  WillLoginPtr login = {};
 };
 
 // --- records -------------------------------------------------------------------------------------
@@ -70,10 +70,10 @@ struct Connected {
   uint32_t expiry_seconds = 0;
   uint8_t version = 4;
   std::optional<WillRecord> will;
-  std::string user_name = {};                      // see SessionImage
-  uint64_t account = 0;                            // the same
-  std::shared_ptr<const LastSeen> last_seen = {};  // from cluster version 2 on
-  bool of_stream = false;                          // from cluster version 5 on
+  std::string user_name = {};  // see SessionImage
+  uint64_t account = 0;        // the same
+  std::shared_ptr<const LastSeen> last_seen = {};
+  bool of_stream = false;
 };
 
 // The connection ended. The will, if still wanted, is due at will_due (kNever: not wanted).
@@ -81,7 +81,7 @@ struct Disconnected {
   TimeMs at = 0;
   uint32_t expiry_seconds = 0;
   TimeMs will_due = kNever;
-  std::shared_ptr<const LastSeen> last_seen = {};  // from cluster version 2 on
+  std::shared_ptr<const LastSeen> last_seen = {};
 };
 struct WillDone {};
 // The session is over, with all that belongs to it.
@@ -89,9 +89,9 @@ struct Ended {};
 struct Subscribed {
   std::string_view filter;  // as in SUBSCRIBE
   routing::SubscriptionOptions options;
-  // See ReplayMark; none: its retained replay is over. From cluster version 2 on.
+  // See ReplayMark; none: its retained replay is over.
   std::optional<std::string> replay_after = {};
-  std::string reader = {};  // EncodeStreamReader(); empty: it is none. From cluster version 5 on.
+  std::string reader = {};  // EncodeStreamReader(); empty: it is none.
 };
 struct Unsubscribed {
   std::string_view filter;
@@ -115,7 +115,7 @@ struct Enqueued {
 struct Sent {
   uint64_t sequence = 0;
   PacketId packet_id = 0;
-  // From cluster version 4 on, the record is repeated when a job's delivery has failed.
+  // The record is repeated when a job's delivery has failed.
   uint32_t delivery = 0;  // the number of the next one
 };
 // PUBREC came for it.
@@ -135,7 +135,7 @@ struct DroppedOldest {
   uint64_t messages = 0;
   uint64_t cost = 0;
 };
-// The packet id of the next message to the client; see packet_ids.h. From cluster version 4 on.
+// The packet id of the next message to the client; see packet_ids.h.
 struct NextPacketId {
   PacketId packet_id = 0;
 };
@@ -153,7 +153,7 @@ struct InboundReleased {
 
 // State of the broker itself, by kind and key within the partition; it belongs to no session, so
 // SessionKey::number is 0. Entries that are appended one after the other reach a copy together or
-// not at all. From cluster version 2 on.
+// not at all.
 struct PutEntry {
   EntryKind kind = EntryKind::kOnline;
   std::string_view key;

@@ -18,10 +18,6 @@ constexpr const char* kFixedList =
 void SetWithoutCoordinator(ops::Cluster* status) {
   status->copies = 1;
   status->min_copies = 1;
-  status->on_one_machine = 0;
-  status->state_version = 0;
-  status->to_move = 0;
-  status->to_copy = 0;
 }
 
 std::vector<ops::Member> MembersOf(const CoordinatorView& known) {
@@ -103,7 +99,6 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
   status.min_copies = config_.cluster_min_copies;
   status.missing_copies = ops::UnlessEmpty(known.node.missing_copies);
   status.at_risk_since = ops::TimeOrNull(known.node.counts.at_risk_since);
-  status.on_one_machine = 0;
   for (const RowEntry& entry : known.state.rows) {
     view.table.push_back({{entry.since, entry.row.owner}, {}});
     for (const replication::Copy& copy : entry.row.in_sync)
@@ -112,7 +107,7 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
     status.at_risk += living < status.copies ? 1 : 0;
     status.below_min += living > 0 && living < status.min_copies ? 1 : 0;
     status.offline += living == 0 ? 1 : 0;
-    *status.on_one_machine += known.state.IsOnOneMachine(entry.row) ? 1 : 0;
+    status.on_one_machine += known.state.IsOnOneMachine(entry.row) ? 1 : 0;
   }
   status.coordinator = config_.coordinator();
   status.coordinator_error = ops::OrNull(known.store_error);

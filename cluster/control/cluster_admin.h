@@ -61,7 +61,6 @@ class ClusterAdmin {
     return parts_.coordinator == nullptr ? parts_.fixed_members : parts_.coordinator->Nodes();
   }
   const PeerNet& net() const { return *parts_.net; }
-  bool AllLinked() const { return net().Linked().size() + 1 >= Members().size(); }
   // Returns "#" and the number for a node that is no longer known.
   std::string NameOf(uint32_t number) const;
   // See admin::Peers.

@@ -121,10 +121,9 @@ void Clustering::NoteWaiting(const std::string& text) {
 
 absl::Status Clustering::AwaitOldPeers(const sigset_t& signals) {
   while (!SignalWaits(signals)) {
-    const std::vector<std::string> old = FindOldPeers(net_options_);
-    const bool waits = !old.empty();
-    NoteWaiting(waits ? OldNodesRun(old) : "");
-    if (!waits) return absl::OkStatus();
+    const std::vector<std::string> old = FindOldPeers(net_options_, config_.node_id);
+    NoteWaiting(OldNodesRun(old));
+    if (old.empty()) return absl::OkStatus();
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
   return absl::CancelledError("stopped while waiting for the other nodes");
@@ -173,6 +172,15 @@ void Clustering::GuardFormation(CoordinatorOptions* options) {
   options->may_form = [guard](bool brings_data) { return guard->MayForm(brings_data); };
 }
 
+absl::StatusOr<std::string> Clustering::Upgrade(StateStore* store, TimeMs now) const {
+  ASSIGN_OR_RETURN(const std::vector<std::string> old,
+                   FindOldMembers(net_options_, config_.node_id, config_.data_dir, store));
+  if (!old.empty()) return OldNodesRun(old);
+  return State1Upgrade{
+      store, config_.node_id, config_.data_dir, net_options_.partitions, ports_.prepare_store, log_}
+      .Step(now);
+}
+
 absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerOptions* options) {
   RETURN_IF_ERROR(FindStatefulSet());
   ASSIGN_OR_RETURN(auto store, config_.cluster_etcd.empty()
@@ -194,10 +202,8 @@ absl::Status Clustering::JoinCoordinator(const sigset_t& signals, shard::BrokerO
   coordinator.evict_ms = net_options_.silence_ms = TimeMs{config_.cluster_evict_after} * 1'000;
   coordinator.cluster_version = ports_.versions->initial();
   ASSIGN_OR_RETURN(coordinator.set_damaged_aside, ports_.find_damage());
-  coordinator.upgrade = [this, partitions = options->partitions](auto* state_store, TimeMs now) {
-    const State1Upgrade upgrade{state_store, config_.node_id,      config_.data_dir,
-                                partitions,  ports_.prepare_store, log_};
-    return upgrade.Step(now);
+  coordinator.upgrade = [this](StateStore* state_store, TimeMs now) {
+    return Upgrade(state_store, now);
   };
   coordinator.on_waiting = [this](const std::string& text) { NoteWaiting(text); };
   GuardFormation(&coordinator);
@@ -336,8 +342,7 @@ absl::Status Clustering::Commit(uint32_t version) {
   if (coordinator_ == nullptr) return absl::OkStatus();
   if (broker_ == nullptr) return absl::FailedPreconditionError("the node starts");
   return coordinator_->RaiseVersion(version, [this, version](const ClusterState& state) {
-    RETURN_IF_ERROR(CheckSupport(version, VersionsOf(MembersIn(state))));
-    return CheckRoomForDeal(state, coordinator_->View().node.queues);
+    return CheckSupport(version, VersionsOf(MembersIn(state)));
   });
 }
 

@@ -103,6 +103,8 @@ class Clustering final : public VersionPeers {
   absl::Status FindStatefulSet();
   void GuardFormation(CoordinatorOptions* options);
   absl::Status AwaitOldPeers(const sigset_t& signals);
+  // See CoordinatorOptions::upgrade.
+  absl::StatusOr<std::string> Upgrade(StateStore* store, TimeMs now) const;
   void NoteWaiting(const std::string& text);
   std::vector<PeerVersions> VersionsOf(const std::vector<Member>& members) const;
   CoordinatorEvents Events();

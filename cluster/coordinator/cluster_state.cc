@@ -51,7 +51,7 @@ json WithUnknown(json object, const std::string& unknown) {
   return object;
 }
 
-// 25255be keeps the field `machine` as it finds it, so the field names the process that it is of.
+// 25255be kept the field `machine` as it found it, so the state names the process that it is of.
 std::string ProcessOf(const NodeEntry& node) {
   return absl::StrCat(absl::Hex(node.store), "/", node.life);
 }
@@ -220,28 +220,24 @@ std::string Format(const ClusterState& state) {
                    {"store", absl::StrCat(absl::Hex(node.store))},
                    {"life", node.life},
                    {"state", NameOf(node.status)},
-                   {"since", node.since}};
+                   {"since", node.since},
+                   {"shards", node.shards}};
     if (!node.zone.empty()) nodes[name]["zone"] = node.zone;
     if (!node.machine.empty())
       nodes[name].update({{"machine", node.machine}, {"machine_of", ProcessOf(node)}});
     if (node.suspected != 0) nodes[name]["suspected"] = node.suspected;
-    if (!node.why.empty() && state.cluster_version >= kStateFormat3Version)
-      nodes[name]["why"] = node.why;
-    if (state.cluster_version >= kEvenDealVersion) nodes[name]["shards"] = node.shards;
+    if (!node.why.empty()) nodes[name]["why"] = node.why;
     nodes[name] = WithUnknown(nodes[name], node.unknown);
   }
   std::string rows;
   for (const RowEntry& row : state.rows)
     absl::StrAppend(&rows, rows.empty() ? "" : " ", FormatRow(row));
-  json object{{"format", ClusterState::kFirstFormat},
+  json object{{"format", ClusterState::kFormat},
+              {"cluster_version", state.cluster_version},
               {"id", state.id},
               {"version", state.version},
               {"nodes", std::move(nodes)},
               {"rows", rows}};
-  if (state.cluster_version >= kStateFormat3Version) {
-    object["format"] = state.cluster_version >= kEvenDealVersion ? ClusterState::kFormat : 3;
-    object["cluster_version"] = state.cluster_version;
-  }
   if (!state.deal.empty())
     object.update({{"deal", FormatDeal(state.deal)}, {"dealt_for", state.dealt_for}});
   if (state.copies != 0) object["copies"] = state.copies;
@@ -254,7 +250,7 @@ absl::StatusOr<ClusterState> ParseState(std::string_view text) {
   try {
     ClusterState state;
     const int format = object.value("format", 0);
-    state.cluster_version = object.value("cluster_version", kFirstClusterVersion);
+    state.cluster_version = std::max(object.value("cluster_version", 0U), kOldestClusterVersion);
     if (format < ClusterState::kFirstFormat || format > ClusterState::kFormat ||
         state.cluster_version > kNewestClusterVersion) {
       return absl::UnimplementedError(absl::StrCat(

@@ -43,9 +43,9 @@ struct NodeEntry {
   uint64_t suspected = 0;
   std::string zone = {};     // empty: not known
   std::string unknown = {};  // see ClusterState
-  std::string why = {};      // the evidence for kAway; stored from cluster version 2 on
+  std::string why = {};      // the evidence for kAway
   std::string machine = {};  // where this life runs; empty: not known
-  uint32_t shards = 0;       // stored from cluster version 4 on; 0: not known
+  uint32_t shards = 0;       // 0: not known
 
   void SetStatus(NodeStatus next, TimeMs now);
   void SetAway(TimeMs now, std::string evidence);
@@ -61,16 +61,14 @@ struct RowEntry {
 };
 
 struct ClusterState {
-  // The first is written while the cluster version is 1: the release that knows no other one drops
-  // the fields that it does not know.
-  static constexpr int kFirstFormat = 2;
+  static constexpr int kFirstFormat = 2;  // that is read
   static constexpr int kFormat = 4;
 
   std::string id;  // differs for every cluster that was ever formed
   uint64_t version = 0;
   std::map<std::string, NodeEntry> nodes;  // by name
   std::vector<RowEntry> rows;              // by partition
-  uint32_t cluster_version = kFirstClusterVersion;
+  uint32_t cluster_version = kOldestClusterVersion;
   // The fields that a newer program has written, as a JSON object, or empty. They are written back.
   std::string unknown;
   Deal deal;              // empty: there is none yet; see placement.h
@@ -88,7 +86,8 @@ struct ClusterState {
 };
 
 std::string Format(const ClusterState& state);
-// Unimplemented: of a version that is not known here. DataLoss: it makes no sense.
+// A cluster version below kOldestClusterVersion is raised to that, so the next write converts the
+// state. Unimplemented: of a version that is not known here. DataLoss: it makes no sense.
 absl::StatusOr<ClusterState> ParseState(std::string_view text);
 
 // --- rules ---
@@ -179,8 +178,7 @@ size_t CopiesOf(const std::string& node, const ClusterState& state);
 // Some partition would be offline without the node.
 bool HoldsLastCopy(shard::NodeNumber node, const ClusterState& state);
 
-// The nodes that may have copies. Their machines count only if all of them name one: an older
-// program places by zone alone, and would give back each partition that it is given.
+// The nodes that may have copies. Their machines count only if all of them name one.
 std::vector<Candidate> CandidatesOf(const ClusterState& state, const CopyPolicy& policy,
                                     TimeMs now);
 

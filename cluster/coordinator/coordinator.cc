@@ -425,8 +425,6 @@ absl::Status Coordinator::RaiseVersion(
     return ReadAndCommit([&](ClusterState* state) {
       if (state->cluster_version >= version) return absl::OkStatus();
       state->cluster_version = version;
-      if (state->nodes.contains(options_.node))
-        state->nodes[options_.node].shards = options_.shards;
       return check(*state);
     });
   });

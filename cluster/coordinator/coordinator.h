@@ -41,8 +41,8 @@ struct CoordinatorOptions {
   TimeMs lease_ms = MembershipOptions().lease_ms;
   TimeMs evict_ms = MembershipOptions().evict_ms;
   uint32_t cluster_version = kNewestClusterVersion;  // of a cluster that this node forms
-  // Converts the state of an old release before the node joins, see State1Upgrade::Step(). Empty:
-  // nothing is converted.
+  // Runs before the node changes anything, until it returns an empty text. Any other text says what
+  // the conversion of an old cluster waits for; see cluster/upgrade/. Empty: nothing is converted.
   std::function<absl::StatusOr<std::string>(StateStore* store, TimeMs now)> upgrade;
   // Empty: the store is sound. Else it leaves the data directory empty; see
   // storage/rocksdb/damage.h.

@@ -17,7 +17,7 @@ constexpr TimeMs kRelinkMs = 1'000;
 // Shards repeat a lag while it lasts.
 constexpr TimeMs kLagFreshMs = 500;
 // The turns in which unlinked members step aside. The first success ends it for the others, so a
-// later turn only comes if the node of the earlier one cannot write, or runs an older release.
+// later turn only comes if the node of the earlier one cannot write.
 constexpr TimeMs kWorstPlacedMs = 0;
 constexpr TimeMs kHigherNumberMs = 700;
 constexpr TimeMs kLowerNumberMs = 2'000;

@@ -8,9 +8,6 @@
 namespace skein::cluster {
 namespace {
 
-// The default lease of the older release, whose nodes do not report their lease.
-constexpr TimeMs kUnreportedLeaseMs = 10'000;
-
 // SUBACKs and retained publishes wait for each linked node, member or not.
 bool IsClogged(const PeerLink& link, shard::NodeNumber self, TimeMs now) {
   constexpr TimeMs kOfLastLinkMs = 1'500;  // for this long a verdict may be about the previous link
@@ -41,19 +38,17 @@ bool MemberFeed::WasMember(const NodeEntry& node) const {
 }
 
 bool MemberFeed::MayStillAcknowledge(const NodeEntry& node, const PeerLink& link,
-                                     uint32_t cluster_version, TimeMs now) const {
+                                     TimeMs now) const {
   if (link.report.aside || link.ended() || !WasMember(node)) return false;
   // A node holds its acknowledgements once a member has answered no ping for most of its lease. A
   // ping that is answered after the eviction does not extend the lease: the state with the eviction
   // reaches the node first.
   if (link.report.lease_ms != 0)
     return now < std::min(link.heard_at, out_since_.at(node.number)) + link.report.lease_ms;
-  // A node that this member has never answered also holds its acknowledgements, unless it may run
-  // release 8d1647b.
-  if (link.heard_at == 0 && cluster_version >= kPeerLeaseVersion)
+  // A node that this member has never answered also holds its acknowledgements.
+  if (link.heard_at == 0)
     return now < std::min(counted_since_, out_since_.at(node.number)) + lease_ms_;
-  return now < out_since_.at(node.number) +
-                   (link.heard_at == 0 ? lease_ms_ : std::max(lease_ms_, kUnreportedLeaseMs));
+  return now < out_since_.at(node.number) + lease_ms_;
 }
 
 MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDetector& detector,
@@ -85,8 +80,7 @@ MemberFeed::News MemberFeed::Update(const ClusterState& state, const FailureDete
     if (link.up &&
         (of_its_membership ? now - out->second >= 2 * kLastWordMs : IsClogged(link, self_, now)))
       news.end_links.push_back(node.number);
-    if (MayStillAcknowledge(node, link, state.cluster_version, now) &&
-        absl::c_linear_search(members_, node.number))
+    if (MayStillAcknowledge(node, link, now) && absl::c_linear_search(members_, node.number))
       members.push_back(node.number);
   }
   if (nodes != nodes_) news.links = nodes_ = std::move(nodes);

@@ -40,8 +40,7 @@ class MemberFeed {
   // The node's present process was seen as a member.
   bool WasMember(const NodeEntry& node) const;
   // An evicted node may not know it yet, and go on acknowledging while its lease lasts.
-  bool MayStillAcknowledge(const NodeEntry& node, const PeerLink& link, uint32_t cluster_version,
-                           TimeMs now) const;
+  bool MayStillAcknowledge(const NodeEntry& node, const PeerLink& link, TimeMs now) const;
 
   shard::NodeNumber self_;
   TimeMs lease_ms_;

@@ -193,8 +193,7 @@ void MembershipCore::StepServing() {
   unfit_ = stays ? problem : "";
   const bool others_ready = absl::c_any_of(state_.nodes, [this](const auto& node) {
     const PeerLink& link = detector_.LinkTo(node.second.number);
-    return node.second.status == NodeStatus::kActive && detector_.Hears(link) &&
-           (link.report.ready || link.report.lease_ms == 0);
+    return node.second.status == NodeStatus::kActive && detector_.Hears(link) && link.report.ready;
   });
   restores_ =
       options_.guards_budget && others_ready && !store_silent() && rows_.counts().restorer == self_;
@@ -416,8 +415,6 @@ void MembershipCore::Wish(ClusterState* state) {
     self.since = wall_;
     Register(options_.node, std::move(self), state).IgnoreError();
   }
-  found->second.machine = options_.self.machine;  // 8d1647b drops it with each write
-  if (state->cluster_version >= kEvenDealVersion) found->second.shards = options_.self.shards;
   const std::map<std::string, NodeEntry> before = state->nodes;
   WishEvictions(state);
   WishOwnStatus(state);

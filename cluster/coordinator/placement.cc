@@ -28,7 +28,7 @@ std::vector<Candidate> NodesToDeal(const ClusterState& state, const CopyPolicy& 
     most_shards = std::max(most_shards, node.shards);
   for (Candidate& node : nodes) {
     node.lives = node.serves = true;
-    if (node.shards == 0) node.shards = most_shards;  // as just after `cluster finalize`
+    if (node.shards == 0) node.shards = most_shards;  // it has not started since the upgrade
   }
   return nodes;
 }
@@ -82,7 +82,7 @@ bool MayForget(const NodeEntry& node, const ClusterState& state, const CopyPolic
 
 Deal DealOf(const ClusterState& state, const CopyPolicy& policy, TimeMs now) {
   const std::vector<Candidate> nodes = NodesToDeal(state, policy, now);
-  if (state.cluster_version < kEvenDealVersion || nodes.empty()) return Deal(state.rows.size());
+  if (nodes.empty()) return Deal(state.rows.size());
   const size_t copies = policy.CopiesIn(state);
   if (StoredCopies(state, nodes) == std::min(copies, nodes.size())) return state.deal;
   Deal before = state.deal;
@@ -96,7 +96,7 @@ Deal DealOf(const ClusterState& state, const CopyPolicy& policy, TimeMs now) {
 void StoreDeal(const CopyPolicy& policy, TimeMs now, ClusterState* state) {
   // A drained node may come back to its partitions, and lends its quota to their owners until then.
   const auto drains = [](const auto& node) { return node.second.status == NodeStatus::kDraining; };
-  if (state->cluster_version < kEvenDealVersion || absl::c_any_of(state->nodes, drains)) return;
+  if (absl::c_any_of(state->nodes, drains)) return;
   const std::vector<Candidate> nodes = NodesToDeal(*state, policy, now);
   // Not for fewer copies: nodes differ in cluster.copies while a change of it is rolled out.
   if (StoredCopies(*state, nodes) >= std::min(policy.CopiesIn(*state), nodes.size())) return;

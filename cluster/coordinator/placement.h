@@ -1,8 +1,7 @@
 // Which nodes should have each partition, by the cluster's state.
 //
-// Purpose: from cluster version 4 on the state has a deal, which changes only when a node is added,
-// is removed or runs elsewhere (docs/adr/0055). Before that, nodes are ranked by rendezvous
-// hashing. Thread: pure.
+// Purpose: the state has a deal, which changes only when a node is added, is removed or runs
+// elsewhere (docs/adr/0055). Thread: pure.
 #pragma once
 
 #include "cluster/coordinator/cluster_state.h"
@@ -18,7 +17,7 @@ bool MayForget(const NodeEntry& node, const ClusterState& state, const CopyPolic
                TimeMs now);
 
 // Returns the deal for the state's nodes, which takes some milliseconds unless it is the stored
-// one. Its rows are empty before cluster version 4.
+// one.
 Deal DealOf(const ClusterState& state, const CopyPolicy& policy, TimeMs now);
 // Makes that deal the stored one, from which the next one is derived.
 void StoreDeal(const CopyPolicy& policy, TimeMs now, ClusterState* state);

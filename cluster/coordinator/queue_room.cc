@@ -76,13 +76,4 @@ QueueExcess FindQueueExcess(const ClusterState& state, const QueueLoads& loads,
   return excess;
 }
 
-absl::Status CheckRoomForDeal(const ClusterState& raised, const QueueLoads& loads) {
-  if (raised.cluster_version < kEvenDealVersion || !raised.deal.empty() ||
-      FindQueueExcess(raised, loads, [](const std::string&) { return true; }).bytes == 0)
-    return absl::OkStatus();
-  return absl::ResourceExhaustedError(
-      "dealing the partitions evenly would move queues to a node that has no room for them; let "
-      "the subscribers catch up, or raise limits.max_total_queued_bytes");
-}
-
 }  // namespace skein::cluster

@@ -16,7 +16,7 @@
 
 namespace skein::cluster {
 
-// By member. A member that is not linked, or of an older release, has a quota of 0.
+// By member. A member that is not linked has a quota of 0.
 using QueueLoads = std::map<std::string, QueueLoad>;
 
 QueueLoads LoadsOf(const ClusterState& state, const std::vector<PeerLink>& links,
@@ -30,8 +30,5 @@ struct QueueExcess {
 // Draining members leave, whatever `stays` says. A node whose quota is not known has room for all.
 QueueExcess FindQueueExcess(const ClusterState& state, const QueueLoads& loads,
                             absl::FunctionRef<bool(const std::string& node)> stays);
-// The same check for a state whose cluster version is being raised: the first deal moves
-// partitions.
-absl::Status CheckRoomForDeal(const ClusterState& raised, const QueueLoads& loads);
 
 }  // namespace skein::cluster

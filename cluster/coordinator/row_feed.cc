@@ -9,17 +9,16 @@ namespace skein::cluster {
 
 bool RowFeed::Ranking::Update(const ClusterState& state, const CopyPolicy& policy, TimeMs wall) {
   std::vector<Candidate> now = CandidatesOf(state, policy, wall);
-  const bool dealt = state.cluster_version >= kEvenDealVersion;
-  const bool changed =
-      now != candidates || copies != policy.CopiesIn(state) || (dealt && stored != state.deal);
+  const bool changed = now != candidates || wanted.empty() || copies != policy.CopiesIn(state) ||
+                       stored != state.deal;
   if (changed) {
     candidates = std::move(now);
     copies = policy.CopiesIn(state);
-    if (dealt) stored = state.deal;
+    stored = state.deal;
     deal = DealOf(state, policy, wall);
   }
-  // With a deal, the present owners count too.
-  if ((std::exchange(version, state.version) != state.version && dealt) || changed)
+  // The present owners count too.
+  if (std::exchange(version, state.version) != state.version || changed)
     wanted = WantedBy(state, policy, wall, deal);
   return changed;
 }

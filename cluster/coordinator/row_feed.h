@@ -56,9 +56,9 @@ class RowFeed {
 
     std::vector<Candidate> candidates;
     size_t copies = 0;
-    std::optional<Deal> stored;  // nothing: the cluster version has no deal
-    Deal deal;                   // computed from those three
-    uint64_t version = 0;        // of the state
+    Deal stored;
+    Deal deal;             // computed from those three
+    uint64_t version = 0;  // of the state
     Deal wanted;
   };
 

@@ -36,7 +36,7 @@ inline bool IsExpectedBack(const NodeEntry& node) {
 }
 
 // Marks offline nodes that were scaled away as permanently offline, and returns their names. The
-// cluster then rebuilds their copies and forgets them; nodes of release 8d1647b do so too. before:
+// cluster then rebuilds their copies and forgets them. before:
 // the state before the scale was read; a node that has started since then may belong to a newer
 // scale.
 std::vector<std::string> GiveUpScaledAway(const Scale& scale, const ClusterState& before,

@@ -40,8 +40,7 @@ void ExitProbe::WatchWitness(TimeMs now) {
 }
 
 // A proxy may close an idle connection in order, too; then pings go on.
-bool ExitProbe::HasHungUp(TimeMs heard_at, Port port) const {
-  if (!witness_.valid()) return port == Port::kRefused;  // 8d1647b has no witness
+bool ExitProbe::HasHungUp(TimeMs heard_at) const {
   return witness_closed_at_ != kNever && heard_at < witness_closed_at_ + PeerLink::kHeardMs;
 }
 

@@ -18,7 +18,7 @@ class ExitProbe {
   enum class Port : uint8_t { kOpen, kRefused, kSilent };
 
   ExitProbe() = default;
-  // connection: any of the new link. witness: empty if the link has none.
+  // connection: any of the new link.
   ExitProbe(const Member& member, const shard::PeerConnection& connection, net::Fd witness);
 
   TimeMs probe_at() const { return address_.known() ? probe_at_ : kNever; }
@@ -26,7 +26,7 @@ class ExitProbe {
   // Notes when the witness was closed. Call it once a second, also while the link is up.
   void WatchWitness(TimeMs now);
   // Whether the peer has closed the witness, and was not heard afterwards.
-  bool HasHungUp(TimeMs heard_at, Port port) const;
+  bool HasHungUp(TimeMs heard_at) const;
 
  private:
   net::PeerAddress address_;

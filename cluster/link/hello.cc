@@ -14,8 +14,14 @@ bool Understood(const v1::Hello& hello) {
   return hello.version() >= PeerNetOptions::kOldestProtocol && oldest <= PeerNetOptions::kProtocol;
 }
 
-// Empty: each of the two supports the cluster version that the other is at.
+// Empty: each of the two can run at the cluster version that the other is at.
 std::string WhyVersionsDiffer(const NodeVersions& ours, const NodeVersions& theirs) {
+  // An empty node of 5ea6ad70 is at version 1 until it hears of a higher one.
+  if (theirs.current < kOldestClusterVersion && !theirs.new_installation) {
+    return absl::StrCat("that node is at cluster version ", theirs.current,
+                        ", and this program runs at ", kOldestClusterVersion,
+                        " or higher; start it with this skeinmqd, which converts its data");
+  }
   if (theirs.newest >= ours.current && ours.newest >= theirs.current) return {};
   return absl::StrCat("the cluster is at cluster version ", std::max(ours.current, theirs.current),
                       ", and ", theirs.newest < ours.current ? "that" : "this",
@@ -41,8 +47,9 @@ v1::Versions ToWire(const NodeVersions& versions) {
 }
 
 NodeVersions FromWire(const v1::Versions& versions) {
-  return {std::max(versions.current(), kFirstClusterVersion),
-          std::max(versions.newest(), kFirstClusterVersion), versions.new_installation()};
+  // A release that sends no versions has the first.
+  return {std::max(versions.current(), 1U), std::max(versions.newest(), 1U),
+          versions.new_installation()};
 }
 
 uint64_t MemberDigest(const PeerNetOptions& options) {
@@ -65,14 +72,15 @@ v1::Hello OwnHello(const PeerNetOptions& options, uint64_t process) {
   hello.set_members(MemberDigest(options));
   if (options.tenants_root != tenants::kDefaultRoot) hello.set_tenants_root(options.tenants_root);
   hello.set_release(options.release);
+  // Release 5ea6ad70 reads these five.
   hello.set_route_stream(true);
+  hello.set_witness(true);
   hello.set_paced_join(true);
   hello.set_qos1_permits(true);
   hello.set_returns_jobs(true);
   hello.set_retained_syncs(options.syncs);
   hello.set_zone(options.site.zone);
   hello.set_machine(options.site.machine);
-  hello.set_witness(true);
   hello.set_process(process);
   hello.set_cluster_id(options.cluster_id);
   hello.set_address(options.advertise);
@@ -103,7 +111,7 @@ std::string WhyRefuse(const PeerNetOptions& options, const Numbers& numbers, uin
     return absl::StrCat(hello.partitions(), " partitions instead of ", options.partitions);
   const std::string root =
       hello.has_tenants_root() ? hello.tenants_root() : std::string(tenants::kDefaultRoot);
-  if (root != options.tenants_root && hello.versions().newest() >= kTenantsVersion)
+  if (root != options.tenants_root)
     return absl::StrCat("tenants.root '", root, "' instead of '", options.tenants_root, "'");
   if (hello.members() != digest) return "another list of nodes";
   if (hello.shards() == 0 || hello.shards() > shard::kMaxShardsANode)

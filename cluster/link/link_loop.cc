@@ -199,10 +199,7 @@ void LinkLoop::OnHello(Stream* stream, StreamState* state, const v1::Hello& hell
   state->peer = &peer;
   state->shards = static_cast<ShardId>(hello.shards());
   state->process = hello.process();
-  state->paced_join = hello.paced_join();
-  state->qos1_permits = hello.qos1_permits();
   state->retained_syncs = hello.retained_syncs() && options_.syncs;
-  state->returns_jobs = hello.returns_jobs();
   state->site = {hello.zone(), hello.machine()};
   state->heartbeat.emplace(&options_, &table_, peer.member.number, hello);
   state->sockets.emplace(&options_, hello, state->ours);
@@ -211,7 +208,7 @@ void LinkLoop::OnHello(Stream* stream, StreamState* state, const v1::Hello& hell
     Lost(stream, state, why);
     return stream->End();
   }
-  if (hello.route_stream()) OpenRoutes(*stream, state);
+  OpenRoutes(*stream, state);
   if (!state->ours) WriteHello(stream, state, {});
   peer.stream = stream;
   peer.dialing = nullptr;
@@ -240,7 +237,6 @@ void LinkLoop::WriteHello(Stream* stream, StreamState* state, const std::string&
   hello = OwnHello(options_, process_);
   hello.set_refusal(refusal);
   if (state->sockets) hello.set_key(state->sockets->key());
-  hello.set_route_stream(state->routes != nullptr);
   state->writing = true;
   stream->Write();
 }
@@ -323,13 +319,9 @@ void LinkLoop::SetUp(StreamState* state) {
   event.node = peer.member.number;
   event.shards = state->shards;
   event.routes = state->routes;
-  event.paced_join = state->paced_join;
-  event.qos1_permits = state->qos1_permits;
   event.retained_syncs = state->retained_syncs;
-  event.returns_jobs = state->returns_jobs;
   event.site = state->site;
-  event.same_process =
-      std::exchange(peer.process, state->process) == state->process && peer.process != 0;
+  event.same_process = std::exchange(peer.process, state->process) == state->process;
   event.epoch = table_.SetUp(event.node);
   options_.log->Log(LogLevel::kInfo, "peer.up", {{"node", peer.member.node}});
   if (options_.on_links) options_.on_links();
@@ -411,7 +403,7 @@ void LinkLoop::ProbePort(Peer* peer, TimeMs now) {
     peer->pause = kFirstPauseMs;
   }
   const bool refused = port == ExitProbe::Port::kRefused;
-  const bool hung_up = peer->probe.HasHungUp(before.heard_at, port);
+  const bool hung_up = peer->probe.HasHungUp(before.heard_at);
   if (table_.SetPort(peer->member.number, refused, hung_up)) options_.on_links();
 }
 

@@ -98,14 +98,11 @@ class LinkLoop {
     // From the peer's hello on.
     ShardId shards = 0;
     uint64_t process = 0;
-    bool paced_join = false;
-    bool qos1_permits = false;
     bool retained_syncs = false;
-    bool returns_jobs = false;
     shard::Site site;
     std::optional<LinkSockets> sockets;
     std::optional<Heartbeat> heartbeat;
-    std::shared_ptr<RouteQueues> routes;  // null: the peer has no route stream
+    std::shared_ptr<RouteQueues> routes;  // null once the link is down
     bool awaits_routes = false;           // the peer has yet to open it
 
     // Whether `stream`, whose state this is, carries the link to its peer.

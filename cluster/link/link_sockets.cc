@@ -40,12 +40,11 @@ LinkSockets::LinkSockets(const PeerNetOptions* options, const v1::Hello& hello, 
       peer_(hello.node()),
       dialed_(dialed),
       key_(dialed ? hello.key() : NewKey()),
-      count_(std::max<size_t>(options->shards, hello.shards())),
-      lacks_witness_(hello.witness()) {}
+      count_(std::max<size_t>(options->shards, hello.shards())) {}
 
 std::string LinkSockets::Connect(const std::string& address) {
   absl::StatusOr<std::vector<net::Fd>> opened =
-      net::Connect(net::ParseAddress(address), count_ + (lacks_witness_ ? 1 : 0), kConnectMs);
+      net::Connect(net::ParseAddress(address), count_ + 1, kConnectMs);
   if (!opened.ok()) return std::string(opened.status().message());
   Greeting greeting;
   if (key_.size() != greeting.key.size()) return "it has given no key";

@@ -1,9 +1,10 @@
 // The TCP connections of one link, while they are being opened.
 //
-// Purpose: a link has a connection for mail for each shard of the node with more shards, and may
-// have a witness (see v1::Hello). The node that has dialed opens them all, and greets with the key
-// that the other node gave it. Owner and thread: LinkLoop. Life: from the peer's hello on; when the
-// link is up, the sockets are moved out. Limits: Connect() waits for up to a second.
+// Purpose: a link has a connection for mail for each shard of the node with more shards, and
+// a witness, on which neither node sends: a process that ends closes it in order, while a firewall
+// can only reset it. The node that has dialed opens them all, and greets with the key that the
+// other node gave it. Owner and thread: LinkLoop. Life: from the peer's hello on; when the link is
+// up, the sockets are moved out. Limits: Connect() waits for up to a second.
 #pragma once
 
 #include <string>
@@ -40,7 +41,7 @@ class LinkSockets {
   const bool dialed_;
   const std::string key_;
   const size_t count_;
-  bool lacks_witness_;
+  bool lacks_witness_ = true;
   std::vector<shard::PeerConnection> connections_;
   net::Fd witness_;
 };

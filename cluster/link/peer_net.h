@@ -63,7 +63,7 @@ struct QueueLoad {
 
 // What a node tells its peers of itself.
 struct NodeReport {
-  TimeMs lease_ms = 0;  // 0: it tells nothing, as 8d1647b
+  TimeMs lease_ms = 0;  // 0: it has not reported yet
   bool ailing = false;  // see DiskJudge
   bool ready = false;
   bool aside = false;                      // this process acknowledges nothing any more

@@ -8,7 +8,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/base/cluster_version.h"
 #include "broker/base/status.h"
 #include "storage/rocksdb/damage.h"
 #include "storage/rocksdb/inspect.h"
@@ -230,9 +229,8 @@ void StartGuard::WarnOfNeedlessConsent() const {
   }
 }
 
-absl::Status StartGuard::Record(uint32_t cluster_version) const {
-  if (cluster_version < kPeersFileVersion || options_.data_dir.empty() ||
-      options_.has_coordinator || last_ == next_)
+absl::Status StartGuard::Record() const {
+  if (options_.data_dir.empty() || options_.has_coordinator || last_ == next_)
     return absl::OkStatus();
   return next_.Save(options_.data_dir);
 }

@@ -54,9 +54,8 @@ class StartGuard {
   absl::Status OnForeignDirectory(const std::string& why);
   // Warns if cluster.lose_sessions is set, but this start has lost nothing.
   void WarnOfNeedlessConsent() const;
-  // Records this start for the next one, if the version allows that. Call it again when the version
-  // rises, on any thread.
-  absl::Status Record(uint32_t cluster_version) const;
+  // Records this start for the next one.
+  absl::Status Record() const;
 
  private:
   absl::Status Load();

@@ -24,11 +24,12 @@ absl::Status CheckSupport(uint32_t version, const std::vector<PeerVersions>& pee
 
 VersionKeeper::VersionKeeper(Options options)
     : options_(std::move(options)),
-      current_(options_.stored.value_or(kFirstClusterVersion)),
-      new_(!options_.stored && options_.setting == 0) {}
+      current_(std::max(options_.stored.value_or(0), kOldestClusterVersion)),
+      new_(!options_.stored && options_.setting == 0),
+      stored_(options_.stored.value_or(0)) {}
 
 uint32_t VersionKeeper::initial() const {
-  return new_ ? kNewestClusterVersion : std::max(current(), options_.setting);
+  return new_ ? options_.newest : std::max(current(), options_.setting);
 }
 
 std::vector<PeerVersions> VersionKeeper::Peers() const {
@@ -45,7 +46,7 @@ uint32_t VersionKeeper::Reached(const std::vector<PeerVersions>& peers) const {
   for (const PeerVersions& peer : peers) {
     if (peer.versions) reached = std::max(reached, peer.versions->current);
   }
-  return std::min(reached, kNewestClusterVersion);
+  return std::min(reached, options_.newest);
 }
 
 // Only a fixed list of new nodes rises to the newest version by itself. With a coordinator, the
@@ -54,13 +55,13 @@ uint32_t VersionKeeper::Wanted(const std::vector<PeerVersions>& peers) const {
   const bool all_new = new_ && std::all_of(peers.begin(), peers.end(), [](const auto& peer) {
                          return peer.versions.has_value();
                        });
-  return all_new && !Committed() ? kNewestClusterVersion : options_.setting;
+  return all_new && !Committed() ? options_.newest : options_.setting;
 }
 
 absl::Status VersionKeeper::Adopt(uint32_t version) {
-  if (version == current()) return absl::OkStatus();
+  if (version == stored_) return absl::OkStatus();
   if (absl::Status status = options_.raise_store(version); !status.ok()) return status;
-  current_ = version;
+  current_ = stored_ = version;
   options_.log->Log(LogLevel::kInfo, "cluster.version", {{"version", version}});
   return absl::OkStatus();
 }
@@ -86,8 +87,8 @@ void VersionKeeper::Tick() {
 
 absl::StatusOr<bool> VersionKeeper::Finalize() {
   const MutexLock lock(mutex_);
-  if (current() == kNewestClusterVersion) return false;
-  const absl::Status status = Raise(kNewestClusterVersion);
+  if (current() == options_.newest) return false;
+  const absl::Status status = Raise(options_.newest);
   if (status.ok()) return true;
   return absl::Status(status.code(), absl::StrCat("the cluster version stays at ", current(), ": ",
                                                   status.message()));
@@ -96,6 +97,7 @@ absl::StatusOr<bool> VersionKeeper::Finalize() {
 ClusterVersionStatus VersionKeeper::Status() const {
   ClusterVersionStatus status;
   status.current = current();
+  status.newest = options_.newest;
   for (const VersionedFeature& feature : kVersionedFeatures) {
     if (feature.version > status.current) status.waiting.push_back(feature.name);
   }
@@ -107,7 +109,7 @@ ClusterVersionStatus VersionKeeper::Status() const {
 // One line for each change of what holds the version back.
 void VersionKeeper::Report(const absl::Status& failure) {
   const ClusterVersionStatus status = Status();
-  if (status.waiting.empty()) return;
+  if (status.current == status.newest) return;
   std::string why = failure.ok() ? status.blocker : std::string(failure.message());
   if (why.empty()) why = "run `skeinmqctl cluster finalize` when you will not go back";
   if (std::exchange(reported_, why) == why) return;

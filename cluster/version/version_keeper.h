@@ -53,6 +53,7 @@ class VersionKeeper {
     uint32_t setting = 0;            // cluster.version; 0: not set
     std::function<absl::Status(uint32_t)> raise_store;
     Logger* log = nullptr;
+    uint32_t newest = kNewestClusterVersion;
   };
   explicit VersionKeeper(Options options);
 
@@ -61,7 +62,8 @@ class VersionKeeper {
   // Call it before the first Tick(). A node without peers does not call it.
   void Attach(VersionPeers* peers) { peers_ = peers; }
 
-  // Once the store is open, and then about once a second.
+  // Once the store is open, and then about once a second. The first call raises a data directory
+  // below kOldestClusterVersion.
   void Tick();
   // Raises the cluster to the newest version. Returns false if the cluster had that version
   // already.
@@ -69,7 +71,7 @@ class VersionKeeper {
 
   // Records and frames up to this version may be used. Neither function blocks.
   uint32_t current() const { return current_; }
-  NodeVersions versions() const { return {current_, kNewestClusterVersion, new_}; }
+  NodeVersions versions() const { return {current_, options_.newest, new_}; }
   ClusterVersionStatus Status() const;
 
  private:
@@ -87,6 +89,7 @@ class VersionKeeper {
   std::atomic<uint32_t> current_;
   std::atomic<bool> new_;  // NodeVersions::new_installation, until a peer is not new
   Mutex mutex_;            // one change at a time
+  uint32_t stored_ ABSL_GUARDED_BY(mutex_);  // of the data directory; 0: none
   std::string reported_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -8,7 +8,6 @@
 #include "broker/session/will_login_codec.h"
 #include "cluster/wire/content.h"
 #include "cluster/wire/letters.h"
-#include "cluster/wire/routes.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -92,6 +91,7 @@ bool DecodeClaimAnswer(const v1::ClaimAnswer& in, Mail* mail) {
 
 // Null: it makes no sense.
 std::unique_ptr<auth::Decision> LoginOf(const v1::Login& in) {
+  // 5ea6ad70 sends a weaker form in `rules` if it sends both.
   const std::string& claim = in.has_written_rules() ? in.written_rules() : in.rules();
   const absl::StatusOr<auth::RulesPtr> rules =
       in.has_rules() ? auth::RulesOfClaimText(claim) : auth::RulesPtr();
@@ -210,8 +210,7 @@ bool DecodeWillDoubt(const v1::WillDoubt& in, shard::WillDoubt* doubt) {
   return DecodeWillWatch(in.will(), &doubt->will) && doubt->login != nullptr;
 }
 
-bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions, TimeMs now,
-                 Mail* mail) {
+bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, TimeMs now, Mail* mail) {
   switch (letter->kind_case()) {
     case v1::Letter::kRetained:
       return DecodeRetained(letter->retained(), mail);
@@ -273,8 +272,11 @@ bool DecodeKnown(v1::Letter* letter, shard::NodeNumber from, uint32_t partitions
       return true;
     case v1::Letter::kRowChange:
       return DecodeRow(letter->row_change(), from, mail);
+    case v1::Letter::kRouteApplied:
+      *mail = shard::RouteApplied{letter->route_applied()};
+      return true;
     default:
-      return DecodeRouteLetter(letter, partitions, mail) == Decoded::kOk;
+      return false;
   }
 }
 
@@ -285,12 +287,10 @@ Decoded DecodeLetter(v1::Letter* letter, shard::NodeNumber from, uint32_t partit
   if (letter->kind_case() == v1::Letter::KIND_NOT_SET) return Decoded::kUnknown;
   // Whatever names a partition has to name one that there is.
   const auto is_fine = [partitions](const auto& said) {
-    using Said = std::decay_t<decltype(said)>;
-    if constexpr (requires { said.partition; } && !std::is_same_v<Said, shard::RouteChange>)
-      return said.partition < partitions;
+    if constexpr (requires { said.partition; }) return said.partition < partitions;
     return true;
   };
-  const bool fine = DecodeKnown(letter, from, partitions, now, mail) && std::visit(is_fine, *mail);
+  const bool fine = DecodeKnown(letter, from, now, mail) && std::visit(is_fine, *mail);
   return fine ? Decoded::kOk : Decoded::kBad;
 }
 

@@ -5,7 +5,6 @@
 #include "broker/base/check.h"
 #include "broker/session/will_login_codec.h"
 #include "cluster/wire/content.h"
-#include "cluster/wire/routes.h"
 #include "skein/cluster/v1/peer.pb.h"
 
 namespace skein::cluster {
@@ -21,9 +20,8 @@ struct Encoder {
   void operator()(Kind& /*mail*/) const {
     SKEIN_CHECK(false) << "this mail has a record of its own, or does not leave its node";
   }
-  template <shard::RouteKind Kind>
-  void operator()(Kind& route) const {
-    EncodeRouteLetter(std::move(route), &letter);
+  void operator()(shard::RouteApplied& applied) const {
+    letter.set_route_applied(applied.sequence);
   }
   void operator()(shard::RowChange& change) const {
     v1::RowChange& out = *letter.mutable_row_change();
@@ -149,7 +147,6 @@ struct Encoder {
     if (release.will_login) out.set_will_login(session::EncodeWillLogin(*release.will_login));
   }
   void operator()(shard::ClaimAnswer& answer) const {
-    // An older release skips a letter that it does not know, but refuses such a kind.
     const bool under_way = answer.kind == shard::ClaimAnswer::Kind::kWillUnderWay;
     v1::ClaimAnswer& out =
         under_way ? *letter.mutable_will_under_way() : *letter.mutable_claim_answer();
@@ -198,11 +195,7 @@ struct Encoder {
     out->set_account(account.id);
     out->set_account_revision(account.revision);
     out->set_account_password(account.password);
-    if (login.grant.rules != nullptr && !account) {
-      const auth::Claim& claim = login.grant.rules->claim();
-      out->set_rules(claim.older_text.empty() ? claim.text : claim.older_text);
-      if (!claim.older_text.empty()) out->set_written_rules(claim.text);
-    }
+    if (login.grant.rules != nullptr && !account) out->set_rules(login.grant.rules->claim().text);
     out->set_data(login.data);
     out->set_resume_hops(login.resume_hops);
     out->set_resume_will(login.resume_will);

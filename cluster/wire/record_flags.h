@@ -21,13 +21,12 @@ inline constexpr uint16_t kHasGroups = 1 << 12;
 inline constexpr uint16_t kShared = 1 << 13;  // it may be for other shards, too
 inline constexpr uint16_t kAgain = 1 << 14;   // it is one that was shared
 inline constexpr uint16_t kRetained = 1 << 15;
-// In the length of its properties: client id and user name follow them (cluster version 2).
+// In the length of its properties: client id and user name follow them.
 inline constexpr uint32_t kOriginFollows = uint32_t{1} << 31;
-// In the number of the shards that a group's message has tried (cluster version 3).
+// In the number of the shards that a group's message has tried.
 inline constexpr uint32_t kSearchedFollows = uint32_t{1} << 31;
 inline constexpr uint32_t kConcluded = uint32_t{1} << 30;
-inline constexpr uint32_t kQueueFollows = uint32_t{1}
-                                          << 29;  // needs `returns_jobs`; there is no trail
+inline constexpr uint32_t kQueueFollows = uint32_t{1} << 29;  // there is no trail
 
 // Of an answer and of what is said of a relay.
 inline constexpr uint8_t kRefused = 1;
@@ -44,6 +43,6 @@ inline constexpr uint8_t kFirst = 1;
 inline constexpr uint8_t kLast = 2;
 // Of an offer to a shared group.
 inline constexpr uint8_t kPacedOffer = 1;
-inline constexpr uint8_t kStoredOffer = 2;  // cluster version 3
+inline constexpr uint8_t kStoredOffer = 2;
 
 }  // namespace skein::cluster

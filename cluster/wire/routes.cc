@@ -6,7 +6,6 @@
 #include "broker/routing/filter_key.h"
 #include "broker/routing/group_weight.h"
 #include "cluster/wire/content.h"
-#include "skein/cluster/v1/peer.pb.h"
 #include "skein/cluster/v1/routes.pb.h"
 
 namespace skein::cluster {
@@ -35,10 +34,8 @@ bool DecodeRouteName(v1::RouteChange* in) {
   return true;
 }
 
-// Message: v1::RouteUpdate or v1::Letter, which have the same names for these fields.
-template <class Message>
 struct RouteEncoder {
-  Message& message;
+  v1::RouteUpdate& message;
 
   void operator()(shard::RouteChange& change) const {
     v1::RouteChange& out = *message.mutable_route_change();
@@ -50,9 +47,6 @@ struct RouteEncoder {
       out.set_filter(std::move(change.filter));
     }
     if (change.partition != shard::kNoPartition) out.set_partition(change.partition);
-  }
-  void operator()(const shard::RouteApplied& applied) const {
-    message.set_route_applied(applied.sequence);
   }
   void operator()(const shard::RouteReset& reset) const {
     message.mutable_route_reset()->set_sequence(reset.sequence);
@@ -83,8 +77,7 @@ struct RouteEncoder {
   }
 };
 
-template <class Variant>
-Decoded DecodeChange(v1::RouteChange* in, uint32_t partitions, Variant* out) {
+Decoded DecodeChange(v1::RouteChange* in, uint32_t partitions, shard::RouteMail* out) {
   if (!DecodeRouteName(in) || in->weight() % routing::GroupWeight::kHasFlags > kMostWeight)
     return Decoded::kBad;
   if (in->has_partition() && in->partition() >= partitions) return Decoded::kBad;
@@ -94,8 +87,7 @@ Decoded DecodeChange(v1::RouteChange* in, uint32_t partitions, Variant* out) {
   return Decoded::kOk;
 }
 
-template <class Variant>
-Decoded DecodeReady(const v1::RouteReady& in, uint32_t partitions, Variant* out) {
+Decoded DecodeReady(const v1::RouteReady& in, uint32_t partitions, shard::RouteMail* out) {
   if (static_cast<size_t>(in.partitions_size()) > partitions) return Decoded::kBad;
   shard::RouteReady ready;
   for (const uint32_t partition : in.partitions()) {
@@ -106,37 +98,32 @@ Decoded DecodeReady(const v1::RouteReady& in, uint32_t partitions, Variant* out)
   return Decoded::kOk;
 }
 
-// Variant: shard::RouteMail or shard::Mail.
-template <class Message, class Variant>
-Decoded DecodeRoute(Message* in, uint32_t partitions, Variant* out) {
+Decoded DecodeRoute(v1::RouteUpdate* in, uint32_t partitions, shard::RouteMail* out) {
   switch (in->kind_case()) {
-    case Message::kRouteChange:
+    case v1::RouteUpdate::kRouteChange:
       return DecodeChange(in->mutable_route_change(), partitions, out);
-    case Message::kRouteApplied:
-      *out = shard::RouteApplied{in->route_applied()};
-      return Decoded::kOk;
-    case Message::kRouteReset:
+    case v1::RouteUpdate::kRouteReset:
       *out = shard::RouteReset{in->route_reset().sequence()};
       return Decoded::kOk;
-    case Message::kRouteReady:
+    case v1::RouteUpdate::kRouteReady:
       return DecodeReady(in->route_ready(), partitions, out);
-    case Message::kRouteDigest: {
+    case v1::RouteUpdate::kRouteDigest: {
       const v1::RouteDigest& digest = in->route_digest();
       *out = shard::RouteDigest{digest.sequence(), digest.transient(), digest.rows(),
                                 digest.durable()};
       return Decoded::kOk;
     }
-    case Message::kRouteAsk:
+    case v1::RouteUpdate::kRouteAsk:
       *out = shard::RouteAsk{};
       return Decoded::kOk;
-    case Message::kRoutePace:
+    case v1::RouteUpdate::kRoutePace:
       *out = shard::RoutePace{static_cast<shard::RoutePace::Step>(in->route_pace())};
       return v1::RoutePace_IsValid(in->route_pace()) ? Decoded::kOk : Decoded::kBad;
-    case Message::kRouteEnlistment:
+    case v1::RouteUpdate::kRouteEnlistment:
       *out =
           shard::RouteEnlistment{static_cast<shard::RouteEnlistment::Step>(in->route_enlistment())};
       return v1::RouteEnlistment_IsValid(in->route_enlistment()) ? Decoded::kOk : Decoded::kBad;
-    case Message::kRoutesKnown: {
+    case v1::RouteUpdate::kRoutesKnown: {
       const v1::RoutesKnown& known = in->routes_known();
       *out = shard::RoutesKnown{known.partition(), known.epoch(), known.digest()};
       return known.partition() < partitions ? Decoded::kOk : Decoded::kBad;
@@ -153,7 +140,7 @@ void EncodeRouteBatch(shard::RouteBatch* batch, v1::RouteBatch* out) {
   out->set_to_shard(batch->to);
   out->set_number(batch->number);
   for (shard::RouteMail& route : batch->routes)
-    std::visit(RouteEncoder<v1::RouteUpdate>{*out->add_updates()}, route);
+    std::visit(RouteEncoder{*out->add_updates()}, route);
 }
 
 bool DecodeRouteBatch(v1::RouteBatch* in, uint32_t partitions, shard::RouteBatch* batch) {
@@ -170,14 +157,6 @@ bool DecodeRouteBatch(v1::RouteBatch* in, uint32_t partitions, shard::RouteBatch
     if (verdict == Decoded::kOk) batch->Add(std::move(route));
   }
   return true;
-}
-
-void EncodeRouteLetter(shard::RouteMail route, v1::Letter* letter) {
-  std::visit(RouteEncoder<v1::Letter>{*letter}, route);
-}
-
-Decoded DecodeRouteLetter(v1::Letter* letter, uint32_t partitions, shard::Mail* mail) {
-  return DecodeRoute(letter, partitions, mail);
 }
 
 }  // namespace skein::cluster

@@ -164,9 +164,7 @@ std::optional<int> AskIfSettled(AskedNode& node, int64_t seconds, std::string* w
   if (answer->status != 200) return node.Refuse(*answer);
   const auto status = ops::Decode<ops::Cluster>(answer->body);
   if (!status.ok()) return node.NotUnderstood(status.status());
-  if (!status->settled.has_value())
-    return node.Fail("this node's release cannot tell; ask a node that is upgraded (--server)");
-  if (*status->settled) return node.Print(EscapeControlsInJson(answer->body), "settled");
+  if (status->settled) return node.Print(EscapeControlsInJson(answer->body), "settled");
   *why = UnsettledText(*status);
   return std::nullopt;
 }
@@ -219,11 +217,10 @@ int ClusterRebalance(AskedNode& node, uint32_t wait_seconds) {
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
     const auto status = node.Ask<ops::GetCluster>();
     if (!status) return node.code;
-    if (!status->rebalance) return node.NotUnderstood();
-    const std::string reason = EscapeControls(status->rebalance->reason);
-    if (status->rebalance->state == "stopped")
+    const std::string reason = EscapeControls(status->rebalance.reason);
+    if (status->rebalance.state == "stopped")
       return node.Fail("rebalancing has stopped: " + reason);
-    if (status->rebalance->state != "idle") continue;
+    if (status->rebalance.state != "idle") continue;
     if (reason.empty()) return node.Fail("the leading node has changed or restarted");
     return node.Print(status->http.body, "done: " + reason);
   }

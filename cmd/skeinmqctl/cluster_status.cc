@@ -10,16 +10,12 @@
 namespace skein::ctl {
 namespace {
 
-constexpr char kNotInRelease[] = "not known to this node's release";
-
 std::string SettledText(const ops::Cluster& status) {
-  if (!status.settled.has_value()) return kNotInRelease;
-  return *status.settled ? "yes" : "no: " + UnsettledText(status);
+  return status.settled ? "yes" : "no: " + UnsettledText(status);
 }
 
 std::string RebalanceText(const ops::Cluster& status) {
-  if (!status.rebalance) return kNotInRelease;
-  const ops::RebalanceStatus& rebalance = *status.rebalance;
+  const ops::RebalanceStatus& rebalance = status.rebalance;
   return CellOf(rebalance.state) + (rebalance.automatic() ? " (auto)" : "") +
          (rebalance.reason.empty() ? "" : ": " + CellOf(rebalance.reason));
 }
@@ -108,10 +104,10 @@ void PrintRisks(const ops::Cluster& status, std::ostream& out) {
 }
 
 void PrintUnfinalized(const ops::Cluster& status, std::ostream& out) {
-  if (!status.waiting_for_finalize || status.waiting_for_finalize->empty()) return;
+  if (status.waiting_for_finalize.empty()) return;
   const std::string blocked = CellOf(status.finalize_blocked);
   out << "\nNOT FINALIZED: these wait for cluster version " << CellOf(status.newest_cluster_version)
-      << ": " << absl::StrJoin(*status.waiting_for_finalize, ", ") << ".\n"
+      << ": " << absl::StrJoin(status.waiting_for_finalize, ", ") << ".\n"
       << (blocked == "-" ? "`skeinmqctl cluster finalize` raises it; then there is no way back."
                          : "It cannot be raised yet: " + blocked + ".")
       << "\n";
@@ -128,7 +124,7 @@ void PrintClusterStatus(const ops::Cluster& status, std::ostream& out) {
 }
 
 std::string UnsettledText(const ops::Cluster& status) {
-  return absl::StrJoin(status.unsettled.value_or(ops::Texts()), "; ");
+  return absl::StrJoin(status.unsettled, "; ");
 }
 
 }  // namespace skein::ctl

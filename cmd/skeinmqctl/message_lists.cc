@@ -70,19 +70,14 @@ void PrintPayload(AskedNode& node, const ops::StoredMessage& message, bool with_
   if (with_topic) node.out << "\n";
 }
 
-int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ListGaps& gaps,
-                   const MessageListOptions& wanted, size_t rows) {
-  if (!node.json || wanted.all) node.TellSilent(gaps.silent_nodes);
+int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ops::Texts& silent_nodes,
+                   const MessageListOptions& wanted) {
+  if (!node.json || wanted.all) node.TellSilent(silent_nodes);
   if (page.unknown_publishers == true)
     node.Note("--client has left out messages whose publisher is not recorded; try --filter");
-  if (gaps.unpaged) {
-    const std::string text = "there are more, but their node runs an older release without pages";
-    if (wanted.all || wanted.rows > rows) return node.Fail(text);
-    if (!node.json) Fail(text, node.err);
-  }
   if (!node.json && page.next && *page.next)
     Fail("there are more (--limit, --all); the next page: --cursor=" + CellOf(page.next), node.err);
-  return wanted.all && !gaps.silent_nodes.empty() ? kExitProblem : kExitOk;
+  return wanted.all && !silent_nodes.empty() ? kExitProblem : kExitOk;
 }
 
 std::string CountedAs(uint64_t count, const char* noun) {

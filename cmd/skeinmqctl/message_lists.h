@@ -2,7 +2,7 @@
 //
 // Purpose: one set of options and one way of paging for all such lists. A command prints all that
 // was asked for, or says how to go on. Thread: called from main. Errors: as AskedNode. A payload
-// that cannot be read whole is an error, and so is a list that an older release cuts.
+// that cannot be read whole is an error.
 #pragma once
 
 #include <algorithm>
@@ -57,7 +57,7 @@ bool HasCutPayload(const ops::StoredMessage& message);
 // bytes.
 void PrintPayload(AskedNode& node, const ops::StoredMessage& message, bool with_topic);
 
-// It asks for whole payloads only if it has to, because an older release refuses that.
+// It asks for whole payloads only if it has to.
 template <class Op>
 std::optional<Answered<typename Op::Answer>> AskMessagePage(AskedNode& node,
                                                             typename Op::Parameters parameters,
@@ -102,24 +102,18 @@ std::optional<Answered<typename Op::Answer>> AskMessages(AskedNode& node,
   return list;
 }
 
-struct ListGaps {
-  bool unpaged = false;  // there are more rows, but an older release gives no cursor
-  ops::Texts silent_nodes;
-};
-
-// Tells on `err` what the list lacks, and returns the exit code. rows: so many were printed.
-int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ListGaps& gaps,
-                   const MessageListOptions& wanted, size_t rows);
+// Tells on `err` what the list lacks, and returns the exit code.
+int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ops::Texts& silent_nodes,
+                   const MessageListOptions& wanted);
 
 // Prints what AskMessages() has returned: as JSON, as payloads, or by print(list).
 template <class Op>
 int PrintMessages(AskedNode& node, const std::optional<Answered<typename Op::Answer>>& list,
-                  const MessageListOptions& wanted, size_t page_rows, auto print) {
+                  const MessageListOptions& wanted, auto print) {
   using Answer = typename Op::Answer;
   if (!list) return node.code;
   const Answer& answer = *list;
-  const size_t rows = list->messages.size();
-  if (wanted.query.id && rows == 0)
+  if (wanted.query.id && list->messages.empty())
     return node.Fail("there is no message with this id", kExitRefused);
   if (node.json) {
     node.out << EscapeControlsInJson(list->http.body.empty() ? ops::Encode(answer)
@@ -130,20 +124,18 @@ int PrintMessages(AskedNode& node, const std::optional<Answered<typename Op::Ans
   } else {
     print(node.tenant.InOwnNames(answer));
   }
-  ListGaps gaps;
-  if constexpr (requires { list->total; })
-    gaps.unpaged = !list->next && list->total > rows && (rows == page_rows || rows == wanted.rows);
+  ops::Texts silent_nodes;
   // One node has all dead letters of a queue, and without its answer the request fails.
   if constexpr (requires { list->silent_nodes; } && !std::is_same_v<Op, ops::ListDeadJobs>)
-    gaps.silent_nodes = list->silent_nodes;
-  return TellRestOfList(node, *list, gaps, wanted, rows);
+    silent_nodes = list->silent_nodes;
+  return TellRestOfList(node, *list, silent_nodes, wanted);
 }
 
 template <class Op>
 int ShowMessages(AskedNode& node, const typename Op::Parameters& parameters,
                  const MessageListOptions& wanted, size_t page_rows, auto print) {
   return PrintMessages<Op>(node, AskMessages<Op>(node, parameters, wanted, page_rows), wanted,
-                           page_rows, print);
+                           print);
 }
 
 // "1 job", "2 jobs".

@@ -60,8 +60,7 @@ absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& t
     const std::string name = row.share
                                  ? "group $share/" + CellOf(row.share) + "/" + CellOf(row.filter)
                                  : "client " + OwnClientText(node, row.client_id);
-    if (!row.receipt) return absl::UnavailableError(name + " is on a node of an older release");
-    if (!row.receipt->has_value()) continue;
+    if (!ops::ValueOrEmpty(row.receipt)) continue;
     if (**row.receipt) {
       awaited.insert(name);
     } else {

@@ -54,7 +54,6 @@ int WithdrawFromSession(AskedNode& node, const std::string& client_id, const Sto
   return node.Do<ops::WithdrawMessage>({{{client_id}, line.withdrawal}}, "withdrawn");
 }
 
-// Older releases know a connector's queue only as that of its session.
 template <StoredVerb kVerb>
 int OnSessionOfConnector(AskedNode& node, const std::string& name, const StoredLine& line) {
   return kVerb(node, std::string(session::kConnectorIdPrefix) + name, line);

@@ -87,15 +87,14 @@ int ReadStream(AskedNode& node, StreamLine& line) {
     list->next.emplace();
     list->http.body.clear();
   }
-  return PrintMessages<Op>(node, list, line.list, ops::kMostRows,
-                           [&](const ops::StreamMessages& all) {
-                             PrintTable(all.messages,
-                                        {{"SEQUENCE", &Row::id},
-                                         {"RECEIVED", &Row::received_at},
-                                         {"TOPIC", &Row::topic},
-                                         {"PAYLOAD", BeginningOfPayload}},
-                                        node.out);
-                           });
+  return PrintMessages<Op>(node, list, line.list, [&](const ops::StreamMessages& all) {
+    PrintTable(all.messages,
+               {{"SEQUENCE", &Row::id},
+                {"RECEIVED", &Row::received_at},
+                {"TOPIC", &Row::topic},
+                {"PAYLOAD", BeginningOfPayload}},
+               node.out);
+  });
 }
 
 int BeginStreamReplay(AskedNode& node, StreamLine& line) {

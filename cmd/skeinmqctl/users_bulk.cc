@@ -46,7 +46,6 @@ class Previewer {
     preview_.open_without_role = first->open_without_role.value_or(false);
     preview_.has_tenants = first->has_tenants.value_or(false);
     if (!FindRoles() || !FindTenants() || !FindExisting()) return std::nullopt;
-    // A node of release 25255be reports no free room, and cannot list users by client id.
     if (const auto& room = first->room) {
       if (!FindTies()) return std::nullopt;
       preview_.room = {room->users, room->roles, room->bytes};

@@ -67,7 +67,7 @@ int RotatePages(AskedNode& node, const RotationOptions& options, std::ostream& s
 }
 
 int StartRoleRotation(AskedNode& node, const RotationOptions& options) {
-  // A wrong role or an older node must not leave an empty file behind.
+  // A wrong role must not leave an empty file behind.
   if (!node.Ask<ops::ListRotations>({{{.limit = 1}, /*prefix=*/"", options.role}}))
     return node.code;
   std::ofstream file;

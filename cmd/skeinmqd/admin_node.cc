@@ -274,8 +274,8 @@ absl::StatusOr<ops::Cluster> AdminNode::Cluster() {
   const ClusterVersionStatus versions = now.versions->Status();
   status.cluster_version = versions.current;
   status.newest_cluster_version = versions.newest;
-  status.waiting_for_finalize.emplace(versions.waiting.begin(), versions.waiting.end());
-  status.finalize_blocked.emplace(ops::OrNull(versions.blocker));
+  status.waiting_for_finalize.assign(versions.waiting.begin(), versions.waiting.end());
+  status.finalize_blocked = ops::OrNull(versions.blocker);
   for (ops::Member& member : status.members) {
     if (!member.self) continue;
     member.sockets = now.broker->connections();

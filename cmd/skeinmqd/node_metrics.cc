@@ -175,7 +175,7 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
                view.status.at_risk);
   sheet->Gauge("skeinmq_partitions_on_one_machine",
                "Partitions with several living copies that are all on one node.machine.",
-               view.status.on_one_machine.value_or(0));
+               view.status.on_one_machine);
   sheet->Gauge(
       "skeinmq_partitions_below_min_copies",
       "Partitions that refuse messages since they have fewer copies than cluster.min_copies.",

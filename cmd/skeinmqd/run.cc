@@ -92,9 +92,10 @@ class Node {
         keeper_(&catalog_, options.config, log),
         admin_(options.config, &connectors_, &keeper_, &security_, log),
         versions_(VersionOptions(
-            options.config, [this](uint32_t version) { return RaiseStore(version); }, log)),
+            options.config, [this](uint32_t version) { return stores_.RaiseFormat(version); },
+            log)),
         catalog_bans_(&catalog_, security_.bans(), log),
-        bans_(security_.bans(), log, [this] { return versions_.current(); }) {}
+        bans_(security_.bans(), log) {}
 
   // Each of these: a value is what the process ends with, before it has served anybody.
   using Exit = std::optional<int>;
@@ -109,14 +110,6 @@ class Node {
   void WaitAndStop();
 
  private:
-  absl::Status RaiseStore(uint32_t version) {
-    RETURN_IF_ERROR(stores_.RaiseFormat(version));
-    return guard_->Record(version);
-  }
-  void KeepCredentialHistory() {
-    if (versions_.current() >= kWillLoginsVersion)
-      security_.KeepHistoryIn(options_.config.data_dir);
-  }
   Exit Fail(std::string_view event, const absl::Status& status, int code) {
     log_.Log(LogLevel::kError, event, {{"error", status}});
     return code;
@@ -224,10 +217,12 @@ Node::Exit Node::OpenStores(std::shared_ptr<rocksdb::FileSystem> file_system) {
   if (!opened.ok()) return Fail("store.failed", opened, ExitCode::kExitRuntime);
   if (!options_.repair) {
     versions_.Tick();
-    // A store that was set aside since the start has begun again at the first format.
-    const absl::Status saved = RaiseStore(versions_.current());
+    // Nothing may be served from a directory that an older program would still open. And a store
+    // that was set aside since the start has begun again at the oldest format.
+    absl::Status saved = stores_.RaiseFormat(versions_.current());
+    if (saved.ok()) saved = guard_->Record();
     guard_->WarnOfNeedlessConsent();
-    KeepCredentialHistory();
+    security_.KeepHistoryIn(options_.config.data_dir);
     return saved.ok() ? Exit() : Fail("store.failed", saved, ExitCode::kExitRuntime);
   }
   stores_.Stop();
@@ -289,8 +284,7 @@ Node::Exit Node::Serve(const StoreLayers& layers) {
   log_.Log(
       LogLevel::kInfo, "cpu.limits",
       {{"cores", uint64_t{process::CpuLimit()}}, {"shards", uint64_t{broker_options_.shards}}});
-  broker_options_.has_all_queues =
-      options_.config.data_dir.empty() || versions_.current() < kDefinitionsVersion;
+  broker_options_.has_all_queues = options_.config.data_dir.empty();
   broker_options_.formats = keeper_.formats();
   broker_ = std::make_unique<shard::Broker>(broker_options_, Ports(layers));
   std::shared_ptr<void> hold = broker_->HoldListeners();
@@ -298,9 +292,7 @@ Node::Exit Node::Serve(const StoreLayers& layers) {
     StopWhatWakesShards();
     return Fail("broker.failed", started, ExitCode::kExitRuntime);
   }
-  bans_.Attach({broker_.get(), &catalog_bans_,
-                [this] { return cluster_ == nullptr || cluster_->admin()->AllLinked(); },
-                [this](const auto& message) { return admin_.messages().Keep(message); }});
+  bans_.Attach({broker_.get(), &catalog_bans_});
   security_.users()->OnChange([this] { broker_->RecheckUsers(); });
   broker_->RecheckUsers();
   security_.external_logins().OnRecheck(
@@ -357,7 +349,7 @@ int Node::WaitForStop() {
     sys.Tick();
     admin_.node().Tick();
     versions_.Tick();
-    KeepCredentialHistory();
+    security_.KeepHistoryIn(options_.config.data_dir);
     ShowExpiries();
     if (cluster_ != nullptr && cluster_->Tick()) return 0;
     const bool changed = options_.config.reload_watch && reloader_.FilesChanged();

@@ -172,10 +172,6 @@ void Committer::Build() {
 replication::PayloadHold Committer::StorePayloadOf(const StagedRecord& staged) {
   const auto* const enqueued = std::get_if<StagedEnqueued>(&staged.body);
   if (enqueued == nullptr || !enqueued->message->has_large_payload()) return nullptr;
-  const bool with_properties = enqueued->message->has_large_properties();
-  if (parts_.database->format() <
-      (with_properties ? kLargePropertiesVersion : kLargePayloadVersion))
-    return nullptr;
   return StorePayload(enqueued->message->large_payload());
 }
 
@@ -189,10 +185,7 @@ replication::PayloadHold Committer::StorePayload(const LargePayloadPtr& payload)
   return hold;
 }
 
-// Its sender has reached the cluster version, perhaps before this node has heard of that.
 void Committer::Take(const LargePayloadPtr& payload) {
-  const absl::Status status = parts_.database->RaiseFormat(kLargePayloadVersion);
-  if (!status.ok()) parts_.database->Fail("raising the format", status.ToString());
   StorePayload(payload);
 }
 
@@ -226,8 +219,6 @@ void Committer::Take(const replication::StatePart& part) {
     learned_.erase(part.partition);
   }
   if (part.staged) {
-    const absl::Status status = parts_.database->RaiseFormat(kStagedSnapshotVersion);
-    if (!status.ok()) parts_.database->Fail("raising the format", status.ToString());
     staged_.Add(part, &log_batch_);
     if (!part.replaces()) return;
   } else {

@@ -130,7 +130,7 @@ absl::Status DataDir::CheckFormat(uint32_t partitions) {
           path_, " holds a database, but not the file FORMAT that says of which kind"));
     }
     // Its sync of the folder is also the one of db.
-    return WriteFormat(path_, {kFirstClusterVersion, partitions, /*quotas_from_disk=*/true});
+    return WriteFormat(path_, {kOldestClusterVersion, partitions, /*quotas_from_disk=*/true});
   }
   if (!format.ok()) return format.status();
   if (format->version > kFormatVersion) {

@@ -20,7 +20,7 @@ namespace skein::storage {
 inline constexpr uint32_t kFormatVersion = kNewestClusterVersion;
 
 struct Format {
-  uint32_t version = kFirstClusterVersion;
+  uint32_t version = 0;
   uint32_t partitions = 0;
   // The directory has never had fixed default quotas. Programs that do not know the line skip it.
   bool quotas_from_disk = false;

@@ -235,7 +235,6 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(const DatabaseOptions& 
   database->log_ = options.log;
   ASSIGN_OR_RETURN(database->dir_, DataDir::Open(options.data_dir, options.partitions));
   if (options.repair) RETURN_IF_ERROR(MarkBeforeRepair(options.data_dir));
-  database->format_ = ReadFormat(options.data_dir).value_or(Format()).version;
   database->disk_ = std::make_unique<DiskSpace>(
       DiskSpace::ProbeOf(options.data_dir),
       std::max(options.reserve_bytes, kReserveBuffers * options.write_buffer_bytes), options.log);
@@ -321,10 +320,7 @@ void Database::CheckRow(bool sound, std::string_view row) const {
 
 absl::Status Database::RaiseFormat(uint32_t version) {
   const MutexLock lock(raising_);
-  if (format() >= version) return absl::OkStatus();
-  const absl::Status status = storage::RaiseFormat(dir_->path(), version);
-  if (status.ok()) format_.store(version, std::memory_order_release);
-  return status;
+  return storage::RaiseFormat(dir_->path(), version);
 }
 
 void Database::Compact() {

@@ -88,8 +88,7 @@ class Database {
   DiskSpace* disk() const { return disk_.get(); }
   Logger* log() const { return log_; }  // null: there is none
   PayloadCache* payload_cache() const { return payload_cache_.get(); }
-  // Of the data directory; see RaiseFormat() in data_dir.h. Any thread.
-  uint32_t format() const { return format_.load(std::memory_order_acquire); }
+  // See RaiseFormat() in data_dir.h. Any thread.
   absl::Status RaiseFormat(uint32_t version);
   // On a small disk less than was asked for.
   uint64_t write_buffer_bytes() const { return write_buffer_bytes_; }
@@ -114,7 +113,6 @@ class Database {
   std::unique_ptr<DiskSpace> disk_;
   const std::unique_ptr<PayloadCache> payload_cache_ = std::make_unique<PayloadCache>();
   Mutex raising_;
-  std::atomic<uint32_t> format_{kFirstClusterVersion};
   uint64_t write_buffer_bytes_ = 0;
   std::atomic<uint64_t> checkpoint_memory_{0};
   std::shared_ptr<rocksdb::Logger> info_log_;

@@ -81,9 +81,7 @@ class RocksSessionStore final : public session::SessionStore,
 
   bool full() const override { return parts_.database->disk()->full(); }
 
-  bool shares_payloads() const override {
-    return parts_.database->format() >= kLargePayloadVersion;
-  }
+  bool shares_payloads() const override { return true; }
 
   void ReadQueue(const session::QueueRead& request) override {
     parts_.reader->Ask(shard_, request);

@@ -19,14 +19,14 @@ from etcd import LASTING
 from install_place import PAGE, Place
 from kubelet import image_of
 from mqtt_client import DEADLINE, Client
-from older import NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE
+from older import IS_FIRST_RELEASE, NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE, OLDER_VERSION
 from release import BROKER, ETCD, Cluster
 from rollout import RollingControllers
 from support.broker import wait_until
 from support.terminal import blocks, chapter
 
 REGISTRY = "registry.example/iot"
-OLDER_IMAGE = f"{REGISTRY}/skeinmq:0.1.0"
+OLDER_IMAGE = f"{REGISTRY}/skeinmq:{OLDER_VERSION}"
 LAST_POD = f"{BROKER}-2"
 SESSIONS, MESSAGES = 100, 5
 
@@ -195,7 +195,7 @@ def go_back_in_vain(release):
     release.wait_whole()
 
 
-@pytest.mark.only_if(not NEEDS_FULL_STOP)  # 43dda70 is not upgraded node by node
+@pytest.mark.only_if(not NEEDS_FULL_STOP)
 @pytest.mark.parametrize("coordinator, finalize", [("kubernetes", "value"), ("etcd", "command")])
 def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, finalize):
     backup, upgrade, rollback = commands_of("Upgrade, and change the configuration")
@@ -209,9 +209,6 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
         release.roll(upgrade, older=False)
         assert release.cluster_versions() == {before}, "it does not rise by itself"
         add_user = ["skeinmqctl", "users", "add", "pump", "--token-file=/etc/skeinmq/admin/token"]
-        if before == 1:
-            refused = release.service.world.pods[LAST_POD].execute(add_user)
-            assert refused.returncode == 3 and "finalize" in refused.stderr, refused
 
         if finalize == "value":
             release.roll(by_value, older=False)
@@ -227,17 +224,20 @@ def test_node_by_node_forth_and_back_then_finalized(tmp_path, coordinator, final
 
 @pytest.mark.only_if(NEEDS_FULL_STOP)
 def test_all_nodes_stop_and_start_with_all_that_they_had(tmp_path):
-    stop, start = commands_of("From 43dda70 with Helm", ROOT / "docs/upgrading.md")
+    stop, start = commands_of("Older data with Helm", ROOT / "docs/upgrading.md")
+    if IS_FIRST_RELEASE:
+        start = start.replace("--set-string ", "--set-string coordinator=etcd,")
     with installed(tmp_path) as release:
         running = release.world.members(BROKER)
-        release.paste("! helm upgrade mq ./helm/skeinmq --reuse-values && ! helm upgrade mq ./helm/skeinmq --reset-then-reuse-values\n")
-        assert "instead of --reuse-values" in release.terminal.text and "cannot be upgraded pod by pod" in release.terminal.text
+        release.paste("! helm upgrade mq ./helm/skeinmq --reset-then-reuse-values\n")
+        assert "cannot be upgraded pod by pod" in release.terminal.text
         assert release.world.members(BROKER) == running and all(pod.ready for pod in running)
 
-        # Kubelets do not stop pods at the same moment: the first one's preStop hook succeeds, and its volume is then out of date.
-        release.paste(f"kubectl scale statefulset {BROKER} --replicas=2\n")
-        assert running[-1].gone.wait(DEADLINE) and "cluster.left" in running[-1].log_path.read_text()
-        release.load.progress()
+        if IS_FIRST_RELEASE:
+            # Kubelets do not stop pods at the same moment: the first one's preStop hook succeeds, and its volume is then out of date.
+            release.paste(f"kubectl scale statefulset {BROKER} --replicas=2\n")
+            assert running[-1].gone.wait(DEADLINE) and "cluster.left" in running[-1].log_path.read_text()
+            release.load.progress()
 
         began = time.monotonic()
         release.paste(stop)

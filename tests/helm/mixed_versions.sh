@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The documented upgrade from an older commit to this tree, with the chart under load and with the Debian package. Nothing that was
-# acknowledged may be lost. From 8d1647b on: node by node, back, forth again, and finalized. From 43dda70: with all nodes stopped.
+# acknowledged may be lost. From the last release: node by node, back, forth again, and finalized. Else with all nodes stopped.
 #
 # Usage: tests/helm/mixed_versions.sh [COMMIT [PYTEST-ARGUMENTS...]]      (the default is the commit before this one)
 #

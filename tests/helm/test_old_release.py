@@ -1,6 +1,10 @@
-"""An upgrade of a release of 43dda70, whose objects are in released/: what the chart refuses, and the commands that it prints instead."""
+"""An upgrade from below cluster version 5: what the chart refuses, and the commands that it prints instead.
+
+released/ has 43dda70's objects.
+"""
 
 import copy
+import json
 import re
 import shlex
 
@@ -65,9 +69,48 @@ def commands_in(text):
 def test_running_nodes_are_not_upgraded_and_the_commands_are_those_of_the_manual(release, program, arguments):
     said = release.refusal(*arguments, *NEW_IMAGE, program=program)
     assert "cannot be upgraded pod by pod" in said and "another image.tag" not in said
-    manual = "".join(commands for commands, _ in blocks(chapter(ROOT / "docs/upgrading.md", "From 43dda70 with Helm")))
-    printed = [each.replace(" -n iot", "").replace("CHART", "./helm/skeinmq") for each in commands_in(said)]
+    manual = "".join(commands for commands, _ in blocks(chapter(ROOT / "docs/upgrading.md", "Older data with Helm")))
+    printed = [each.replace(" -n iot", "").replace("CHART", "./helm/skeinmq").replace("coordinator=etcd,", "")
+               for each in commands_in(said)]
+    assert "--set-string coordinator=etcd," in said
     assert printed == re.findall(r"^(?:kubectl|helm) .*$", manual, re.M)
+
+
+def run_later_release(release, chart, cluster_version, *values):
+    """Without a cluster version there is no Lease, as with etcd."""
+    release.api.objects.clear()
+    release.api.objects.update(copy.deepcopy(render(*values)))
+    release.spec["template"]["metadata"]["labels"]["app.kubernetes.io/version"] = chart
+    if cluster_version:
+        state = json.dumps({"format": 2} if cluster_version == 1 else {"format": 4, "cluster_version": cluster_version})
+        release.api.objects["Lease", BROKER] = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+                                                "metadata": {"name": BROKER, "annotations": {"skeinmq/state": state}}}
+
+
+@with_both
+@pytest.mark.parametrize("cluster_version", [None, 1, 4])
+def test_a_later_release_below_version_5_stops_too_and_keeps_its_coordinator(release, program, cluster_version):
+    run_later_release(release, "0.1.0", cluster_version)
+    said = release.refusal(program=program)
+    assert "cannot be upgraded pod by pod" in said and "--set" not in said
+    release.spec["replicas"] = 0
+    release.upgrade(program=program)
+    assert release.spec["replicas"] == 0
+    release.spec["replicas"] = 3
+    release.upgrade(program=program)  # the Lease is still old while the first pod starts
+
+
+def test_the_last_release_is_finalized_first(release):
+    run_later_release(release, "0.2.0", 4)
+    assert "cluster finalize" in commands_in(release.refusal())[0]
+
+
+@pytest.mark.parametrize("chart, cluster_version, values", [
+    ("0.2.0", 5, ()), ("0.1.0", 5, ()), ("0.2.0", None, WITH_ETCD), ("0.1.0", None, ("--set", "cluster.enabled=false,replicaCount=1"))])
+def test_what_is_not_seen_to_be_an_old_cluster_is_upgraded_while_it_runs(release, chart, cluster_version, values):
+    run_later_release(release, chart, cluster_version, *values)
+    release.upgrade(*values)
+    assert release.spec["replicas"] > 0
 
 
 def test_the_commands_start_as_many_nodes_as_run(release):
@@ -89,7 +132,7 @@ def test_pods_that_are_still_stopping_are_waited_for(release, program):
     release.spec["replicas"] = 0
     release.add_pod("another-skeinmq-0")
     release.add_pod(f"{BROKER}-1")
-    assert "1 pods of SkeinMQ 43dda70 are still stopping" in release.refusal(*WITH_ETCD, program=program)
+    assert "1 pods of the old release are still stopping" in release.refusal(*WITH_ETCD, program=program)
 
 
 def test_old_pods_of_a_rollout_that_is_stuck_are_seen(release):

@@ -10,7 +10,7 @@ import pytest
 from chart import ROOT, skeinmqctl_of
 from debian_package import MACHINE, on_a_copy, pack
 from network import why_not
-from older import NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE
+from older import IS_FIRST_RELEASE, NEEDS_FULL_STOP, OLDER_SKEINMQD, OLDER_SOURCE
 from support.broker import program
 from support.terminal import blocks, chapter
 
@@ -63,7 +63,7 @@ def commands_of(*headings, page=PAGE):
     return "".join(found)
 
 
-@pytest.mark.only_if(not NEEDS_FULL_STOP)  # 43dda70 has steps of its own
+@pytest.mark.only_if(not NEEDS_FULL_STOP)  # those releases have steps of their own
 def test_the_steps_keep_a_queue_and_make_a_backup(run):
     said = run(QUEUE + commands_of("Upgrade", "Cluster version") + TAKE)
     assert "the cluster version is" in said
@@ -82,15 +82,15 @@ test "$(pid)" = 0
 """)
 
 
-def test_the_steps_from_43dda70_keep_a_queue_and_make_a_backup(run):
-    run(QUEUE + commands_of("From 43dda70", page=ROOT / "docs/upgrading.md") + TAKE)
+def test_the_steps_for_older_data_keep_a_queue_and_make_a_backup(run):
+    run(QUEUE + commands_of("Older data", page=ROOT / "docs/upgrading.md") + TAKE)
 
 
 @pytest.mark.parametrize("of_43dda70, cluster", [(True, True), (True, False), (False, True)])
 def test_the_package_restarts_every_node_but_a_cluster_node_of_43dda70(run, tmp_path, of_43dda70, cluster):
     """Its successor would only wait for the other nodes to stop."""
     running = OLDER_SKEINMQD if of_43dda70 else program()
-    if of_43dda70 and not NEEDS_FULL_STOP:
+    if of_43dda70 and not IS_FIRST_RELEASE:
         running = tmp_path / "without-copies"
         running.write_text("#!/bin/sh\nwhile sleep 0.1; do :; done\n")
     said = run((CLUSTER if cluster else "") + """

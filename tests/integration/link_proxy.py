@@ -11,8 +11,6 @@ from support.broker import free_port
 
 MAIL_MAGIC = b"SKEINMQ1"
 HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-# In a serialized Hello: `oldest`, then `route_stream: true`. The replacement has a field number that no release knows.
-OFFER, UNKNOWN_FIELD = re.compile(rb"(\x48.)\x58\x01", re.S), b"\\1\x78\x01"
 
 
 class Connection:
@@ -60,11 +58,10 @@ class Connection:
 
 
 class LinkProxy:
-    """`delays`: seconds by protocol, in both directions. `hides_offer`: the node that is called sees a greeting without route_stream,
-    as from a release that has none; it then answers as such a release does."""
+    """`delays`: seconds by protocol, in both directions."""
 
-    def __init__(self, target_port, hides_offer=False):
-        self.target_port, self.hides_offer = target_port, hides_offer
+    def __init__(self, target_port):
+        self.target_port = target_port
         self.delays, self.connections = {}, []
         self.late = {}  # further seconds for data that contains these bytes
         self.port = free_port()
@@ -115,8 +112,6 @@ class LinkProxy:
                 data = b""
             connection.flowing.wait()
             record += data
-            if self.hides_offer and b"skeinmq-hello-bin" in data:
-                data = OFFER.sub(UNKNOWN_FIELD, data)
             late = sum(seconds for words, seconds in self.late.items() if words in data)
             under_way.put((time.monotonic() + late + self.delays.get(connection.protocol, 0), data))
 

@@ -20,7 +20,6 @@ from support.metrics import Scrape, fetch, names
 
 pytestmark = pytest.mark.tsan
 
-OLD = {"cluster.version": 1}
 
 
 def lift(node, client_id="pump"):
@@ -97,22 +96,6 @@ def test_presence_is_no_session(tmp_path, settings):
     assert (Store(tmp_path).json("verify")["entries"] == 0) == bool(settings), "version 1 writes no entry"
 
 
-def test_what_version_1_has_stored_becomes_entries(tmp_path):
-    with Broker.start(data_dir=tmp_path, settings={"presence.events": True, **OLD}) as node:
-        come_online(node).disconnect()
-        ban(node)
-        assert "retained" in types_in(tmp_path)
-        control("finalize", "--server", node.admin_url())
-        wait_until(lambda: "retained" not in types_in(tmp_path), DEADLINE, "the ban has moved")
-        assert refused(node, "pump")
-    with Broker.start(data_dir=tmp_path, settings={"presence.events": True}) as node:
-        assert refused(node, "pump")
-        lift(node)
-    assert Store(tmp_path).json("verify")["sessions"] == 1
-    with Broker.start(data_dir=tmp_path) as node:
-        assert not refused(node, "pump")
-
-
 def test_the_first_entries_that_were_stored_still_open(tmp_path):
     shutil.unpack_archive(FIXTURES / "entries.tar.xz", tmp_path)
     assert types_in(tmp_path / "a") == ["ban", "catalog", "online", "presence_numbers", "presence_numbers", "session"]
@@ -164,12 +147,10 @@ def test_a_lifted_ban_stays_lifted_when_a_node_returns_after_a_month(make, kind,
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("version", [1, 2])
-def test_a_new_ban_outlives_an_earlier_lifting_on_a_node_whose_clock_was_ahead(tmp_path, monkeypatch, version):
-    cluster = Cluster(tmp_path, ("a", "b"), {"cluster.join_timeout_ms": 500, "cluster.version": version})
+def test_a_new_ban_outlives_an_earlier_lifting_on_a_node_whose_clock_was_ahead(tmp_path, monkeypatch):
+    cluster = Cluster(tmp_path, ("a", "b"), {"cluster.join_timeout_ms": 500})
     try:
-        if version == 2:
-            wait_current(cluster.nodes.values())
+        wait_current(cluster.nodes.values())
         cluster.kill("a")
         cluster.kill("b")
         with monkeypatch.context() as patch:

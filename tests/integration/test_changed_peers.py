@@ -38,7 +38,7 @@ def fill(site, node="a"):
         client.subscribe("commands", qos=1)
         stored.leave(client)
     site.connect("publisher", node).publish("commands", b"reboot", qos=1)
-    return site.wait("it has its version", lambda status: status["cluster_version"] == site.settings.get("cluster.version", NEWEST))
+    return site
 
 
 def count_served(site, node="a"):
@@ -200,15 +200,12 @@ def test_a_node_that_gives_up_its_cluster_keeps_its_copies_and_can_form_another(
     assert count_served(site.start("a").wait_whole().start("c").wait_whole()) == len(DEVICES)
 
 
-@pytest.mark.parametrize("version", [NEWEST - 1, NEWEST])
-def test_a_node_that_ran_alone_and_stores_nothing_joins_a_cluster(site, version):
+def test_a_node_that_ran_alone_and_stores_nothing_joins_a_cluster(site):
     """The Debian package starts each new node alone."""
     arrange(site, "single", "b").start().wait_whole().stop()
-    site.settings["cluster.version"] = version
     fill(arrange(site, "etcd", "ab").start("a").wait_whole())
     site.start("b").wait_whole()
     assert "cluster.store_unused" in site.nodes["b"].log() and "cluster.sessions_lost" not in site.nodes["b"].log()
-    site.wait("both have the cluster's version", lambda status: status["cluster_version"] == version)
     assert count_served(site, "b") == len(DEVICES)
 
 
@@ -258,16 +255,7 @@ def test_directories_of_earlier_releases(tmp_path, release, before, kind, names,
 def test_the_backup_of_one_node_can_be_tried_alone(tmp_path, kind):
     with unpack(f"25255be/{kind}-backup", tmp_path)[0]:
         for _ in range(2):
-            Broker.start(data_dir=tmp_path / "a", settings={"cluster.version": NEWEST}).stop()
-
-
-def test_the_list_is_recorded_when_the_upgrade_is_finalized(tmp_path):
-    with Deployment(tmp_path, "fixed", {"cluster.version": 3}) as site:
-        fill(site.start().wait_whole())
-        assert not list(tmp_path.glob("*/peers"))
-        control("finalize", "--server", site.nodes["a"].admin_url())
-        site.kill()
-        assert "partitions that c served" in refusal(arrange(site, "fixed", "ab"))
+            Broker.start(data_dir=tmp_path / "a").stop()
 
 
 def test_a_damaged_record_of_the_peers_is_named(tmp_path):

@@ -1,14 +1,17 @@
-"""The cluster version rises when an operator asks for it and all members can; a new installation has the newest."""
+"""A new installation has the newest cluster version, and older data is raised to the oldest one at which the program runs."""
 
 import json
+import shutil
 
 import pytest
-from admin_client import ask, control
-from admin_document import api
+import stored
+from admin_client import control
+from catalog_entries import types_in
 from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
 from support.broker import wait_until
-from support.versions import NEWEST
+from support.versions import NEWEST, OLDEST
+from targets import WebServer
 
 pytestmark = pytest.mark.release
 
@@ -22,11 +25,11 @@ def wait_version(site, version):
         assert (site.folder / name / "FORMAT").read_text().startswith(f"version {version}\n")
     if site.etcd:
         state = site.etcd.values(PREFIX)["state"]
-        assert (state["format"], state.get("cluster_version")) == ((2, None) if version == 1 else (min(max(3, version), 4), version))
+        assert (state["format"], state.get("cluster_version")) == (4, version)
 
 
-def finalize(site, code=0):
-    return control("finalize", "--server", site.nodes["a"].admin_url(), code=code)
+def finalize(site):
+    return control("finalize", "--server", site.nodes["a"].admin_url())
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -39,53 +42,66 @@ def test_a_new_installation_has_the_newest(kind, tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_an_existing_one_rises_by_the_command_and_stays_there(kind, tmp_path):
-    site, _ = unpack(f"8d1647b/{kind}", tmp_path)
+def test_older_data_rises_at_the_start_whatever_the_setting_says(kind, tmp_path):
+    site, _ = unpack(f"8d1647b/{kind}", tmp_path, settings={"cluster.version": 1})
     with site:
-        wait_version(site.start().wait_whole(), 1)
-        shown = control("status", "--server", site.nodes["a"].admin_url())
-        assert f"wait for cluster version {NEWEST}: data directory format 2" in shown and "`skeinmqctl cluster finalize` raises it" in shown
-        wait_until(lambda: "cluster finalize" in site.nodes["a"].log(), DEADLINE, "the log says what waits")
-        assert "finalize" in api(site.nodes["a"], "/api/v1/users", "POST", {"name": "pump"}, status=409)["error"]
-        assert api(site.nodes["a"], "/api/v1/cluster/finalize", "POST") == {"cluster_version": NEWEST, "raised": True}
-        wait_version(site, NEWEST)
-        wait_until(lambda: ask(site.nodes["a"], "/api/v1/users", "POST", '{"name": "pump"}')[0] < 300, DEADLINE, "a user is added")
-        site.kill()
-        wait_version(site.start(settings={"cluster.version": 1}).wait_whole(), NEWEST)
+        wait_version(site.start("a"), OLDEST)
+        wait_version(site.start(*site.names[1:]) if kind != "single" else site, OLDEST)
+        assert (tmp_path / "a/peers").exists() == (kind != "etcd")
 
 
-@pytest.mark.parametrize("kind", KINDS[1:])
-def test_an_offline_member_holds_it_back_and_an_empty_one_follows_the_others(kind, tmp_path):
-    with Deployment(tmp_path, kind) as site:
-        wait_version(site.start(settings={"cluster.version": 1}).wait_whole(), 1)
-        site.kill("c")
-        site.wait("c is missed", lambda status: status["finalize_blocked"], "a")
-        assert "stays at 1: node 'c' is not linked" in finalize(site, code=3)
-        (tmp_path / "c").rename(tmp_path / "c-lost")
-        wait_version(site.start("c").wait_whole(), 1)
-        assert finalize(site) == f"the cluster version is {NEWEST} now\n"
-        site.kill("c")
-        (tmp_path / "c").rename(tmp_path / "c-lost-again")
-        wait_version(site.start("c"), NEWEST)
+def test_the_bans_and_wills_of_version_1_become_entries(tmp_path):
+    site, _ = unpack("8d1647b/single", tmp_path)
+    with site:
+        node = site.start().wait_whole().nodes["a"]
+        node.wait_log("ban.moved_to_catalog")
+        stored.check_wills(site, site.connect("publisher"))
+        site.stop()
+        assert "ban" in types_in(tmp_path / "a")
+        stored.check_bans(site.start().wait_whole())
+        assert "ban.moved_to_catalog" not in site.nodes["a"].log()
+
+
+def test_older_data_is_not_raised_while_its_coordinator_is_unreachable(tmp_path):
+    """Only the coordinator knows where the other nodes are, which may still run."""
+    site, _ = unpack("1790aa85/etcd", tmp_path)
+    with site:
+        before = {name: (tmp_path / "a" / name).read_bytes() for name in ("FORMAT", "cluster")}
+        site.etcd.url = "http://127.0.0.1:1"
+        site.start("a").nodes["a"].wait_log("coordinator.unreachable")
+        site.stop("a")
+        assert {name: (tmp_path / "a" / name).read_bytes() for name in before} == before
 
 
 @pytest.mark.nightly
+@pytest.mark.parametrize("step", ["store.replayed", "cluster.version", "listener.ready", "ban.moved_to_catalog"])
 @pytest.mark.parametrize("kind", KINDS)
-def test_the_setting_raises_it_once_all_members_are_there(kind, tmp_path):
-    with Deployment(tmp_path, kind, {"cluster.version": 2}) as site:
-        site.start(settings={"cluster.version": 1}).wait_whole().kill()
-        if kind != "single":
-            site.start("a", "b")
-            wait_until(lambda: "why=\"node 'c' is not linked" in site.nodes["a"].log(), DEADLINE, "the log names the missing node")
-            wait_version(site, 1)
-        wait_version(site.start(site.names[-1]), 2)
+def test_a_conversion_that_is_killed_goes_on(kind, step, tmp_path):
+    site, facts = unpack(f"8d1647b/{kind}", tmp_path)
+    with WebServer() as web, site:
+        web.answer = lambda request: 503  # so the connector's message still waits after the first start
+        stored.configure_connector(site, web.url)
+        site.start()
+        wait_until(lambda: any(step in node.log() for node in site.nodes.values()), 2 * DEADLINE, f"a node logs {step}")
+        site.kill()
+        wait_version(site.start().wait_whole(), OLDEST)
+        publisher = site.connect("publisher")
+        stored.check_queues(site, publisher, facts["hints"])
+        stored.check_groups(site, publisher)
+        stored.check_handshakes(site, publisher, facts["packet_ids"])
+        stored.check_retained(site)
+        stored.check_bans(site)
 
 
-def test_the_setting_does_not_hold_up_the_start_of_a_cluster_of_one(tmp_path):
-    with Deployment(tmp_path, "etcd") as site:
-        site.start("a", settings={"cluster.version": 1}).wait("it is ready", lambda status: status["ready"]).kill()
-        wait_version(site.start("a", settings={"cluster.version": 2}), 2)
-        assert "does not answer" not in site.nodes["a"].log()
+@pytest.mark.parametrize("blocked", ["FORMAT.new", "peers.new"])
+def test_a_conversion_that_cannot_write_ends_and_goes_on_later(blocked, tmp_path):
+    site, facts = unpack("8d1647b/single", tmp_path)
+    with site:
+        (tmp_path / "a" / blocked / "x").mkdir(parents=True)
+        assert "listener.ready" not in site.start().refusal("a")
+        shutil.rmtree(tmp_path / "a" / blocked)
+        wait_version(site.start().wait_whole(), OLDEST)
+        stored.check_queues(site, site.connect("publisher"), facts["hints"])
 
 
 def test_fields_of_a_newer_program_stay_in_the_state(tmp_path):

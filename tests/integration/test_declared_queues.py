@@ -118,7 +118,7 @@ def test_the_first_jobs_of_a_new_installation_outlive_a_crash(kind, tmp_path):
     with Site(tmp_path, kind) as site:
         (tmp_path / "skeinmq.yaml").write_text(JOBS)
         site.start().wait("it is ready", lambda status: status["ready"], "a").publish("plant/1/job", range(10))
-        assert "queue.awaits_finalize" not in site.wait_whole().log()
+        site.wait_whole()
         if kind == "etcd":
             site.kill(site.queue("jobs")["owner"])
             site.queue("jobs")
@@ -136,18 +136,6 @@ def test_a_queue_follows_its_declaration(single):
     wait_until(lambda: not single.queue("jobs")["subscription_list"], DEADLINE, "it stops collecting")
     api(single.node(), path_of("jobs") + "/session", "DELETE")
     assert ask(single.node(), path_of("jobs"))[0] == 404
-
-
-@pytest.mark.parametrize("kind", ["single", "fixed"])
-def test_a_queue_begins_when_the_upgrade_is_finalized(kind, tmp_path):
-    with Site(tmp_path, kind, {"cluster.version": 2}) as site:
-        site.restart(JOBS).wait_log("queue.awaits_finalize")
-        assert ask(site.node(), path_of("jobs"))[0] == 404
-        api(site.node(), "/api/v1/cluster/finalize", "POST")
-        site.wait_log("queue.declared queue=jobs")
-        source = site.join()
-        wait_until(lambda: source.publish("plant/1/job", b"1", qos=1).reason == 0, DEADLINE, "the queue takes a job")
-        assert jobs(site.worker("$queue/jobs"), 1) == [1]
 
 
 def test_a_stored_plain_filter_stays_plain_and_can_be_left(single):
@@ -221,12 +209,9 @@ def test_a_rule_that_misses_its_group_is_reported(tmp_path, rule, code, cause):
     assert cause in check_config(tmp_path, "authorization.file: acl.yaml", code)
 
 
-def test_a_role_can_name_a_group_once_the_upgrade_is_finalized(tmp_path):
+def test_a_role_can_name_a_group(tmp_path):
     rules = [{"allow": ["all"], "topics": ["plant/#"], "groups": ["jobs"]}]
-    with start_node(tmp_path, CONFIG + JOBS, settings={"cluster.version": 2}) as node:
-        assert "version 3" in api(node, "/api/v1/roles/worker", "PUT", {"rules": rules}, status=409)["error"]
-        api(node, "/api/v1/users", "POST", {"name": "ann", "rules": rules}, status=409)
-        api(node, "/api/v1/cluster/finalize", "POST")
+    with start_node(tmp_path, CONFIG + JOBS) as node:
         api(node, "/api/v1/roles/worker", "PUT", {"rules": rules})
         password = add_user(node, "ann", "--role", "worker")
     with start_node(tmp_path, CONFIG + JOBS) as node, contextlib.closing(log_in(node.devices, "ann", password)) as ann:

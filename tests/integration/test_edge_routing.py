@@ -18,9 +18,9 @@ ROUTED = "skeinmq_edge_routed_messages_total"
 DEVICES = [f"device-{number}" for number in range(12)]
 
 
-def test_after_finalize_the_edge_routes_and_order_and_counts_hold(tmp_path):
+def test_the_edge_routes_and_order_and_counts_hold(tmp_path):
     with contextlib.ExitStack() as stack:
-        cluster = EtcdCluster(tmp_path, settings={"cluster.version": 2})
+        cluster = EtcdCluster(tmp_path)
         stack.callback(cluster.stop)
         edge = cluster.nodes["a"]
 
@@ -40,8 +40,6 @@ def test_after_finalize_the_edge_routes_and_order_and_counts_hold(tmp_path):
                 assert [device.expect(wire.PUBACK).packet_id for _ in burst] == [1, 2, 3, 4]
             return value(edge, ROUTED)
 
-        assert [exchange(), exchange()] == [0, 0]
-        control("finalize", "--server", edge.admin_url())
         wait_until(lambda: exchange() > len(DEVICES), 2 * DEADLINE, "the edge routes")
         for name in DEVICES:
             wait_until(lambda name=name: ask(edge, f"/api/v1/clients/{name}")[1]["messages_in"] >= len(sent), DEADLINE,

@@ -235,12 +235,6 @@ def test_a_format_that_another_hides_gets_a_warning(site):
     assert "format 'special': it never applies to 'a/1', because 'general' comes first" in warning
 
 
-def test_a_format_is_not_stored_below_cluster_version_5(tmp_path):
-    with Site(tmp_path, cluster={"version": 4}) as site:
-        wait_for_catalog(site.running)
-        assert "cluster version 5" in api(site.running, CHANGES, "POST", {"document": json.dumps(FORMAT)}, status=409)["error"]
-
-
 def test_stored_formats_open(tmp_path):
     deployment, _ = unpack("formats", tmp_path)
     with deployment:

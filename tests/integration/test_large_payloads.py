@@ -165,13 +165,3 @@ def test_the_stored_form_of_large_properties_opens(tmp_path):
             client = Client(node.address, 5).handshake(name, clean=False, props=LASTING)
             for letter, payload in (("a", b""), ("b", b"b" * 20_000)):
                 assert list(client.expect(wire.PUBLISH, topic="image", payload=payload).props) == large_properties(20_000, letter)
-
-
-def test_large_properties_stay_in_their_frames_until_cluster_version_4(tmp_path):
-    with Broker.start(data_dir=tmp_path, settings={"cluster.version": 3}) as node:
-        enrol([node], 5, ["device"], "image")
-        publish(node, 5, "image", b"x", props=large_properties(20_000))
-    assert Store(tmp_path).json("verify")["large_payloads"] == 0
-    with Broker.start(data_dir=tmp_path, settings={"cluster.version": 4}) as node:
-        client = Client(node.address, 5).handshake("device", clean=False, props=LASTING)
-        assert list(client.take(payload=b"x").props) == large_properties(20_000)

@@ -62,14 +62,6 @@ def test_a_durable_session_says_why_its_client_left_also_after_a_crash(tmp_path)
         assert api(site.running, "/api/v1/clients/client")["last_seen"] is None
 
 
-def test_before_cluster_version_2_only_the_time_is_stored(tmp_path):
-    with Site(tmp_path, cluster={"version": 1}) as site:
-        site.join("pump").disconnect()
-        before = last_seen(site.running, "pump", reason="client")
-        site.again("stop")
-        last_seen(site.running, "pump", reason="unknown", address=None, disconnected_at=before["disconnected_at"])
-
-
 def test_clients_without_a_session_are_remembered_within_a_bound(tmp_path):
     site = Site(tmp_path, limits={"max_last_seen_bytes": "4KiB"})
     site.arguments["shards"] = 1

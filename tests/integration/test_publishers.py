@@ -132,16 +132,6 @@ def test_the_stored_form_opens(tmp_path, web):
         assert publishers(web) == [("pump", None)] * 2
 
 
-def test_they_wait_for_the_cluster_version(tmp_path, web):
-    with Site(tmp_path, hook(web, publisher=True), cluster={"version": 1}) as site:
-        device = site.join("pump")
-        device.publish("t/a", b"1", qos=1)
-        site.control("cluster", "finalize")
-        device.publish("t/a", b"2", qos=1)
-        site.wait(sent=2)
-        assert publishers(web) == [(None, None), ("pump", None)]
-
-
 @pytest.mark.slow
 def test_they_survive_other_nodes_and_a_failover_and_so_do_ids(tmp_path, web):
     web.answer = lambda request: 503

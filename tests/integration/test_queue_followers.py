@@ -41,9 +41,7 @@ def take_all(worker, numbers):
         missing.discard(int(worker.take().payload))
 
 
-@pytest.mark.parametrize("version", [3, 4])
-def test_a_worker_that_came_before_its_queue_gets_the_jobs(single, version):
-    single.settings["cluster.version"] = version
+def test_a_worker_that_came_before_its_queue_gets_the_jobs(single):
     single.restart("{}").worker("$queue/jobs", client_id="early", **DURABLE).disconnect()
     single.restart(OLD).publish("old/a", range(20))
     early = single.join("early", **DURABLE)
@@ -68,15 +66,6 @@ def test_workers_follow_and_keep_using_their_own_filters(single):
         worker.unsubscribe(typed)
     single.restart(NEW)
     assert [filters_of(single.node(), name) for name in workers] == [others] * 3
-
-
-def test_a_worker_from_before_the_upgrade_follows(single):
-    single.settings["cluster.version"] = 3
-    single.restart(OLD).worker("$share/jobs/old/+", client_id="worker", **DURABLE).disconnect()
-    ctl(single.node(), "cluster", "finalize")
-    del single.settings["cluster.version"]
-    roll(single, NEW)
-    assert filters_of(single.node(), "worker") == ["$share/jobs/new/+"]
 
 
 def test_held_jobs_reach_the_new_group_and_those_of_another_group_do_not(single):

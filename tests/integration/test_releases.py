@@ -7,7 +7,7 @@ import stored_version4
 import stored_version5
 from admin_client import control
 from deployment import FIXTURES, unpack
-from support.versions import RELEASES
+from support.versions import OLDEST, RELEASES
 from targets import WebServer
 
 pytestmark = pytest.mark.asan
@@ -40,8 +40,7 @@ def test_everything_is_there(fixture, tmp_path):
             stored_version4.check_all(site, facts["version4"])
         if "version5" in facts:
             stored_version5.check_all(site)
-        version = RELEASES[fixture.split("/")[0]]
         for name, node in site.nodes.items():
-            assert site.status(name)["cluster_version"] == version
-            assert (tmp_path / name / "FORMAT").read_text().startswith(f"version {version}\n")
+            assert site.status(name)["cluster_version"] == OLDEST
+            assert (tmp_path / name / "FORMAT").read_text().startswith(f"version {OLDEST}\n")
             assert "store.replaced" not in node.log()

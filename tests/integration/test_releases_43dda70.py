@@ -43,7 +43,7 @@ def test_beside_running_old_nodes_nothing_changes_until_they_have_stopped(tmp_pa
         keys, files = site.etcd.values(PREFIX), contents(tmp_path / "c")
         site.start("c", "new")
         for node in site.nodes.values():
-            assert re.search("43dda70.*: a, b. Stop all of them", reason_of(node))
+            assert re.search("node by node: a, b\\..*stop all of them", reason_of(node))
         assert site.etcd.values(PREFIX) == keys and contents(tmp_path / "c") == files and not (tmp_path / "new").exists()
         for name in "ab":
             site.etcd.call("/v3/kv/deleterange", key=b64(f"{PREFIX}live/{name}"))
@@ -154,14 +154,12 @@ def test_a_backup_that_starts_first_does_not_overwrite_newer_directories(tmp_pat
 
 
 @pytest.mark.nightly
-def test_the_outbox_goes_to_another_shard_if_its_own_has_no_partition(tmp_path):
-    """The node had left the old cluster, too. Under this name it gets no partition of the shards 0 and 1."""
+def test_the_outbox_of_a_node_that_starts_without_partitions_is_sent(tmp_path):
+    """The node had left the old cluster. It has many shards, so the outbox's own shards seldom get the first partition."""
     site, _ = unpack("43dda70/etcd-drained", tmp_path)
     with site:
         site.etcd.call("/v3/kv/deleterange", key=b64(PREFIX + "nodes/a"))
-        site.start("b", "c").start("n139", data_dir=tmp_path / "a", shards=64).wait_whole()
-        rows = ask(site.nodes["b"], "/api/v1/partitions")[1]["partitions"]
-        assert not [row for row in rows if row["node"] == "n139" and row["partition"] % 64 < 2]
+        site.start("b", "c").start("d", data_dir=tmp_path / "a", shards=64).wait_whole()
         site.names = ["b", "c"]
         stored.check_queues(site, site.connect("publisher", "b"), hints=True)
 
@@ -204,7 +202,7 @@ def test_an_empty_node_that_cannot_see_the_old_keys_forms_no_cluster(tmp_path):
         assert "role grant-permission" in reason_of(node)
         subprocess.run(["etcdctl", "--endpoints", site.etcd.url, "--user", "root:secret", "role", "grant-permission", "broker",
                         "--prefix=true", "readwrite", PREFIX], env={**os.environ, "ETCDCTL_API": "3"}, check=True)
-        wait_for_log(node, "these nodes run skeinmqd 43dda70")
+        wait_for_log(node, "these nodes run below cluster version")
         assert not (tmp_path / "new").exists()
 
 

@@ -17,13 +17,13 @@ SLOWED_SECONDS = 0.05
 class ProxiedPair(Cluster):
     """Node a opens every connection of the link, and reaches b through the proxy."""
 
-    def __init__(self, folder, hides_offer):
-        self.proxy, self.hides_offer = None, hides_offer
+    def __init__(self, folder):
+        self.proxy = None
         super().__init__(folder, names=("a", "b"))
 
     @property
     def peers(self):
-        self.proxy = self.proxy or LinkProxy(self.ports["b"], self.hides_offer)
+        self.proxy = self.proxy or LinkProxy(self.ports["b"])
         return f"a=127.0.0.1:{self.ports['a']},b=127.0.0.1:{self.proxy.port}"
 
     def links(self):
@@ -44,8 +44,8 @@ class ProxiedPair(Cluster):
 def start_pair(tmp_path):
     started = []
 
-    def start(hides_offer=False):
-        started.append(ProxiedPair(tmp_path, hides_offer))
+    def start():
+        started.append(ProxiedPair(tmp_path))
         return started[-1]
 
     yield start
@@ -156,22 +156,6 @@ def test_a_node_stops_while_its_routes_cannot_leave(pair, name, node):
         subscriber.send(wire.subscribe(5, 1, [(f"{name}/{index}/{number}/{'y' * 4000}", 0) for number in range(200)]))
     wait_value(pair.nodes[node], "skeinmq_subscriptions", before + 200 * clients, DEADLINE)
     pair.nodes.pop(node).stop()
-
-
-def test_with_a_peer_that_has_no_route_stream_routes_are_mail(start_pair, name):
-    """As with nodes of an earlier release, in both roles. Each link agrees anew, so nodes can be upgraded and downgraded one by one."""
-    pair = start_pair(hides_offer=True)
-    for step, protocol in enumerate(("mail", "grpc", "mail")):
-        if step > 0:
-            pair.proxy.hides_offer = protocol == "mail"
-            pair.kill("b")
-            pair.start("b")
-            pair.wait_whole()
-        for node in ("b", "a"):  # b serves when all shards of a have the link
-            pair.join(node).subscribe(f"{name}/{step}{node}/+")
-            assert pair.proxy.protocols_that_carried(f"{name}/{step}{node}/+") == {protocol}
-        assert_requests_are_answered(pair, f"{name}s{step}", rounds=6)
-    assert "peer.distrusted" not in pair.nodes["a"].log() + pair.nodes["b"].log()
 
 
 def test_delivery_latency_includes_the_way_from_another_node(pair, name):

@@ -274,20 +274,6 @@ def test_a_stream_gives_way_at_the_nodes_quota(tmp_path: pathlib.Path) -> None:
         assert read(back_end(node, "sleeper", clean=False, props=LASTING), 600) == list(range(600))
 
 
-def test_a_stream_waits_for_the_cluster_version(tmp_path: pathlib.Path) -> None:
-    deployment, _ = unpack("packet-ids", tmp_path)
-    (tmp_path / "broker.yaml").write_text(CONFIG)
-    deployment.arguments = ["--config", str(tmp_path / "broker.yaml")]
-    with deployment:
-        node = deployment.start().wait_whole().nodes["a"]
-        node.wait_log("stream.awaits_finalize")
-        assert "cluster finalize" in answer_to_reader(back_end(node), ALL, "1h")[1]
-        ctl(node, "cluster", "finalize")
-        served(node, messages=0)
-        write(back_end(node), range(3))
-        served(node, messages=3)
-
-
 def test_a_stored_stream_its_reader_and_its_replay_open(tmp_path: pathlib.Path) -> None:
     deployment, _ = unpack("streams", tmp_path)
     skeinmqctl("store", "verify", "--data-dir", tmp_path / "a")

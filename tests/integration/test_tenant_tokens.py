@@ -110,14 +110,6 @@ def test_a_configured_tenant_has_tokens_and_its_namesake_has_none(tmp_path):
         api(node, USERS, token=token, status=401)
 
 
-def test_tokens_wait_for_cluster_version_4(tmp_path):
-    with start_node(tmp_path, config_with_files(tmp_path, "acme"), token=BOSS, settings={"cluster.version": 3}) as node:
-        set_tenant(node, "acme", max_users=1)
-        assert "finalize" in api(node, "/api/v1/tenants/acme/tokens", "POST", None, BOSS, 409)["error"]
-        assert [add(node, ACME, "a"), add(node, ACME, "b")] == [201, 409]
-        api(node, "/api/v1/tenants/acme", "DELETE", None, BOSS)
-
-
 def test_the_stored_form_opens(tmp_path):
     site, facts = unpack("tenant-tokens", tmp_path)
     with site:

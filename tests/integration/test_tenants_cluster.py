@@ -153,13 +153,3 @@ def test_a_deletion_waits_for_offline_partitions(tmp_path):
         cluster.start(victim)
         ctl(node, "tenants", "delete", "acme")
         assert api(node, "/api/v1/clients", prefix="$tenant/")["clients"] == []
-
-
-def test_tenants_wait_for_cluster_version_3(tmp_path):
-    address = "127.0.0.1", free_port()
-    with start_node(tmp_path, more=["--set", "cluster.version=2", "--listen", f"tcp://127.0.0.1:{address[1]}?tenant=acme"]) as node:
-        assert answer_to(address, None, None) == UNAVAILABLE
-        assert ask(node, "/api/v1/tenants/zeta", "PUT", "{}")[0] == 409
-        assert ask(node, "/api/v1/users", "POST", '{"name": "a", "tenant": "acme"}')[0] == 409
-        control("finalize", "--server", node.admin_url())
-        wait_until(lambda: answer_to(address, None, None) == 0, DEADLINE, "the login works")

@@ -319,14 +319,6 @@ def test_a_reload_that_adds_acl_url_leaves_no_client_unasked(start, web, tmp_pat
     assert may_publish(join(node), "open") and web.asked("open")
 
 
-def test_logins_wait_for_cluster_version_4(tmp_path, web):
-    port = free_port()
-    arguments = arguments_for(tmp_path, port, yaml.safe_dump({"authentication": [web.authenticator()]}))
-    with Broker.start(data_dir=tmp_path / "data", arguments=arguments, settings={"cluster.version": 3}) as node:
-        assert answer_to(("127.0.0.1", port), "ann", "right") == 0x88
-        node.wait_log("acl_url needs cluster version 4")
-
-
 def test_fields_that_would_separate_clients_are_named_once(tmp_path, web):
     (tmp_path / "secret").write_bytes(SECRET)
     logins = [{"name": "fleet", "type": "http", "url": web.logins.url}, {"name": "jwt", "type": "jwt", "secret_file": f"{tmp_path}/secret"}]

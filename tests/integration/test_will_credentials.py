@@ -283,16 +283,6 @@ def test_a_database_revokes_a_delayed_will_after_a_restart(tmp_path):
             wait_value(node, "skeinmq_recheck_logins", 0, DEADLINE)
 
 
-def test_no_login_is_stored_below_cluster_version_5(tmp_path):
-    credentials = Credentials(tmp_path)
-    with credentials.start(settings={"cluster.version": 4}):
-        client_ids = credentials.leave_wills()
-    credentials.revoke()
-    with credentials.start(settings={"cluster.version": 4}) as node:
-        assert sum(published_wills(node, client_ids).values()) == len(client_ids)
-    assert not (tmp_path / "a/credential-history").exists()
-
-
 @pytest.mark.parametrize("revoked", [False, True])
 def test_the_stored_logins_of_data_directory_5_are_read(tmp_path, revoked):
     with tarfile.open(FIXTURE) as fixture:

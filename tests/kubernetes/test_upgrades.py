@@ -15,18 +15,12 @@ from mqtt_client import Client
 from release import CHART, NAME, is_ready
 
 TYPO = "config.limits.max_inflite=3"
-needs_older = pytest.mark.skipif("OLDER_SKEINMQD" not in os.environ or "SCENARIO_MACHINE" not in os.environ,
-                                 reason="needs OLDER_SKEINMQD, and a cluster that the test starts")
 
 
 def chart_of(commit, folder):
     archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, "helm/skeinmq"])
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
     return folder / "helm/skeinmq"
-
-
-def start_older(release):
-    release.start("image.tag=older", chart=chart_of("8d1647b", release.folder))
 
 
 def lets_in(release, user, password):
@@ -71,22 +65,8 @@ def test_a_deleted_pod_takes_new_clients_during_its_delay(release):
     release.finish()
 
 
-@needs_older
-def test_from_the_chart_of_8d1647b(release):
-    start_older(release)
-    release.upgrade(f"image.tag={release.values['image']['tag']}")
-    assert release.finish()["alerts"] == []
-
-
-@pytest.mark.parametrize("commit", ["25255be", "e8d8298", "1790aa85"])
-def test_from_the_chart_of_a_later_release(release, commit):
-    release.start(chart=chart_of(commit, release.folder))
-    release.upgrade()
-    assert release.finish()["alerts"] == []
-
-
-def test_the_printed_rollback_leads_back_to_the_chart_of_1790aa85(release):
-    release.start(chart=chart_of("1790aa85", release.folder))
+def test_the_printed_rollback_leads_back_to_the_chart_of_the_last_release(release):
+    release.start(chart=chart_of("5ea6ad70", release.folder))
     notes = release.upgrade()
     assert "rollback mq 1 " in notes and "cluster finalize" in notes
     release.settle()
@@ -137,9 +117,8 @@ def test_a_wrong_config_fails_the_upgrade_and_changes_nothing(release):
 
 
 @needs_machine
-@pytest.mark.parametrize("start", [lambda release: release.start(), pytest.param(start_older, marks=needs_older)], ids=["now", "8d1647b"])
-def test_an_unchecked_wrong_config_stays_with_the_canary(release, start):
-    start(release)
+def test_an_unchecked_wrong_config_stays_with_the_canary(release):
+    release.start()
     release.upgrade(TYPO, f"image.tag={release.values['image']['tag']}",
                     "configCheck.enabled=false,updateStrategy.rollingUpdate.partition=2")
     until(lambda: "limits.max_inflite" in release.log(2), "the canary refuses it")

@@ -46,7 +46,7 @@ Outage::Outage(const OutageOptions& options)
   if (options.seed / 7 % 2 == 1) node.limits.ack_wait_ms = 3 * Machines::kTickMs;
   node.defer_acks_ms = static_cast<TimeMs>(options.seed / 3 % 4) * Machines::kTickMs;
   node.shards = static_cast<ShardId>(1 + Chance(2));
-  node.cluster_version = Chance(4) == 0 ? kFirstClusterVersion : kNewestClusterVersion;
+  Chance(4);  // seeds that have found faults rely on this draw
   node.digest_interval_ms = Chance(2) == 0 ? 10'000 : 200;  // also while partitions move
   node.keep_connections = Chance(4) != 0;
   node.drain_rate = Chance(2) == 0 ? 0 : 4;
@@ -62,7 +62,6 @@ Outage::Outage(const OutageOptions& options)
   PlantRelayRace(options.flaw, &machines_->node());
   machines_->on_link_end = [this] { books_.SetLastFault(books_.Next()); };
   books_.will_rules().hold_ms = node.limits.hold_ms;
-  books_.will_rules().stores_remote_wills = node.cluster_version >= kOtherEdgesVersion;
   if (IsPlanned(fault_)) books_.SetAllIsPlanned();
   if (DelaysMail(fault_) || IsOfSeveral(fault_)) books_.SetLinksAreSlow();
   if (HasBacklog(options.seed, fault_)) {

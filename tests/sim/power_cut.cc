@@ -15,7 +15,7 @@ Machines::Options MachinesForPowerCut(const PowerCutOptions& cut) {
       cut.nodes != 0 ? cut.nodes : static_cast<shard::NodeNumber>(3 + (cut.seed % 4));
   options.node.shards = 2;
   options.node.table_slice = 1 + (cut.seed % 7);
-  if (cut.seed % 11 == 0) options.node.unpaced = 1;
+  if (cut.seed % 11 == 0) options.node.unsynced = 1;
   options.policy.copies = options.node.nodes > 4 && cut.seed % 3 == 0 ? 3 : 2;
   options.trace = cut.trace;
   return options;

@@ -108,11 +108,7 @@ class Exceptions {
     if (own_.durable || rules_.all_is_planned || failed_at == kNever) return false;
     if (SettledAt() < failed_at) return false;
     const Period before = {failed_at - FaultLog::kSettleMs, failed_at - 1};
-    if (own_.asked_at > before.from || !log_.WasCalm(before)) return true;
-    // At the first cluster version, the will is only in the memory of the edge and of the owner.
-    const size_t owner = log_.OwnerAt(own_.partition, failed_at);
-    return !rules_.stores_remote_wills && owner != own_.edge &&
-           log_.EndOf(owner, failed_at) <= failed_at + FaultLog::kRecoveryMs;
+    return own_.asked_at > before.from || !log_.WasCalm(before);
   }
 
   // The edge cannot know whether the owner has granted a later connection meanwhile.

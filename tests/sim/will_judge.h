@@ -65,11 +65,10 @@ class WillJudge {
   static constexpr TimeMs kOwnerPatienceMs = 1'000;
 
   struct Rules {
-    bool all_is_planned = false;      // nothing fails in the run
-    bool links_are_slow = false;      // mail can take seconds on a link that is up
-    bool holds_wills = false;         // `cluster.hold_wills_ms` is set
-    bool stores_remote_wills = true;  // see kOtherEdgesVersion
-    TimeMs hold_ms = 0;               // Limits::hold_ms
+    bool all_is_planned = false;  // nothing fails in the run
+    bool links_are_slow = false;  // mail can take seconds on a link that is up
+    bool holds_wills = false;     // `cluster.hold_wills_ms` is set
+    TimeMs hold_ms = 0;           // Limits::hold_ms
   };
   // A subscriber's first copy of a will.
   struct Arrival {

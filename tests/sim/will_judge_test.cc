@@ -218,20 +218,6 @@ TEST(WillJudgeTest, OnlyItsOwnNodesFailureLosesAWillThatIsNotStored) {
                      }}});
 }
 
-TEST(WillJudgeTest, AtTheFirstClusterVersionAWillIsLostOnlyWithBothOfItsNodes) {
-  const auto crash = [](size_t second, bool stores) {
-    return [=](Story& s) {
-      s.rules.stores_remote_wills = stores;
-      s.later.clear();
-      s.faults.Kill(kEdge, s.first.closed_at);
-      s.faults.Kill(second, s.first.closed_at);
-    };
-  };
-  ExpectOfLostWill({{"edge and owner fail", "not stored", crash(kOwner, /*stores=*/false)},
-                    {"the owner lives", kFault, crash(kThird, /*stores=*/false)},
-                    {"a later version", kFault, crash(kOwner, /*stores=*/true)}});
-}
-
 TEST(WillJudgeTest, AnEdgeSendsAWillOnlyAfterItHasWaitedInVain) {
   const auto cut = [](Period period) {
     return [=](Story& s) { s.faults.Cut(kEdge, kOwner, period); };

@@ -71,9 +71,8 @@ World::World(const WorldOptions& options)
   if (HasWorkQueue(options_))
     work_queue_ =
         std::make_unique<WorkQueue>(node_, &books_, options_.seed, WorkQueueOf(options_), pass);
-  // A replayed dead letter goes to the end of its queue. A node of an older release passes jobs on.
-  if (HasOrderedJobs(options_) && WorkQueueOf(options_) == WorkQueue::Kind::kDeclared &&
-      configured.unpaced == shard::kNoNode)
+  // A replayed dead letter goes to the end of its queue.
+  if (HasOrderedJobs(options_) && WorkQueueOf(options_) == WorkQueue::Kind::kDeclared)
     books_.SetOrderedJobs(WorkQueue::kTopic);
   node_->disk_runs = node_->mail_runs = false;
   if (options_.mutation != Mutation::kNone)

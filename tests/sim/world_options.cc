@@ -100,7 +100,7 @@ Machines::Options MachinesOf(const WorldOptions& world) {
   options.defer_acks_ms = static_cast<TimeMs>(seed / 3 % 4) * Machines::kTickMs;
   options.keep_connections = seed % 11 > 2;
   if (seed % 19 < 12) options.table_slice = 1 + seed % 19 % 4;
-  if (seed % 29 < 3) options.unpaced = 1;
+  if (seed % 29 < 3) options.unsynced = 1;
   options.drain_rate = seed % 13 > 6 ? 4 : 0;
   options.move_wait_ms = seed % 17 > 4 ? 5'000 : 0;
   options.hold_wills_ms = seed % 37 < 12 ? 1'500 : 0;

@@ -318,8 +318,7 @@ std::vector<std::string_view> AccessRules::GrantsShortOfQueue(std::string_view n
 }
 
 uint64_t AccessRules::OwnBytes() const {
-  uint64_t bytes = sizeof(AccessRules) + sizeof(Impl) + impl_->bytes + claim_.text.size() +
-                   claim_.older_text.size();
+  uint64_t bytes = sizeof(AccessRules) + sizeof(Impl) + impl_->bytes + claim_.text.size();
   for (const auto& part : impl_->rest)
     bytes += part.use_count() == 1 ? part->OwnBytes() : 0;
   return bytes;

@@ -97,8 +97,6 @@ inline constexpr std::string_view kOpenListener = "no rules on this listener";
 // What is kept of the JSON of rules that came with credentials; see claim_rules.h.
 struct Claim {
   std::string text;
-  // What release e8d8298 can read of it. It never gives more rights. Empty: the same as `text`.
-  std::string older_text = {};
   std::vector<std::string> flaws = {};  // of grants; each names the rule and the cause
 };
 

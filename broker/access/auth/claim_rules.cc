@@ -30,34 +30,11 @@ bool HasCommonName(std::string_view text) {
   return text.find(kCommonName) != text.npos;
 }
 
-// Puts a wildcard in place of each level that passes the test.
-std::string Widened(const std::string& filter, bool (*test)(std::string_view)) {
+// Puts a wildcard in place of each level with the common name.
+std::string Widened(const std::string& filter) {
   std::vector<std::string> levels = absl::StrSplit(filter, '/');
-  std::ranges::replace_if(levels, test, "+");
+  std::ranges::replace_if(levels, HasCommonName, "+");
   return absl::StrJoin(levels, "/");
-}
-
-// Appends one filter of the rule as release e8d8298 reads it, which knows no groups and no name
-// inside a level. A grant with either is left out, and a denial becomes wider.
-void AppendOlderForm(const Rule& rule, const std::string& filter, json* list) {
-  const bool mixed = HasNameInsideLevel(filter);
-  if (rule.allow && (mixed || !rule.groups.empty())) return;
-  const std::string topic = rule.literal ? "eq " + filter : Widened(filter, HasNameInsideLevel);
-  const bool publishes = (rule.actions & kAnyPublish) != 0;
-  const bool subscribes = (rule.actions & kSubscribe) != 0;
-  json form = {{"permission", rule.allow ? "allow" : "deny"},
-               {"action", publishes ? (subscribes ? "all" : "publish") : "subscribe"},
-               {"topic", topic}};
-  if (rule.allow && publishes && (rule.actions & kRetain) == 0) form["retain"] = false;
-  if (rule.allow && subscribes && (rule.actions & kShare) == 0) form["shared"] = false;
-  if (!rule.allow && publishes && (rule.actions & kPublish) == 0) {
-    // That release drops the denial to subscribe from a rule with `retain`.
-    form["action"] = "subscribe";
-    if (subscribes) list->push_back(form);
-    if (rule.literal && filter.find_first_of("+#") != filter.npos) return;
-    form.update({{"action", "publish"}, {"retain", true}});
-  }
-  list->push_back(std::move(form));
 }
 
 // Gives the short form {"pub": [...], "sub": [...], "all": [...]} as a list of rules.
@@ -100,8 +77,6 @@ class ClaimReader {
     if (flaws_ > kMaxClaimFlaws)
       claim_.flaws.push_back(absl::StrCat(flaws_ - kMaxClaimFlaws, " more grants have flaws"));
     claim_.text = JsonText(acl);
-    std::string older = older_.size() > kMaxClaimRules ? "[]" : JsonText(older_);
-    if (older != claim_.text) claim_.older_text = std::move(older);
     rules_->set_claim(std::move(claim_));
     return RulesPtr(std::move(rules_));
   }
@@ -129,7 +104,7 @@ class ClaimReader {
     const std::string written = rule.filters.front();
     if (HasCommonName(written)) {
       if (rule.allow) return "it needs a certificate whose common name is a plain topic level";
-      if (!rule.literal) rule.filters = {Widened(written, HasCommonName)};
+      if (!rule.literal) rule.filters = {Widened(written)};
     }
     if (written.starts_with("$share/"))
       return "write $share/GROUP/FILTER for subscribing, where GROUP is + or a name without % and "
@@ -143,8 +118,6 @@ class ClaimReader {
       return "it is no topic filter: " +
              error.substr(std::min(error.rfind("': "), error.size() - 3) + 3);
     }
-    for (const std::string& filter : rule.filters)
-      AppendOlderForm(rule, filter, &older_);
     if (!rule.allow) return {};
     const std::string flaw = WithoutBlanks(written) != written
                                  ? "begins or ends with a blank"
@@ -154,7 +127,6 @@ class ClaimReader {
 
   std::shared_ptr<AccessRules> rules_ = std::make_shared<AccessRules>(false);
   Claim claim_;
-  json older_ = json::array();
   size_t topics_ = 0;
   size_t flaws_ = 0;
 };

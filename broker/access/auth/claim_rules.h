@@ -9,8 +9,7 @@
 // kMaxClaimRules, kMaxClaimFlaws. Errors: INVALID_ARGUMENT, with the rule and the cause, if
 // anything but a grant cannot be used; then nobody should be let in.
 //
-// The node that owns a relayed client's session reads the JSON again, and may run an older release.
-// It then gets Claim::older_text.
+// The node that owns a relayed client's session reads the JSON again.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

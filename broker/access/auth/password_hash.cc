@@ -315,12 +315,6 @@ std::optional<PasswordHash> PasswordHash::Parse(std::string_view text, std::stri
   return FromParts(std::move(parts), limit);
 }
 
-bool PasswordHash::IsKnownToVersion3() const {
-  if (kind() == Kind::kPbkdf2) return AllIterations(parts_) <= 500'000;
-  if (kind() == Kind::kArgon2id) return parts_.hash.starts_with("$argon2id$");
-  return quick() || (kind() == Kind::kBcrypt && parts_.digest != Digest::kSha256);
-}
-
 std::string PasswordHash::ToText() const {
   if (kind() == Kind::kBcrypt && parts_.digest == Digest::kSha256)
     return kBcryptOfSha256 + parts_.hash;

@@ -67,8 +67,6 @@ class PasswordHash {
   std::string ToText() const;
   const Parts& parts() const { return parts_; }
   Kind kind() const { return parts_.kind; }
-  // True if a node of cluster version 3 can verify it.
-  bool IsKnownToVersion3() const;
   // Cheap enough for a shard.
   bool quick() const { return kind() == Kind::kSha512 || kind() == Kind::kSalted; }
 

@@ -39,7 +39,7 @@ bool LooksLikeList(const std::string& text, bool topic);
 std::vector<std::string> ReadingsOfDenied(const std::string& text, bool topic);
 // Replaces ${username} with %u, and ${clientid} with %c.
 std::string WithOurPlaceholders(const std::string& filter);
-// True for "dev-%c/#". Before cluster version 4 only a mosquitto acl_file could have such a filter.
+// True for "dev-%c/#".
 bool HasNameInsideLevel(std::string_view filter);
 // Turns a rule as it was written into the rule that is enforced: its filters get our placeholders,
 // and a denial gets all readings of its entries. A second call changes nothing, so an exported rule

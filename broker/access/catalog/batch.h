@@ -14,7 +14,6 @@
 
 #include "absl/status/status.h"
 #include "broker/access/catalog/table.h"
-#include "broker/base/cluster_version.h"
 
 namespace skein::catalog {
 
@@ -52,8 +51,6 @@ struct Batch {
   // the entry has not changed meanwhile. The outcome waits for no other node. No `expect` may be
   // set.
   bool provisional = false;
-  // Below this version the submitting node refuses the batch. It does not go over the wire.
-  uint32_t cluster_version = kEntriesVersion;
 
   size_t bytes() const;
 };
@@ -67,7 +64,6 @@ struct Outcome {
     kRejected,     // by a validator or a limit; nothing has changed
     kUnavailable,  // the catalog has no owner, or is busy; nothing has changed: 503
     kUnknown,      // the owner did not answer; the batch may be committed, also later: 503
-    kNotEnabled,   // the cluster version is too low; nothing has changed: 409
   };
   Result result = Result::kUnavailable;
   // Unless committed(): the cause and the remedy; the validator's own status for kRejected.

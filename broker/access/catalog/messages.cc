@@ -160,7 +160,7 @@ class CatalogMailDecoder {
   }
 
   Reply Of(const pb::Reply& in) {
-    ok_ &= in.result() <= static_cast<uint32_t>(Outcome::Result::kNotEnabled) &&
+    ok_ &= in.result() <= static_cast<uint32_t>(Outcome::Result::kUnknown) &&
            in.code() <= static_cast<uint32_t>(absl::StatusCode::kUnauthenticated);
     Outcome outcome{static_cast<Outcome::Result>(in.result()),
                     absl::Status(static_cast<absl::StatusCode>(in.code()), in.message()),

@@ -60,7 +60,6 @@ void Census::OnUpdate(const catalog::Update& update) {
     if (const auto now = update.after.Find(write.kind, write.key)) changes.Count(*now, 1);
   }
   const MutexLock lock(mutex_);
-  revision_ = update.after.revision();
   if (!update.replaced) return counts_.Add(changes);
   counts_ = {};
   uncounted_ = update.after;
@@ -92,18 +91,18 @@ Census::ByHash Census::UsersByHash() {
   return counts_.by_hash;
 }
 
-Census::RoleUse Census::UseOf(const std::string& role) {
+int64_t Census::UsersOfRole(const std::string& role) {
   for (;;) {
     Settle();
-    if (const std::optional<RoleUse> use = CountedUseOf(role)) return *use;
+    if (const std::optional<int64_t> users = CountedUsersOfRole(role)) return *users;
   }
 }
 
-std::optional<Census::RoleUse> Census::CountedUseOf(const std::string& role) const {
+std::optional<int64_t> Census::CountedUsersOfRole(const std::string& role) const {
   const MutexLock lock(mutex_);
   if (uncounted_.has_value()) return std::nullopt;
   const auto found = counts_.by_role.find(role);
-  return RoleUse{found == counts_.by_role.end() ? 0 : found->second, revision_};
+  return found == counts_.by_role.end() ? 0 : found->second;
 }
 
 Census::TenantUse Census::UseOfTenant(const std::string& tenant) {

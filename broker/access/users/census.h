@@ -36,11 +36,7 @@ class Census {
   // These may scan the table, so no shard calls them.
   void Settle();
   ByHash UsersByHash();
-  struct RoleUse {
-    int64_t users = 0;
-    catalog::Revision revision = 0;  // of the table that was counted
-  };
-  RoleUse UseOf(const std::string& role);
+  int64_t UsersOfRole(const std::string& role);
   struct TenantUse {
     int64_t users = 0;
     int64_t bytes = 0;  // by BytesOfEntry()
@@ -48,7 +44,7 @@ class Census {
   TenantUse UseOfTenant(const std::string& tenant);
 
   // Returns nothing until the table has been counted. It does not scan, so a shard may call it.
-  std::optional<RoleUse> CountedUseOf(const std::string& role) const;
+  std::optional<int64_t> CountedUsersOfRole(const std::string& role) const;
 
   // Returns the tenant that the name begins with, if users with passwords have been counted in it.
   // Otherwise it returns an empty name. Any thread.
@@ -81,7 +77,6 @@ class Census {
   mutable Mutex mutex_;
   std::optional<catalog::Table> uncounted_ ABSL_GUARDED_BY(mutex_);  // not yet in counts_
   Counts counts_ ABSL_GUARDED_BY(mutex_);
-  catalog::Revision revision_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace skein::users

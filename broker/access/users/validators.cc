@@ -22,48 +22,6 @@ absl::Status CheckUserRoom(const catalog::Change& change, const std::optional<ca
                                                    ") is reached; raise it on all nodes"));
 }
 
-bool HasRule(const catalog::Change& change, bool (*test)(const auth::Rule&)) {
-  const auto any_in = [test](const auto& entry) {
-    return entry && std::ranges::any_of(entry->rules, test);
-  };
-  if (!change.value.has_value()) return false;
-  if (change.kind == EntryKind::kRole) return any_in(DecodeRole(change.key, *change.value));
-  return change.kind == EntryKind::kUser && any_in(DecodeUser(change.key, *change.value));
-}
-
-bool NamesGroups(const catalog::Change& change) {
-  return HasRule(change, [](const auth::Rule& rule) { return !rule.groups.empty(); });
-}
-
-bool NamesHistory(const catalog::Change& change) {
-  return HasRule(change,
-                 [](const auth::Rule& rule) { return (rule.actions & auth::kHistory) != 0; });
-}
-
-// Cluster version 3 knows no name inside a level, and fewer hashes.
-bool HasForeignForm(const catalog::Change& change) {
-  const auto any_in = [](const auto& entry) {
-    return entry && std::ranges::any_of(entry->rules, [](const auth::Rule& rule) {
-             return std::ranges::any_of(rule.filters, auth::HasNameInsideLevel);
-           });
-  };
-  if (!change.value.has_value()) return false;
-  if (change.kind == EntryKind::kRole) return any_in(DecodeRole(change.key, *change.value));
-  if (change.kind != EntryKind::kUser) return false;
-  const std::optional<User> user = DecodeUser(change.key, *change.value);
-  return any_in(user) ||
-         (user && !std::ranges::all_of(user->passwords, &auth::PasswordHash::IsKnownToVersion3));
-}
-
-bool NamesTenant(const catalog::Change& change) {
-  if (change.kind == EntryKind::kTenant) return true;
-  return change.kind == EntryKind::kUser && change.value && !TenantOf(*change.value).empty();
-}
-
-bool IsOfTokens(const catalog::Change& change) {
-  return change.kind == EntryKind::kTenantToken || change.kind == EntryKind::kTenantWrite;
-}
-
 // Disabling works at any limit.
 bool OnlyDisables(const catalog::Change& change, const std::optional<catalog::Entry>& old) {
   constexpr size_t kFlagBytes = 3;
@@ -122,16 +80,6 @@ absl::Status CheckTenantShare(const catalog::Batch& batch, const catalog::Table&
   return ShareIsUsed("limits.max_user_bytes");
 }
 
-catalog::Batch WithNeededVersion(catalog::Batch batch) {
-  if (std::ranges::any_of(batch.changes, NamesGroups)) batch.cluster_version = kGroupRulesVersion;
-  if (std::ranges::any_of(batch.changes, NamesTenant)) batch.cluster_version = kTenantsVersion;
-  if (std::ranges::any_of(batch.changes, IsOfTokens)) batch.cluster_version = kTenantTokensVersion;
-  if (std::ranges::any_of(batch.changes, HasForeignForm))
-    batch.cluster_version = kForeignFormsVersion;
-  if (std::ranges::any_of(batch.changes, NamesHistory)) batch.cluster_version = kStreamsVersion;
-  return batch;
-}
-
 catalog::Validator UserValidator(const Guarded<UserLimits>* limits, const Ties* ties,
                                  const tenants::Registry* registry) {
   return [limits, ties, registry](const catalog::Change& change, const catalog::Table& before,
@@ -168,9 +116,9 @@ catalog::Validator RoleValidator(const Guarded<UserLimits>* limits, const Census
                           const catalog::Table& after) {
     if (!change.value.has_value()) {
       if (!before.Find(change.kind, change.key)) return absl::OkStatus();
-      const std::optional<Census::RoleUse> use = census->CountedUseOf(change.key);
-      return use ? CheckRoleUnused(change.key, use->users)
-                 : absl::UnavailableError("its users are being counted; try again");
+      const std::optional<int64_t> users = census->CountedUsersOfRole(change.key);
+      return users ? CheckRoleUnused(change.key, *users)
+                   : absl::UnavailableError("its users are being counted; try again");
     }
     if (!DecodeRole(change.key, *change.value).has_value())
       return absl::InvalidArgumentError("the role cannot be decoded");

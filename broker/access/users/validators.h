@@ -43,10 +43,6 @@ absl::Status CheckTenantShare(const catalog::Batch& batch, const catalog::Table&
                               const tenants::Spec& tenant, Census::TenantUse use,
                               const UserLimits& limits);
 
-// Returns the batch with the cluster version that its users and roles need. A node that does not
-// know a rule's `groups` or a user's tenant would grant more.
-catalog::Batch WithNeededVersion(catalog::Batch batch);
-
 catalog::Validator UserValidator(const Guarded<UserLimits>* limits, const Ties* ties,
                                  const tenants::Registry* registry);
 catalog::Validator RoleValidator(const Guarded<UserLimits>* limits, const Census* census);

@@ -9,7 +9,7 @@
 #include "broker/base/absl_view.h"
 #include "broker/base/hash.h"
 #include "broker/base/json_reader.h"
-#include "broker/base/json_text.h"
+#include "broker/base/status.h"
 #include "broker/base/typed_text.h"
 #include "broker/net/clock.h"
 #include "broker/shard/node/broker.h"
@@ -69,11 +69,6 @@ std::optional<BanBook::Name> BanBook::NameOf(std::string_view topic) {
   return Name{*kind, who};
 }
 
-std::string BanBook::TopicOf(auth::BanKind kind, const std::string& who) {
-  return std::string(kBans) + std::string(kKinds[static_cast<size_t>(kind)]) + '/' +
-         absl::WebSafeBase64Escape(who);
-}
-
 void BanBook::Apply(const mqtt::Message& message) {
   const std::optional<Name> name = NameOf(message.topic());
   if (!name) return;
@@ -81,11 +76,7 @@ void BanBook::Apply(const mqtt::Message& message) {
   any_retained_ = any_retained_ || !message.payload().empty();
   const std::optional<auth::Ban> known = bans_.Get(name->kind, name->who);
   if (known && known->configured) return;
-  if (message.payload().empty()) {
-    // At version 2 the message only says that another node has moved the ban to the catalog.
-    if (!HasCatalog() && !Outlives(message)) bans_.Remove(name->kind, name->who);
-    return;
-  }
+  if (message.payload().empty()) return;  // another node has moved the ban to the catalog
   if (!message.from_broker()) {
     log_.Log(LogLevel::kWarn, "ban.ignored",
              {{"banned", name->who}, {"why", "no node has set it; set it again if it is wanted"}});
@@ -119,80 +110,17 @@ void BanBook::Load(shard::RetainedStore* retained, TimeMs now, Convert convert) 
 }
 
 absl::Status BanBook::Set(const auth::Ban& ban) {
-  if (HasCatalog()) {
-    const absl::Status moved = MoveToCatalog();
-    return moved.ok() ? ports_.catalog->Set(ban, net::Clock::Wall()) : moved;
-  }
-  absl::Status status = bans_.CanAdd(ban);
-  if (status.ok()) status = Retain(ban, /*lifted=*/false);
-  if (!status.ok()) return status;
-  if (!ports_.all_linked()) {
-    const MutexLock lock(mutex_);
-    unshared_[TopicOf(ban.kind, ban.who)] = ban;
-  }
-  status = bans_.Add(ban);
-  changed_ = true;
-  return status;
+  RETURN_IF_ERROR(MoveToCatalog());
+  return ports_.catalog->Set(ban, net::Clock::Wall());
 }
 
 absl::Status BanBook::Lift(const auth::Ban& ban) {
-  if (HasCatalog()) {
-    const absl::Status moved = MoveToCatalog();
-    return moved.ok() ? ports_.catalog->Lift(ban) : moved;
-  }
-  const absl::Status status = Retain(ban, /*lifted=*/true);
-  if (!status.ok()) return status;
-  bans_.Remove(ban.kind, ban.who);
-  const MutexLock lock(mutex_);
-  unshared_.erase(TopicOf(ban.kind, ban.who));
-  return status;
-}
-
-absl::Status BanBook::Retain(const auth::Ban& ban, bool lifted) {
-  const std::string topic = TopicOf(ban.kind, ban.who);
-  if (topic.size() > UINT16_MAX) {
-    return absl::InvalidArgumentError(
-        "the name is too long for a ban at cluster version 1: run `skeinmqctl cluster finalize`");
-  }
-  const nlohmann::json json = {
-      {"until", ban.until == kNever ? nlohmann::json() : nlohmann::json(ban.until)},
-      {"note", ban.note}};
-  const std::string payload = lifted ? "" : JsonText(json);
-  mqtt::Message::Init init;
-  init.topic = topic;
-  init.payload = payload;
-  init.qos = Qos::kAtLeastOnce;
-  init.retain = true;
-  init.from_broker = true;
-  const TimeMs left =
-      lifted || ban.until == kNever ? 0 : (ban.until - net::Clock::Wall()) / 1'000 + 1;
-  if (left > 0 && left < mqtt::Message::kNoExpiry)
-    init.expiry_seconds = static_cast<uint32_t>(left);
-  const absl::Status status = ports_.retain(init);
-  any_retained_ = true;
-  return status;
-}
-
-// A lifting from the future, for a ban that its node cannot have seen, is older than the ban.
-bool BanBook::Outlives(const mqtt::Message& lifting) {
-  constexpr TimeMs kSkewMs = 60'000;
-  const MutexLock lock(mutex_);
-  auto unshared = unshared_.extract(std::string(lifting.topic()));
-  if (unshared.empty() || lifting.received_at() < net::Clock::Wall() + kSkewMs) return false;
-  again_.push_back(std::move(unshared.mapped()));
-  return true;
+  RETURN_IF_ERROR(MoveToCatalog());
+  return ports_.catalog->Lift(ban);
 }
 
 bool BanBook::Tick() {
-  std::vector<auth::Ban> again;
-  {
-    const MutexLock lock(mutex_);
-    again.swap(again_);
-  }
-  absl::Status status;
-  for (const auth::Ban& ban : again)
-    status.Update(Set(ban));
-  if (HasCatalog() && ports_.broker->serving()) status.Update(MoveToCatalog());
+  const absl::Status status = ports_.broker->serving() ? MoveToCatalog() : absl::OkStatus();
   if (!status.ok()) log_.Log(LogLevel::kError, "ban.not_saved", {{"error", status}});
   const bool changed = changed_.exchange(false);
   return ports_.catalog->TakeChanged() || changed;

@@ -1,22 +1,19 @@
-// Operators' bans below cluster version 2, and their way into the catalog.
+// Operators' bans, and the way of those of cluster version 1 into the catalog.
 //
-// Purpose: releases without a catalog keep bans among the retained messages, under a topic of the
-// broker's own, where the later word wins. All that knows of that is here; auth::CatalogBans takes
-// over at version 2. Owner: cmd/. Thread: Load() before the broker starts; Apply() on any shard;
-// the rest on any other. Limits: auth::Bans's; what is more is logged and not kept on this node.
+// Purpose: releases without a catalog kept bans among the retained messages, under a topic of the
+// broker's own. This class enforces them until it has moved them to auth::CatalogBans, which has
+// all newer bans. Owner: cmd/. Thread: Load() before the broker starts; Apply() on any shard; the
+// rest on any other. Limits: auth::Bans's; what is more is logged and not kept on this node.
 #pragma once
 
 #include <array>
 #include <atomic>
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/access/auth/bans.h"
 #include "broker/access/auth/catalog_bans.h"
-#include "broker/base/cluster_version.h"
 #include "broker/base/log.h"
 #include "broker/base/mutex.h"
 #include "broker/mqtt/message.h"
@@ -30,10 +27,7 @@ namespace skein::admin {
 
 class BanBook {
  public:
-  BanBook(
-      auth::Bans* bans, Logger* log,
-      std::function<uint32_t()> cluster_version = [] { return kFirstClusterVersion; })
-      : bans_(*bans), log_(*log), cluster_version_(std::move(cluster_version)) {}
+  BanBook(auth::Bans* bans, Logger* log) : bans_(*bans), log_(*log) {}
 
   // Applies the bans that the store has. `convert` returns replacements for those that no node has
   // marked as its own (cluster/upgrade/old_bans.h).
@@ -42,15 +36,13 @@ class BanBook {
   struct Ports {  // all outlive it
     shard::Broker* broker = nullptr;
     auth::CatalogBans* catalog = nullptr;
-    std::function<bool()> all_linked;  // this node is, with all members
-    std::function<absl::Status(const mqtt::Message::Init&)> retain;
   };
   // The broker runs by now. It writes what was imported; until then a start imports that again.
   void Attach(Ports ports);
   // One that came, or that was taken back. Only what a node has made is a ban, whatever its topic.
   void Apply(const mqtt::Message& message);
 
-  // In the form that the cluster version allows.
+  // Both first move the old bans, so that none of those undoes the change.
   absl::Status Set(const auth::Ban& ban);
   absl::Status Lift(const auth::Ban& ban);
   // Once a second. True: bans have changed, and clients that are connected have to be looked at.
@@ -62,27 +54,17 @@ class BanBook {
     std::string who;
   };
   static std::optional<Name> NameOf(std::string_view topic);
-  static std::string TopicOf(auth::BanKind kind, const std::string& who);
 
  private:
-  bool HasCatalog() const { return cluster_version_() >= kEntriesVersion; }
-  absl::Status Retain(const auth::Ban& ban, bool lifted);
-  // False: the lifting counts.
-  bool Outlives(const mqtt::Message& lifting);
   absl::Status MoveToCatalog();
 
   auth::Bans& bans_;
   Logger& log_;
-  const std::function<uint32_t()> cluster_version_;
   Ports ports_;
   std::atomic<bool> changed_{false};
   std::atomic<bool> any_retained_{false};  // there may be some to move
   std::vector<mqtt::MessagePtr> imported_;
   Mutex moving_;
-  Mutex mutex_;
-  // By topic: those that this process has set while a member was offline; and has to set again.
-  std::map<std::string, auth::Ban> unshared_ ABSL_GUARDED_BY(mutex_);
-  std::vector<auth::Ban> again_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace skein::admin

@@ -29,7 +29,7 @@ struct PublishOrder {
     inspect::OperatorDesk& desk = core->desk();
     for (size_t i = 0; i < kSlice && sent.size() < messages.size(); ++i) {
       const mqtt::MessagePtr message = Receive(*messages[sent.size()], &core->state());
-      sent.push_back(keep ? desk.Keep(message) : desk.Publish(message));
+      sent.push_back(desk.Publish(message));
     }
     if (sent.size() < messages.size()) return Left::kMore;
     for (; arrived < sent.size(); ++arrived) {
@@ -39,7 +39,6 @@ struct PublishOrder {
   }
 
   std::vector<mqtt::MessagePtr> messages;
-  bool keep = false;
   std::vector<std::shared_ptr<Sent>> sent;
   size_t arrived = 0;
 };
@@ -92,14 +91,6 @@ absl::Status AdminMessages::Remove(const std::vector<std::string>& topics) {
     order->messages.push_back(
         mqtt::Message::Make({.topic = topic, .qos = Qos::kAtLeastOnce, .retain = true}));
   }
-  return Run(broker, order);
-}
-
-absl::Status AdminMessages::Keep(const mqtt::Message::Init& message) {
-  ASSIGN_OR_RETURN(const auto broker, node_.serving());
-  const auto order = std::make_shared<PublishOrder>();
-  order->keep = true;
-  order->messages = {mqtt::Message::Make(message)};
   return Run(broker, order);
 }
 

@@ -14,8 +14,6 @@ class AdminMessages final : public Messages {
 
   absl::StatusOr<ops::Published> Publish(const mqtt::Message::Init& message) override;
 
-  // Retains on all nodes what the broker keeps for itself; durable here on return.
-  absl::Status Keep(const mqtt::Message::Init& message);
   // Publishes an empty retained message to each topic.
   absl::Status Remove(const std::vector<std::string>& topics);
 

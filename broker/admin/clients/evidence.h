@@ -1,7 +1,7 @@
 // Evidence as nodes send it to each other, and problems as operators get them.
 //
 // Purpose: each node adds its evidence to its part of an answer, and the node that was asked makes
-// the diagnosis. A node of an older release adds none. Thread: any of the API's. Errors: an
+// the diagnosis. Thread: any of the API's. Errors: an
 // incident of an unknown kind is skipped.
 #pragma once
 

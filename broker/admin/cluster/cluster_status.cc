@@ -22,8 +22,9 @@ ops::RebalanceStatus RebalanceStatusOf(const ClusterSurvey& survey, const Rebala
   const std::string leader = RebalanceLeader(survey.status);
   if (leader == survey.status.node) return own;
   const auto peer = survey.peers.find(leader);
-  if (peer == survey.peers.end() || !peer->second.rebalance) return {own.mode, "unknown"};
-  return {own.mode, peer->second.rebalance->state, peer->second.rebalance->reason};
+  if (peer == survey.peers.end() || peer->second.node.empty())
+    return {own.mode, ops::RebalanceState::kUnknown};
+  return {own.mode, peer->second.rebalance.state, peer->second.rebalance.reason};
 }
 
 Result<PeerView> ShowOwnView(const ApiOptions& api, const Call<ops::GetCluster>& /*call*/) {

@@ -46,7 +46,7 @@ void AdoptOwnFigures(const PeerView& peer, ops::Member* member) {
 ClusterSurvey SurveyNode(ops::Cluster view, Node* node) {
   view.ready = node->Ready().ready;
   SetUnsettled(WhyUnsettled(view), &view);
-  if (*view.settled) SetUnsettled(WhyShardsUnsettled(node), &view);
+  if (view.settled) SetUnsettled(WhyShardsUnsettled(node), &view);
   return {std::move(view)};
 }
 
@@ -56,9 +56,9 @@ ClusterSurvey SurveyCluster(ops::Cluster view, Node* node, Peers* peers, int pat
   const auto is_present = [](const ops::Member& each) {
     return each.linked && each.state == "active";
   };
-  if (*status.settled || absl::c_all_of(status.members, is_present))
+  if (status.settled || absl::c_all_of(status.members, is_present))
     survey.peers = AskForViews(peers, patience_ms);
-  if (*status.settled) SetUnsettled(WhyPeersUnsettled(status, survey.peers), &status);
+  if (status.settled) SetUnsettled(WhyPeersUnsettled(status, survey.peers), &status);
   for (ops::Member& member : status.members) {
     if (survey.peers.contains(member.node)) AdoptOwnFigures(survey.peers[member.node], &member);
   }

@@ -9,9 +9,9 @@ namespace skein::admin {
 
 RebalancePlan::Seen SeenForRebalance(const ClusterSurvey& survey, bool automatic) {
   const ops::Cluster& status = survey.status;
-  RebalancePlan::Seen seen{{}, {}, *status.state_version, automatic};
-  if (!status.unsettled->empty()) {
-    seen.obstacle = "the cluster has not settled: " + status.unsettled->front();
+  RebalancePlan::Seen seen{{}, {}, status.state_version, automatic};
+  if (!status.unsettled.empty()) {
+    seen.obstacle = "the cluster has not settled: " + status.unsettled.front();
     return seen;
   }
   for (const ops::Member& member : status.members) {
@@ -19,7 +19,7 @@ RebalancePlan::Seen SeenForRebalance(const ClusterSurvey& survey, bool automatic
     if (member.sockets) seen.sockets[member.node] = static_cast<int64_t>(*member.sockets);
     if (member.self) continue;
     const PeerView& peer = survey.peers.at(member.node);
-    seen.automatic &= peer.rebalance && peer.rebalance->automatic();
+    seen.automatic &= peer.rebalance.automatic();
     if (!member.sockets || peer.version != status.version)
       seen.obstacle = member.node + " runs another release";
   }

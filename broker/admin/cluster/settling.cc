@@ -2,7 +2,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "broker/base/cluster_version.h"
 
 namespace skein::admin {
 namespace {
@@ -13,10 +12,9 @@ bool SharesView(const ops::Cluster& status, const ops::Cluster& peer) {
              return seen.node == member.node && seen.linked && seen.partitions == member.partitions;
            });
   };
-  // A release without a cluster version runs the first one.
-  return (!peer.state_version || peer.state_version == status.state_version) &&
-         peer.cluster_version.value_or(kFirstClusterVersion) == *status.cluster_version &&
-         peer.at_risk == status.at_risk && absl::c_all_of(status.members, agrees);
+  return peer.state_version == status.state_version &&
+         peer.cluster_version == status.cluster_version && peer.at_risk == status.at_risk &&
+         absl::c_all_of(status.members, agrees);
 }
 
 }  // namespace
@@ -34,8 +32,8 @@ ops::Texts WhyUnsettled(const ops::Cluster& status) {
       reasons.push_back(absl::StrCat(status.node, " has no link to ", member.node));
     }
   }
-  const auto add = [&reasons](std::optional<size_t> count, const char* what) {
-    if (count > 0U) reasons.push_back(absl::StrCat("partitions ", what, ": ", *count));
+  const auto add = [&reasons](size_t count, const char* what) {
+    if (count > 0) reasons.push_back(absl::StrCat("partitions ", what, ": ", count));
   };
   add(status.offline, "offline");
   add(status.below_min, "below cluster.min_copies");
@@ -53,8 +51,8 @@ ops::Texts WhyPeersUnsettled(const ops::Cluster& status, const PeerViews& peers)
       reasons.push_back(member.node + " does not answer");
     } else if (!peer->second.ready) {
       reasons.push_back(member.node + " is not ready");
-    } else if (peer->second.unsettled && !peer->second.unsettled->empty()) {
-      reasons.push_back(absl::StrCat(member.node, " says: ", peer->second.unsettled->front()));
+    } else if (!peer->second.unsettled.empty()) {
+      reasons.push_back(absl::StrCat(member.node, " says: ", peer->second.unsettled.front()));
     } else if (!SharesView(status, peer->second)) {
       reasons.push_back(member.node + " has another view of the cluster");
     }

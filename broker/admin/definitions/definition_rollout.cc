@@ -192,7 +192,6 @@ bool EndSessionsEverywhere(const ApiOptions& api, const Entry& named) {
 void FinishDeletions(const ApiOptions& api) {
   const catalog::Table table = api.users->catalog().table();
   catalog::Batch batch;
-  batch.cluster_version = kDefinitionsVersion;
   for (const Entry& entry : definitions::EntriesOf(table)) {
     if (!entry.deleted) continue;
     if (!EndSessionsEverywhere(api, entry)) break;

@@ -19,7 +19,7 @@ namespace skein::admin {
 inline constexpr int kRolloutMs = 8'000;
 
 ops::ListDefinitions::Part ProgressOfNode(const ApiOptions& api);
-// A node that refuses, as an older release does, is silent.
+// A node that refuses is silent.
 PartsFor<ops::ListDefinitions> GatherProgress(const ApiOptions& api);
 
 // Returns the nodes, connectors and queues that are still waited for after kRolloutMs.

@@ -61,12 +61,10 @@ struct Cluster {
   SKEIN_FIELD(std::string, node);
   SKEIN_FIELD(uint16_t, number);
   SKEIN_FIELD(std::string, version);
-  SKEIN_FIELD(Newer<uint32_t>, cluster_version, "Which records and frames may be used.");
-  SKEIN_FIELD(Newer<uint32_t>, newest_cluster_version,
-              "The highest that this node's program supports.");
-  SKEIN_FIELD(Newer<Texts>, waiting_for_finalize,
-              "What is not used until the cluster version is raised.");
-  SKEIN_FIELD(Newer<Nullable<std::string>>, finalize_blocked,
+  SKEIN_FIELD(uint32_t, cluster_version, "Which records and frames may be used.");
+  SKEIN_FIELD(uint32_t, newest_cluster_version, "The highest that this node's program supports.");
+  SKEIN_FIELD(Texts, waiting_for_finalize, "What is not used until the cluster version is raised.");
+  SKEIN_FIELD(Nullable<std::string>, finalize_blocked,
               "Why the cluster version cannot be raised now.");
   SKEIN_FIELD(std::string, cluster);
   SKEIN_FIELD(std::string, coordinator, "", {.one_of = kCoordinatorKinds});
@@ -83,21 +81,21 @@ struct Cluster {
               "expires on it meanwhile.");
   SKEIN_FIELD(size_t, partitions);
   SKEIN_FIELD(size_t, moving, "Partitions that this node is giving away now.");
-  SKEIN_FIELD(Newer<size_t>, to_move, "Partitions of any node that are to get another owner.");
-  SKEIN_FIELD(Newer<size_t>, to_copy, "Partitions of any node with a copy to make or drop.");
-  SKEIN_FIELD(Newer<bool>, settled, "All moves and copies are done, and every node knows it.");
-  SKEIN_FIELD(Newer<Texts>, unsettled,
+  SKEIN_FIELD(size_t, to_move, "Partitions of any node that are to get another owner.");
+  SKEIN_FIELD(size_t, to_copy, "Partitions of any node with a copy to make or drop.");
+  SKEIN_FIELD(bool, settled, "All moves and copies are done, and every node knows it.");
+  SKEIN_FIELD(Texts, unsettled,
               "What the cluster waits for, as text for people; empty when it has settled.");
-  SKEIN_FIELD(Newer<uint64_t>, state_version,
+  SKEIN_FIELD(uint64_t, state_version,
               "Grows with each change of members, owners or copies; 0 without a coordinator.");
-  SKEIN_FIELD(Newer<RebalanceStatus>, rebalance);
+  SKEIN_FIELD(RebalanceStatus, rebalance);
   SKEIN_FIELD(Nullable<std::string>, coordinator_error);
   SKEIN_FIELD(size_t, copies, "On how many living nodes a partition should be.");
   SKEIN_FIELD(size_t, min_copies);
   SKEIN_FIELD(size_t, at_risk, "Partitions on fewer living nodes than `copies`.");
   SKEIN_FIELD(size_t, below_min, "Partitions on fewer living nodes than `min_copies`, but some.");
   SKEIN_FIELD(size_t, offline, "Partitions on no living node.");
-  SKEIN_FIELD(Newer<size_t>, on_one_machine,
+  SKEIN_FIELD(size_t, on_one_machine,
               "Partitions with several living copies that are all on one node.machine.");
   SKEIN_FIELD(std::optional<Texts>, missing_copies,
               "Why copies of partitions are missing, one sentence for each cause; absent if none "

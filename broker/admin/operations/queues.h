@@ -17,7 +17,7 @@ inline constexpr auto kHoldUpCauses =
     std::to_array<std::string_view>({"retry", "unfinished", "window_full", "no_worker"});
 
 inline constexpr char kAboutMissingWorkers[] =
-    "Nodes that did not answer, or that run an older release. Their workers are missing.";
+    "Nodes that did not answer. Their workers are missing.";
 
 struct OfQueue {
   SKEIN_REQUEST(OfQueue);
@@ -168,7 +168,7 @@ struct JobRun {
 struct JobsOfNode {
   SKEIN_OBJECT(JobsOfNode);
   SKEIN_FIELD(std::vector<Job>, messages);
-  SKEIN_FIELD(Newer<std::vector<JobRun>>, runs, "One for each source.");
+  SKEIN_FIELD(std::vector<JobRun>, runs, "One for each source.");
   SKEIN_FIELD(std::optional<bool>, unknown_publishers);
   SKEIN_FIELD(std::optional<bool>, has_queue, "The run of the queue is from its session.");
 };
@@ -186,7 +186,7 @@ struct JobListOperation : Operation {
 
 inline constexpr HttpStatus kQueueNotServed = {
     409,
-    "The queue waits for the cluster version, only its dead letters are left, its node is too old "
+    "Only its dead letters are left, its node is too old "
     "for a parameter, or it has no such dead letter."};
 
 struct ListWaitingJobs : JobListOperation {

@@ -37,7 +37,7 @@ inline std::vector<HttpStatus> StatusesOfChange(const std::vector<HttpStatus>& o
   std::vector<HttpStatus> all = {
       {success, "All nodes have applied it."},
       {202, "Stored, but silent_nodes may lack it; an empty POST /api/v1/user-changes asks again."},
-      {409, "It exists or is in use, a limit is reached, or the cluster version is too low."},
+      {409, "It exists or is in use, or a limit is reached."},
       {503, "Not now. The text says whether the change may have been stored."}};
   all.insert(all.end(), others.begin(), others.end());
   return all;
@@ -65,8 +65,7 @@ struct Rule {
   SKEIN_FIELD(std::optional<Texts>, deny, "", {.one_of = kRuleActions});
   SKEIN_FIELD(Texts, topics);
   SKEIN_FIELD(Texts, groups,
-              "The rule applies only to the shared groups and declared queues of these names. "
-              "Needs cluster version 3.");
+              "The rule applies only to the shared groups and declared queues of these names.");
   SKEIN_FIELD(bool, literal);
   SKEIN_FIELD(bool, wildcards_only,
               "The denial applies only to subscriptions whose filter has + or #.");

@@ -51,7 +51,7 @@ struct MessagePage {
   SKEIN_OBJECT(MessagePage);
   SKEIN_FIELD(NullableOrUnknown<std::string>, next,
               "The cursor of the next page; null: this is the last one. A short or empty page may "
-              "have a next one. Absent: a node of an older release has answered.");
+              "have a next one.");
   SKEIN_FIELD(std::optional<bool>, unknown_publishers,
               "true: `publisher` has left out messages whose publisher is not recorded.");
 };

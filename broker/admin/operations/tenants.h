@@ -222,16 +222,12 @@ struct NewTenantToken : TenantToken, StoredChange {
 };
 
 struct CreateTenantToken : Operation {
-  SKEIN_OPERATION(
-      CreateTenantToken, .method = "POST", .path = "/api/v1/tenants/{name}/tokens",
-      .role = Role::kAdmin, .tag = "users",
-      .summary = "Make a token that manages the tenant's users, and nothing else",
-      .statuses = StatusesOfChange(
-          {{404},
-           {409,
-            "The tenant has 16 tokens or is being deleted, or the cluster version is below 4."}},
-          201),
-      .writes_catalog = true);
+  SKEIN_OPERATION(CreateTenantToken, .method = "POST", .path = "/api/v1/tenants/{name}/tokens",
+                  .role = Role::kAdmin, .tag = "users",
+                  .summary = "Make a token that manages the tenant's users, and nothing else",
+                  .statuses = StatusesOfChange(
+                      {{404}, {409, "The tenant has 16 tokens or is being deleted."}}, 201),
+                  .writes_catalog = true);
   using Parameters = OfEntry;
   using Body = TenantTokenFields;
   using Answer = NewTenantToken;

@@ -26,24 +26,17 @@ auto AgeOfJob(const ops::Job& job, JobList list) {
   return std::pair(!retried, job.received_at.value_or(ops::Time()));
 }
 
-// The last element has the jobs without places.
-std::vector<MergedRun> MergeRuns(const std::vector<ops::JobsOfNode>& parts, JobList list) {
-  std::vector<MergedRun> merged(kJobSources + 1);
-  std::vector<const ops::Job*> without_places;
+std::vector<MergedRun> MergeRuns(const std::vector<ops::JobsOfNode>& parts) {
+  std::vector<MergedRun> merged(kJobSources);
   for (const ops::JobsOfNode& part : parts) {
     auto job = part.messages.begin();
-    for (size_t i = 0; part.runs && i < std::min<size_t>(part.runs->size(), kJobSources); ++i) {
-      const ops::JobRun& run = (*part.runs)[i];
+    for (size_t i = 0; i < std::min<size_t>(part.runs.size(), kJobSources); ++i) {
+      const ops::JobRun& run = part.runs[i];
       for (size_t row = 0; row < run.places.size() && job != part.messages.end(); ++row)
         merged[i].jobs.emplace(run.places[row], &*job++);
       if (run.next) merged[i].next = std::min(*run.next, merged[i].next.value_or(*run.next));
     }
-    for (; job != part.messages.end(); ++job)
-      without_places.push_back(&*job);
   }
-  std::ranges::stable_sort(without_places, {}, [list](auto* job) { return AgeOfJob(*job, list); });
-  for (const ops::Job* const job : without_places)
-    merged.back().jobs.emplace("", job);
   for (MergedRun& run : merged) {  // behind `next`, some node may have jobs that it has not given
     if (run.next) run.jobs.erase(run.jobs.upper_bound(*run.next), run.jobs.end());
   }
@@ -77,8 +70,7 @@ ops::Jobs MergeJobs(const std::vector<ops::JobsOfNode>& parts, const JobCursor& 
     if (a.jobs.empty() || b.jobs.empty()) return !a.jobs.empty();
     return age(*a.jobs.begin()->second) < age(*b.jobs.begin()->second);
   };
-  std::vector<MergedRun> runs = MergeRuns(parts, list);
-  const bool older_has_more = runs.back().jobs.size() >= limit && total > limit;
+  std::vector<MergedRun> runs = MergeRuns(parts);
   JobCursor next = cursor;
   ops::Jobs page;
   while (page.messages.size() < limit) {
@@ -86,8 +78,7 @@ ops::Jobs MergeJobs(const std::vector<ops::JobsOfNode>& parts, const JobCursor& 
     if (oldest->jobs.empty()) break;
     const auto taken = oldest->jobs.extract(oldest->jobs.begin());
     page.messages.push_back(*taken.mapped());
-    if (const auto source = static_cast<size_t>(oldest - runs.begin()); source < kJobSources)
-      next[source] = taken.key();
+    next[static_cast<size_t>(oldest - runs.begin())] = taken.key();
   }
   std::ranges::stable_sort(page.messages, {}, age);
   bool more = false;
@@ -97,7 +88,6 @@ ops::Jobs MergeJobs(const std::vector<ops::JobsOfNode>& parts, const JobCursor& 
   }
   const auto has_unknown = [](const auto& part) { return part.unknown_publishers == true; };
   FillPage(more ? TextOfJobCursor(next) : "", std::ranges::any_of(parts, has_unknown), &page);
-  if (!more && (older_has_more || !runs.back().jobs.empty())) page.next.reset();
   page.total = std::max<uint64_t>(total, page.messages.size());
   return page;
 }

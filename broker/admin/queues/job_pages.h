@@ -31,8 +31,7 @@ using JobCursor = std::array<std::optional<std::string>, kJobSources>;
 // An empty text is the list's beginning.
 absl::StatusOr<JobCursor> ReadJobCursor(const std::string& text);
 
-// parts: the nodes' answers for `cursor`. Sets `messages` and the fields of a MessagePage. The jobs
-// of an older release have no places; if only more of them follow, `next` is absent.
+// parts: the nodes' answers for `cursor`. Sets `messages` and the fields of a MessagePage.
 ops::Jobs MergeJobs(const std::vector<ops::JobsOfNode>& parts, const JobCursor& cursor,
                     JobList list, size_t limit, uint64_t total);
 

@@ -149,14 +149,14 @@ Result<ops::JobsOfNode> FindOwnJobs(const ApiOptions& api,
   OwnJobSources sources(api, asked, list);
   RETURN_IF_ERROR(sources.Survey());
   ops::JobsOfNode part;
-  part.runs.emplace(kJobSources);
+  part.runs.resize(kJobSources);
   for (const JobSource source : {kJobsInQueue, kJobsInMemory, kJobsOnWorkerDisks}) {
     if (!cursor[source]) continue;
     const auto read = [&](const std::string& after, size_t most) {
       return sources.Read(source, after, most);
     };
     ASSIGN_OR_RETURN(const MessageBatch page, walk.ReadPage(*cursor[source], read));
-    ops::JobRun& run = (*part.runs)[source];
+    ops::JobRun& run = part.runs[source];
     for (const StoredEntry& entry : page.entries) {
       part.messages.push_back(JobRowOf(entry, walk));
       run.places.push_back(entry.place);

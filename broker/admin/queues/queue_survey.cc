@@ -7,7 +7,6 @@
 
 #include "broker/admin/cluster/node.h"
 #include "broker/admin/stored/routes.h"
-#include "broker/base/cluster_version.h"
 #include "broker/session/job_labels.h"
 #include "broker/session/queue_ids.h"
 
@@ -110,26 +109,6 @@ Result<ops::QueuesOfNode> AsPartOfQueues(absl::StatusOr<ops::QueuesOfNode> part)
   return *std::move(part);
 }
 
-// An older release lists a queue only as a session.
-void AddQueuesOfOlderNode(const ApiOptions& api, const Asking& asking,
-                          std::vector<ops::WorkQueue>* rows) {
-  ops::ListClients::Parameters query;
-  query.prefix = session::kQueueIdPrefix;
-  query.limit = kMostRows;
-  auto older = AskNodes<ops::ListClients>(api.peers, asking, query);
-  for (const ops::Client& client : older.TakeRows(&ops::ListClients::Part::clients)) {
-    if (!session::IsQueueId(client.client_id)) continue;
-    rows->push_back({.name = std::string(session::QueueNameOf(client.client_id)),
-                     .owner = asking.node,
-                     .worker_filter = ops::OrNull(client.worker_filter.value_or("")),
-                     .waiting = client.queued_messages,
-                     .waiting_bytes = client.queued_bytes,
-                     .waiting_since = client.queued_since.value_or(ops::Nullable<ops::Time>()),
-                     .dead_letters = 0,
-                     .dropped = client.dropped_messages.value_or(0)});
-  }
-}
-
 // Counts of workers add up. For the other fields, the owner's value comes first.
 void AddPartOfQueue(const ops::WorkQueue& part, ops::WorkQueue* sum) {
   using Queue = ops::WorkQueue;
@@ -153,13 +132,9 @@ void AddPartOfQueue(const ops::WorkQueue& part, ops::WorkQueue* sum) {
   if (part.qos0_dropped_total) add(*part.qos0_dropped_total, &*sum->qos0_dropped_total);
 }
 
-std::map<std::string, ops::WorkQueue> QueuesByName(const ApiOptions& api, const Request& asked,
-                                                   QueueParts* parts) {
-  std::vector<ops::WorkQueue> rows = parts->TakeRows(&ops::QueuesOfNode::queues);
+std::map<std::string, ops::WorkQueue> QueuesByName(QueueParts* parts) {
+  const std::vector<ops::WorkQueue> rows = parts->TakeRows(&ops::QueuesOfNode::queues);
   parts->CountFailuresAsSilent();
-  for (const auto& each : parts->answers) {
-    if (each.response.status == 404) AddQueuesOfOlderNode(api, {asked.who, each.node}, &rows);
-  }
   std::map<std::string, ops::WorkQueue> queues;
   for (const ops::WorkQueue& row : rows)
     AddPartOfQueue(row, &queues[row.name]);
@@ -171,10 +146,10 @@ std::map<std::string, ops::WorkQueue> QueuesByName(const ApiOptions& api, const 
   return queues;
 }
 
-ops::WorkQueues MergeQueues(const ApiOptions& api, const Call<ops::ListQueues>& call,
+ops::WorkQueues MergeQueues(const ApiOptions& /*api*/, const Call<ops::ListQueues>& /*call*/,
                             QueueParts parts) {
   ops::WorkQueues all;
-  for (auto& [name, queue] : QueuesByName(api, call.request, &parts))
+  for (auto& [name, queue] : QueuesByName(&parts))
     all.queues.push_back(std::move(queue));
   all.silent_nodes = parts.silent;
   return all;
@@ -198,7 +173,7 @@ absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request&
   const Request show = RequestInsteadOf<ops::GetQueue>(asked, {name});
   const absl::StatusOr<ops::QueuesOfNode> mine = OwnPartOfQueues(api, name);
   QueueParts parts = GatherParts<ops::GetQueue>(api, {show}, AsPartOfQueues(mine));
-  ops::WorkQueue queue = QueuesByName(api, asked, &parts)[name];
+  ops::WorkQueue queue = QueuesByName(&parts)[name];
   if (queue.name.empty()) {
     if (!mine.ok()) return mine.status();
     const char* const hint = session::IsQueueId(name) ? "; give its name without $queue/" : "";
@@ -216,10 +191,7 @@ absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request&
   return queue;
 }
 
-Response QueueNotServed(const ApiOptions& api, const ops::WorkQueue& queue) {
-  const auto cluster = api.node->Cluster();
-  if (cluster.ok() && cluster->cluster_version.value_or(0) < kWorkQueuesVersion)
-    return Fail(409, "declared queues keep no jobs until `skeinmqctl cluster finalize`");
+Response QueueNotServed(const ops::WorkQueue& queue) {
   if (!queue.settings && queue.silent_nodes->empty())
     return Fail(409, "the queue is no longer declared, and only its dead letters are left");
   return QueueIsAway();

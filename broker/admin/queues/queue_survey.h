@@ -1,8 +1,7 @@
 // The declared queues of the whole cluster.
 //
 // Purpose: one node stores a queue, and every node may have its workers; this adds the parts up.
-// Thread: any of the API's. Limits: kMostRows workers. Errors: a node of an older release reports
-// only the jobs that wait in its queues, and counts as silent.
+// Thread: any of the API's. Limits: kMostRows workers.
 #pragma once
 
 #include <string>
@@ -23,7 +22,7 @@ absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request&
                                            const std::string& name);
 
 // The error for a queue that no node stores now.
-Response QueueNotServed(const ApiOptions& api, const ops::WorkQueue& queue);
+Response QueueNotServed(const ops::WorkQueue& queue);
 Response QueueIsAway();
 
 void AddQueueSurveyRoutes(const ApiOptions& api, Router* router);

@@ -18,32 +18,9 @@
 namespace skein::admin {
 namespace {
 
-// An older release shows the jobs only as the messages of a session, and counts no deliveries.
-ops::JobsOfNode JobsOfOlderOwner(const ApiOptions& api, const Asking& asking,
-                                 const ops::JobListOperation::Parameters& asked) {
-  ops::ListQueuedMessages::Parameters query;
-  query.client_id = SessionOfQueue(asked.name, JobList::kWaiting);
-  query.limit = asked.limit;
-  auto older = AskNodes<ops::ListQueuedMessages>(api.peers, asking, query);
-  ops::JobsOfNode part;
-  for (const ops::QueuedMessage& message : older.TakeRows(&ops::Queue::messages)) {
-    const ops::StoredMessage& stored = message;
-    ops::Job& job = part.messages.emplace_back(ops::Job{stored});
-    if (message.id) job.id = *message.id;
-    job.qos = message.qos;
-    job.delivery = 1;
-    job.received_at = message.received_at;
-  }
-  return part;
-}
-
 uint64_t TotalOfJobs(const ops::WorkQueue& queue, JobList list) {
   if (list == JobList::kWaiting) return queue.waiting.value_or(0) + queue.assigned.value_or(0);
   return (list == JobList::kRunning ? queue.running : queue.dead_letters).value_or(0);
-}
-
-bool NeedsNewRelease(const ops::QueueQuery& asked) {
-  return asked.filter || asked.publisher || asked.id || asked.whole || !asked.cursor.empty();
 }
 
 template <class Op, JobList kList>
@@ -55,18 +32,14 @@ Result<ops::Jobs> ListJobsOfCluster(const ApiOptions& api, const Call<Op>& call)
   ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
   const bool stored = kList != JobList::kRunning;
   const auto& in_queue = kList == JobList::kDead ? queue.dead_letters : queue.waiting;
-  if (stored && !in_queue) return QueueNotServed(api, queue);
+  if (stored && !in_queue) return QueueNotServed(queue);
   PartsFor<Op> parts = GatherParts(api, call, mine, PatienceFor(asked));
   parts.CountFailuresAsSilent();
   std::vector<ops::JobsOfNode> found;
   bool has_read_queue = false;
   for (auto& [node, response, part] : parts.answers) {
-    const bool owns = stored && queue.owner.value_or("") == node;
-    if (owns && !part && NeedsNewRelease(asked)) return NodeIsTooOld(node, response);
-    if (owns && response.status == 404 && kList == JobList::kWaiting)
-      part = JobsOfOlderOwner(api, {call.request.who, node}, asked);
     if (!part) continue;
-    has_read_queue |= part->runs ? part->has_queue == true : owns || !queue.owner;
+    has_read_queue |= part->has_queue == true;
     found.push_back(*std::move(part));
   }
   if (stored && *in_queue > 0 && cursor[kJobsInQueue] && !has_read_queue) return QueueIsAway();
@@ -83,7 +56,6 @@ void AddJobList(const ApiOptions& api, Router* router) {
   router->Add<Op>(&api, own_jobs, ListJobsOfCluster<Op, kList>);
 }
 
-// Every release knows the request that ends a session.
 Response EmptyJobList(const ApiOptions& api, const Request& asked, const ops::WorkQueue& queue,
                       JobList list) {
   const std::string id = SessionOfQueue(queue.name, list);
@@ -91,7 +63,7 @@ Response EmptyJobList(const ApiOptions& api, const Request& asked, const ops::Wo
   if (mine.ok()) return {};
   const Response answer =
       AskOwner(api, RequestInsteadOf<ops::DeleteSession>(asked, {id}), Fail(mine));
-  return answer.status == 404 ? QueueNotServed(api, queue) : answer;
+  return answer.status == 404 ? QueueNotServed(queue) : answer;
 }
 
 Result<ops::None> PurgeOwnWorkers(const ApiOptions& api, const Call<ops::PurgeQueue>& call) {
@@ -111,7 +83,7 @@ ops::Texts PurgeAllWorkers(const ApiOptions& api, const Call<ops::PurgeQueue>& c
 // Jobs move between the queue and its workers, so the workers are purged before and after it.
 Result<ops::PurgedJobs> PurgeWholeQueue(const ApiOptions& api, const Call<ops::PurgeQueue>& call) {
   ASSIGN_OR_RETURN(const auto queue, SurveyQueue(api, call.request, call.parameters.name));
-  if (!queue.waiting) return QueueNotServed(api, queue);
+  if (!queue.waiting) return QueueNotServed(queue);
   PurgeAllWorkers(api, call);
   const Response emptied = EmptyJobList(api, call.request, queue, JobList::kWaiting);
   if (emptied.status != 200) return emptied;
@@ -124,13 +96,12 @@ absl::Status CheckLetterChoice(const Request& request, const ops::LetterChoice& 
   return absl::InvalidArgumentError("id: the id of a dead letter, as the list shows it");
 }
 
-// One letter is dropped as a withdrawal, because older releases know that request.
 Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
                                        const Call<ops::DeleteDeadJobs>& call) {
   const ops::DeleteDeadJobs::Parameters& asked = call.parameters;
   RETURN_IF_ERROR(CheckLetterChoice(call.request, asked));
   ASSIGN_OR_RETURN(const ops::WorkQueue queue, SurveyQueue(api, call.request, asked.name));
-  if (!queue.dead_letters) return QueueNotServed(api, queue);
+  if (!queue.dead_letters) return QueueNotServed(queue);
   if (*queue.dead_letters == 0 && asked.id) return NoSuchDeadLetter();
   if (*queue.dead_letters == 0) return ops::DeadJobCount{0};
   const Response answer =
@@ -139,7 +110,7 @@ Result<ops::DeadJobCount> DropDeadJobs(const ApiOptions& api,
                : EmptyJobList(api, call.request, queue, JobList::kDead);
   if (answer.status == 200) return ops::DeadJobCount{asked.id ? 1 : *queue.dead_letters};
   if (ErrorOf(answer) == kNoSuchMessage) return NoSuchDeadLetter();
-  return answer.status == 404 ? QueueNotServed(api, queue) : answer;
+  return answer.status == 404 ? QueueNotServed(queue) : answer;
 }
 
 Result<ops::DeadJobCount> ReplayOwnDeadJobs(const ApiOptions& api,
@@ -165,12 +136,12 @@ Result<ops::DeadJobCount> ReplayDeadJobsAnywhere(const ApiOptions& api,
       body.ok() && body->json() != ops::Json::object())
     return Fail(400, "this request has no body; give a limit as ?limit=N");
   ASSIGN_OR_RETURN(const auto queue, SurveyQueue(api, call.request, call.parameters.name));
-  if (!queue.owner) return QueueNotServed(api, queue);
+  if (!queue.owner) return QueueNotServed(queue);
   const bool none = queue.dead_letters.value_or(0) == 0;
   if (none && call.parameters.id) return NoSuchDeadLetter();
   if (none) return ops::DeadJobCount{0};
   const Response answer = AnswerOfOwner<ops::ReplayDeadJobs, ReplayOwnDeadJobs>(api, call);
-  return answer.status == 404 ? QueueNotServed(api, queue) : answer;
+  return answer.status == 404 ? QueueNotServed(queue) : answer;
 }
 
 }  // namespace

@@ -127,18 +127,15 @@ class ClusterBackup {
     return AskOthers(step, RunBackupStep(api_, step, order_));
   }
 
-  // A node is silent, or its release knows no steps. Each node then makes its copy when it is
-  // asked.
+  // A node is silent or has failed. Each node then makes its copy when it is asked.
   Result<ops::Backup> RunApart(const BackupParts& prepared) const {
     BackupParts parts =
         GatherParts<ops::BackUpNode>(api_, {request_}, BackUpAlone(api_, order_), kLongPatienceMs);
     for (const std::string& node : prepared.silent) {
       if (std::ranges::count(parts.silent, node) == 0) parts.silent.push_back(node);
     }
-    return WithWarning(parts,
-                       absl::StrCat(prepared.silent.empty() ? "a node runs an older release"
-                                                            : "a node did not answer",
-                                    ", so messages that were moving between nodes can be missing"));
+    return WithWarning(
+        parts, "a node did not answer, so messages that were moving between nodes can be missing");
   }
 
   Result<ops::Backup> WithWarning(const BackupParts& parts, const std::string& why) const {

@@ -13,17 +13,13 @@ Response AskOwner(const ApiOptions& api, const Request& request, const Response&
     if (answer.status >= 500) {
       others.silent.push_back(node);
     } else if (answer.status == 400) {
-      too_old = NodeIsTooOld(node, answer);
+      too_old = Fail(409, "nothing was done: the messages may be on node " + node +
+                              ", which runs an older release and answers: " + ErrorOf(answer));
     } else if (answer.status != 404) {
       return answer;
     }
   }
   return others.silent.empty() ? too_old.value_or(mine) : NotAmongAnswers(others.silent);
-}
-
-Response NodeIsTooOld(const std::string& node, const Response& refusal) {
-  return Fail(409, "nothing was done: the messages may be on node " + node +
-                       ", which runs an older release and answers: " + ErrorOf(refusal));
 }
 
 }  // namespace skein::admin

@@ -31,7 +31,4 @@ Response AnswerOfOwner(const ApiOptions& api, const Call<Op>& call) {
   return AskOwner(api, request, kPart(api, call).ToResponse());
 }
 
-// The 409 for an operator. refusal: what that node has answered.
-Response NodeIsTooOld(const std::string& node, const Response& refusal);
-
 }  // namespace skein::admin

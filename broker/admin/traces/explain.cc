@@ -184,9 +184,6 @@ ops::Explanation MergeExplanations(const inspect::ExplainQuery& query,
     KeepBetterInformed(each.value->publisher, &answer.publisher);
     KeepBetterInformed(ops::ValueOrEmpty(each.value->subscriber), &subscriber);
   }
-  // The node that knows the client may be of an older release, which judges no subscriber.
-  if (answer.publisher && subscriber && answer.publisher->known != subscriber->known)
-    subscriber.reset();
   answer.problems = DiagnosisOf(query.publisher, EvidenceIn(parts)[query.publisher]).problems;
   answer.receivers = parts.TakeRows(&ops::NodeExplanation::receivers);
   std::ranges::sort(answer.receivers, {}, [](const ops::Receiver& row) {

@@ -79,16 +79,10 @@ Result<ops::StoredChange> UserWriter::Commit(const Request& request, const Plann
     if (planned.ok() && !request.tenant.empty())
       planned = CheckTenant(request.tenant, table, plan.batch);
     // An outdated table may be wrong about whether a name exists, so its error is not reported.
-    if (!planned.ok() && !current && !absl::IsInvalidArgument(planned)) {
-      // If the cluster version is too low for the catalog, the table never becomes current, and
-      // trying again does not help.
-      const catalog::Outcome probe = entries.SubmitAndWait({});
-      if (probe.result == CommitResult::kNotEnabled)
-        return Fail(409, std::string(probe.status.message()));
+    if (!planned.ok() && !current && !absl::IsInvalidArgument(planned))
       return Fail(503, absl::StrCat(auth::kUsersUnsure, "; nothing has changed; try again"));
-    }
     if (!planned.ok()) return RefuseChange(planned);
-    const catalog::Outcome outcome = entries.SubmitAndWait(users::WithNeededVersion(plan.batch));
+    const catalog::Outcome outcome = entries.SubmitAndWait(plan.batch);
     if (outcome.result != CommitResult::kConflict) return Report(request, plan, outcome);
     if (!current) break;
     needed = table.revision() + 1;
@@ -129,7 +123,6 @@ Result<ops::StoredChange> UserWriter::Report(const Request& request, const Plan&
             outcome.result == CommitResult::kApplied ? plan.status : 202};
   }
   std::string why(outcome.status.message());
-  if (outcome.result == CommitResult::kNotEnabled) return Fail(409, why);
   if (outcome.result != CommitResult::kRejected) return Fail(503, why);
   if (outcome.change.has_value() && *outcome.change < plan.batch.changes.size()) {
     const catalog::Change& change = plan.batch.changes[*outcome.change];

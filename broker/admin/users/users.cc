@@ -45,7 +45,7 @@ ops::UserRole ShownRole(UserApi& api, const users::Role& role) {
   shown.name = role.name;
   shown.rules = DeclaredRules(role.rules);
   shown.note = role.note;
-  shown.users = api.users->census().UseOf(role.name).users;
+  shown.users = api.users->census().UsersOfRole(role.name);
   return shown;
 }
 
@@ -58,22 +58,11 @@ uint64_t CountUsersOf(const std::string& tenant, const catalog::Table& table) {
   return count;
 }
 
-// Below that version a batch can only be guarded by the revision of the whole catalog, so any busy
-// writer can make it fail.
-bool HasNarrowGuards(UserApi& api) {
-  const absl::StatusOr<ops::Cluster> cluster = api.node->Cluster();
-  return cluster.ok() && cluster->cluster_version.value_or(0) >= kTenantTokensVersion;
-}
-
 absl::Status CheckRoomOfTenant(UserApi& api, const std::string& tenant, const catalog::Table& table,
                                WritePlan* plan) {
   const auto row = api.users->tenants().Find(tenant);
   if (!row || row->spec.max_users == 0) return absl::OkStatus();
-  if (HasNarrowGuards(api)) {
-    tenants::OrderWrite(tenant, table, &plan->batch);
-  } else {
-    plan->batch.expect = table.revision();
-  }
+  tenants::OrderWrite(tenant, table, &plan->batch);
   if (CountUsersOf(tenant, table) < row->spec.max_users) return absl::OkStatus();
   api.log->Log(LogLevel::kWarn, "tenant.quota_reached",
                {{"tenant", tenant}, {"quota", "max_users"}, {"value", row->spec.max_users}});
@@ -319,11 +308,8 @@ Result<ops::DeletedEntry> DeleteRole(UserApi& api, const Call<ops::DeleteRole>& 
   const std::string& name = call.parameters.name;
   const auto planner = [&](const catalog::Table& table, WritePlan* plan, ops::DeletedEntry* done) {
     ASSIGN_OR_RETURN(const auto entry, EntryToChange(call.request, table, EntryKind::kRole, name));
-    const users::Census::RoleUse use = api.users->census().UseOf(name);
-    RETURN_IF_ERROR(users::CheckRoleUnused(name, use.users));
+    RETURN_IF_ERROR(users::CheckRoleUnused(name, api.users->census().UsersOfRole(name)));
     plan->batch.changes.push_back({EntryKind::kRole, name, std::nullopt, entry.revision});
-    // Fails if a user may have got the role meanwhile.
-    if (!HasNarrowGuards(api)) plan->batch.expect = use.revision;
     plan->notes.push_back({"role.delete", name});
     done->deleted = true;
     return absl::OkStatus();

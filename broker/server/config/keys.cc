@@ -175,8 +175,8 @@ constexpr Field kKeys[] = {
         "After so long without a node its copies are made again on others."),
     Number<&Config::cluster_version>(
         "cluster.version", Unit::kCount, {0, kNewestClusterVersion},
-        "The cluster version rises to this once all members support it, and a new installation "
-        "starts at it. It never falls. 0: only `skeinmqctl cluster finalize` raises it."),
+        "The cluster version rises to this once all members support it. It never falls, and is "
+        "at least 5. 0: only `skeinmqctl cluster finalize` raises it."),
     Number<&Config::cluster_drain_timeout_ms>(
         "cluster.drain_timeout_ms", Unit::kMilliseconds, {0, 3'600'000},
         "How long a node that stops may take to hand its sessions and clients over."),

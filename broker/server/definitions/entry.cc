@@ -51,13 +51,10 @@ catalog::Revision RevisionOfDefinitions(const catalog::Table& table) {
 }
 
 void BeginBatch(const catalog::Table& table, catalog::Batch* batch) {
-  batch->cluster_version = kDefinitionsVersion;
   batch->changes.push_back({kDefinitionEntry, kOrderKey, "", RevisionOfDefinitions(table)});
 }
 
 void PutEntry(const Entry& entry, catalog::Batch* batch) {
-  if (entry.kind == "formats") batch->cluster_version = kFormatsVersion;
-  if (entry.kind == "streams") batch->cluster_version = kStreamsVersion;
   const nlohmann::json value = {{"fields", nlohmann::json::parse(entry.fields, nullptr, false)},
                                 {"owner", entry.owner},
                                 {"paused", entry.paused},

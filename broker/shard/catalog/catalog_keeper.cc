@@ -35,7 +35,7 @@ void CatalogKeeper::OnRecovered() {
 }
 
 bool CatalogKeeper::IsBehind() const {
-  return enabled() && !current() &&
+  return loaded_ && !current() &&
          (!peers_.AllLinkedHaveReported() ||
           peers_.NewestBeyond(published_.value_or(Position())) != shard::kNoNode);
 }
@@ -62,10 +62,10 @@ void CatalogKeeper::OnMail(shard::ShardAddress from, const shard::CatalogMail& m
   Check();
 }
 
-// Requests go only to nodes that have sent a Report, and only enabled() nodes send one.
+// Requests go only to nodes that have sent a Report, and only loaded nodes send one.
 void CatalogKeeper::On(shard::NodeNumber from, Message message) {
   if (const auto* const report = std::get_if<Report>(&message)) return peers_.On(from, *report);
-  if (!enabled()) return;
+  if (!loaded_) return;
   if (const auto* const fetch = std::get_if<Fetch>(&message)) {
     feed_.On(from, *fetch, current());
   } else if (auto* const part = std::get_if<Part>(&message)) {
@@ -83,14 +83,9 @@ bool CatalogKeeper::Run() {
   const session::Lsn last = journal_.last();
   DispatchPages();
   DispatchSubmissions();
-  bool more = false;
-  if (enabled()) {
-    more = Advance();
-  } else if (loaded_) {
-    Publish();
-  }
+  bool more = loaded_ && Advance();
   next_at_ = catalog_->AnswerWaiters();
-  if (enabled() && (!requests_.idle() || !proposals_.idle() || owner_.unsettled()))
+  if (loaded_ && (!requests_.idle() || !proposals_.idle() || owner_.unsettled()))
     next_at_ = std::min(next_at_, env_.now + kCatalogPollMs);
   more |= journal_.last() != last;
   run_at_ = more || disk_.busy() || owner_.busy() || proposals_.busy() ? 0 : next_at_;
@@ -118,12 +113,7 @@ void CatalogKeeper::DispatchPages() {
 void CatalogKeeper::DispatchSubmissions() {
   using Result = Outcome::Result;
   for (auto& [batch, done] : catalog_->TakeSubmissions()) {
-    if (env_.ClusterVersion() < batch.cluster_version) {
-      done({Result::kNotEnabled,
-            absl::FailedPreconditionError(absl::StrCat(
-                "this needs cluster version ", batch.cluster_version,
-                ": upgrade and start all nodes, then run `skeinmqctl cluster finalize`"))});
-    } else if (!loaded_) {
+    if (!loaded_) {
       done(
           {Result::kUnavailable, absl::UnavailableError("the node is reading its catalog; retry")});
     } else if (batch.provisional) {

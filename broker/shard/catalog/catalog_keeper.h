@@ -2,9 +2,8 @@
 //
 // Purpose: keeps the node's table in memory and on disk, publishes it, and decides whether it is
 // current (Catalog::IsCurrent()). CatalogFeed follows the owner, and CatalogOwner acts as the
-// owner. CatalogRequests and CatalogProposals track submitted batches. Below cluster version 2 the
-// keeper sends and writes nothing. Thread: confined to the shard; idle on all shards but the first.
-// Source of the rules: docs/adr/0030.
+// owner. CatalogRequests and CatalogProposals track submitted batches. Thread: confined to the
+// shard; idle on all shards but the first. Source of the rules: docs/adr/0030.
 #pragma once
 
 #include <atomic>
@@ -54,7 +53,6 @@ class CatalogKeeper final
   TimeMs NextWake() const override { return next_at_; }
 
  private:
-  bool enabled() const { return loaded_ && env_.ClusterVersion() >= kEntriesVersion; }
   bool current() const { return caught_up_ && env_.now < lease_until_; }
   // The link to the node has ended or is new.
   void OnLink(shard::NodeNumber peer);

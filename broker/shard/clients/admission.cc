@@ -37,9 +37,6 @@ void Admission::Admit(Connection& connection, const mqtt::Connect& connect, auth
     return Refuse(arrival, ReasonCode::kClientIdentifierNotValid,
                   connection.http ? "the credentials fix a client id, which HTTP cannot have"
                                   : "client ids that begin with $http- are the broker's own");
-  if (arrival.login.grant.asks_about_topics && env_.ClusterVersion() < kTopicQuestionsVersion)
-    return Refuse(arrival, ReasonCode::kServerUnavailable,
-                  "acl_url needs cluster version 4; run `skeinmqctl cluster finalize`");
   AllowSleep(connection, terms.keep_alive);
   if (CountToUser(arrival)) Place(&arrival);
 }

@@ -41,7 +41,7 @@ std::shared_ptr<const session::LastSeen> ClientHistory::Arrive(const Connection&
                                                                session::Session* session) {
   session->last_seen = {};
   diagnostics_.departed.Erase(session->client_id());
-  if (!session->recorded() || env_.ClusterVersion() < kLastSeenVersion) return nullptr;
+  if (!session->recorded()) return nullptr;
   return std::make_shared<const session::LastSeen>(LastSeenOf(connection, *session));
 }
 

@@ -32,12 +32,6 @@ QueueRules DeclaredQueues::WithOwnRules(const QueueRules& rules) const {
   return all;
 }
 
-void DeclaredQueues::OnRecovered() {
-  if (enabled() || env_.options.queues.empty() || env_.options.id != 0) return;
-  env_.Log(LogLevel::kWarn, "queue.awaits_finalize",
-           {{"text", "declared queues keep no jobs until `skeinmqctl cluster finalize`"}});
-}
-
 void DeclaredQueues::ProvideStreams(PartitionId partition) {
   for (const DeclaredStream& stream : env_.options.streams) {
     const std::string client_id = session::StreamIdOf(stream.name);
@@ -45,13 +39,6 @@ void DeclaredQueues::ProvideStreams(PartitionId partition) {
       continue;
     Session* const known = sessions_.Find(client_id);
     if (known != nullptr && known->of_stream) continue;
-    if (env_.ClusterVersion() < kStreamsVersion) {
-      if (!std::exchange(owes_streams_, true))
-        env_.Log(LogLevel::kWarn, "stream.awaits_finalize",
-                 {{"text", "streams keep no messages until `skeinmqctl cluster finalize`"}});
-      poll_at_ = std::min(poll_at_, env_.now + kVersionPollMs);
-      continue;
-    }
     // An earlier release let a client have this id.
     if (known != nullptr) manager_.End(*known, SessionEndCause::kCleanStart);
     Create(client_id, partition);
@@ -65,12 +52,7 @@ void DeclaredQueues::Provide(PartitionId partition) {
     if (queue.unconfirmed ||
         clients::PartitionOf(ClientIdOf(queue), env_.options.partitions) != partition)
       continue;
-    if (enabled()) {
-      Provide(queue, partition);
-    } else {
-      postponed_.Add(partition);
-      poll_at_ = env_.now;
-    }
+    Provide(queue, partition);
   }
 }
 
@@ -100,16 +82,12 @@ void DeclaredQueues::PostponeAll() {
 }
 
 void DeclaredQueues::ProvidePostponed() {
-  if (owes_streams_ && env_.ClusterVersion() >= kStreamsVersion) {
-    owes_streams_ = false;
-    PostponeAll();
-  }
   PartitionSet served;
   PartitionSet(postponed_).ForEach([&](PartitionId partition) {
-    if (enabled() && cluster_.IsServedHere(partition)) served.Add(partition);
+    if (cluster_.IsServedHere(partition)) served.Add(partition);
     if (served.Has(partition) || !cluster_.IsMine(partition)) postponed_.Remove(partition);
   });
-  poll_at_ = postponed_.empty() && !owes_streams_ ? kNever : env_.now + kVersionPollMs;
+  poll_at_ = postponed_.empty() ? kNever : env_.now + kPollMs;
   if (served.empty()) return;
   served.ForEach([this](PartitionId partition) { Provide(partition); });
   ReviewSessions(served);
@@ -124,23 +102,6 @@ void DeclaredQueues::ReviewSessions(const PartitionSet& partitions) {
     manager_.FollowQueues(session);
     if (session.connected()) pump_(session);
   });
-}
-
-void DeclaredQueues::MarkWorkers() {
-  if (env_.ClusterVersion() < kQueueMarksVersion) return;
-  owes_marks_ = false;
-  for (const DeclaredQueue& queue : env_.options.queues) {
-    const routing::SharedGroup* const group = subscriptions_.FindShared(queue.Group());
-    if (group == nullptr) continue;
-    for (const routing::Subscriber& member : group->members) {
-      Session& worker = sessions_[member.session];
-      if (!worker.of_client() || postponed_.Has(worker.key.partition)) continue;
-      const auto options =
-          WithQueueMark(env_, worker, group->text(), subscriptions_.options(member.handle));
-      UpdateFormerFilters(&journal_, &worker, group->text(), options);
-      journal_.Record(worker, session::Subscribed{group->text(), options}, nullptr);
-    }
-  }
 }
 
 void DeclaredQueues::Provide(const DeclaredQueue& queue, PartitionId partition) {

@@ -21,8 +21,8 @@ class DeclaredQueues final
     : public Module,
       private Uses<Env, ClusterMap, Journal, SessionTable, SubscriptionTable, Quota> {
  public:
-  // No event says that the cluster version has risen.
-  static constexpr TimeMs kVersionPollMs = 100;
+  // No event says that a partition is served.
+  static constexpr TimeMs kPollMs = 100;
 
   // pump: sends a connected worker what its window has room for.
   DeclaredQueues(Uses uses, clients::SessionManager* manager,
@@ -30,7 +30,7 @@ class DeclaredQueues final
       : Uses(uses), manager_(*manager), pump_(std::move(pump)) {}
 
   // Returns true if all partitions here have their queues as declared.
-  bool provided() const { return postponed_.empty() || !enabled(); }
+  bool provided() const { return postponed_.empty(); }
 
   // Returns the bounds of the declared queues, followed by `rules`.
   QueueRules WithOwnRules(const QueueRules& rules) const;
@@ -41,35 +41,27 @@ class DeclaredQueues final
 
   void OnPartitionLoaded(session::PartitionId partition) override { Provide(partition); }
   void OnPartitionLeft(session::PartitionId partition) override { postponed_.Remove(partition); }
-  void OnRecovered() override;
   void OnRedefined(const Definitions& before) override;
   bool OnTurn() override {
     if (poll_at_ != kNever) [[unlikely]]
       ProvidePostponed();
-    if (owes_marks_) [[unlikely]]
-      MarkWorkers();
     return false;
   }
   TimeMs NextWake() const override { return poll_at_; }
 
  private:
-  bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
   void PostponeAll();
   void ProvidePostponed();
   void ProvideStreams(session::PartitionId partition);
   // For the transient sessions, and those of these partitions.
   void ReviewSessions(const PartitionSet& partitions);
-  // Once the cluster version allows it, records which of the loaded sessions are workers.
-  void MarkWorkers();
   void Provide(const DeclaredQueue& queue, session::PartitionId partition);
   session::Session& Create(const std::string& client_id, session::PartitionId partition);
 
   clients::SessionManager& manager_;
   const std::function<void(session::Session&)> pump_;
-  PartitionSet postponed_;  // their queues wait for the cluster version, or until they are served
+  PartitionSet postponed_;  // their queues wait until they are served
   TimeMs poll_at_ = kNever;
-  bool owes_streams_ = false;  // they wait for the cluster version
-  bool owes_marks_ = !env_.options.queues.empty();
 };
 
 }  // namespace skein::shard::groups

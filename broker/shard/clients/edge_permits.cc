@@ -36,8 +36,7 @@ bool EdgePermits::MayHaveNoLocal(const session::Session& session) const {
 bool EdgePermits::MayHavePermit(const Connection& connection) const {
   const session::Session& session = sessions_[connection.session];
   const AllowedPublish* const allowed = connection.allowed_publish.get();
-  return env_.ClusterVersion() >= kEdgeRoutingVersion && !session.asks_about_topics &&
-         cluster_.other(connection.edge).qos1_permits && !MayHaveNoLocal(session) &&
+  return !session.asks_about_topics && !MayHaveNoLocal(session) &&
          (session.tenant == 0 || !env_.tenants[session.tenant].tenant->has_rate()) &&
          (permissions_.IsFree(session.principal.get()) ||
           (allowed != nullptr && allowed->epoch == permissions_.epoch()));

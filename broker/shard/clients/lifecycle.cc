@@ -85,7 +85,7 @@ bool Lifecycle::Allows(Connection& connection, const mqtt::Connect& connect,
                   tenants::WholeClientId(grant.tenant, connect.client_id), grant.user_name);
     return false;
   }
-  if (const auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) {
+  if (const auto error = env_.tenants.JudgeConnect(connect, grant)) {
     RefuseConnect(connection, error->code, error->rule, grant.client_id, grant.user_name);
     return false;
   }
@@ -196,7 +196,7 @@ void Lifecycle::Attach(Connection& connection, Session* session, const mqtt::Con
   }
   std::optional<session::WillRecord> will;
   if (const session::Will* const kept = session->will.get()) {
-    will = {kept->message, kept->delay_seconds, kept->trusted, env_.Storable(kept->login)};
+    will = {kept->message, kept->delay_seconds, kept->trusted, kept->login};
     if (kept->delay_seconds > 0 && session->durable())
       wills_.logins().OnConnected(connection, grant, session);
   }
@@ -235,7 +235,7 @@ std::optional<mqtt::Error> Lifecycle::WhyNotNow(const Connection& connection,
                                             grant.proof, grant.watched.get()))
     return mqtt::Error{ReasonCode::kNotAuthorized, found->text};
   if (const auto found = access_.CheckAccount(grant)) return mqtt::Error{found->code, found->text};
-  if (auto error = env_.tenants.JudgeConnect(connect, grant, env_.ClusterVersion())) return error;
+  if (auto error = env_.tenants.JudgeConnect(connect, grant)) return error;
   if (grant.tenant.empty() || connection.resumes) return std::nullopt;
   return env_.tenants.JudgeRoom(grant, sessions_.Find(grant.client_id));
 }

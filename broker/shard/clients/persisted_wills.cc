@@ -10,10 +10,7 @@ using session::PartitionId;
 // --- connections that exist ---
 
 uint64_t PersistedWills::Persist(const ClientClaim& claim, NodeNumber edge) {
-  const bool own = edge == env_.options.node;
-  const bool wanted = (claim.will->retain() || env_.ports.logs != nullptr) &&
-                      (own || env_.ClusterVersion() >= kOtherEdgesVersion);
-  if (!wanted) return 0;
+  if (!claim.will->retain() && env_.ports.logs == nullptr) return 0;
   return Add({EntryOf(claim, edge, journal_.NewKeyNumber())});
 }
 
@@ -56,7 +53,7 @@ void PersistedWills::Write(const Record& record) {
     entries_.Put(entry);
     return;
   }
-  const session::WillRecord will{entry.will, 0, record.trusted, env_.Storable(entry.login)};
+  const session::WillRecord will{entry.will, 0, record.trusted, entry.login};
   journal_.Append(entry.key,
                   session::Connected{entry.client_id, 0, 5, will, entry.user_name, record.account});
 }

@@ -88,7 +88,7 @@ void Relays::CloseIfRevoked(size_t slot) {
   Relay* const relay = relays_[slot].get();
   if (relay == nullptr) return;
   if (relay->watched != nullptr && relay->watched->expires_at != relay->expires_at &&
-      env_.ClusterVersion() >= kRelayedExpiryVersion && cluster_.IsUp(relay->owner)) {
+      cluster_.IsUp(relay->owner)) {
     relay->expires_at = relay->watched->expires_at;
     mail_.Post(relay->owner, RelayCredit{relay->id, true, 0, relay->expires_at});
   }
@@ -96,7 +96,7 @@ void Relays::CloseIfRevoked(size_t slot) {
                        (auth::HasTenantIgnored(relay->proof) && env_.tenants.used()) ||
                        listeners_.Revokes(relay->listener, relay->transport.get()) ||
                        env_.IsOutdated(relay->listener, relay->user_name, relay->proof);
-  if (revoked && env_.ClusterVersion() >= kRevokedRelayVersion && cluster_.IsUp(relay->owner)) {
+  if (revoked && cluster_.IsUp(relay->owner)) {
     mail_.Post(relay->owner, RelayEnd{.relay = relay->id, .to_owner = true, .revoked = true});
     return router_.EndPermit(relay);
   }
@@ -160,9 +160,7 @@ void Relays::AfterRead(Relay* relay) {
     relay->input = Relay::Input::kHeldBack;
   if (relay->left() && relay->input != Relay::Input::kHeldBack) return OnClientEnd(relay);
   if (relay->input == Relay::Input::kEnded && !relay->has_routed()) {
-    if (relay->sent == relay->connect_bytes || relay->ending() ||
-        env_.ClusterVersion() < kCompleteRelayVersion)
-      return OnClientEnd(relay);
+    if (relay->sent == relay->connect_bytes || relay->ending()) return OnClientEnd(relay);
     relay->input = Relay::Input::kComplete;
     mail_.Post(relay->owner,
                RelayEnd{.relay = relay->id, .to_owner = true, .gone = true, .complete = true});

@@ -74,9 +74,9 @@ bool Resumption::MayFollow(const session::Session& session) const {
   const Connection& connection = connections_[session.connection];
   // The new owner would route the client's next messages past those in this shard's outbox.
   if (connection.traffic.messages_in > 0 && !outbox_.empty()) return false;
-  return env_.options.keep_connections && env_.ClusterVersion() >= kResumptionVersion &&
-         session.expiry_seconds >= kLeastExpirySeconds && !connection.internal &&
-         !dismissals_.IsDismissed(connection) && connection.auth == nullptr &&
+  return env_.options.keep_connections && session.expiry_seconds >= kLeastExpirySeconds &&
+         !connection.internal && !dismissals_.IsDismissed(connection) &&
+         connection.auth == nullptr &&
          (connection.aliases == nullptr || connection.aliases->inbound.empty());
 }
 

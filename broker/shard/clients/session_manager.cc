@@ -40,10 +40,9 @@ void RestorePrincipal(tenants::Seats* seats, const session::SessionImage& image,
   session->principal = std::make_shared<const auth::Principal>(std::move(client));
 }
 
-void RestorePacketId(const Env& env, const session::SessionImage& image, Session* session) {
+void RestorePacketId(const session::SessionImage& image, Session* session) {
   if (image.next_packet_id != 0) session->recorded_packet_id = image.next_packet_id;
-  session->SetNextPacketId(
-      session::PacketIdAfterLoad(image, env.ClusterVersion() >= kPacketIdsVersion, env.now));
+  session->SetNextPacketId(session::PacketIdAfterLoad(image));
 }
 
 }  // namespace
@@ -65,7 +64,7 @@ void SessionManager::GoOffline(Session& session, bool want_will, TimeMs will_wai
         session::WillDeadline(env_.now, session.will->delay_seconds, session.expiry_seconds));
   }
   session::Disconnected record{env_.now, session.expiry_seconds, session.will_due};
-  if (!session.last_seen.empty() && env_.ClusterVersion() >= kLastSeenVersion)
+  if (!session.last_seen.empty())
     record.last_seen = std::make_shared<const session::LastSeen>(session.last_seen.Unpack());
   journal_.RecordPacketId(session, nullptr);
   journal_.Record(session, record, nullptr);
@@ -197,7 +196,7 @@ void SessionManager::RestoreSubscription(Session& session, const std::string& fi
     groups::NoteFollowing(&session, filter, filter);  // the catalog may still bring its queue
   if (options.mark == routing::QueueMark::kOtherGroup) groups::NoteOtherGroup(&session, filter);
   if (queue == nullptr) return AddSubscription(session, filter, options);
-  if (options.mark == routing::QueueMark::kNone && env_.ClusterVersion() >= kQueueMarksVersion) {
+  if (options.mark == routing::QueueMark::kNone) {
     options.mark = routing::QueueMark::kWorker;
     journal_.Record(session, session::Subscribed{filter, options}, nullptr);
   }
@@ -240,7 +239,7 @@ Session& SessionManager::Restore(session::SessionImage& image) {
     if (options.left) RestoreLeft(session, filter, options, image.last_sequence);
   }
   session.RestoreSequence(image.last_sequence);
-  RestorePacketId(env_, image, &session);
+  RestorePacketId(image, &session);
   session.stored.messages = image.queued_messages;
   session.stored.cursor.Seek(image.first_sequence);
   session.stored.oldest = std::max(image.first_sequence, image.last_sent + 1);

@@ -53,7 +53,7 @@ void WillDoubts::OnMail(ShardAddress /*from*/, const WillDoubt& doubt) {
 
 void WillDoubts::PassOn(const WillDoubt& doubt, int first) {
   // A node that is offline may be the one that has the credential.
-  if (env_.ClusterVersion() < kWillLoginsVersion || !cluster_.AllNodesUp()) return;
+  if (!cluster_.AllNodesUp()) return;
   NodeNumber next = kNoNode;
   for (const NodeNumber member : cluster_.members()) {
     if (member >= first) next = std::min(next, member);

@@ -12,8 +12,7 @@ using routing::GroupWeight;
 using session::Session;
 
 bool BacklogOwners::IsOrdered(std::string_view group) const {
-  return IsHash(env_.options.shares.OfFilter(group)) && BacklogsMove() &&
-         !IsOrderedQueue(env_, group);
+  return IsHash(env_.options.shares.OfFilter(group)) && !IsOrderedQueue(env_, group);
 }
 
 // --- what happens to members ---
@@ -26,7 +25,6 @@ void BacklogOwners::NoteChange(std::string_view group, const Session& session) {
 
 void BacklogOwners::OnSubscribed(const Session& session, FilterId group) {
   const std::string_view text = subscriptions_.text(group);
-  if (!workers_.enabled() && !std::exchange(lacks_flags_, true)) alarm_.SetNow();
   NoteChange(text, session);
   if (session.connected()) {
     if (Backlog* const left = Find(session.token(), text)) Set(left, State::kIdle);
@@ -81,14 +79,6 @@ bool BacklogOwners::BeginDeparture(FilterId group) {
   departures_[std::string(text)] = {env_.now};
   alarm_.SetNow();
   return true;
-}
-
-void BacklogOwners::CheckVersion() {
-  constexpr TimeMs kCheckMs = 250;
-  if (!lacks_flags_) return;
-  if (!workers_.enabled()) return alarm_.SetAt(env_.now + kCheckMs);
-  lacks_flags_ = false;
-  ReviewMembers();
 }
 
 void BacklogOwners::ReviewMembers() {
@@ -155,8 +145,7 @@ void BacklogOwners::OnPresence(const Session& session, FilterId group) {
 }
 
 void BacklogOwners::NoteWaiting(std::string_view group, const Session& session, State as) {
-  if (!session.connected() || !session.has_queued() || !workers_.enabled() || IsOrdered(group))
-    return;
+  if (!session.connected() || !session.has_queued() || IsOrdered(group)) return;
   Backlog& backlog = BacklogOf(session, group);
   backlog.jobs.Extend(session.last_sequence());
   backlog.searched_at = 0;
@@ -395,7 +384,7 @@ uint32_t BacklogOwners::WeightOf(std::string_view group, routing::Destination to
     weight.holders += state == State::kHolding ? 1 : 0;
     weight.receivers += state == State::kReceiving ? 1 : 0;
   }
-  if (workers_.enabled()) AddFlags(id, to, without, &weight);
+  AddFlags(id, to, without, &weight);
   return any ? weight.Encode() : 0;
 }
 

@@ -63,10 +63,6 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   BacklogOwners(Uses uses, const Workers* workers, Alarm* alarm)
       : Uses(uses), workers_(*workers), alarm_(*alarm) {}
 
-  // Returns false if the cluster may have nodes too old to move backlogs.
-  bool BacklogsMove() const {
-    return !cluster_.clustered() || env_.ClusterVersion() >= kMovingBacklogsVersion;
-  }
   // Returns true for an ordered group without a declared queue: its backlogs move (docs/adr/0024).
   bool IsOrdered(std::string_view group) const;
 
@@ -86,8 +82,6 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   }
   // A member is about to leave. Returns true if its group pauses until its jobs have moved.
   bool BeginDeparture(routing::FilterId group);
-  // Once the cluster has work queues, outdates the routes that were announced without their flags.
-  void CheckVersion();
   // Looks at all members again, because their groups may have become ordered queues or ceased to
   // be.
   void ReviewMembers();
@@ -181,8 +175,7 @@ class BacklogOwners : private Uses<Env, ClusterMap, SessionTable, SubscriptionTa
   Routes changed_workers_;
   std::map<routing::FilterId, Handle> declared_;
   std::set<std::pair<TimeMs, routing::FilterId>>
-      deserting_;             // by DesertedAt(); a group is in it once
-  bool lacks_flags_ = false;  // see CheckVersion()
+      deserting_;  // by DesertedAt(); a group is in it once
 };
 
 }  // namespace skein::shard::groups

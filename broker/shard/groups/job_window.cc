@@ -112,8 +112,7 @@ bool TakesSuspect(const Env& env, const session::Session& worker, const Declared
 
 size_t JobWindowOf(const Env& env, const session::Session& worker, const DeclaredQueue& queue) {
   if (queue.window != 0) return queue.window;
-  const bool has_default = worker.version < 5 && env.ClusterVersion() >= kFailingJobsVersion;
-  return has_default ? DeclaredQueue::kMqtt3Window : SIZE_MAX;
+  return worker.version < 5 ? DeclaredQueue::kMqtt3Window : SIZE_MAX;
 }
 
 size_t RoomInJobWindow(const Env& env, const session::Session& worker, std::string_view group) {

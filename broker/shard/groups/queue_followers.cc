@@ -57,7 +57,7 @@ routing::SubscriptionOptions WithQueueMark(const Env& env, const session::Sessio
                                            routing::SubscriptionOptions options) {
   using routing::QueueMark;
   const DeclaredQueue* const queue = FindFollowed(env, session, filter, QueueMark::kNone);
-  if (queue != nullptr && env.ClusterVersion() >= kQueueMarksVersion)
+  if (queue != nullptr)
     options.mark = queue->HasGroup(filter) ? QueueMark::kWorker : QueueMark::kOtherGroup;
   return options;
 }

@@ -80,12 +80,11 @@ Lane LaneOf(ShareStrategy strategy, const mqtt::Message& job) {
 }
 
 SharePicker::SharePicker(ShareStrategies strategies, const ClusterMap* cluster,
-                         std::function<uint64_t()> random, std::function<bool()> backlogs_move,
-                         IsDeserted is_deserted, std::span<const DeclaredQueue> queues)
+                         std::function<uint64_t()> random, IsDeserted is_deserted,
+                         std::span<const DeclaredQueue> queues)
     : strategies_(std::move(strategies)),
       cluster_(*cluster),
       seed_(std::move(random)),
-      backlogs_move_(std::move(backlogs_move)),
       is_deserted_(std::move(is_deserted)),
       queues_(queues) {}
 
@@ -172,8 +171,7 @@ std::optional<routing::Destination> SharePicker::PickDestination(
     members += MembersOf(share, tier);
   }
   if (members == 0) return std::nullopt;
-  const bool begins_backlog =
-      hash && (tier == kOffline || tier == kDeclaredQueue) && backlogs_move_();
+  const bool begins_backlog = hash && (tier == kOffline || tier == kDeclaredQueue);
   const bool sticky = strategy == ShareStrategy::kSticky && !begins_backlog;
   const uint64_t key = !hash ? 0 : begins_backlog ? HashOf(route.text) : KeyOf(strategy, message);
   Choice* const remembered = sticky ? &Remembered(key ^ HashOf(route.text)) : nullptr;
@@ -274,7 +272,7 @@ const routing::Subscriber* SharePicker::ByHash(
     const std::pair rank(member.precedence,
                          member.precedence > 0 ? MemberState::kBusy : Steady(member.state));
     if (member.state == MemberState::kUnfit || rank < best_rank) continue;
-    const bool begins_backlog = rank.second == MemberState::kAway && backlogs_move_();
+    const bool begins_backlog = rank.second == MemberState::kAway;
     const uint64_t worth = Worth(begins_backlog ? 0 : key, member.hash);
     if (rank == best_rank && worth <= best_worth) continue;
     best = &each;

@@ -63,10 +63,9 @@ class SharePicker {
   using IsDeserted = std::function<bool(const routing::RouteTable::SharedRoute&, TimeMs at)>;
 
   // cluster outlives it, and queues last until set_queues(). random: unpredictable enough to spread
-  // a load. backlogs_move: see BacklogOwners.
+  // a load.
   SharePicker(
       ShareStrategies strategies, const ClusterMap* cluster, std::function<uint64_t()> random,
-      std::function<bool()> backlogs_move = [] { return false; },
       IsDeserted is_deserted = [](const auto&, TimeMs) { return false; },
       std::span<const DeclaredQueue> queues = {});
 
@@ -122,7 +121,6 @@ class SharePicker {
   const ShareStrategies strategies_;
   const ClusterMap& cluster_;
   const std::function<uint64_t()> seed_;
-  const std::function<bool()> backlogs_move_;
   const IsDeserted is_deserted_;
   std::span<const DeclaredQueue> queues_;
   uint64_t random_ = 0;          // 0: not seeded yet

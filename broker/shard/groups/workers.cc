@@ -52,7 +52,7 @@ bool Workers::IsStored(const routing::SharedGroup& group) {
       return IsWorker(member) && sessions_[member.session].recorded();
     });
   }
-  return found->second && enabled();
+  return found->second;
 }
 
 // The route of a declared queue can be missing for a moment, so the configuration is asked, too.

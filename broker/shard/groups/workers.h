@@ -45,9 +45,6 @@ class Workers : private Uses<Env, ClusterMap, ConnectionTable, SessionTable, Sub
  public:
   explicit Workers(Uses uses) : Uses(uses) {}
 
-  // Returns false while the cluster may have nodes that know no work queues.
-  bool enabled() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
-
   bool IsStored(const routing::SharedGroup& group);
   // Returns true if the group is deserted, and was so already at the time `at`.
   bool IsDeserted(const routing::SharedGroup& group, TimeMs at);

@@ -228,7 +228,6 @@ void Explain::Receivers(const ShardState& state) {
 
 // A stream has no subscription. Its own shard names it, or the publisher's if no node serves it.
 void Explain::AddStreams(const ShardState& state) {
-  if (state.env.ClusterVersion() < kStreamsVersion) return;
   const auto matches = [this](const std::string& filter) {
     return routing::TopicMatchesFilter(query_.topic, filter);
   };

@@ -73,12 +73,11 @@ GroupAnswer::Verdict BacklogReceiver::Accept(ShardAddress from, const GroupOffer
     return GroupAnswer::Verdict::kAbsent;
   if (clients::IsForged(env_, message)) return GroupAnswer::Verdict::kUnwanted;
   if (candidates->queue == nullptr && IsOrderedQueue(env_, offer.group))
-    return GroupAnswer::Verdict::kBusy;  // an older node moves a backlog, and has to wait
+    return GroupAnswer::Verdict::kBusy;  // the sender does not know the queue yet
   publish::Publication job{entry.message, nullptr, nullptr, &candidates->group.name};
-  // From cluster version 3 on, a job has the same id as in a publish, so that JobSearch finds it.
-  job.dedup.id =
-      workers_.enabled() ? publish::GroupDedupId(entry.dedup_id, offer.group) : entry.dedup_id;
-  job.frees_disk = workers_.enabled();
+  // A job has the same id as in a publish, so that JobSearch finds it.
+  job.dedup.id = publish::GroupDedupId(entry.dedup_id, offer.group);
+  job.frees_disk = true;
   if (dead) {
     KeepDeadLetter(*candidates->queue, &job);
   } else if (candidates->queue == nullptr || candidates->ordered) {
@@ -199,8 +198,7 @@ bool BacklogReceiver::Takes(const GroupOffer& offer, const Candidates& candidate
   // It would be sent to a member that may hang, and could not return.
   if (QosFor(offer.group, subscriber, message) == Qos::kAtMostOnce)
     return session.SendsAtOnce(connections_[session.connection].send_window(), env_.limits);
-  // Below cluster version 3, no job is pulled from a connected member.
-  return workers_.enabled() || workers_.IsAcknowledging(session);
+  return true;
 }
 
 bool BacklogReceiver::HasRoomFor(std::string_view group, const routing::Subscriber& subscriber,
@@ -210,7 +208,7 @@ bool BacklogReceiver::HasRoomFor(std::string_view group, const routing::Subscrib
   publish::Judgement judgement = publish::JudgeDelivery(
       session, publish::ServingConnection(connections_, session), message,
       {qos, /*upgraded=*/qos > message.qos()}, subscriber.identifiers(), env_.limits,
-      session.recorded() && journal_.disk_full() && !workers_.enabled());
+      /*disk_full=*/false);
   if (judgement.verdict == publish::Verdict::kSend && qos != Qos::kAtMostOnce &&
       !FitsJobWindow(env_, session, group, message))
     judgement = publish::JudgeQueueing(session, message, env_.limits, /*disk_full=*/false);

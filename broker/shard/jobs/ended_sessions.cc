@@ -100,7 +100,7 @@ bool EndedSessions::Return(const Session& session, const Delivery& delivery) {
   const std::string_view group = delivery.share.text();
   if (!dispatcher_.HasMembers(group) && !IsDeadLetter(env_, group, *delivery.message)) return false;
   if (returns_.session != session.token() || !queues_.contains(returns_.queue)) {
-    AddFor(session, owners_.BacklogsMove()).unwanted = DropReason::kNotAuthorized;
+    AddFor(session, /*stored=*/true).unwanted = DropReason::kNotAuthorized;
     returns_ = {last_id_, session.token(), 0};
   }
   Queue& queue = queues_.at(returns_.queue);
@@ -248,7 +248,7 @@ bool EndedSessions::AwaitsMember(const Queue& queue, const Item& item) const {
   if (job && FindWithDeadLetters(env_, item.group.text()) != nullptr) return true;
   const Session* const source = sessions_.Find(queue.client_id);
   return queue.stored() && source != nullptr && source->recorded() && source->shares &&
-         env_.ClusterVersion() >= kWorkQueuesVersion && !dispatcher_.HasMembers(item.group.text());
+         !dispatcher_.HasMembers(item.group.text());
 }
 
 bool EndedSessions::GivesUp(const Queue& queue) const {
@@ -354,8 +354,7 @@ void EndedSessions::OnPage(uint64_t id, session::QueuePage* page) {
 bool EndedSessions::IsPulled(const Queue& queue, std::string_view group) const {
   if (!IsReadable(queue) || queue.of_transient || queue.errand.done) return false;
   const GroupSurvey survey = owners_.Survey(group);
-  return owners_.BacklogsMove() && !owners_.IsOrdered(group) && !survey.traits.declared &&
-         survey.sum.connected > 0;
+  return !owners_.IsOrdered(group) && !survey.traits.declared && survey.sum.connected > 0;
 }
 
 bool EndedSessions::IsPulled(uint64_t id, std::string_view group) const {
@@ -405,7 +404,7 @@ void EndedSessions::Offer(uint64_t id, Queue* queue) {
     entries.push_back(
         {item.message, named ? DedupIdOfEntry(queue->key, item.sequence, *item.message) : 0});
   }
-  terms.stored = queue->stored() && env_.ClusterVersion() >= kWorkQueuesVersion;
+  terms.stored = queue->stored();
   offers_.Give(group, std::move(entries), std::move(terms),
                [this, id](GroupOffers::Outcome outcome) {
                  const auto found = queues_.find(id);

@@ -9,7 +9,7 @@ using session::Session;
 
 bool GroupBacklogs::OnUnsubscribing(Session& session, routing::FilterId group) {
   const std::string_view text = subscriptions_.text(group);
-  if (session.held_bytes() == 0 || !workers_.enabled()) return false;
+  if (session.held_bytes() == 0) return false;
   deadlines_.OnUnsubscribing(session);
   // EndedSessions takes a transient member's waiting jobs at once, so they overtake its window.
   if (!session.recorded() && !owners_.IsOrdered(text)) return false;
@@ -41,7 +41,6 @@ void GroupBacklogs::EndForeignStates(const std::string& name, const Group& group
 
 void GroupBacklogs::Run() {
   alarm_.SetAt(deadlines_.Run());
-  owners_.CheckVersion();
   owners_.CheckDeserted();
   for (const std::string& group : owners_.TakeTouched())
     CheckGroup(group, /*polled=*/false);

@@ -17,13 +17,7 @@ void GroupOffers::Give(std::string group, std::vector<GroupOffer::Entry> entries
   round.entries = std::move(entries);
   round.terms = std::move(terms);
   round.done = std::move(done);
-  if (owners_.BacklogsMove()) return Advance(number);
-  // Some nodes are too old for offers.
-  round.stage = Stage::kOver;
-  round.unanswered = 1;
-  for (size_t i = 0; i < round.entries.size(); ++i)
-    Publish(number, i, {});
-  CountAnswer(number);
+  Advance(number);
 }
 
 void GroupOffers::Advance(uint64_t number) {
@@ -211,8 +205,7 @@ void GroupOffers::OnMail(ShardAddress from, const GroupAnswer& answer) {
 void GroupOffers::OnAnswerLost(const Sent& sent) {
   Round& round = rounds_.at(sent.round);
   round.interrupted = true;
-  if (env_.ports.placement != nullptr || !search_.has_trails() || round.stage == Stage::kAsk ||
-      round.terms.dead) {
+  if (env_.ports.placement != nullptr || round.stage == Stage::kAsk || round.terms.dead) {
     round.outcome.answer_lost = true;
     return;
   }

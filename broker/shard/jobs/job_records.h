@@ -36,7 +36,7 @@ inline queues::Fate LostWithSession() {
 
 // Returns null if the group keeps no dead letters.
 inline const DeclaredQueue* FindWithDeadLetters(const Env& env, std::string_view group) {
-  return env.ClusterVersion() < kFailingJobsVersion ? nullptr : FindByGroup(env.options, group);
+  return FindByGroup(env.options, group);
 }
 
 // Returns the dead letter for a sent QoS 2 job of an ended session. The letter keeps the job's

@@ -10,7 +10,7 @@ using session::Session;
 bool JobTaker::MayTake(const Backlog& backlog) const {
   const Session& session = owners_.SessionOf(backlog);
   // The members of a node that stops are about to return on another one.
-  return ended_.begun() && owners_.BacklogsMove() && cluster_.Serves(session.key) &&
+  return ended_.begun() && cluster_.Serves(session.key) &&
          !(session.recorded() && ended_.IsHeld(session.key.partition)) &&
          (!connections_.draining || session.of_queue());
 }

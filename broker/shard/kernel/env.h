@@ -55,7 +55,7 @@ struct CommonPorts {
   tenants::Registry* tenants = nullptr;  // likewise
   Placement* placement = nullptr;        // null: no partition moves
   std::function<void()> deposed;         // see Copies; the process has to restart
-  // Hears of the bans that other nodes keep as retained messages, below cluster version 2.
+  // Hears of the bans of cluster version 1, which are retained messages, as other nodes have them.
   std::function<void(const mqtt::Message&)> on_kept;
   trace::Sink* traces = nullptr;  // null: nothing can be traced
   Logger* log = nullptr;
@@ -172,10 +172,6 @@ struct Env {
   bool IsOutdated(uint16_t listener, std::string_view user_name, uint64_t proof) const {
     return proof != 0 &&
            !ports.authenticator->StillHolds(options.listeners[listener].name, user_name, proof);
-  }
-  // Returns the login as it may be stored: below its cluster version, null.
-  WillLoginPtr Storable(const WillLoginPtr& login) const {
-    return login != nullptr && ClusterVersion() >= kWillLoginsVersion ? login : nullptr;
   }
 
   // Only Redefine() changes these two. No pointer into them may outlive a turn.

@@ -85,8 +85,8 @@ void Journal::AppendFinished(session::Session& session, const session::Finished&
 
 // The record does not depend on the session's deferred records, so those stay deferred.
 [[gnu::noinline]] void Journal::RecordPacketId(session::Session& session, Gate* gate) {
-  if (env_.ClusterVersion() < kPacketIdsVersion || !session.recorded() ||
-      session.recorded_packet_id == session.next_packet_id() || !MayWrite(session.key.partition))
+  if (!session.recorded() || session.recorded_packet_id == session.next_packet_id() ||
+      !MayWrite(session.key.partition))
     return;
   session.recorded_packet_id = session.next_packet_id();
   AppendToStore(session.key, session::NextPacketId{session.recorded_packet_id});

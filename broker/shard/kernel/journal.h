@@ -45,7 +45,7 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions, S
 
   // See Enqueued::of_queue. A record that lacks its mark is copied and marked here.
   bool NeedsQueueMark(const routing::ShareRef& group) const {
-    return env_.declared.Of(group) != nullptr && env_.ClusterVersion() >= kQueueMarksVersion;
+    return env_.declared.Of(group) != nullptr;
   }
 
   explicit Journal(Uses uses);
@@ -123,7 +123,6 @@ class Journal final : public Module, private Uses<Env, ClusterMap, Partitions, S
   // The part of the message's cost that the store keeps once, however many queues have it.
   uint64_t SharedBytes(const mqtt::Message& message) const {
     if (!message.has_large_payload() || !store_.shares_payloads()) return 0;
-    if (message.has_large_properties() && env_.ClusterVersion() < kLargePropertiesVersion) return 0;
     return message.large_payload()->bytes().size();
   }
 

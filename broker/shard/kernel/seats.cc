@@ -2,7 +2,6 @@
 
 #include "broker/access/auth/topic_rules.h"
 #include "broker/access/tenants/registry.h"
-#include "broker/base/cluster_version.h"
 #include "broker/shard/kernel/mount.h"
 
 namespace skein::tenants {
@@ -133,14 +132,11 @@ bool Seats::Contains(const auth::Principal& client, std::string_view topic) cons
 }
 
 std::optional<mqtt::Error> Seats::JudgeConnect(const mqtt::Connect& connect,
-                                               const auth::Grant& grant,
-                                               uint32_t cluster_version) const {
+                                               const auth::Grant& grant) const {
   if (grant.tenant.empty() && !used()) return std::nullopt;
   if (!grant.tenant.empty()) {
-    if (registry_ == nullptr || cluster_version < kTenantsVersion) {
-      return mqtt::Error{ReasonCode::kServerUnavailable,
-                         "tenants wait for `skeinmqctl cluster finalize`"};
-    }
+    if (registry_ == nullptr)
+      return mqtt::Error{ReasonCode::kServerUnavailable, "this node has no tenants"};
     if (std::max(grant.client_id.size(), grant.user_name.size()) > UINT16_MAX) {
       return mqtt::Error{ReasonCode::kClientIdentifierNotValid,
                          "with the tenant, client id or user name is longer than 65,535 bytes"};

@@ -89,8 +89,8 @@ class Seats {
   // Returns true if the client has no tenant, or the topic or filter is inside that tenant.
   bool Contains(const auth::Principal& client, std::string_view topic) const;
   // Returns why the CONNECT is refused. The grant has the client id.
-  std::optional<mqtt::Error> JudgeConnect(const mqtt::Connect& connect, const auth::Grant& grant,
-                                          uint32_t cluster_version) const;
+  std::optional<mqtt::Error> JudgeConnect(const mqtt::Connect& connect,
+                                          const auth::Grant& grant) const;
   // The same for the quotas of the grant's tenant. known: the session that has the client id, or
   // null.
   std::optional<mqtt::Error> JudgeRoom(const auth::Grant& grant, const session::Session* known);

@@ -168,13 +168,12 @@ void PeerLinks::Deliver(ShardAddress from, ShardId to, Mail* mail, size_t bytes)
 void PeerLinks::Release(Connection* connection) {
   if (connection->over) return;
   const ShardAddress from(connection->node, connection->is.number);
-  RouteStream* const routes = links_[connection->node].routes.get();
+  RouteStream& routes = *links_[connection->node].routes;
   const auto deliver = [&](ShardId to, Mail* mail, size_t bytes) {
     Deliver(from, to, mail, bytes);
   };
   const routes::RouteMerger::State state =
-      routes == nullptr ? routes::RouteMerger::State::kMismatch
-                        : connection->merger.Release(*routes, from.shard(), deliver);
+      connection->merger.Release(routes, from.shard(), deliver);
   PassOn(connection->node);
   if (state == routes::RouteMerger::State::kPaused) ReadLater(connection->id);
   if (state != routes::RouteMerger::State::kMismatch) return;
@@ -204,7 +203,7 @@ void PeerLinks::Send(ShardAddress to, std::vector<Mail>* mail) {
   if (!std::exchange(link.flushing, true)) flushing_.push_back(to.node());
   if (link.waiting() >= kMostWaiting || link.unsent_routes >= kMostUnsentRoutes)
     return env_.stats.mailbox_full.Add();
-  if (link.routes != nullptr) link.splitter.Split(env_.options.id, to.shard(), mail, &link.batches);
+  link.splitter.Split(env_.options.id, to.shard(), mail, &link.batches);
   const bool several = cluster_.ShardsOf(to.node()) > 1;
   peers_->Encode(mail, to, env_.now, several ? &link.shared : nullptr, &link.out);
   if (mail->capacity() > kKeptMail) *mail = std::vector<Mail>();

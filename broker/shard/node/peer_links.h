@@ -50,7 +50,7 @@ class PeerLinks : private Uses<Env, ClusterMap> {
       : Uses(uses), loop_(*loop), peers_(peers), hooks_(std::move(hooks)) {}
 
   // routes: null: they travel as mail.
-  void OnUp(NodeNumber node, uint32_t epoch, std::shared_ptr<RouteStream> routes = nullptr);
+  void OnUp(NodeNumber node, uint32_t epoch, std::shared_ptr<RouteStream> routes);
   void OnConnection(NodeNumber node, uint32_t epoch, PeerConnection connection);
   void OnDown(NodeNumber node);
   // A batch has arrived that mail of the node waits for.

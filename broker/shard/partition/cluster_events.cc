@@ -8,9 +8,8 @@ namespace skein::shard::partition {
 void ClusterEvents::On(const LinkUp& up) {
   const NodeNumber peer = up.node;
   if (up.same_process && !cluster_.IsEvicted(peer)) CloseTransientSubscribers();
-  cluster_.PeerUp(peer, up.shards, up.paced_join, up.qos1_permits);
+  cluster_.PeerUp(peer, up.shards);
   if (up.retained_syncs) cluster_.SetRetainedSyncs(peer, up.site);
-  if (up.returns_jobs) cluster_.SetReturnsJobs(peer);
   for (Module* const module : modules_)
     module->OnPeerUp(peer);
   forwarder_.doubtful().Check();

@@ -62,9 +62,7 @@ void LogReceiver::OnSnapshot(LocalCopy* copy, ShardAddress from, const CopiedSta
   const bool last = part.next.empty();
   // An earlier snapshot has done the work, and the answers since then may have been counted.
   if (last && copy->replica.answer().sequence > part.sequence) return;
-  part.staged = part.first ? !last && copy->replica.end() > 0 &&
-                                 env_.ClusterVersion() >= kStagedSnapshotVersion
-                           : copy->learning == Learning::kStaged;
+  part.staged = part.first ? !last && copy->replica.end() > 0 : copy->learning == Learning::kStaged;
   copy->follows = from;
   copy->learning = last ? Learning::kNo : part.staged ? Learning::kStaged : Learning::kInPlace;
   if (part.staged && !last) {

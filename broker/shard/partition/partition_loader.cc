@@ -91,7 +91,6 @@ void PartitionLoader::Sort(PartitionId partition, const session::StoredEntry& st
   }
   const std::optional<session::ClientEntry> entry = DecodeClientEntry(partition, stored);
   SKEIN_CHECK(entry.has_value()) << "an entry of partition " << partition << " cannot be read";
-  entries_.FoundEntry();
   Restore(*entry);
 }
 

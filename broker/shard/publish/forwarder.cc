@@ -24,8 +24,7 @@ void Forwarder::CheckUnrouted() {
   cluster_.routes_missing().ForEach([&](PartitionId id) {
     older |= cluster_.partition(id).held > 0 || cluster_.partition(id).unanswered > 0;
   });
-  const bool may_begin =
-      begun_ && !older && cluster_.Settled() && env_.ClusterVersion() >= kUnroutedHintsVersion;
+  const bool may_begin = begun_ && !older && cluster_.Settled();
   cluster_.SetKeepsUnrouted((cluster_.keeps_unrouted() || may_begin) && hints_.CanKeep());
 }
 
@@ -53,7 +52,7 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
     mail.scope = part.scope;
     mail.scope.resumed = cluster_.Resume(part.scope.partitions);
     if (part.scope.queue != kNoPartition) [[unlikely]]
-      AskToReturnJob(part.to, &mail);
+      AskToReturnJob(&mail);
     if (!part.groups.empty()) mail.groups = part.groups;
     mail.retained_at = part.retained_at;
   };
@@ -67,8 +66,8 @@ void Forwarder::SendPart(const Part& part, const mqtt::MessagePtr& message, cons
 }
 
 // Without that, the receiver passes the job on, and later ones can overtake it.
-[[gnu::noinline]] void Forwarder::AskToReturnJob(ShardAddress to, ForwardedPublish* mail) {
-  if (mail->token == kNoToken || !cluster_.other(to).returns_jobs) {
+[[gnu::noinline]] void Forwarder::AskToReturnJob(ForwardedPublish* mail) {
+  if (mail->token == kNoToken) {
     mail->scope.queue = kNoPartition;
     return;
   }
@@ -157,8 +156,7 @@ bool Forwarder::PassToGroup(const mqtt::MessagePtr& message, const DedupId& dedu
   }
   const std::optional<ShardAddress> next = search_.NextOf(group, trail);
   if (!next) return false;
-  if (!*next)
-    return SendToGroup(message, {dedup.id}, number, group, {.concluded = search_.has_trails()});
+  if (!*next) return SendToGroup(message, {dedup.id}, number, group, {.concluded = true});
   SendGroupPart(*next, group, message, dedup, number, std::move(trail));
   return true;
 }
@@ -193,7 +191,6 @@ PartitionSet Forwarder::TakeUnserved(ShardAddress from, ForwardedPublish* mail) 
 
 void Forwarder::OnMail(ShardAddress from, ForwardedPublish mail) {
   Asker asker{from, mail.token};
-  if (mail.is_fence()) return tracker_.Answer(asker, session::kNoLsn, false);
   if (from.node() != cluster_.self().node())
     env_.stats.forwarded_in[static_cast<size_t>(mail.message->qos())].Add();
   if (clients::IsForged(env_, *mail.message)) return tracker_.Answer(asker, session::kNoLsn, false);
@@ -378,7 +375,7 @@ void Forwarder::RunEntry(PublicationId number, HoldQueue::Entry* entry, const Pa
   if (over) hold_.entries().erase(number);
   SendPlanned(message, dedup, number);
   for (const HoldQueue::Group& group : ready) {
-    const DedupId job{dedup.id, dedup.repeated && (group.repeated || !search_.has_trails())};
+    const DedupId job{dedup.id, dedup.repeated && group.repeated};
     SendGroupPart(cluster_.OwnerShard(group.partition), group.text, message, job, number, {});
   }
   // The entry itself counts as an answer; what went to the disk is safe when that has it.

@@ -109,7 +109,7 @@ class Forwarder final : public Module, private Uses<Env, ClusterMap, Journal, Po
   // For a group that has ended because its queue has got another `from`. Else it does nothing.
   void SendToSuccessor(const mqtt::MessagePtr& message, uint64_t dedup_id, PublicationId number,
                        std::string_view group);
-  void AskToReturnJob(ShardAddress to, ForwardedPublish* mail);
+  void AskToReturnJob(ForwardedPublish* mail);
   // Takes out of its scope what this shard does not serve, or not before something that comes
   // again.
   PartitionSet TakeUnserved(ShardAddress from, ForwardedPublish* mail);

@@ -17,7 +17,6 @@ bool JobSearch::Visit(uint64_t job, GroupTrail* trail) {
     sought_.erase(order_.front());
     order_.pop_front();
   }
-  if (!has_trails()) return false;
   for (PartitionId id = 0; id < env_.options.partitions; ++id) {
     if (cluster_.IsServedHere(id)) trail->searched.Add(id);
   }
@@ -27,13 +26,12 @@ bool JobSearch::Visit(uint64_t job, GroupTrail* trail) {
 // Later jobs overtake one that travels, so an ordered group with one destination asks only there.
 bool JobSearch::AsksAllPartitions(const routing::RouteTable::SharedRoute& route) const {
   const ShareStrategy strategy = env_.options.shares.OfFilter(route.text);
-  return has_trails() && (route.shares.size() > 1 || !IsHash(strategy));
+  return route.shares.size() > 1 || !IsHash(strategy);
 }
 
 std::optional<PartitionId> JobSearch::FindAwaited(std::string_view group,
                                                   const PartitionSet& searched) const {
-  if (!cluster_.unserved() || (env_.ports.placement == nullptr && !has_trails()))
-    return std::nullopt;
+  if (!cluster_.unserved()) return std::nullopt;
   const NodeRoutes::View routes = env_.Routes();
   const routing::RouteTable::SharedRoute* const route = routes->FindShared(group);
   const bool anywhere = route != nullptr && AsksAllPartitions(*route) &&
@@ -112,7 +110,7 @@ bool JobSearch::LeadsOn(const Sought& sought, const GroupTrail& trail) const {
     }
     return window_.AnybodyHas(job);
   });
-  if (searches && has_trails()) {
+  if (searches) {
     mail->dedup.repeated = true;
     mail->trail = nullptr;
   }

@@ -1,10 +1,10 @@
 // Which shards are asked about a repeated job, and who gets it if none of them has it.
 //
-// Purpose: the job visits each shard that has members of its group. From cluster version 3 on it
-// also visits the owner of each partition, since the member that got it may have left. When a link
-// ends, two copies of the job can search at once, and both find nothing. So every search ends on
-// one shard, the arbiter, which chooses the same destination for both. That destination then
-// recognises the second copy. Thread: confined to the shard. Limits: remembers kMostJobs jobs.
+// Purpose: the job visits each shard that has members of its group. It also visits the owner of
+// each partition, since the member that got it may have left. When a link ends, two copies of the
+// job can search at once, and both find nothing. So every search ends on one shard, the arbiter,
+// which chooses the same destination for both. That destination then recognises the second copy.
+// Thread: confined to the shard. Limits: remembers kMostJobs jobs.
 #pragma once
 
 #include <deque>
@@ -26,8 +26,6 @@ class JobSearch final : public Module, private Uses<Env, ClusterMap> {
 
   JobSearch(Uses uses, const DedupWindow* window) : Uses(uses), window_(*window) {}
 
-  // False while some node may be too old for GroupTrail::searched and GroupTrail::concluded.
-  bool has_trails() const { return env_.ClusterVersion() >= kWorkQueuesVersion; }
   // False for a partition that cannot be asked now. A job does not wait behind held or unanswered
   // messages: it may be a part of one of them, and the two would wait for each other for ever.
   bool Answers(routing::Destination to) const {

@@ -24,7 +24,7 @@ inline mqtt::Origin OriginFor(const Env& env, std::string_view topic, bool retai
       absl::c_any_of(env.options.origin_filters, [topic](const std::string& filter) {
         return routing::TopicMatchesFilter(topic, filter);
       });
-  if (!wanted || env.ClusterVersion() < kOriginVersion) return {};
+  if (!wanted) return {};
   return {session::PartitionKey(client_id), user_name};  // a connector's sessions have one name
 }
 
@@ -33,7 +33,7 @@ inline mqtt::MessagePtr WithOrigin(const Env& env, mqtt::MessagePtr will,
                                    std::string_view client_id, std::string_view user_name) {
   if (will->has_origin() || will->from_broker()) return will;
   const bool covered = env.options.stamps.Cover(will->topic()) || env.checks.Covers(will->topic());
-  if (covered && env.ClusterVersion() >= kOriginVersion)
+  if (covered)
     return will->From({client_id, user_name});  // it is stamped and checked when it is published
   const mqtt::Origin origin = OriginFor(env, will->topic(), will->retain(), client_id, user_name);
   return origin.known() ? will->From(origin) : will;

@@ -69,8 +69,7 @@ void Planner::PlanUnservedQueues(const mqtt::Message& message) {
 PartitionSet Planner::StreamsOf(const mqtt::Message& message) const {
   PartitionSet partitions;
   for (const DeclaredStream& stream : env_.options.streams) {
-    if (routing::TopicMatchesAny(message.topic(), stream.from) &&
-        env_.ClusterVersion() >= kStreamsVersion)
+    if (routing::TopicMatchesAny(message.topic(), stream.from))
       partitions.Add(
           clients::PartitionOf(session::StreamIdOf(stream.name), env_.options.partitions));
   }

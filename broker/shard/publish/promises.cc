@@ -109,7 +109,7 @@ void Promises::RememberRefusal(session::Session& session, PacketId id) {
     journal_.Record(session, session::InboundReleased{forgotten}, nullptr);
   if (!inbound.Refuse(id)) return;
   const std::optional<session::InboundTaken> refusal = inbound.RecordOfRefusal(id);
-  if (refusal && env_.ClusterVersion() >= kRefusedIdsVersion) {
+  if (refusal) {
     journal_.Record(session, *refusal, nullptr);
   } else {
     journal_.Record(session, session::InboundReleased{id}, nullptr);

@@ -33,11 +33,7 @@ RetainedReplay::Plan RetainedReplay::PlanFor(const Session& session, std::string
   const bool asked = options.retain_handling == 0 || (options.retain_handling == 1 && !existed);
   // Other options begin it anew: their record replaces its mark.
   if (!asked && !(existed && changed && IsUnderWay(session, filter))) return Plan::kNone;
-  return Stores(session) && MayMatch(filter) ? Plan::kMarked : Plan::kInMemory;
-}
-
-bool RetainedReplay::Stores(const Session& session) const {
-  return session.recorded() && env_.ClusterVersion() >= kReplayMarksVersion;
+  return session.recorded() && MayMatch(filter) ? Plan::kMarked : Plan::kInMemory;
 }
 
 bool RetainedReplay::IsUnderWay(const Session& session, std::string_view filter) const {
@@ -82,7 +78,7 @@ RetainedReplay::Waiting& RetainedReplay::WaitingOf(Session& session) {
   if (session.notes_if_any() == nullptr) return waiting;
   for (session::ReplayMark& mark : std::exchange(session.notes().replays, {})) {
     const bool begun = !mark.after.empty();
-    Add(&waiting, {.mark = std::move(mark), .marked = Stores(session), .repeating = begun});
+    Add(&waiting, {.mark = std::move(mark), .marked = session.recorded(), .repeating = begun});
   }
   return waiting;
 }

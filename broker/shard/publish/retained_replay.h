@@ -78,7 +78,6 @@ class RetainedReplay final
   };
   enum class Progress { kDone, kMore, kWait };
 
-  bool Stores(const session::Session& session) const;
   bool IsUnderWay(const session::Session& session, std::string_view filter) const;
   bool MayMatch(std::string_view filter);
   // Of a connected session, with the replays that its last connection has left.

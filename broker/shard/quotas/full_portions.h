@@ -4,7 +4,7 @@
 // route, so a message is refused where it is published. The same holds for a tenant whose dead
 // letters fill a declared queue that keeps them all. Thread: confined to the shard. Limits: a
 // portion that has room again is noticed within kLookEveryMs. A client's shared subscription gets
-// no mark, because another member may have room. Source of the rules: docs/adr/0060.
+// no mark, because another member may have room. Source of the rules: docs/adr/0048.
 #pragma once
 
 #include <map>

@@ -32,8 +32,7 @@ void AntiEntropy::OnPeerDown(NodeNumber peer) {
 void AntiEntropy::OnRecovered() {
   if (env_.options.id != 0) return;
   for (const auto& [peer, side] : sides_) {
-    if (env_.ports.progress->missed_changes && cluster_.other({peer, 0}).paced_join)
-      tasks_.push_back({peer, RetainedBuckets().set()});
+    if (env_.ports.progress->missed_changes) tasks_.push_back({peer, RetainedBuckets().set()});
   }
   give_up_at_ = env_.now + kLongestStallMs;
   busy_ = true;
@@ -70,7 +69,7 @@ void AntiEntropy::NoteStep() {
 }
 
 bool AntiEntropy::IsBusyWith(NodeNumber peer) const {
-  return !sides_.at(peer).senders.empty() ||
+  return sides_.at(peer).sender.has_value() ||
          absl::c_any_of(tasks_, [peer](const Comparison::Task& task) { return task.peer == peer; });
 }
 
@@ -91,8 +90,7 @@ void AntiEntropy::SendDigest(NodeNumber peer) {
 void AntiEntropy::SendDigests() {
   digest_at_ = NextDigest();
   for (const auto& [peer, side] : sides_) {
-    if ((side.role == Role::kAnswers || side.role == Role::kPushes) && !IsBusyWith(peer))
-      SendDigest(peer);
+    if (side.role == Role::kAnswers && !IsBusyWith(peer)) SendDigest(peer);
   }
   if (env_.now >= warn_at_) WarnOfForgotten();
 }
@@ -118,14 +116,9 @@ void AntiEntropy::OnMail(ShardAddress from, const RetainedDigestMail& mail) {
 }
 
 void AntiEntropy::OnFirstDigest(ShardAddress from, const RetainedDigestMail& mail, Side* side) {
-  RetainedBuckets differ = DigestBeside(*mail.digest, env_).DifferenceTo(*mail.digest);
+  const RetainedBuckets differ = DigestBeside(*mail.digest, env_).DifferenceTo(*mail.digest);
   side->peer_empty = mail.digest->empty();
   side->awaited = differ.any();
-  if (!cluster_.other(from).paced_join) {
-    side->role = Role::kPushes;
-    if (side->peer_empty) differ.set();  // for the removals that are too old for a digest
-    return differ.any() ? Push(from, differ, /*repair=*/false) : SendDigest(from.node());
-  }
   side->teaches = differ.any() && !side->peer_empty;
   const bool younger =
       std::pair(side->uptime_ms, from.node()) < std::pair(mail.uptime_ms, env_.options.node);
@@ -156,22 +149,14 @@ void AntiEntropy::RepairIfDue(ShardAddress from, const RetainedDigest& theirs, S
   RetainedBuckets due;
   for (size_t bucket = 0; bucket < due.size(); ++bucket)
     due[bucket] = side->differences[bucket].Note(ours.buckets[bucket] ^ theirs.buckets[bucket]);
-  if (due.none()) return;
-  if (side->role == Role::kAsks) return tasks_.push_back({from.node(), due, /*repair=*/true});
-  env_.Log(LogLevel::kInfo, "retained.repair", {{"node", from.node()}, {"buckets", due.count()}});
-  Push(from, due, /*repair=*/true);
+  if (due.any()) tasks_.push_back({from.node(), due, /*repair=*/true});
 }
 
 // --- comparisons ---
 
-void AntiEntropy::Push(ShardAddress to, const RetainedBuckets& buckets, bool repair) {
-  for (const bool removals : {true, false})
-    OnMail(to, RetainedQuestion{RetainedQuestion::Kind::kPage, {removals, buckets}, {}, repair});
-}
-
 void AntiEntropy::OnMail(ShardAddress from, const RetainedQuestion& question) {
   if (!sides_.contains(from.node())) return;
-  std::list<RangeSender>& senders = sides_.at(from.node()).senders;
+  std::optional<RangeSender>& sender = sides_.at(from.node()).sender;
   if (!question.repair) NoteStep();
   busy_ = true;
   switch (question.kind) {
@@ -180,11 +165,10 @@ void AntiEntropy::OnMail(ShardAddress from, const RetainedQuestion& question) {
           RetainedAnswer{std::make_unique<RetainedDigest>(env_.ports.retained->Digest(env_.now))});
       return;
     case RetainedQuestion::Kind::kPage:
-      // Push() begins two ranges; a peer has only one question open.
-      if (senders.size() < 2) senders.emplace_back(static_cast<Uses&>(*this), from, question);
+      sender.emplace(static_cast<Uses&>(*this), from, question);
       return;
     case RetainedQuestion::Kind::kNextSlice:
-      if (!senders.empty()) senders.front().BeginSlice();
+      if (sender) sender->BeginSlice();
       return;
   }
 }
@@ -201,8 +185,8 @@ bool AntiEntropy::Run() {
   bool more = !tasks_.empty() && RunComparison();
   busy_ = !tasks_.empty();
   for (auto& [peer, side] : sides_) {
-    more |= !side.senders.empty() && RunSender(peer, &side);
-    busy_ |= !side.senders.empty();
+    more |= side.sender && RunSender(&side);
+    busy_ |= side.sender.has_value();
   }
   return more;
 }
@@ -223,13 +207,10 @@ bool AntiEntropy::RunComparison() {
   return !tasks_.empty();
 }
 
-bool AntiEntropy::RunSender(NodeNumber peer, Side* side) {
-  const RetainedReader::Result result = side->senders.front().Run();
-  if (result != RetainedReader::Result::kDone) return result == RetainedReader::Result::kMore;
-  const bool repair = side->senders.front().repair();
-  side->senders.pop_front();
-  if (side->senders.empty() && side->role == Role::kPushes && !repair) SendDigest(peer);
-  return !side->senders.empty();
+bool AntiEntropy::RunSender(Side* side) {
+  const RetainedReader::Result result = side->sender->Run();
+  if (result == RetainedReader::Result::kDone) side->sender.reset();
+  return result == RetainedReader::Result::kMore;
 }
 
 }  // namespace skein::shard::retained

@@ -2,18 +2,16 @@
 //
 // Purpose: two nodes exchange digests when their link comes up, and regularly from then on. The
 // younger process then runs a Comparison, with one peer at a time. So a node that starts gets what
-// it has missed from its first peer, and finds the others equal. A peer of an older release takes
-// no questions: each side sends all that it has in the buckets that differ, and then a second
-// digest. Thread: confined to the shard; only a node's first shard acts. Limits: a bucket is
-// repaired when it has differed in the same way kPatience times, and then ever less often, because
-// some differences stay, as between nodes with other limits.
+// it has missed from its first peer, and finds the others equal. Thread: confined to the shard;
+// only a node's first shard acts. Limits: a bucket is repaired when it has differed in the same way
+// kPatience times, and then ever less often, because some differences stay, as between nodes with
+// other limits.
 #pragma once
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <deque>
-#include <list>
 #include <map>
 #include <optional>
 
@@ -27,8 +25,7 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
  public:
   static constexpr uint32_t kPatience = 2;
   static constexpr uint32_t kLongestPatience = 64;
-  // A node that starts waits no longer for the next step of its catch-up. An older release may
-  // never say that it has sent all.
+  // A node that starts waits no longer for the next step of its catch-up.
   static constexpr TimeMs kLongestStallMs = 120'000;
   // The other shards hear by mail what a comparison has changed.
   static constexpr TimeMs kMailMs = 250;
@@ -55,7 +52,6 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
     kUnknown,  // the peer's first digest has not arrived
     kAsks,
     kAnswers,
-    kPushes,  // the peer runs an older release
   };
   // How one bucket has differed from a peer's since they were last equal.
   struct Difference {
@@ -74,18 +70,17 @@ class AntiEntropy final : public Module, private Uses<Env, ClusterMap, Postbox> 
     bool peer_empty = false;
     bool teaches = false;  // the peer may have newer values, and will say when it has sent all
     std::array<Difference, routing::kRetainedBuckets> differences{};
-    std::list<RangeSender> senders;  // the first one runs
+    std::optional<RangeSender> sender;  // a peer has only one question open
   };
 
   TimeMs NextDigest() const;
   bool Run();
   bool RunComparison();
-  bool RunSender(NodeNumber peer, Side* side);
+  bool RunSender(Side* side);
   void SendDigest(NodeNumber peer);
   void SendDigests();
   void OnFirstDigest(ShardAddress from, const RetainedDigestMail& mail, Side* side);
   void RepairIfDue(ShardAddress from, const RetainedDigest& theirs, Side* side);
-  void Push(ShardAddress to, const RetainedBuckets& buckets, bool repair);
   bool IsBusyWith(NodeNumber peer) const;
   bool IsCatchingUpFrom(NodeNumber peer) const;
   void ReportLearning();

@@ -5,7 +5,6 @@
 
 #include "absl/algorithm/container.h"
 #include "broker/base/check.h"
-#include "broker/base/cluster_version.h"
 #include "broker/base/hash.h"
 #include "skein/entries/v1/entries.pb.h"
 
@@ -34,8 +33,7 @@ bool KnownValues::Reopen(PartitionId partition) {
   Part* const part = parts_.Find(partition);
   if (part == nullptr) return false;
   if (part->watermark == kNever) {
-    if (env_.ClusterVersion() >= kKnownValuesVersion)
-      SetWatermark(partition, env_.now - kFirstLagMs);
+    SetWatermark(partition, env_.now - kFirstLagMs);
     return false;
   }
   if (!std::exchange(part->complete, false)) return true;
@@ -80,7 +78,7 @@ bool KnownValues::Beat() {
     PartitionSet due;
     parts_.ForEach([&](PartitionId partition, const Part& part) {
       if (!cluster_.IsServedHere(partition)) return;
-      if (part.watermark == kNever) Reopen(partition);  // the cluster version may have risen
+      if (part.watermark == kNever) Reopen(partition);
       if (part.watermark != kNever) due.Add(partition);
     });
     AdvanceTo(env_.now - kLagMs, due);

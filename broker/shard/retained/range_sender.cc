@@ -6,8 +6,7 @@
 namespace skein::shard::retained {
 
 bool RangeSender::IsPaused() const {
-  return cluster_.other(to_).paced_join &&
-         (messages_ >= env_.options.table_slice || bytes_ >= kRetainedSliceBytes);
+  return messages_ >= env_.options.table_slice || bytes_ >= kRetainedSliceBytes;
 }
 
 RetainedReader::Result RangeSender::Run() {
@@ -20,7 +19,7 @@ RetainedReader::Result RangeSender::Run() {
     bytes_ += message->cost();
     mail_.To(to_).emplace_back(RetainedChange{std::move(message), repair_});
   }
-  if (result == RetainedReader::Result::kDone && cluster_.other(to_).paced_join) {
+  if (result == RetainedReader::Result::kDone) {
     mail_.To(to_).emplace_back(RetainedAnswer{.wanted = {unmatched_.begin(), unmatched_.end()}});
   } else if (IsPaused()) {
     mail_.To(to_).emplace_back(RetainedAnswer{.paused = true});

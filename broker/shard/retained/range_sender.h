@@ -2,7 +2,7 @@
 //
 // Purpose: answers one page of the peer's Comparison. Thread: confined to the first shard. Limits:
 // after each slice it pauses until the peer asks for the next, so other mail never waits behind
-// more. A peer of an older release asks for nothing, and is sent the range without a pause.
+// more.
 #pragma once
 
 #include <cstddef>
@@ -23,7 +23,6 @@ class RangeSender : private Uses<Env, ClusterMap, Postbox> {
         reader_(&env_, page.range),
         unmatched_(page.fingerprints.begin(), page.fingerprints.end()) {}
 
-  bool repair() const { return repair_; }
   // Returns kPending while it waits for the disk or the peer.
   RetainedReader::Result Run();
   void BeginSlice() { messages_ = bytes_ = 0; }

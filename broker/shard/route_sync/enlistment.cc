@@ -6,7 +6,7 @@ namespace skein::shard::routes {
 
 void Enlistment::OnPeerUp(NodeNumber peer) {
   OnPeerDown(peer);
-  if (begun_ || !cluster_.other({peer, 0}).paced_join) return;
+  if (begun_) return;
   for (ShardId id = env_.options.id; id < cluster_.ShardsOf(peer); id += env_.options.count) {
     skipping_.emplace(peer, id);
     mail_.To({peer, id}).emplace_back(RouteEnlistment{Step::kSkip});

@@ -4,7 +4,7 @@
 // PUBACKs may skip it. Once it has their tables it enlists: each peer waits for it again, and
 // confirms that behind all the changes that skipped it. Only then does the node publish and serve
 // (docs/adr/0054). This module has both sides. Thread: confined to the shard; Startup joins the
-// shards of a node. Limits: a peer of an older release is not asked, and always waits.
+// shards of a node.
 #pragma once
 
 #include <cstdint>

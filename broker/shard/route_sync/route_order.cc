@@ -13,9 +13,8 @@ struct KindsOf<std::variant<Kinds...>> {
   static bool Include(const Mail& mail) { return (std::holds_alternative<Kinds>(mail) || ...); }
 };
 
-// An acknowledgement is no route. On the stream it would wake two more threads.
 bool IsRouteMail(const Mail& mail) {
-  return KindsOf<RouteMail>::Include(mail) && !std::holds_alternative<RouteApplied>(mail);
+  return KindsOf<RouteMail>::Include(mail);
 }
 
 // Needs IsRouteMail(*mail).

@@ -75,8 +75,7 @@ void RouteReplica::OnRefusedFilter(std::string_view filter) {
 routing::RouteTable::Update RouteReplica::UpdateOf(std::string_view filter, Destination to,
                                                    uint32_t weight) const {
   routing::RouteTable::Update update(filter, to, weight, env_.now);
-  if (env_.ClusterVersion() >= kKeyedRoutesVersion)
-    update.texts_per_shape = env_.options.route_texts_per_shape;
+  update.texts_per_shape = env_.options.route_texts_per_shape;
   return update;
 }
 

@@ -91,7 +91,7 @@ bool TableSender::SendSlice(NodeNumber peer, Transfer* transfer) {
     box.emplace_back(RouteReady{transfer->complete});
     return true;
   }
-  transfer->paused = box.size() > before && cluster_.other(partner).paced_join;
+  transfer->paused = box.size() > before;
   if (transfer->paused) box.emplace_back(RoutePace{RoutePace::Step::kSliceEnd});
   return false;
 }

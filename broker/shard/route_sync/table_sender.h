@@ -3,7 +3,7 @@
 // Purpose: a peer needs the table when its link comes up, and for a repair. Route changes and other
 // mail travel between the slices. The receiver asks for each next slice, so no mail waits behind
 // more than one. Thread: confined to the shard. Limits: a slice has about ShardOptions::table_slice
-// routes. A peer of an older release does not ask, and gets a slice in each turn.
+// routes.
 #pragma once
 
 #include <cstdint>

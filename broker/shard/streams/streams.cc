@@ -54,8 +54,6 @@ absl::Status Streams::SetReplay(const std::string& target, session::StreamReader
     journal_.Record(*session, session::Unsubscribed{replay.key}, nullptr);
     return absl::OkStatus();
   }
-  if (env_.ClusterVersion() < kStreamsVersion)
-    return absl::FailedPreconditionError("streams wait for `skeinmqctl cluster finalize`");
   if (stream == nullptr) return absl::NotFoundError("there is no such stream");
   if (session == nullptr || !session->recorded() || session->subscriptions.empty())
     return absl::NotFoundError("there is no such connector or queue, or it takes no messages");

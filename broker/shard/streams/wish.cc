@@ -106,8 +106,6 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
   } else if (!(name && filter.empty()) &&
              routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk) {
     wish.flaw = "the filter is not valid";
-  } else if (env.ClusterVersion() < kStreamsVersion) {
-    wish.flaw = "streams wait for `skeinmqctl cluster finalize`";
   } else {
     wish.flaw = ChooseStream(env, prefix, name, filter, &wish.reader);
     wish.reader.offset = *offset;

@@ -33,14 +33,11 @@ struct PlacedRow {
 // All connections of the link to a peer are open. Each follows as a LinkConnection.
 struct LinkUp {
   NodeNumber node = 0;
-  ShardId shards = 0;                   // of the peer
-  uint32_t epoch = 0;                   // tells this link from earlier links to the peer
-  bool same_process = false;            // the previous link went to the same process
-  std::shared_ptr<RouteStream> routes;  // null: the peer's routes travel as mail
-  bool paced_join = false;              // the peer speaks the protocol of docs/adr/0054
-  bool qos1_permits = false;            // as an edge, the peer routes only QoS 1 (docs/adr/0044)
-  bool retained_syncs = false;          // both ends speak that of docs/adr/0058
-  bool returns_jobs = false;            // the peer knows DeliveryScope::queue
+  ShardId shards = 0;         // of the peer
+  uint32_t epoch = 0;         // tells this link from earlier links to the peer
+  bool same_process = false;  // the previous link went to the same process
+  std::shared_ptr<RouteStream> routes;
+  bool retained_syncs = false;  // both nodes sync each commit (docs/adr/0058)
   Site site = {};
 };
 

@@ -19,7 +19,7 @@ ClusterMap::ClusterMap(const ShardOptions& options, Partitions* own)
   table_.resize(ShardAddress(node_, shards_).index());
   for (ShardId shard = 0; shard < shards_; ++shard) {
     Other& other = table_[ShardAddress(node_, shard).index()];
-    other.up = other.routes_known = other.returns_jobs = true;
+    other.up = other.routes_known = true;
   }
   for (PartitionId id = 0; id < partitions_.size(); ++id)
     partitions_[id].row = options.table[id];
@@ -76,14 +76,14 @@ void ClusterMap::SetExcused(std::vector<NodeNumber> excused) {
   FindUnlinked();
 }
 
-void ClusterMap::PeerUp(NodeNumber node, ShardId shards, bool paced_join, bool qos1_permits) {
+void ClusterMap::PeerUp(NodeNumber node, ShardId shards) {
   if (shards_of_.size() <= node) shards_of_.resize(node + size_t{1});
   shards_of_[node] = shards;
   const size_t end = ShardAddress(node, shards).index();
   if (table_.size() < end) table_.resize(end);
   PeerDown(node);
   for (ShardId shard = 0; shard < shards; ++shard)
-    other({node, shard}) = {.up = true, .paced_join = paced_join, .qos1_permits = qos1_permits};
+    other({node, shard}) = {.up = true};
   ListOthers();
   Refresh();
 }
@@ -103,11 +103,6 @@ void ClusterMap::SetRetainedSyncs(NodeNumber node, Site site) {
   for (ShardId shard = 0; shard < ShardsOf(node); ++shard)
     other({node, shard}).retained_syncs = true;
   sites_[node] = std::move(site);
-}
-
-void ClusterMap::SetReturnsJobs(NodeNumber node) {
-  for (ShardId shard = 0; shard < ShardsOf(node); ++shard)
-    other({node, shard}).returns_jobs = true;
 }
 
 bool ClusterMap::IsInSync(PartitionId id, NodeNumber node) const {

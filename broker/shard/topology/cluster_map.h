@@ -56,10 +56,7 @@ class ClusterMap {
   // --- shards and nodes ---
   struct Other {
     bool up = false;
-    bool paced_join = false;      // see LinkUp
-    bool qos1_permits = false;    // see LinkUp
     bool retained_syncs = false;  // see LinkUp
-    bool returns_jobs = false;    // see LinkUp
     bool skipped = false;         // its node starts, and no acknowledgement waits for it
     bool routes_known = false;    // all that it had when its link came up
     bool resyncing = false;       // it tells its routes again
@@ -91,14 +88,12 @@ class ClusterMap {
     if (node == node_) return shards_;
     return node < shards_of_.size() ? shards_of_[node] : ShardId{0};
   }
-  void PeerUp(NodeNumber node, ShardId shards, bool paced_join = false, bool qos1_permits = false);
+  void PeerUp(NodeNumber node, ShardId shards);
   void PeerDown(NodeNumber node);
   // For a peer that is up, and whose link has LinkUp::retained_syncs.
   void SetRetainedSyncs(NodeNumber node, Site site);
   // Needs this node or such a peer.
   const Site& SiteOf(NodeNumber node) const { return sites_.at(node); }
-  // For a peer that is up, and whose link has LinkUp::returns_jobs.
-  void SetReturnsJobs(NodeNumber node);
   // See routes::Enlistment: this shard skips a peer, or no longer; and no peer skips this node.
   void SetSkipped(NodeNumber node, bool skipped);
   void SetEnlisted() { enlisted_ = true; }

@@ -1,7 +1,6 @@
 // What the shard of an ordered queue and the shards of its workers tell each other (docs/adr/0069).
 //
-// Purpose: the mail between groups::OrderedQueues and groups::OrderedWorkers. Older nodes ignore
-// it. Thread: values.
+// Purpose: the mail between groups::OrderedQueues and groups::OrderedWorkers. Thread: values.
 #pragma once
 
 #include <cstdint>

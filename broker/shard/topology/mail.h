@@ -171,7 +171,7 @@ struct DeliveryScope {
   bool all = false;  // for all that match: nobody names partitions where none can move
   bool transient = false;
   // The only group is an ordered queue in this partition. A receiver that does not serve it returns
-  // the job as `unserved`, and does not pass it on. Needs LinkUp::returns_jobs.
+  // the job as `unserved`, and does not pass it on.
   session::PartitionId queue = kNoPartition;
   PartitionSet partitions;  // durable sessions of these
   // Of these the receiver has not served some publishes; the sender knows it, and sends all of them
@@ -189,7 +189,7 @@ inline constexpr PublicationId kNoPublication{0};
 enum class AnswerToken : uint64_t {};
 inline constexpr AnswerToken kNoToken{0};
 
-// Where a shared group's message has been. The last two fields need cluster version 3.
+// Where a shared group's message has been.
 struct GroupTrail {
   std::vector<ShardAddress> tried = {};  // they had no member who could have the message
   PartitionSet searched = {};            // they were not given the repeated job, see JobSearch
@@ -210,9 +210,6 @@ struct ForwardedPublish {
   DedupId dedup;
   // The receiver retains it, too, as written at this time; 0: it does not.
   TimeMs retained_at = 0;
-
-  // e8d8298 sends such a publish to learn that its earlier mail has arrived. It is only answered.
-  bool is_fence() const { return scope.empty() && groups.empty() && retained_at == 0; }
 };
 
 struct PublishDone {
@@ -222,7 +219,7 @@ struct PublishDone {
   uint16_t more = 0;      // so many of the following publications have the same answer
 };
 
-// The sender has jobs of the group for the receiver's workers. Older nodes ignore it.
+// The sender has jobs of the group for the receiver's workers.
 struct JobNotice {
   static constexpr TimeMs kRenewMs = 5'000;
   // The values go over the wire.
@@ -249,7 +246,7 @@ struct JobRequest {
 };
 
 // Acknowledged messages of a shared group, for the receiver's members. The sender keeps what is not
-// taken. Between nodes from cluster version 2 on.
+// taken.
 struct GroupOffer {
   // The values go over the wire.
   enum class Kind : uint8_t {
@@ -269,7 +266,7 @@ struct GroupOffer {
   TimeMs since = 0;  // see FirstMembers
   Kind kind = Kind::kAsk;
   bool paced = false;   // only for workers with room
-  bool stored = false;  // they have to stay on a disk; from cluster version 3 on
+  bool stored = false;  // they have to stay on a disk
 };
 
 struct GroupAnswer {
@@ -433,7 +430,7 @@ struct RelayCredit {
   bool to_owner = false;
   uint64_t bytes = 0;
   TimeMs expires_at = 0;  // from the edge: the new end of the client's login; 0: no change
-  bool stalled = false;   // from the edge: its shard has just stalled. Older releases ignore it.
+  bool stalled = false;   // from the edge: its shard has just stalled.
 };
 
 struct RelayEnd {
@@ -444,12 +441,12 @@ struct RelayEnd {
   bool gone = false;
   bool revoked = false;  // from the edge, in place of a stop: the client's login no longer holds
   // With `gone`: only the input has ended, and the edge has relayed it all. Without: the client may
-  // first complete its messages in flight, see Dismissals. Older releases ignore the latter.
+  // first complete its messages in flight, see Dismissals.
   bool complete = false;
 };
 
 // From the owner: the edge may route the client's publishes itself, if it has relayed no more
-// than `received` bytes. See EdgeRouter. From cluster version 3 on, as is RelayTraffic.
+// than `received` bytes. See EdgeRouter.
 struct RelayPermit {
   uint64_t relay = 0;
   uint64_t received = 0;   // 0: a recall of all permits; only `relay` and `client_id` count
@@ -474,7 +471,7 @@ struct RelayTraffic {
   std::string last_topic = {};  // empty: that of the last permit
 };
 
-// Between the first shards of two nodes: a catalog::Message. From cluster version 2 on.
+// Between the first shards of two nodes: a catalog::Message.
 struct CatalogMail {
   std::string bytes;
 };

@@ -18,9 +18,10 @@
 
 namespace skein::shard {
 
-// The kinds of Mail that replicate routes. Only older releases send RouteApplied on the stream.
-using RouteMail = std::variant<RouteChange, RouteApplied, RouteReset, RouteReady, RouteDigest,
-                               RouteAsk, RoutesKnown, RoutePace, RouteEnlistment>;
+// The kinds of Mail that replicate routes. RouteApplied is no route, and on the stream it would
+// wake two more threads.
+using RouteMail = std::variant<RouteChange, RouteReset, RouteReady, RouteDigest, RouteAsk,
+                               RoutesKnown, RoutePace, RouteEnlistment>;
 
 template <class Kind>
 concept RouteKind = std::is_constructible_v<RouteMail, std::in_place_type_t<Kind>>;

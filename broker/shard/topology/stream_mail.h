@@ -1,7 +1,7 @@
 // What the shard of a reader and the shard of its stream tell each other (docs/adr/0076).
 //
 // Purpose: the mail between streams::Readers and streams::Server. A reader has one request open,
-// and repeats it if no answer comes. From cluster version 5 on. Thread: values.
+// and repeats it if no answer comes. Thread: values.
 #pragma once
 
 #include <cstdint>

@@ -7,13 +7,17 @@
 {{- $configMap := lookup "v1" "ConfigMap" $mq.namespace $mq.name -}}
 {{- /* Charts up to 8d1647b had the configuration in the ConfigMap only. */ -}}
 {{- $annotation := dig "spec" "template" "metadata" "annotations" "skeinmq/skeinmq.yaml" "" $set -}}
-{{- $old := include "skeinmq.isOldPod" (dig "spec" "template" dict $set) -}}
-{{- $running := dict "set" $set "configMap" $configMap "annotated" $annotation "old" $old
+{{- $state := lookup "coordination.k8s.io/v1" "Lease" $mq.namespace $mq.name | dig "metadata" "annotations" "skeinmq/state" "" -}}
+{{- $version := and $state (fromJson $state | dig "cluster_version" 1) | default 0 | int -}}
+{{- $template := dig "spec" "template" dict $set -}}
+{{- $first := include "skeinmq.isFirstRelease" $template -}}
+{{- $running := dict "set" $set "configMap" $configMap "annotated" $annotation
+  "clusterVersion" $version "first" $first "old" (include "skeinmq.isOldPod" (list $template $version))
   "access" (lookup "v1" "ConfigMap" $mq.namespace (print $mq.name "-access"))
   "etcd" (lookup "apps/v1" "StatefulSet" $mq.namespace (print $mq.name "-etcd"))
   "config" (default (dig "data" "skeinmq.yaml" "" $configMap) $annotation | fromYaml)
   "omitsReplicas" (eq (dig "metadata" "annotations" "skeinmq/replicas-omitted" "" $set) "true")
-  "upgradedFrom" (default (dig "metadata" "annotations" "skeinmq/upgraded-from" "" $set) $old) -}}
+  "upgradedFrom" (default (dig "metadata" "annotations" "skeinmq/upgraded-from" "" $set) $first) -}}
 {{- range $field, $kind := dict "pods" "Pod" "claims" "PersistentVolumeClaim" -}}
   {{- $list := lookup "v1" $kind $mq.namespace "" -}}
   {{- $bySet := dict -}}
@@ -28,13 +32,6 @@
 {{- end -}}
 {{- $_ := set $running "exists" (or (not (empty $set)) (hasKey $running.pods $mq.name)) -}}
 {{- $_ = set $mq "running" $running -}}
-{{- end -}}
-
-{{/* "43dda70" for a cluster node of that release: only its preStop hook runs `cluster leave`. */}}
-{{- define "skeinmq.isOldPod" -}}
-{{- range dig "spec" "containers" list . -}}
-  {{- if and (eq .name "skeinmq") (has "leave" (dig "lifecycle" "preStop" "exec" "command" list .)) }}43dda70{{ end -}}
-{{- end -}}
 {{- end -}}
 
 {{/*

@@ -7,14 +7,19 @@
 
 #include <gtest/gtest.h>
 
+#include "absl/strings/escaping.h"
 #include "cluster/upgrade/old_bans.h"
 #include "storage/memory/retained_store.h"
 
 namespace skein::admin {
 namespace {
 
+std::string TopicOfOldBan(const std::string& kind, const std::string& who) {
+  return "$skeinmq/bans/" + kind + "/" + absl::WebSafeBase64Escape(who);
+}
+
 mqtt::MessagePtr BanOf(const std::string& client_id, std::string_view payload, bool from_broker) {
-  const std::string topic = BanBook::TopicOf(auth::BanKind::kClientId, client_id);
+  const std::string topic = TopicOfOldBan("client_id", client_id);
   mqtt::Message::Init init;
   init.topic = topic;
   init.payload = payload;
@@ -38,7 +43,7 @@ TEST(BanBookTest, OfTheOldReleaseAllAreImportedButThoseOfEverybody) {
   storage::MemoryRetainedStore store{Limits()};
   for (const char* const range :
        {"0.0.0.0/0", "9.9.9.9/0", "::/0", "::/1", "::ffff:0:0/96", "2000::/3", "10.0.0.0/8"}) {
-    const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, range);
+    const std::string topic = TopicOfOldBan("address", range);
     store.Put(mqtt::Message::Make({.topic = topic, .payload = "{}"}));
   }
   auth::Bans bans([] { return TimeMs{0}; });
@@ -47,7 +52,7 @@ TEST(BanBookTest, OfTheOldReleaseAllAreImportedButThoseOfEverybody) {
   ASSERT_EQ(bans.List().size(), 1u);
   EXPECT_EQ(bans.List()[0].who, "10.0.0.0/8");
   // Another node has lifted it since, before this one was upgraded.
-  const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, "10.0.0.0/8");
+  const std::string topic = TopicOfOldBan("address", "10.0.0.0/8");
   EXPECT_EQ(store.Merge(mqtt::Message::Make({.topic = topic, .received_at = 3}), 5),
             shard::RetainedStore::PutResult::kRemoved);
 }
@@ -57,7 +62,7 @@ using Ranges = std::set<std::string>;
 Ranges Imported(const Ranges& ranges) {
   storage::MemoryRetainedStore store{Limits()};
   for (const std::string& range : ranges) {
-    const std::string topic = BanBook::TopicOf(auth::BanKind::kAddress, range);
+    const std::string topic = TopicOfOldBan("address", range);
     store.Put(mqtt::Message::Make({.topic = topic, .payload = "{}"}));
   }
   auth::Bans bans([] { return TimeMs{0}; });
@@ -84,15 +89,6 @@ TEST(BanBookTest, NorAreThoseThatTogetherBanEverybody) {
   }
   const Ranges with_gaps = {"0.0.0.0/2", "128.0.0.0/1", "2000::/4", "3800::/5"};
   EXPECT_EQ(Imported(with_gaps), with_gaps);
-}
-
-TEST(BanBookTest, WhatIsNoLongerRetainedIsNone) {
-  auth::Bans bans([] { return TimeMs{0}; });
-  NullLogger log;
-  BanBook book(&bans, &log);
-  book.Apply(*BanOf("a", "{}", true));
-  book.Apply(*BanOf("a", "", false));  // a removal that a node has kept does not say who made it
-  EXPECT_TRUE(bans.List().empty());
 }
 
 }  // namespace

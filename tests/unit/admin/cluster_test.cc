@@ -1,4 +1,4 @@
-// How the nodes' answers about the cluster merge, also with those of older releases.
+// How the nodes' answers about the cluster merge.
 #include <gmock/gmock.h>
 
 #include "broker/admin/api.h"
@@ -8,17 +8,7 @@
 namespace skein::admin {
 namespace {
 
-// What release 8d1647b answers to another node.
-constexpr char kOldestClusterView[] = R"({
-  "node": "a", "number": 0, "version": "0.1", "cluster": "c", "coordinator": "etcd", "lease": true,
-  "state": "serving", "ready": true, "partitions": 2, "moving": 0, "coordinator_error": null,
-  "copies": 2, "min_copies": 1, "at_risk": 0, "below_min": 0, "offline": 0, "at_risk_since": null,
-  "members": [
-    {"node": "a", "number": 0, "address": "", "state": "active", "self": true, "linked": true,
-     "partitions": 1},
-    {"node": "b", "number": 1, "address": "", "state": "active", "self": false, "linked": true,
-     "partitions": 1}]})";
-constexpr char kOldestOverview[] = R"({"nodes": [{
+constexpr char kPeerOverview[] = R"({"nodes": [{
   "node": "a", "version": "0.1", "state": "serving", "linked": 1, "time": 5, "uptime_seconds": 1,
   "connections": 7, "sessions": 0, "subscriptions": 0, "retained_messages": 0, "queued_messages": 0,
   "messages_in_total": 0, "messages_out_total": 0, "bytes_in_total": 0, "bytes_out_total": 0,
@@ -31,7 +21,7 @@ class ClusterMergeTest : public testing::Test {
  protected:
   ClusterMergeTest() {
     node_.cluster = {
-        .node = "b", .cluster_version = kFirstClusterVersion, .state_version = 7, .copies = 2};
+        .node = "b", .cluster_version = kOldestClusterVersion, .state_version = 7, .copies = 2};
     node_.cluster.members = {{.node = "a", .state = "active", .linked = true, .partitions = 1},
                              {.node = "b",
                               .number = 1,
@@ -46,7 +36,7 @@ class ClusterMergeTest : public testing::Test {
   void PeerSays(std::string body, int status = 200) {
     peers_.answers.answers = {{"a", {status, std::move(body)}}};
   }
-  PeerView CurrentPeerView() const {
+  PeerView ViewOfPeer() const {
     PeerView view{node_.cluster};
     view.node = "a";
     view.ready = true;
@@ -78,32 +68,20 @@ class ClusterMergeTest : public testing::Test {
 
 TEST_F(ClusterMergeTest, TheStatusHasWhatOnlyThePeersKnow) {
   settings_.digests = {{"acl", "1"}};
-  PeerView peer = CurrentPeerView();
+  PeerView peer = ViewOfPeer();
   peer.settings = config::Digests{{"acl", "2"}};
   PeerSays(ops::Encode(peer));
   const ops::Cluster status = Ask<ops::GetCluster>();
-  EXPECT_TRUE(status.settled.value());
+  EXPECT_TRUE(status.settled);
   EXPECT_EQ(status.members[0].sockets, 40U);
   EXPECT_EQ(ops::Encode(status.rebalance),
             ops::Encode(ops::RebalanceStatus{"off", "running", "why"}));
   EXPECT_EQ(status.differing_settings.value().at(0).key, "acl");
 }
 
-TEST_F(ClusterMergeTest, WhatAnOlderPeerLacksIsUnknown) {
-  settings_.digests = {{"acl", "1"}};
-  PeerSays(kOldestClusterView);
-  const ops::Cluster status = Ask<ops::GetCluster>();
-  EXPECT_TRUE(status.settled.value()) << "it has no state version that could differ";
-  EXPECT_FALSE(status.members[0].sockets);
-  EXPECT_FALSE(status.differing_settings);
-  EXPECT_EQ(status.rebalance.value().state, "unknown");
-  EXPECT_EQ(ErrorOf(api_.Handle(ops::RequestOf<ops::RebalanceCluster>())),
-            "a runs another release");
-}
-
 TEST_F(ClusterMergeTest, APeerThatStartsIsNotReady) {
   PeerSays(R"({"error": "the node starts"})", 503);
-  EXPECT_EQ(Ask<ops::GetCluster>().unsettled.value(), ops::Texts{"a is not ready"});
+  EXPECT_EQ(Ask<ops::GetCluster>().unsettled, ops::Texts{"a is not ready"});
 }
 
 TEST_F(ClusterMergeTest, OnlyAnotherNodeSeesTheDigests) {
@@ -117,7 +95,7 @@ TEST_F(ClusterMergeTest, OnlyAnotherNodeSeesTheDigests) {
 }
 
 TEST_F(ClusterMergeTest, OnlyAnotherNodeOrdersSocketsClosed) {
-  PeerSays(ops::Encode(CurrentPeerView()));
+  PeerSays(ops::Encode(ViewOfPeer()));
   Request request = ops::RequestOf<ops::RebalanceCluster>();
   request.body = R"({"close":5,"new_lap":true})";
   api_.Handle(request);
@@ -131,14 +109,14 @@ TEST_F(ClusterMergeTest, OnlyAnotherNodeOrdersSocketsClosed) {
   EXPECT_EQ(rebalancer_.status().state, "running");
 }
 
-TEST_F(ClusterMergeTest, AnOlderPeersFiguresPassUnchanged) {
-  PeerSays(kOldestOverview);
+TEST_F(ClusterMergeTest, APeersFiguresPassUnchanged) {
+  PeerSays(kPeerOverview);
   peers_.answers.silent = {"c"};
   const ops::Overview overview = Ask<ops::GetOverview>();
   ASSERT_EQ(overview.nodes.size(), 2U);
   EXPECT_EQ(overview.nodes[0].linked, 1U);
   EXPECT_EQ(ops::Encode(ops::GetOverview::Part{{overview.nodes[1]}}),
-            ops::Encode(ops::Decode<ops::Any>(kOldestOverview).value()));
+            ops::Encode(ops::Decode<ops::Any>(kPeerOverview).value()));
   EXPECT_EQ(overview.silent_nodes, ops::Texts{"c"});
   PeerSays(R"({"error": "there is nothing here"})", 404);
   EXPECT_EQ(Ask<ops::GetHistory>().nodes.size(), 1U);

@@ -65,7 +65,7 @@ TEST_F(DefinitionsApiTest, AnotherNodeLearnsTheProgress) {
 TEST_F(DefinitionsApiTest, AnotherNodesDeleteOnlyEndsSessions) {
   Request request = ops::RequestOf<ops::EndDefinitionSessions>({"queues", "jobs"});
   request.from_node = true;
-  EXPECT_EQ(ErrorOf(api_.Handle(request)), "this node has not stopped it");
+  EXPECT_EQ(api_.Handle(request).body, "{\"deleted\":false}\n");
 }
 
 TEST_F(DefinitionsApiTest, AConnectorIsPausedOnTheNodeThatRunsIt) {

@@ -52,7 +52,7 @@ class FakeNode final : public Node {
   ops::Texts not_started;
   ops::NodeOverview overview;
   std::vector<ops::NodeFigures> history;
-  ops::Cluster cluster{.cluster_version = kFirstClusterVersion};
+  ops::Cluster cluster{.cluster_version = kOldestClusterVersion};
   std::vector<PlacedPartition> table;
   shard::inspect::RouteList routes;
   shard::inspect::RouteList own_routes;

@@ -194,7 +194,6 @@ TEST(RebalancePlanTest, WithoutAutoOnlyAnOperatorBeginsARun) {
 TEST(RebalancePlanTest, AllNodesMustBeSettledOnOneRelease) {
   ClusterSurvey survey;
   survey.status.state_version = 1;
-  survey.status.unsettled.emplace();
   survey.status.members = {{.node = "a", .self = true, .sockets = 9}, {.node = "b"}};
   PeerView& peer = survey.peers["b"];
   EXPECT_FALSE(SeenForRebalance(survey, true).sockets.contains("b")) << "unknown is not 0";
@@ -202,7 +201,7 @@ TEST(RebalancePlanTest, AllNodesMustBeSettledOnOneRelease) {
   survey.status.members[1].sockets = 7;
   EXPECT_EQ(SeenForRebalance(survey, true).obstacle, "");
   EXPECT_FALSE(SeenForRebalance(survey, true).automatic);
-  peer.rebalance = ops::RebalanceStatus{"auto"};
+  peer.rebalance = ops::RebalanceStatus{ops::RebalanceMode::kAuto};
   EXPECT_TRUE(SeenForRebalance(survey, true).automatic);
   peer.version = "next";
   EXPECT_EQ(SeenForRebalance(survey, true).obstacle, "b runs another release");

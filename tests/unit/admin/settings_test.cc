@@ -117,7 +117,7 @@ TEST_F(SettingsApiTest, ABackupThatIsNotOneMomentHasAWarning) {
   EXPECT_EQ(warning({{{"b", {200, R"({"epochs":14})"}}}, {}}), "");
   EXPECT_THAT(warning({{{"b", {200, R"({"epochs":15})"}}}, {}}),
               HasSubstr("partitions were moving"));
-  EXPECT_THAT(warning({{{"b", {400, "{}"}}}, {}}), HasSubstr("older release"));
+  EXPECT_THAT(warning({{{"b", {400, "{}"}}}, {}}), HasSubstr("can be missing"));
   EXPECT_EQ(peers_.asked.back().body, R"({"name":"n"})");
   EXPECT_THAT(warning({{}, {"b"}}), HasSubstr("did not answer"));
 }

@@ -75,16 +75,12 @@ TEST(SettlingTest, EveryMemberHasToKnowIt) {
   EXPECT_THAT(JudgePeer(peer), ElementsAre("b is not ready"));
 }
 
-TEST(SettlingTest, AnOlderReleaseIsJudgedByItsLinksAndCounts) {
-  PeerView older = SettledPeer();
-  older.state_version.reset();
-  EXPECT_THAT(JudgePeer(older), IsEmpty());
-  std::vector<PeerView> behind(5, older);
+TEST(SettlingTest, APeerHasToAgreeOnLinksCountsAndTheClusterVersion) {
+  std::vector<PeerView> behind(4, SettledPeer());
   behind[0].members[0].linked = false;
   ++behind[1].members[1].partitions;
   ++behind[2].at_risk;
-  ++*behind[3].cluster_version;
-  behind[4].cluster_version.reset();
+  ++behind[3].cluster_version;
   for (const PeerView& peer : behind)
     EXPECT_THAT(JudgePeer(peer), ElementsAre("b has another view of the cluster"));
 }

@@ -80,7 +80,7 @@ class FakeStoredQueues final : public StoredMessages, public WorkQueues {
   inspect::WorkQueueReport report;
 };
 
-// Node "old" owns the queue "q", as release 1790aa85 does. It refuses what it does not know.
+// Node "old" owns the queue "q", and refuses every parameter but `limit`.
 class OlderQueueOwner final : public Peers {
  public:
   PeerAnswers Ask(const Request& request, const std::string& /*node*/) override {
@@ -100,10 +100,6 @@ class OlderQueueOwner final : public Peers {
       if (name != "limit") return Fail(400, "there is no parameter '" + name + "'");
     }
     if (request.method != "GET") carried_out.push_back(request.path);
-    if (request.path.ends_with("/dead"))
-      return {200, R"({"messages": [{"id": "i", "worker": null,
-        "topic": "t", "qos": 1, "delivery": 1, "reason": "r", "received_at": null,
-        "payload_bytes": 0, "payload_base64": ""}]})"};
     ops::QueuesOfNode part{
         {{.name = "q", .owner = "old", .waiting = 3, .dead_letters = 7, .workers = 2}}};
     return Respond(200, part);
@@ -227,18 +223,6 @@ TEST_F(StoredListTest, TheWorkersOfAnOlderOwnerAddUp) {
   EXPECT_EQ(*queue.dead_letters, 7U);
 }
 
-TEST_F(StoredListTest, AnOlderOwnerGivesItsFirstPageAndNoCursor) {
-  peers_ = &older_;
-  ops::ListDeadJobs::Parameters query{{"q"}, {}, 1};
-  const ops::Jobs page = Get<ops::ListDeadJobs>(query);
-  EXPECT_EQ(page.messages.size(), 1U);
-  EXPECT_FALSE(page.next) << "neither a cursor nor the null of a list that has ended";
-  query.cursor = "~.~.~";
-  const Response next = Send<ops::ListDeadJobs>(query);
-  EXPECT_EQ(next.status, 409);
-  EXPECT_THAT(next.body, HasSubstr("node old, which runs an older release"));
-}
-
 TEST_F(StoredListTest, AListDoesNotEndBecauseItsOwnerIsSilent) {
   peers_ = &older_;
   older_.gives_no_lists = true;
@@ -292,7 +276,7 @@ TEST_F(StoredListTest, AnOlderNodeDoesNotHideTheOwnersAnswer) {
 // A node's answer with up to two of these jobs in memory. Each job's place is its topic.
 ops::JobsOfNode JobsBehind(const std::set<std::string>& places, const JobCursor& cursor) {
   ops::JobsOfNode part{.runs = std::vector<ops::JobRun>(kJobSources)};
-  ops::JobRun& run = (*part.runs)[kJobsInMemory];
+  ops::JobRun& run = part.runs[kJobsInMemory];
   for (auto each = places.upper_bound(*cursor[kJobsInMemory]); each != places.end(); ++each) {
     if (run.places.size() == 2) {
       run.next = run.places.back();

@@ -45,10 +45,11 @@ TEST_F(TracesTest, AnExplanationCoversAllNodes) {
   row.filter = "t";
   traces_.explanation.rows = {row};
   traces_.explanation.publisher.allowed = true;
-  // As the oldest release answers.
   PeerSays(R"({"topic": "t", "retained": true, "truncated": false,
       "publisher": {"client_id": "p", "node": "b", "known": true, "connected": true,
                     "allowed": true, "rule": null, "why": null},
+      "subscriber": {"client_id": "p", "node": "b", "known": true, "connected": true,
+                     "allowed": true, "rule": null, "why": null, "subscribed": false},
       "receivers": [{"client_id": "c", "node": "b", "filter": "t", "qos": 1, "share": null,
                      "strategy": null, "connected": true, "durable": false, "would": "deliver",
                      "why": "", "rule": null}]})");
@@ -57,7 +58,7 @@ TEST_F(TracesTest, AnExplanationCoversAllNodes) {
   const ops::Json told = Ask("GET", "/api/v1/explain");
   EXPECT_TRUE(traces_.asked.as_publisher);
   EXPECT_EQ(told["publisher"]["known"], true);
-  EXPECT_EQ(told["subscriber"], nullptr) << "the node with the session has not judged one";
+  EXPECT_EQ(told["subscriber"]["node"], "b") << "the node with the session knows best";
   ASSERT_EQ(told["receivers"].size(), 2u);
   EXPECT_EQ(told["receivers"][0]["client_id"], "c");
   EXPECT_FALSE(told["receivers"][0].contains("receipt"));

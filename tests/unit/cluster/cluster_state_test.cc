@@ -43,6 +43,7 @@ ClusterState Three(uint32_t partitions = 16) {
 
 TEST(ClusterStateTest, CopiesAreInDifferentZonesAsFarAsThereAreAny) {
   ClusterState state = Three(256);
+  StoreDeal({}, 0, &state);
   const auto without = WantedBy(state, {}, 0);
   for (auto& [name, node] : state.nodes)
     node.zone = "east";
@@ -69,7 +70,7 @@ TEST(ClusterStateTest, WithinAZoneCopiesAreOnDifferentMachines) {
   EXPECT_THAT(WantedBy(state, {}, 0), Each(testing::Contains(1)));
 }
 
-TEST(ClusterStateTest, BesideAnOlderProgramCopiesArePlacedAsItDoes) {
+TEST(ClusterStateTest, MachinesCountOnlyIfAllNodesNameOne) {
   ClusterState state = Three(256);
   const auto by_zone = WantedBy(state, {}, 0);
   state.nodes["a"].machine = state.nodes["b"].machine = "one";
@@ -77,7 +78,7 @@ TEST(ClusterStateTest, BesideAnOlderProgramCopiesArePlacedAsItDoes) {
   state.nodes["c"].machine = "two";
   std::string text = Format(state);
   EXPECT_NE(WantedBy(*ParseState(text), {}, 0), by_zone);
-  // c goes back to 25255be, which registers the next life and keeps the other fields.
+  // As 25255be has stored it: it registered the next life, and kept the other fields.
   text.replace(text.rfind("\"life\":1"), 8, "\"life\":2");
   EXPECT_EQ(WantedBy(*ParseState(text), {}, 0), by_zone);
 }
@@ -126,8 +127,8 @@ TEST(ClusterStateTest, WhatMakesNoSenseIsRefusedAsAWhole) {
     EXPECT_NE(at, std::string::npos) << from;
     return ParseState(text.replace(at, from.size(), to)).status();
   };
-  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":2", "\"format\":5")));
-  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":2", R"("format":3,"cluster_version":6)")));
+  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":4", "\"format\":5")));
+  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"cluster_version\":5", "\"cluster_version\":6")));
   EXPECT_TRUE(absl::IsDataLoss(spoilt("\"number\":1", "\"number\":0")));  // two have it
   EXPECT_TRUE(absl::IsDataLoss(spoilt("\"number\":1", "\"number\":512")));
   EXPECT_TRUE(absl::IsDataLoss(spoilt("h:1", "dns:///h:1")));
@@ -241,11 +242,18 @@ TEST(ClusterStateTest, ANodeThatIsNoMemberChangesNoRowAndJoinsNone) {
   EXPECT_EQ(state.rows[1].row, other.TakenBy(1));
 }
 
-TEST(ClusterStateTest, TheEvidenceIsStoredFromClusterVersion2On) {
+TEST(ClusterStateTest, AnOlderStateIsReadAtTheOldestClusterVersion) {
+  for (const std::string head : {R"("format":2)", R"("format":3,"cluster_version":3)"}) {
+    const auto state = ParseState("{" + head + R"(,"id":"x","version":7,"nodes":{},"rows":"0"})");
+    ASSERT_TRUE(state.ok()) << state.status();
+    EXPECT_EQ(state->cluster_version, kOldestClusterVersion);
+    EXPECT_TRUE(Format(*state).starts_with(R"({"cluster_version":5,"format":4,)"));
+  }
+}
+
+TEST(ClusterStateTest, TheEvidenceIsStored) {
   ClusterState state = Three(1);
   state.nodes["a"].SetAway(5, "its disk is full");
-  EXPECT_EQ(Format(state).find("disk"), std::string::npos);
-  state.cluster_version = 2;
   EXPECT_EQ(*ParseState(Format(state)), state);
 }
 

@@ -21,6 +21,7 @@ class HelloTest : public testing::Test {
     hello_.set_partitions(256);
     hello_.set_shards(2);
     hello_.set_members(kDigest);
+    *hello_.mutable_versions() = ToWire({});
   }
 
   // Of a node that we dialed.
@@ -51,12 +52,29 @@ TEST_F(HelloTest, AnAddressMayBelongToAnotherNodeOrClusterByNow) {
 }
 
 TEST_F(HelloTest, BothHaveToSupportTheClusterVersion) {
-  options_.versions = [] { return NodeVersions{2, 2}; };
-  EXPECT_THAT(Refusal(), HasSubstr("cluster version 2, and that node supports only 1"));
-  *hello_.mutable_versions() = ToWire({1, 2});
+  options_.versions = [] { return NodeVersions{6, 6}; };
+  EXPECT_THAT(Refusal(), HasSubstr("cluster version 6, and that node supports only 5"));
+  *hello_.mutable_versions() = ToWire({5, 6});
   EXPECT_EQ(Refusal(), "");
-  *hello_.mutable_versions() = ToWire({3, 3});
-  EXPECT_THAT(Refusal(), HasSubstr("cluster version 3, and this node supports only 2"));
+  *hello_.mutable_versions() = ToWire({7, 7});
+  EXPECT_THAT(Refusal(), HasSubstr("cluster version 7, and this node supports only 6"));
+}
+
+TEST_F(HelloTest, APeerBelowTheOldestClusterVersionIsRefusedUnlessItIsEmpty) {
+  hello_.clear_versions();
+  EXPECT_THAT(Refusal(), HasSubstr("that node is at cluster version 1"));
+  *hello_.mutable_versions() = ToWire({4, 5});
+  EXPECT_THAT(Refusal(), HasSubstr("that node is at cluster version 4"));
+  *hello_.mutable_versions() = ToWire({1, 4, /*new_installation=*/true});
+  EXPECT_THAT(Refusal(), HasSubstr("that node supports only 4"));
+  *hello_.mutable_versions() = ToWire({1, 5, /*new_installation=*/true});
+  EXPECT_EQ(Refusal(), "");
+}
+
+TEST_F(HelloTest, ItHasTheFlagsThatTheLastReleaseReads) {
+  const v1::Hello own = OwnHello(options_, 1);
+  EXPECT_TRUE(own.route_stream() && own.witness() && own.paced_join() && own.qos1_permits() &&
+              own.returns_jobs());
 }
 
 TEST_F(HelloTest, ANewerReleaseThatStillSpeaksOurVersionMayStay) {

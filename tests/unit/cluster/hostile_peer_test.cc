@@ -20,7 +20,9 @@
 #include "broker/net/connect.h"
 #include "broker/net/listener.h"
 #include "cluster/link/door.h"
+#include "cluster/link/hello.h"
 #include "cluster/link/peer_net.h"
+#include "cluster/link/route_service.h"
 #include "cluster/link/stream.h"
 
 namespace skein::cluster {
@@ -82,12 +84,13 @@ class RawPeer {
     --seen_[Stream::Event::kRead];
     return stream_->in;
   }
-  // A connection for mail, of the link with this key.
-  static net::Fd Connect(const std::string& address, const std::string& key) {
+  // A connection of the link with this key.
+  static net::Fd Connect(const std::string& address, const std::string& key, ShardId number = 0) {
     absl::StatusOr<std::vector<net::Fd>> opened =
         net::Connect(net::ParseAddress(address), 1, 20'000);
     EXPECT_TRUE(opened.ok()) << opened.status();
     Greeting greeting;
+    greeting.number = number;
     std::copy_n(key.begin(), std::min(key.size(), greeting.key.size()), greeting.key.begin());
     std::string bytes = greeting.Encode();
     const iovec part{bytes.data(), bytes.size()};
@@ -150,6 +153,7 @@ class HostilePeerTest : public testing::Test {
     hello.set_node(node);
     hello.set_partitions(256);
     hello.set_shards(1);
+    *hello.mutable_versions() = ToWire({});
     return hello;
   }
 
@@ -171,6 +175,15 @@ TEST_F(HostilePeerTest, WhoIsDistrustedLosesItsLinkAndNobodyElseDoes) {
   EXPECT_EQ(hello->hello().refusal(), "");
   EXPECT_THAT(victim->Linked(), ElementsAre(1)) << "not before its connections are there";
   const net::Fd mail = RawPeer::Connect(members_[2].address, hello->hello().key());
+  const net::Fd witness = RawPeer::Connect(members_[2].address, hello->hello().key(), 1);
+  RouteLink link{
+      .hello = HelloOf("bad"), .peer = "victim", .address = members_[2].address, .peer_shards = 1};
+  link.hello.set_key(hello->hello().key());
+  link.on_event = [](RouteEvent, const std::string&) {};
+  link.wake_reader = [](ShardId) {};
+  link.count_bytes = [](uint64_t, uint64_t) {};
+  const auto streams = ServeStreams({}, [](Stream*, Stream::Event) {}, {});
+  const auto routes = streams->routes().Open(std::move(link));
   ASSERT_TRUE(log.Await("peer.up node=bad"));
   while (epoch_ == 0)  // it is logged first
     std::this_thread::yield();

@@ -89,35 +89,15 @@ TEST(LettersTest, ATimedPublishArrivesWithItsTimeByTheReceiversClock) {
   EXPECT_EQ(timed->timed(), kObserved);
   EXPECT_EQ(timed->received_micros(), (kHere - 1'502) * 1'000 + 400);
   EXPECT_EQ(cross(INT64_MAX / 2)->received_at(), kHere) << "never in the future";
-  EXPECT_FALSE(cross(kNotTimed)->timed()) << "for a node of 8d1647b";
+  EXPECT_FALSE(cross(kNotTimed)->timed());
 }
 
-TEST(LettersTest, Routes) {
-  const auto change = Cross(shard::RouteChange{7, shard::kNoPartition, 3, "$share/g/a/+"});
-  EXPECT_EQ(change.sequence, 7u);
-  EXPECT_EQ(change.partition, shard::kNoPartition);
-  EXPECT_EQ(change.weight, 3u);
-  EXPECT_EQ(change.filter, "$share/g/a/+");
-  EXPECT_EQ(Cross(shard::RouteChange{8, 200, 1, "a/#"}).partition, 200u);
-  EXPECT_EQ(Cross(shard::RouteChange{8, 0, 0, "a"}).partition, 0u);
-  EXPECT_EQ(Cross(shard::RouteReset{8}).sequence, 8u);
+TEST(LettersTest, TheAcknowledgementOfRoutes) {
   EXPECT_EQ(Cross(shard::RouteApplied{9}).sequence, 9u);
   EXPECT_EQ(Cross(shard::RouteApplied{0}).sequence, 0u);
-  EXPECT_TRUE(Cross(shard::RouteReady{}).partitions.empty());
-  shard::RouteReady ready;
-  ready.partitions.Add(0);
-  ready.partitions.Add(255);
-  const shard::PartitionSet said = Cross(std::move(ready)).partitions;
-  EXPECT_TRUE(said.Has(0) && said.Has(255) && said.size() == 2);
 }
 
 TEST(LettersTest, Digests) {
-  const auto routes = Cross(shard::RouteDigest{7, UINT64_MAX, 2, 3});
-  EXPECT_EQ(routes.sequence, 7u);
-  EXPECT_EQ(routes.transient, UINT64_MAX);
-  EXPECT_EQ(routes.rows, 2u);
-  EXPECT_EQ(routes.durable, 3u);
-  Cross(shard::RouteAsk{});
   shard::RetainedDigestMail retained{std::make_unique<shard::RetainedDigest>()};
   retained.digest->as_of = 120'000;
   retained.digest->buckets.front() = 5;
@@ -376,19 +356,7 @@ TEST_F(BadLetterTest, RetainedMessages) {
   EXPECT_EQ(Judge(digest), Decoded::kBad) << "too few buckets";
 }
 
-TEST_F(BadLetterTest, Filters) {
-  for (const char* filter : {"", "#/x", "a+", "$share/g", "$share//a", "\xc3"}) {
-    const auto spoil = [&](v1::Letter* to) { to->mutable_route_change()->set_filter(filter); };
-    EXPECT_EQ(Spoilt(shard::RouteChange{1, shard::kNoPartition, 1, "t"}, spoil), Decoded::kBad)
-        << filter;
-  }
-}
-
 TEST_F(BadLetterTest, Partitions) {
-  const auto beyond = [](v1::Letter* letter) {
-    letter->mutable_route_change()->set_partition(256);
-  };
-  EXPECT_EQ(Spoilt(shard::RouteChange{1, 255, 1, "t"}, beyond), Decoded::kBad);
   const auto other = [](v1::Letter* letter) { letter->mutable_row_change()->set_node(3); };
   EXPECT_EQ(Spoilt(shard::RowChange{9, {4, 1}}, other), Decoded::kBad) << "not the sender's to say";
 }

@@ -125,14 +125,6 @@ TEST_F(MembershipCoreTest, APlannedStopIsAnnouncedOverTheLinksHoweverSlowTheCoor
   EXPECT_TRUE(planned_[1]);
 }
 
-TEST_F(MembershipCoreTest, ANodeNamesItsMachineAgainWhenAnOlderProgramHasDroppedIt) {
-  state_.nodes["a"].machine = "one";
-  Start();
-  state_.nodes["a"].machine.clear();
-  Pass(100);
-  EXPECT_EQ(state_.nodes["a"].machine, "one");
-}
-
 TEST_F(MembershipCoreTest, AStallDuringAWriteIsNoFaultOfTheDisk) {
   Start();
   Pass(1'000);
@@ -342,7 +334,6 @@ TEST_F(MembershipCoreTest, AnEvictedNodeThatStartsAloneOutwaitsTheDead) {
 }
 
 TEST_F(MembershipCoreTest, AStartWithoutOneNodeTakesOneLease) {
-  state_.cluster_version = kNewestClusterVersion;
   links_.pop_back();
   Start();
   Pass(4'900);

@@ -1,8 +1,8 @@
 // What operators are told about copies that are missing, and about queues that do not fit.
 #include "cluster/coordinator/missing_copies.h"
 
+#include "cluster/coordinator/placement.h"
 #include "cluster/coordinator/queue_room.h"
-#include "cluster/table/rendezvous.h"
 #include "gmock/gmock.h"
 
 namespace skein::cluster {
@@ -61,8 +61,9 @@ class QueueRoomTest : public testing::Test {
       loads_[node] = {percent * kPercent, 100 * kPercent};
     }
     state_.rows.resize(256);
+    StoreDeal({}, /*now=*/0, &state_);
     for (uint32_t partition = 0; partition < 256; ++partition)
-      state_.rows[partition].row.owner = Rendezvous(partition, nodes);
+      state_.rows[partition].row.owner = state_.deal[partition].front();
   }
   QueueExcess ExcessWithout(const std::string& first_leaver) {
     return FindQueueExcess(state_, loads_,
@@ -80,7 +81,7 @@ TEST_F(QueueRoomTest, ManySmallQueuesAreSpreadOverTheNodesThatStay) {
   EXPECT_NEAR(static_cast<double>(ExcessWithout("3").bytes), 1'900'000, 256);
   EXPECT_THAT(ExcessWithout("3").text,
               testing::ContainsRegex("'0' .*'1' .*'2' .*room for 1500000"));
-  loads_["0"] = {};  // of an older release
+  loads_["0"] = {};  // it has not reported yet
   EXPECT_THAT(ExcessWithout("3").text, testing::StartsWith("node '1'"));
 }
 

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "cluster/coordinator/queue_room.h"
 #include "gmock/gmock.h"
 
 namespace skein::cluster {
@@ -17,10 +16,7 @@ class PlacementTest : public testing::Test {
  protected:
   static constexpr size_t kPartitions = 256;
 
-  PlacementTest() {
-    state_.cluster_version = kEvenDealVersion;
-    state_.rows.resize(kPartitions);
-  }
+  PlacementTest() { state_.rows.resize(kPartitions); }
 
   static std::string Pod(size_t number) { return "mq-skeinmq-" + std::to_string(number); }
   static int Spread(const std::vector<int>& loads) {
@@ -189,20 +185,14 @@ TEST_F(PlacementTest, NodesWithOtherClocksOrSettingsDoNotUndoADeal) {
   EXPECT_TRUE(state_ == before);
 }
 
-TEST_F(PlacementTest, FinalizingEvensOutWhatAnOlderVersionHasPlacedIfTheQueuesFit) {
-  state_.cluster_version = kEvenDealVersion - 1;
+TEST_F(PlacementTest, TheFirstDealEvensOutWhatAnOlderVersionHasPlaced) {
   shards_ = 2;
   Resize(12);
-  Settle();
-  EXPECT_THAT(Format(state_), testing::Not(testing::ContainsRegex("deal|shards|\"format\":4")));
-  state_.cluster_version = kEvenDealVersion;
-  state_.nodes[Pod(0)].shards = shards_;
-  for (const uint64_t used : {500'000, 900'000}) {
-    QueueLoads loads;
-    for (const auto& [name, node] : state_.nodes)
-      loads[name] = {used, 1'000'000};
-    EXPECT_EQ(CheckRoomForDeal(state_, loads).ok(), used == 500'000);
-  }
+  const Deal by_rank = WantedBy(state_, policy_, 0, Deal(kPartitions));
+  for (size_t partition = 0; partition < kPartitions; ++partition)
+    state_.rows[partition] = {{1, by_rank[partition].front(), {}}, 1};
+  for (size_t number = 1; number < 12; ++number)
+    state_.nodes[Pod(number)].shards = 0;  // an older state has none
   EXPECT_LE(Settle().owners, kPartitions / 6);
   ExpectEven();
 }
@@ -245,7 +235,7 @@ TEST_F(PlacementTest, ASmallClusterLacksNoCopyButOneWithAFailedNodeDoes) {
 // The fixture of cluster state 4.
 TEST_F(PlacementTest, AStoredDealIsReadAndWrittenBackUnchanged) {
   std::string text =
-      R"({"cluster_version":4,"deal":"0,1 1,0","dealt_for":"1f","format":4,"id":"x","nodes":{)"
+      R"({"cluster_version":5,"deal":"0,1 1,0","dealt_for":"1f","format":4,"id":"x","nodes":{)"
       R"("a":{"address":"h:1","life":1,"number":0,"shards":2,"since":0,"state":"active",)"
       R"("store":"1"}},"rows":"1/1:0 1/1:0","version":7})";
   const ClusterState state = ParseState(text).value();

@@ -10,12 +10,14 @@
 
 #include "broker/net/clock.h"
 #include "broker/net/listener.h"
+#include "cluster/coordinator/cluster_state.h"
 #include "cluster/link/door.h"
 #include "cluster/link/peer_net.h"
 #include "cluster/link/question_desk.h"
 #include "cluster/link/seeds.h"
 #include "cluster/link/stream.h"
 #include "cluster/upgrade/old_peers.h"
+#include "tests/unit/cluster/memory_store.h"
 
 namespace skein::cluster {
 namespace {
@@ -93,10 +95,47 @@ TEST_F(QuestionsTest, APeerOfProtocol3IsFoundAndNoOther) {
   options.members = members_;
   std::vector<std::string> found;
   for (int tries = 0; tries < 60 && found.empty(); ++tries)  // each has a second
-    found = FindOldPeers(options);
+    found = FindOldPeers(options, "a");
   EXPECT_THAT(found, testing::ElementsAre("old"));
   door.Stop();
   old->Shutdown();
+}
+
+ClusterState StateWithMembers(const std::vector<Member>& members, uint32_t cluster_version) {
+  ClusterState state{.id = "x", .version = 1, .cluster_version = cluster_version};
+  state.rows.resize(1);
+  for (const Member& member : members)
+    state.nodes[member.node] = {member.number, member.address, 1, 1, NodeStatus::kActive};
+  return state;
+}
+
+TEST_F(QuestionsTest, APeerIsOldIfItsStatusHasNoCurrentClusterVersion) {
+  const std::pair<const char*, bool> cases[] = {
+      {"{}", true}, {R"({"cluster_version": 4})", true}, {R"({"cluster_version": 5})", false}};
+  std::atomic<const char*> status;
+  const auto b = Start(1, [&status](const auto&) { return admin::Response{200, status.load()}; });
+  MemoryState state;
+  MemoryStore store(&state);
+  ASSERT_TRUE(store.Swap("", Format(StateWithMembers(members_, 4))).ok());
+  for (const auto& [text, old] : cases) {
+    status = text;
+    EXPECT_EQ(FindOldMembers({}, "a", "/no/such/folder", &store).value().size(), old ? 1U : 0U)
+        << text;
+  }
+}
+
+TEST_F(QuestionsTest, AMemberThatTellsNoVersionIsAsOldAsTheStateOfItsCluster) {
+  const auto b = Start(1, [](const auto&) { return admin::Response{503, "{}"}; });
+  for (const uint32_t version : {4U, 5U}) {
+    MemoryState state;
+    MemoryStore store(&state);
+    ASSERT_TRUE(store.Swap("", Format(StateWithMembers(members_, version))).ok());
+    for (const char* const self : {"a", "no-member"}) {
+      EXPECT_EQ(FindOldMembers({}, self, "/no/such/folder", &store).value().size(),
+                version == 4 ? 1U : 0U)
+          << self;
+    }
+  }
 }
 
 TEST_F(QuestionsTest, ASeedCountsIfANodeListensThere) {

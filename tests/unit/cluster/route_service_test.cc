@@ -125,7 +125,7 @@ class RouteServiceTest : public testing::Test {
 };
 
 TEST_F(RouteServiceTest, BatchesCrossInBothDirections) {
-  Send(*at_b_, 1, 1, shard::RouteApplied{9});  // before there is a stream
+  Send(*at_b_, 1, 1, shard::RouteReset{9});  // before there is a stream
   const auto at_a = a_.Call(b_, "key");
   Send(*at_a, 0, 1, RouteTo("t/+"));
   EXPECT_EQ(b_.Await(RouteEvent::kAccepted), "");
@@ -135,7 +135,7 @@ TEST_F(RouteServiceTest, BatchesCrossInBothDirections) {
   EXPECT_EQ(std::get<shard::RouteChange>(there.routes[0]).filter, "t/+");
   const shard::RouteBatch back = a_.Take(*at_a, 1);
   ASSERT_EQ(back.routes.size(), 1u);
-  EXPECT_EQ(std::get<shard::RouteApplied>(back.routes[0]).sequence, 9u);
+  EXPECT_EQ(std::get<shard::RouteReset>(back.routes[0]).sequence, 9u);
 }
 
 TEST_F(RouteServiceTest, AReceiverThatTakesNothingHoldsTheSenderBackAndStillSends) {

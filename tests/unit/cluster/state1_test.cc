@@ -23,7 +23,7 @@ TEST(State1Test, EachOwnerGetsItsPartitionsWhenItRegisters) {
   const State1 old = parsed->value_or(State1());
   EXPECT_THAT(old.running, testing::ElementsAre("b"));
   ClusterState state = old.state;
-  EXPECT_EQ(state.cluster_version, kFirstClusterVersion);
+  EXPECT_EQ(state.cluster_version, kOldestClusterVersion);
   EXPECT_EQ(*ParseState(Format(state)), state);
   ASSERT_TRUE(Register("b", {0, "h:2", 77}, &state, /*restored=*/true).ok());
   EXPECT_EQ(state.rows[1].row.in_sync, (replication::Copies{{3, 77}}));

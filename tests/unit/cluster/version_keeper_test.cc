@@ -7,10 +7,13 @@
 namespace skein::cluster {
 namespace {
 
-constexpr NodeVersions kReleaseBefore{1, 1, false};
-constexpr NodeVersions kUpgraded{1, kNewestClusterVersion, false};
-constexpr NodeVersions kEmpty{1, kNewestClusterVersion, true};
-constexpr NodeVersions kFinalized{kNewestClusterVersion, kNewestClusterVersion, false};
+// The tests run a program with one version more than the last release.
+constexpr uint32_t kLast = kOldestClusterVersion;
+constexpr uint32_t kNext = kLast + 1;
+constexpr NodeVersions kReleaseBefore{kLast, kLast, false};
+constexpr NodeVersions kUpgraded{kLast, kNext, false};
+constexpr NodeVersions kEmpty{kLast, kNext, true};
+constexpr NodeVersions kFinalized{kNext, kNext, false};
 
 class VersionKeeperTest : public testing::Test, public VersionPeers {
  protected:
@@ -19,7 +22,8 @@ class VersionKeeperTest : public testing::Test, public VersionPeers {
       if (disk_.ok()) format_ = version;
       return disk_;
     };
-    VersionKeeper& keeper = keeper_.emplace(VersionKeeper::Options{stored, setting, raise, &log_});
+    VersionKeeper& keeper =
+        keeper_.emplace(VersionKeeper::Options{stored, setting, raise, &log_, kNext});
     keeper.Attach(this);
     keeper.Tick();
     return keeper;
@@ -36,44 +40,53 @@ class VersionKeeperTest : public testing::Test, public VersionPeers {
   std::optional<uint32_t> committed_;
   absl::Status coordinator_;
   absl::Status disk_;
-  uint32_t format_ = 1;
+  uint32_t format_ = kLast;
   NullLogger log_;
   std::optional<VersionKeeper> keeper_;
 };
 
 TEST_F(VersionKeeperTest, MembersThatCannotAreNamedAndNothingChanges) {
   peers_ = {{"b", kReleaseBefore}, {"c", std::nullopt}, {"d", kUpgraded}};
-  committed_ = 1;
-  VersionKeeper& keeper = Start(1, kNewestClusterVersion);
+  committed_ = kLast;
+  VersionKeeper& keeper = Start(kLast, kNext);
   EXPECT_EQ(keeper.Finalize().status().message(),
-            "the cluster version stays at 1: node 'b' supports only cluster version 1: upgrade it; "
+            "the cluster version stays at 5: node 'b' supports only cluster version 5: upgrade it; "
             "node 'c' is not linked: start it");
   EXPECT_THAT(keeper.Status().blocker, testing::StartsWith("node 'b'"));
-  EXPECT_EQ(format_, 1U);
-  EXPECT_EQ(committed_, 1U);
+  EXPECT_EQ(format_, kLast);
+  EXPECT_EQ(committed_, kLast);
   peers_ = {{"b", kUpgraded}};
   keeper.Tick();
-  EXPECT_EQ(keeper.current(), kNewestClusterVersion);
-  EXPECT_EQ(committed_, kNewestClusterVersion);
+  EXPECT_EQ(keeper.current(), kNext);
+  EXPECT_EQ(committed_, kNext);
 }
 
 TEST_F(VersionKeeperTest, ItDoesNotRiseByItself) {
   peers_ = {{"b", kUpgraded}};
-  EXPECT_EQ(Start(1).current(), 1U);
-  EXPECT_EQ(keeper_->initial(), 1U);
-  EXPECT_FALSE(keeper_->Status().waiting.empty());
+  EXPECT_EQ(Start(kLast).current(), kLast);
+  EXPECT_EQ(keeper_->initial(), kLast);
+}
+
+TEST_F(VersionKeeperTest, OlderDataIsRaisedAtTheStartButOnlyToTheOldestVersion) {
+  peers_ = {{"b", std::nullopt}};
+  for (uint32_t stored = 1; stored < kLast; ++stored) {
+    format_ = stored;
+    EXPECT_EQ(Start(stored, /*setting=*/stored).current(), kLast);
+    EXPECT_EQ(format_, kLast);
+    EXPECT_EQ(keeper_->initial(), kLast);
+  }
 }
 
 TEST_F(VersionKeeperTest, EmptyNodesAreANewInstallationOnlyIfAllAre) {
   peers_ = {{"b", kEmpty}, {"c", kUpgraded}};
-  EXPECT_EQ(Start(std::nullopt).current(), 1U);
+  EXPECT_EQ(Start(std::nullopt).current(), kLast);
   peers_ = {{"b", kEmpty}, {"c", std::nullopt}};
-  EXPECT_EQ(Start(std::nullopt).current(), 1U);
+  EXPECT_EQ(Start(std::nullopt).current(), kLast);
   peers_ = {{"b", kEmpty}, {"c", kEmpty}};
-  EXPECT_EQ(Start(std::nullopt, 1).current(), 1U);
-  EXPECT_EQ(Start(std::nullopt).current(), kNewestClusterVersion);
-  committed_ = 1;
-  EXPECT_EQ(Start(std::nullopt).current(), 1U);
+  EXPECT_EQ(Start(std::nullopt, kLast).current(), kLast);
+  EXPECT_EQ(Start(std::nullopt).current(), kNext);
+  committed_ = kLast;
+  EXPECT_EQ(Start(std::nullopt).current(), kLast);
 }
 
 TEST_F(VersionKeeperTest, ARollingUpgradeOfNodesWithoutDataIsNoNewInstallation) {
@@ -81,30 +94,30 @@ TEST_F(VersionKeeperTest, ARollingUpgradeOfNodesWithoutDataIsNoNewInstallation) 
   VersionKeeper& keeper = Start(std::nullopt);
   peers_ = {{"b", kEmpty}};
   keeper.Tick();
-  EXPECT_EQ(keeper.current(), 1U);
+  EXPECT_EQ(keeper.current(), kLast);
   EXPECT_FALSE(keeper.versions().new_installation);
 }
 
 TEST_F(VersionKeeperTest, ANodeFollowsOneMemberOfAFixedListButOnlyTheCoordinatorOtherwise) {
   peers_ = {{"b", kFinalized}, {"c", std::nullopt}};
-  EXPECT_EQ(Start(1).current(), kNewestClusterVersion);
-  committed_ = 1;
-  EXPECT_EQ(Start(kNewestClusterVersion).current(), 1U);
+  EXPECT_EQ(Start(kLast).current(), kNext);
+  committed_ = kLast;
+  EXPECT_EQ(Start(kNext).current(), kLast);
 }
 
 TEST_F(VersionKeeperTest, TheCoordinatorComesFirstThenTheDiskThenNewRecords) {
-  committed_ = 1;
+  committed_ = kLast;
   coordinator_ = absl::UnavailableError("no answer");
-  VersionKeeper& keeper = Start(1);
+  VersionKeeper& keeper = Start(kLast);
   EXPECT_TRUE(absl::IsUnavailable(keeper.Finalize().status()));
-  EXPECT_EQ(format_, 1U);
+  EXPECT_EQ(format_, kLast);
   disk_ = std::exchange(coordinator_, absl::OkStatus());
   EXPECT_FALSE(keeper.Finalize().ok());
-  EXPECT_EQ(keeper.current(), 1U);
+  EXPECT_EQ(keeper.current(), kLast);
   disk_ = absl::OkStatus();
   keeper.Tick();
-  EXPECT_EQ(format_, kNewestClusterVersion);
-  EXPECT_EQ(keeper.current(), kNewestClusterVersion);
+  EXPECT_EQ(format_, kNext);
+  EXPECT_EQ(keeper.current(), kNext);
 }
 
 }  // namespace

@@ -341,17 +341,18 @@ void Node::Post(ShardId from, ShardId to, std::vector<Mail>* mail) {
 }
 
 void Node::Enqueue(ShardId from, ShardId to, Mail mail) {
+  if (NodeOf(from) == NodeOf(to)) return mail_[from][to].push_back({std::move(mail)});
+  if (const std::optional<size_t> size = RecodeRoute(options_.partitions, &mail))
+    return mail_[from][to].push_back({std::move(mail), *size});
   std::string bytes;
-  if (NodeOf(from) != NodeOf(to)) {
-    SharedMessages shared;
-    cluster::EncodeRecord(&mail, 0, ClockOf(from), nullptr, &bytes);
-    ShardId shard = 0;
-    std::string why;
-    const Decoded verdict =
-        cluster::DecodeRecord(std::string_view(bytes).substr(sizeof(uint32_t)), NodeOf(from),
-                              options_.partitions, ClockOf(to), &shared, &shard, &mail, &why);
-    SKEIN_CHECK(verdict == Decoded::kOk) << why;
-  }
+  SharedMessages shared;
+  cluster::EncodeRecord(&mail, 0, ClockOf(from), nullptr, &bytes);
+  ShardId shard = 0;
+  std::string why;
+  const Decoded verdict =
+      cluster::DecodeRecord(std::string_view(bytes).substr(sizeof(uint32_t)), NodeOf(from),
+                            options_.partitions, ClockOf(to), &shared, &shard, &mail, &why);
+  SKEIN_CHECK(verdict == Decoded::kOk) << why;
   mail_[from][to].push_back({std::move(mail), bytes.size()});
 }
 

@@ -66,8 +66,8 @@ struct NodeOptions {
   bool payloads = false;  // frames and snapshots name some, see JournalPayloads
   bool vary_packet_ids = true;
   size_t table_slice = ShardOptions().table_slice;
-  NodeNumber unpaced = kNoNode;  // its links are those of an older release, see LinkUp::paced_join
-  std::vector<Site> sites;       // by node; empty: none is known
+  NodeNumber unsynced = kNoNode;  // its links lack LinkUp::retained_syncs
+  std::vector<Site> sites;        // by node; empty: none is known
 };
 
 // Answers as the script in user name and data says.

@@ -13,15 +13,12 @@ void Node::Join(NodeNumber a, NodeNumber b, bool same_processes) {
   if (sees_[a][b]) Lose(a, b);
   if (sees_[b][a]) Lose(b, a);
   sees_[a][b] = sees_[b][a] = true;
-  const bool current = a != options_.unpaced && b != options_.unpaced;
+  const bool syncs = a != options_.unsynced && b != options_.unsynced;
   for (const auto& [at, peer] : {std::pair{a, b}, std::pair{b, a}}) {
     Tell(at, LinkUp{.node = peer,
                     .shards = options_.shards,
                     .same_process = same_processes,
-                    .paced_join = current,
-                    .qos1_permits = current,
-                    .retained_syncs = current,
-                    .returns_jobs = current,
+                    .retained_syncs = syncs,
                     .site = SiteOf(peer)});
     if (!options_.placement) Tell(at, EvictionChanged{.node = peer, .evicted = false});
   }
@@ -335,13 +332,12 @@ Node::Routes Node::RoutesOfSessions() const {
         const Routes::key_type key(state.subscriptions.text(filter), to);
         const bool shared = key.first.starts_with("$share/");
         routing::GroupWeight& group = groups[key];
-        const bool flags = state.env.ClusterVersion() >= kWorkQueuesVersion;
         const bool worker = state.subscriptions.options(handle).qos != Qos::kAtMostOnce;
         if (session.connected()) {
-          group.watching = flags && !worker && (group.watching || group.connected == 0);
+          group.watching = !worker && (group.watching || group.connected == 0);
           ++group.connected;
         }
-        group.stored |= flags && worker && session.recorded();
+        group.stored |= worker && session.recorded();
         group.declared |= session.of_queue();
         if (session.of_queue() && groups::IsOrderedQueue(state.env, key.first)) group.holders = 1;
         const routing::Fullness own =

@@ -126,4 +126,21 @@ void StreamedLinks::Hand(Direction* direction, ShardId from, ShardId to, Mail ma
   deliver_({direction->from, from}, {direction->to, to}, std::move(mail));
 }
 
+std::optional<size_t> RecodeRoute(uint32_t partitions, Mail* mail) {
+  RouteBatch sent{.number = 1};
+  std::visit(
+      [&sent]<class Kind>(Kind& kind) {
+        if constexpr (RouteKind<Kind>) sent.Add(std::move(kind));
+      },
+      *mail);
+  if (sent.routes.empty()) return std::nullopt;
+  cluster::v1::RouteBatch message;
+  cluster::EncodeRouteBatch(&sent, &message);
+  const size_t bytes = message.ByteSizeLong();
+  RouteBatch received;
+  SKEIN_CHECK(cluster::DecodeRouteBatch(&message, partitions, &received));
+  std::visit([mail](auto& route) { *mail = std::move(route); }, received.routes.at(0));
+  return bytes;
+}
+
 }  // namespace skein::shard

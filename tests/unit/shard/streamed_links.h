@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -60,5 +61,9 @@ class StreamedLinks {
   size_t mail_first_ = 0;
   size_t routes_first_ = 0;
 };
+
+// Passes route mail through the codec of the route stream. Returns its encoded size, or nothing for
+// other mail.
+std::optional<size_t> RecodeRoute(uint32_t partitions, Mail* mail);
 
 }  // namespace skein::shard

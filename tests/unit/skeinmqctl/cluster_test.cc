@@ -9,29 +9,30 @@ namespace {
 
 using testing::HasSubstr;
 
-// It has no field that a release lacks.
-ops::Cluster OldestClusterStatus() {
+ops::Cluster PlainClusterStatus() {
   return {.node = "a",
           .version = "0.1",
+          .cluster_version = 5,
           .cluster = "c",
           .coordinator = "fixed",
           .state = "serving",
           .ready = true,
           .partitions = 4,
+          .settled = true,
           .copies = 1,
           .members = {
               {.node = "a", .address = "h:1", .state = "active", .self = true, .partitions = 4}}};
 }
 
 ops::Cluster ClusterThatWaitsFor(const ops::Texts& reasons) {
-  ops::Cluster status = OldestClusterStatus();
+  ops::Cluster status = PlainClusterStatus();
   status.settled = reasons.empty();
   status.unsettled = reasons;
   return status;
 }
 
 ops::Cluster ClusterThatRebalances(const std::string& state, const std::string& reason) {
-  ops::Cluster status = OldestClusterStatus();
+  ops::Cluster status = PlainClusterStatus();
   status.rebalance = ops::RebalanceStatus{"auto", state, reason};
   return status;
 }
@@ -40,9 +41,9 @@ ops::PartitionCopies OfflinePartition() {
   return {3, "offline", "a", {{"a", true, {}}, {"b", false, 17}}, "b"};
 }
 
-TEST(ClusterCommandsTest, StatusSaysWhatAnOlderReleaseDoesNotTell) {
+TEST(ClusterCommandsTest, StatusIsASummaryAndATable) {
   FakeNode node;
-  node.Answer<ops::GetCluster>({OldestClusterStatus()});
+  node.Answer<ops::GetCluster>({PlainClusterStatus()});
   EXPECT_EQ(node.Run({"cluster", "status"}).out,
             "node         a\n"
             "state        serving, ready\n"
@@ -51,14 +52,14 @@ TEST(ClusterCommandsTest, StatusSaysWhatAnOlderReleaseDoesNotTell) {
             "partitions   4, 0 on the way from here to other nodes\n"
             "copies       1 a partition\n"
             "version      0.1\n"
-            "formats      cluster version -\n"
-            "settled      not known to this node's release\n"
-            "rebalance    not known to this node's release\n"
+            "formats      cluster version 5\n"
+            "settled      yes\n"
+            "rebalance    idle\n"
             "\n"
             "NODE  STATE   LINK  PARTITIONS  ADDRESS  SOCKETS\n"
             "a     active  self  4           h:1      -\n");
   EXPECT_EQ(node.Run({"cluster", "status", "--output", "json"}).out,
-            ops::Encode(OldestClusterStatus()));
+            ops::Encode(PlainClusterStatus()));
 }
 
 TEST(ClusterCommandsTest, StatusNamesTheRisks) {
@@ -100,14 +101,6 @@ TEST(ClusterCommandsTest, WaitOutlastsAStartAndAMove) {
   const CommandResult result = node.Run({"cluster", "wait"});
   EXPECT_EQ(result.err, "waiting: it starts\n");
   EXPECT_EQ(result.out, "settled\n");
-}
-
-TEST(ClusterCommandsTest, WaitDoesNotGuessForAnOlderRelease) {
-  FakeNode node;
-  node.Answer<ops::GetCluster>({OldestClusterStatus()});
-  const CommandResult result = node.Run({"cluster", "wait"});
-  EXPECT_THAT(result.err, HasSubstr("this node's release cannot tell"));
-  EXPECT_EQ(result.code, kExitProblem);
 }
 
 TEST(ClusterCommandsTest, PartitionsAndCopiesAreTables) {
@@ -159,11 +152,11 @@ TEST(ClusterCommandsTest, RoutesTellsWhatIsMissing) {
 }
 
 TEST(ClusterCommandsTest, DrainWaitsOnlyIfItIsTold) {
-  ops::Cluster drained = OldestClusterStatus();
+  ops::Cluster drained = PlainClusterStatus();
   drained.state = "drained";
   FakeNode node;
   node.Answer<ops::DrainNode>({ops::ClusterChangeBegun{true}});
-  const auto& asked = node.Answer<ops::GetCluster>({OldestClusterStatus(), drained});
+  const auto& asked = node.Answer<ops::GetCluster>({PlainClusterStatus(), drained});
   EXPECT_THAT(node.Run({"cluster", "drain"}).out, HasSubstr("draining;"));
   EXPECT_EQ(node.Run({"cluster", "drain", "--wait", "60"}).out, "drained\n");
   EXPECT_EQ(asked.size(), 2U);

@@ -18,9 +18,10 @@ using ::testing::HasSubstr;
 ops::Definitions TwoDefinitions() {
   ops::Definitions all;
   all.revision = 4;
-  all.definitions = {
-      {{"checks", "size", "file", "active"}},
-      {{"queues", "jobs", "api", "failing", "ci", 4U}, "- name: jobs\n", {{"b", "full"}}}};
+  all.definitions = {{{"checks", "size", "file", ops::DefinitionState::kActive}},
+                     {{"queues", "jobs", "api", ops::DefinitionState::kFailing, "ci", 4U},
+                      "- name: jobs\n",
+                      {{"b", "full"}}}};
   all.nodes = {{"a", 4}, {"b", 3}};
   return all;
 }
@@ -50,10 +51,10 @@ void AnswerWithoutUsers(FakeNode* node) {
 
 TEST(DefinitionCommandsTest, UpgradeCheckListsTheSqlThatChanges) {
   ops::Definitions all;
-  all.definitions = {{{"checks", "filed", "file", "active"}},
-                     {{"queues", "jobs", "file", "active"}}};
+  all.definitions = {{{"checks", "filed", "file", ops::DefinitionState::kActive}},
+                     {{"queues", "jobs", "file", ops::DefinitionState::kActive}}};
   const auto store = [&all](const char* name, const char* condition) {
-    all.definitions.push_back({{"checks", name, "api", "active"}});
+    all.definitions.push_back({{"checks", name, "api", ops::DefinitionState::kActive}});
     all.definitions.back().fields = ops::Any(ops::Json{{"require", condition}});
   };
   store("same",

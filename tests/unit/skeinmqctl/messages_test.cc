@@ -55,11 +55,8 @@ TEST(MessageCommandsTest, PublishWaitTellsThatNobodyHasSubscribed) {
 TEST(MessageCommandsTest, PublishWaitPublishesNothingIfNoReceiptCanCome) {
   FakeNode node;
   node.Answer<ops::FollowMessages>({LivePage("a:1")});
-  node.Answer<ops::ExplainTopic>(
-      {ExplanationWithReceiver(std::nullopt), ExplanationWithReceiver(false)});
+  node.Answer<ops::ExplainTopic>({ExplanationWithReceiver(false)});
   const auto& published = node.Answer<ops::PublishMessage>({ops::Published()});
-  EXPECT_THAT(node.Run({"publish", "t", "--wait"}).err,
-              HasSubstr("client pump is on a node of an older release"));
   EXPECT_EQ(node.Run({"publish", "t", "--wait"}).code, kExitRefused);
   EXPECT_TRUE(published.empty());
 }

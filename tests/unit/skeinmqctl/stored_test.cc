@@ -43,20 +43,6 @@ TEST(StoredCommandsTest, AListFollowsItsPagesOrSaysHowToGoOn) {
   EXPECT_EQ(asked.at(2).parameters.client_id, "$connector/h");
 }
 
-TEST(StoredCommandsTest, AListThatAnOlderReleaseCutsIsAnError) {
-  FakeNode node;
-  ops::Queue page;
-  page.messages.resize(ops::kMostQueuedRows);
-  page.total = 500;
-  node.Answer<ops::ListQueuedMessages>({page});
-  const CommandResult first = node.Run({"queue", "c", "--limit", "100"});
-  EXPECT_EQ(first.code, kExitOk);
-  EXPECT_THAT(first.err, HasSubstr("there are more"));
-  const CommandResult cut = node.Run({"queue", "c", "--all"});
-  EXPECT_EQ(cut.code, kExitProblem);
-  EXPECT_THAT(cut.err, HasSubstr("older release"));
-}
-
 TEST(StoredCommandsTest, WithdrawNamesItsMessage) {
   FakeNode node;
   const auto& asked = node.Answer<ops::WithdrawMessage>({ops::Withdrawn{true}});

@@ -106,8 +106,7 @@ absl::Status InitialUsers::WriteBatches() {
         log_.Log(LogLevel::kWarn, "users.warning", {{"text", file_ + ": " + warning}});
     }
     if (import_->error_count() > 0) return absl::InvalidArgumentError(import_->errors().front());
-    const catalog::Outcome outcome =
-        catalog.SubmitAndWait(WithNeededVersion(NextInitialBatch(*import_, table)));
+    const catalog::Outcome outcome = catalog.SubmitAndWait(NextInitialBatch(*import_, table));
     // The owner erases no role while it counts its users.
     if (outcome.result == catalog::Outcome::Result::kRejected &&
         !absl::IsUnavailable(outcome.status))

@@ -161,7 +161,7 @@ Preview PreviewOf(const Import& import, Directory* directory) {
     if (!entry.has_value()) continue;
     Role stored = DecodeRole(name, entry->value).value_or(Role{name});
     stored.note = role.note;  // only the rules count
-    preview.roles[name] = {static_cast<uint64_t>(directory->census().UseOf(name).users),
+    preview.roles[name] = {static_cast<uint64_t>(directory->census().UsersOfRole(name)),
                            Encode(stored) != Encode(role)};
   }
   return preview;

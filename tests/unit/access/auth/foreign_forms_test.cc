@@ -151,20 +151,5 @@ TEST(ForeignFormsTest, TheCommonNameIsOneLevelOrNothing) {
   }
 }
 
-TEST(ForeignFormsTest, AnOlderNodeGetsFormsThatItKnowsAndNoMoreRights) {
-  const json older = {RuleFor("deny", "k/+/a"), RuleFor("deny", "j", {{"action", "subscribe"}}),
-                      RuleFor("deny", "r", {{"action", "subscribe"}}),
-                      RuleFor("deny", "r", {{"action", "publish"}, {"retain", true}}),
-                      RuleFor("allow", "%u/#", {{"retain", false}, {"shared", false}})};
-  const json written = {RuleFor("deny", "k/d-%c/a"),
-                        RuleFor("deny", "$share/g/j"),
-                        RuleFor("deny", "r", {{"retain", 1}}),
-                        RuleFor("allow", "d-%c"),
-                        RuleFor("allow", "$share/g/a"),
-                        RuleFor("allow", "q", {{"qos", 1}}),
-                        RuleFor("allow", "${username}/#", {{"retain", "0"}, {"shared", false}})};
-  EXPECT_EQ(RulesOfClaim(written).value()->claim().older_text, older.dump());
-}
-
 }  // namespace
 }  // namespace skein::auth

@@ -9,8 +9,6 @@
 #include "broker/access/auth/principal.h"
 #include "broker/access/users/import/read.h"
 #include "broker/access/users/user_json.h"
-#include "broker/access/users/validators.h"
-#include "broker/base/cluster_version.h"
 
 namespace skein::users {
 namespace {
@@ -92,30 +90,6 @@ TEST(DenialsTest, AGrantMeansTheSameInCredentialsAndInAnImport) {
     EXPECT_TRUE(rules->Check({"id", "ann"}, auth::kShare, "jobs", "jobs", "g").allowed);
     EXPECT_FALSE(rules->Check({"id", "ann"}, auth::kShare, "jobs", "jobs", "h").allowed);
   }
-}
-
-TEST(DenialsTest, NewFormsWaitForTheClusterVersion) {
-  const auto version_for = [](EntryKind kind, std::string value) {
-    catalog::Batch batch;
-    catalog::Change& change = batch.changes.emplace_back();
-    change.kind = kind;
-    change.key = "a";
-    change.value = std::move(value);
-    return WithNeededVersion(std::move(batch)).cluster_version;
-  };
-  const auto role = [](const char* filter) {
-    return Encode(ImportedFromEmqx(DenialBeforeGrant("all", filter)));
-  };
-  const auto user = [](const std::string& iterations) {
-    User made{"a"};
-    made.passwords = {
-        *auth::PasswordHash::Parse("$pbkdf2$md5$" + iterations + "$YQ==$kAFQmDzST7DWlj99KOF/cg==")};
-    return Encode(made);
-  };
-  EXPECT_LT(version_for(EntryKind::kRole, role("d/%u")), kForeignFormsVersion);
-  EXPECT_EQ(version_for(EntryKind::kRole, role("d-%u")), kForeignFormsVersion);
-  EXPECT_LT(version_for(EntryKind::kUser, user("500000")), kForeignFormsVersion);
-  EXPECT_EQ(version_for(EntryKind::kUser, user("500001")), kForeignFormsVersion);
 }
 
 TEST(DenialsTest, BlanksAroundALiteralTopic) {

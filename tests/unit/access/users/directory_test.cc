@@ -153,7 +153,7 @@ TEST_F(DirectoryTest, OwnRulesComeFirstAndRolesAreCompiledOnce) {
   const auth::RulesPtr own = directory_.RightsOf("eve")->rules;
   EXPECT_EQ(own->Find({}, auth::kPublish, "a/secret")->source, "user eve, rule 1");
   EXPECT_EQ(own->Find({}, auth::kPublish, "a/b")->source, "role second, rule 1");
-  EXPECT_EQ(directory_.census().UseOf("first").users, 3);
+  EXPECT_EQ(directory_.census().UsersOfRole("first"), 3);
   EXPECT_TRUE(absl::IsResourceExhausted(Commit({EntryKind::kUser, "x", Encode(Device("x"))})));
 }
 

@@ -68,13 +68,6 @@ TEST(EdgeQos0Test, TheWillFollowsIt) {
   )");
 }
 
-// That edge would route QoS 0 too, and hold a DISCONNECT back for it.
-TEST(EdgeQos0Test, AnEdgeOfAnOlderReleaseGetsNoPermit) {
-  RelayedDevice test({.nodes = 3, .unpaced = 0});
-  test.Play("d> publish 2 nobody x q1\n d< puback 2 0x10");
-  EXPECT_EQ(test.routed(), 0U);
-}
-
 // The device sends numbered messages of all kinds, while links and disks work in random order. The
 // first half has no QoS 0, so that the edge routes some of it.
 void PublishAtRandom(Node* node, int count, std::mt19937* random) {

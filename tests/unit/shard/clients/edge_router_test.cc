@@ -34,10 +34,9 @@ TEST(EdgeRouterTest, APublishDoesNotCrossToTheOwnerAndItsPubackWaitsForTheDisk) 
   )");
 }
 
-TEST(EdgeRouterTest, AnOlderClusterVersionARateOrStickyGroupsKeepTheOwnerInThePath) {
+TEST(EdgeRouterTest, ARateOrStickyGroupsKeepTheOwnerInThePath) {
   for (const NodeOptions& options :
-       {NodeOptions{.nodes = 3, .cluster_version = kEdgeRoutingVersion - 1},
-        NodeOptions{.nodes = 3, .publish_rate = 100},
+       {NodeOptions{.nodes = 3, .publish_rate = 100},
         NodeOptions{.nodes = 3, .shares = {.usual = ShareStrategy::kSticky}}}) {
     RelayedDevice test(options);
     test.Play(R"(
@@ -139,7 +138,7 @@ TEST(EdgeRouterTest, ADisconnectBehindALargePacketDoesNotWait) {
 
 TEST(RelayedPauseTest, InputThatArrivesDuringAShortPauseIsRead) {
   RelayedDevice test(
-      {.nodes = 3, .limits = {.max_match_steps = 16}, .cluster_version = kEdgeRoutingVersion - 1});
+      {.nodes = 3, .limits = {.max_match_steps = 16}, .shares = {.usual = ShareStrategy::kSticky}});
   std::string burst = "publish - nobody x";
   for (int i = 0; i < 24; ++i) {
     burst += " + publish - nobody x";

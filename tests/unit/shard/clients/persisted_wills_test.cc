@@ -368,20 +368,5 @@ INSTANTIATE_TEST_SUITE_P(NodesDurableCrashes, TokenWillsTest,
                          ::testing::Combine(::testing::Values(1, 3), ::testing::Bool(),
                                             ::testing::Bool()));
 
-class PersistedWillsVersionTest : public PersistedWillsScene {
- protected:
-  PersistedWillsVersionTest()
-      : PersistedWillsScene({.nodes = 3, .copies = 2, .cluster_version = kFirstClusterVersion}) {}
-};
-
-TEST_F(PersistedWillsVersionTest, OnlyThoseOfOtherEdgesWaitForTheClusterVersion) {
-  Online("a", "id=@a1");
-  Play("crash\nwait 5000");
-  ExpectRetained("online");
-  Online("a", "id=@a0");
-  Play("crash\nwait 5000");
-  ExpectRetained("offline");
-}
-
 }  // namespace
 }  // namespace skein::shard::clients

@@ -18,6 +18,7 @@
 #include "broker/shard/clients/lifecycle.h"
 #include "broker/shard/clients/relay.h"
 #include "broker/shard/node/broker.h"
+#include "broker/shard/topology/route_stream.h"
 #include "storage/memory/retained_store.h"
 #include "storage/memory/session_store.h"
 #include "tests/support/client_packets.h"
@@ -68,6 +69,27 @@ class Ear final : public Peers {
   std::string refusal_;
 };
 
+// The route stream to an edge that ignores routes, and only tells when the node enlists.
+class EdgeRoutes final : public RouteStream {
+ public:
+  explicit EdgeRoutes(std::function<void()> on_enlist) : on_enlist_(std::move(on_enlist)) {}
+
+  void Send(std::vector<RouteBatch>* batches) override {
+    for (const RouteBatch& batch : std::exchange(*batches, {})) {
+      for (const RouteMail& route : batch.routes) {
+        const auto* const enlistment = std::get_if<RouteEnlistment>(&route);
+        if (enlistment != nullptr && enlistment->step == RouteEnlistment::Step::kEnlist)
+          on_enlist_();
+      }
+    }
+  }
+  size_t Unsent(ShardId /*from*/) const override { return 0; }
+  std::optional<RouteBatch> Take(ShardId /*from*/) override { return std::nullopt; }
+
+ private:
+  std::function<void()> on_enlist_;
+};
+
 // A client id of that shard of two.
 std::string IdOfShard(ShardId shard, const char* prefix = "c") {
   for (int i = 0;; ++i) {
@@ -95,7 +117,9 @@ class RelayTest : public testing::Test {
   RelayTest() : broker_(Options(), PortsOf()) {
     broker_.SetPeers(&ear_, nullptr);
     EXPECT_TRUE(broker_.Start().ok());
-    broker_.OnCluster(LinkUp{.node = kEdge, .shards = 1, .epoch = 1});
+    const auto routes = std::make_shared<EdgeRoutes>(
+        [this] { Bring(0, RouteEnlistment{RouteEnlistment::Step::kConfirm}); });
+    broker_.OnCluster(LinkUp{.node = kEdge, .shards = 1, .epoch = 1, .routes = routes});
   }
 
   static BrokerOptions Options() {

@@ -144,17 +144,13 @@ TEST_P(FailureTest, TheReplayOfOneDeadLetterWaitsForRoom) {
 }
 
 TEST_P(FailureTest, WithoutDeadLettersAnErrorCodeIsACountedDrop) {
-  NodeOptions older = Declaring(Options());
-  older.cluster_version = 3;
-  for (const NodeOptions& options : {Options(), older}) {
-    Crew crew(options);
-    crew["a"].rejects = true;
-    crew.Join("a");
-    crew.Publish(5);
-    EXPECT_EQ(
-        crew.Total([&](ShardId at) { return crew.node().Dropped(DropReason::kRejected, at); }), 5U);
-    EXPECT_EQ(crew.node().session(kDeadJobs), nullptr);
-  }
+  Crew crew(Options());
+  crew["a"].rejects = true;
+  crew.Join("a");
+  crew.Publish(5);
+  EXPECT_EQ(crew.Total([&](ShardId at) { return crew.node().Dropped(DropReason::kRejected, at); }),
+            5U);
+  EXPECT_EQ(crew.node().session(kDeadJobs), nullptr);
 }
 
 TEST_P(FailureTest, DeadLettersObeyWhenFull) {

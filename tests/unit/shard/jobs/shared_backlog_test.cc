@@ -361,29 +361,5 @@ TEST(ClusterBacklogTest, AMoveGoesOnWhenItsPartitionMovesOrItsLinkBreaks) {
   }
 }
 
-TEST(ClusterBacklogTest, AtClusterVersion1ItStaysWithItsMembers) {
-  NodeOptions options;
-  options.nodes = 3;
-  options.cluster_version = 1;
-  options.shares.usual = ShareStrategy::kHashTopic;
-  Crew crew(options);
-  crew.node().on_mail = [](ShardId, ShardId, Mail* mail) {
-    const auto* const route = std::get_if<RouteChange>(mail);
-    EXPECT_FALSE(route != nullptr && routing::GroupWeight::Decode(route->weight).has_backlog());
-    EXPECT_FALSE(std::holds_alternative<GroupOffer>(*mail));
-    return true;
-  };
-  crew.AllAway({"a"});
-  crew.Publish(10);
-  crew.Join("b");
-  crew.Publish(10);
-  crew.Run(1'000);
-  EXPECT_EQ(crew.Sorted(), Numbers(11, 20));
-  crew["a"].durable = false;  // a clean start ends its session
-  crew.Connect("a");
-  crew.Finish(20);
-  EXPECT_EQ(crew.Sorted(), Numbers(1, 20));
-}
-
 }  // namespace
 }  // namespace skein::shard::groups

@@ -377,26 +377,6 @@ TEST(ClusterWorkQueueTest, ABacklogRestsWhileARouteLeadsToNoMember) {
   crew.Finish(10);
 }
 
-TEST(ClusterWorkQueueTest, AHungMemberKeepsItsJobsUntilTheClusterIsFinalized) {
-  uint32_t version = 2;
-  Crew crew({.nodes = 3, .complete = [&version](ShardOptions*, Ports* ports) {
-               ports->cluster_version = [&version] { return version; };
-             }});
-  JoinHung(&crew, "hung");
-  crew.Publish(10);
-  crew.Publish(40);
-  crew.Join("idle");
-  crew.Run(1'000);
-  EXPECT_TRUE(crew.done().empty());
-  routing::RouteTable::Cursor cursor;
-  crew.node().core(0).state().env.Routes()->Walk(
-      &cursor, UINT32_MAX, [](routing::Destination) { return true; },
-      [](std::string_view, routing::Destination, uint32_t weight) { EXPECT_EQ(weight, 2U); });
-  version = 3;
-  crew.Run(1'000);
-  EXPECT_EQ(crew.Sorted(), Numbers(11, 50));
-}
-
 // The node's own quota cuts no queue while any cut is open.
 TEST(TenantCutTest, ItEndsAtTheFirstJobOfADeclaredQueue) {
   Crew crew(Declaring({}));

@@ -340,30 +340,12 @@ TEST_F(PeerLinksTest, ALinkIsFinishedOnlyWhenItsLastRoutesHaveArrived) {
   EXPECT_THAT(b_.notes.ended, ElementsAre("finished"));
 }
 
-TEST_F(PeerLinksTest, AMarkerOnALinkWithoutARouteStreamEndsIt) {
-  b_.links().OnUp(0, kEpoch, nullptr);
-  a_.Send(0, Route("route"));
-  a_.Send(0, Publish("after"));
-  Run();
-  EXPECT_THAT(b_.got, IsEmpty());
-  EXPECT_THAT(b_.notes.ended, ElementsAre("a marker for routes that were not sent"));
-}
-
-TEST_F(PeerLinksTest, WithoutARouteStreamRoutesAreMail) {
-  a_.links().OnUp(1, kEpoch, nullptr);
-  b_.links().OnUp(0, kEpoch, nullptr);
-  a_.Send(0, Route("route"));
-  a_.Send(0, Publish("after"));
-  Run();
-  EXPECT_THAT(b_.got, ElementsAre("route", "after"));
-}
-
 TEST_F(PeerLinksTest, AnotherLifeOfALinkHearsNothingOfThisOne) {
   a_.Send(0, Publish("lost"));
   a_.links().OnDown(1);
   EXPECT_FALSE(a_.links().IsCurrent(1, kEpoch));
   a_.Send(0, Publish("to nobody"));
-  a_.links().OnUp(1, kEpoch + 1);
+  a_.links().OnUp(1, kEpoch + 1, a_.routes);
   a_.Connect(-1, 0);  // of the life before
   Run();
   EXPECT_THAT(b_.got, IsEmpty());

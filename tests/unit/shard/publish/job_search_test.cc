@@ -122,20 +122,6 @@ TEST(JobSearchTest, WithoutACoordinatorAJobOfABacklogWaitsForTheNodeThatMayHaveI
   scene.Play("wait 16000\n wait 16000\n revive 1\n wait 1000");
 }
 
-TEST(JobSearchTest, AJobThatMovedBeforeAnUpgradeIsRecognisedAfterIt) {
-  uint32_t version = 2;
-  Scene scene({.nodes = 3, .complete = [&version](ShardOptions* /*shard*/, Ports* ports) {
-                 ports->cluster_version = [&version] { return version; };
-               }});
-  scene.Play("p> publish 1 t job q2\n p< pubrec 1\n wait 1000");
-  scene.held().HoldFor<GroupAnswer>(2);
-  scene.JoinA();
-  scene.Play("wait 200\n a< publish t job q2 #1\n crash 2");
-  scene.node().on_mail = nullptr;
-  version = 3;
-  scene.Play("revive 2\n wait 1000\n wait 1000");
-}
-
 TEST(JobSearchTest, FollowsAPartitionThatMovesToAShardThatWasAsked) {
   Scene scene({.nodes = 3});
   scene.JoinA();
@@ -194,42 +180,39 @@ TEST(JobSearchTest, AFailoverGivesNoJobToASecondMember) {
 
 // Node 1 has loaded the member "c", and does not know yet that "a" is a member too.
 TEST(JobSearchTest, ANodeThatStillLoadsAMemberGivesItsJobToNoOther) {
-  for (const uint32_t version : {2U, kNewestClusterVersion}) {
-    SCOPED_TRACE(version);
-    Scene scene({.nodes = 3, .copies = 3, .cluster_version = version});
-    Node& node = scene.node();
-    scene.JoinA();
-    scene.DoUnconfirmedJob();
-    scene.Play(R"(
-      b> unsubscribe 2 $share/g/t
-      b< unsuback 2 0x00
-      c> connect id=@c1 keep expiry=1000 at=1
-      c< connack
-      c> subscribe 1 $share/g/t q2
-      c< suback 1 0x02
-      a drops
-    )");
-    bool repeated = false;
-    scene.held().Hold([&](ShardId /*from*/, ShardId to, const Mail& mail) {
-      repeated |= to == 1 && std::holds_alternative<ForwardedPublish>(mail);
-      const auto* const answer = std::get_if<CopyAnswer>(&mail);
-      return answer != nullptr && answer->partition == scene.PartitionOfA();
-    });
-    node.Die(1);
-    node.Boot(1);
-    scene.Play("join 1 2\n c< closed\n join 0 1\n p< pubrec 1\n wait 100");
-    ASSERT_TRUE(repeated);
-    ASSERT_EQ(node.session(IdOf(1, "a")), nullptr);
-    scene.held().Deliver();
-    node.Settle();
-    node.FinishBoot(1);
-    scene.Play(R"(
-      wait 1000
-      c> connect id=@c1 keep expiry=1000 at=1
-      c< connack present
-      wait 1000
-    )");
-  }
+  Scene scene({.nodes = 3, .copies = 3});
+  Node& node = scene.node();
+  scene.JoinA();
+  scene.DoUnconfirmedJob();
+  scene.Play(R"(
+    b> unsubscribe 2 $share/g/t
+    b< unsuback 2 0x00
+    c> connect id=@c1 keep expiry=1000 at=1
+    c< connack
+    c> subscribe 1 $share/g/t q2
+    c< suback 1 0x02
+    a drops
+  )");
+  bool repeated = false;
+  scene.held().Hold([&](ShardId /*from*/, ShardId to, const Mail& mail) {
+    repeated |= to == 1 && std::holds_alternative<ForwardedPublish>(mail);
+    const auto* const answer = std::get_if<CopyAnswer>(&mail);
+    return answer != nullptr && answer->partition == scene.PartitionOfA();
+  });
+  node.Die(1);
+  node.Boot(1);
+  scene.Play("join 1 2\n c< closed\n join 0 1\n p< pubrec 1\n wait 100");
+  ASSERT_TRUE(repeated);
+  ASSERT_EQ(node.session(IdOf(1, "a")), nullptr);
+  scene.held().Deliver();
+  node.Settle();
+  node.FinishBoot(1);
+  scene.Play(R"(
+    wait 1000
+    c> connect id=@c1 keep expiry=1000 at=1
+    c< connack present
+    wait 1000
+  )");
 }
 
 TEST(JobSearchTest, ASearchThatFindsNothingEndsOnTheArbiter) {

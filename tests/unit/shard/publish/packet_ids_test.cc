@@ -11,8 +11,8 @@
 namespace skein::shard::publish {
 namespace {
 
-NodeOptions TwoCopiesOfAQueue(uint32_t cluster_version = kNewestClusterVersion) {
-  return {.nodes = 3, .copies = 2, .cluster_version = cluster_version, .queues = {{"g", "jobs/#"}}};
+NodeOptions TwoCopiesOfAQueue() {
+  return {.nodes = 3, .copies = 2, .queues = {{"g", "jobs/#"}}};
 }
 
 void MoveSessionOf(const std::string& name, Crew* crew) {
@@ -62,19 +62,13 @@ TEST(PacketIdsTest, ALatePubackAfterAReconnectEndsNoJob) {
 }
 
 TEST(PacketIdsTest, ALatePubackAfterAMoveEndsNoJob) {
-  for (const uint32_t version : {kWorkQueuesVersion, kNewestClusterVersion}) {
-    SCOPED_TRACE(version);
-    Crew crew(TwoCopiesOfAQueue(version));
-    ExpectSecondJobSurvives(&crew, [&] { MoveSessionOf("slow", &crew); });
-  }
+  Crew crew(TwoCopiesOfAQueue());
+  ExpectSecondJobSurvives(&crew, [&] { MoveSessionOf("slow", &crew); });
 }
 
 TEST(PacketIdsTest, ALatePubackAfterACrashEndsNoJob) {
-  for (const uint32_t version : {kWorkQueuesVersion, kNewestClusterVersion}) {
-    SCOPED_TRACE(version);
-    Crew crew(TwoCopiesOfAQueue(version));
-    ExpectSecondJobSurvives(&crew, [&] { crew.node().Crash(); });
-  }
+  Crew crew(TwoCopiesOfAQueue());
+  ExpectSecondJobSurvives(&crew, [&] { crew.node().Crash(); });
 }
 
 TEST(PacketIdsTest, TheyKeepCountingThroughReconnectsMovesAndRestarts) {

@@ -71,8 +71,8 @@ TEST_F(RetainedQuorumTest, InOneZoneTheDisksAreOnDifferentMachines) {
   ExpectPubackAfter({0, 1, 2});
 }
 
-TEST_F(RetainedQuorumTest, BesideAnOlderReleaseAllDisksAreAwaited) {
-  Start({.unpaced = 2});
+TEST_F(RetainedQuorumTest, BesideANodeThatDoesNotSyncEachCommitAllDisksAreAwaited) {
+  Start({.unsynced = 2});
   ExpectPubackAfter({0, 1, 3, 4, 2});
   ExpectPubackAfter({2, 0, 1, 3, 4});
 }

@@ -221,14 +221,6 @@ TEST_F(UnroutedJobTest, TheyOutliveItsConnection) {
   ExpectBothAtTheDurableMember();
 }
 
-TEST(UnroutedVersionTest, BeforeTheClusterVersionThePublishIsRefused) {
-  NodeOptions options = ThreeNodes();
-  options.cluster_version = kFirstClusterVersion;
-  Transcript transcript(options);
-  transcript.Play(Script(kOnlyNode0IsBack));
-  transcript.Play("p> publish 1 t a q1\np< puback 1 0x97");
-}
-
 TEST(HintTargetTest, IsReadFromItsClientId) {
   HintTarget target;
   target.unrouted.Add(3);

@@ -212,10 +212,8 @@ TEST_F(HeavyUserTest, IdentifiersAndTheGroupsNameCount) {
   EXPECT_GT(node().session("many")->held_bytes(), 4U * 256);
 }
 
-// From cluster version 4 on there is one copy.
-TEST_F(HeavyUserTest, PropertiesAreBoundedAndTheirCopiesWaitForTheDisk) {
+TEST_F(HeavyUserTest, PropertiesAreBoundedAndCountOnce) {
   NodeOptions options;
-  options.cluster_version = kLargePropertiesVersion - 1;
   options.limits.max_total_queued_bytes = 100 * kMegabyte;
   options.limits.max_waiting_bytes = kMegabyte;
   options.limits.max_property_bytes = 128'000;
@@ -230,12 +228,8 @@ TEST_F(HeavyUserTest, PropertiesAreBoundedAndTheirCopiesWaitForTheDisk) {
         {.topic = "hog", .qos = Qos::kAtLeastOnce, .packet_id = 1, .properties = block.bytes()});
   };
   ASSERT_EQ(Login("hog", "source"), 0);
-  node().disk_runs = false;
-  EXPECT_FALSE(Answer(with_properties(2)).has_value());
-  EXPECT_LT(scene().Used(), 2 * kMegabyte);
-  node().disk_runs = true;
-  EXPECT_EQ(Answer({}).value_or(Closed()).type, mqtt::PacketType::kPuback);
-  EXPECT_GT(scene().Used(), 10 * kMegabyte);
+  EXPECT_EQ(Answer(with_properties(2)).value_or(Closed()).type, mqtt::PacketType::kPuback);
+  EXPECT_LT(node().core(0).state().quota.budgets.all().counted(), 2 * kMegabyte);
   EXPECT_EQ(Answer(with_properties(3)).value_or(Closed()).reason, 0x95);
 }
 

@@ -8,14 +8,12 @@
 namespace skein::shard::retained {
 namespace {
 
-// The parameter is the node that runs an older release.
-class ComparisonTest : public testing::TestWithParam<NodeNumber> {
+class ComparisonTest : public testing::Test {
  protected:
   static constexpr NodeNumber kNodes = 4;
   static constexpr int kTopics = 600;
 
-  ComparisonTest()
-      : node_({.nodes = kNodes, .fixed = true, .table_slice = 16, .unpaced = GetParam()}) {
+  ComparisonTest() : node_({.nodes = kNodes, .fixed = true, .table_slice = 16}) {
     node_.Advance(1'000);
     node_.on_mail = [this](ShardId, ShardId, Mail* mail) {
       sent_ += std::holds_alternative<RetainedChange>(*mail) ? 1 : 0;
@@ -46,15 +44,12 @@ class ComparisonTest : public testing::TestWithParam<NodeNumber> {
                 node_.retained(0).Digest(node_.now()).buckets);
     }
   }
-  void ExpectSent(int least) const {
-    EXPECT_TRUE(GetParam() == kNoNode ? sent_ == least : sent_ >= least) << sent_;
-  }
 
   Node node_;
   int sent_ = 0;
 };
 
-TEST_P(ComparisonTest, TwoNewNodesGetEachMessageOnce) {
+TEST_F(ComparisonTest, TwoNewNodesGetEachMessageOnce) {
   for (const NodeNumber each : {2, 3})
     node_.Kill(each);
   for (int number = 0; number < kTopics; ++number)
@@ -69,10 +64,10 @@ TEST_P(ComparisonTest, TwoNewNodesGetEachMessageOnce) {
     node_.FinishBoot(each);
   node_.Settle();
   ExpectAllEqual();
-  ExpectSent(2 * kTopics);
+  EXPECT_EQ(sent_, 2 * kTopics);
 }
 
-TEST_P(ComparisonTest, ANodeThatReturnsGetsWhatItMissedAndGivesWhatOnlyItHas) {
+TEST_F(ComparisonTest, ANodeThatReturnsGetsWhatItMissedAndGivesWhatOnlyItHas) {
   node_.Kill(3);
   int differences = 0;
   std::mt19937 random(1);
@@ -90,10 +85,10 @@ TEST_P(ComparisonTest, ANodeThatReturnsGetsWhatItMissedAndGivesWhatOnlyItHas) {
   node_.Revive(3);
   ExpectAllEqual();
   // A peer cannot tell a newer message from an older one by its fingerprint, so it sends its own.
-  EXPECT_TRUE(GetParam() != kNoNode || sent_ < 2 * differences) << sent_;
+  EXPECT_LT(sent_, 2 * differences);
 }
 
-TEST_P(ComparisonTest, AnotherPeerSendsTheRestWhenTheFirstOneFails) {
+TEST_F(ComparisonTest, AnotherPeerSendsTheRestWhenTheFirstOneFails) {
   node_.Kill(3);
   for (int number = 0; number < kTopics; ++number)
     Write(number, "x", 0, 2);
@@ -107,10 +102,10 @@ TEST_P(ComparisonTest, AnotherPeerSendsTheRestWhenTheFirstOneFails) {
   node_.Part(0, 3);
   node_.Settle();
   ExpectAllEqual();
-  ExpectSent(kTopics);
+  EXPECT_EQ(sent_, kTopics);
 }
 
-TEST_P(ComparisonTest, ACatchUpIsAwaitedUntilItStalls) {
+TEST_F(ComparisonTest, ACatchUpIsAwaitedUntilItStalls) {
   node_.Kill(3);
   for (int number = 0; number < kTopics; ++number)
     Write(number, "x", 0, 2);
@@ -118,8 +113,7 @@ TEST_P(ComparisonTest, ACatchUpIsAwaitedUntilItStalls) {
   for (const NodeNumber peer : {0, 1, 2})
     node_.Join(3, peer);
   node_.FinishBoot(3);
-  // An older release takes no steps that could be seen.
-  while (GetParam() == kNoNode && sent_ < kTopics / 2) {
+  while (sent_ < kTopics / 2) {
     node_.Sneak(AntiEntropy::kLongestStallMs / 8);
     node_.Step();
   }
@@ -128,8 +122,6 @@ TEST_P(ComparisonTest, ACatchUpIsAwaitedUntilItStalls) {
   node_.Advance(AntiEntropy::kLongestStallMs);
   EXPECT_FALSE(node_.LacksRetained(3));
 }
-
-INSTANTIATE_TEST_SUITE_P(Releases, ComparisonTest, testing::Values(kNoNode, 0, 3));
 
 // One topic changes so often that node 1 is always one message behind node 0.
 class BusyTopicTest : public testing::Test {

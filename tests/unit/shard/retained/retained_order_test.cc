@@ -137,30 +137,26 @@ TEST(RetainedOrderTest, Qos0FollowsAReleaseThatTheClientHasMissed) {
   )");
 }
 
-TEST(RetainedOrderTest, TheOrderOutlivesACrashInEachClusterVersion) {
-  for (const uint32_t version : {kFirstClusterVersion, kNewestClusterVersion}) {
-    NodeOptions options;
-    options.cluster_version = version;
-    Transcript t(options);
-    Begin(t);
-    t.Play(R"(
-      s drops
-      p> publish 1 a offline q1 retain + publish 2 b offline q1 retain + publish - a online retain
-      p< puback 1
-      p< puback 2
-      p drops
-      crash
-      p> connect
-      p< connack
-      p> publish - b online retain
-      s> connect keep expiry=1000
-      s< connack present
-      s< publish a offline q1 #1
-      s< publish b offline q1 #2
-      s< publish a online
-      s< publish b online
-    )");
-  }
+TEST(RetainedOrderTest, TheOrderOutlivesACrash) {
+  Transcript t;
+  Begin(t);
+  t.Play(R"(
+    s drops
+    p> publish 1 a offline q1 retain + publish 2 b offline q1 retain + publish - a online retain
+    p< puback 1
+    p< puback 2
+    p drops
+    crash
+    p> connect
+    p< connack
+    p> publish - b online retain
+    s> connect keep expiry=1000
+    s< connack present
+    s< publish a offline q1 #1
+    s< publish b offline q1 #2
+    s< publish a online
+    s< publish b online
+  )");
 }
 
 TEST(RetainedOrderTest, Qos1DoesNotOvertakeBufferedQos0) {

@@ -41,16 +41,12 @@ constexpr const char* kNothingAfterACrash = R"(
     s< pingresp
   )";
 
-TEST(RetainedResumeTest, AfterAReconnectInEachClusterVersion) {
-  for (const uint32_t version : {kFirstClusterVersion, kNewestClusterVersion}) {
-    NodeOptions options;
-    options.cluster_version = version;
-    Transcript t(options);
-    BeginReplay(t);
-    t.Play("s drops");
-    t.Play(kTheRest);
-    t.Play(kNothingAfterACrash);
-  }
+TEST(RetainedResumeTest, AfterAReconnect) {
+  Transcript t;
+  BeginReplay(t);
+  t.Play("s drops");
+  t.Play(kTheRest);
+  t.Play(kNothingAfterACrash);
 }
 
 TEST(RetainedResumeTest, AfterATakeover) {
@@ -81,15 +77,6 @@ TEST(RetainedResumeTest, AfterACrashWithTheClientConnectedItRepeats) {
   BeginReplay(t);
   t.Play("crash");
   EXPECT_EQ(t.PlayAndCount("s> connect keep expiry=1000")["s"], 1 + 2 + 4);
-}
-
-TEST(RetainedResumeTest, ClusterVersion1StoresNoMark) {
-  NodeOptions options;
-  options.cluster_version = kFirstClusterVersion;
-  Transcript t(options);
-  BeginReplay(t);
-  t.Play("s drops\ncrash");
-  EXPECT_EQ(t.PlayAndCount("s> connect keep expiry=1000")["s"], 1 + 2);
 }
 
 TEST(RetainedResumeTest, AFilterUnderWhichNothingIsRetainedCostsOneRecord) {

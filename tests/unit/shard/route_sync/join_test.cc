@@ -16,8 +16,7 @@ class JoinScene {
   static constexpr size_t kRoutes = 40;
   static constexpr size_t kSlice = 4;
 
-  explicit JoinScene(ShardId shards = 1, NodeNumber unpaced = kNoNode)
-      : t_(OptionsOf(shards, unpaced)) {
+  explicit JoinScene(ShardId shards = 1) : t_(OptionsOf(shards)) {
     Play("crash 2\ns> connect id=@s0 keep expiry=1000 at=0\ns< connack");
     for (size_t i = 0; i < kRoutes; ++i)
       Play(absl::StrCat("s> subscribe 1 old/", i, " q1\ns< suback 1 0x01"));
@@ -53,11 +52,10 @@ class JoinScene {
   }
 
  private:
-  static NodeOptions OptionsOf(ShardId shards, NodeNumber unpaced) {
+  static NodeOptions OptionsOf(ShardId shards) {
     NodeOptions options = ThreeNodes();
     options.shards = shards;
     options.table_slice = kSlice;
-    options.unpaced = unpaced;
     options.complete = [](ShardOptions* shard, Ports*) { shard->join_timeout_ms = 10'000; };
     return options;
   }
@@ -119,14 +117,10 @@ TEST(JoinTest, RoutesMayChangeBetweenTheSlices) {
   EXPECT_THAT(scene.node().CompareRoutes(), testing::IsEmpty());
 }
 
-TEST(JoinTest, RoutesAreKeyedOnlyWhenAllNodesCanTakeKeys) {
-  for (const uint32_t version : {kKeyedRoutesVersion - 1, kKeyedRoutesVersion}) {
-    NodeOptions options = ThreeNodes();
-    options.cluster_version = version;
-    Transcript t(options);
-    t.Play(Script("s> connect id=@s0 at=0\ns< connack\ns> subscribe 1 a q1\ns< suback 1 0x01"));
-    EXPECT_EQ(t.node().core(0).state().env.Routes()->keyed() > 0, version == kKeyedRoutesVersion);
-  }
+TEST(JoinTest, RoutesAreKeyed) {
+  Transcript t(ThreeNodes());
+  t.Play(Script("s> connect id=@s0 at=0\ns< connack\ns> subscribe 1 a q1\ns< suback 1 0x01"));
+  EXPECT_GT(t.node().core(0).state().env.Routes()->keyed(), 0U);
 }
 
 // One session of node 0 has many filters. Node 2 answers the announcer only when the test says so.
@@ -220,22 +214,6 @@ TEST_F(AnnouncementTest, ANodeThatStartsWithPartitionsKeepsThePace) {
   t_.Play("wait 2000");
   EXPECT_TRUE(IsServed());
   EXPECT_THAT(t_.node().CompareRoutes(), testing::IsEmpty());
-}
-
-TEST(JoinTest, APeerOfAnOlderReleaseGetsNoNewMailAndIsWaitedFor) {
-  JoinScene scene(/*shards=*/1, /*unpaced=*/2);
-  scene.node().on_mail = [](ShardId, ShardId, Mail* mail) {
-    EXPECT_FALSE(std::holds_alternative<RoutePace>(*mail) ||
-                 std::holds_alternative<RouteEnlistment>(*mail) ||
-                 std::holds_alternative<RetainedQuestion>(*mail) ||
-                 std::holds_alternative<RetainedAnswer>(*mail));
-    return true;
-  };
-  scene.Round();
-  scene.Play("s> subscribe 2 new q1");
-  scene.RunWithoutJoiner();
-  scene.Play("step\nrelease mail\ns< suback 2 0x01");
-  EXPECT_THAT(scene.node().CompareRoutes(), testing::IsEmpty());
 }
 
 TEST(JoinTest, ANodeDoesNotTrustTheTableOfAPeerThatFailedWhileItSkippedTheNode) {

@@ -122,7 +122,7 @@ TEST_F(RouteOrderTest, AllRouteMailButAcknowledgementsLeavesTheConnection) {
   EXPECT_TRUE(std::holds_alternative<RowChange>(mail[0]));
   EXPECT_TRUE(std::holds_alternative<RouteApplied>(mail[2]));
   ASSERT_EQ(sent_.size(), 1u);
-  EXPECT_EQ(sent_[0].routes.size(), std::variant_size_v<RouteMail> - 1);
+  EXPECT_EQ(sent_[0].routes.size(), std::variant_size_v<RouteMail>);
 }
 
 TEST_F(RouteOrderTest, AWholeTableIsSentAndAppliedInBoundedPieces) {

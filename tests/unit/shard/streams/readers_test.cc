@@ -203,18 +203,6 @@ TEST(StreamReadersTest, AReaderStaysConnectedIfItsStreamHasASuccessorOrMayStillB
   EXPECT_FALSE(reader.open());
 }
 
-TEST(StreamReadersTest, StreamsWaitForTheClusterVersion) {
-  NodeOptions options = WithStream();
-  options.cluster_version = kStreamsVersion - 1;
-  StreamScene scene(options);
-  StreamClient reader(&scene.node(), {.id = "r", .durable = true});
-  scene.Connect(&reader);
-  EXPECT_EQ(scene.Subscribe(&reader, "t/a", "1h"), 0x8F);
-  EXPECT_THAT(ReasonOfSuback(reader), HasSubstr("cluster finalize"));
-  EXPECT_EQ(scene.node().session("$stream/past"), nullptr);
-  EXPECT_THAT(scene.warnings(), testing::Contains(HasSubstr("stream.awaits_finalize")));
-}
-
 TEST(StreamReadersTest, TheSameOffsetKeepsADurableReadersPositionOverACrash) {
   StreamScene scene(WithStream());
   StreamClient reader(&scene.node(), {.id = "r", .durable = true});

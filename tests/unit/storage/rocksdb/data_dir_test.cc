@@ -19,11 +19,11 @@ TEST(DataDir, MakesTheFoldersAboveItAndWritesTheFormat) {
   const TempFolder temp;
   const std::string path = temp / "var/lib/skein/";
   ASSERT_EQ(Refusal(path), "");
-  EXPECT_EQ(ReadAll(path + "/FORMAT"), "version 1\npartitions 4\nquotas_from_disk 1\n");
+  EXPECT_EQ(ReadAll(path + "/FORMAT"), "version 5\npartitions 4\nquotas_from_disk 1\n");
   EXPECT_TRUE(std::filesystem::is_directory(path + "/db"));
   const auto format = ReadFormat(path);
   ASSERT_TRUE(format.ok());
-  EXPECT_EQ(format->version, kFirstClusterVersion);
+  EXPECT_EQ(format->version, kOldestClusterVersion);
   EXPECT_EQ(format->partitions, 4u);
 }
 
@@ -56,10 +56,11 @@ TEST(DataDir, RefusesASecondOwnerAndSaysWhoTheFirstIs) {
 
 TEST(DataDir, TheFormatRisesAndNeverFalls) {
   const TempFolder temp;
+  WriteAll(temp / "FORMAT", "version 1\npartitions 4\n");
   ASSERT_EQ(Refusal(temp.path()), "");
   ASSERT_TRUE(RaiseFormat(temp.path(), 2).ok());
   ASSERT_TRUE(RaiseFormat(temp.path(), 1).ok());
-  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 2\npartitions 4\nquotas_from_disk 1\n");
+  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 2\npartitions 4\n");
   EXPECT_EQ(Refusal(temp.path()), "");
 }
 
@@ -96,7 +97,7 @@ TEST(DataDir, GoesOnAfterACrashBeforeTheFormatWasWritten) {
   std::filesystem::create_directory(temp / "db");
   WriteAll(temp / "FORMAT.new", "vers");
   EXPECT_EQ(Refusal(temp.path()), "");
-  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 1\npartitions 4\nquotas_from_disk 1\n");
+  EXPECT_EQ(ReadAll(temp / "FORMAT"), "version 5\npartitions 4\nquotas_from_disk 1\n");
 }
 
 TEST(DataDir, NamesThePathThatCannotBeMade) {

@@ -19,6 +19,8 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
 constexpr uint64_t kSession = 1;  // in partition 1
+// A payload of this size is still stored in its record, so it fills the parts of a snapshot.
+constexpr size_t kInlineBytes = 16'000;
 
 StoreOptions Shared() {
   StoreOptions options;
@@ -189,10 +191,11 @@ TEST_F(LogsTest, TheStateIsCopiedInPartsAndTheLogGoesOnBehindIt) {
   ASSERT_TRUE(copy_.Settle(copy_.Enqueue(5, 1, "old")));
   Complete(&copy_, 1, copy_.shard().durable());
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
-  const std::string large(100'000, 'x');
-  for (uint64_t i = 1; i <= 8; ++i)
+  constexpr uint64_t kMessages = 50;
+  const std::string large(kInlineBytes, 'x');
+  for (uint64_t i = 1; i <= kMessages; ++i)
     Write(i, large + std::to_string(i));
-  Complete(&owner_, 8, last_);
+  Complete(&owner_, kMessages, last_);
   std::string from;
   size_t parts = 0;
   StatePart part;
@@ -208,29 +211,29 @@ TEST_F(LogsTest, TheStateIsCopiedInPartsAndTheLogGoesOnBehindIt) {
     ++parts;
   } while (!from.empty());
   EXPECT_GT(parts, 2u);
-  EXPECT_EQ(part.sequence, 8u);
-  Logs(&copy_).SetComplete(1, 8);
-  Store(Write(9, "behind"));
+  EXPECT_EQ(part.sequence, kMessages);
+  Logs(&copy_).SetComplete(1, kMessages);
+  Store(Write(kMessages + 1, "behind"));
   ASSERT_TRUE(copy_.Crash().ok());
-  EXPECT_THAT(Begin(&copy_).tail, SizeIs(1));  // the frame says that eight are complete
-  Complete(&copy_, 9, session::kNoLsn);
+  EXPECT_THAT(Begin(&copy_).tail, SizeIs(1));  // the frame says that the others are complete
+  Complete(&copy_, kMessages + 1, session::kNoLsn);
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
   const std::vector<std::string> payloads = copy_.Payloads(kSession);
-  ASSERT_EQ(payloads.size(), 9u);
-  EXPECT_EQ(payloads[7], large + "8");
-  EXPECT_EQ(payloads[8], "behind");
+  ASSERT_EQ(payloads.size(), kMessages + 1);
+  EXPECT_EQ(payloads[kMessages - 1], large + std::to_string(kMessages));
+  EXPECT_EQ(payloads[kMessages], "behind");
 }
 
-// The copy has "old"; the owner has 8 other messages, in a snapshot that takes several batches.
+// The copy has "old"; the owner has other messages, in a snapshot that takes several batches.
 class StagedSnapshotTest : public LogsTest {
  protected:
   StagedSnapshotTest() {
     copy_.Connect(kOld, "old");
     EXPECT_TRUE(copy_.Settle(copy_.Enqueue(kOld, 1, "old")));
     Complete(&copy_, 1, copy_.shard().durable());
-    for (uint64_t i = 1; i <= 8; ++i)
-      Write(i, std::string(700'000, 'x'));
-    Complete(&owner_, 8, last_);
+    for (uint64_t i = 1; i <= kMessages; ++i)
+      Write(i, std::string(kInlineBytes, 'x'));
+    Complete(&owner_, kMessages, last_);
     do {
       Logs(&owner_).ReadState({1, last_, parts_.empty() ? "" : parts_.back().next});
       for (const size_t before = parts_.size(); parts_.size() == before;)
@@ -251,6 +254,7 @@ class StagedSnapshotTest : public LogsTest {
   }
 
   static constexpr uint64_t kOld = 5;
+  static constexpr uint64_t kMessages = 350;
   std::vector<StatePart> parts_;
 };
 
@@ -262,30 +266,30 @@ TEST_F(StagedSnapshotTest, ACrashBeforeTheLastPartLeavesTheOldCopy) {
   EXPECT_THAT(copy_.Sessions(), SizeIs(1));
   EXPECT_THAT(copy_.Payloads(kOld), ElementsAre("old"));
   Stage(parts_.size());
-  ExpectTheSnapshot(8);
+  ExpectTheSnapshot(kMessages);
 }
 
 TEST_F(StagedSnapshotTest, ACrashBehindTheLastPartLeavesTheSnapshot) {
   Stage(parts_.size());
   ASSERT_TRUE(copy_.Restart().ok());  // does not wait for the installation
-  EXPECT_EQ(Begin(&copy_).end.complete, 8u);
-  ExpectTheSnapshot(8);
+  EXPECT_EQ(Begin(&copy_).end.complete, kMessages);
+  ExpectTheSnapshot(kMessages);
 }
 
 TEST_F(StagedSnapshotTest, FramesAndReadsWaitUntilItIsInstalled) {
-  const LogFrame behind = Write(9, "behind");
+  const LogFrame behind = Write(kMessages + 1, "behind");
   Stage(2);  // and its sender begins again
   Stage(parts_.size());
-  Logs(&copy_).SetComplete(1, 9);
+  Logs(&copy_).SetComplete(1, kMessages + 1);
   Store(behind);
-  ExpectTheSnapshot(9);
+  ExpectTheSnapshot(kMessages + 1);
   EXPECT_FALSE(Logs(&copy_).IsInstalling(1));
 }
 
 TEST_F(StagedSnapshotTest, WhatIsSetAsideIsADataDirectory) {
   parts_.back().set_aside = true;
   Stage(parts_.size());
-  ExpectTheSnapshot(8);
+  ExpectTheSnapshot(kMessages);
   size_t folders = 0;
   for (const auto& entry : std::filesystem::directory_iterator(copy_.directory())) {
     if (!entry.path().filename().string().starts_with("set-aside-")) continue;
@@ -313,9 +317,9 @@ TEST_F(LogsTest, AllPartsAreOfOneMomentWhateverOtherShardsRead) {
   node.Connect(kInPartition0);
   uint64_t sequence = 0;
   session::Lsn last = {};
-  while (sequence < 4)
-    ASSERT_TRUE(
-        node.Settle(last = node.Enqueue(kInPartition0, ++sequence, std::string(200'000, 'x'))));
+  while (sequence < 50)
+    ASSERT_TRUE(node.Settle(
+        last = node.Enqueue(kInPartition0, ++sequence, std::string(kInlineBytes, 'x'))));
   for (int round = 0; round < 20; ++round) {
     Logs(&node).ReadState({0, last, {}});
     other.ReadState({1, session::kNoLsn, {}});

@@ -23,10 +23,6 @@ std::string Image(char filling) {
   return image;
 }
 
-void RaiseToPayloads(StoreNode* node) {
-  ASSERT_TRUE(node->store().database()->RaiseFormat(kLargePayloadVersion).ok());
-}
-
 // After a checkpoint, which a clean stop makes.
 uint64_t PayloadsAfterCheckpoint(StoreNode* node) {
   const TempFolder folder;
@@ -63,17 +59,7 @@ class PayloadsTest : public ::testing::Test {
   StoreNode node_;
 };
 
-TEST_F(PayloadsTest, BeforeTheClusterVersionNoneIsStoredApartButReadsShareThem) {
-  EnqueueForAll();
-  EXPECT_EQ(PayloadsAfterCheckpoint(&node_), 0U);
-  const session::QueuePage one = node_.Read(1);
-  const session::QueuePage two = node_.Read(2);
-  EXPECT_EQ(one.entries.at(0).message->payload().data(),
-            two.entries.at(0).message->payload().data());
-}
-
 TEST_F(PayloadsTest, OneIsKeptOverCrashesUntilTheLastQueueLetsGoInAnyWay) {
-  RaiseToPayloads(&node_);
   EnqueueForAll();
   ASSERT_TRUE(node_.Crash().ok());
   EXPECT_EQ(PayloadsAfterCheckpoint(&node_), 1U);
@@ -99,7 +85,6 @@ TEST_F(PayloadsTest, OneIsKeptOverCrashesUntilTheLastQueueLetsGoInAnyWay) {
 }
 
 TEST_F(PayloadsTest, ACheckpointAmidTheReplayDeletesNoneThatALaterLogNames) {
-  RaiseToPayloads(&node_);
   for (uint64_t number = 1; number <= 3; ++number) {
     node_.Connect(number);
     ASSERT_TRUE(node_.Settle(node_.Enqueue(number, 1, Image(static_cast<char>('a' + number)))));
@@ -110,14 +95,12 @@ TEST_F(PayloadsTest, ACheckpointAmidTheReplayDeletesNoneThatALaterLogNames) {
 }
 
 TEST_F(PayloadsTest, VerifyFindsOtherBytes) {
-  RaiseToPayloads(&node_);
   EnqueueForAll();
   Overwrite(Family::kBodies, BodyKey(kNoPartition, 1).view(), Image('b'));
   EXPECT_THAT(Problems(), ElementsAre(HasSubstr("is damaged")));
 }
 
 TEST_F(PayloadsTest, VerifyFindsWhatWouldNeverBeFreed) {
-  RaiseToPayloads(&node_);
   EnqueueForAll();
   EXPECT_EQ(PayloadsAfterCheckpoint(&node_), 1U);
   Database& database = *node_.store().database();
@@ -131,7 +114,6 @@ TEST_F(PayloadsTest, VerifyFindsWhatWouldNeverBeFreed) {
 }
 
 TEST_F(PayloadsTest, VerifyFindsOneThatIsMissing) {
-  RaiseToPayloads(&node_);
   EnqueueForAll();
   Database& database = *node_.store().database();
   const std::string key = PayloadKey(LargePayload(Image('a')).id().digest_view());
@@ -145,7 +127,6 @@ class CopiedPayloadsTest : public ::testing::Test {
   CopiedPayloadsTest() {
     Begin(&owner_);
     Begin(&copy_);
-    RaiseToPayloads(&owner_);
     owner_.Connect(1);
     EXPECT_TRUE(owner_.Settle(owner_.Enqueue(1, 1, Image('a'))));
     std::vector<replication::Written> written;
@@ -182,7 +163,6 @@ TEST_F(CopiedPayloadsTest, AFrameThatIsNotCompleteHoldsItsPayloadOverACrash) {
   EXPECT_LT(frame_.bytes->size(), 1'000U);
   replication::PayloadHolds holds = PayloadsOf(&copy_).Hold(frame_);
   Fetch(holds);
-  EXPECT_EQ(copy_.store().database()->format(), kLargePayloadVersion);
   ASSERT_TRUE(copy_.Settle(copy_.shard().logs()->Append(frame_)));
   ASSERT_TRUE(copy_.Crash().ok());
   Begin(&copy_);
