@@ -20,12 +20,27 @@ void SetWithoutCoordinator(ops::Cluster* status) {
   status->min_copies = 1;
 }
 
+ops::MemberState MemberStateOf(NodeStatus status) {
+  switch (status) {
+    case NodeStatus::kJoining:
+      return ops::MemberState::kJoining;
+    case NodeStatus::kActive:
+      return ops::MemberState::kActive;
+    case NodeStatus::kStopping:
+      return ops::MemberState::kStopping;
+    case NodeStatus::kDraining:
+      return ops::MemberState::kDraining;
+    case NodeStatus::kAway:
+      break;
+  }
+  return ops::MemberState::kOffline;
+}
+
 std::vector<ops::Member> MembersOf(const CoordinatorView& known) {
   std::vector<ops::Member> members;
   for (const auto& [name, node] : known.state.nodes) {
-    const bool live = node.status != NodeStatus::kAway;
     const std::string address = node.store == 0 ? "" : node.address;  // it is awaited
-    members.push_back({name, node.number, address, live ? NameOf(node.status) : "offline"});
+    members.push_back({name, node.number, address, MemberStateOf(node.status)});
     ops::Member& member = members.back();
     member.zone = ops::UnlessEmpty(node.zone);
     member.machine = ops::UnlessEmpty(node.machine);
@@ -39,10 +54,10 @@ std::vector<ops::Member> MembersOf(const CoordinatorView& known) {
 }  // namespace
 
 ops::Cluster StatusOfSingleNode(const config::Config& config, size_t partitions) {
-  ops::Cluster status{.coordinator = "none", .partitions = partitions};
+  ops::Cluster status{.coordinator = ops::CoordinatorKind::kNone, .partitions = partitions};
   SetWithoutCoordinator(&status);
   status.members.push_back({.node = config.node_id,
-                            .state = "active",
+                            .state = ops::MemberState::kActive,
                             .zone = ops::UnlessEmpty(config.node_zone),
                             .machine = ops::UnlessEmpty(config.node_machine),
                             .self = true,
@@ -70,14 +85,15 @@ std::string ClusterAdmin::NameOf(uint32_t number) const {
 ClusterView ClusterAdmin::ViewOfFixedList(const std::vector<shard::NodeNumber>& linked) const {
   ClusterView view;
   ops::Cluster& status = view.status;
-  status.coordinator = "fixed";
+  status.coordinator = ops::CoordinatorKind::kFixed;
   SetWithoutCoordinator(&status);
   const auto lives = [&](shard::NodeNumber node) {
     return node == parts_.self || absl::c_linear_search(linked, node);
   };
   for (const Member& member : parts_.fixed_members) {
     status.members.push_back(
-        {member.node, member.number, member.address, lives(member.number) ? "active" : "offline"});
+        {member.node, member.number, member.address,
+         lives(member.number) ? ops::MemberState::kActive : ops::MemberState::kOffline});
     if (member.number != parts_.self) continue;
     status.members.back().zone = ops::UnlessEmpty(config_.node_zone);
     status.members.back().machine = ops::UnlessEmpty(config_.node_machine);
@@ -109,7 +125,8 @@ ClusterView ClusterAdmin::ViewOfCoordinator() const {
     status.offline += living == 0 ? 1 : 0;
     status.on_one_machine += known.state.IsOnOneMachine(entry.row) ? 1 : 0;
   }
-  status.coordinator = config_.coordinator();
+  status.coordinator = config_.cluster_etcd.empty() ? ops::CoordinatorKind::kKubernetes
+                                                    : ops::CoordinatorKind::kEtcd;
   status.coordinator_error = ops::OrNull(known.store_error);
   status.needed_nodes = ops::UnlessEmpty(FindNeededNodes(known.state, {}).nodes);
   status.lease = known.node.counted;

@@ -197,7 +197,7 @@ int ClusterDrain(AskedNode& node, uint32_t wait_seconds) {
   if (!node.Ask<ops::DrainNode>()) return node.code;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(wait_seconds);
   while (const auto status = node.Ask<ops::GetCluster>()) {
-    if (status->state == "drained") return node.Print(status->http.body, "drained");
+    if (status->state == ops::NodeState::kDrained) return node.Print(status->http.body, "drained");
     if (std::chrono::steady_clock::now() > deadline) {
       return node.Fail("the node has not handed over all of its partitions within " +
                        std::to_string(wait_seconds) + " s; it goes on");
@@ -218,9 +218,9 @@ int ClusterRebalance(AskedNode& node, uint32_t wait_seconds) {
     const auto status = node.Ask<ops::GetCluster>();
     if (!status) return node.code;
     const std::string reason = EscapeControls(status->rebalance.reason);
-    if (status->rebalance.state == "stopped")
+    if (status->rebalance.state == ops::RebalanceState::kStopped)
       return node.Fail("rebalancing has stopped: " + reason);
-    if (status->rebalance.state != "idle") continue;
+    if (status->rebalance.state != ops::RebalanceState::kIdle) continue;
     if (reason.empty()) return node.Fail("the leading node has changed or restarted");
     return node.Print(status->http.body, "done: " + reason);
   }

@@ -22,7 +22,8 @@ std::string RebalanceText(const ops::Cluster& status) {
 
 void PrintClusterSummary(const ops::Cluster& status, std::ostream& out) {
   std::string coordinator = CellOf(status.coordinator);
-  if (coordinator == "etcd" || coordinator == "kubernetes")
+  if (status.coordinator == ops::CoordinatorKind::kEtcd ||
+      status.coordinator == ops::CoordinatorKind::kKubernetes)
     coordinator +=
         status.lease.value_or(false) ? ", connected" : ", NOT connected, or marked offline";
   PrintRows({{"node", CellOf(status.node)},
@@ -76,7 +77,7 @@ void PrintRisks(const ops::Cluster& status, std::ostream& out) {
   tell(status.offline, "OFFLINE: ",
        " partitions have no copy on a living node, and their durable clients are refused.\n"
        "Start the nodes that are offline" +
-           std::string(status.coordinator == "fixed"
+           std::string(status.coordinator == ops::CoordinatorKind::kFixed
                            ? "."
                            : "; if their disks are lost: `skeinmqctl cluster recover`."));
   if (status.needed_nodes)

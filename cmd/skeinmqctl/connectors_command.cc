@@ -17,10 +17,11 @@ using ops::Connector;
 
 void PrintConnectors(AskedNode& node, const ops::Connectors& answer) {
   const auto state = [](const Connector& row) {
-    return row.untried.value_or(false) ? "running (untried)" : row.state;
+    return row.untried.value_or(false) ? "running (untried)" : ops::TextOf(row.state);
   };
   const auto error = [](const Connector& row) {
-    return row.state == "running" ? row.warning.value_or(std::nullopt) : row.last_error;
+    return row.state == ops::ConnectorState::kRunning ? row.warning.value_or(std::nullopt)
+                                                      : row.last_error;
   };
   Columns<Connector> columns = {{"NAME", &Connector::name},
                                 {"TYPE", &Connector::type},

@@ -79,7 +79,7 @@ class Previewer {
     preview_.creates_tenants = true;
     preview_.tenants.emplace();
     return ForEachRow<ops::ListTenants>({}, &ops::Tenants::tenants, [&](const ops::Tenant& tenant) {
-      (*preview_.tenants)[tenant.name] = {tenant.state == "deleting"};
+      (*preview_.tenants)[tenant.name] = {tenant.state == ops::TenantState::kDeleting};
     });
   }
 

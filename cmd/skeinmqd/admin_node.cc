@@ -20,20 +20,20 @@ namespace {
 
 using Phase = cluster::ClusterAdmin::Phase;
 
-const char* NameOf(Phase phase, bool serving) {
+ops::NodeState StateOfNode(Phase phase, bool serving) {
   switch (phase) {
     case Phase::kDraining:
-      return "draining";
+      return ops::NodeState::kDraining;
     case Phase::kDrained:
-      return "drained";
+      return ops::NodeState::kDrained;
     case Phase::kLeaving:
-      return "leaving";
+      return ops::NodeState::kLeaving;
     case Phase::kAside:
-      return "out of service";
+      return ops::NodeState::kOutOfService;
     case Phase::kMember:
       break;
   }
-  return serving ? "serving" : "starting";
+  return serving ? ops::NodeState::kServing : ops::NodeState::kStarting;
 }
 
 void AddListeners(const config::Config& config, const shard::Broker& broker,
@@ -283,7 +283,7 @@ absl::StatusOr<ops::Cluster> AdminNode::Cluster() {
   }
   const Phase phase = now.cluster == nullptr ? Phase::kMember : now.cluster->phase();
   const bool stops = now.stopping && now.cluster != nullptr && phase == Phase::kMember;
-  status.state = NameOf(stops ? Phase::kDraining : phase, now.broker->serving());
+  status.state = StateOfNode(stops ? Phase::kDraining : phase, now.broker->serving());
   return status;
 }
 

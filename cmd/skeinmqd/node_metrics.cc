@@ -158,7 +158,7 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
     members["active"] = 1;
   } else {
     for (const ops::Member& member : view.status.members)
-      ++members[member.state];
+      ++members[ops::TextOf(member.state)];
     rows = CountRows(view, parts.cluster->net().Linked());
   }
   members["away"] = members["offline"];

@@ -20,8 +20,6 @@ namespace skein::tenants {
 
 // kUnknown: it was deleted, or its sessions were loaded before the catalog.
 enum class State : uint8_t { kUnknown, kEnabled, kDisabled, kDeleting };
-inline constexpr auto kStateNames =
-    std::to_array<std::string_view>({"unknown", "enabled", "disabled", "deleting"});
 
 // Indexes of Figures. The first kCounters only grow.
 enum Figure : uint8_t {

@@ -54,7 +54,7 @@ ClusterSurvey SurveyCluster(ops::Cluster view, Node* node, Peers* peers, int pat
   ClusterSurvey survey = SurveyNode(std::move(view), node);
   ops::Cluster& status = survey.status;
   const auto is_present = [](const ops::Member& each) {
-    return each.linked && each.state == "active";
+    return each.linked && each.state == ops::MemberState::kActive;
   };
   if (status.settled || absl::c_all_of(status.members, is_present))
     survey.peers = AskForViews(peers, patience_ms);

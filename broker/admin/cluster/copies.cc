@@ -15,7 +15,7 @@ namespace skein::admin {
 namespace {
 
 bool Lives(const ops::Member& member) {
-  return member.state != "offline";
+  return member.state != ops::MemberState::kOffline;
 }
 
 struct CopySurvey {
@@ -45,8 +45,9 @@ struct CopySurvey {
 
   ops::PartitionCopies RowOf(uint32_t partition) const {
     const size_t living = LivingCopies(partition);
-    const char* const state = living < cluster.copies ? "at_risk" : "ok";
-    ops::PartitionCopies row{partition, living == 0 ? "offline" : state,
+    using enum ops::PartitionState;
+    const ops::PartitionState state = living < cluster.copies ? kAtRisk : kOk;
+    ops::PartitionCopies row{partition, living == 0 ? kOffline : state,
                              NameOfNode(table[partition].row.node, cluster)};
     for (const ops::Member& member : cluster.members) {
       const uint64_t sequence = SequenceAt(member, partition);

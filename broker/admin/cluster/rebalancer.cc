@@ -56,10 +56,11 @@ void Rebalancer::CloseSockets(int64_t count, bool new_lap) const {
 }
 
 ops::RebalanceStatus Rebalancer::status() const {
-  constexpr const char* kStateNames[] = {"idle", "running", "paused", "stopped"};
+  using enum ops::RebalanceState;
+  constexpr ops::RebalanceState kStates[] = {kIdle, kRunning, kPaused, kStopped};
   const std::lock_guard lock(mutex_);
-  return {options_.automatic ? "auto" : "off", kStateNames[static_cast<size_t>(plan_.state())],
-          plan_.reason()};
+  return {options_.automatic ? ops::RebalanceMode::kAuto : ops::RebalanceMode::kOff,
+          kStates[static_cast<size_t>(plan_.state())], plan_.reason()};
 }
 
 bool Rebalancer::AwaitLook() {

@@ -21,13 +21,14 @@ bool SharesView(const ops::Cluster& status, const ops::Cluster& peer) {
 
 ops::Texts WhyUnsettled(const ops::Cluster& status) {
   ops::Texts reasons;
-  if (!status.ready && status.state != "drained") reasons.push_back(status.node + " is not ready");
+  if (!status.ready && status.state != ops::NodeState::kDrained)
+    reasons.push_back(status.node + " is not ready");
   if (status.coordinator_error)
     reasons.push_back("the coordinator is unavailable: " + *status.coordinator_error);
   for (const ops::Member& member : status.members) {
     if (member.retired) continue;
-    if (member.state != "active") {
-      reasons.push_back(absl::StrCat(member.node, " is ", member.state));
+    if (member.state != ops::MemberState::kActive) {
+      reasons.push_back(absl::StrCat(member.node, " is ", ops::TextOf(member.state)));
     } else if (!member.linked) {
       reasons.push_back(absl::StrCat(status.node, " has no link to ", member.node));
     }

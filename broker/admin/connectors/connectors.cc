@@ -23,7 +23,7 @@ ops::Connector ConnectorOf(const connectors::Status& status, const std::string& 
   using connectors::Outcome;
   const bool here = status.state != connectors::State::kElsewhere;
   const bool has_rows = status.type == connectors::Type::kPostgres;
-  const std::string_view state = connectors::kStateNames[static_cast<size_t>(status.state)];
+  static_assert(NamesOf(ops::ConnectorState()).size() == connectors::kStateNames.size());
   return {.name = status.name,
           .type = std::string(connectors::kTypeNames[static_cast<size_t>(status.type)]),
           .target = status.target,
@@ -32,7 +32,7 @@ ops::Connector ConnectorOf(const connectors::Status& status, const std::string& 
           .select = ops::OrNull(status.select),
           .table = ops::OrNull(status.table),
           .node = here ? node : ops::Nullable<std::string>(),
-          .state = std::string(here ? state : "offline"),
+          .state = static_cast<ops::ConnectorState>(status.state),
           .untried = status.untried,
           .since = ops::TimeOrNull(status.since),
           .last_error = ops::OrNull(status.error),

@@ -39,7 +39,7 @@ ops::Texts SilentMembers(const ApiOptions& api, ops::Texts silent) {
   const absl::StatusOr<ops::Cluster> view = api.node->Cluster();
   if (!view.ok()) return silent;
   for (const ops::Member& member : view->members) {
-    if (member.state == "offline" && !member.self) std::erase(silent, member.node);
+    if (member.state == ops::MemberState::kOffline && !member.self) std::erase(silent, member.node);
   }
   return silent;
 }

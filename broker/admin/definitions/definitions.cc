@@ -46,7 +46,7 @@ ops::Definition StoredDefinitionOf(const Entry& entry, bool shadowed,
   ops::Definition definition{{.kind = entry.kind,
                               .name = entry.name,
                               .source = "api",
-                              .state = "deleting",
+                              .state = ops::DefinitionState::kDeleting,
                               .owner = ops::OrNull(entry.owner),
                               .revision = entry.revision}};
   for (const auto& each : nodes.answers) {
@@ -54,9 +54,9 @@ ops::Definition StoredDefinitionOf(const Entry& entry, bool shadowed,
       definition.errors.push_back({each.node, each.value->errors.at(entry.key())});
   }
   if (entry.deleted) return definition;
-  definition.state = entry.paused ? "paused" : "active";
-  if (!definition.errors.empty()) definition.state = "failing";
-  if (shadowed) definition.state = "shadowed";
+  definition.state = entry.paused ? ops::DefinitionState::kPaused : ops::DefinitionState::kActive;
+  if (!definition.errors.empty()) definition.state = ops::DefinitionState::kFailing;
+  if (shadowed) definition.state = ops::DefinitionState::kShadowed;
   definition.fields = ops::Any(ops::Json::parse(entry.fields, nullptr, false));
   definition.yaml = definitions::YamlOf(entry);
   return definition;
@@ -78,7 +78,8 @@ Result<ops::Definitions> ListDefinitions(UserApi& api, const Call<ops::ListDefin
   all.revision = definitions::RevisionOfDefinitions(table);
   for (const std::string& key : in_files) {
     const size_t slash = key.find('/');
-    all.definitions.push_back({{key.substr(0, slash), key.substr(slash + 1), "file", "active"}});
+    all.definitions.push_back(
+        {{key.substr(0, slash), key.substr(slash + 1), "file", ops::DefinitionState::kActive}});
   }
   for (const Entry& entry : definitions::EntriesOf(table))
     all.definitions.push_back(StoredDefinitionOf(entry, in_files.contains(entry.key()), nodes));

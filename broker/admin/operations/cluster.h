@@ -12,12 +12,17 @@
 
 namespace skein::ops {
 
+enum class MemberState : uint8_t { kJoining, kActive, kStopping, kDraining, kOffline };
+constexpr auto NamesOf(MemberState /*value*/) {
+  return std::to_array<std::string_view>({"joining", "active", "stopping", "draining", "offline"});
+}
+
 struct Member {
   SKEIN_OBJECT(Member);
   SKEIN_FIELD(std::string, node);
   SKEIN_FIELD(uint16_t, number);
   SKEIN_FIELD(std::string, address);
-  SKEIN_FIELD(std::string, state, "joining, active, stopping, draining or offline.");
+  SKEIN_FIELD(MemberState, state);
   SKEIN_FIELD(std::optional<std::string>, reason,
               "Why an offline node was evicted or has stepped aside, if this node knows it.");
   SKEIN_FIELD(std::optional<std::string>, zone,
@@ -37,13 +42,23 @@ struct Member {
               "Present if it is drained or replaced, and has no copies left.");
 };
 
+enum class RebalanceMode : uint8_t { kOff, kAuto };
+constexpr auto NamesOf(RebalanceMode /*value*/) {
+  return std::to_array<std::string_view>({"off", "auto"});
+}
+
+enum class RebalanceState : uint8_t { kIdle, kRunning, kPaused, kStopped, kUnknown };
+constexpr auto NamesOf(RebalanceState /*value*/) {
+  return std::to_array<std::string_view>({"idle", "running", "paused", "stopped", "unknown"});
+}
+
 struct RebalanceStatus {
   SKEIN_OBJECT(RebalanceStatus);
-  SKEIN_FIELD_OR(std::string, mode, "off", "This node's cluster.rebalance: off or auto.");
-  SKEIN_FIELD_OR(std::string, state, "idle", "idle, running, paused, stopped or unknown.");
+  SKEIN_FIELD(RebalanceMode, mode, "This node's cluster.rebalance.");
+  SKEIN_FIELD(RebalanceState, state);
   SKEIN_FIELD(std::string, reason, "Text for people; may be empty.");
 
-  bool automatic() const { return mode == "auto"; }
+  bool automatic() const { return mode == RebalanceMode::kAuto; }
 };
 
 struct DifferingSetting {
@@ -54,7 +69,10 @@ struct DifferingSetting {
 // It is empty if the nodes agree.
 using DifferingSettings = std::optional<std::vector<DifferingSetting>>;
 
-inline constexpr std::string_view kCoordinatorKinds[] = {"none", "fixed", "etcd", "kubernetes"};
+enum class CoordinatorKind : uint8_t { kNone, kFixed, kEtcd, kKubernetes };
+constexpr auto NamesOf(CoordinatorKind /*value*/) {
+  return std::to_array<std::string_view>({"none", "fixed", "etcd", "kubernetes"});
+}
 
 struct Cluster {
   SKEIN_OBJECT(Cluster);
@@ -67,10 +85,9 @@ struct Cluster {
   SKEIN_FIELD(Nullable<std::string>, finalize_blocked,
               "Why the cluster version cannot be raised now.");
   SKEIN_FIELD(std::string, cluster);
-  SKEIN_FIELD(std::string, coordinator, "", {.one_of = kCoordinatorKinds});
+  SKEIN_FIELD(CoordinatorKind, coordinator);
   SKEIN_FIELD(Nullable<bool>, lease, "null: there is no coordinator.");
-  SKEIN_FIELD(std::string, state,
-              "starting, serving, draining, drained, leaving or out of service.");
+  SKEIN_FIELD(NodeState, state);
   SKEIN_FIELD(bool, ready);
   SKEIN_FIELD(std::optional<std::string>, not_ready,
               "Why the node waits to join, waits for its copies, or is out of service.");
@@ -177,12 +194,15 @@ struct PartitionCopy {
   SKEIN_FIELD(Nullable<uint64_t>, sequence, "Of its last frame; null: the node does not answer.");
 };
 
-inline constexpr std::string_view kPartitionStates[] = {"ok", "at_risk", "offline"};
+enum class PartitionState : uint8_t { kOk, kAtRisk, kOffline };
+constexpr auto NamesOf(PartitionState /*value*/) {
+  return std::to_array<std::string_view>({"ok", "at_risk", "offline"});
+}
 
 struct PartitionCopies {
   SKEIN_OBJECT(PartitionCopies);
   SKEIN_FIELD(uint32_t, partition);
-  SKEIN_FIELD(std::string, state, "", {.one_of = kPartitionStates});
+  SKEIN_FIELD(PartitionState, state);
   SKEIN_FIELD(Nullable<std::string>, owner);
   SKEIN_FIELD(std::vector<PartitionCopy>, copies);
   SKEIN_FIELD(std::optional<std::string>, new_owner, "Only in the answer to a recovery.");

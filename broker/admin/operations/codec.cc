@@ -72,6 +72,8 @@ Json JsonOf(const Type& type, const void* value) {
       return *static_cast<const double*>(value);
     case Kind::kText:
       return *static_cast<const std::string*>(value);
+    case Kind::kEnum:
+      return type.get(value) < type.names.size() ? type.names[type.get(value)] : kUnknownName;
     case Kind::kTime:
       return TimeText(static_cast<const Time*>(value)->ms);
     case Kind::kAny:
@@ -130,6 +132,13 @@ absl::Status ReadString(const Json& json, const Place& place, std::string* text)
   if (names.empty() || std::ranges::count(names, *text) > 0) return absl::OkStatus();
   return place.Allow(absl::StrCat(place.in_url ? "one of " : "",
                                   absl::StrJoin(names, ", ", absl::StreamFormatter())));
+}
+
+absl::Status ReadEnum(const Type& type, const Json& json, const Place& place, void* value) {
+  if (!json.is_string()) return place.Allow("a text");
+  const auto name = std::ranges::find(type.names, json.get_ref<const std::string&>());
+  type.set(value, static_cast<uint64_t>(name - type.names.begin()));
+  return absl::OkStatus();
 }
 
 absl::Status ReadTime(const Json& json, const Place& place, Time* time) {
@@ -214,6 +223,8 @@ absl::Status ReadValue(const Type& type, const Json& json, const Place& place, v
       return absl::OkStatus();
     case Kind::kText:
       return ReadString(json, place, static_cast<std::string*>(value));
+    case Kind::kEnum:
+      return ReadEnum(type, json, place, value);
     case Kind::kTime:
       return ReadTime(json, place, static_cast<Time*>(value));
     case Kind::kAny:

@@ -15,6 +15,19 @@ inline constexpr FieldRules kZeroToTwo = {.most = 2, .schema = kZeroToTwoSchema}
 // Of a field that the document of a release has promised, so that generated clients still compile.
 inline constexpr char kNeverSet[] = "Never set in this answer.";
 
+enum class NodeState : uint8_t {
+  kStarting,
+  kServing,
+  kDraining,
+  kDrained,
+  kLeaving,
+  kOutOfService
+};
+constexpr auto NamesOf(NodeState /*value*/) {
+  return std::to_array<std::string_view>(
+      {"starting", "serving", "draining", "drained", "leaving", "out of service"});
+}
+
 inline constexpr size_t kDefaultRows = 100;
 inline constexpr size_t kMostRows = 1'000;
 

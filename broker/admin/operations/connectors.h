@@ -17,11 +17,15 @@ struct OfConnector {
   SKEIN_FIELD(std::string, name);
 };
 
-// An optional field is missing if a node of an older release runs the connector.
+// In the order of connectors::State.
+enum class ConnectorState : uint8_t { kOffline, kStarting, kRunning, kRetrying, kFailing, kPaused };
+constexpr auto NamesOf(ConnectorState /*value*/) {
+  return std::to_array<std::string_view>(
+      {"offline", "starting", "running", "retrying", "failing", "paused"});
+}
+
 struct Connector {
   SKEIN_OBJECT(Connector);
-  static constexpr std::string_view kStates[] = {"offline",  "starting", "running",
-                                                 "retrying", "failing",  "paused"};
   SKEIN_FIELD(std::string, name);
   SKEIN_FIELD(std::string, type, "", {.one_of = connectors::kTypeNames});
   SKEIN_FIELD(std::string, target);
@@ -30,7 +34,7 @@ struct Connector {
   SKEIN_FIELD(std::optional<Nullable<std::string>>, select);
   SKEIN_FIELD(std::optional<Nullable<std::string>>, table);
   SKEIN_FIELD(Nullable<std::string>, node, "That runs it.");
-  SKEIN_FIELD(std::string, state, "", {.one_of = kStates});
+  SKEIN_FIELD(ConnectorState, state);
   SKEIN_FIELD(std::optional<bool>, untried,
               "It is `running`, but no message has tested the target since it started.");
   SKEIN_FIELD(Nullable<Time>, since);

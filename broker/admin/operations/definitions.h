@@ -12,6 +12,11 @@
 
 namespace skein::ops {
 
+enum class DefinitionState : uint8_t { kActive, kPaused, kShadowed, kFailing, kDeleting };
+constexpr auto NamesOf(DefinitionState /*value*/) {
+  return std::to_array<std::string_view>({"active", "paused", "shadowed", "failing", "deleting"});
+}
+
 // The handlers check it, because an unknown kind is a 404.
 inline constexpr FieldRules kDefinitionKind = {
     .schema =
@@ -27,8 +32,6 @@ struct DefinitionError {
 struct DefinitionHead {
   SKEIN_OBJECT(DefinitionHead);
   static constexpr std::string_view kSources[] = {"file", "api"};
-  static constexpr std::string_view kStates[] = {"active", "paused", "shadowed", "failing",
-                                                 "deleting"};
   static constexpr std::string_view kFieldsSchema = R"({"type": ["object", "null"],
       "additionalProperties": {"type": ["string", "integer", "boolean", "array", "object"],
                                "items": {"type": ["string", "integer", "boolean"]},
@@ -36,8 +39,7 @@ struct DefinitionHead {
   SKEIN_FIELD(std::string, kind, "", kDefinitionKind);
   SKEIN_FIELD(std::string, name);
   SKEIN_FIELD(std::string, source, "", {.one_of = kSources});
-  SKEIN_FIELD(std::string, state, "A connector's own state says whether it is paused.",
-              {.one_of = kStates});
+  SKEIN_FIELD(DefinitionState, state, "A connector's own state says whether it is paused.");
   SKEIN_FIELD(Nullable<std::string>, owner);
   SKEIN_FIELD(Nullable<uint64_t>, revision, "For If-Match; null in a file.");
   SKEIN_FIELD(Any, fields,

@@ -9,11 +9,12 @@
 //     SKEIN_FIELD(Nullable<Time>, until, "null: for good.");
 //   };
 //
-// A field is a bool, a number, a std::string, a Time, an Any or another such struct, or one of
-// these in a std::vector, a Map, a std::optional, a Nullable or a Newer. An empty std::optional is
-// left out of the JSON.
+// A field is a bool, a number, a std::string, a NamedEnum, a Time, an Any or another such struct,
+// or one of these in a std::vector, a Map, a std::optional, a Nullable or a Newer. An empty
+// std::optional is left out of the JSON.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -70,6 +71,20 @@ struct Time {
   TimeMs ms = 0;  // since 1970
   auto operator<=>(const Time&) const = default;
 };
+
+// An enum of an answer. NamesOf() stands beside it, and returns the texts of its values from 0 on.
+// A text that only a newer node knows is read as the value after the last.
+template <class T>
+concept NamedEnum = std::is_enum_v<T> && requires(T value) {
+  NamesOf(value);
+};
+inline constexpr std::string_view kUnknownName = "unknown";
+
+template <NamedEnum T>
+std::string TextOf(T value) {
+  const auto index = static_cast<size_t>(value);
+  return std::string(index < NamesOf(value).size() ? NamesOf(value)[index] : kUnknownName);
+}
 
 // A free-form value, such as a payload, a row of SQL or a definition.
 class Any {
@@ -136,6 +151,7 @@ struct Type {
     kUnsigned,
     kNumber,
     kText,
+    kEnum,
     kTime,
     kAny,
     kOptional,
@@ -149,10 +165,11 @@ struct Type {
 
   Kind kind = Kind::kObject;
 
-  // Of an integer. A signed one is cast.
+  // Of an integer or an enum. A signed integer is cast.
   uint64_t (*get)(const void* value) = nullptr;
   void (*set)(void* value, uint64_t number) = nullptr;
   uint64_t largest = 0;
+  std::span<const std::string_view> names = {};  // of an enum
 
   // Of an optional, a list or a map. Only a map has keys.
   TypeGetter element = nullptr;
@@ -271,14 +288,21 @@ struct ContainerType {
 };
 
 template <class T>
+uint64_t GetNumber(const void* value) {
+  return static_cast<uint64_t>(*static_cast<const T*>(value));
+}
+template <class T>
+void SetNumber(void* value, uint64_t number) {
+  *static_cast<T*>(value) = static_cast<T>(number);
+}
+
+template <class T>
 constexpr Type ScalarType() {
   if constexpr (std::is_same_v<T, bool>) {
     return {Type::Kind::kBool};
   } else if constexpr (std::is_integral_v<T>) {
-    return {std::is_signed_v<T> ? Type::Kind::kSigned : Type::Kind::kUnsigned,
-            [](const void* value) { return static_cast<uint64_t>(*static_cast<const T*>(value)); },
-            [](void* value, uint64_t number) { *static_cast<T*>(value) = static_cast<T>(number); },
-            std::numeric_limits<T>::max()};
+    return {std::is_signed_v<T> ? Type::Kind::kSigned : Type::Kind::kUnsigned, &GetNumber<T>,
+            &SetNumber<T>, std::numeric_limits<T>::max()};
   } else if constexpr (std::is_same_v<T, double>) {
     return {Type::Kind::kNumber};
   } else if constexpr (std::is_same_v<T, std::string>) {
@@ -295,6 +319,12 @@ constexpr Type ScalarType() {
 template <class T>
 struct PlainType {
   static constexpr Type kType = ScalarType<T>();
+};
+template <NamedEnum T>
+struct PlainType<T> {
+  static constexpr auto kNames = NamesOf(T());
+  static constexpr Type kType = {
+      .kind = Type::Kind::kEnum, .get = &GetNumber<T>, .set = &SetNumber<T>, .names = kNames};
 };
 template <class T>
 struct PlainType<std::optional<T>> : ContainerType<std::optional<T>, T, Type::Kind::kOptional> {};

@@ -79,6 +79,8 @@ Json SchemaWriter::SchemaOf(const Type& type, const FieldRules& rules) {
     case Type::Kind::kText:
       if (rules.one_of.empty()) return {{"type", "string"}};
       return {{"enum", std::vector(rules.one_of.begin(), rules.one_of.end())}};
+    case Type::Kind::kEnum:
+      return {{"enum", std::vector(type.names.begin(), type.names.end())}};
     case Type::Kind::kTime:
       return {{"type", "string"}, {"format", "date-time"}};
     case Type::Kind::kAny:

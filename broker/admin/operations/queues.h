@@ -185,9 +185,7 @@ struct JobListOperation : Operation {
 };
 
 inline constexpr HttpStatus kQueueNotServed = {
-    409,
-    "Only its dead letters are left, its node is too old "
-    "for a parameter, or it has no such dead letter."};
+    409, "Only the dead letters of the queue are left, or it has no such dead letter."};
 
 struct ListWaitingJobs : JobListOperation {
   SKEIN_OPERATION(ListWaitingJobs, .method = "GET", .path = "/api/v1/queues/{name}/waiting",

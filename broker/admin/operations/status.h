@@ -155,8 +155,7 @@ struct NodeOverview : NodeFigures {
   SKEIN_OBJECT(NodeOverview);
   SKEIN_FIELD(std::string, node);
   SKEIN_FIELD(std::string, version);
-  SKEIN_FIELD(std::string, state,
-              "starting, serving, draining, drained, leaving or out of service.");
+  SKEIN_FIELD(NodeState, state);
   SKEIN_FIELD(size_t, linked, "Other nodes that it reaches.");
   SKEIN_INHERIT(NodeFigures);
   SKEIN_FIELD(uint64_t, routes, "Topic filters with subscriptions, on any node.");

@@ -8,8 +8,11 @@
 
 namespace skein::ops {
 
-inline constexpr auto kTenantStates =
-    std::to_array<std::string_view>({"enabled", "disabled", "deleting"});
+enum class TenantState : uint8_t { kEnabled, kDisabled, kDeleting };
+constexpr auto NamesOf(TenantState /*value*/) {
+  return std::to_array<std::string_view>({"enabled", "disabled", "deleting"});
+}
+
 inline constexpr char kRemainsOfTenant[] =
     "Connectors, queues, checks and token files that have outlived a deleted tenant of this name.";
 
@@ -51,7 +54,7 @@ struct TenantSpec : TenantQuotas {
 struct Tenant : TenantSpec {
   SKEIN_OBJECT(Tenant, "A tenant, with the figures of all nodes.");
   SKEIN_INHERIT(TenantSpec);
-  SKEIN_FIELD(std::string, state, "", {.one_of = kTenantStates});
+  SKEIN_FIELD(TenantState, state);
   SKEIN_FIELD(std::string, topic_prefix);
   SKEIN_FIELD(bool, configured, "It is in tenants.list.");
   SKEIN_FIELD(uint64_t, messages_received);
@@ -124,7 +127,7 @@ struct ChangedTenant : TenantSpec, StoredChange {
   SKEIN_OBJECT(ChangedTenant);
   SKEIN_INHERIT(TenantSpec, StoredChange);
   SKEIN_FIELD(std::optional<Texts>, warnings, kRemainsOfTenant);
-  SKEIN_FIELD(std::optional<std::string>, state, kNeverSet, {.one_of = kTenantStates});
+  SKEIN_FIELD(std::optional<TenantState>, state, kNeverSet);
   SKEIN_FIELD(std::optional<std::string>, topic_prefix, kNeverSet);
   SKEIN_FIELD(std::optional<bool>, configured, kNeverSet);
   SKEIN_FIELD(std::optional<uint64_t>, messages_received, kNeverSet);

@@ -35,9 +35,14 @@ ops::TenantSpec DescribeSpec(const tenants::Spec& spec) {
   return described;
 }
 
+ops::TenantState StateOfTenant(tenants::State state) {
+  if (state == tenants::State::kEnabled) return ops::TenantState::kEnabled;
+  return state == tenants::State::kDisabled ? ops::TenantState::kDisabled
+                                            : ops::TenantState::kDeleting;
+}
+
 ops::Tenant DescribeTenant(const tenants::Registry::Row& row) {
-  const std::string state(tenants::kStateNames[static_cast<size_t>(row.state)]);
-  ops::Tenant tenant{DescribeSpec(row.spec), state, row.prefix, row.listed};
+  ops::Tenant tenant{DescribeSpec(row.spec), StateOfTenant(row.state), row.prefix, row.listed};
   for (size_t i = 0; i < row.figures.size(); ++i)
     tenant.*kFigureFields[i] = row.figures[i];
   return tenant;

@@ -24,11 +24,15 @@ class ApiTest : public testing::Test {
  protected:
   ApiTest() {
     node_.cluster.node = "a";
-    node_.cluster.coordinator = "etcd";
+    node_.cluster.coordinator = ops::CoordinatorKind::kEtcd;
     node_.cluster.lease = true;
     node_.cluster.members = {
-        {.node = "a", .state = "active", .self = true, .linked = true, .partitions = 2},
-        {.node = "b", .number = 3, .state = "offline", .partitions = 1}};
+        {.node = "a",
+         .state = ops::MemberState::kActive,
+         .self = true,
+         .linked = true,
+         .partitions = 2},
+        {.node = "b", .number = 3, .state = ops::MemberState::kOffline, .partitions = 1}};
     node_.table = {{{4, 0}, {0}}, {{1, 3}, {3, 0}}, {{7, 0}, {0}}, {{2, 9}, {}}};
     Make("", "127.0.0.1");
   }

@@ -22,14 +22,15 @@ class ClusterMergeTest : public testing::Test {
   ClusterMergeTest() {
     node_.cluster = {
         .node = "b", .cluster_version = kOldestClusterVersion, .state_version = 7, .copies = 2};
-    node_.cluster.members = {{.node = "a", .state = "active", .linked = true, .partitions = 1},
-                             {.node = "b",
-                              .number = 1,
-                              .state = "active",
-                              .self = true,
-                              .linked = true,
-                              .partitions = 1,
-                              .sockets = 3}};
+    node_.cluster.members = {
+        {.node = "a", .state = ops::MemberState::kActive, .linked = true, .partitions = 1},
+        {.node = "b",
+         .number = 1,
+         .state = ops::MemberState::kActive,
+         .self = true,
+         .linked = true,
+         .partitions = 1,
+         .sockets = 3}};
     node_.table = {{{1, 0}, {0}}, {{1, 1}, {1, 0}}};
   }
 
@@ -40,7 +41,8 @@ class ClusterMergeTest : public testing::Test {
     PeerView view{node_.cluster};
     view.node = "a";
     view.ready = true;
-    view.rebalance = ops::RebalanceStatus{"auto", "running", "why"};
+    view.rebalance =
+        ops::RebalanceStatus{ops::RebalanceMode::kAuto, ops::RebalanceState::kRunning, "why"};
     view.members[0].sockets = 40;
     return view;
   }
@@ -75,7 +77,8 @@ TEST_F(ClusterMergeTest, TheStatusHasWhatOnlyThePeersKnow) {
   EXPECT_TRUE(status.settled);
   EXPECT_EQ(status.members[0].sockets, 40U);
   EXPECT_EQ(ops::Encode(status.rebalance),
-            ops::Encode(ops::RebalanceStatus{"off", "running", "why"}));
+            ops::Encode(ops::RebalanceStatus{ops::RebalanceMode::kOff,
+                                             ops::RebalanceState::kRunning, "why"}));
   EXPECT_EQ(status.differing_settings.value().at(0).key, "acl");
 }
 
@@ -106,7 +109,7 @@ TEST_F(ClusterMergeTest, OnlyAnotherNodeOrdersSocketsClosed) {
   EXPECT_THAT(closed_, testing::ElementsAre(testing::Pair(5, true)));
   request.body.clear();
   EXPECT_EQ(api_.Handle(request).status, 202);
-  EXPECT_EQ(rebalancer_.status().state, "running");
+  EXPECT_EQ(rebalancer_.status().state, ops::RebalanceState::kRunning);
 }
 
 TEST_F(ClusterMergeTest, APeersFiguresPassUnchanged) {
@@ -143,7 +146,7 @@ TEST_F(ClusterMergeTest, ASilentNodesSequenceIsUnknown) {
   node_.logs = {{"b", 1, 9}};
   PeerSays(R"({"logs": [{"node": "a", "partition": 1, "sequence": 8}]})");
   const ops::Copies copies = Ask<ops::ListCopies>();
-  EXPECT_EQ(copies.partitions.at(0).state, "at_risk");
+  EXPECT_EQ(copies.partitions.at(0).state, ops::PartitionState::kAtRisk);
   EXPECT_EQ(copies.partitions.at(1).copies.at(0).sequence.value(), 8U);
   EXPECT_EQ(copies.partitions.at(1).copies.at(1).sequence.value(), 9U);
   peers_.answers = {{}, {"a"}};
@@ -151,7 +154,7 @@ TEST_F(ClusterMergeTest, ASilentNodesSequenceIsUnknown) {
 }
 
 TEST_F(ClusterMergeTest, RecoveryGivesUpNothingUnlessItIsTold) {
-  node_.cluster.members[0].state = "offline";
+  node_.cluster.members[0].state = ops::MemberState::kOffline;
   EXPECT_EQ(Ask<ops::RecoverCluster>().partitions.at(0).new_owner, "b");
   Request request = ops::RequestOf<ops::RecoverCluster>();
   for (const char* body :

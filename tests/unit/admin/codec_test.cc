@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/admin/nodes.h"
+#include "broker/admin/operations/common.h"
 #include "broker/admin/operations/openapi.h"
 
 namespace skein::ops {
@@ -65,6 +66,15 @@ TEST(CodecTest, AFieldThatAnAnswerLacksIsUnknownOrAnErrorButNeverZero) {
   const admin::NodeAnswers<Sample> nodes({{{"a", {200, "{}"}}, {"b", {404, "{}"}}}, {}});
   EXPECT_THAT(nodes.silent, testing::ElementsAre("a"));
   EXPECT_FALSE(nodes.answers.at(0).value);
+}
+
+TEST(CodecTest, AnEnumTravelsAsItsNameAndANewerNameIsNoneOfOurs) {
+  EXPECT_EQ(Encode(NodeState::kOutOfService), "\"out of service\"\n");
+  EXPECT_EQ(Decode<NodeState>(R"("drained")").value(), NodeState::kDrained);
+  const NodeState newer = Decode<NodeState>(R"("asleep")").value();
+  EXPECT_EQ(TextOf(newer), "unknown");
+  EXPECT_EQ(Encode(newer), "\"unknown\"\n");
+  EXPECT_EQ(ErrorIn<NodeState>("3"), "allowed: a text");
 }
 
 TEST(CodecTest, AWrongRequestNamesTheFieldAndWhatItAllows) {

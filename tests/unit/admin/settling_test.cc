@@ -14,8 +14,13 @@ ops::Cluster SettledPair() {
   status.state_version = 7;
   status.cluster_version = 2;
   status.ready = true;
-  status.members = {{.node = "a", .state = "active", .self = true, .linked = true, .partitions = 3},
-                    {.node = "b", .state = "active", .linked = true, .partitions = 5}};
+  status.members = {
+      {.node = "a",
+       .state = ops::MemberState::kActive,
+       .self = true,
+       .linked = true,
+       .partitions = 3},
+      {.node = "b", .state = ops::MemberState::kActive, .linked = true, .partitions = 5}};
   return status;
 }
 
@@ -53,10 +58,14 @@ TEST(SettlingTest, NamesAllThatIsLeftToDo) {
 }
 
 TEST(SettlingTest, WaitsForAMemberUntilItIsActiveOrRetired) {
-  for (const std::string state : {"joining", "stopping", "draining", "offline"}) {
+  using enum ops::MemberState;
+  for (const auto& [state, text] : {std::pair(kJoining, "joining"),
+                                    {kStopping, "stopping"},
+                                    {kDraining, "draining"},
+                                    {kOffline, "offline"}}) {
     ops::Cluster status = SettledPair();
     status.members[1].state = state;
-    EXPECT_THAT(WhyUnsettled(status), ElementsAre("b is " + state));
+    EXPECT_THAT(WhyUnsettled(status), ElementsAre(std::string("b is ") + text));
     status.members[1].retired = true;
     EXPECT_THAT(WhyUnsettled(status), IsEmpty());
     EXPECT_THAT(WhyPeersUnsettled(status, {}), IsEmpty());

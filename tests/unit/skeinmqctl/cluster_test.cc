@@ -14,14 +14,17 @@ ops::Cluster PlainClusterStatus() {
           .version = "0.1",
           .cluster_version = 5,
           .cluster = "c",
-          .coordinator = "fixed",
-          .state = "serving",
+          .coordinator = ops::CoordinatorKind::kFixed,
+          .state = ops::NodeState::kServing,
           .ready = true,
           .partitions = 4,
           .settled = true,
           .copies = 1,
-          .members = {
-              {.node = "a", .address = "h:1", .state = "active", .self = true, .partitions = 4}}};
+          .members = {{.node = "a",
+                       .address = "h:1",
+                       .state = ops::MemberState::kActive,
+                       .self = true,
+                       .partitions = 4}}};
 }
 
 ops::Cluster ClusterThatWaitsFor(const ops::Texts& reasons) {
@@ -31,14 +34,14 @@ ops::Cluster ClusterThatWaitsFor(const ops::Texts& reasons) {
   return status;
 }
 
-ops::Cluster ClusterThatRebalances(const std::string& state, const std::string& reason) {
+ops::Cluster ClusterThatRebalances(ops::RebalanceState state, const std::string& reason) {
   ops::Cluster status = PlainClusterStatus();
-  status.rebalance = ops::RebalanceStatus{"auto", state, reason};
+  status.rebalance = ops::RebalanceStatus{ops::RebalanceMode::kAuto, state, reason};
   return status;
 }
 
 ops::PartitionCopies OfflinePartition() {
-  return {3, "offline", "a", {{"a", true, {}}, {"b", false, 17}}, "b"};
+  return {3, ops::PartitionState::kOffline, "a", {{"a", true, {}}, {"b", false, 17}}, "b"};
 }
 
 TEST(ClusterCommandsTest, StatusIsASummaryAndATable) {
@@ -153,7 +156,7 @@ TEST(ClusterCommandsTest, RoutesTellsWhatIsMissing) {
 
 TEST(ClusterCommandsTest, DrainWaitsOnlyIfItIsTold) {
   ops::Cluster drained = PlainClusterStatus();
-  drained.state = "drained";
+  drained.state = ops::NodeState::kDrained;
   FakeNode node;
   node.Answer<ops::DrainNode>({ops::ClusterChangeBegun{true}});
   const auto& asked = node.Answer<ops::GetCluster>({PlainClusterStatus(), drained});
@@ -165,9 +168,9 @@ TEST(ClusterCommandsTest, DrainWaitsOnlyIfItIsTold) {
 TEST(ClusterCommandsTest, RebalanceTellsHowItEnded) {
   FakeNode node;
   node.Answer<ops::RebalanceCluster>({ops::ClusterChangeBegun{true}});
-  node.Answer<ops::GetCluster>({ClusterThatRebalances("unknown", ""),
-                                ClusterThatRebalances("idle", "even"),
-                                ClusterThatRebalances("stopped", "why")});
+  node.Answer<ops::GetCluster>({ClusterThatRebalances(ops::RebalanceState::kUnknown, ""),
+                                ClusterThatRebalances(ops::RebalanceState::kIdle, "even"),
+                                ClusterThatRebalances(ops::RebalanceState::kStopped, "why")});
   EXPECT_EQ(node.Run({"cluster", "rebalance", "--wait", "60"}).out, "done: even\n");
   EXPECT_THAT(node.Run({"cluster", "rebalance", "--wait", "60"}).err, HasSubstr("stopped: why"));
 }
@@ -184,7 +187,7 @@ TEST(ClusterCommandsTest, LeaveRemovesThisNodeOrADeadOne) {
 }
 
 TEST(ClusterCommandsTest, TopHasRatesFromItsSecondLookOn) {
-  ops::Overview first{{{"b"}}, 1'000, {{.node = "a", .state = "serving"}}};
+  ops::Overview first{{{"b"}}, 1'000, {{.node = "a", .state = ops::NodeState::kServing}}};
   ops::Overview second = first;
   second.time = 3'000;
   second.nodes[0].messages_in_total = 50;

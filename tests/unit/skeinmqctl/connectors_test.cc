@@ -13,7 +13,7 @@ ops::Connector RunningRule() {
           .topics = ops::Texts{"t/#"},
           .select = ops::OrNull("SELECT 1\nFROM messages"),
           .node = "a",
-          .state = "running",
+          .state = ops::ConnectorState::kRunning,
           .untried = true,
           .last_error = "of long ago",
           .sent = 2};
@@ -24,7 +24,7 @@ ops::Connectors RuleAndDatabase() {
   all.connectors = {RunningRule(),
                     {.name = "db",
                      .type = "postgres",
-                     .state = "failing",
+                     .state = ops::ConnectorState::kFailing,
                      .last_error = "no table",
                      .rows = ops::Nullable<uint64_t>(5U)}};
   return all;

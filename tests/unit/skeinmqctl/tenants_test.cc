@@ -11,7 +11,7 @@ using ::testing::HasSubstr;
 ops::ShownTenant TenantAcme() {
   ops::ShownTenant tenant;
   tenant.name = "acme";
-  tenant.state = "enabled";
+  tenant.state = ops::TenantState::kEnabled;
   tenant.connections = 2;
   return tenant;
 }
