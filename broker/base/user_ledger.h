@@ -1,7 +1,7 @@
 // How much of one bound each user holds, counted exactly.
 //
 // Purpose: at a bound of the node the heavy users are refused, and the other users may use a
-// reserve beyond it (docs/adr/0040). The rules for that are here, and a ledger for amounts whose
+// reserve beyond it (docs/adr/0022). The rules for that are here, and a ledger for amounts whose
 // every change is known. Anonymous clients count as one user. Thread: the ledger's owner guards it.
 // Limits: one entry for each user who holds something.
 #pragma once

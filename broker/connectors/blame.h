@@ -1,4 +1,4 @@
-// Decides whether a message or the target is the cause of an error (docs/adr/0041).
+// Decides whether a message or the target is the cause of an error (docs/adr/0035).
 //
 // Purpose: one rule for all sinks. A message is to blame if it has failed, the target has then
 // taken another message, and it fails again when it is sent alone. A target that takes nothing is

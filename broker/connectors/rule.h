@@ -21,7 +21,7 @@ class Rule {
   // So much larger than their message may its rows be together.
   static constexpr size_t kMaxAddedBytes = 8u << 20;
   // A result that other rules may read says how far its original has spread: the product of rows
-  // and readers along its way, and that of the readers within cycles (docs/adr/0063).
+  // and readers along its way, and that of the readers within cycles (docs/adr/0050).
   static constexpr std::string_view kSpreadProperty = "skeinmq-spread";
   static constexpr uint64_t kMaxSpread = 100'000;
   static constexpr uint64_t kMaxCycleSpread = 32;

@@ -1,6 +1,6 @@
 // Which rules may read the results of which others.
 //
-// Purpose: finds cycles, and tells each rule how many readers its results have (docs/adr/0063).
+// Purpose: finds cycles, and tells each rule how many readers its results have (docs/adr/0050).
 // Only `publish_to` and `from` count, not the SQL. A rule ignores its own results, so it is no
 // cycle by itself. Thread: a value. Limits: cubic in the rules.
 #pragma once

@@ -18,7 +18,7 @@ inline uint64_t StoreFiles(uint64_t limit) {
 }
 
 // kReserve is half of the descriptors that the process keeps for operators and peers. While a user
-// is heavy, other users' connections may have them (docs/adr/0040).
+// is heavy, other users' connections may have them (docs/adr/0022).
 enum class FileShare : uint8_t { kClients, kReserve, kProcess };
 
 // Returns the share that a new connection's descriptor falls into. The system gives the lowest

@@ -2,7 +2,7 @@
 //
 // Purpose: a fleet has millions of filters, but few shapes. A topic matches at most one filter of a
 // shape, and that filter can be computed from the topic. So a table of keys finds it with one
-// look-up (docs/adr/0057). Keys are equal on all nodes, and travel between them. Thread: values.
+// look-up (docs/adr/0014). Keys are equal on all nodes, and travel between them. Thread: values.
 #pragma once
 
 #include <cstddef>

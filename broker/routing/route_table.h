@@ -3,7 +3,7 @@
 // Purpose: from a topic to the destinations that have subscribers for it, and to the destinations
 // of each shared group. What a destination is its user says: a shard, or a partition of sessions.
 // Shared groups and the filters of rare shapes keep their text. The other routes are *keyed*
-// (filter_key.h, docs/adr/0057). All routes of a filter are of one kind.
+// (filter_key.h, docs/adr/0014). All routes of a filter are of one kind.
 // Thread: any number may read while none writes, see NodeRoutes. Limits: its writers' (fewer than
 // 2^31 filters). Set() and Match() take time by the length of the text.
 #pragma once

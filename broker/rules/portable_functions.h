@@ -1,4 +1,4 @@
-// Functions that hide the differences between versions of SQLite (docs/adr/0064).
+// Functions that hide the differences between versions of SQLite (docs/adr/0050).
 //
 // Purpose: replaces sums and logarithms, and adds the guards that PortableSql() calls. A guard
 // returns its argument in a form that all versions read alike, or ends the statement. Thread: that

@@ -1,4 +1,4 @@
-// Rewrites a statement so that all versions of SQLite give it one meaning (docs/adr/0064).
+// Rewrites a statement so that all versions of SQLite give it one meaning (docs/adr/0050).
 //
 // Purpose: keys become full paths, and arguments on which the versions differ pass through the
 // guards of portable_functions.h. The result also has the edits of AddMeanings(). Thread: pure.

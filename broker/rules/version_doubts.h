@@ -1,4 +1,4 @@
-// The places of a statement whose meaning depends on the version of SQLite (docs/adr/0064).
+// The places of a statement whose meaning depends on the version of SQLite (docs/adr/0050).
 //
 // Purpose: what PortableSql() cannot rewrite is refused or gets a warning, with a portable form.
 // Thread: pure.

@@ -1,7 +1,7 @@
 // The client ids of declared queues.
 //
 // Purpose: a declared queue is a durable session that never connects, and a member of its workers'
-// shared group (docs/adr/0045). Thread: pure.
+// shared group (docs/adr/0024). Thread: pure.
 #pragma once
 
 #include <string>

@@ -3,7 +3,7 @@
 // Purpose: a back end, a connector or a declared queue holds the messages of many tenants. A
 // portion counts those of one tenant, in memory or in the store, and adds them to that tenant's
 // budget. Messages in flight are in no portion. Nothing is stored, so a loaded queue is counted
-// anew (docs/adr/0060). Owner and thread: its session. Limits: about 80 bytes a tenant.
+// anew (docs/adr/0048). Owner and thread: its session. Limits: about 80 bytes a tenant.
 #pragma once
 
 #include <algorithm>

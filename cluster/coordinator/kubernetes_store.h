@@ -1,4 +1,4 @@
-// The cluster's state in a Lease of Kubernetes (ADR 18).
+// The cluster's state in a Lease of Kubernetes (docs/adr/0016).
 //
 // Purpose: StateStore over the annotation skeinmq/state of one Lease, by GET and PUT alone, so that
 // a Role can name the object. Nothing is renewed or watched. Thread: as StateStore. Limits: a

@@ -1,6 +1,6 @@
 // Whether the queues of a cluster fit into the quotas of the nodes that stay.
 //
-// Purpose: the check before a node leaves permanently (docs/adr/0039). It gives each partition to
+// Purpose: the check before a node leaves permanently (docs/adr/0022). It gives each partition to
 // its next owner, and compares each node's sum with its quota. Thread: pure. Limits: a node reports
 // only its largest partitions; the rest of its bytes counts as spread evenly over its other ones.
 #pragma once

@@ -1,4 +1,4 @@
-// Passwords from Secrets of Kubernetes, as files (ADR 29).
+// Passwords from Secrets of Kubernetes, as files (docs/adr/0029).
 //
 // Purpose: the volumes of a pod are fixed, so a user with a new Secret would need a new pod. This
 // keeps a folder, which a password_file authenticator reads, equal to a list of users and their

@@ -15,7 +15,7 @@
 namespace skein::cluster {
 
 // ReplicateRoutes runs on a completion queue of its own, so that a SUBACK does not depend on how
-// gRPC schedules the threads of its callbacks (docs/adr/0021).
+// gRPC schedules the threads of its callbacks (docs/adr/0013).
 using PeerService = v1::Peer::WithAsyncMethod_ReplicateRoutes<
     v1::Peer::WithCallbackMethod_Link<v1::Peer::WithCallbackMethod_Ask<v1::Peer::Service>>>;
 

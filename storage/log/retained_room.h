@@ -2,7 +2,7 @@
 //
 // Purpose: a retained message counts to the user in its mqtt::Origin, which is stored and
 // replicated with it. At a bound the heavy users are refused, and the others use the reserve
-// (docs/adr/0040). Owner and thread: a RetainedStore, under its lock. Limits:
+// (docs/adr/0022). Owner and thread: a RetainedStore, under its lock. Limits:
 // Limits::max_retained_messages and max_retained_bytes, and ReserveOf() each.
 #pragma once
 

@@ -1,7 +1,7 @@
 // Which retained messages were removed, and when.
 //
 // Purpose: in a cluster a removal must win over an older message that another node still has,
-// however long that node was offline; so no time ends it (docs/adr/0027). A single node needs
+// however long that node was offline; so no time ends it (docs/adr/0015). A single node needs
 // only the latest removals, for its corrections. Owner: a retained store, under its lock; the sums
 // are the store's. Limits: kMostBytes of memory; beyond, the oldest is forgotten, but those of the
 // broker's own topics last.

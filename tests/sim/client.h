@@ -19,8 +19,8 @@
 
 namespace skein::sim {
 
-// Whether the clients of a run seldom use QoS 2. An edge routes only QoS 1 publishes (ADR 44), so
-// an even mix hardly reaches that path.
+// Whether the clients of a run seldom use QoS 2. An edge routes only QoS 1 publishes
+// (docs/adr/0006), so an even mix hardly reaches that path.
 inline bool MostlyQos1(uint64_t seed) {
   return seed % 19 > 14;
 }

@@ -3,8 +3,8 @@
     python3 tests/tidy/links.py ROOT
 
 Prints "path:line: what is wrong" for each that does not, and exits with 1 when there is one. Checked are links, their anchors and
-pictures in all .md files, and names like docs/page.md#section anywhere else: in comments, alerts and messages. Addresses on the web
-are not asked. links_test.py plants one of each.
+pictures in all .md files, and names like docs/page.md#section and docs/adr/0020 anywhere else: in comments, alerts and messages.
+Addresses on the web are not asked. links_test.py plants one of each.
 """
 
 import functools
@@ -22,6 +22,7 @@ UNCHECKED = {"links.py", "links_test.py", "tidy_test.py", "package-lock.json"}  
 MARKDOWN_LINK = re.compile(r"\]\(([^()\s]+)\)")
 HTML_LINK = re.compile(r'\b(?:href|src|srcset)="([^"\s]+)"')
 NAMED_PAGE = re.compile(r"(?<![\w./-])docs/[\w./-]+\.(?:md|json|png|svg)(?:#[\w-]+)?")
+NUMBERED_ADR = re.compile(r"(?<![\w./-])docs/adr/\d{4}(?![\w-])")
 CODE = re.compile(r"(`+).+?\1")
 
 
@@ -84,6 +85,13 @@ def named_pages(text):
             yield number, target
 
 
+def missing_adrs(root, text):
+    for number, line in enumerate(text.splitlines(), 1):
+        for target in NUMBERED_ADR.findall(line):
+            if not any(root.glob(f"{target}-*.md")):
+                yield number, f"{target}: there is no such record"
+
+
 def violations(root):
     root = pathlib.Path(root).resolve()
     anchors.cache_clear()
@@ -96,6 +104,7 @@ def violations(root):
             text = path.read_text(encoding="utf-8")
             found = [(number, missing(base, target)) for number, base, target in links(path, text)]
             found += [(number, missing(root, target)) for number, target in named_pages(text)]
+            found += missing_adrs(root, text)
             for number, what in sorted({each for each in found if each[1]}):
                 yield path.relative_to(root).as_posix(), number, what
 

@@ -12,7 +12,8 @@ import links  # noqa: E402  pylint: disable=wrong-import-position
 CLEAN = {
     "README.md": "# Broker\n\n[Start](docs/start.md), [first](docs/start.md#the-first-message), [web](https://example.com/no)\n",
     "docs/start.md": "# Start\n\n## The `first` message!\n\n[up](../README.md) [here](#start)\n\n```sh\n# no [link](nowhere.md)\n```\n",
-    "broker/a.cc": "// See docs/start.md#start.\n",
+    "broker/a.cc": "// See docs/start.md#start and docs/adr/0002.\n",
+    "docs/adr/0002-kept.md": "# 2. Kept\n",
 }
 
 
@@ -38,6 +39,7 @@ class LinksTest(unittest.TestCase):
             "docs/more.md": ("[here](#nowhere)", "more.md has no such section"),
             "docs/picture.md": ('<img src="images/a.png">', "images/a.png: there is no such file"),
             "broker/a.cc": ("// See docs/old.md.", "docs/old.md: there is no such file"),
+            "broker/b.h": ("// Source of the rules: docs/adr/0001.", "docs/adr/0001: there is no such record"),
             "helm/alerts.yaml": ("url: docs/start.md#alert", "start.md has no such section"),
         }
         for path, (line, text) in planted.items():

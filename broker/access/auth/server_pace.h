@@ -3,7 +3,7 @@
 // Purpose: the queue drains at the server's speed, and each request that is sent has the whole
 // timeout. A request is given up only if the server has stopped answering, or if clients leave
 // before their answers come. Owner and thread: that of the queue, which locks; no I/O and no clock.
-// Source of the rules: docs/adr/0066.
+// Source of the rules: docs/adr/0049.
 #pragma once
 
 #include <algorithm>

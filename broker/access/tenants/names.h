@@ -88,7 +88,7 @@ inline std::string_view OwnClientId(std::string_view tenant, std::string_view wh
   return whole.substr(kIdPrefix.size() + tenant.size() + 1);
 }
 
-// Who is charged for a client at the node's bounds (docs/adr/0040): its user, or IdPrefixOf() its
+// Who is charged for a client at the node's bounds (docs/adr/0022): its user, or IdPrefixOf() its
 // tenant. So a tenant gains nothing by having many users.
 inline std::string_view HolderOf(std::string_view client_id, std::string_view user_name) {
   const std::string_view tenant = TenantOfId(client_id);

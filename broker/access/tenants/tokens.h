@@ -2,7 +2,7 @@
 //
 // Purpose: a token reads "skmq_TENANT_SECRET". The catalog has only its SHA-256, under the key
 // "TENANT:ID", and the id is the beginning of that hash. So a request costs one hash and one
-// lookup. docs/adr/0061 has the reasons. Thread: any. Limits: kMaxTokens for each tenant. Errors:
+// lookup. docs/adr/0030 has the reasons. Thread: any. Limits: kMaxTokens for each tenant. Errors:
 // an entry that cannot be decoded admits nobody, but it is listed and can be revoked.
 #pragma once
 

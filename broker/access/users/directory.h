@@ -4,7 +4,7 @@
 // whether a logged-in user (auth::Account) has changed. The directory decides no login itself:
 // authenticators.h does. Owner: cmd/; made before the shards start, and outlives them. Thread: any.
 // Limits: the times of the last kRotations new passwords are kept. Errors: a user or role that
-// cannot be decoded counts as disabled, or as a role that denies everything. docs/adr/0033 has the
+// cannot be decoded counts as disabled, or as a role that denies everything. docs/adr/0030 has the
 // reasons.
 #pragma once
 

@@ -3,7 +3,7 @@
 // Purpose: a run consists of rounds. In each round the fullest nodes close sockets, the clients
 // reconnect, and the plan measures how many have reached the emptiest node. The run stops if too
 // few have. Owner: Rebalancer. Thread: confined; no I/O and no clock. Limits: in one run, a node
-// closes a client's socket at most kLaps times. Source of the rules: docs/adr/0056.
+// closes a client's socket at most kLaps times. Source of the rules: docs/adr/0028.
 #pragma once
 
 #include <cstdint>

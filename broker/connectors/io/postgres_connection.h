@@ -3,7 +3,7 @@
 // Purpose: a transaction is one round trip of unnamed statements, and leaves no state in the
 // session, so a pooler may stand in between. Thread: one, which waits; `cancelled` is set by any.
 // Limits: each call ends within the timeout and kGraceMs, and within kSliceMs of `cancelled`. Only
-// a commit is awaited for as long as the server is alive (docs/adr/0036).
+// a commit is awaited for as long as the server is alive (docs/adr/0019).
 #pragma once
 
 #include <atomic>

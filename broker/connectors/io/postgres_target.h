@@ -1,7 +1,7 @@
 // PostgreSQL: a batch is one run of the operator's statement.
 //
 // Purpose: finds the server that takes writes among those of the URL, and tells a wrong statement
-// from a wrong message by running the statement without messages (docs/adr/0036). Thread: see
+// from a wrong message by running the statement without messages (docs/adr/0019). Thread: see
 // Target. Limits: the connector's timeout holds for each address and each statement.
 #pragma once
 

@@ -4,7 +4,7 @@
 // the owner; any other goes to the owner, with its login. A CONNECT waits here for that owner's
 // answer, for older connections to end, or for a partition that moves. Thread: confined to the
 // shard. Limits: kClaimPatienceMs for another node's word, then the client is served without it;
-// kPartitionPatienceMs for a partition, then it is closed. Source of the rules: docs/adr/0017.
+// kPartitionPatienceMs for a partition, then it is closed. Source of the rules: docs/adr/0006.
 #pragma once
 
 #include <memory>

@@ -4,7 +4,7 @@
 // of it again whenever a node begins to serve the partition (the roll call). A will stays here
 // until an owner says that it has been published. Thread: confined to the shard; used in a cluster
 // only. Limits: one claim a connection. A will that has had no owner for Limits::hold_ms is
-// published from here; see also full(). Source: docs/adr/0017.
+// published from here; see also full(). Source: docs/adr/0006.
 #pragma once
 
 #include <cstdint>

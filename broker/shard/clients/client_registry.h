@@ -5,7 +5,7 @@
 // or when the edge is gone. Nothing of it moves with a partition: edges tell the next owner (the
 // roll call). Thread: confined to the shard; used in a cluster only. Limits: one entry for each
 // connection that other nodes have; those of a node that is gone stay for kRememberMs. Source of
-// the rules: docs/adr/0017.
+// the rules: docs/adr/0006.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // publisher waits. A dismissed client is paused, and is sent away when it has acknowledged what it
 // has. A dismissed HTTP caller leaves with its next response. Thread: confined to the shard.
 // Limits: a wait lasts ShardOptions::move_wait_ms at most, but rebalancing ends no HTTP request.
-// Source of the rules: docs/adr/0056.
+// Source of the rules: docs/adr/0028.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // The owner's half of routing at the edge: it gives and recalls the permits.
 //
 // Purpose: the owner of a session checks the first QoS 1 PUBLISH to a topic, and then permits the
-// client's edge to route the next ones (EdgeRouter, docs/adr/0044). A permit leaves only when
+// client's edge to route the next ones (EdgeRouter, docs/adr/0006). A permit leaves only when
 // nothing of the client is under way here, so that no message overtakes another. For the same
 // reason, whatever follows a connection waits until its edge has returned the permit. Thread:
 // confined to the shard. Limits: one permit a client id. An unlinked edge is awaited until it is

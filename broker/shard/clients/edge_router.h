@@ -3,7 +3,7 @@
 // Purpose: sees all bytes of a relay. While the owner's permit is in force (EdgePermits), it gives
 // ordinary QoS 1 publishes to this shard's Dispatcher and inserts their PUBACKs into the owner's
 // output. It refuses nothing: whatever is unusual ends the permit, waits for the routed publishes,
-// and goes to the owner (docs/adr/0044). Thread: confined to the shard. Limits: see the constants;
+// and goes to the owner (docs/adr/0006). Thread: confined to the shard. Limits: see the constants;
 // kept bytes count against the relay's credit.
 #pragma once
 

@@ -1,6 +1,6 @@
 // The claims whose wills are late, and wait for news of their clients' next connections.
 //
-// Purpose: such a will leaves after its time, and after a complete roll call (docs/adr/0068). The
+// Purpose: such a will leaves after its time, and after a complete roll call (docs/adr/0025). The
 // will itself stays with its ClaimEntry. Thread: confined to the shard. Limits: one for each entry.
 #pragma once
 

@@ -3,7 +3,7 @@
 // Purpose: carries out a CloseSockets event as a drain would, at the rate of DrainPace. Durable
 // clients go first, because they lose nothing. Connectors stay. Thread: confined to the shard.
 // Limits: kSlice slots a turn. A drain or a lost link ends the work. Source of the rules:
-// docs/adr/0056.
+// docs/adr/0028.
 #pragma once
 
 #include <cstddef>

@@ -4,7 +4,7 @@
 // in Admission, and any other packet in PacketReader. If an answer fails to come, the connection
 // ends with 0x89 and the packet is not acknowledged. Thread: confined to the shard; replies come
 // through ports.topic_reply. Limits: those of auth::TopicAnswers; kRecheckSlice sessions a turn.
-// Source of the rules: docs/adr/0066.
+// Source of the rules: docs/adr/0049.
 #pragma once
 
 #include <deque>

@@ -1,6 +1,6 @@
 // Which members of a shared group can take a job, and which groups keep their jobs on disk.
 //
-// Purpose: the terms of docs/adr/0045, for delivery and for `explain`. A job is a group's message
+// Purpose: the terms of docs/adr/0024, for delivery and for `explain`. A job is a group's message
 // with QoS 1 or 2, and a worker is a member with QoS 1 or 2. A group is stored if one of its
 // workers is durable. Only workers get the jobs of a stored group, until it is deserted: it has no
 // declared queue, and no worker has been connected for qos0_after. Then its connected members with

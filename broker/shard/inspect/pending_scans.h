@@ -1,4 +1,4 @@
-// Finds a publish in the queues of a shard's durable clients, and withdraws it (docs/adr/0073).
+// Finds a publish in the queues of a shard's durable clients, and withdraws it (docs/adr/0034).
 //
 // Purpose: reads each queue that is not empty, since nothing else says who still lacks a message.
 // A scan stops when its time is over, and says where the next one goes on. Thread: confined to the

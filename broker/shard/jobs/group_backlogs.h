@@ -1,6 +1,6 @@
 // Lets workers pull the jobs that wait on this shard.
 //
-// Purpose: the holder's side of a pull (docs/adr/0059). Each shard with workers gets one JobNotice,
+// Purpose: the holder's side of a pull (docs/adr/0024). Each shard with workers gets one JobNotice,
 // and each JobRequest is answered with a batch or with JobNotice::Kind::kNone. If the group has a
 // declared queue, workers pull only from there, and the other backlogs return to it. While suspects
 // wait there, one shard is told to hold a worker back. Thread: confined to the shard. Limits: one

@@ -2,7 +2,7 @@
 //
 // Purpose: a delivery fails when the worker answers with an error code, or when its connection ends
 // and no node's move or failure is the cause. In a declared queue, the job is then retried, or
-// becomes a dead letter (docs/adr/0059). Thread: confined to the shard. Limits: a worker's window.
+// becomes a dead letter (docs/adr/0024). Thread: confined to the shard. Limits: a worker's window.
 #pragma once
 
 #include <cstdint>

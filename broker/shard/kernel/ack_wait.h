@@ -2,7 +2,7 @@
 //
 // Purpose: a message that its subscriber has acknowledged need not be stored. So the record of a
 // message for a prompt subscriber is held here, outside the log, until the PUBACK comes or the wait
-// is over. Only that message's publisher waits for it (docs/adr/0037). The other messages are only
+// is over. Only that message's publisher waits for it (docs/adr/0003). The other messages are only
 // timed, to find out which subscribers are prompt. Owner and thread: Journal, confined to the
 // shard. Limits: 16 times Limits::ack_wait_ms; Journal bounds the number and the bytes.
 #pragma once

@@ -1,7 +1,7 @@
 // The users who hold most of one resource of the node.
 //
 // Purpose: at the resource's bound the heavy users are limited, and the others are spared
-// (docs/adr/0040). If no user holds much, all are limited alike. Owner and thread: Quota, confined
+// (docs/adr/0022). If no user holds much, all are limited alike. Owner and thread: Quota, confined
 // to the shard. Limits: the list is as old as the last weighing.
 #pragma once
 

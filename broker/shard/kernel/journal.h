@@ -2,8 +2,8 @@
 //
 // Purpose: the parts' way to the store. Only the owner of a partition writes its log, so a record
 // for a partition that has left is discarded here. Two kinds of record are deferred, at most until
-// the session's next record: that of a subscriber's PUBACK (docs/adr/0043), and that of a message
-// which has been sent (docs/adr/0037). Thread: confined to the shard. Limits: PacketReader stops
+// the session's next record: that of a subscriber's PUBACK (docs/adr/0003), and that of a message
+// which has been sent (docs/adr/0003). Thread: confined to the shard. Limits: PacketReader stops
 // reading at Limits::max_waiting_records and max_waiting_bytes, and half as much is deferred; a
 // partition defers kMostPubacks PUBACKs, for ShardOptions::defer_acks_ms.
 #pragma once

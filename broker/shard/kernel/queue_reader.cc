@@ -19,7 +19,7 @@ uint64_t QueueReader::Read(const session::SessionKey& queue, session::Lsn after,
   return last_token_;
 }
 
-// The record of a PUBACK may be deferred (docs/adr/0043). A refill of the client's window begins
+// The record of a PUBACK may be deferred (docs/adr/0003). A refill of the client's window begins
 // behind the sent messages, so it does not force that write.
 uint64_t QueueReader::Read(const session::Session& session, session::Lsn after,
                            session::QueueCursor* cursor, PageBudget* budget) {

@@ -4,7 +4,7 @@
 // Dismissals) until none has a message in flight. While slow clients finish, the prompt ones get
 // their messages again. Members of shared groups stay paused, so that they begin no new job.
 // Owner: Handover, which calls Cancel() if the hand-over does not follow. Thread: confined to the
-// shard. Source of the rules: docs/adr/0056.
+// shard. Source of the rules: docs/adr/0028.
 //
 //   kFirstPause -> kQuiet
 //   kFirstPause -> kSlowClients -> kSlowDone -> kLastPause -> kQuiet

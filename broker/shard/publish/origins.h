@@ -1,8 +1,8 @@
 // Which messages carry the client id and the user name of their publisher.
 //
 // Purpose: a message gets its mqtt::Origin on the publisher's shard, from the session, if its topic
-// matches the filter of a connector that wants origins (docs/adr/0036). A named user's retained
-// message gets one too, and counts against that user (docs/adr/0040). Thread: confined to the
+// matches the filter of a connector that wants origins (docs/adr/0019). A named user's retained
+// message gets one too, and counts against that user (docs/adr/0022). Thread: confined to the
 // shard. Limits: the `from` lists of the connectors, which are searched one by one.
 #pragma once
 

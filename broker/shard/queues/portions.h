@@ -2,7 +2,7 @@
 //
 // Purpose: keeps the session::TenantPortions of each durable queue that has no tenant of its own,
 // and says which portion is the largest. The messages without a tenant are a portion too, the rest,
-// with the seat 0. Thread: confined to the shard. Source of the rules: docs/adr/0060.
+// with the seat 0. Thread: confined to the shard. Source of the rules: docs/adr/0048.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Which QoS 0 messages are delivered with QoS 1, as `upgrade_qos0` asks.
 //
 // Purpose: the message itself keeps QoS 0, so its publisher is never refused, and the setting also
-// applies to what is stored already (docs/adr/0047). Thread: pure. Limits: linear in the declared
+// applies to what is stored already (docs/adr/0019). Thread: pure. Limits: linear in the declared
 // queues, for a shared group's QoS 0 messages only. LeavesUpgraded() is linear in the subscriptions
 // of a session that upgrades.
 #pragma once

@@ -4,7 +4,7 @@
 // TenantQueues has looked. In a shared queue, a tenant meets only the caps of its own portion, and
 // at the queue's bound the largest portion gives way. Thread: confined to the shard. Limits: a
 // tenant can exceed its quota by three times its Tenant::overdraft(). Source of the rules:
-// docs/adr/0060.
+// docs/adr/0048.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // the RouteStream, and leaves a RouteMarker in its place (RouteSplitter). The shard that reads the
 // connection puts the batch back where the marker is, and holds the mail behind it until then
 // (RouteMerger). Shards therefore see mail in the order it was sent, whichever way is faster, and
-// mail without a marker before it waits for nothing. docs/adr/0021. Thread: pure; each object
+// mail without a marker before it waits for nothing. docs/adr/0013. Thread: pure; each object
 // serves one connection for one life of its link. Limits: see the constants.
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // Purpose: a connection's user is known only after its login. So at a bound of connections, while
 // some user is heavy, a new connection is accepted into the reserve, and is refused at its login if
-// its user is heavy (docs/adr/0040). A connection is named by its descriptor, which stays the same
+// its user is heavy (docs/adr/0022). A connection is named by its descriptor, which stays the same
 // while it moves between shards or is relayed. Owner: Listeners. Thread: any. Limits: an entry for
 // each connection that has logged in or is in the reserve.
 #pragma once

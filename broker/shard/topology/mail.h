@@ -329,7 +329,7 @@ struct RetainedAnswer {
 };
 
 // A transient client is served at the node where it is connected (the edge). The owner of its
-// client id knows who has the id, and publishes the will. docs/adr/0017.
+// client id knows who has the id, and publishes the will. docs/adr/0006.
 //
 // Names one connection, and its will: random, odd, and ascending within a shard's process.
 using ClaimId = uint64_t;

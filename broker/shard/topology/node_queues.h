@@ -2,7 +2,7 @@
 //
 // Purpose: all shards share the node's quota, so each publishes here how many bytes it holds. Near
 // a bound a shard opens a round: every shard reports its heaviest users, and all get the sum. A
-// node that takes over partitions gets extra room for their queues (docs/adr/0039). Thread: any;
+// node that takes over partitions gets extra room for their queues (docs/adr/0022). Thread: any;
 // Publish(), Inherit() and Report() of a shard only on its own. Life cycle: SetWake() for each
 // shard before any of them runs. Limits: one round at a time; what a shard reads of the others is
 // as old as their last turn.

@@ -4,7 +4,7 @@
 // Owner: made by cmd/, outlives the shards. Thread: all methods on any thread; none waits for a
 // disk nor blocks for longer than a bounded number of steps. Limits: Limits::max_retained_messages
 // and max_retained_bytes; a message beyond them is refused and counted, unless its user may use
-// the reserve (docs/adr/0040). Errors: an implementation that cannot keep what it was given aborts
+// the reserve (docs/adr/0022). Errors: an implementation that cannot keep what it was given aborts
 // the process.
 #pragma once
 
