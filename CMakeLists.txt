@@ -8,7 +8,7 @@ option(SKEIN_CLANG "Compile with clang: version 14 if it is installed, else the 
 if(SKEIN_CLANG)
   find_program(CMAKE_CXX_COMPILER NAMES clang++-14 clang++ REQUIRED)
 endif()
-project(SkeinMQ VERSION 0.2.0 LANGUAGES CXX)
+project(SkeinMQ VERSION 0.3.0 LANGUAGES CXX)
 
 option(SKEIN_TESTS "Build the tests and benchmarks" ON)
 option(SKEIN_WARNINGS "Show compiler warnings; the default with tests" ${SKEIN_TESTS})

@@ -37,7 +37,7 @@ RUN cmake --preset release -DSKEIN_TESTS=OFF -DSKEIN_REVISION="$REVISION" \
  && mkdir /data && cp -a /out/var/lib/skeinmq /data/
 
 FROM scratch
-ARG VERSION=0.2.0
+ARG VERSION=0.3.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="SkeinMQ" \
       org.opencontainers.image.description="A clustered MQTT broker" \

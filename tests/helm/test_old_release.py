@@ -17,7 +17,7 @@ from release import BROKER, ETCD
 from support.terminal import blocks, chapter
 
 OBJECTS = ROOT / "tests" / "helm" / "released" / "43dda70.yaml"
-NEW_IMAGE = ("--set", "image.tag=0.2.0-2")
+NEW_IMAGE = ("--set", "image.tag=0.3.0-2")
 
 
 class Release:
@@ -241,7 +241,7 @@ def test_the_printed_commands_work_at_a_real_api_server(tmp_path, program):
         upgraded = spec()
         (container,) = upgraded["template"]["spec"]["containers"]
         assert upgraded["replicas"] == 5 and upgraded["persistentVolumeClaimRetentionPolicy"]["whenScaled"] == "Retain"
-        assert container["image"] == "skeinmq:0.2.0-2" and "lifecycle" not in container
+        assert container["image"] == "skeinmq:0.3.0-2" and "lifecycle" not in container
         real.run("kubectl", "get", "statefulset", ETCD)
         real.run(program, "upgrade", "mq", CHART, "--reuse-values", "--no-hooks", "--set", "config.shards=4")
         real.run(program, "rollback", "mq", "--no-hooks")

@@ -40,7 +40,7 @@ containers:
     value: /etc/skeinmq/users
   - name: SKEINMQ_USER_SECRETS_FILE
     value: /etc/skeinmq/config/user-secrets.txt
-  image: skeinmq:0.2.0
+  image: skeinmq:0.3.0
   imagePullPolicy: IfNotPresent
   livenessProbe:
     failureThreshold: 6
