@@ -15,7 +15,7 @@ FOLDER = pathlib.Path(__file__).resolve().parent / "skeinmq" / "dashboards"
 WHERE = 'namespace=~"$namespace",job=~"$job"'
 NODE = 'namespace=~"$namespace",job=~"$job",instance=~"$instance"'
 TENANT = 'tenant=~"$tenant"'
-MEMBERS = f'skeinmq_cluster_members{{{WHERE},state!="away"}}'  # away repeats offline
+MEMBERS = f'skeinmq_cluster_members{{{WHERE}}}'
 
 
 def total(metric, by="", select="", rate=False):

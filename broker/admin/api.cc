@@ -124,7 +124,6 @@ void Api::Log(const Request& request, const std::string& who, const Response& re
   const bool changes = request.method != "GET" && request.method != "HEAD" && !who.empty();
   options_.log->Log(changes ? LogLevel::kInfo : LogLevel::kDebug, "admin.request",
                     {{"operator", who},
-                     {"who", who},  // the older name
                      {"peer", request.peer},
                      {"method", request.method},
                      {"path", request.path},

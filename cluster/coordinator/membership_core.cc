@@ -131,8 +131,6 @@ void MembershipCore::FollowLease() {
   log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,
            counted ? "coordinator.counted" : "coordinator.counted_out",
            {{"node_id", options_.node}, {"text", counted ? "joined" : "offline"}});
-  log_.Log(counted ? LogLevel::kInfo : LogLevel::kError,  // the older names
-           counted ? "coordinator.lease" : "coordinator.lease_lost", {{"held", counted}});
 }
 
 // The shards read the wall clock only at their start, so a clock that was set needs a restart.

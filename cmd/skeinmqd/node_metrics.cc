@@ -161,9 +161,7 @@ void NodeMetrics::AddCluster(const Parts& parts, Sheet* sheet) const {
       ++members[ops::TextOf(member.state)];
     rows = CountRows(view, parts.cluster->net().Linked());
   }
-  members["away"] = members["offline"];
-  metrics::Family states = sheet->Gauge("skeinmq_cluster_members",
-                                        "Nodes of the cluster; the state away repeats offline.");
+  metrics::Family states = sheet->Gauge("skeinmq_cluster_members", "Nodes of the cluster.");
   for (const auto& [state, count] : members)
     states.Set({{"state", state}}, count);
   sheet->Gauge("skeinmq_cluster_partitions", "Partitions of the cluster.", rows.all);

@@ -35,7 +35,7 @@ config:
   # Event loop threads. 0 would be one a core of the machine, whatever the pod's share of it.
   shards: 2
   log: {level: info, format: json}
-# -- A key that reloads replaces no pod (docs/kubernetes.md#what-replaces-pods). Older images may need false (docs/upgrading.md). `auto` is off only if the tag has no version from 0.2.0 on, and pods run that image without it.
+# -- A key that reloads replaces no pod (docs/kubernetes.md#what-replaces-pods). Only `false` turns that off.
 configReload: auto
 # -- Tenants by name, with the fields of `tenants.list`: `{acme: {max_connections: 5000}}`.
 tenants: {}

@@ -167,7 +167,7 @@ test("every other screen shows what the node answers", async () => {
   await connected(publisher);
   for (let i = 0; i < 3; i += 1) await publisher.publishAsync("jobs/weld", `job ${i}`, { qos: 1 });
   await publisher.endAsync();
-  const visit = await signedIn("#/slow");
+  const visit = await signedIn("#/clients?order=queued");
   const { page } = visit;
   await page.getByRole("link", { name: "sleeper" }).click();
   await visit.text("3 messages. They stay in the queue.");

@@ -297,7 +297,7 @@ test("retained messages: filter, payload in three views, delete", async () => {
 });
 
 test("slow consumers come in order; a queue is looked into", async () => {
-  const visit = await open("#/slow");
+  const visit = await open("#/clients?order=queued");
   await visit.text("sensor-0008");
   assert.match(await visit.page.locator("tbody tr").first().innerText(), /sensor-0008[\s\S]*4,213/);
   await visit.go("#/clients/sensor-0003", "sensor-0003");

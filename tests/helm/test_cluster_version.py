@@ -5,7 +5,7 @@ import json
 
 import pytest
 import yaml
-from chart import CHART, helm, render
+from chart import CHART, config_of, helm, render
 from fake_api import FakeApi
 from release import BROKER
 from rendered_config import check
@@ -17,11 +17,11 @@ ADVERTISE = {"SKEINMQ_NODE_ID": f"{BROKER}-0", "SKEINMQ_CLUSTER_ADVERTISE": f"{B
 
 
 def cluster_of(documents):
-    return yaml.safe_load(documents["ConfigMap", BROKER]["data"]["skeinmq.yaml"]).get("cluster", {})
+    return yaml.safe_load(config_of(documents)).get("cluster", {})
 
 
 @pytest.mark.parametrize("arguments", [(), ("--set", "cluster.version=null"), SINGLE], ids=["default", "reused values", "single"])
-def test_unset_it_is_left_out_since_8d1647b_refuses_the_key(arguments):
+def test_unset_it_is_left_out(arguments):
     assert "version" not in cluster_of(render(*arguments))
 
 

@@ -54,7 +54,7 @@ def test_it_is_a_test_hook_that_changes_no_broker_and_passes_their_policy():
 @with_both
 def test_the_values_of_an_older_release_give_the_same_job(tmp_path, program):
     older = {}
-    for path, value in json.loads((ROOT / "tests/compat/names/e8d8298.json").read_text())["defaults"]["chart value"].items():
+    for path, value in json.loads((ROOT / "tests/compat/names/5ea6ad70.json").read_text())["defaults"]["chart value"].items():
         *parents, name = path.split(".")
         with contextlib.suppress(ValueError):  # a text is there as it is
             value = json.loads(value)

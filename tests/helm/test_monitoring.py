@@ -301,7 +301,7 @@ def test_a_monitor_names_a_node_by_its_pod_before_the_relabelings_of_the_values(
 
 
 def test_dashboards_count_an_offline_member_once(tmp_path):
-    members = {"active": 2, "offline": 1, "away": 1}
+    members = {"active": 2, "offline": 1}
     series = {f'skeinmq_cluster_members{{{WHO},state="{state}"}}': f"{count}x5" for state, count in members.items()}
     queries = [target["expr"].replace("$namespace", "iot").replace("$job", "mq") for file in (CHART / "dashboards").glob("*.json")
                for panel in json.loads(file.read_text())["panels"] for target in panel["targets"] if "cluster_members" in target["expr"]]

@@ -10,7 +10,7 @@ import shlex
 
 import pytest
 import yaml
-from chart import CHART, ROOT, WITH_ETCD, helm, render, with_both
+from chart import CHART, ROOT, WITH_ETCD, config_of, helm, render, with_both
 from fake_api import FakeApi
 from lease_api import RealApi
 from release import BROKER, ETCD
@@ -151,7 +151,7 @@ def test_stopped_it_is_upgraded_with_its_etcd_and_its_volumes(release, program):
     assert after["StatefulSet", ETCD]["spec"] == before["StatefulSet", ETCD]["spec"], "etcd is not restarted"
     for field in ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"):
         assert release.spec[field] == before["StatefulSet", BROKER]["spec"][field], f"{field} is immutable"
-    old, new = (yaml.safe_load(each["ConfigMap", BROKER]["data"]["skeinmq.yaml"]) for each in (before, after))
+    old, new = yaml.safe_load(before["ConfigMap", BROKER]["data"]["skeinmq.yaml"]), yaml.safe_load(config_of(after))
     assert (new["data_dir"], new["cluster"]["name"], new["cluster"]["etcd"]) == (old["data_dir"], old["cluster"]["name"],
                                                                                 old["cluster"]["etcd"])
 
@@ -175,7 +175,7 @@ def test_an_operator_can_allow_another_coordinator(release):
     annotation = re.search(rf"annotate statefulset {BROKER} (\S+)-$", release.refusal(), re.M).group(1)
     del release.api.objects["StatefulSet", BROKER]["metadata"]["annotations"][annotation]
     release.upgrade()
-    assert f"kubernetes: {BROKER}" in release.api.objects["ConfigMap", BROKER]["data"]["skeinmq.yaml"]
+    assert f"kubernetes: {BROKER}" in config_of(release.api.objects)
 
 
 @pytest.mark.parametrize("old", [True, False], ids=["43dda70", "another coordinator"])
@@ -199,7 +199,9 @@ def test_without_volumes_the_loss_is_named_and_the_cluster_gets_another_name(rel
 
 def test_a_single_node_is_upgraded_while_it_runs(release):
     release.spec["replicas"] = 1
-    del release.spec["template"]["spec"]["containers"][0]["lifecycle"]
+    container = release.spec["template"]["spec"]["containers"][0]
+    del container["lifecycle"]
+    container["env"] = [each for each in container["env"] if each["name"] != "SKEINMQ_CLUSTER_ADVERTISE"]
     release.api.objects["ConfigMap", BROKER]["data"]["skeinmq.yaml"] = "data_dir: /var/lib/skeinmq"
     release.upgrade("--set", "cluster.enabled=false,replicaCount=1")
     assert release.spec["replicas"] == 1

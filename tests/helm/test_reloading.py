@@ -81,7 +81,7 @@ def test_other_addresses_of_the_proxies_reload() -> None:
 
 
 @pytest.mark.parametrize("values", [
-    "configReload=false", "image.tag=latest", "config.definitions_file=/mine", "config.reload.watch=false",
+    "configReload=false", "config.definitions_file=/mine", "config.reload.watch=false",
     "extraEnv[0].name=SKEINMQ_RELOAD_WATCH,extraEnv[0].value=off"])
 def test_pods_that_might_not_reload_their_logins_are_replaced(values: str) -> None:
     config = config_of(render("--set", values, given("auth.authenticators", [WEB])))

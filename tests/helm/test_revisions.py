@@ -17,7 +17,6 @@ TYPO = ("--set", "config.limits.max_inflite=3")
 HOOK = json.dumps([{"name": "crm", "type": "http", "url": "https://crm.example/", "from": ["a/#/b"]}])
 RULE = {"name": "copy", "type": "republish", "from": ["a"], "publish_to": ["b"], "select": "SELECT 'b' AS topic FROM messages"}
 ENV_FROM = ("--set", "envFrom[0].secretRef.name=mine")
-OLDER = ("--set", "image.tag=older,configReload=false")
 WITH_RULE = ("--set-json", f"config.connectors={json.dumps([RULE])}")
 
 
@@ -39,9 +38,8 @@ def template_of(documents):
 
 
 @pytest.mark.parametrize("values", CI, ids=lambda path: path.stem)
-@pytest.mark.parametrize("image", [(), OLDER], ids=["own", "older"])
-def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values, image):
-    assert complaints(tmp_path, render("-f", str(values), *image)) == ""
+def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values):
+    assert complaints(tmp_path, render("-f", str(values))) == ""
 
 
 @pytest.mark.parametrize("mistake, named", [
@@ -49,13 +47,11 @@ def test_the_check_needs_nothing_that_the_upgrade_makes(tmp_path, values, image)
     (("--set-json", 'config.checks=[{"name": "c", "topics": ["a"], "require": "numbr()"}]'), "no such function"),
     (("--set-json", 'config.connectors=[{"name": "r", "type": "republish", "from": "a", "publish_to": "b", "select": "SELEC"}]'), "syntax"),
     (("--set", "auth.rules.defualt=deny"), "defualt"), (("--set-json", f"config.connectors={HOOK}"), "a/#/b")])
-@pytest.mark.parametrize("image", [(), OLDER], ids=["own", "older"])
-def test_it_finds_a_mistake_without_a_view_of_the_cluster(tmp_path, mistake, named, image):
-    assert named in complaints(tmp_path, render(*ARGO, *mistake, *image))
+def test_it_finds_a_mistake_without_a_view_of_the_cluster(tmp_path, mistake, named):
+    assert named in complaints(tmp_path, render(*ARGO, *mistake))
 
 
-@pytest.mark.parametrize("image", [(), OLDER], ids=["own", "older"])
-def test_it_takes_connectors_whose_secrets_it_cannot_see_and_logs_no_password(tmp_path, image):
+def test_it_takes_connectors_whose_secrets_it_cannot_see_and_logs_no_password(tmp_path):
     connectors = [{"name": "up", "type": "mqtt", "url": "mqtts://b.example", "client_id": "a", "topics": ["#"], "username": "ann",
                    "password": "hunter2", "ca_file": "/etc/skeinmq/connectors/ca"},
                   {"name": "crm", "type": "http", "url": "https://crm.example/hunter2", "from": ["#"], "headers": {"X-Key": "hunter2"}},
@@ -63,7 +59,7 @@ def test_it_takes_connectors_whose_secrets_it_cannot_see_and_logs_no_password(tm
     connectors.append({"name": "archive", "target": "db", "from": ["#"], "table": "archive"})
     targets = [{"name": "db", "type": "postgres", "url": "postgresql://mq@db/fleet", "password": "hunter2"}]
     config = f"config.connectors={json.dumps(connectors)},config.targets={json.dumps(targets)}"
-    assert complaints(tmp_path, render(*image, "--set", "connectorSecret=mine", "--set-json", config)) == ""
+    assert complaints(tmp_path, render("--set", "connectorSecret=mine", "--set-json", config)) == ""
 
 
 @pytest.mark.parametrize("values, named", [("config.log.level=warn", "^$"), ("config.authorization.file=/nowhere", "/nowhere"),
@@ -77,22 +73,8 @@ def test_nothing_that_running_pods_mount_changes_with_the_configuration():
     for documents in (before, after):
         documents["ConfigMap", f"{BROKER}-access"]["data"].pop(definitions_file_of(documents))
     changed = {key for key in before if before[key] != after[key]}
-    assert changed == {("StatefulSet", BROKER), ("Pod", f"{BROKER}-check"), ("Pod", f"{BROKER}-test"), ("ConfigMap", BROKER)}
+    assert changed == {("StatefulSet", BROKER), ("Pod", f"{BROKER}-check"), ("Pod", f"{BROKER}-test")}
     assert definitions_file_of(before) != definitions_file_of(after), "running pods keep their last good definitions"
-    assert f'"name": "{BROKER}"}}' not in json.dumps(template_of(before)["spec"]["volumes"])
-    assert after["ConfigMap", BROKER]["metadata"]["annotations"]["argocd.argoproj.io/hook"] == "Skip", "for pods of 8d1647b"
-
-
-def test_pods_of_8d1647b_keep_their_file_until_the_last_is_replaced(api):
-    def upgrade(*arguments, **status):
-        api.objects["StatefulSet", BROKER]["status"] = status
-        api.objects.update(render_at(api, *arguments))
-        return api.objects["ConfigMap", BROKER]["data"]
-    del template_of(api.objects)["metadata"]["annotations"]["skeinmq/skeinmq.yaml"]
-    theirs = api.objects["ConfigMap", BROKER]["data"]["skeinmq.yaml"]
-    assert upgrade(*TYPO, "--set", "auth.rules.default=deny") == {"skeinmq.yaml": theirs, "acl.yaml": "default: deny\n"}
-    assert upgrade(*TYPO, currentRevision="a", updateRevision="b")["skeinmq.yaml"] == theirs
-    assert "max_inflite" in upgrade(*TYPO, currentRevision="b", updateRevision="b")["skeinmq.yaml"]
 
 
 def test_rules_that_leave_the_values_stay_for_old_pods_unless_everything_is_allowed(api):
@@ -156,7 +138,8 @@ def test_running_pods_get_no_definitions_that_are_meant_for_their_successors(api
     assert theirs not in render_at(api, *queue, "--set", "image.tag=next")["ConfigMap", f"{BROKER}-access"]["data"]
 
 
-@pytest.mark.parametrize("values", [(), WITH_RULE, OLDER, ("--set", "config.limits.max_connector_queued_bytes=1GiB")])
+@pytest.mark.parametrize("values", [(), WITH_RULE, ("--set", "configReload=false"),
+                                    ("--set", "config.limits.max_connector_queued_bytes=1GiB")])
 def test_variables_override_limits_under_config_and_the_defaults_of_the_chart(tmp_path, values):
     documents = render(*ENV_FROM, *values, "--set", "config.limits.max_sessions=5,cluster.enabled=false,replicaCount=1")
     wanted = {"max_sessions": "6", "max_total_connector_bytes": "7MiB", "max_outbox_bytes": "8MiB"}
@@ -168,33 +151,6 @@ def test_variables_override_limits_under_config_and_the_defaults_of_the_chart(tm
     printed = subprocess.run([program(), "--print-config", f"--config={tmp_path}/skeinmq.yaml"], env=environment,
                              capture_output=True, text=True, check=True).stdout
     assert {key: str(yaml.safe_load(printed)["limits"][key]) for key in wanted} == wanted
-
-
-def test_an_older_image_gets_nothing_that_it_lacks():
-    documents = render(*WITH_RULE, *OLDER, "--set", "config.limits.max_connector_queued_bytes=1GiB")
-    assert yaml.safe_load(config_of(documents))["connectors"] == [RULE]
-    assert not re.findall("definitions_file|skip-absent-files|max_total_connector_bytes", str(documents).lower())
-
-
-def test_an_older_image_gets_newer_defaults_as_variables():
-    documents = render(*WITH_RULE, *OLDER)
-    for key in ("max_user_queued_percent", "max_total_connector_bytes"):
-        assert key not in config_of(documents) and f"SKEINMQ_LIMITS_{key.upper()}" in json.dumps(template_of(documents))
-
-
-def test_an_image_of_unknown_age_that_runs_without_a_definitions_file_keeps_doing_so(api):
-    unknown = ("--set", "image.tag=0.1.0")
-    api.objects.update(render(*unknown))
-    assert definitions_of(render_at(api, *unknown, *WITH_RULE))["connectors"] == [RULE]
-    api.objects.update(render(*unknown, "--set", "configReload=false"))
-    assert yaml.safe_load(config_of(render_at(api, *unknown, *WITH_RULE)))["connectors"] == [RULE]
-    api.objects.update(render("--set", "configReload=false"))
-    assert definitions_of(render_at(api, *WITH_RULE))["connectors"] == [RULE], "its tag has its version"
-
-
-def test_an_older_program_cannot_ignore_the_definitions():
-    """It only warns of an unknown variable, but refuses an unknown key in a flag."""
-    assert "--set=definitions_file=$(SKEINMQ_DEFINITIONS_FILE)" in template_of(render())["spec"]["containers"][0]["args"]
 
 
 def test_without_config_reload_the_definitions_belong_to_the_revision(tmp_path):

@@ -6,7 +6,7 @@ import secrets
 import subprocess
 
 import pytest
-from chart import ADDONS, CHART, OLDEST_HELM, PROGRAMS, ROOT, with_both
+from chart import ADDONS, CHART, OLDEST_HELM, PROGRAMS, with_both
 from lease_api import RealApi
 from mqtt_client import DEADLINE
 from support.broker import server_program, wait_until
@@ -21,14 +21,6 @@ def api(tmp_path_factory):
     made = RealApi(tmp_path_factory.mktemp("api"), {})
     yield made
     made.close()
-
-
-@pytest.fixture(scope="module")
-def released_chart(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("e8d8298")
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "e8d8298", "helm/skeinmq"])
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return folder / "helm/skeinmq"
 
 
 class Release:
@@ -64,35 +56,11 @@ def test_a_rollback_to_a_refused_revision_locks_nothing_and_the_notes_name_the_g
     assert f"rollback {release.name} 1 " in notes
 
 
-@with_both
-def test_a_second_rollback_frees_what_the_hook_of_e8d8298_has_locked(release, released_chart):
-    release.deploy(chart=released_chart)
-    release.deploy("--reuse-values")
-    release.helm("rollback", "--timeout=1s", code=1)
-    assert "another operation" in release.helm("upgrade", CHART, "--no-hooks", code=1)
-    release.helm("rollback", "2")
-    release.deploy(CHANGE)
-
-
 @with_all
 def test_no_rollback_changes_the_number_of_an_autoscaler(release):
     release.deploy(AUTOSCALED)
     release.scale(3)
     release.deploy(AUTOSCALED, CHANGE)
-    release.scale(5)
-    for revision in "12":
-        release.helm("rollback", revision, "--no-hooks")
-        assert release.spec()["replicas"] == 5
-
-
-@with_both
-def test_nor_after_an_autoscaled_install_of_e8d8298(release, released_chart, program):
-    release.deploy(AUTOSCALED, chart=released_chart)
-    release.scale(3)
-    if program == "helm3":  # as the manual says
-        release.api.run("kubectl", "annotate", "statefulset", release.name, "skeinmq/replicas-omitted=true")
-    release.deploy(AUTOSCALED, CHANGE)
-    assert release.spec()["replicas"] == 3
     release.scale(5)
     for revision in "12":
         release.helm("rollback", revision, "--no-hooks")

@@ -78,8 +78,7 @@ def test_an_upgrade_does_not_lower_the_quota_of_what_is_queued_already(api):
     def quota(*arguments):
         text = helm("helm4", "template", "mq", CHART, "--namespace", "iot", "--dry-run=server", "--disable-openapi-validation",
                     "--kube-apiserver", api.url, "--is-upgrade", *WITH_ETCD, *arguments)
-        found = next(each for each in yaml.safe_load_all(text) if each and "skeinmq.yaml" in each.get("data", {}))
-        return yaml.safe_load(found["data"]["skeinmq.yaml"])["limits"]["max_total_queued_bytes"]
+        return definitions_of(documents_of(text))["limits"]["max_total_queued_bytes"]
     api.objects.update(render(*WITH_ETCD))
     assert quota() == "1536MiB"
     api.objects.update(render(*WITH_ETCD, "--set", "config.limits.max_total_queued_bytes=3072MiB,configReload=false"))

@@ -1,11 +1,10 @@
-"""Programs, package, image and chart have one version, and the chart reads an image's version from its tag."""
+"""Programs, package, image and chart have one version."""
 
 import re
 import subprocess
 
-import pytest
 import yaml
-from chart import CHART, ROOT, VERSION, config_of, definitions_of, render
+from chart import CHART, ROOT, VERSION
 from support.broker import program
 
 
@@ -24,11 +23,3 @@ def test_the_commands_of_the_manual_name_that_version() -> None:
     for page in pages:
         named = re.findall(r"(?:skeinmq[:-]|image\.tag=|release\.sh |--version )(\d+\.\d+\.\d+)", page.read_text())
         assert set(named) <= {VERSION}, page
-
-
-@pytest.mark.parametrize("image, known", [
-    ("tag=", True), (f"tag={VERSION}-1a2b3c4d5e6f", True), ("tag=v0.2.7", True), (f"tag={VERSION},image.digest=sha256:{'0' * 64}", True),
-    ("tag=0.1.0-2", False), ("tag=latest", False), ("tag=2027.01.04", False), ("tag=14.2.0", False), (f"digest=sha256:{'0' * 64}", False)])
-def test_only_an_image_whose_tag_has_its_version_gets_what_0_2_0_has_added(image: str, known: bool) -> None:
-    documents = render("--set", f"image.{image}")
-    assert ("log" in definitions_of(documents), "level" in yaml.safe_load(config_of(documents))["log"]) == (known, not known)

@@ -57,7 +57,7 @@ def expect_jobs(node: Broker, root: str, count: int) -> None:
 
 
 def wait_for_catalog(*nodes: Broker) -> None:
-    """A new node takes changes once it has the newest cluster version and a current table."""
+    """A new node takes changes once it has a current table."""
     for node in nodes:
         wait_until(lambda node=node: ask(node, f"{DEFINITIONS}/stamps/absent", "DELETE")[0] == 404, DEADLINE, "the catalog takes changes")
 

@@ -2,7 +2,6 @@
 
 import contextlib
 import queue
-import re
 import socket
 import threading
 import time

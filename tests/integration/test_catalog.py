@@ -4,11 +4,10 @@ The tests with a wrong clock need libfaketime."""
 
 import contextlib
 import glob
-import json
 import shutil
 
 import pytest
-from admin_client import ask, control
+from admin_client import ask
 from catalog_entries import ban, come_online, refused, types_in
 from deployment import FIXTURES
 from etcd import EtcdCluster
@@ -82,9 +81,8 @@ def check_lost_device_is_reported(data_dir):
         assert Scrape(node)("skeinmq_sessions") == 1
 
 
-@pytest.mark.parametrize("settings", [{}, OLD], ids=["entries", "version-1"])
-def test_presence_is_no_session(tmp_path, settings):
-    node = Broker.start(data_dir=tmp_path, shards=1, settings={"presence.events": True, **settings})
+def test_presence_is_no_session(tmp_path):
+    node = Broker.start(data_dir=tmp_path, shards=1, settings={"presence.events": True})
     try:
         with contextlib.closing(come_online(node)):
             wait_until(lambda: types_in(tmp_path) == ["online", "presence_numbers", "presence_numbers", "session"], DEADLINE,
@@ -93,7 +91,7 @@ def test_presence_is_no_session(tmp_path, settings):
     finally:
         node.discard()
     check_lost_device_is_reported(tmp_path)
-    assert (Store(tmp_path).json("verify")["entries"] == 0) == bool(settings), "version 1 writes no entry"
+    assert Store(tmp_path).json("verify")["entries"] > 0
 
 
 def test_the_first_entries_that_were_stored_still_open(tmp_path):
@@ -169,11 +167,3 @@ def test_a_new_ban_outlives_an_earlier_lifting_on_a_node_whose_clock_was_ahead(t
         assert refused(cluster.nodes["a"], "pump")
     finally:
         cluster.stop()
-
-
-def test_at_version_1_a_name_that_fits_no_topic_is_refused(tmp_path):
-    with Broker.start(data_dir=tmp_path, settings=OLD) as node:
-        wait_until(lambda: ask(node, "/readyz")[0] == 200, DEADLINE, "the node is ready")
-        status, answer = ask(node, "/api/v1/bans", "POST", json.dumps({"client_id": "x" * 55_000}))
-        assert status == 400 and "too long" in answer["error"]
-        ban(node)

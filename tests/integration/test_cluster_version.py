@@ -67,7 +67,7 @@ def test_older_data_is_not_raised_while_its_coordinator_is_unreachable(tmp_path)
     site, _ = unpack("1790aa85/etcd", tmp_path)
     with site:
         before = {name: (tmp_path / "a" / name).read_bytes() for name in ("FORMAT", "cluster")}
-        site.etcd.url = "http://127.0.0.1:1"
+        site.etcd.stop()
         site.start("a").nodes["a"].wait_log("coordinator.unreachable")
         site.stop("a")
         assert {name: (tmp_path / "a" / name).read_bytes() for name in before} == before

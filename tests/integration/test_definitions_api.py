@@ -192,13 +192,11 @@ def test_rules_that_multiply_without_a_cycle(site):
     assert "2801 results" in run_program(site.folder / "other", "--check-config", *layers(5)).stderr
 
 
-@pytest.mark.parametrize(("config", "status", "named"), [({"admin": {"definitions": False}}, 403, "admin.definitions"),
-                                                         ({"cluster": {"version": 3}}, 409, "cluster version")])
-def test_who_refuses_all_changes(tmp_path, config, status, named):
-    with Site(tmp_path, **config) as site:
+def test_a_node_can_refuse_all_changes(tmp_path):
+    with Site(tmp_path, admin={"definitions": False}) as site:
         body = json.dumps({"document": yaml.safe_dump(each_kind("plant"))})
         wait_until(lambda: ask(site.running, CHANGES, "POST", body)[0] != 503, DEADLINE, "the catalog answers")
-        assert named in apply(site.running, each_kind("plant"), status)["error"]
+        assert "admin.definitions" in apply(site.running, each_kind("plant"), 403)["error"]
 
 
 def test_a_backup_has_the_definitions_and_no_secret(site, tmp_path):

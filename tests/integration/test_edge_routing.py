@@ -1,4 +1,4 @@
-"""Durable devices whose sessions are on other nodes: their edge routes their messages, from cluster version 3 on."""
+"""Durable devices whose sessions are on other nodes: their edge routes their messages."""
 
 import contextlib
 import os
@@ -6,7 +6,7 @@ import signal
 
 import mqtt_wire as wire
 import pytest
-from admin_client import ask, control
+from admin_client import ask
 from etcd import LASTING, EtcdCluster
 from mqtt_client import DEADLINE, Client
 from support.broker import wait_until

@@ -17,7 +17,7 @@ from admin_client import ctl_path
 from admin_document import api
 from connectors import DOCS, Cluster, Site, example, letters, says, wait_for, write_config
 from databases import publish_all, table_of_the_manual
-from definitions import CHANGES, DEFINITIONS, PAYLOAD_FORMAT_INVALID, apply, listed, wait_for_catalog
+from definitions import DEFINITIONS, PAYLOAD_FORMAT_INVALID, apply, listed, wait_for_catalog
 from deployment import unpack
 from formatted import EACH_TYPE, READING, READING_JSON, db, definitions_of, postgres, target_of  # noqa: F401  (fixtures)
 from influx_connector import SECRETS, influx  # noqa: F401  (a fixture)

@@ -1,6 +1,6 @@
-"""No name of a release goes, and no default of one changes unless "Changed defaults" in the manual says so.
+"""No name of the last release goes unnoticed, and no default changes unless "Changed defaults" in the manual says so.
 
-The lists of the releases are in tests/compat/names; its README.md says what to do when a test here fails.
+Its list is in tests/compat/names, whose README.md says what to do when a test here fails.
 """
 
 import json
@@ -22,12 +22,7 @@ import public_names  # noqa: E402  (the path above is needed first)
 CHANGES = "docs/upgrading.md"
 RELEASES = {file.stem: json.loads(file.read_text()) for file in sorted(LISTS.glob("*.json"))}
 KINDS = sorted({kind for release in RELEASES.values() for kind in release["names"]})
-# One default in other words.
-REWORDED = {("300s", "5m"), ("for good", "permanent"),
-            # The same for every configuration that a release accepted.
-            ("required", "required without users"), ("ignore", "ignore; deny for builtin"),
-            ("required for mqtt and http", "required but for Kafka and republish"),
-            ("required but for Kafka", "required but for Kafka and republish")}
+REMOVED = set((LISTS / "removed.txt").read_text().splitlines())
 # A new key in these sections may refuse what a release allowed.
 RESTRICTING = ("limits.", "security.")
 
@@ -52,16 +47,15 @@ def is_told(upgrading, *words):
 
 
 def test_each_kind_of_name_is_listed(today):
-    assert {"43dda70", "8d1647b", "25255be", "e8d8298", "1790aa85"} <= RELEASES.keys()
+    assert list(RELEASES) == ["5ea6ad70"]
     assert sorted(today["names"]) == KINDS
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_no_name_has_gone(today, kind):
     present = set(today["names"].get(kind, ()))
-    gone = [f"{kind} of {commit}: {name}" for commit, release in RELEASES.items() for name in release["names"].get(kind, ())
-            if name not in present]
-    assert not gone, "these are gone; keep each beside its successor:\n" + "\n".join(gone)
+    gone = {f"{kind}: {name}" for release in RELEASES.values() for name in release["names"].get(kind, ()) if name not in present}
+    assert gone == {line for line in REMOVED if line.startswith(f"{kind}: ")}, "these are gone, or are wrongly listed in removed.txt"
 
 
 @pytest.mark.parametrize("kind", ["configuration key", "chart value"])
@@ -70,7 +64,7 @@ def test_a_changed_default_is_in_the_manual_with_the_value_that_restores_it(toda
     for commit, release in RELEASES.items():
         for name, old in release["defaults"][kind].items():
             new = today["defaults"][kind].get(name, "not set")
-            if new != old and (old, new) not in REWORDED and not is_told(upgrading, name, old):
+            if new != old and not is_told(upgrading, name, old):
                 untold.append(f"`{name}` was `{old}` in {commit} and is `{new}`")
     assert not untold, f'name each with its old value under "Changed defaults" in {CHANGES}:\n' + "\n".join(untold)
 

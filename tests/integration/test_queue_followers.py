@@ -3,7 +3,7 @@
 import mqtt_wire as wire
 import pytest
 from admin_document import api
-from builtin_users import ctl, log_in, start_node
+from builtin_users import log_in, start_node
 from declared_queues import Site, jobs
 from deployment import unpack
 from mqtt_client import DEADLINE

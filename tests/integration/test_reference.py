@@ -6,6 +6,7 @@ import sys
 
 import pytest
 from support.broker import program
+from support.versions import RELEASES
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -63,9 +64,7 @@ def test_each_page_is_in_the_index() -> None:
 
 
 def test_old_releases_stand_only_where_an_upgrade_needs_them() -> None:
-    releases = [file.stem for file in (ROOT / "tests/compat/names").glob("*.json")]
-    assert releases
-    naming = {page.name for page in (ROOT / "README.md", *DOCS.rglob("*.md")) if any(each in page.read_text() for each in releases)}
+    naming = {page.name for page in (ROOT / "README.md", *DOCS.rglob("*.md")) if any(each in page.read_text() for each in RELEASES)}
     assert naming <= {"upgrading.md", "formats.md"}
 
 

@@ -18,7 +18,7 @@ from definitions import DEFINITIONS, alarm, apply, user_properties, wait_for_cat
 from deployment import unpack
 from mqtt_client import DEADLINE, Client
 from persistence import LASTING
-from streams import ALL, CONFIG, MESSAGES, READINGS, REPLAYS, answer_to_reader, numbers_of, read, served, since, topic_of, write
+from streams import ALL, MESSAGES, READINGS, REPLAYS, answer_to_reader, numbers_of, read, served, since, topic_of, write
 from support.broker import Broker, wait_until
 from support.metrics import value, wait_value
 from tenants import Tenant, back_end, burst, config_of

@@ -1,17 +1,16 @@
-"""Tenants in a cluster: relayed clients, hand-overs, the cluster version, and a deletion during a failover."""
+"""Tenants in a cluster: relayed clients, hand-overs, and a deletion during a failover."""
 
 import contextlib
 
 import mqtt_wire as wire
 import pytest
-from admin_client import ask, control
+from admin_client import ask
 from admin_document import api
 from authenticators import Server
-from builtin_users import (BAD_PASSWORD, NOT_AUTHORIZED, UNAVAILABLE, address_for_users, answer_to, cluster_of, ctl, log_in, start_node,
-                           wait_for_users)
+from builtin_users import (BAD_PASSWORD, NOT_AUTHORIZED, address_for_users, answer_to, cluster_of, ctl, log_in, wait_for_users)
 from mqtt_client import DEADLINE
 from statefulset import Pods
-from support.broker import free_port, wait_until
+from support.broker import wait_until
 from support.metrics import value
 from tenants import Tenant, back_end, burst, config_of, gets_nothing
 

@@ -26,7 +26,7 @@ from builtin_users import (
 )
 from etcd import EtcdCluster
 from mqtt_client import DEADLINE, Client
-from support.broker import Broker, free_port, program, wait_until
+from support.broker import program, wait_until
 from topic_server import DIALECTS, TopicServer
 
 pytestmark = [pytest.mark.asan, pytest.mark.tsan]

@@ -60,11 +60,10 @@ def main(target):
         (archive := work / "archive").mkdir()
         tools_root(work / "tools")
         manifest = [add(archive, work / "tools", TOOLS, [SANDBOX, *others])]
-        version = yaml.safe_load((ROOT / "helm/skeinmq/Chart.yaml").read_text())["version"]  # the chart reads it from the tag
-        for tag, variable in ((version, "SKEINMQD"), ("older", "OLDER_SKEINMQD")):
-            if os.environ.get(variable):
-                broker_root(work / tag, os.environ[variable])
-                manifest.append(add(archive, work / tag, BROKER, [f"localhost/skeinmq:{tag}"]))
+        version = yaml.safe_load((ROOT / "helm/skeinmq/Chart.yaml").read_text())["version"]
+        if os.environ.get("SKEINMQD"):
+            broker_root(work / version, os.environ["SKEINMQD"])
+            manifest.append(add(archive, work / version, BROKER, [f"localhost/skeinmq:{version}"]))
         (archive / "manifest.json").write_text(json.dumps(manifest))
         subprocess.run(["tar", "-C", archive, "-cf", target, *os.listdir(archive)], check=True)
 

@@ -1,7 +1,6 @@
 """Upgrades, rollbacks, and changes that must restart nothing."""
 
 import json
-import os
 import re
 import shlex
 import subprocess
@@ -9,7 +8,6 @@ import time
 
 import faults
 import mqtt_wire as wire
-import pytest
 from api import ROOT, needs_machine, until
 from mqtt_client import Client
 from release import CHART, NAME, is_ready

@@ -133,8 +133,7 @@ void CatalogBans::Enforce(const catalog::Entry& entry) {
   if (known && (known->configured || known == ban)) return;
   changed_ = true;
   if (const absl::Status status = bans_.Add(*ban); !status.ok()) {
-    log_.Log(LogLevel::kError, "ban.not_kept",
-             {{"banned", ban->who}, {"who", ban->who}, {"error", status}});
+    log_.Log(LogLevel::kError, "ban.not_kept", {{"banned", ban->who}, {"error", status}});
   }
 }
 

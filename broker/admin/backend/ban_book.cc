@@ -83,8 +83,7 @@ void BanBook::Apply(const mqtt::Message& message) {
     return;
   }
   if (const absl::Status status = bans_.Add(BanOf(*name, message)); !status.ok()) {
-    log_.Log(LogLevel::kError, "ban.not_kept",
-             {{"banned", name->who}, {"who", name->who}, {"error", status}});
+    log_.Log(LogLevel::kError, "ban.not_kept", {{"banned", name->who}, {"error", status}});
   }
 }
 

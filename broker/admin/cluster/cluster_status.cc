@@ -22,7 +22,8 @@ ops::RebalanceStatus RebalanceStatusOf(const ClusterSurvey& survey, const Rebala
   const std::string leader = RebalanceLeader(survey.status);
   if (leader == survey.status.node) return own;
   const auto peer = survey.peers.find(leader);
-  if (peer == survey.peers.end()) return {own.mode, ops::RebalanceState::kUnknown};
+  if (peer == survey.peers.end() || peer->second.node.empty())
+    return {own.mode, ops::RebalanceState::kUnknown};
   return {own.mode, peer->second.rebalance.state, peer->second.rebalance.reason};
 }
 

@@ -262,8 +262,6 @@ struct RecoverCluster : Operation {
 struct ClusterChangeBegun {
   SKEIN_OBJECT(ClusterChangeBegun);
   SKEIN_FIELD(bool, accepted);
-  SKEIN_FIELD(std::optional<bool>, draining, kNeverSet);
-  SKEIN_FIELD(std::optional<bool>, leaving, kNeverSet);
 };
 
 struct RebalanceCluster : Operation {

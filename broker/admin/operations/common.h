@@ -13,7 +13,6 @@ namespace skein::ops {
 inline constexpr std::string_view kZeroToTwoSchema = R"({"enum": [0, 1, 2]})";
 inline constexpr FieldRules kZeroToTwo = {.most = 2, .schema = kZeroToTwoSchema};
 // Of a field that the document of a release has promised, so that generated clients still compile.
-inline constexpr char kNeverSet[] = "Never set in this answer.";
 
 enum class NodeState : uint8_t {
   kStarting,

@@ -67,22 +67,11 @@ struct Tenant : TenantSpec {
   SKEIN_FIELD(uint64_t, sessions);
   SKEIN_FIELD(uint64_t, queued_bytes);
   SKEIN_FIELD(uint64_t, retained_bytes);
-  SKEIN_FIELD(std::optional<uint64_t>, revision, kNeverSet);
 };
-
-// A row of the list, under the name and with the fields that released documents give it.
-namespace documented {
-struct Tenant : ops::Tenant {
-  SKEIN_OBJECT(Tenant, "A tenant, with the figures of all nodes.");
-  SKEIN_INHERIT(ops::Tenant);
-  SKEIN_FIELD(std::optional<Texts>, silent_nodes, kNeverSet);
-};
-}  // namespace documented
 
 struct TenantRows : FromAllNodes {
   SKEIN_OBJECT(TenantRows);
-  SKEIN_FIELD(std::vector<Tenant>, tenants, "",
-              {.documented_as = &TypeOf<std::vector<documented::Tenant>>});
+  SKEIN_FIELD(std::vector<Tenant>, tenants);
   SKEIN_INHERIT(FromAllNodes);
 };
 
@@ -127,19 +116,6 @@ struct ChangedTenant : TenantSpec, StoredChange {
   SKEIN_OBJECT(ChangedTenant);
   SKEIN_INHERIT(TenantSpec, StoredChange);
   SKEIN_FIELD(std::optional<Texts>, warnings, kRemainsOfTenant);
-  SKEIN_FIELD(std::optional<TenantState>, state, kNeverSet);
-  SKEIN_FIELD(std::optional<std::string>, topic_prefix, kNeverSet);
-  SKEIN_FIELD(std::optional<bool>, configured, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, messages_received, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, received_bytes, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, messages_sent, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, sent_bytes, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, messages_dropped, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, quota_hits, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, connections, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, sessions, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, queued_bytes, kNeverSet);
-  SKEIN_FIELD(std::optional<uint64_t>, retained_bytes, kNeverSet);
 };
 
 struct PutTenant : Operation {

@@ -88,7 +88,6 @@ struct ExportedUser {
   SKEIN_FIELD(bool, superuser);
   SKEIN_FIELD(bool, disabled);
   SKEIN_FIELD(std::string, note);
-  SKEIN_FIELD(std::optional<std::string>, password, kNeverSet);
 };
 
 struct UserExport : Page {

@@ -45,10 +45,10 @@ void ClientLog::BeginSecond(TimeMs now) {
   uint64_t suppressed = 0;
   for (const Budget& budget : budgets_)
     suppressed += budget.suppressed;
-  if (suppressed > 0) log_->Log(LogLevel::kWarn, "log.suppressed", {{"lines", suppressed}});
-  // Gaps in the audit trail also get a log event of their own.
-  const uint64_t unaudited = Of(Kind::kDenied).suppressed + Of(Kind::kWithheld).suppressed;
-  if (unaudited > 0) log_->Log(LogLevel::kWarn, "access.unlogged", {{"lines", unaudited}});
+  // These are gaps in the audit trail.
+  const uint64_t refusals = Of(Kind::kDenied).suppressed + Of(Kind::kWithheld).suppressed;
+  if (suppressed > 0)
+    log_->Log(LogLevel::kWarn, "log.suppressed", {{"lines", suppressed}, {"refusals", refusals}});
   second_ = now;
   budgets_.fill(Budget());
 }

@@ -70,10 +70,8 @@ bool Copies::StepDown(LocalCopy* copy, NodeNumber by) {
       copy->proposal.given_to != kNoNode || !copy->was_whole || table_.whole().Has(copy->id);
   if (!stopped) {
     deposed_ = true;
-    env_.Log(LogLevel::kError, "cluster.deposed", {{"partition", copy->id}, {"owner", by}});
-    // The older name.
-    env_.Log(LogLevel::kError, "partition.lost",
-             {{"partition", copy->id}, {"sessions", sessions_.Of(copy->id).size()}});
+    env_.Log(LogLevel::kError, "cluster.deposed",
+             {{"partition", copy->id}, {"owner", by}, {"sessions", sessions_.Of(copy->id).size()}});
     if (env_.ports.deposed) env_.ports.deposed();
     return false;
   }

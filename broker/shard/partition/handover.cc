@@ -89,8 +89,6 @@ void Handover::Begin(PartitionId partition, NodeNumber to) {
   }
   connections_.drain_pace.Consume(connected.size() - std::min(paced, connected.size()), env_.now);
   env_.Log(LogLevel::kDebug, "partition.moving", {{"partition", partition}});
-  // The older name.
-  env_.Log(LogLevel::kDebug, "partition.freezing", {{"partition", partition}});
 }
 
 Connection* Handover::ConnectionOf(const SessionRef& ref) {
@@ -137,11 +135,7 @@ void Handover::LetGo(PartitionId partition) {
   if (const Leaving* const leaving = leaving_.Find(partition)) {
     const TimeMs took = env_.now - leaving->began;
     env_.Log(sessions.empty() ? LogLevel::kDebug : LogLevel::kInfo, "partition.moved",
-             {{"partition", partition},
-              {"sessions", sessions.size()},
-              {"unserved_ms", took},
-              {"frozen_ms", took},  // the older name
-              {"parts", 0}});       // copied meanwhile: the heir had a whole copy
+             {{"partition", partition}, {"sessions", sessions.size()}, {"unserved_ms", took}});
     env_.stats.handovers_out.Add();
     env_.stats.handover.Observe(static_cast<uint64_t>(took) * 1'000);
   }

@@ -86,7 +86,7 @@ limits: {{- include "skeinmq.diskLimits" . | nindent 2 }}
 {{- if or $v.cluster.enabled $v.cluster.version }}
 cluster:
   {{- with $v.cluster.version }}
-  version: {{ int . }} # only when it is set: 8d1647b refuses the key
+  version: {{ int . }}
   {{- end }}
   {{- if $v.cluster.enabled }}{{ include "skeinmq.clusterConfig" . | nindent 2 }}{{ end }}
 {{- end }}

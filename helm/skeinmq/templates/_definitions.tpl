@@ -1,6 +1,6 @@
 {{/* The keys of `config` that change without a new pod (docs/adr/0029-configuration-by-revision.md). */}}
 
-{{/* What `skeinmqd --print-keys` marks as reloading. The second group needs 0.2.0, and the third also definitions_trusted. */}}
+{{/* What `skeinmqd --print-keys` marks as reloading. The second group needs definitions_trusted. */}}
 {{- define "skeinmq.reloadingKeys" -}}
 - auto_subscribe
 - checks
@@ -32,7 +32,6 @@
 - limits.max_users
 - limits.queue_drop
 - limits.when_node_full
-{{- if include "skeinmq.imageVersion" . }}
 - bans
 - formats
 - log.level
@@ -44,7 +43,6 @@
 - security.user_name_is_client_id
 - streams
 - topic_metrics
-{{- end }}
 {{- if .mq.trusted }}
 - admin.definitions
 - admin.oidc.audience
@@ -90,32 +88,8 @@
 {{- end -}}
 
 {{/*
-The version that the image's tag begins with. Empty: it is not known. All releases before 0.2.0 have the version 0.1.0, and a number
-beyond the chart's is somebody's own.
-*/}}
-{{- define "skeinmq.imageVersion" -}}
-{{- $tag := or .Values.image.tag (and (not .Values.image.digest) .Chart.AppVersion) "" -}}
-{{- $version := regexFind `^v?(0|[1-9]\d*)(\.(0|[1-9]\d*)){2}` $tag -}}
-{{- if $version }}{{ if semverCompare (print ">=0.2.0, <=" (regexFind `^\d+\.\d+` .Chart.AppVersion)) $version -}}
-  {{- $version -}}
-{{- end }}{{ end -}}
-{{- end -}}
-
-{{/*
-"true" unless the image may be one up to e8d8298, which knows neither definitions_file nor --skip-absent-files. `auto` takes an image
-for such a one only if its version is not known, and pods run it without such a file.
-*/}}
-{{- define "skeinmq.imageIsCurrent" -}}
-{{- $v := .Values -}}
-{{- $pod := dig "spec" "template" "spec" dict .mq.running.set | toJson -}}
-{{- $runsWithout := and (contains (toJson .mq.image) $pod) (not (contains "SKEINMQ_DEFINITIONS_FILE" $pod)) -}}
-{{- $auto := or (include "skeinmq.imageVersion" .) (not $runsWithout) -}}
-{{- if ternary $v.configReload $auto (kindIs "bool" $v.configReload) }}true{{ end -}}
-{{- end -}}
-
-{{/*
 Sets .mq.config, the whole configuration, and its two parts: .mq.fixed belongs to a revision of the pods, and .mq.definitions
-reloads. Variables override both. .mq.newerLimits has the defaults that older programs take only as variables.
+reloads. Variables override both.
 */}}
 {{- define "skeinmq.divideConfig" -}}
 {{- $v := .Values -}}
@@ -123,8 +97,7 @@ reloads. Variables override both. .mq.newerLimits has the defaults that older pr
 {{- $given := deepCopy $v.config -}}
 {{- $variables := toJson $v.extraEnv -}}
 {{- $ownFile := or $given.definitions_file (contains `"SKEINMQ_DEFINITIONS_FILE"` $variables) -}}
-{{- $current := eq (include "skeinmq.imageIsCurrent" .) "true" -}}
-{{- $reloads := and $current (not $ownFile) -}}
+{{- $reloads := and (ne (toString $v.configReload) "false") (not $ownFile) -}}
 {{- $eighth := and $v.persistence.enabled (include "skeinmq.eighthOfVolume" .) -}}
 {{- $_ := set .mq "queueQuota" (dig "limits" "max_total_queued_bytes" "" $whole) -}}
 
@@ -133,13 +106,13 @@ reloads. Variables override both. .mq.newerLimits has the defaults that older pr
 
 {{- /* During a rollout, pods of 5ea6ad70 would give each user only half of a quota that is set, and drop beyond it. */ -}}
 {{- $newer := dict "max_user_queued_percent" 100 -}}
-{{- /* The connectors' quota must not undercut a limit that the values give to one connector. As a variable it would override envFrom. */ -}}
+{{- /* The connectors' quota must not undercut a limit that the values give to one connector. */ -}}
 {{- $limited := contains "max_connector_queued_bytes" (toJson $given) -}}
 {{- $quota := and (not (lower $variables | regexMatch "max_(connector_queued|total_connector)_bytes")) $eighth -}}
-{{- if and $quota (or $current (not (or $limited (and $v.envFrom (not $given.connectors))))) -}}
+{{- if $quota -}}
   {{- $_ = set $newer "max_total_connector_bytes" (ternary "unlimited" $quota $limited) -}}
 {{- end -}}
-{{- if $current }}{{ $_ = mustMergeOverwrite $whole (dict "limits" $newer) }}{{ end -}}
+{{- $_ = mustMergeOverwrite $whole (dict "limits" $newer) -}}
 
 {{- range list "limits" "presence" }}{{ if not (get $given .) }}{{ $_ = unset $given . }}{{ end }}{{ end -}}
 {{- /* skeinmq.checkValues refuses config.listeners. */ -}}
@@ -152,7 +125,7 @@ reloads. Variables override both. .mq.newerLimits has the defaults that older pr
 
 {{- /* Pods that do not watch their files would go on with the old logins. */ -}}
 {{- $unwatched := or (regexMatch `"watch":"?[^"t]` (toJson $given.reload)) (contains `"SKEINMQ_RELOAD_WATCH"` $variables) -}}
-{{- $_ = set .mq "trusted" (and $reloads (include "skeinmq.imageVersion" .) (not $unwatched)) -}}
+{{- $_ = set .mq "trusted" (and $reloads (not $unwatched)) -}}
 {{- $fixed := deepCopy $whole -}}
 {{- $live := dict -}}
 {{- if .mq.trusted -}}
@@ -173,7 +146,6 @@ reloads. Variables override both. .mq.newerLimits has the defaults that older pr
 {{- $_ = set .mq "config" $whole -}}
 {{- $_ = set .mq "fixed" $fixed -}}
 {{- $_ = set .mq "definitions" $live -}}
-{{- $_ = set .mq "newerLimits" $newer -}}
 {{- $_ = set .mq "reloads" $reloads -}}
 {{- end -}}
 

@@ -72,12 +72,11 @@ config.linkerd.io/skip-outbound-ports: "{{ $outbound }}"
 {{- if eq . "-" }}storageClassName: ""{{ else if . }}storageClassName: {{ quote . }}{{ end -}}
 {{- end -}}
 
-{{/* Keys that 8d1647b does not know are variables: it warns of those, but refuses them in its file. */}}
+{{/* The variables of a broker. A key that `config` has gets none. */}}
 {{- define "skeinmq.env" -}}
 {{- $cluster := .Values.cluster -}}
 - {name: SKEINMQ_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 {{- $keys := dict }}
-{{- range $key, $value := .mq.newerLimits }}{{ $_ := set $keys (print "limits." $key) $value }}{{ end }}
 {{- if .mq.reloads }}
 - {name: SKEINMQ_DEFINITIONS_FILE, value: /etc/skeinmq/config/{{ include "skeinmq.definitionsName" . }}}
 {{- end }}

@@ -10,7 +10,7 @@ in the clear, so a slow hash would protect nothing. The salt follows from the pa
 {{- $text := print .password $salt -}}
 {{- $format := "$salted$sha256$suffix" -}}
 {{- $hash := sha256sum $text -}}
-{{- /* Helm has SHA-512 from 3.16 on, and an older one refuses a template that names it. 8d1647b reads only this format. */ -}}
+{{- /* Helm has SHA-512 from 3.16 on, and an older one refuses a template that names it. */ -}}
 {{- if not (regexMatch `^v?3\.(\d|1[0-5])\b` .helm) -}}
   {{- $format = "$6" -}}
   {{- $hash = tpl "{{ sha512sum .text }}" (dict "text" $text) -}}

@@ -27,7 +27,7 @@
       {{- end -}}
     {{- end -}}
   {{- end }}{{ end -}}
-  {{- $remains := or $found $mq.running.configMap (hasKey $mq.running.claims $mq.name) -}}
+  {{- $remains := or $found $mq.running.access $mq.running.configMap (hasKey $mq.running.claims $mq.name) -}}
   {{- if and .Chart.IsRoot .Values.persistence.enabled (not $remains) (include "skeinmq.deployedRevision" .) -}}
     {{- fail (printf "namespace %s has nothing of this release, so %s would start empty. %s %s" $mq.namespace $mq.name
       "Keep namespaceOverride as it was, or run `helm uninstall` to begin anew." $move) -}}

@@ -11,7 +11,7 @@
 {{- $version := and $state (fromJson $state | dig "cluster_version" 1) | default 0 | int -}}
 {{- $template := dig "spec" "template" dict $set -}}
 {{- $first := include "skeinmq.isFirstRelease" $template -}}
-{{- $running := dict "set" $set "configMap" $configMap "annotated" $annotation
+{{- $running := dict "set" $set "configMap" $configMap
   "clusterVersion" $version "first" $first "old" (include "skeinmq.isOldPod" (list $template $version))
   "access" (lookup "v1" "ConfigMap" $mq.namespace (print $mq.name "-access"))
   "etcd" (lookup "apps/v1" "StatefulSet" $mq.namespace (print $mq.name "-etcd"))

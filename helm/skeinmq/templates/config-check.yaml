@@ -11,19 +11,10 @@
   $v.podAnnotations (contains "/var/lib/skeinmq/" (toYaml $mq.config)) (contains `"volumeMounts"` (toJson $v.patches)))) -}}
 {{- $files := dict "skeinmq.yaml" (toYaml $mq.fixed) "acl.yaml" $mq.rules -}}
 {{- $arguments := list "--check-config" "--config=/etc/skeinmq/config/skeinmq.yaml" -}}
-{{- $checks := dict -}}
-{{- if and (not $whole) (include "skeinmq.imageIsCurrent" .) -}}
-  {{- $arguments = append $arguments "--skip-absent-files" -}}
-{{- else if not $whole -}}
-  {{- $secrets = dict -}}
-  {{- $files = merge (include "skeinmq.filesOfOlderCheck" . | fromJson) $files -}}
-  {{- $arguments = prepend (rest $arguments) "--print-config" -}}
-  {{- $checks = dict "rules" (list "--check-config" "--config=/etc/skeinmq/config/without-files.yaml") -}}
-{{- end -}}
+{{- if not $whole }}{{ $arguments = append $arguments "--skip-absent-files" }}{{ end -}}
 {{- $definitions := include "skeinmq.definitionsName" . -}}
 {{- if $mq.reloads }}{{ $_ := set $files $definitions (toYaml $mq.definitions) }}{{ end -}}
 {{- if dig "tenants" "file" "" $mq.config }}{{ $_ := set $files "tenants.yaml" $mq.tenants }}{{ end -}}
-{{- /* An older program would ignore these variables: it would lock users out, and drop queues. It refuses the flags. */ -}}
 {{- if and $v.auth.users $mq.usersByApi }}{{ $arguments = append $arguments "--set=user_secrets.dir=/etc/skeinmq/users" }}{{ end -}}
 {{- if $mq.reloads }}{{ $arguments = append $arguments (print "--set=definitions_file=/etc/skeinmq/config/" $definitions) }}{{ end -}}
 
@@ -61,16 +52,13 @@ spec:
   {{- $_ := set $fields "serviceAccountName" (and (not $v.serviceAccount.create) $mq.account) }}
   {{- include "skeinmq.podSpec" (dict "root" $ "security" $v.podSecurityContext "fields" $fields) | nindent 2 }}
   containers:
-    {{- range $name, $_ := set $checks "config" $arguments }}
-    - name: {{ $name }}
+    - name: config
       image: {{ $mq.image }}
       imagePullPolicy: {{ $v.image.pullPolicy }}
       securityContext: {{ toJson $v.securityContext }}
-      args: {{ toJson . }}
-      {{- if eq $name "config" }}
+      args: {{ toJson $arguments }}
       env: {{- toYaml $env | nindent 8 }}
       envFrom: {{ toJson $envFrom }}
-      {{- end }}
       terminationMessagePolicy: FallbackToLogsOnError
       resources: {{ default dict ($v.configCheck).resources | toJson }}
       volumeMounts:
@@ -79,7 +67,6 @@ spec:
         - {name: users, mountPath: /etc/skeinmq/users, readOnly: true}
         {{- end }}
         {{- with $secrets.mounts }}{{ toYaml . | nindent 8 }}{{ end }}
-    {{- end }}
   volumes:
     - name: config
       downwardAPI:

@@ -75,7 +75,6 @@ spec:
           securityContext: {{ toJson $v.securityContext }}
           args:
             - --config=/etc/skeinmq/{{ ternary "zone" "config" $mq.zoneLookup }}/skeinmq.yaml
-            {{- /* An older program would ignore the variable, and drop the connectors' queues. It refuses the flag. */}}
             {{- if $mq.reloads }}
             - --set=definitions_file=$(SKEINMQ_DEFINITIONS_FILE)
             {{- end }}

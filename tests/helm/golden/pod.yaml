@@ -9,7 +9,7 @@ containers:
       fieldRef:
         fieldPath: metadata.name
   - name: SKEINMQ_DEFINITIONS_FILE
-    value: /etc/skeinmq/config/definitions-c341c252.yaml
+    value: /etc/skeinmq/config/definitions-03d2a350.yaml
   - name: POD_IP
     valueFrom:
       fieldRef:

@@ -126,11 +126,11 @@ TEST_P(EveryShardStrategy, ShardsGetMessagesByTheirConnectedMembers) {
   EXPECT_EQ(counts[At(1, 1)], 0) << "its members are away";
 }
 
-TEST_P(EveryShardStrategy, ShardsWhoseMembersAreAwayShareWhatNobodyElseTakes) {
+TEST_P(EveryShardStrategy, ShardsWhoseMembersAreAwayShareWhatNobodyElseTakesUnlessItIsOrdered) {
   SharePicker picker = Make(GetParam());
   Route route = MakeRoute({{At(0, 0), 1}, {At(0, 1), 1}, {At(1, 0), 1}});
   for (const auto& [to, count] : Spread(&picker, &route))
-    EXPECT_NEAR(count, 2'000, 200) << to;
+    EXPECT_NEAR(count, IsHash(GetParam()) ? 6'000 : 2'000, 200) << to;
 }
 
 TEST_P(EveryStrategy, WhoWasTriedIsNotAskedAgain) {

@@ -39,8 +39,7 @@ TEST_F(ClientLogTest, ManyLinesASecondAreCountedAndNotWritten) {
   EXPECT_EQ(Say(1'000, {"192.0.2.1", "ann", "a"}), ClientLog::kLinesASecond);
   now_ += 1'000;
   EXPECT_EQ(Say(1, {}), 1U);
-  EXPECT_EQ(events_,
-            (std::vector<std::string>{"log.suppressed", "log.suppressed", "access.unlogged"}));
+  EXPECT_EQ(events_, (std::vector<std::string>{"log.suppressed", "log.suppressed"}));
 }
 
 TEST_F(ClientLogTest, EachKindHasItsOwnBudget) {

@@ -11,7 +11,6 @@ export interface Route {
 
 export function parseRoute(hash: string): Route {
   const [path = "", query = ""] = hash.replace(/^#\/?/, "").split(/\?(.*)/s);
-  if (path === "slow") return parseRoute("#/clients?order=queued"); // bookmarks of earlier releases
   const [screen = "", ...rest] = path.split("/");
   let id: string | null = null;
   try {

@@ -40,7 +40,6 @@ const COLUMNS: Column<Loss>[] = [
 
 export function LossTotals({ overview }: { overview: Overview }) {
   const losses = sumByReason(overview.nodes.flatMap((node) => Object.entries(node.lost_by_reason ?? {})));
-  const older = overview.nodes.filter((node) => node.lost_total === undefined).map((node) => node.node);
   return (
     <>
       <h2>Lost since the nodes started</h2>
@@ -48,7 +47,6 @@ export function LossTotals({ overview }: { overview: Overview }) {
       <p class="quiet">
         {losses.length === 0 && "No message was lost. "}
         {plural(total(overview, "no_subscriber_total"), "message")} had no subscriber, which does not count as loss.
-        {older.length > 0 && ` These figures leave out the nodes of an older release: ${older.join(", ")}.`}
       </p>
     </>
   );

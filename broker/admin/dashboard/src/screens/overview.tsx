@@ -47,7 +47,7 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
     const remedy = `Declare it again, or run skeinmqctl ${kind} delete ${name} --force.`;
     found.push(`${kind}/${name} is no longer declared, and keeps ${plural(messages, "message")}. ${remedy}`);
   }
-  // The list of problems has all other clients that lose messages, but not connectors or the clients of an older release.
+  // The list of problems has all other clients that lose messages, but not connectors.
   const unlisted = overview.nodes.flatMap(({ lost_total, dropping_clients = [] }) =>
     dropping_clients.filter((client) => lost_total === undefined || client.client_id.startsWith("$connector/")));
   for (const client of unlisted)

@@ -1,4 +1,4 @@
-"""Running nodes show the older names of metrics and log lines beside their successors."""
+"""The fields of log lines that only running nodes can show."""
 
 import contextlib
 import json
@@ -9,10 +9,9 @@ import mqtt_wire as wire
 import pytest
 from admin_client import ask
 from etcd import LASTING, EtcdCluster
-from fixed_cluster import Cluster
 from mqtt_client import DEADLINE, Client
 from support.broker import free_port, wait_until
-from support.metrics import Scrape, wait_value
+from support.metrics import wait_value
 
 pytestmark = [pytest.mark.asan, pytest.mark.default_timers]
 
@@ -45,18 +44,6 @@ def start_pair(start_broker, arguments_of_b, arguments_of_a=(), seconds=DEADLINE
     return pair
 
 
-def test_an_offline_member_is_also_away(tmp_path):
-    cluster = Cluster(tmp_path, names=("a", "b"))
-    try:
-        wait_ready(cluster.nodes["a"])
-        assert Scrape(cluster.nodes["a"])("skeinmq_cluster_members", state="away") == 0
-        cluster.kill("b")
-        wait_value(cluster.nodes["a"], "skeinmq_cluster_members", 1, DEADLINE, state="offline")
-        assert Scrape(cluster.nodes["a"])("skeinmq_cluster_members", state="away") == 1
-    finally:
-        cluster.stop()
-
-
 def test_an_admin_request_says_who(start_broker, tmp_path):
     token = "0123456789abcdef" * 2
     (tmp_path / "token").write_text(token)
@@ -65,7 +52,7 @@ def test_an_admin_request_says_who(start_broker, tmp_path):
     wait_ready(node)
     assert ask(node, "/api/v1/bans", "POST", '{"client_id": "thief"}', token)[0] == 201
     (line,) = wait_lines(node, "admin.request")
-    assert line["who"] == line["operator"] == "deployer"
+    assert line["operator"] == "deployer"
 
 
 @pytest.mark.slow
@@ -74,20 +61,20 @@ def test_a_ban_that_is_not_kept_says_who(start_broker, tmp_path):
     roomy, full = start_pair(start_broker, ["--config", str(tmp_path / "config")], seconds=5 * DEADLINE)
     assert ask(roomy, "/api/v1/bans", "POST", '{"client_id": "thief"}')[0] == 201
     line = wait_lines(full, "ban.not_kept")[0]
-    assert line["who"] == line["banned"] == "thief"
+    assert line["banned"] == "thief"
 
 
-def test_refusals_beyond_the_rate_of_the_log_are_counted_as_unlogged(start_broker, tmp_path):
+def test_refusals_beyond_the_rate_of_the_log_are_counted_as_suppressed(start_broker, tmp_path):
     (tmp_path / "rules").write_text("topic read allowed\n")
     node = start_broker(shards=1, settings={"authorization.file": tmp_path / "rules"})
     with contextlib.closing(Client(node.address, 5).handshake("curious")) as client:
         def refused_again():
             client.send(wire.subscribe(5, 1, [(f"secret/{number}", 0) for number in range(80)]))
             client.expect_suback(codes=[0x87] * 80)
-            return lines(node, "access.unlogged")
+            return lines(node, "log.suppressed")
 
-        unlogged = wait_until(refused_again, DEADLINE, "the node logs access.unlogged")
-    assert 0 < int(unlogged[0]["lines"]) <= int(lines(node, "log.suppressed")[0]["lines"])
+        line = wait_until(refused_again, DEADLINE, "the node logs log.suppressed")[0]
+    assert 0 < int(line["refusals"]) <= int(line["lines"])
 
 
 def test_a_relayed_client_that_its_owner_has_no_room_for_is_logged(start_broker):
@@ -123,8 +110,7 @@ def grown(tmp_path_factory):
 def test_a_hand_over(grown):
     giver = grown.nodes["a"]
     moved = next(line for line in wait_lines(giver, "partition.moved") if line["sessions"] != "0")
-    assert moved["frozen_ms"] == moved["unserved_ms"] and moved["parts"] == "0"
-    assert {"partition": moved["partition"]} in lines(giver, "partition.freezing")
+    assert {"partition": moved["partition"]} in lines(giver, "partition.moving")
     taken = wait_until(lambda: [line for node in "bc" for line in lines(grown.nodes[node], "partition.taken")
                                 if line["partition"] == moved["partition"]], DEADLINE, "another node has taken it")
     assert taken[0]["sessions"] == moved["sessions"] and int(taken[0]["epoch"]) > 0
@@ -132,7 +118,6 @@ def test_a_hand_over(grown):
 
 def test_a_node_that_hung_has_lost_its_lease_and_its_partitions(grown):
     node = grown.nodes["c"]
-    assert lines(node, "coordinator.lease")[0] == {"held": "1"}
 
     def hang():
         """The node may begin anew before it has noticed both."""
@@ -147,7 +132,4 @@ def test_a_node_that_hung_has_lost_its_lease_and_its_partitions(grown):
         return lines(node, "cluster.deposed") and lines(node, "coordinator.counted_out")
 
     wait_until(hang, 4 * DEADLINE, "it notices that it was counted out and deposed")
-    assert lines(node, "coordinator.lease_lost")[0] == {"held": "0"}
-    lost = lines(node, "partition.lost")
-    assert {line["partition"] for line in lost} == {line["partition"] for line in lines(node, "cluster.deposed")}
-    assert 0 <= int(lost[0]["sessions"]) <= 20
+    assert 0 <= int(lines(node, "cluster.deposed")[0]["sessions"]) <= 20
