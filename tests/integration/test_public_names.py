@@ -1,4 +1,4 @@
-"""No name of the last release goes unnoticed, and no default changes unless "Changed defaults" in the manual says so.
+"""No name of the last release goes unnoticed, and no default changes unless "Changed defaults" in the changelog says so.
 
 Its list is in tests/compat/names, whose README.md says what to do when a test here fails.
 """
@@ -11,7 +11,6 @@ import sys
 
 import pytest
 from support.broker import program
-from support.terminal import chapter
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LISTS = ROOT / "tests/compat/names"
@@ -19,7 +18,7 @@ sys.path.append(str(LISTS))
 
 import public_names  # noqa: E402  (the path above is needed first)
 
-CHANGES = "docs/upgrading.md"
+CHANGES = "CHANGELOG.md"
 RELEASES = {file.stem: json.loads(file.read_text()) for file in sorted(LISTS.glob("*.json"))}
 KINDS = sorted({kind for release in RELEASES.values() for kind in release["names"]})
 REMOVED = set((LISTS / "removed.txt").read_text().splitlines())
@@ -38,7 +37,8 @@ def today():
 @pytest.fixture(scope="module")
 def upgrading():
     """The table rows, list items and paragraphs of the section "Changed defaults"."""
-    return re.split(r"\n(?=[-|\n])", chapter(ROOT / CHANGES, "Changed defaults"))
+    section = (ROOT / CHANGES).read_text().partition("\n### Changed defaults\n")[2].partition("\n#")[0]
+    return re.split(r"\n(?=[-|\n])", section)
 
 
 def is_told(upgrading, *words):

@@ -28,7 +28,7 @@ UNORDERED = {"events", "problems", "traces"}
 # Texts that name all parameters or fields of an operation, all methods of a path, or all kinds of problems, definitions or actions.
 ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind: one of |\S+ unknown kind '\w*'|"
                          r"rule \d+: \w+: allowed: publish, |only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
-# Wrong figures of a release: the field, what it was, and what it must be. Each has a line in docs/upgrading.md.
+# Wrong figures of a release: the field, what it was, and what it must be. Each has a line in CHANGELOG.md.
 CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
 # Queues and connectors keep QoS 0 by default. These are the client ids of their sessions; their own objects have none.
 KEEPS_QOS0 = re.compile(r"|\$queue/.+|\$connector/[^/]+")
