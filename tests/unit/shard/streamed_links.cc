@@ -130,7 +130,7 @@ std::optional<size_t> RecodeRoute(uint32_t partitions, Mail* mail) {
   RouteBatch sent{.number = 1};
   std::visit(
       [&sent]<class Kind>(Kind& kind) {
-        if constexpr (RouteKind<Kind>) sent.Add(std::move(kind));
+        if constexpr (RouteKind<Kind>) sent.routes.emplace_back(std::move(kind));
       },
       *mail);
   if (sent.routes.empty()) return std::nullopt;
