@@ -152,7 +152,7 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
   PublishIntake::Findings found =
       intake_.Check(publish_, {session.client_id(), session.user_name()});
   if (!found.any()) return true;
-  if (intake_.IsOwnQueuesTrouble(publish_.topic, session, found.room)) found.room = {};
+  intake_.SpareOwnQueue(publish_, session, &found.room);
   const bool of_one_tenant =
       connection.internal && intake_.IsOneTenantsTrouble(publish_, connection, found.room);
   const rules::Checker::Verdict& checks = found.checks;
@@ -183,6 +183,7 @@ bool PublishHandler::Accept(Connection& connection, Session& session) {
         {ReasonCode::kQuotaExceeded, "more than limits.max_match_steps to find its subscribers"});
   } else if (dispatcher_.CountRefusal(found.room)) {
     if (of_one_tenant) {
+      intake_.HoldBackTenant(publish_, session);
       RefusePublish(connection, ReasonCode::kQuotaExceeded,
                     "a queue of the topic's tenant is full");
     } else {

@@ -65,6 +65,12 @@ bool Quota::IsUserFull(const session::Session& session) const {
          session.RefusesAtQuota(env_.limits);
 }
 
+void Quota::HoldBack(const session::Session& queue, std::string_view prefix) {
+  if (held_back.insert_or_assign({queue.token(), std::string(prefix)}, env_.now + kHoldBackMs)
+          .second)
+    ReviewPortions(queue);
+}
+
 bool Quota::SetFullness(session::Session* session, routing::Fullness fullness) {
   const routing::Fullness before = std::exchange(session->fullness, fullness);
   marked_ += fullness != routing::Fullness::kNone ? 1 : 0;

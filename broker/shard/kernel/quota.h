@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/shard/kernel/heavy_users.h"
@@ -27,6 +28,7 @@ class Quota : private Uses<Env, Journal> {
   // The longest time for which a queue throttles its publishers. Throttling does not help a client
   // that has not caught up by then.
   static constexpr TimeMs kThrottleAtMostMs = 5'000;
+  static constexpr TimeMs kHoldBackMs = 5'000;
 
   explicit Quota(Uses uses) : Uses(uses) {}
 
@@ -53,6 +55,8 @@ class Quota : private Uses<Env, Journal> {
   void ReviewPortions(const session::Session& session) {
     portion_reviews.try_emplace(session.token(), SessionRef{session.slot(), session.token()});
   }
+  // The queue's topics that begin with a tenant's prefix are refused for kHoldBackMs.
+  void HoldBack(const session::Session& queue, std::string_view prefix);
   // Returns true if that is a change.
   bool SetFullness(session::Session* session, routing::Fullness fullness);
   // A queue of this shard throttles or refuses publishers.
@@ -91,6 +95,8 @@ class Quota : private Uses<Env, Journal> {
   bool tight = false;
   std::vector<SessionRef> reviews;
   std::map<uint64_t, SessionRef> portion_reviews;  // by token
+  // Until when, by the queue's token and the tenant's prefix. FullPortions forgets them.
+  std::map<std::pair<uint64_t, std::string>, TimeMs> held_back;
   // Each is inside one tenant, and publishes to it are refused. Set by queues::FullPortions.
   using Filters = std::set<std::string, std::less<>>;
   Filters refused_filters;

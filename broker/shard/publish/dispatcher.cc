@@ -223,11 +223,12 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, const O
   return outcome;
 }
 
-Dispatcher::RoomVerdict Dispatcher::JudgeRoom(std::string_view topic, Qos qos, uint64_t cost) {
+Dispatcher::RoomVerdict Dispatcher::JudgeRoom(std::string_view topic, Qos qos, uint64_t cost,
+                                              const session::Session* own) {
   if (quota_.pressure == Pressure::kNoPublishes)
     return {FullQueue{DropReason::kClientMemory, LimitHit::kMaxClientMemory}};
   if (qos == Qos::kAtMostOnce) return {};
-  const routing::Fullness fullness = FullnessFor(topic, cost);
+  const routing::Fullness fullness = FullnessFor(topic, cost, own);
   if (routing::Refuses(fullness)) return {WhyRefused(fullness)};
   return {std::nullopt, fullness == routing::Fullness::kNearly};
 }
@@ -239,13 +240,19 @@ bool Dispatcher::CountRefusal(const RoomVerdict& room) {
   return true;
 }
 
-routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost) {
+routing::Fullness Dispatcher::FullnessFor(std::string_view topic, uint64_t cost,
+                                          const session::Session* own) {
   using routing::Fullness;
-  if (quota_.RefusesTopic(topic)) return Fullness::kQueue;
-  Fullness fullest = fanout_.FullnessFor(topic, cost);
+  const bool own_portions = own != nullptr && own->portions() != nullptr;
+  if (!own_portions && quota_.RefusesTopic(topic)) return Fullness::kQueue;
+  Fullness fullest = fanout_.FullnessFor(topic, cost, own);
   if (!cluster_.has_others() || routing::Refuses(fullest)) return fullest;
   // The mark of an owner that has failed says nothing any more: the message waits for the next one.
-  const auto mark_of = [this](const routing::RouteTable::Share& share) {
+  const auto mark_of = [&](const routing::RouteTable::Share& share) {
+    // The other queues behind these marks are on this shard, and have been asked.
+    if ((own != nullptr && share.destination == cluster_.RouteTo(own->key)) ||
+        (own_portions && share.destination == ClusterMap::ToRoute(cluster_.self())))
+      return Fullness::kNone;
     const Fullness mark = routing::FullnessOf(share.weight);
     const bool stale = mark != Fullness::kNone && ClusterMap::IsPartition(share.destination) &&
                        !cluster_.IsServed(ClusterMap::PartitionOf(share.destination));

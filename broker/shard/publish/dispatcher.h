@@ -71,7 +71,9 @@ class Dispatcher
     bool nearly_full = false;  // the client should be throttled
   };
   // To be asked before Publish() while Quota::tight. It counts nothing.
-  RoomVerdict JudgeRoom(std::string_view topic, Qos qos, uint64_t cost);
+  // own: a session of this shard whose queue does not count, or null.
+  RoomVerdict JudgeRoom(std::string_view topic, Qos qos, uint64_t cost,
+                        const session::Session* own = nullptr);
   // Returns true if there is a refusal, and counts it.
   bool CountRefusal(const RoomVerdict& room);
   bool LacksRoomFor(const mqtt::Message& message) {
@@ -104,7 +106,7 @@ class Dispatcher
 
  private:
   // Of the fullest queue, on any shard or node, that a message with QoS 1 or 2 would have to enter.
-  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
+  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost, const session::Session* own);
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
   // As it is retained, perhaps at a later time; null: there is no room.
   mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate, TimeMs retain_at = 0);

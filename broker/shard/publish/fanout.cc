@@ -371,9 +371,11 @@ void Fanout::RunSomeJobs() {
   if (jobs_.empty()) last_list_.reset();
 }
 
-Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cost) {
+Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cost,
+                             const Session* own) {
   if (subscriber.qos() == Qos::kAtMostOnce) return Fullness::kNone;
   const Session& session = sessions_[subscriber.session];
+  if (&session == own) return Fullness::kNone;
   const Fullness fullness = quota_.FullnessOf(session);
   if (routing::Refuses(fullness) || !session.budgeted()) return fullness;
   const Connection* connection = ServingConnection(connections_, session);
@@ -383,33 +385,33 @@ Fullness Fanout::FullnessFor(const routing::Subscriber& subscriber, uint64_t cos
   return fits ? fullness : Fullness::kNode;
 }
 
-Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost) {
+Fullness Fanout::FullnessFor(std::string_view topic, uint64_t cost, const Session* own) {
   subscriptions_.Match(topic, &matches_);
   if (has_taps_) MatchTaps(topic);
   Fullness fullest = Fullness::kNone;
   for (const auto* subscribers : matches_.plain) {
     for (const routing::Subscriber& subscriber : *subscribers) {
-      fullest = std::max(fullest, FullnessFor(subscriber, cost));
+      fullest = std::max(fullest, FullnessFor(subscriber, cost, own));
       if (routing::Refuses(fullest)) return fullest;
     }
   }
   if (cluster_.has_others()) return fullest;
   for (const routing::SharedGroup* group : matches_.shared)
-    fullest = std::max(fullest, FullnessFor(*group, cost));
+    fullest = std::max(fullest, FullnessFor(*group, cost, own));
   return fullest;
 }
 
 // As GroupTraits::WaitsAt() decides by routes, which a single shard does not keep.
-Fullness Fanout::FullnessFor(const routing::SharedGroup& group, uint64_t cost) {
+Fullness Fanout::FullnessFor(const routing::SharedGroup& group, uint64_t cost, const Session* own) {
   const bool backlog = owners_.HasBacklog(group.text());
   const routing::SubscriptionHandle* const queue = owners_.DeclaredQueueOf(group);
-  if (queue != nullptr && !backlog) return FullnessFor(subscriptions_.At(*queue), cost);
+  if (queue != nullptr && !backlog) return FullnessFor(subscriptions_.At(*queue), cost, own);
   const bool stored = workers_.IsStored(group);
   Fullness least = Fullness::kDisk;
   for (size_t i = 0; i < group.members.size() && least != Fullness::kNone; ++i) {
     const routing::Subscriber& member = group.members[i];
     if (backlog ? owners_.PrecedenceOf(member.handle) > 0 : !stored || groups::IsWorker(member))
-      least = std::min(least, FullnessFor(member, cost));
+      least = std::min(least, FullnessFor(member, cost, own));
   }
   return least != Fullness::kNone && PassesQueues(group.text()) ? Fullness::kNone : least;
 }

@@ -85,7 +85,7 @@ class Fanout final : public Module,
   // Of the fullest session of this shard that would have to be given a message with QoS 1 or 2.
   // Asked before anybody is given it, where there is little room. Shared groups count only where
   // all of their members are here.
-  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost);
+  routing::Fullness FullnessFor(std::string_view topic, uint64_t cost, const session::Session* own);
 
   // A stream of this shard. It has no subscription and no route; Match() adds it to the receivers.
   struct Tap {
@@ -130,8 +130,10 @@ class Fanout final : public Module,
   bool AwaitsDisk() const;
   void RunSomeJobs();
   void MatchTaps(std::string_view topic);
-  routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost);
-  routing::Fullness FullnessFor(const routing::SharedGroup& group, uint64_t cost);
+  routing::Fullness FullnessFor(const routing::Subscriber& subscriber, uint64_t cost,
+                                const session::Session* own);
+  routing::Fullness FullnessFor(const routing::SharedGroup& group, uint64_t cost,
+                                const session::Session* own);
   // Before and after a message with the retain flag is delivered.
   void NoteRetained(const Publication& publication);
   void NoteGiven(const Publication& publication);

@@ -11,6 +11,11 @@
 namespace skein::shard::publish {
 namespace {
 
+uint64_t CostOf(const mqtt::Publish& publish) {
+  constexpr size_t kHead = 128;  // what Message::cost() adds, about
+  return publish.topic.size() + publish.payload.size() + kHead;
+}
+
 bool IsByQueue(const Dispatcher::RoomVerdict& room) {
   return room.refused ? room.refused->reason == DropReason::kQueueRefuses : room.nearly_full;
 }
@@ -43,15 +48,27 @@ bool PublishIntake::IsOneTenantsTrouble(const mqtt::Publish& publish, const Conn
   return !others.refused && (room.refused || !others.nearly_full);
 }
 
-bool PublishIntake::IsOwnQueuesTrouble(std::string_view topic, const session::Session& publisher,
-                                       const Dispatcher::RoomVerdict& room) const {
-  if (!IsByQueue(room) || quota_.budgets.far_over_quota()) return false;
-  const bool marked = publisher.fullness != routing::Fullness::kNone ||
-                      (publisher.portions() != nullptr && quota_.RefusesTopic(topic));
-  return marked && std::ranges::any_of(publisher.subscriptions, [&](const auto& each) {
-           const std::string_view filter = subscriptions_.text(each.first);
-           return routing::TopicMatchesFilter(topic, routing::ParseFilter(filter).topic_filter);
-         });
+// A connector publishes through its second session.
+void PublishIntake::SpareOwnQueue(const mqtt::Publish& publish, const session::Session& publisher,
+                                  Dispatcher::RoomVerdict* room) {
+  if (!IsByQueue(*room) || quota_.budgets.far_over_quota()) return;
+  const session::Session* const own = sessions_.Find(session::PartitionKey(publisher.client_id()));
+  if (own == nullptr || (own->fullness == routing::Fullness::kNone && own->portions() == nullptr))
+    return;
+  const bool reads_it = std::ranges::any_of(own->subscriptions, [&](const auto& each) {
+    const std::string_view filter = subscriptions_.text(each.first);
+    return routing::TopicMatchesFilter(publish.topic, routing::ParseFilter(filter).topic_filter);
+  });
+  if (reads_it) *room = dispatcher_.JudgeRoom(publish.topic, publish.qos, CostOf(publish), own);
+}
+
+void PublishIntake::HoldBackTenant(const mqtt::Publish& publish,
+                                   const session::Session& connector) {
+  const session::Session* const queue =
+      sessions_.Find(session::PartitionKey(connector.client_id()));
+  const size_t bytes = publish.topic.size() - env_.tenants.WithoutPrefix(publish.topic).size();
+  if (queue != nullptr && queue->Bounds(env_.limits).refuses)
+    quota_.HoldBack(*queue, publish.topic.substr(0, bytes));
 }
 
 PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
@@ -69,9 +86,7 @@ PublishIntake::Findings PublishIntake::Check(const mqtt::Publish& publish,
   found.costly =
       publish.topic_levels > shallow_levels_ && dispatcher_.ExceedsMatchSteps(publish.topic);
   if (found.costly || !quota_.tight) return found;
-  constexpr size_t kHead = 128;  // what Message::cost() adds, about
-  found.room = dispatcher_.JudgeRoom(publish.topic, publish.qos,
-                                     publish.topic.size() + publish.payload.size() + kHead);
+  found.room = dispatcher_.JudgeRoom(publish.topic, publish.qos, CostOf(publish));
   return found;
 }
 

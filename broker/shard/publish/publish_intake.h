@@ -41,7 +41,7 @@ struct Excess {
   return std::nullopt;
 }
 
-class PublishIntake : private Uses<Env, SubscriptionTable, Quota> {
+class PublishIntake : private Uses<Env, SessionTable, SubscriptionTable, Quota> {
  public:
   // In the order of the checks. They stop at the first finding that refuses the message.
   struct Findings {
@@ -68,10 +68,13 @@ class PublishIntake : private Uses<Env, SubscriptionTable, Quota> {
   bool IsOneTenantsTrouble(const mqtt::Publish& publish, const Connection& connector,
                            const Dispatcher::RoomVerdict& room);
 
-  // Returns true if the publisher's own queue may be the cause. Such a publisher is let through: a
-  // rule or a back end that publishes while it consumes could otherwise never empty its queue.
-  bool IsOwnQueuesTrouble(std::string_view topic, const session::Session& publisher,
-                          const Dispatcher::RoomVerdict& room) const;
+  // Judges again without the publisher's own queue, if that may be the cause. A rule or a back end
+  // that publishes while it consumes could otherwise never empty its queue.
+  void SpareOwnQueue(const mqtt::Publish& publish, const session::Session& publisher,
+                     Dispatcher::RoomVerdict* room);
+  // After IsOneTenantsTrouble() has made the result a dead letter. The tenant's messages to the
+  // connector are refused for a while, or all of them would end that way.
+  void HoldBackTenant(const mqtt::Publish& publish, const session::Session& connector);
 
   // Returns false if Check() would find nothing, as for most messages.
   [[gnu::always_inline]] bool NeedsCheck(const mqtt::Publish& publish) const {

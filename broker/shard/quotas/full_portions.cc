@@ -80,10 +80,20 @@ std::vector<std::string_view> FullPortions::FiltersOf(const session::Session& qu
 
 bool FullPortions::AddFiltersOfQueue(session::Session& queue, Quota::Filters* filters) {
   using Measure = Portions::Measure;
-  if (queue.portions() == nullptr) return false;
-  const bool refuses = queue.Bounds(env_.limits).refuses;
   const std::vector<std::string_view> own = FiltersOf(queue);
   bool any = false;
+  const auto refuse = [&](std::string_view prefix) {
+    for (const std::string_view filter : own) {
+      std::string inside = FilterInside(prefix, filter);
+      if (!inside.empty()) filters->insert(std::move(inside));
+    }
+    any = true;
+  };
+  for (auto held = quota_.held_back.lower_bound({queue.token(), ""});
+       held != quota_.held_back.end() && held->first.first == queue.token(); ++held)
+    refuse(held->first.second);
+  if (queue.portions() == nullptr) return any;
+  const bool refuses = queue.Bounds(env_.limits).refuses;
   for (auto& [seat, portion] : queue.portions()->all()) {
     const uint64_t messages = portion.held[Measure::kMessages];
     const bool full =
@@ -97,11 +107,7 @@ bool FullPortions::AddFiltersOfQueue(session::Session& queue, Quota::Filters* fi
       portion.refused_at = env_.now;
       report_.RefusingTenant(queue, tenant.name(), portion);
     }
-    for (const std::string_view filter : own) {
-      std::string inside = FilterInside(tenant.prefix(), filter);
-      if (!inside.empty()) filters->insert(std::move(inside));
-    }
-    any = true;
+    refuse(tenant.prefix());
   }
   return any;
 }
@@ -109,6 +115,7 @@ bool FullPortions::AddFiltersOfQueue(session::Session& queue, Quota::Filters* fi
 void FullPortions::Look() {
   look_at_ = env_.now + kLookEveryMs;
   watched_.merge(std::exchange(quota_.portion_reviews, {}));
+  std::erase_if(quota_.held_back, [this](const auto& each) { return each.second <= env_.now; });
   Quota::Filters filters;
   std::erase_if(watched_, [&](const auto& each) {
     session::Session* const session = sessions_.Find(each.second);

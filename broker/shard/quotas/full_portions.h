@@ -2,9 +2,10 @@
 //
 // Purpose: the part of each of the queue's filters that is inside such a tenant gets a marked
 // route, so a message is refused where it is published. The same holds for a tenant whose dead
-// letters fill a declared queue that keeps them all. Thread: confined to the shard. Limits: a
-// portion that has room again is noticed within kLookEveryMs. A client's shared subscription gets
-// no mark, because another member may have room. Source of the rules: docs/adr/0048.
+// letters fill a declared queue that keeps them all, and for Quota::HoldBack(). Thread: confined to
+// the shard. Limits: a portion that has room again is noticed within kLookEveryMs. A client's
+// shared subscription gets no mark, because another member may have room. Source of the rules:
+// docs/adr/0048.
 #pragma once
 
 #include <map>
@@ -45,7 +46,7 @@ class FullPortions final : public Module,
  private:
   void Look();
   void AddFiltersOfLetters(session::Session& letters, Quota::Filters* filters);
-  // Returns false if no portion is full.
+  // Returns false if it refuses no tenant.
   bool AddFiltersOfQueue(session::Session& queue, Quota::Filters* filters);
   // The filters by which the queue takes acknowledged messages that no other queue could take.
   std::vector<std::string_view> FiltersOf(const session::Session& queue) const;
