@@ -239,8 +239,8 @@ void QuotaEnforcer::Report() {
   phase_ = Phase::kAwaitResult;
 }
 
-// If the largest queue drops, cutting it frees the room. If it refuses, the smaller queues of both
-// kinds share the room that is left.
+// If the largest queue drops, cutting it frees the room. If it refuses, no other queue loses what
+// it has, and the smaller queues of both kinds share the room that is left.
 void QuotaEnforcer::Choose(const Holdings& node) {
   constexpr double kAbout = 0.875;  // a sixteenth less than the largest, of both queues and users
   const Most most = MostOf(node);
@@ -255,12 +255,12 @@ void QuotaEnforcer::Choose(const Holdings& node) {
     if (!budgets_.over_level()) return true;
     const UserHolding user = HoldingOf(queue.user, holdings_, node);
     const bool large = RelativeSize(queue.bytes, user, most.any_bytes) >= full_from;
-    if (queue.refuses) SetFull(queue, queue.can_be_cut && large);
-    return queue.refuses || !queue.can_be_cut || (most.refuses && !large) ||
-           !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
+    const bool stays = queue.refuses || most.refuses;
+    if (stays) SetFull(queue, queue.can_be_cut && large);
+    return stays || !queue.can_be_cut || !IsAbout(user.dropping.bytes, most.dropping_bytes) ||
            !IsAbout(queue.bytes, user.dropping.largest);
   });
-  LiftCapsOfLesserUsers(node, most.dropping_bytes);
+  LiftCapsOfLesserUsers(node, most.refuses ? 0 : most.dropping_bytes);
   std::stable_sort(queues_.begin(), queues_.end(),
                    [](const Queue& a, const Queue& b) { return a.bytes < b.bytes; });
   holdings_ = {};
@@ -288,8 +288,7 @@ void QuotaEnforcer::LiftCapsOfLesserUsers(const Holdings& node, uint64_t most) {
     Session* const session = sessions_.Find(ref);
     if (session == nullptr) return true;
     const UserHolding user = HoldingOf(UserOf(*session), holdings_, node);
-    if (Refuses(*session)) return !HasCap(*session);
-    if (IsAbout(user.dropping.bytes, most)) return false;
+    if (Refuses(*session) || IsAbout(user.dropping.bytes, most)) return !HasCap(*session);
     LiftCap(*session);
     return true;
   });

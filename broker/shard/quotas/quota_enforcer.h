@@ -110,7 +110,7 @@ class QuotaEnforcer final : public Module,
   void Add(const Queue& queue);
   void Report();
   void Choose(const Holdings& node);
-  // Gives a queue that refuses a cap at about its size, or takes its cap away.
+  // Gives a queue a cap at about its size, or takes its cap away.
   void SetFull(const Queue& queue, bool full);
   void LiftCapsOfLesserUsers(const Holdings& node, uint64_t most);
   void EvictSome(const Holdings& node, uint64_t most);

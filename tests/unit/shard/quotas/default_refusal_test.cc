@@ -74,6 +74,9 @@ TEST_P(DefaultRefusalTest, AQueueThatDropsLosesNothingForALargerOneThatRefuses) 
   const std::vector<int> shown = scene.Publish({"viewer", 100});
   scene.Publish({"first", 550});
   EXPECT_LT(scene.Publish({"second", 500}).size(), 500U);
+  scene.Away({"third", "third"});
+  scene.Publish({"third", 2, 0, {}, 100'000});  // beyond the quota
+  Wait(&scene, 6);
   EXPECT_EQ(scene.Drain("viewer"), shown);
 }
 
@@ -143,11 +146,16 @@ TEST_P(DefaultRefusalTest, AFullQueueDoesNotRefuseItsOwnClient) {
   QueueScene scene(Options());
   scene.Away({"backend", "fleet/#", Last()});
   scene.Away({"device", "fleet/command"});
+  scene.Away({"tiny", "fleet/tiny", 0, "tiny"});
+  scene.node().SetQueueRules(
+      {{.user_name = "tiny", .max_queued_messages = 1, .when_full = WhenFull::kRefuse}});
+  scene.Publish({"fleet/tiny", 1});
   scene.Publish({"fleet/reading", 1'000});
   EXPECT_THAT(scene.Publish({"fleet/command", 2}), testing::IsEmpty());
   const std::vector<int> own =
       scene.Publish({.topic = "fleet/command", .count = 2, .by = "backend"});
   EXPECT_EQ(own.size(), 2U);
+  EXPECT_THAT(scene.Publish({.topic = "fleet/tiny", .by = "backend"}), testing::IsEmpty());
   EXPECT_EQ(scene.Drain("device"), own);
 }
 
