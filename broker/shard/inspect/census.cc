@@ -78,10 +78,10 @@ bool Census::Step(const ShardState& state, const JobKeepers& keepers) {
 void Census::Count(const Session& session, const ShardState& state) {
   if (session.recorded() && session.budgeted())
     figures_.partition_bytes[session.key.partition] += session.weight();
-  if (const auto lacking = FindUndeclared(state.env.options, session))
-    figures_.undeclared[*lacking] += session.waiting_messages();
-  if (session.of_stream) return;  // nobody waits for its messages
-  fullest_.Count(session, state);
+  const std::optional<Undeclared> lacking = FindUndeclared(state.env.options, session);
+  if (lacking) figures_.undeclared[*lacking] += session.waiting_messages();
+  if (session.of_stream) return;                 // nobody waits for its messages
+  if (!lacking) fullest_.Count(session, state);  // else it has no publishers
   CensusFigures::Kind& kind = session.durable() ? figures_.durable : figures_.transient;
   if (!session.of_queue()) ++(session.connected() ? kind.connected : kind.offline);
   kind.subscriptions += session.subscriptions.size();

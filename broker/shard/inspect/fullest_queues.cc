@@ -155,6 +155,8 @@ QueueLoad FullestQueues::LoadOf(List list, const Session& session, uint32_t seat
   QueueLoad load{{session.client_id(), std::string(session.user_name()), session.listed_messages(),
                   session.held_bytes(), OfflineSince(session)}};
   load.holder = session.of_connector() ? std::string_view(session.client_id()) : session.holder();
+  if (const session::Outbound* const outbound = session.outbound_if_any())
+    load.messages += outbound->in_flight();
   load.part = load.bytes;
   load.refuses = bounds.refuses;
   load.chosen = IsFullAndRefuses(session);
