@@ -57,10 +57,9 @@ uint64_t DiskSizeAt(const std::string& folder) {
 
 config::Disk DiskOf(const config::Config& config) {
   if (config.data_dir.empty()) return {};
-  const bool clustered = config.coordinator() != nullptr || !config.cluster_peers.empty();
   const absl::StatusOr<storage::Format> format = storage::ReadFormat(config.data_dir);
   const uint32_t copies = config.cluster_copies != 0 ? config.cluster_copies : kDefaultCopies;
-  return {DiskSizeAt(config.data_dir), clustered ? copies : 1,
+  return {DiskSizeAt(config.data_dir), config.coordinator() != nullptr ? copies : 1,
           format.ok() && !format->quotas_from_disk};
 }
 

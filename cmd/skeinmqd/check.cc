@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "broker/access/users/import/initial_users.h"
+#include "broker/server/config/queue_notes.h"
 #include "broker/server/definitions/prepare.h"
 #include "broker/server/security/absent_files.h"
 #include "broker/server/security/file_remarks.h"
@@ -26,6 +27,7 @@ int CheckFiles(config::Options options) {
   Remarks absent;
   security::NoteAbsentRights(config, config::LoadNodeRules(config, {}, nullptr).files, &absent);
   config::Tell("note", absent.notes, std::cerr);
+  config::Tell("note", config::NotesOnFullQueues(config, options.origins), std::cerr);
   if (const std::string& file = config.initial_users_file; !file.empty())
     config::Tell("warning", users::ReadInitialUsers(file).errors(), std::cerr);
   status.Update(CheckAdminFiles(config));

@@ -14,15 +14,18 @@ void DeriveQuotas(const Disk& disk, Limits* limits) {
   };
   if (limits->derives_total_queued_bytes) derive(3, &limits->max_total_queued_bytes);
   if (limits->derives_outbox_bytes) derive(1, &limits->max_outbox_bytes);
-  // The connectors' quota must not undercut the limit that an operator has given each of them.
-  if (!limits->derives_connector_queued_bytes) return;
-  if (limits->derives_total_connector_bytes) derive(1, &limits->max_total_connector_bytes);
-  // One connector may fill the quota, and beyond that keep what a failover or a reload has brought.
+  uint64_t& all = limits->max_total_connector_bytes;
   uint64_t& one = limits->max_connector_queued_bytes;
-  if (limits->max_total_connector_bytes == Limits::kAnyBytes) {
+  if (limits->derives_total_connector_bytes) derive(1, &all);
+  if (!limits->derives_connector_queued_bytes) {
+    // The quota must not undercut what an operator has given to a queue and to its dead letters.
+    if (limits->derives_total_connector_bytes) all = std::clamp(2 * one, all, Limits::kAnyBytes);
+  } else if (all == Limits::kAnyBytes) {
     derive(1, &one);
   } else {
-    one = std::max(one, limits->max_total_connector_bytes);
+    // One connector may fill the quota, and beyond that keep what a failover or a reload has
+    // brought.
+    one = std::max(one, all);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "broker/server/config/disk_quotas.h"
 #include "broker/server/config/keys.h"
 #include "broker/server/config/loader.h"
+#include "broker/server/config/queue_notes.h"
 #include "broker/server/config/reload_plan.h"
 #include "tests/support/temp_folder.h"
 
@@ -29,6 +30,20 @@ TEST(QueueKeysTest, AQuotaChangesNothingElse) {
   EXPECT_EQ(LoadQueues("{data_dir: /d, limits: {max_total_queued_bytes: 1GiB}}", &problems).limits,
             usual);
   EXPECT_THAT(problems.errors, testing::IsEmpty());
+}
+
+TEST(QueueKeysTest, TheCheckNamesWhatKeepsDropping) {
+  const auto notes = [](const std::string& yaml, const Origins& origins = {}) {
+    Problems problems;
+    return NotesOnFullQueues(LoadQueues("{data_dir: /d, " + yaml + "}", &problems), origins);
+  };
+  const Origins quota = {{"limits.max_total_queued_bytes", "a file"}};
+  EXPECT_THAT(notes("limits: {when_node_full: drop, queue_drop: newest}"),
+              testing::ElementsAre(testing::HasSubstr("remove both keys")));
+  EXPECT_THAT(notes("queue_rules: [{max_queued_messages: 5}]", quota),
+              testing::ElementsAre(testing::HasSubstr("set limits.when_node_full: refuse")));
+  EXPECT_THAT(notes("queue_rules: [{max_queued_messages: 5}]"), testing::IsEmpty());
+  EXPECT_THAT(notes("queue_rules: [{when_full: drop}]", quota), testing::IsEmpty());
 }
 
 // In MiB: the queues, all connectors, one connector and the outbox.
@@ -59,7 +74,9 @@ TEST(DiskQuotasTest, WhatIsConfiguredHolds) {
   EXPECT_THAT(QuotasOn({kDiskGiB}, "max_total_queued_bytes: 4GiB, max_outbox_bytes: 2MiB"),
               testing::ElementsAre(4'096, 128, 4'096, 2));
   EXPECT_THAT(QuotasOn({kDiskGiB}, "max_connector_queued_bytes: 500MiB"),
-              testing::ElementsAre(384, kNoQuota, 500, 128));
+              testing::ElementsAre(384, 1'000, 500, 128));
+  EXPECT_THAT(QuotasOn({kDiskGiB}, "max_connector_queued_bytes: 1MiB"),
+              testing::ElementsAre(384, 128, 1, 128));
   EXPECT_THAT(QuotasOn({kDiskGiB}, "max_total_connector_bytes: 500MiB"),
               testing::ElementsAre(384, 500, 4'096, 128));
 }
