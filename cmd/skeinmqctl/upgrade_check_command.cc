@@ -10,8 +10,11 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "broker/admin/operations/cluster.h"
 #include "broker/admin/operations/definitions.h"
 #include "broker/admin/operations/settings.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/rules/portable_sql.h"
@@ -154,7 +157,17 @@ std::optional<std::vector<std::string>> FindLostRights(AskedNode& node) {
   return lines;
 }
 
+std::optional<std::vector<std::string>> FindLowClusterVersion(AskedNode& node) {
+  const auto cluster = node.Ask<ops::GetCluster>();
+  if (!cluster) return std::nullopt;
+  if (cluster->cluster_version >= kOldestClusterVersion) return std::vector<std::string>();
+  return std::vector{absl::StrCat("the cluster version is ", cluster->cluster_version,
+                                  ", and this release needs ", kOldestClusterVersion,
+                                  "; run `skeinmqctl cluster finalize`")};
+}
+
 constexpr UpgradeSection kUpgradeSections[] = {
+    {"first_steps", "What to do before the upgrade", FindLowClusterVersion},
     {"lost_rights", "Who loses a right", FindLostRights},
     {"refused_files", "SQL in the node's files that must change before the upgrade",
      FindSqlMistakes<true>},

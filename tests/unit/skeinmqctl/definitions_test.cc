@@ -3,6 +3,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "broker/admin/operations/cluster.h"
 #include "broker/admin/operations/connectors.h"
 #include "broker/admin/operations/queues.h"
 #include "broker/admin/operations/settings.h"
@@ -43,10 +44,24 @@ TEST(DefinitionCommandsTest, ListNamesErrorsAndNodesThatLag) {
             "skeinmqctl: node b has not applied the last change yet\n");
 }
 
-void AnswerWithoutUsers(FakeNode* node) {
+void AnswerWithoutUsers(FakeNode* node, uint32_t cluster_version = 5) {
+  node->Answer<ops::GetCluster>({ops::Cluster{.cluster_version = cluster_version}});
   node->Answer<ops::ListQueues>({ops::WorkQueues{}});
   node->Answer<ops::ListRoles>({ops::Roles{}});
   node->Answer<ops::ListUsers>({ops::Users{}});
+}
+
+TEST(DefinitionCommandsTest, UpgradeCheckListsAClusterVersionThatIsTooLow) {
+  FakeNode node;
+  AnswerWithoutUsers(&node, /*cluster_version=*/4);
+  node.Answer<ops::ListDefinitions>({ops::Definitions{}});
+  node.Answer<ops::GetConfig>({ops::Config{}});
+  const CommandResult result = node.Run({"upgrade-check"});
+  EXPECT_EQ(result.code, kExitProblem);
+  EXPECT_EQ(result.out,
+            "What to do before the upgrade:\n"
+            "  the cluster version is 4, and this release needs 5; "
+            "run `skeinmqctl cluster finalize`\n");
 }
 
 TEST(DefinitionCommandsTest, UpgradeCheckListsTheSqlThatChanges) {
