@@ -30,11 +30,9 @@ absl::StatusOr<std::string> ReadFile(const std::string& file, size_t max_bytes) 
   return text;
 }
 
-absl::StatusOr<std::string> ReadText(const std::string& file, size_t max_bytes, Remarks* remarks) {
+absl::StatusOr<std::string> ReadText(const std::string& file, size_t max_bytes) {
   absl::StatusOr<std::string> bytes = ReadFile(file, max_bytes);
   if (!bytes.ok()) return bytes;
-  if (remarks != nullptr && bytes->starts_with("\xEF\xBB\xBF"))
-    remarks->Note(file + ":1", "the byte order mark is not part of the line");
   return DecodeText(file, std::move(*bytes));
 }
 
@@ -45,8 +43,6 @@ absl::StatusOr<std::string> ReadLine(const std::string& file, Remarks* remarks) 
   if (remarks == nullptr) return secret;
   if (secret.starts_with(' ') || secret.ends_with(' ') || secret.ends_with('\t'))
     remarks->Warn(file + ":1", "the secret begins or ends with a blank, which is part of it");
-  if (*bytes != secret && *bytes != secret + "\n" && *bytes != secret + "\r\n")
-    remarks->Note(file + ":1", "a byte order mark and empty lines are not part of the secret");
   return secret;
 }
 

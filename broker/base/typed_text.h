@@ -24,7 +24,7 @@ struct Remarks {
 
   // The line has no effect, or not the one that it seems to have.
   void Warn(std::string_view where, std::string_view what);
-  // The line is in order, but release 8d1647b read it differently.
+  // The line is in order, but it may need a change after an upgrade from release 5ea6ad70.
   void Note(std::string_view where, std::string_view what);
 
   std::vector<std::string> warnings;

@@ -207,7 +207,6 @@ std::optional<int> ParseCommandLine(int argc, const char* const* argv,
         "or write data_dir: \"\" to keep them in memory and lose them with the process");
   }
   if (only_asked) Tell("warning", problems.warnings, err);
-  if (line.check_config) Tell("note", problems.notes, err);
   Tell("error", problems.errors, err);
   if (!problems.errors.empty()) return kExitUsage;
   if (line.print_config) out << PrintYaml(options->config);

@@ -28,7 +28,7 @@ mqtt::MessagePtr RemovalOf(std::string_view key, TimeMs stamp);
 
 class Tombstones {
  public:
-  // For so long one counts in the digest. Release 8d1647b forgets it then, and compares with us.
+  // For so long one counts in the digest. All nodes must agree on it.
   static constexpr TimeMs kComparedMs = TimeMs{24} * 3600 * 1000;
   static constexpr uint64_t kMostBytes = uint64_t{160} << 20;
   static constexpr uint64_t kEntryBytes = 110;  // beside its topic

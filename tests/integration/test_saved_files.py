@@ -101,7 +101,7 @@ def test_check_config_names_the_lines(tmp_path):
     done = subprocess.run([program(), "--data-dir=data", "--check-config", "-c", "b.yaml"], cwd=tmp_path, capture_output=True, text=True,
                           timeout=DEADLINE, check=True)
     assert sorted(re.findall(r"skeinmqd: (\w+: \S+):", done.stderr)) == [
-        "note: acl.yaml:2", "note: key:1", "note: users:1", "warning: key:1", "warning: users:3", "warning: users:4", "warning: users:5"]
+        "warning: key:1", "warning: users:3", "warning: users:4", "warning: users:5"]
     assert "plain text" not in done.stderr
 
 
@@ -204,7 +204,7 @@ def test_import_opens_nothing_for_an_unusual_spelling(tmp_path, lines, closed):
     assert closed in ctl("import", str(tmp_path / "mosquitto.conf"))
 
 
-def test_check_config_names_lines_of_scram_files_and_authorities(tmp_path, tls):
+def test_check_config_names_lines_of_scram_files(tmp_path, tls):
     passwd(tmp_path / "clean", "ann", "--scram", "--iterations", "4096", password="secret")
     line, (cert, key) = (tmp_path / "clean").read_text(), tls.files("server")
     (tmp_path / "scram").write_text("\ufeff" + line + line.replace("ann:", " bob :"), encoding="utf-8")
@@ -212,8 +212,7 @@ def test_check_config_names_lines_of_scram_files_and_authorities(tmp_path, tls):
     (tmp_path / "ca.pem").write_text(authority + textwrap.indent(authority, "  "))
     config = (f"listeners: [{{url: 'tls://127.0.0.1:8883', authentication: s, cert_file: {cert}, key_file: {key}, client_ca_file: ca.pem}}]"
               "\nauthentication: [{name: s, type: scram_file, file: scram}]\nauthorization.allow_without_rules: true\n")
-    assert sorted(re.findall(r"note: (\S+):", check_config(tmp_path, config))) == [
-        f"ca.pem:{authority.count(chr(10)) + 1}", "scram:1", "scram:2"]
+    check_config(tmp_path, config)
     (tmp_path / "scram").write_text(line + "bob:secret\n")
     assert "scram:2: not of the form SCRAM-SHA-256" in check_config(tmp_path, config, code=2)
 

@@ -1,6 +1,5 @@
 // mosquitto's acl_file, see rules_file.h.
 #include <array>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -30,13 +29,6 @@ bool HasPlaceholder(std::string_view text) {
   return text.find("%u") != text.npos || text.find("%c") != text.npos;
 }
 
-// Returns the first level of the rule's filter, or "+" if that level is a wildcard or has a
-// placeholder.
-std::string FirstLevelOf(const Rule& rule) {
-  const std::string level = rule.filters[0].substr(0, rule.filters[0].find('/'));
-  return level == "#" || HasPlaceholder(level) ? "+" : level;
-}
-
 class AclFile {
  public:
   explicit AclFile(Remarks* remarks) : remarks_(*remarks) {}
@@ -52,7 +44,6 @@ class AclFile {
   }
 
   absl::StatusOr<RulesPtr> Finish() {
-    NoteChangedPatterns();
     auto made = std::make_shared<AccessRules>(false, Grants::kOverlapping);
     made->set_foreign();
     made->set_whole_topics();
@@ -125,28 +116,6 @@ class AclFile {
     // mosquitto reserves every topic that begins with $SYS, not only those below $SYS/.
     if (rule->allow && filter.starts_with("$SYS")) rule->actions &= kAnySubscribe;
     return true;
-  }
-
-  void NoteChangedPatterns() {
-    std::set<std::string> granted;
-    for (const Rule& rule : stages_[kOwnGrant])
-      granted.insert(FirstLevelOf(rule));
-    for (const Rule& rule : stages_[kPatternDenial]) {
-      const std::string level = FirstLevelOf(rule);
-      if (granted.contains(level) || granted.contains("+") || (level == "+" && !granted.empty()))
-        remarks_.Note(rule.source,
-                      "as in mosquitto, a client's 'topic' lines go before this denial");
-      if (HasPlaceholder(rule.filters[0])) {
-        remarks_.Note(rule.source,
-                      "as in mosquitto, this denial skips a client without that name, "
-                      "and covers further levels for a name with '/'");
-      }
-    }
-    if (!stages_[kPatternGrant].empty()) {
-      remarks_.Note(
-          stages_[kPatternGrant].front().source,
-          "as in mosquitto, no pattern allows anything to a client with + or # in a name");
-    }
   }
 
   Remarks& remarks_;

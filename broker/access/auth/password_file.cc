@@ -44,7 +44,7 @@ absl::StatusOr<std::shared_ptr<PasswordFile>> PasswordFile::Load(const PasswordF
   std::error_code error;
   ASSIGN_OR_RETURN(const auto text, std::filesystem::is_directory(options.file, error)
                                         ? ReadPasswordFolder(options.file, remarks)
-                                        : ReadText(options.file, kLargestUserFile, remarks));
+                                        : ReadText(options.file, kLargestUserFile));
   return Parse(options, text, pool, memory, remarks);
 }
 

@@ -148,10 +148,7 @@ class YamlRules {
     rule.anonymous_only = anonymous.value_or(false);
     if (rule.anonymous_only && !rule.users.empty())
       Doubt(rule, node, "no client is anonymous and one of 'users'; write two rules");
-    if (anonymous == false && rule.users.empty()) {
-      rule.users = {"*"};
-      remarks_.Note(rule.source, "'anonymous: false' limits the rule to clients with a user name");
-    }
+    if (anonymous == false && rule.users.empty()) rule.users = {"*"};
     if (rule.literal && rule.filters.empty()) Doubt(rule, node, "'literal' needs 'topics'");
     return rule;
   }
@@ -232,8 +229,6 @@ class YamlRules {
         } else if (star < name.size() - 1) {
           remarks_.Warn(LineOf(item),
                         Quoted(name) + " is one name; * is a wildcard only at the end");
-        } else if (star != name.npos && key == "users") {
-          remarks_.Note(LineOf(item), Quoted(name) + " matches all user names that begin so");
         }
         if (flaw.empty()) WarnOfSyntax(item, name);
         names.push_back(std::move(name));
@@ -247,7 +242,6 @@ class YamlRules {
     for (const YAML::Node& item : ItemsOf(node, "topics")) {
       for (const std::string& text : ReadEntry(rule, item, /*topic=*/true)) {
         std::string filter = WithOurPlaceholders(text);
-        if (filter != text) remarks_.Note(LineOf(item), Quoted(text) + " means " + Quoted(filter));
         const std::string flaw = FlawOfRuleFilter(rule, filter);
         if (!FindPlaceholder(filter).empty() && !rule.literal)
           Refuse(item, Quoted(text) + " " + flaw);

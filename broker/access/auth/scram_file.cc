@@ -67,15 +67,13 @@ std::string ScramFile::NewSecret() {
   return RandomBytes(32);
 }
 
-absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Load(const ScramFileOptions& options,
-                                                           Remarks* remarks) {
-  ASSIGN_OR_RETURN(const std::string text, ReadText(options.file, kLargestUserFile, remarks));
-  return Parse(options, text, remarks);
+absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Load(const ScramFileOptions& options) {
+  ASSIGN_OR_RETURN(const std::string text, ReadText(options.file, kLargestUserFile));
+  return Parse(options, text);
 }
 
 absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Parse(const ScramFileOptions& options,
-                                                            std::string_view text,
-                                                            Remarks* remarks) {
+                                                            std::string_view text) {
   if (options.secret.size() < kMinDecoySecretBytes)
     return absl::InternalError("SCRAM needs a secret of 16 bytes or more");
   std::shared_ptr<ScramFile> made(new ScramFile(options.secret));
@@ -92,11 +90,7 @@ absl::StatusOr<std::shared_ptr<ScramFile>> ScramFile::Parse(const ScramFileOptio
                ? nullptr
                : "this user is given twice";
   };
-  Remarks said;
-  RETURN_IF_ERROR(ForEachUser(options.file, text, "not of the form user:credential", take, &said));
-  if (!said.warnings.empty()) return absl::InvalidArgumentError(said.warnings.front());
-  if (remarks != nullptr)
-    remarks->notes.insert(remarks->notes.end(), said.notes.begin(), said.notes.end());
+  RETURN_IF_ERROR(ForEachUser(options.file, text, "not of the form user:credential", take));
   made->ChooseDecoy();
   return made;
 }

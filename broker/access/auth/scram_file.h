@@ -40,12 +40,10 @@ class ScramFile final : public Authenticator {
   // Empty: no random numbers.
   static std::string NewSecret();
 
-  // remarks: gets notes; may be null. A wrong line is an error.
-  static absl::StatusOr<std::shared_ptr<ScramFile>> Load(const ScramFileOptions& options,
-                                                         Remarks* remarks = nullptr);
+  // A wrong line is an error.
+  static absl::StatusOr<std::shared_ptr<ScramFile>> Load(const ScramFileOptions& options);
   static absl::StatusOr<std::shared_ptr<ScramFile>> Parse(const ScramFileOptions& options,
-                                                          std::string_view text,
-                                                          Remarks* remarks = nullptr);
+                                                          std::string_view text);
 
   Decision Begin(const ConnectRequest& request, const Done& done,
                  std::unique_ptr<Exchange>* exchange) override;

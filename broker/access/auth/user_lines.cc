@@ -14,8 +14,7 @@ absl::Status ForEachUser(const std::string& file, std::string_view text, const c
                          TakeUser take, Remarks* remarks) {
   size_t users = 0;
   for (size_t number = 1; !text.empty(); ++number) {
-    const std::string_view whole = TakeLine(&text);
-    const std::string_view line = WithoutBlanks(whole);
+    const std::string_view line = WithoutBlanks(TakeLine(&text));
     if (line.empty() || line.front() == '#') continue;
     const auto where = [&] { return absl::StrCat(file, ":", number); };
     const std::string_view name = UserOfLine(line);
@@ -23,13 +22,9 @@ absl::Status ForEachUser(const std::string& file, std::string_view text, const c
       return absl::InvalidArgumentError(where() + ": more than 1000000 users");
     const char* const wrong =
         name.empty() ? form : take(name, WithoutBlanks(line.substr(line.find(':') + 1)));
-    if (remarks == nullptr) {
-      if (wrong != nullptr) return absl::InvalidArgumentError(absl::StrCat(where(), ": ", wrong));
-    } else if (wrong != nullptr) {
-      remarks->Warn(where(), wrong);
-    } else if (whole.find(':') != name.size()) {
-      remarks->Note(where(), "the blanks around the user name are not part of it");
-    }
+    if (wrong == nullptr) continue;
+    if (remarks == nullptr) return absl::InvalidArgumentError(absl::StrCat(where(), ": ", wrong));
+    remarks->Warn(where(), wrong);
   }
   return absl::OkStatus();
 }

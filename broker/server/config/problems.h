@@ -42,7 +42,6 @@ inline std::string ShownMistake(std::string_view key, std::string_view value) {
 struct Problems {
   std::vector<std::string> errors;    // the broker does not start
   std::vector<std::string> warnings;  // it does, and logs them
-  std::vector<std::string> notes;     // for --check-config: see Remarks::Note()
   // The file, and keys that restrict clients: those that are given with a value, and with an empty
   // one.
   std::set<std::string> restricting, emptied;

@@ -283,9 +283,6 @@ class Reader {
     if (has_name && !name.starts_with("auto_subscribe") &&
         IsOneOf(field.name, {"filter", "from", "topics", "publish_to"}))
       problems_->warnings.push_back(key + " has %u or %c, which is not replaced here; use +");
-    if (text.find(", ") != text.npos &&
-        IsOneOf(field.name, {"origins", "admin.tls.client_roles", "shared_subscriptions.groups"}))
-      problems_->notes.push_back(key + ": the blank behind a comma is not part of the next entry");
     return true;
   }
 

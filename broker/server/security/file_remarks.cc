@@ -1,6 +1,5 @@
 #include "broker/server/security/file_remarks.h"
 
-#include <set>
 #include <string>
 
 #include "absl/algorithm/container.h"
@@ -26,21 +25,6 @@ void ReviewSecrets(const config::Config& config, Remarks* remarks) {
   }
 }
 
-// Release 8d1647b skipped these blocks, so they change who is trusted.
-void ReviewAuthorities(const std::string& file, bool of_clients, Remarks* remarks) {
-  const std::string text = ReadText(file).value_or("");
-  std::string_view rest = text;
-  for (size_t number = 1; !rest.empty(); ++number) {
-    const std::string_view line = TakeLine(&rest);
-    if (!WithoutBlanks(line).starts_with("-----BEGIN ")) continue;
-    if (!line.starts_with('-')) {
-      remarks->Note(absl::StrCat(file, ":", number), "this block counts, although it is indented");
-    } else if (of_clients && line.starts_with("-----BEGIN TRUSTED")) {
-      remarks->Note(absl::StrCat(file, ":", number), "this TRUSTED CERTIFICATE is an authority");
-    }
-  }
-}
-
 bool AdmitsWithoutRuleFile(const config::Config& config, const std::string& authenticator) {
   return config.authorization_file.empty() &&
          absl::c_any_of(config.listeners, [&](const config::Listener& listener) {
@@ -54,17 +38,6 @@ bool AdmitsWithoutRuleFile(const config::Config& config, const std::string& auth
 Remarks RemarksOnFiles(const config::Config& config) {
   Remarks remarks;
   ReviewSecrets(config, &remarks);
-  std::set<std::string> of_clients = {config.admin_tls_client_ca_file, config.cluster_ca_file};
-  for (const config::Listener& listener : config.listeners)
-    of_clients.insert({listener.client_ca_file, listener.crl_file});
-  std::set<std::string> all = of_clients;
-  all.insert(config.cluster_etcd_ca_file);
-  for (const config::Authenticator& each : config.authentication)
-    all.insert(each.ca_file);
-  for (const connectors::Spec& each : config.connectors)
-    all.insert(each.ca_file);
-  for (const std::string& file : all)
-    ReviewAuthorities(file, of_clients.contains(file), &remarks);
   return remarks;
 }
 

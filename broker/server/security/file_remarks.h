@@ -1,4 +1,4 @@
-// Warnings and notes about files that their readers cannot give: secrets, certificates and rules.
+// Warnings and notes about files that their readers cannot give: secrets and rules.
 //
 // Thread: any. A file that cannot be read gets no remarks; the component that uses the file reports
 // the error.

@@ -129,7 +129,7 @@ absl::StatusOr<std::shared_ptr<auth::Authenticator>> Security::MakeAuthenticator
   }
   if (authenticator.type == config::AuthenticatorType::kScramFile) {
     if (scram_secret_.empty()) return absl::InternalError("no random numbers");
-    return auth::ScramFile::Load({authenticator.file, scram_secret_}, &remarks_);
+    return auth::ScramFile::Load({authenticator.file, scram_secret_});
   }
   if (authenticator.type == config::AuthenticatorType::kJwt ||
       authenticator.type == config::AuthenticatorType::kKubernetes)

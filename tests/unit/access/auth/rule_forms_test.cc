@@ -95,12 +95,11 @@ TEST(RuleFormsTest, AGrantIsNeverWidenedByAGuess) {
   }
 }
 
-TEST(RuleFormsTest, ChangedDecisionsAreNoted) {
+TEST(RuleFormsTest, OnlyADenialWithoutEffectIsWarnedOf) {
   for (const char* rule : {"{deny: all, users: [an*]}", "{deny: all, anonymous: false}",
                            "{deny: all, topics: ['door/${clientid}']}"}) {
     Remarks remarks;
     JudgeAnn(rule, &remarks);
-    EXPECT_THAT(remarks.notes, ElementsAre(HasSubstr("r.yaml:2: "))) << rule;
     EXPECT_THAT(remarks.warnings, IsEmpty()) << rule;
   }
   Remarks remarks;
@@ -147,9 +146,6 @@ TEST(RuleFormsTest, UselessLinesOfAnAclFileAreWarnedOf) {
     EXPECT_TRUE(ParseMosquittoRules("acl", std::string("\n") + line, &remarks).ok()) << line;
     EXPECT_THAT(remarks.warnings, ElementsAre(HasSubstr("acl:2: "))) << line;
   }
-  Remarks remarks;
-  EXPECT_TRUE(ParseMosquittoRules("acl", "pattern deny a\npattern deny b\ntopic a", &remarks).ok());
-  EXPECT_THAT(remarks.notes, ElementsAre(HasSubstr("acl:1: as in mosquitto")));
 }
 
 }  // namespace
