@@ -68,11 +68,11 @@ struct NodeAnswers {
     }
   }
 
-  // An older release refuses a parameter that it does not know. 404 is no refusal.
+  // A node refuses a parameter that its release does not know. 404 is no refusal.
   void CountRefusalsAsSilent() {
     AddSilent([](int status) { return status >= 400 && status != 404; });
   }
-  // The same with 404, which an older release answers for a route that it lacks.
+  // The same with 404, which a node answers for a route that its release lacks.
   void CountFailuresAsSilent() {
     AddSilent([](int status) { return status != 200; });
   }

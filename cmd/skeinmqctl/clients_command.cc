@@ -53,8 +53,7 @@ int ListClients(AskedNode& node, ops::ListClients::Parameters query, RowLimit li
   if (query.username) query.username = node.tenant.UserName(*query.username);
   const auto of_last_seen = [](auto field) {
     return [field](const Row& row) {
-      const ops::Nullable<ops::LastSeen> seen = ops::ValueOrEmpty(row.last_seen);
-      return seen ? ops::ToAny(*seen.*field) : ops::Any();
+      return row.last_seen ? ops::ToAny(*row.last_seen.*field) : ops::Any();
     };
   };
   return ShowPages<ops::ListClients>(node, query, &ops::Clients::clients, limit,
@@ -142,7 +141,7 @@ void PrintCommandOutcomes(const std::vector<ops::CommandOutcome>& commands, std:
 void PrintClient(ops::ClientDetail client, std::ostream& out) {
   using Row = ops::Subscription;
   if (PrintClientProblems(client.problems, out)) out << "\n";
-  const ops::Nullable<ops::LastSeen> seen = ops::ValueOrEmpty(std::exchange(client.last_seen, {}));
+  const ops::Nullable<ops::LastSeen> seen = std::exchange(client.last_seen, {});
   std::vector<TextRow> fields = FieldRows(ops::ToAny(client));
   if (seen) {
     for (const TextRow& field : FieldRows(ops::ToAny(*seen)))
@@ -155,7 +154,7 @@ void PrintClient(ops::ClientDetail client, std::ostream& out) {
     PrintTable(client.subscription_list,
                {{"QOS", &Row::qos}, {"SHARE", &Row::share}, {"FILTER", &Row::filter}}, out);
   }
-  PrintCommandOutcomes(ops::ValueOrEmpty(client.commands), out);
+  PrintCommandOutcomes(client.commands, out);
 }
 
 int ShowClient(AskedNode& node, const std::string& client_id) {
@@ -172,7 +171,7 @@ int ShowClient(AskedNode& node, const std::string& client_id) {
   if (!client.ok()) return node.NotUnderstood(client.status());
   if (node.json) return node.Print(EscapeControlsInJson(answer->body), {});
   PrintClient(node.tenant.InOwnNames(*client), node.out);
-  node.TellSilent(ops::ValueOrEmpty(client->silent_nodes));
+  node.TellSilent(client->silent_nodes);
   return kExitOk;
 }
 

@@ -121,7 +121,7 @@ int ClusterRoutes(AskedNode& node, ops::ListRoutes::Parameters which) {
   return node.Show<ops::ListRoutes>({which}, [&](const ops::Routes& answer) {
     PrintTable(answer.routes, columns, node.out);
     if (answer.truncated) Fail("there are more; see --limit, --prefix and --node", node.err);
-    if (answer.silent_nodes) node.TellSilent(*answer.silent_nodes);
+    node.TellSilent(answer.silent_nodes);
   });
 }
 

@@ -36,7 +36,7 @@ void PrintConnectors(AskedNode& node, const ops::Connectors& answer) {
     columns.insert(columns.begin() + 5, {"ROWS", &Connector::rows});
   PrintTable(answer.connectors, columns, node.out);
   for (const Connector& row : answer.connectors) {
-    if (!row.last_notice.value_or(std::nullopt)) continue;
+    if (!row.last_notice) continue;
     node.out << "notice of " << CellOf(row.name) << " at " << CellOf(row.last_notice_at) << ": "
              << CellOf(row.last_notice) << "\n";
   }

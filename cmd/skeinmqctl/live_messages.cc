@@ -44,9 +44,6 @@ std::optional<std::vector<ops::LiveMessage>> LiveMessages::Poll(Feed* feed) {
       node_.Try<ops::FollowMessages>({{feed->filter, feed->after}});
   if (!answer.ok()) {
     node_.Fail(answer.status());
-  } else if (answer->status == 404) {
-    node_.Fail(
-        "this node's release cannot follow messages; ask a node that is upgraded (--server)");
   } else if (answer->status == 503 && !feed->after.empty()) {
     return std::vector<ops::LiveMessage>();  // the nodes keep the messages meanwhile
   } else if (answer->status != 200) {

@@ -180,7 +180,7 @@ class RightsSurvey {
       question.subscribe = true;
       const auto answer = node_.Ask<ops::ExplainTopic>({question});
       if (!answer) return false;
-      const ops::Nullable<ops::Publisher> judged = ops::ValueOrEmpty(answer->subscriber);
+      const ops::Nullable<ops::Publisher>& judged = answer->subscriber;
       const std::string rule = judged ? judged->rule.value_or("") : "unknown";  // empty: no rules
       if (rule.empty() || rule == "superuser" || rule == auth::kOpenListener ||
           rule == shard::kAnswered)

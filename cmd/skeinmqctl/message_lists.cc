@@ -43,19 +43,6 @@ ops::QueueQuery MessageListOptions::QueryIn(const SelectedTenant& tenant) const 
   return whole;
 }
 
-std::optional<HttpAnswer> AskWithNewParameters(AskedNode& node, const HttpRequest& request) {
-  const absl::StatusOr<HttpAnswer> answer = AskServer(node.server, request);
-  if (!answer.ok()) {
-    node.Fail(answer.status());
-    return std::nullopt;
-  }
-  if (answer->status == 200) return *answer;
-  node.Refuse(*answer);
-  if (answer->status == 400 && answer->body.find("there is no parameter") != std::string::npos)
-    node.Note("nothing was done: this node runs an older release");
-  return std::nullopt;
-}
-
 bool HasCutPayload(const ops::StoredMessage& message) {
   return PayloadOfStored(message).size() < message.payload_bytes.value_or(0);
 }
@@ -75,7 +62,7 @@ int TellRestOfList(AskedNode& node, const ops::MessagePage& page, const ops::Tex
   if (!node.json || wanted.all) node.TellSilent(silent_nodes);
   if (page.unknown_publishers == true)
     node.Note("--client has left out messages whose publisher is not recorded; try --filter");
-  if (!node.json && page.next && *page.next)
+  if (!node.json && page.next)
     Fail("there are more (--limit, --all); the next page: --cursor=" + CellOf(page.next), node.err);
   return wanted.all && !silent_nodes.empty() ? kExitProblem : kExitOk;
 }

@@ -36,21 +36,6 @@ struct MessageListOptions {
   bool payload = false;  // the payloads are needed whole
 };
 
-// As AskedNode::Ask(), but the refusal of an unknown parameter names the node's release as its
-// cause.
-std::optional<HttpAnswer> AskWithNewParameters(AskedNode& node, const HttpRequest& request);
-
-template <class Op>
-std::optional<Answered<typename Op::Answer>> AskAboutMessages(
-    AskedNode& node, const typename Op::Parameters& parameters) {
-  const auto http = AskWithNewParameters(node, Question<Op>{parameters}.ToHttp());
-  if (!http) return std::nullopt;
-  auto answer = ops::Decode<typename Op::Answer>(http->body);
-  if (answer.ok()) return {{*std::move(answer), *http}};
-  node.NotUnderstood(answer.status());
-  return std::nullopt;
-}
-
 bool HasCutPayload(const ops::StoredMessage& message);
 
 // with_topic: as the line "TOPIC PAYLOAD", decoded if it has a format; otherwise only the payload's
@@ -62,10 +47,10 @@ template <class Op>
 std::optional<Answered<typename Op::Answer>> AskMessagePage(AskedNode& node,
                                                             typename Op::Parameters parameters,
                                                             bool whole) {
-  auto page = AskAboutMessages<Op>(node, parameters);
+  auto page = node.Ask<Op>({parameters});
   if (!page || !whole || std::ranges::none_of(page->messages, HasCutPayload)) return page;
   parameters.whole = true;
-  auto again = AskAboutMessages<Op>(node, parameters);
+  auto again = node.Ask<Op>({parameters});
   bool good = again && std::ranges::none_of(again->messages, HasCutPayload);
   if constexpr (requires { page->silent_nodes; })  // a node may refuse, or its answer be too large
     good = good && again->silent_nodes.size() <= page->silent_nodes.size();
@@ -83,8 +68,8 @@ std::optional<Answered<typename Op::Answer>> AskMessages(AskedNode& node,
   const size_t rows = wanted.all ? SIZE_MAX : wanted.rows;
   parameters.limit = std::min(rows, page_rows);
   auto list = AskMessagePage<Op>(node, parameters, wanted.payload);
-  while (list && list->next && *list->next && list->messages.size() < rows) {
-    parameters.cursor = **list->next;
+  while (list && list->next && list->messages.size() < rows) {
+    parameters.cursor = *list->next;
     parameters.limit = std::min(rows - list->messages.size(), page_rows);
     auto page = AskMessagePage<Op>(node, parameters, wanted.payload);
     if (!page) return std::nullopt;

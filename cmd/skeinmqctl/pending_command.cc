@@ -48,9 +48,8 @@ int ReportPendingGaps(AskedNode& node, const ops::Pending& all) {
               "; if that is the command, give its topic with --filter");
   }
   if (!all.silent_nodes.empty())
-    return node.Fail(
-        "the clients of these nodes are missing, which are silent or of an older release: " +
-        CellOf(all.silent_nodes));
+    return node.Fail("the clients of these nodes are missing, which do not answer: " +
+                     CellOf(all.silent_nodes));
   if (all.unread == 0) return kExitOk;
   return node.Fail(CountedAs(all.unread, "queue") +
                    " moved to another node meanwhile; repeat the command");

@@ -60,8 +60,8 @@ absl::StatusOr<Awaited> AwaitedAmong(const AskedNode& node, const std::string& t
     const std::string name = row.share
                                  ? "group $share/" + CellOf(row.share) + "/" + CellOf(row.filter)
                                  : "client " + OwnClientText(node, row.client_id);
-    if (!ops::ValueOrEmpty(row.receipt)) continue;
-    if (**row.receipt) {
+    if (!row.receipt) continue;
+    if (*row.receipt) {
       awaited.insert(name);
     } else {
       obstacle = absl::StrCat(name, ": ", row.why);

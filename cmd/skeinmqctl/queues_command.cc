@@ -161,7 +161,7 @@ int PurgeWorkQueue(AskedNode& node, const QueueLine& line) {
 
 template <class Op>
 int OrderDeadJobs(AskedNode& node, const typename Op::Parameters& letters, const char* verb) {
-  const auto done = AskAboutMessages<Op>(node, letters);
+  const auto done = node.Ask<Op>({letters});
   return done ? node.Print(done->http.body, verb + CountedAs(done->dead_letters, "dead letter"))
               : node.code;
 }

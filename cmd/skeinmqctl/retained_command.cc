@@ -55,7 +55,7 @@ int ShowRetainedPayloads(AskedNode& node, const RetainedLine& line) {
       if (!node.json) PrintPayload(node, message, /*with_topic=*/wildcard);
     }
     any |= !page->messages.empty();
-    query.cursor = page->next ? page->next->value_or("") : "";
+    query.cursor = page->next.value_or("");
   } while (!query.cursor.empty());
   return any ? kExitOk : node.Fail("nothing is retained under '" + line.filter + "'", kExitRefused);
 }
@@ -66,7 +66,7 @@ bool ConfirmRetainedDeletion(AskedNode& node, const std::string& filter) {
   query.limit = ops::kMostRows;
   const auto page = node.Ask<ops::ListRetained>({query});
   if (!page) return false;
-  const bool more = page->next && page->next->has_value();
+  const bool more = page->next.has_value();
   if (page->messages.empty() && !more) return true;
   return Confirm(node, absl::StrCat("Delete ", more ? "more than " : "",
                                     CountedAs(page->messages.size(), "retained message"),

@@ -94,9 +94,9 @@ int TrySql(AskedNode& node, const SqlTrialOptions& options) {
 void PrintSqlTrial(const ops::SqlTrial& trial, std::ostream& out) {
   using Row = ops::SqlRow;
   if (trial.decoded && trial.decoded->json) PrintDecoded(*trial.decoded, out);
-  for (const std::string& warning : trial.warnings.value_or(ops::Texts()))
+  for (const std::string& warning : trial.warnings)
     out << "warning: " << CellOf(warning) << "\n";
-  for (const std::string& field : trial.missing_fields.value_or(ops::Texts()))
+  for (const std::string& field : trial.missing_fields)
     out << "missing or null: " << CellOf(field) << "\n";
   if (trial.result != "rows" && trial.result != "passed") {
     out << (trial.result == "dead" ? "it would be a dead letter" : CellOf(trial.result)) << ": "

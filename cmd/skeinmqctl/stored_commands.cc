@@ -35,7 +35,7 @@ void PrintQueuedMessages(const ops::Queue& queue, std::ostream& out) {
   Columns<Row> columns = {{"RECEIVED", &Row::received_at}, {"QOS", &Row::qos},
                           {"PACKET", &Row::packet_id},     {"BYTES", &Row::payload_bytes},
                           {"TOPIC", &Row::topic},          {"ID", &Row::id}};
-  if (!queue.messages.empty() && queue.messages[0].due_at && *queue.messages[0].due_at)
+  if (!queue.messages.empty() && queue.messages[0].due_at)
     columns.insert(columns.begin() + 1, {"DUE", &Row::due_at});
   PrintTable(queue.messages, columns, out);
   out << CountedAs(queue.total, "message") << "\n";
@@ -79,7 +79,7 @@ int ShowLettersOfConnector(AskedNode& node, const std::string& name, const Store
 template <class Op>
 int OrderLettersOfConnector(AskedNode& node, const std::string& name, const StoredLine& line) {
   const char* const doing = std::is_same_v<Op, ops::ReplayDeadLetters> ? "replaying " : "dropping ";
-  const auto order = AskAboutMessages<Op>(node, {{name}, line.letter});
+  const auto order = node.Ask<Op>({{{name}, line.letter}});
   return order ? node.Print(order->http.body, doing + std::to_string(order->dead_letters))
                : node.code;
 }

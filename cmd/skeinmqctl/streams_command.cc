@@ -84,7 +84,7 @@ int ReadStream(AskedNode& node, StreamLine& line) {
   auto list = AskMessages<Op>(node, asked, line.list, ops::kMostRows);
   if (list && line.last) {
     std::ranges::reverse(list->messages);
-    list->next.emplace();
+    list->next.reset();
     list->http.body.clear();
   }
   return PrintMessages<Op>(node, list, line.list, [&](const ops::StreamMessages& all) {

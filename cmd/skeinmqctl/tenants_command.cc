@@ -68,7 +68,7 @@ int SetTenant(AskedNode& node, const TenantOptions& tenant, bool create) {
           FlagOfQuota(quota) + ": allowed: " + config::DescribeNumber(unit, {0, quota.most}),
           kExitUsage);
     }
-    fields.*ops::kQuotaFields[i] = *value;
+    fields.*ops::kQuotaChangeFields[i] = *value;
   }
   if (create) return AddTenant(node, tenant.name, fields);
   const bool is_new = LacksTenant(node, tenant.name);

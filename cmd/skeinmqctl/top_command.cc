@@ -18,10 +18,10 @@ namespace {
 // A node's last figures, with the time of the answer that had them.
 using EarlierFigures = std::map<std::string, ops::NodeFigures>;
 
-std::string RateText(std::optional<uint64_t> now, std::optional<uint64_t> before, TimeMs elapsed) {
-  if (!now || !before || elapsed <= 0 || *now < *before) return "-";
-  return absl::StrFormat(
-      "%.0f", static_cast<double>(*now - *before) * 1'000 / static_cast<double>(elapsed));
+std::string RateText(uint64_t now, uint64_t before, TimeMs elapsed) {
+  if (elapsed <= 0 || now < before) return "-";
+  return absl::StrFormat("%.0f",
+                         static_cast<double>(now - before) * 1'000 / static_cast<double>(elapsed));
 }
 
 std::string P99Text(const ops::Latency& latency) {

@@ -32,7 +32,7 @@ namespace {
 
 std::string StateOfReceiver(const ops::Receiver& row) {
   if (!row.client_id) return "unreachable";
-  if (const auto connector = ops::ValueOrEmpty(row.connector)) return CellOf(connector->state);
+  if (row.connector) return CellOf(row.connector->state);
   return row.connected ? "connected" : "offline";
 }
 
@@ -40,8 +40,7 @@ std::string StateOfReceiver(const ops::Receiver& row) {
 std::string NodesOfReceiver(const ops::Receiver& row) {
   std::string node = CellOf(row.node);
   for (const auto& [role, other] : {std::pair("edge", row.edge), std::pair("owner", row.owner)}) {
-    if (ops::ValueOrEmpty(other) && CellOf(other) != node)
-      return node + " (" + role + " " + CellOf(other) + ")";
+    if (other && CellOf(other) != node) return node + " (" + role + " " + CellOf(other) + ")";
   }
   return node;
 }
@@ -59,7 +58,7 @@ void PrintPermission(const char* title, const ops::Nullable<ops::Publisher>& cli
                      std::ostream& out) {
   if (!client) return;
   out << title << CellOf(client->client_id);
-  if (ops::ValueOrEmpty(client->username)) out << " as user " << CellOf(client->username);
+  if (client->username) out << " as user " << CellOf(client->username);
   if (client->known) {
     out << (client->connected ? " (connected" : " (offline") << ", its session on node "
         << CellOf(client->node) << ")";
@@ -93,7 +92,7 @@ void PrintChecksAndRules(const ops::Explanation& answer, std::ostream& out) {
 void PrintExplanation(const ops::Explanation& answer, std::ostream& out, std::ostream& err) {
   out << "topic      " << CellOf(answer.topic) << "\n";
   PrintPermission("publisher  ", answer.publisher, out);
-  PrintPermission("subscriber ", ops::ValueOrEmpty(answer.subscriber), out);
+  PrintPermission("subscriber ", answer.subscriber, out);
   PrintClientProblems(answer.problems, out);
   for (const std::string& node : answer.silent_nodes)
     err << "node " << std::quoted(node) << " has not answered: its receivers are missing here\n";

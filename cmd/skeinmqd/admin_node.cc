@@ -38,13 +38,12 @@ ops::NodeState StateOfNode(Phase phase, bool serving) {
 
 void AddListeners(const config::Config& config, const shard::Broker& broker,
                   ops::NodeOverview* overview) {
-  overview->listeners.emplace();
   const std::vector<net::Endpoint> endpoints = broker.endpoints();
   for (size_t i = 0; i < endpoints.size(); ++i) {
     config::Listener listener = config.listeners[i];
     listener.address.port = endpoints[i].port;
     const std::string url = config::FormatUrl(listener);
-    overview->listeners->push_back({{listener.name, url}, broker.connections(i)});
+    overview->listeners.push_back({{listener.name, url}, broker.connections(i)});
     // Without any named each will do.
     const std::string path = listener.paths.empty() ? "/mqtt" : listener.paths.front();
     if (listener.websocket()) overview->websocket_listeners.push_back({listener.name, url + path});
@@ -52,18 +51,15 @@ void AddListeners(const config::Config& config, const shard::Broker& broker,
 }
 
 void AddDrops(const ShardStats& totals, ops::NodeFigures* figures) {
-  uint64_t lost = 0;
-  figures->lost_by_reason.emplace();
   for (size_t index = 0; index < kDropReasonNames.size(); ++index) {
     const auto reason = static_cast<DropReason>(index);
     const uint64_t messages = totals.messages_dropped[index].value();
     figures->dropped_total += messages;
     if (reason == DropReason::kNoSubscriber) figures->no_subscriber_total = messages;
     if (messages == 0 || !IsLoss(reason)) continue;
-    lost += messages;
-    figures->lost_by_reason->emplace(kDropReasonNames[index], messages);
+    figures->lost_total += messages;
+    figures->lost_by_reason.emplace(kDropReasonNames[index], messages);
   }
-  figures->lost_total = lost;
 }
 
 ops::FillingQueue FillingQueueOf(const shard::inspect::FillingQueue& queue, TimeMs now) {
@@ -84,14 +80,12 @@ ops::FillingQueue FillingQueueOf(const shard::inspect::FillingQueue& queue, Time
 }
 
 void AddDisk(const std::string& data_dir, ops::NodeOverview* overview) {
-  overview->disk_free_bytes.emplace();  // null
-  overview->disk_size_bytes.emplace();
   if (data_dir.empty()) return;
   std::error_code error;
   const std::filesystem::space_info disk = std::filesystem::space(data_dir, error);
   if (error || disk.capacity == 0) return;
-  overview->disk_free_bytes.emplace(disk.available);
-  overview->disk_size_bytes.emplace(disk.capacity);
+  overview->disk_free_bytes = disk.available;
+  overview->disk_size_bytes = disk.capacity;
 }
 
 }  // namespace
@@ -195,9 +189,8 @@ absl::StatusOr<ops::NodeOverview> AdminNode::Overview(bool with_history) {
   static_cast<ops::NodeFigures&>(overview) = history_.FiguresOf(Measure(broker, totals));
   overview.queued_messages = census->backlog();
   overview.routes = census->filters;
-  overview.dropping_clients.emplace();
   for (const shard::inspect::DroppingClient& client : census->dropping)
-    overview.dropping_clients->push_back(
+    overview.dropping_clients.push_back(
         {client.client_id, std::string(client.limit), client.dropped});
   std::vector<ops::Undeclared> undeclared;
   for (const auto& [definition, messages] : census->undeclared)

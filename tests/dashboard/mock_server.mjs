@@ -173,10 +173,10 @@ export class Mock {
     const now = Date.now();
     const nodes = NODES.map((node, i) => ({
       node, version: "0.1.0 (5aac30c)", state: "serving", linked: 2, routes: 27_000, partitions: [86, 85, 85][i], outbox_messages: 0,
-      ...this.figures(i, now), disk_free_bytes: 7e10, disk_size_bytes: 1e11,
+      ...this.figures(i, now), disk_free_bytes: 7e10, disk_size_bytes: 1e11, reload_refused: false, dropping_clients: [],
       listeners: [{ name: "devices", url: "tls://0.0.0.0:8883", connections: 37 }],
       ...(query.get("history") ? { history: Array.from({ length: 180 }, (_, k) => this.figures(i, now - (180 - k) * 1000)) } : {}),
-      ...(i === 0 ? { websocket_listeners: [{ name: "web", url: this.websocket ?? "ws://0.0.0.0:8083/mqtt" }] } : {}),
+      websocket_listeners: i === 0 ? [{ name: "web", url: this.websocket ?? "ws://0.0.0.0:8083/mqtt" }] : [],
     }));
     return [200, { time: now, nodes: nodes.filter(({ node }) => !this.silent.includes(node)), silent_nodes: this.silent }];
   }

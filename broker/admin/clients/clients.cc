@@ -87,11 +87,10 @@ Result<ops::ListClients::Part> ListOwnClients(const ApiOptions& api,
   return part;
 }
 
-// A client whose node does not tell its traffic comes last.
 std::string RankedPlaceOf(inspect::ClientOrder order, const ops::Client& client) {
-  const uint64_t rank = inspect::RankIn(order, client.queued_messages,
-                                        {ops::ValueOrEmpty(client.messages_in).value_or(0),
-                                         ops::ValueOrEmpty(client.messages_out).value_or(0)});
+  const uint64_t rank =
+      inspect::RankIn(order, client.queued_messages,
+                      {client.messages_in.value_or(0), client.messages_out.value_or(0)});
   return absl::StrCat(absl::Hex(rank, absl::kZeroPad16), client.client_id);
 }
 
@@ -137,7 +136,8 @@ struct ClientFindings {
   explicit ClientFindings(const PartsFor<ops::GetClient>& parts) : evidence(EvidenceIn(parts)) {
     ops::Time left;
     for (const auto& each : parts.answers) {
-      if (each.value && !session) session = *each.value;
+      if (each.value && !session)
+        session = ops::ClientDetail{*each.value, each.value->subscription_list};
       const auto miss = ops::Decode<ops::GetClient::PartWithoutSession>(each.response.body);
       if (!miss.ok()) continue;
       MergeEvidence(*miss, &evidence);

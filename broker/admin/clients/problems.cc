@@ -40,8 +40,6 @@ struct SuspectSearch {
   PartsFor<ExamineSuspects> Ask(const ExamineSuspects::Body& body) {
     Request told = ops::RequestOf<ExamineSuspects>(parameters, body);
     told.who = who;
-    // Older releases take any body for a later question.
-    if (body.hashes.empty() && body.suspects.empty()) told.body.clear();
     const Call<ExamineSuspects> call{told, parameters, body};
     auto parts = GatherParts(api, call, ExamineOwnSuspects(api, call), patience_ms);
     if (!parts.silent.empty()) patience_ms = kShortPatienceMs;
@@ -89,7 +87,7 @@ void CutInTurns(std::vector<ops::ClientProblems>* clients, size_t limit) {
 Result<ops::Problems> ListProblems(const ApiOptions& api, const Call<ops::ListProblems>& call) {
   const ops::ListProblems::Parameters& asked = call.parameters;
   const std::string prefix = asked.tenant ? tenants::IdPrefixOf(*asked.tenant) : "";
-  // Older releases do not know the tenant.
+  // A node finds a tenant's clients by the prefix of their ids.
   SuspectSearch search{
       api, call.request.who, {asked.kind, asked.search.empty() ? prefix : asked.search}};
   search.Collect({});

@@ -12,7 +12,6 @@
 
 namespace skein::admin {
 
-// by_node: a node without digests, which has an older release, is left out.
 ops::DifferingSettings FindDifferingSettings(const std::map<std::string, config::Digests>& by_node);
 
 }  // namespace skein::admin

@@ -40,7 +40,7 @@ absl::StatusOr<inspect::RouteList> ScanRoutes(Node* node, const ops::Cluster& cl
 }
 
 ops::Routes NameRouteTargets(const inspect::RouteList& list, const ops::Cluster& cluster) {
-  ops::Routes named{.truncated = list.truncated, .silent_nodes = ops::Texts()};
+  ops::Routes named{.truncated = list.truncated};
   for (const inspect::RouteRow& row : list.rows) {
     named.routes.push_back({row.filter, {}, NameOfNode(row.node, cluster), row.weight});
     if (row.partition) named.routes.back().partition = *row.partition;

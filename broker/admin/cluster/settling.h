@@ -19,7 +19,7 @@ using PeerViews = std::map<std::string, PeerView>;
 // What this node waits for, by its view of the cluster's state.
 ops::Texts WhyUnsettled(const ops::Cluster& status);
 
-// What the other members wait for. A field that a peer's release lacks is not compared.
+// What the other members wait for.
 ops::Texts WhyPeersUnsettled(const ops::Cluster& status, const PeerViews& peers);
 
 }  // namespace skein::admin

@@ -103,7 +103,7 @@ struct Client {
   SKEIN_FIELD(uint64_t, queued_messages, "That wait for it.");
   SKEIN_FIELD(uint64_t, queued_bytes);
   SKEIN_FIELD(
-      NullableOrUnknown<Time>, queued_since,
+      Nullable<Time>, queued_since,
       "About when the oldest waiting message came; not before its node loaded the session.");
   SKEIN_FIELD(std::optional<bool>, queue_qos0, "QoS 0 messages are queued, too.");
   SKEIN_FIELD(uint64_t, inflight, "Sent and not acknowledged.");
@@ -114,15 +114,15 @@ struct Client {
               {.holds = Holds::kTopic});
   SKEIN_FIELD(std::optional<std::string>, tenant_worker_filter,
               "Only of a tenant's declared queue: the tenant's clients subscribe to this.");
-  SKEIN_FIELD(NullableOrUnknown<uint64_t>, messages_in, "PUBLISH packets from the client.");
-  SKEIN_FIELD(NullableOrUnknown<uint64_t>, messages_out, "PUBLISH packets to the client.");
-  SKEIN_FIELD(NullableOrUnknown<uint64_t>, bytes_in, "From the client.");
-  SKEIN_FIELD(NullableOrUnknown<uint64_t>, bytes_out, "To the client.");
-  SKEIN_FIELD(NullableOrUnknown<Time>, last_packet_at, "Of a connected client.");
-  SKEIN_FIELD(NullableOrUnknown<std::string>, last_topic,
+  SKEIN_FIELD(Nullable<uint64_t>, messages_in, "PUBLISH packets from the client.");
+  SKEIN_FIELD(Nullable<uint64_t>, messages_out, "PUBLISH packets to the client.");
+  SKEIN_FIELD(Nullable<uint64_t>, bytes_in, "From the client.");
+  SKEIN_FIELD(Nullable<uint64_t>, bytes_out, "To the client.");
+  SKEIN_FIELD(Nullable<Time>, last_packet_at, "Of a connected client.");
+  SKEIN_FIELD(Nullable<std::string>, last_topic,
               "That the access rules let this connection publish to; null where no rules apply.",
               {.holds = Holds::kTopic});
-  SKEIN_FIELD(NullableOrUnknown<LastSeen>, last_seen, "null while it is connected.");
+  SKEIN_FIELD(Nullable<LastSeen>, last_seen, "null while it is connected.");
 };
 
 inline constexpr std::string_view kAboutAddress =
@@ -174,15 +174,17 @@ struct ClientDetail : Client {
   SKEIN_INHERIT(Client);
   SKEIN_FIELD(std::vector<Subscription>, subscription_list,
               "The first 1000; GET /api/v1/subscriptions has them all.");
-  SKEIN_FIELD(Newer<std::vector<Problem>>, problems, kAboutProblems);
-  SKEIN_FIELD(Newer<std::vector<CommandOutcome>>, commands, kAboutCommands);
-  SKEIN_FIELD(Newer<Texts>, silent_nodes, "Nodes that did not answer.");
+  SKEIN_FIELD(std::vector<Problem>, problems, kAboutProblems);
+  SKEIN_FIELD(std::vector<CommandOutcome>, commands, kAboutCommands);
+  SKEIN_FIELD(Texts, silent_nodes, "Nodes that did not answer.");
 };
 
 struct MissingClient {
   SKEIN_OBJECT(MissingClient, "No node that answers has a session of the client.");
   SKEIN_FIELD(std::string, error);
-  SKEIN_FIELD(NullableOrUnknown<std::string>, username, "That the client last used or claimed.");
+  // All but `error` are absent if the asked node itself cannot search.
+  SKEIN_FIELD(std::optional<Nullable<std::string>>, username,
+              "That the client last used or claimed.");
   SKEIN_FIELD(std::optional<std::vector<Problem>>, problems, kAboutProblems);
   SKEIN_FIELD(std::optional<std::vector<CommandOutcome>>, commands, kAboutCommands);
   SKEIN_FIELD(std::optional<Texts>, silent_nodes, "Nodes that did not answer.");
@@ -194,9 +196,10 @@ struct GetClient : Operation {
                   .tag = "clients", .summary = "One client, with its problems and subscriptions",
                   .statuses = {{404, {}, TypeOf<MissingClient>}, {503, {}, TypeOf<MissingClient>}});
   using Parameters = OfClient;
-  struct Part : ClientDetail, WithEvidence {
+  struct Part : Client, WithEvidence {
     SKEIN_OBJECT(Part);
-    SKEIN_INHERIT(ClientDetail, WithEvidence);
+    SKEIN_INHERIT(Client, WithEvidence);
+    SKEIN_FIELD(std::vector<Subscription>, subscription_list);
   };
   struct PartWithoutSession : MissingClient, WithEvidence {  // with 404
     SKEIN_OBJECT(PartWithoutSession);
@@ -256,7 +259,7 @@ struct DeletedSessions : SessionCounts, FromAllNodes {
               "Not searched, because they were moving, or their node is among `silent_nodes`.");
 };
 
-// It has a path of its own, so that an older release cannot take it for another request.
+// It has a path of its own, so that release 5ea6ad70 cannot take it for another request.
 struct DeleteSessions : Operation {
   SKEIN_OPERATION(DeleteSessions, .method = "DELETE", .path = "/api/v1/sessions",
                   .role = Role::kAdmin, .tag = "clients",
@@ -290,12 +293,12 @@ struct Event {
   SKEIN_FIELD(std::string, node);
   SKEIN_FIELD(std::string, kind, "", {.one_of = shard::kEventNames});
   SKEIN_FIELD(Nullable<std::string>, client_id, "", {.holds = Holds::kClientId});
-  SKEIN_FIELD(NullableOrUnknown<std::string>, username, "Of a refused client: that it claimed.");
+  SKEIN_FIELD(Nullable<std::string>, username, "Of a refused client: that it claimed.");
   SKEIN_FIELD(Nullable<std::string>, listener);
   SKEIN_FIELD(Nullable<std::string>, address);
   SKEIN_FIELD(Nullable<std::string>, reason);
-  SKEIN_FIELD(NullableOrUnknown<std::string>, topic, "The topic or filter that was denied.");
-  SKEIN_FIELD(NullableOrUnknown<std::string>, rule, "The access rule or the limit that decided.");
+  SKEIN_FIELD(Nullable<std::string>, topic, "The topic or filter that was denied.");
+  SKEIN_FIELD(Nullable<std::string>, rule, "The access rule or the limit that decided.");
 };
 
 struct Events : FromAllNodes {

@@ -169,7 +169,7 @@ struct Routes {
   SKEIN_OBJECT(Routes);
   SKEIN_FIELD(std::vector<RouteEntry>, routes);
   SKEIN_FIELD(bool, truncated);
-  SKEIN_FIELD(Newer<Texts>, silent_nodes,
+  SKEIN_FIELD(Texts, silent_nodes,
               "Nodes that were asked for their routes and did not answer. Only a node with many "
               "routes asks the others.");
 };

@@ -24,7 +24,7 @@ void* MemberOf(const Field& field, const void* object) {
 }
 
 bool IsOptional(const Type& type) {
-  return type.kind == Kind::kOptional || type.kind == Kind::kNewer;
+  return type.kind == Kind::kOptional;
 }
 
 bool IsEmpty(const Type& container, const void* value) {

@@ -12,7 +12,6 @@ namespace skein::ops {
 
 inline constexpr std::string_view kZeroToTwoSchema = R"({"enum": [0, 1, 2]})";
 inline constexpr FieldRules kZeroToTwo = {.most = 2, .schema = kZeroToTwoSchema};
-// Of a field that the document of a release has promised, so that generated clients still compile.
 
 enum class NodeState : uint8_t {
   kStarting,

@@ -40,9 +40,9 @@ struct Connector {
   SKEIN_FIELD(Nullable<Time>, since);
   SKEIN_FIELD(Nullable<std::string>, last_error);
   SKEIN_FIELD(Nullable<Time>, last_error_at);
-  SKEIN_FIELD(Newer<Nullable<std::string>>, last_notice,
+  SKEIN_FIELD(Nullable<std::string>, last_notice,
               "Of a bridge that goes on: what its remote broker has lost, or does not promise.");
-  SKEIN_FIELD(Newer<Nullable<Time>>, last_notice_at);
+  SKEIN_FIELD(Nullable<Time>, last_notice_at);
   SKEIN_FIELD(uint64_t, queued_messages);
   SKEIN_FIELD(uint64_t, queued_bytes);
   SKEIN_FIELD(std::optional<bool>, queue_qos0, "QoS 0 messages are queued, too.");
@@ -193,9 +193,9 @@ struct SqlTrial {
               "A rule gives rows or dead, and a check passed or failed. invalid: the SQL is wrong.",
               {.one_of = kResults});
   SKEIN_FIELD(Nullable<std::string>, error);
-  SKEIN_FIELD(Newer<Texts>, warnings,
+  SKEIN_FIELD(Texts, warnings,
               "SQL that cannot mean what it says, and fields that have another type.");
-  SKEIN_FIELD(Newer<Texts>, missing_fields,
+  SKEIN_FIELD(Texts, missing_fields,
               "The paths of up to 8 fields that the SQL has read, and that are missing or null.");
   SKEIN_FIELD(std::vector<SqlRow>, rows);
   SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "Of the message that was tried.");

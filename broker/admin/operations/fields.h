@@ -10,8 +10,8 @@
 //   };
 //
 // A field is a bool, a number, a std::string, a NamedEnum, a Time, an Any or another such struct,
-// or one of these in a std::vector, a Map, a std::optional, a Nullable or a Newer. An empty
-// std::optional is left out of the JSON.
+// or one of these in a std::vector, a Map, a std::optional or a Nullable. An empty std::optional
+// is left out of the JSON.
 #pragma once
 
 #include <array>
@@ -37,25 +37,14 @@ namespace skein::ops {
 
 using Json = nlohmann::ordered_json;
 
-// An optional with another form in JSON.
-template <class T, class Form>
-struct OptionalAs : std::optional<T> {
+// If it is empty, the field is null.
+template <class T>
+struct Nullable : std::optional<T> {
   using std::optional<T>::optional;
-  friend bool operator==(const OptionalAs& a, const OptionalAs& b) {
+  friend bool operator==(const Nullable& a, const Nullable& b) {
     return a.has_value() == b.has_value() && (!a.has_value() || *a == *b);
   }
 };
-// If it is empty, the field is null.
-template <class T>
-using Nullable = OptionalAs<T, struct AsNull>;
-// This release always sets it. It is empty in the answer of an older release, which lacks the
-// field.
-template <class T>
-using Newer = OptionalAs<T, struct AsUnknown>;
-
-// It is missing in a row that comes from a node of an older release.
-template <class T>
-using NullableOrUnknown = std::optional<Nullable<T>>;
 
 // Returns an empty list, or null, for a missing field.
 template <class T>
@@ -130,7 +119,7 @@ struct FieldRules {
 };
 
 enum class Usage : uint8_t {
-  kAnswer,         // a missing field is an error, unless it is a std::optional or a Newer
+  kAnswer,         // a missing field is an error, unless it is a std::optional
   kRequest,        // a missing field keeps its default, and a default is not sent
   kStrictRequest,  // likewise, and an unknown field is refused; see Type::unknown_field
 };
@@ -155,7 +144,6 @@ struct Type {
     kTime,
     kAny,
     kOptional,
-    kNewer,
     kNullable,
     kList,
     kMap,
@@ -330,8 +318,6 @@ template <class T>
 struct PlainType<std::optional<T>> : ContainerType<std::optional<T>, T, Type::Kind::kOptional> {};
 template <class T>
 struct PlainType<Nullable<T>> : ContainerType<Nullable<T>, T, Type::Kind::kNullable> {};
-template <class T>
-struct PlainType<Newer<T>> : ContainerType<Newer<T>, T, Type::Kind::kNewer> {};
 template <class T>
 struct PlainType<std::vector<T>> : ContainerType<std::vector<T>, T, Type::Kind::kList> {};
 template <class T>

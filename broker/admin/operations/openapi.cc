@@ -86,7 +86,6 @@ Json SchemaWriter::SchemaOf(const Type& type, const FieldRules& rules) {
     case Type::Kind::kAny:
       return {{"type", {"object", "array", "string", "number", "boolean", "null"}}};
     case Type::Kind::kOptional:
-    case Type::Kind::kNewer:
       return SchemaOf(type.element(), rules);
     case Type::Kind::kNullable:
       return NullableSchemaOf(type, rules);

@@ -89,12 +89,12 @@ struct WorkQueue {
   SKEIN_FIELD(Nullable<uint64_t>, retried_total,
               "Failed deliveries after which the job was tried again.");
   SKEIN_FIELD(Nullable<uint64_t>, dead_total, "Jobs that became dead letters.");
-  SKEIN_FIELD(NullableOrUnknown<uint64_t>, qos0_dropped_total,
+  SKEIN_FIELD(Nullable<uint64_t>, qos0_dropped_total,
               "QoS 0 jobs that no worker could take at once. A queue with queue_qos0 keeps them "
               "instead.");
   SKEIN_FIELD(Nullable<bool>, paused,
               "The queue collects jobs, but hands none out. null if it is not declared.");
-  SKEIN_FIELD(NullableOrUnknown<bool>, ordered, "The queue keeps the order of each key's jobs.");
+  SKEIN_FIELD(Nullable<bool>, ordered, "The queue keeps the order of each key's jobs.");
   SKEIN_FIELD(Nullable<QueueSettings>, settings,
               "null: the queue is no longer declared, and its workers are not counted.");
   SKEIN_FIELD(std::optional<std::vector<QueueWorker>>, worker_list,
@@ -110,7 +110,7 @@ struct QueuesOfNode {
   SKEIN_OBJECT(QueuesOfNode);
   SKEIN_FIELD(std::vector<WorkQueue>, queues);
   SKEIN_FIELD(std::vector<QueueWorker>, worker_list);
-  SKEIN_FIELD(Newer<std::vector<HoldUp>>, hold_ups);
+  SKEIN_FIELD(std::vector<HoldUp>, hold_ups);
 };
 
 struct WorkQueues {

@@ -143,7 +143,7 @@ struct ReloadConfig : Operation {
     SKEIN_OBJECT(Part);
     SKEIN_FIELD(bool, reloaded);
     SKEIN_FIELD(std::optional<std::string>, error);
-    SKEIN_FIELD(Newer<Map<std::string>>, settings);  // config::Digests
+    SKEIN_FIELD(Map<std::string>, settings);  // config::Digests
   };
   using Nodes = PartsOf<Part>;
   using Answer = Reloaded;

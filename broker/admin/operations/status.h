@@ -86,8 +86,6 @@ struct Latencies {
   SKEIN_FIELD(Latency, publish_deliver);
 };
 
-// Here and in NodeOverview, an operator's answer has the rows of older releases too. So a field
-// that they lack is a std::optional.
 struct NodeFigures {
   SKEIN_OBJECT(NodeFigures, "What a node counted, at one moment.");
   SKEIN_FIELD(TimeMs, time, "Milliseconds since 1970.");
@@ -103,14 +101,13 @@ struct NodeFigures {
   SKEIN_FIELD(uint64_t, bytes_in_total);
   SKEIN_FIELD(uint64_t, bytes_out_total);
   SKEIN_FIELD(uint64_t, dropped_total);
-  SKEIN_FIELD(std::optional<uint64_t>, lost_total,
+  SKEIN_FIELD(uint64_t, lost_total,
               "Dropped or refused messages, without the reasons that a healthy broker has: "
               "no_subscriber, qos0_offline, expired and not_allowed.");
-  SKEIN_FIELD(std::optional<Map<uint64_t>>, lost_by_reason,
-              "The parts of `lost_total` that are above 0.");
-  SKEIN_FIELD(std::optional<uint64_t>, no_subscriber_total);
-  SKEIN_FIELD(std::optional<double>, cpu_seconds_total);
-  SKEIN_FIELD(std::optional<uint64_t>, memory_bytes, "Resident.");
+  SKEIN_FIELD(Map<uint64_t>, lost_by_reason, "The parts of `lost_total` that are above 0.");
+  SKEIN_FIELD(uint64_t, no_subscriber_total);
+  SKEIN_FIELD(double, cpu_seconds_total);
+  SKEIN_FIELD(uint64_t, memory_bytes, "Resident.");
   SKEIN_FIELD(Latencies, latency);
 };
 
@@ -161,19 +158,19 @@ struct NodeOverview : NodeFigures {
   SKEIN_FIELD(uint64_t, routes, "Topic filters with subscriptions, on any node.");
   SKEIN_FIELD(size_t, partitions, "That it owns.");
   SKEIN_FIELD(uint64_t, outbox_messages);
-  SKEIN_FIELD(std::optional<bool>, reload_refused,
+  SKEIN_FIELD(bool, reload_refused,
               "The last reload found a mistake, or a change that needs a restart.");
-  SKEIN_FIELD(std::optional<std::vector<DroppingClient>>, dropping_clients,
+  SKEIN_FIELD(std::vector<DroppingClient>, dropping_clients,
               "The five clients that have lost most messages to a bound, of those that lost some "
               "in the last five minutes.");
   SKEIN_FIELD(std::optional<std::vector<Undeclared>>, undeclared, "Absent if there are none.");
+  // Release 5ea6ad70 lacks it.
   SKEIN_FIELD(std::optional<std::vector<FillingQueue>>, filling_queues,
               "Up to five queues that refuse, and the five that will be full first.");
   SKEIN_FIELD(std::vector<ListenerUrl>, websocket_listeners);
-  SKEIN_FIELD(std::optional<std::vector<ListenerFigures>>, listeners);
-  SKEIN_FIELD(std::optional<Nullable<uint64_t>>, disk_free_bytes,
-              "Of the disk of data_dir; null: there is none.");
-  SKEIN_FIELD(std::optional<Nullable<uint64_t>>, disk_size_bytes);
+  SKEIN_FIELD(std::vector<ListenerFigures>, listeners);
+  SKEIN_FIELD(Nullable<uint64_t>, disk_free_bytes, "Of the disk of data_dir; null: there is none.");
+  SKEIN_FIELD(Nullable<uint64_t>, disk_size_bytes);
   SKEIN_FIELD(std::optional<std::vector<NodeFigures>>, history,
               "With history=true: of the last three minutes, one a second, the oldest first.");
 };

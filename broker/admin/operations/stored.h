@@ -39,7 +39,7 @@ struct StoredMessage {
               "null only in a client's queue: the client has the message, and only its handshake "
               "is not over.",
               {.holds = Holds::kTopic});
-  SKEIN_FIELD(NullableOrUnknown<std::string>, client_id,
+  SKEIN_FIELD(Nullable<std::string>, client_id,
               "Of its publisher. null: the broker has not recorded it.",
               {.holds = Holds::kClientId});
   SKEIN_FIELD(Nullable<uint64_t>, payload_bytes);
@@ -49,7 +49,7 @@ struct StoredMessage {
 
 struct MessagePage {
   SKEIN_OBJECT(MessagePage);
-  SKEIN_FIELD(NullableOrUnknown<std::string>, next,
+  SKEIN_FIELD(Nullable<std::string>, next,
               "The cursor of the next page; null: this is the last one. A short or empty page may "
               "have a next one.");
   SKEIN_FIELD(std::optional<bool>, unknown_publishers,
@@ -68,15 +68,15 @@ inline constexpr char kAboutTotal[] = "Of the whole list, whatever the parameter
 
 struct QueuedMessage : StoredMessage {
   SKEIN_OBJECT(QueuedMessage);
-  SKEIN_FIELD(NullableOrUnknown<std::string>, id,
+  SKEIN_FIELD(Nullable<std::string>, id,
               "Names the message in a withdrawal and in its receipt. null: it is not stored.");
   SKEIN_INHERIT(StoredMessage);
   SKEIN_FIELD(uint8_t, qos, "", kZeroToTwo);
   SKEIN_FIELD(bool, retain);
   SKEIN_FIELD(Nullable<uint16_t>, packet_id, "null: it has not been sent.");
-  SKEIN_FIELD(NullableOrUnknown<std::string>, correlation_base64, "The Correlation Data.");
+  SKEIN_FIELD(Nullable<std::string>, correlation_base64, "The Correlation Data.");
   SKEIN_FIELD(Nullable<Time>, received_at);
-  SKEIN_FIELD(NullableOrUnknown<Time>, due_at, "When a rule's delay ends. null in other queues.");
+  SKEIN_FIELD(Nullable<Time>, due_at, "When a rule's delay ends. null in other queues.");
   SKEIN_FIELD(Nullable<Time>, expires_at);
 };
 

@@ -24,16 +24,15 @@ FieldRules RulesOfQuota() {
   return {.most = static_cast<int64_t>(kQuota.most), .problem = problem};
 }
 
-// An answer has all of them, and a request those that it changes.
 struct TenantQuotas {
   SKEIN_OBJECT(TenantQuotas);
-  SKEIN_FIELD(Newer<uint64_t>, max_connections, tenants::kQuotas[0].help, RulesOfQuota<0>());
-  SKEIN_FIELD(Newer<uint64_t>, max_sessions, tenants::kQuotas[1].help, RulesOfQuota<1>());
-  SKEIN_FIELD(Newer<uint64_t>, publish_rate, tenants::kQuotas[2].help, RulesOfQuota<2>());
-  SKEIN_FIELD(Newer<uint64_t>, publish_bytes, tenants::kQuotas[3].help, RulesOfQuota<3>());
-  SKEIN_FIELD(Newer<uint64_t>, max_queued_bytes, tenants::kQuotas[4].help, RulesOfQuota<4>());
-  SKEIN_FIELD(Newer<uint64_t>, max_retained_bytes, tenants::kQuotas[5].help, RulesOfQuota<5>());
-  SKEIN_FIELD(Newer<uint64_t>, max_users, tenants::kQuotas[6].help, RulesOfQuota<6>());
+  SKEIN_FIELD(uint64_t, max_connections, tenants::kQuotas[0].help, RulesOfQuota<0>());
+  SKEIN_FIELD(uint64_t, max_sessions, tenants::kQuotas[1].help, RulesOfQuota<1>());
+  SKEIN_FIELD(uint64_t, publish_rate, tenants::kQuotas[2].help, RulesOfQuota<2>());
+  SKEIN_FIELD(uint64_t, publish_bytes, tenants::kQuotas[3].help, RulesOfQuota<3>());
+  SKEIN_FIELD(uint64_t, max_queued_bytes, tenants::kQuotas[4].help, RulesOfQuota<4>());
+  SKEIN_FIELD(uint64_t, max_retained_bytes, tenants::kQuotas[5].help, RulesOfQuota<5>());
+  SKEIN_FIELD(uint64_t, max_users, tenants::kQuotas[6].help, RulesOfQuota<6>());
 };
 // By tenants::Quota.
 inline constexpr std::array kQuotaFields = {
@@ -105,11 +104,33 @@ struct GetTenant : Operation {
   using Answer = ShownTenant;
 };
 
-struct TenantFields : TenantQuotas {
+// A request has only the quotas that it changes.
+struct QuotaChanges {
+  SKEIN_REQUEST(QuotaChanges);
+  SKEIN_FIELD(std::optional<uint64_t>, max_connections, tenants::kQuotas[0].help,
+              RulesOfQuota<0>());
+  SKEIN_FIELD(std::optional<uint64_t>, max_sessions, tenants::kQuotas[1].help, RulesOfQuota<1>());
+  SKEIN_FIELD(std::optional<uint64_t>, publish_rate, tenants::kQuotas[2].help, RulesOfQuota<2>());
+  SKEIN_FIELD(std::optional<uint64_t>, publish_bytes, tenants::kQuotas[3].help, RulesOfQuota<3>());
+  SKEIN_FIELD(std::optional<uint64_t>, max_queued_bytes, tenants::kQuotas[4].help,
+              RulesOfQuota<4>());
+  SKEIN_FIELD(std::optional<uint64_t>, max_retained_bytes, tenants::kQuotas[5].help,
+              RulesOfQuota<5>());
+  SKEIN_FIELD(std::optional<uint64_t>, max_users, tenants::kQuotas[6].help, RulesOfQuota<6>());
+};
+// By tenants::Quota.
+inline constexpr std::array kQuotaChangeFields = {
+    &QuotaChanges::max_connections,  &QuotaChanges::max_sessions,
+    &QuotaChanges::publish_rate,     &QuotaChanges::publish_bytes,
+    &QuotaChanges::max_queued_bytes, &QuotaChanges::max_retained_bytes,
+    &QuotaChanges::max_users};
+static_assert(kQuotaChangeFields.size() == tenants::kQuotas.size());
+
+struct TenantFields : QuotaChanges {
   SKEIN_STRICT_REQUEST(TenantFields);
   SKEIN_FIELD(std::optional<bool>, disabled);
   SKEIN_FIELD(std::optional<Nullable<std::string>>, note, "At most 1,024 bytes.");
-  SKEIN_INHERIT(TenantQuotas);
+  SKEIN_INHERIT(QuotaChanges);
 };
 
 struct ChangedTenant : TenantSpec, StoredChange {

@@ -17,7 +17,7 @@ namespace skein::ops {
 struct Publisher {
   SKEIN_OBJECT(Publisher, "Whether a client may publish, or may subscribe.");
   SKEIN_FIELD(std::string, client_id);
-  SKEIN_FIELD(NullableOrUnknown<std::string>, username, "That it was judged with.");
+  SKEIN_FIELD(Nullable<std::string>, username, "That it was judged with.");
   SKEIN_FIELD(Nullable<std::string>, node, "Of its session.");
   SKEIN_FIELD(bool, known, "It has a session.");
   SKEIN_FIELD(bool, connected);
@@ -37,8 +37,8 @@ struct Receiver {
   SKEIN_OBJECT(Receiver);
   SKEIN_FIELD(Nullable<std::string>, client_id, "null: all subscribers on an unreachable node.");
   SKEIN_FIELD(Nullable<std::string>, node, "Of its session.");
-  SKEIN_FIELD(NullableOrUnknown<std::string>, edge, "Where the client is connected.");
-  SKEIN_FIELD(NullableOrUnknown<std::string>, owner, "Of its client id.");
+  SKEIN_FIELD(Nullable<std::string>, edge, "Where the client is connected.");
+  SKEIN_FIELD(Nullable<std::string>, owner, "Of its client id.");
   SKEIN_FIELD(std::string, filter);
   SKEIN_FIELD(uint8_t, qos, "As it was granted.", kZeroToTwo);
   SKEIN_FIELD(Nullable<std::string>, share, "The shared group, of which one member is given it.");
@@ -47,9 +47,9 @@ struct Receiver {
   SKEIN_FIELD(bool, durable);
   SKEIN_FIELD(std::string, would, "", {.one_of = shard::inspect::kWouldNames});
   SKEIN_FIELD(std::string, why);
-  SKEIN_FIELD(NullableOrUnknown<bool>, receipt, "It would give one. null: the message gets none.");
+  SKEIN_FIELD(Nullable<bool>, receipt, "It would give one. null: the message gets none.");
   SKEIN_FIELD(Nullable<std::string>, rule, "Of the access rules; null: there are none.");
-  SKEIN_FIELD(NullableOrUnknown<ReceivingConnector>, connector, "null: the receiver is a client.");
+  SKEIN_FIELD(Nullable<ReceivingConnector>, connector, "null: the receiver is a client.");
 };
 
 struct ExplainedCheck {
@@ -72,8 +72,7 @@ struct NodeExplanation {
   SKEIN_OBJECT(NodeExplanation);
   SKEIN_FIELD(std::string, topic);
   SKEIN_FIELD(Nullable<Publisher>, publisher);
-  SKEIN_FIELD(Newer<Nullable<Publisher>>, subscriber, "Whether it may subscribe to `topic`.");
-  SKEIN_FIELD(Newer<std::vector<Problem>>, problems, kAboutProblems);
+  SKEIN_FIELD(Nullable<Publisher>, subscriber, "Whether it may subscribe to `topic`.");
   SKEIN_FIELD(std::optional<Texts>, stamps, "The user properties that this node would stamp.");
   SKEIN_FIELD(std::optional<std::string>, format, "The name of the topic's format.");
   SKEIN_FIELD(std::optional<DecodedPayload>, decoded, "With a format and a payload.");
@@ -88,6 +87,7 @@ struct NodeExplanation {
 struct Explanation : NodeExplanation, FromAllNodes {
   SKEIN_OBJECT(Explanation);
   SKEIN_INHERIT(NodeExplanation, FromAllNodes);
+  SKEIN_FIELD(std::vector<Problem>, problems, kAboutProblems);
 };
 
 struct ExplainTopic : Operation {

@@ -47,8 +47,6 @@ ops::WorkQueue WorkQueueOf(const std::string& name, const inspect::WorkQueueFigu
     queue.waiting_since = ops::TimeOrNull(stored->queued_since);
     queue.dropped = stored->dropped_messages;
   }
-  queue.qos0_dropped_total.emplace();
-  queue.ordered.emplace();
   if (!figures.settings) return queue;
   queue.worker_filter = figures.settings->Group();
   queue.assigned = figures.assigned;
@@ -57,9 +55,9 @@ ops::WorkQueue WorkQueueOf(const std::string& name, const inspect::WorkQueueFigu
   queue.done_total = total(shard::JobOutcome::kDone);
   queue.retried_total = total(shard::JobOutcome::kRetried);
   queue.dead_total = total(shard::JobOutcome::kDead);
-  *queue.qos0_dropped_total = total(shard::JobOutcome::kQos0Dropped);
+  queue.qos0_dropped_total = total(shard::JobOutcome::kQos0Dropped);
   queue.paused = figures.settings->paused;
-  *queue.ordered = figures.ordered;
+  queue.ordered = figures.ordered;
   queue.settings = QueueSettingsOf(*figures.settings);
   return queue;
 }
@@ -98,9 +96,8 @@ absl::StatusOr<ops::QueuesOfNode> OwnPartOfQueues(const ApiOptions& api, const s
   }
   for (size_t i = 0; i < std::min(report.workers.size(), kMostRows); ++i)
     part.worker_list.push_back(QueueWorkerOf(report.workers[i], cluster));
-  part.hold_ups.emplace();
   for (size_t i = 0; i < std::min(report.hold_ups.size(), kMostRows); ++i)
-    part.hold_ups->push_back(HoldUpRowOf(report.hold_ups[i]));
+    part.hold_ups.push_back(HoldUpRowOf(report.hold_ups[i]));
   return part;
 }
 
@@ -121,15 +118,11 @@ void AddPartOfQueue(const ops::WorkQueue& part, ops::WorkQueue* sum) {
   const auto take_fields = [&](auto... field) { (take(part.*field, &(sum->*field)), ...); };
   sum->name = part.name;
   for (const auto count : {&Queue::assigned, &Queue::running, &Queue::workers, &Queue::done_total,
-                           &Queue::retried_total, &Queue::dead_total})
+                           &Queue::retried_total, &Queue::dead_total, &Queue::qos0_dropped_total})
     add(part.*count, &(sum->*count));
   take_fields(&Queue::owner, &Queue::worker_filter, &Queue::tenant_worker_filter, &Queue::waiting,
               &Queue::waiting_bytes, &Queue::waiting_since, &Queue::dead_letters, &Queue::dropped,
-              &Queue::paused, &Queue::settings);
-  if (!sum->ordered) sum->ordered.emplace();
-  if (!sum->qos0_dropped_total) sum->qos0_dropped_total.emplace();
-  if (part.ordered) take(*part.ordered, &*sum->ordered);
-  if (part.qos0_dropped_total) add(*part.qos0_dropped_total, &*sum->qos0_dropped_total);
+              &Queue::paused, &Queue::ordered, &Queue::settings);
 }
 
 std::map<std::string, ops::WorkQueue> QueuesByName(QueueParts* parts) {
@@ -140,7 +133,7 @@ std::map<std::string, ops::WorkQueue> QueuesByName(QueueParts* parts) {
     AddPartOfQueue(row, &queues[row.name]);
   // The owner counts the drops at the queue's bounds, and any node those of QoS 0.
   for (auto& [name, queue] : queues) {
-    if (const uint64_t qos0 = queue.qos0_dropped_total->value_or(0); qos0 > 0)
+    if (const uint64_t qos0 = queue.qos0_dropped_total.value_or(0); qos0 > 0)
       queue.dropped = queue.dropped.value_or(0) + qos0;
   }
   return queues;
@@ -182,11 +175,7 @@ absl::StatusOr<ops::WorkQueue> SurveyQueue(const ApiOptions& api, const Request&
   auto& workers = queue.worker_list.emplace(parts.TakeRows(&ops::QueuesOfNode::worker_list));
   std::ranges::sort(workers, {}, &ops::QueueWorker::client_id);
   workers.resize(std::min(workers.size(), kMostRows));
-  queue.hold_ups.emplace();
-  for (const auto& each : parts.answers) {
-    if (each.value && each.value->hold_ups)
-      std::ranges::copy(*each.value->hold_ups, std::back_inserter(*queue.hold_ups));
-  }
+  queue.hold_ups = parts.TakeRows(&ops::QueuesOfNode::hold_ups);
   queue.silent_nodes = parts.silent;
   return queue;
 }

@@ -141,7 +141,7 @@ Result<ops::Reloaded> ReloadAllNodes(const ApiOptions& api, const Call<ops::Relo
   std::map<std::string, config::Digests> settings;
   const auto fill = [&settings](const ops::ReloadConfig::Part& part, ops::ReloadedNode* row) {
     row->reloaded = part.reloaded;
-    if (part.settings) settings[row->node] = *part.settings;
+    settings[row->node] = part.settings;
   };
   ops::Reloaded all = RunOnAllNodes(api, call, ReloadThisNode(api, call), fill);
   all.differing_settings = FindDifferingSettings(settings);

@@ -75,14 +75,14 @@ bool MessageWalk::Selects(const StoredEntry& entry, bool* unknown_publishers) co
 void MessageWalk::Fill(const mqtt::Message& message, ops::StoredMessage* row) const {
   const std::string_view payload = message.payload();
   row->topic = std::string(message.topic());
-  row->client_id.emplace(ops::OrNull(message.origin().client_id));
+  row->client_id = ops::OrNull(message.origin().client_id);
   row->payload_bytes = payload.size();
   row->payload_base64 = Base64(query_.whole ? payload : payload.substr(0, kShownPayload));
   row->decoded = viewer_.View(message.ToInit(), payload.size());
 }
 
 void FillPage(const std::string& cursor, bool unknown_publishers, ops::MessagePage* page) {
-  page->next.emplace(ops::OrNull(cursor));
+  page->next = ops::OrNull(cursor);
   if (unknown_publishers) page->unknown_publishers = true;
 }
 

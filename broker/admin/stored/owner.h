@@ -1,8 +1,6 @@
 // Finds the node that has a queue, and returns its answer.
 //
-// Purpose: a node of an older release refuses a parameter that it does not know, whether it has the
-// queue or not. So its refusal counts only if no other node has the queue. A request is never
-// repeated without the parameter. Thread: any of the API's.
+// Thread: any of the API's.
 #pragma once
 
 #include <concepts>

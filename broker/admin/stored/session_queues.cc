@@ -18,19 +18,16 @@ namespace {
 ops::QueuedMessage QueuedMessageOf(const StoredEntry& entry, const MessageWalk& walk,
                                    TimeMs delay_ms) {
   ops::QueuedMessage row;
-  row.id.emplace(ops::OrNull(entry.id));
+  row.id = ops::OrNull(entry.id);
   row.qos = static_cast<uint8_t>(entry.stored.qos);
   row.retain = entry.stored.retain;
   if (entry.stored.packet_id != 0) row.packet_id = entry.stored.packet_id;
-  row.client_id.emplace();
-  row.correlation_base64.emplace();
-  row.due_at.emplace();
   if (!entry.message) return row;
   const mqtt::Message& message = *entry.message;
   walk.Fill(message, &row);
-  *row.correlation_base64 = ops::OrNull(Base64(mqtt::PropertiesOf(message).correlation_data));
+  row.correlation_base64 = ops::OrNull(Base64(mqtt::PropertiesOf(message).correlation_data));
   row.received_at = ops::TimeOrNull(message.received_at());
-  if (delay_ms > 0) *row.due_at = ops::TimeOrNull(shard::queues::DueAt(message, delay_ms));
+  if (delay_ms > 0) row.due_at = ops::TimeOrNull(shard::queues::DueAt(message, delay_ms));
   row.expires_at = ops::TimeOrNull(message.expires_at());
   return row;
 }
@@ -64,7 +61,7 @@ Result<ops::Withdrawn> WithdrawOwnMessage(const ApiOptions& api,
   return ops::Withdrawn{true};
 }
 
-// Other nodes are asked about the connector's session, which older releases know, too.
+// Other nodes are asked about the connector's session.
 Response ListConnectorQueue(const ApiOptions& api, const Call<ops::ListConnectorMessages>& call) {
   using Op = ops::ListQueuedMessages;
   const ops::SessionQueueQuery& query = call.parameters;

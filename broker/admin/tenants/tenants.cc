@@ -99,7 +99,8 @@ Result<ops::ShownTenant> ShowTenant(UserApi& api, const Call<ops::GetTenant>& ca
 absl::Status ChangeSpec(const ops::TenantFields& fields, tenants::Spec* spec) {
   spec->disabled = fields.disabled.value_or(spec->disabled);
   for (size_t i = 0; i < tenants::kQuotas.size(); ++i) {
-    if (const auto& quota = fields.*ops::kQuotaFields[i]) spec->*tenants::kQuotas[i].value = *quota;
+    if (const auto& quota = fields.*ops::kQuotaChangeFields[i])
+      spec->*tenants::kQuotas[i].value = *quota;
   }
   ASSIGN_OR_RETURN(spec->note, CheckedNote(fields.note.value_or(spec->note)));
   return absl::OkStatus();

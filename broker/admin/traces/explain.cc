@@ -131,11 +131,10 @@ Result<ops::ExplainTopic::Part> ExplainHere(const ApiOptions& api,
                                 .stamps = ops::UnlessEmpty(told.stamps),
                                 .retained = told.retained,
                                 .truncated = told.truncated}};
-  ops::Nullable<ops::Publisher>& subscriber = part.subscriber.emplace();
   if (!query.publisher.empty() || !query.user_name.empty()) {
     if (!query.subscribes) part.publisher = PermissionOf(told.publisher, api.node_name());
-    subscriber = PermissionOf(told.subscriber, api.node_name());
-    subscriber->subscribed = told.subscriber.subscribed;
+    part.subscriber = PermissionOf(told.subscriber, api.node_name());
+    part.subscriber->subscribed = told.subscriber.subscribed;
   }
   if (query.as_publisher && !query.subscribes) AddChecksAndRules(api, query, told, &part);
   for (const inspect::ExplainRow& row : told.rows)
@@ -154,8 +153,7 @@ Result<ops::ExplainTopic::Part> ExplainOwnReceivers(const ApiOptions& api,
 void KeepBetterInformed(const ops::Nullable<ops::Publisher>& other,
                         ops::Nullable<ops::Publisher>* best) {
   const auto rank = [](const ops::Publisher& client) {
-    return std::tuple(client.known, ops::ValueOrEmpty(client.username).has_value(),
-                      client.allowed.has_value());
+    return std::tuple(client.known, client.username.has_value(), client.allowed.has_value());
   };
   if (other && (!*best || rank(*other) > rank(**best))) *best = other;
 }
@@ -165,7 +163,7 @@ void DropIfRefused(const ops::Explanation& answer, ops::Receiver* row) {
   const bool denied = answer.publisher && !answer.publisher->allowed.value_or(true);
   if (!denied && !answer.refused_by) return;
   row->would = inspect::kWouldNames[static_cast<size_t>(inspect::Would::kDrop)];
-  if (row->receipt && *row->receipt) *row->receipt = false;
+  if (row->receipt) row->receipt = false;
   row->why =
       denied ? "the publisher may not publish it" : "it fails the check " + *answer.refused_by;
   if (denied) row->rule = answer.publisher->rule;
@@ -176,13 +174,12 @@ ops::Explanation MergeExplanations(const inspect::ExplainQuery& query,
   parts.CountRefusalsAsSilent();
   const ops::NodeExplanation& own = *parts.answers.front().value;
   ops::Explanation answer{own, {parts.silent}};
-  ops::Nullable<ops::Publisher>& subscriber = *answer.subscriber;
   const bool judged_here = !query.user_name.empty() && !query.subscribes;
   for (const auto& each : parts.answers) {
     answer.truncated |= each.value && each.value->truncated;
     if (!each.value || judged_here) continue;
     KeepBetterInformed(each.value->publisher, &answer.publisher);
-    KeepBetterInformed(ops::ValueOrEmpty(each.value->subscriber), &subscriber);
+    KeepBetterInformed(each.value->subscriber, &answer.subscriber);
   }
   answer.problems = DiagnosisOf(query.publisher, EvidenceIn(parts)[query.publisher]).problems;
   answer.receivers = parts.TakeRows(&ops::NodeExplanation::receivers);
@@ -206,7 +203,7 @@ Result<ops::Explanation> ExplainTopic(const ApiOptions& api, const Call<ops::Exp
   query.as_publisher = true;
   const Result<ops::ExplainTopic::Part> mine = ExplainHere(api, query);
   if (!mine.has_value()) return mine.ToResponse();
-  // Any node can judge a user or a payload, and older releases do not know these parameters.
+  // Any node can judge a user or a payload, so this one does it alone.
   ops::ExplainTopic::Parameters of_others = asked;
   if (!query.subscribes) of_others.username.clear();
   of_others.payload.reset();

@@ -172,7 +172,7 @@ Result<ops::Any> CountPasswordUses(UserApi& api, const Call<ops::CountPasswordUs
 
 // Asks all nodes how these users' passwords are used; `who` is the operator, for their logs. The
 // question names each password, so the answer does not depend on how current a node's users are.
-// A node that does not answer, or is of a release without this question, is silent.
+// A node that does not answer is silent.
 absl::StatusOr<PasswordSurvey> SurveyPasswords(UserApi& api, const std::string& who,
                                                const std::vector<users::User>& users) {
   PasswordSurvey result;

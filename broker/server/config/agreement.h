@@ -25,7 +25,6 @@ struct Difference {
   std::vector<std::vector<std::string>> nodes;  // in groups that agree; the largest is first
 };
 
-// by_node: a node without digests, which has an older release, is left out.
 std::vector<Difference> FindDifferences(const std::map<std::string, Digests>& by_node);
 
 }  // namespace skein::config

@@ -34,7 +34,8 @@ function node(name: string, fields: Partial<NodeOverview> = {}): NodeOverview {
   return {
     node: name, time: 0, version: "1", state: "serving", linked: 0, uptime_seconds: 100, connections: 2, sessions: 3, subscriptions: 4,
     routes: 5, retained_messages: 6, queued_messages: 7, messages_in_total: 100, messages_out_total: 200,
-    bytes_in_total: 1000, bytes_out_total: 2000, dropped_total: 0, partitions: 1, outbox_messages: 0, ...fields,
+    bytes_in_total: 1000, bytes_out_total: 2000, dropped_total: 0, partitions: 1, outbox_messages: 0,
+    lost_total: 0, lost_by_reason: {}, no_subscriber_total: 0, cpu_seconds_total: 0, memory_bytes: 0, dropping_clients: [], ...fields,
   };
 }
 const overview = (time: number, ...nodes: NodeOverview[]): Overview => ({
@@ -210,9 +211,10 @@ test("what is wrong is said in words", () => {
   assert.deepEqual(troubles({ ...cluster, members: [{ ...member("a"), sync_micros: 300_000, slow_disk: true }] }, overview(1, node("a"))), [
     "The disk of a takes 300 ms a sync, much longer than its peers' disks.",
   ]);
-  const dropping_clients = [{ client_id: "archive", limit: "max_total_queued_bytes", dropped_messages: 12 }];
+  const dropping_clients = [{ client_id: "$connector/archive", limit: "max_total_queued_bytes", dropped_messages: 12 },
+    { client_id: "listed elsewhere", limit: "max_queued_bytes", dropped_messages: 1 }];
   assert.deepEqual(troubles(null, overview(1, node("a"), node("b", { dropping_clients }))), [
-    "archive has lost 12 messages at limits.max_total_queued_bytes.",
+    "$connector/archive has lost 12 messages at limits.max_total_queued_bytes.",
   ]);
 });
 

@@ -12,17 +12,18 @@
 namespace skein::admin {
 namespace {
 
-// As the oldest release writes it.
+// As release 5ea6ad70 writes it.
 std::string OldestClientRow(const std::string& client_id, const std::string& more = "") {
   return R"({"client_id": ")" + client_id + R"(", "node": "b", "owner": "b", "connected": true,
       "listener": "tcp", "protocol_version": "5.0", "username": null, "address": null,
       "connected_at": null, "durable": false, "session_expiry_seconds": 0,
       "keep_alive_seconds": 60, "subscriptions": 0, "queued_messages": 9, "queued_bytes": 0,
-      "inflight": 0)" +
+      "queued_since": null, "inflight": 0, "messages_in": 0, "messages_out": 0, "bytes_in": 0,
+      "bytes_out": 0, "last_packet_at": null, "last_topic": null, "last_seen": null)" +
          more + "}";
 }
 
-// A login of "c" was refused. The release has no commands, and a newer one has a new kind.
+// A login of "c" was refused. A newer release has a new kind.
 constexpr char kEvidenceOfRefusal[] = R"("evidence": [{"client_id": "c", "now": 9000,
     "login_at": 0, "connected": false, "durable": false, "username": "", "address": "",
     "incidents": [
@@ -123,7 +124,7 @@ TEST_F(ClientsTest, TheNodeThatAClientLeftLastCounts) {
   const ops::LastSeen later{.disconnected_at = ops::Time{2'000}, .node = "b", .reason = "kicked"};
   peers_.answers.answers = {
       {"b", Respond(404, ops::MissingClient{.error = "none", .last_seen = later})},
-      {"c", Fail(404, "an older release")}};
+      {"c", Fail(404, "there is none")}};
   EXPECT_EQ(Send("GET", "/api/v1/clients/c").status, 404);
   EXPECT_EQ(Get("/api/v1/clients/c")["error"],
             "there is none; last seen on node b; offline since 1970-01-01T00:00:02.000Z, reason "
@@ -134,8 +135,8 @@ TEST_F(ClientsTest, TheNodeThatAClientLeftLastCounts) {
 
 TEST_F(ClientsTest, ASilentNodeGoesOnWhereItWas) {
   const std::string oldest = R"({"id": 5, "time": "1970-01-01T00:00:01.000Z", "node": "b",
-      "kind": "client.connected", "client_id": "c", "listener": null, "address": null,
-      "reason": null})";
+      "kind": "client.connected", "client_id": "c", "username": null, "listener": null,
+      "address": null, "reason": null, "topic": null, "rule": null})";
   peers_.answers.answers = {{"b", {200, R"({"events": [)" + oldest + R"(], "last": 5})"}}};
   peers_.answers.silent = {"c"};
   request_.query = {{"after", "a:3,c:9"}};
@@ -152,7 +153,7 @@ TEST_F(ClientsTest, ProblemsTakeAQuestionForSuspectsAliasesAndEvidence) {
       {"old", Fail(404, "there is nothing here")}};
   const ops::Json answer = Get("/api/v1/problems");
   ASSERT_EQ(peers_.asked.size(), 3U);
-  EXPECT_EQ(peers_.asked[0].body, "");
+  EXPECT_EQ(peers_.asked[0].body, "{}\n");
   EXPECT_EQ(peers_.asked[1].body, "{\"hashes\":[77]}\n");
   EXPECT_EQ(peers_.asked[2].body, "{\"suspects\":[\"c\"]}\n");
   EXPECT_EQ(clients_.suspects_asked.kind, shard::ProblemKind::kDeadLetter);
@@ -161,7 +162,7 @@ TEST_F(ClientsTest, ProblemsTakeAQuestionForSuspectsAliasesAndEvidence) {
   EXPECT_EQ(answer["silent_nodes"], ops::Json::parse(R"(["old"])"));
 }
 
-TEST_F(ClientsTest, OlderNodesSearchForATenantsProblems) {
+TEST_F(ClientsTest, OtherNodesSearchForATenantsProblems) {
   request_.query = {{"tenant", "acme"}};
   Get("/api/v1/problems");
   EXPECT_THAT(peers_.asked.at(0).query,

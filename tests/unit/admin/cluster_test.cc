@@ -12,9 +12,13 @@ constexpr char kPeerOverview[] = R"({"nodes": [{
   "node": "a", "version": "0.1", "state": "serving", "linked": 1, "time": 5, "uptime_seconds": 1,
   "connections": 7, "sessions": 0, "subscriptions": 0, "retained_messages": 0, "queued_messages": 0,
   "messages_in_total": 0, "messages_out_total": 0, "bytes_in_total": 0, "bytes_out_total": 0,
-  "dropped_total": 0, "latency": {"publish_ack": {"p50": null, "p99": null},
-                                  "publish_deliver": {"p50": 0.5, "p99": 1.0}},
-  "routes": 0, "partitions": 1, "outbox_messages": 0, "websocket_listeners": []}]})";
+  "dropped_total": 0, "lost_total": 0, "lost_by_reason": {}, "no_subscriber_total": 0,
+  "cpu_seconds_total": 0.5, "memory_bytes": 1,
+  "latency": {"publish_ack": {"p50": null, "p99": null},
+              "publish_deliver": {"p50": 0.5, "p99": 1.0}},
+  "routes": 0, "partitions": 1, "outbox_messages": 0, "reload_refused": false,
+  "dropping_clients": [], "websocket_listeners": [], "listeners": [], "disk_free_bytes": null,
+  "disk_size_bytes": null}]})";
 
 // This node is b. Its peer a leads the rebalancing.
 class ClusterMergeTest : public testing::Test {
@@ -128,7 +132,7 @@ TEST_F(ClusterMergeTest, APeersFiguresPassUnchanged) {
 TEST_F(ClusterMergeTest, KeyedRoutesAreListedOnceAndInOrder) {
   node_.routes = {.rows = {{"b", 0, 0, 1}}, .keyed = true};
   node_.own_routes.rows = {{"c", std::nullopt, 1, 1}};
-  PeerSays(R"({"truncated": false, "routes": [
+  PeerSays(R"({"truncated": false, "silent_nodes": [], "routes": [
       {"filter": "b", "partition": 0, "node": "a", "weight": 1},
       {"filter": "a", "partition": null, "node": "a", "weight": 1}]})");
   const auto filter_is = [](const char* text) {
@@ -139,7 +143,7 @@ TEST_F(ClusterMergeTest, KeyedRoutesAreListedOnceAndInOrder) {
   EXPECT_FALSE(Ask<ops::ListRoutes>({.limit = 3}).truncated);
   EXPECT_TRUE(Ask<ops::ListRoutes>({.limit = 2}).truncated);
   PeerSays(R"({"error": "no"})", 400);
-  EXPECT_EQ(Ask<ops::ListRoutes>().silent_nodes.value(), ops::Texts{"a"});
+  EXPECT_EQ(Ask<ops::ListRoutes>().silent_nodes, ops::Texts{"a"});
 }
 
 TEST_F(ClusterMergeTest, ASilentNodesSequenceIsUnknown) {

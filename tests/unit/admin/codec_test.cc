@@ -16,7 +16,6 @@ struct Sample : Page {
   SKEIN_FIELD(uint32_t, count);
   SKEIN_INHERIT(Page);
   SKEIN_FIELD(std::optional<std::string>, note);
-  SKEIN_FIELD(Newer<uint64_t>, added);
   SKEIN_FIELD(Map<std::vector<Time>>, times);
 };
 
@@ -50,18 +49,16 @@ std::string ErrorIn(std::string_view text) {
 }
 
 TEST(CodecTest, AnAnswerHasItsNullsAndLacksItsEmptyOptionals) {
-  const std::string text =
-      R"({"count":0,"next":null,"added":3,"times":{"a":["1970-01-01T00:00:01.500Z"]}})"
-      "\n";
+  const std::string text = R"({"count":0,"next":null,"times":{"a":["1970-01-01T00:00:01.500Z"]}})"
+                           "\n";
   Sample sample;
-  sample.added = 3;
   sample.times["a"] = {{1'500}};
   EXPECT_EQ(Encode(sample), text);
   EXPECT_EQ(Encode(Decode<Sample>(text).value()), text);
 }
 
 TEST(CodecTest, AFieldThatAnAnswerLacksIsUnknownOrAnErrorButNeverZero) {
-  EXPECT_FALSE(Decode<Sample>(R"({"count":1,"next":null,"times":{},"later":1})").value().added);
+  EXPECT_FALSE(Decode<Sample>(R"({"count":1,"next":null,"times":{},"later":1})").value().note);
   EXPECT_EQ(ErrorIn<Sample>(R"({"next":null,"times":{}})"), "count: is missing");
   const admin::NodeAnswers<Sample> nodes({{{"a", {200, "{}"}}, {"b", {404, "{}"}}}, {}});
   EXPECT_THAT(nodes.silent, testing::ElementsAre("a"));
@@ -122,7 +119,7 @@ TEST(CodecTest, TheDocumentFollowsTheDeclaration) {
   EXPECT_EQ(operation["operationId"], "paintRoom");
   EXPECT_TRUE(operation["responses"].contains("201") && !operation["responses"].contains("200"));
   const ops::Json& schemas = document["components"]["schemas"];
-  EXPECT_EQ(schemas["Sample"]["required"], ops::Json({"count", "next", "added", "times"}));
+  EXPECT_EQ(schemas["Sample"]["required"], ops::Json({"count", "next", "times"}));
   EXPECT_EQ(schemas["Paint"]["properties"]["coats"].dump(),
             R"({"type":"integer","minimum":-1,"maximum":9,"default":2})");
 }

@@ -11,8 +11,9 @@ namespace skein::admin {
 namespace {
 
 // As release 8d1647b lists a connector, without its node.
-constexpr char kOlderConnector[] = R"({"name": "hook", "type": "http", "target": "t", "node": null,
+constexpr char kPeerConnector[] = R"({"name": "hook", "type": "http", "target": "t", "node": null,
     "state": "offline", "since": null, "last_error": null, "last_error_at": null,
+    "last_notice": null, "last_notice_at": null,
     "queued_messages": 3, "queued_bytes": 9, "oldest_seconds": 0, "dead_letters": 0, "sent": 7,
     "received": 0, "retried": 0, "dead": 0, "dropped": 0, "expired": 0, "filtered": 0})";
 
@@ -127,11 +128,11 @@ TEST_F(MessagesApiTest, LiveMessagesAreSortedAndGapsAreNamed) {
   EXPECT_EQ(answer.last, "a:0,b:7,c:7,d:7");
 }
 
-TEST_F(MessagesApiTest, AConnectorIsShownAsTheOlderNodeThatRunsItTells) {
+TEST_F(MessagesApiTest, AConnectorIsShownAsTheNodeThatRunsItTells) {
   const auto list = [](const ops::Json& row) {
     return Response{200, R"({"connectors": [)" + row.dump() + "]}"};
   };
-  const auto elsewhere = ops::Json::parse(kOlderConnector);
+  const auto elsewhere = ops::Json::parse(kPeerConnector);
   ops::Json running = elsewhere;
   running["node"] = "c";
   peers_.answers = {{{"b", list(elsewhere)}, {"c", list(running)}, {"d", list(elsewhere)}}, {"e"}};

@@ -89,11 +89,11 @@ TEST_F(SettingsApiTest, AReloadThatFailsHereIsAConflict) {
   EXPECT_EQ(Ask("POST", "config/reload")["silent_nodes"], json({"a"}));
 }
 
-TEST_F(SettingsApiTest, AnOlderPeerDiffersInNoSetting) {
+TEST_F(SettingsApiTest, AReloadNamesTheSettingsThatDiffer) {
   settings_.digests = {{"key", "1"}};
-  peers_.answers.answers = {{"old", {200, R"({"reloaded": true})"}}};
+  peers_.answers.answers = {{"b", {200, R"({"reloaded": true, "settings": {"key": "1"}})"}}};
   EXPECT_FALSE(Ask("POST", "config/reload").contains("differing_settings"));
-  peers_.answers.answers.push_back({"b", {200, R"({"reloaded": true, "settings": {"key": "2"}})"}});
+  peers_.answers.answers = {{"b", {200, R"({"reloaded": true, "settings": {"key": "2"}})"}}};
   EXPECT_EQ(Ask("POST", "config/reload")["differing_settings"],
             json::parse(R"([{"key": "key", "nodes": [["a"], ["b"]]}])"));
 }

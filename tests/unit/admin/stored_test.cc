@@ -80,28 +80,22 @@ class FakeStoredQueues final : public StoredMessages, public WorkQueues {
   inspect::WorkQueueReport report;
 };
 
-// Node "old" owns the queue "q", and refuses every parameter but `limit`.
-class OlderQueueOwner final : public Peers {
+// Node "b" owns the queue "q".
+class OtherQueueOwner final : public Peers {
  public:
   PeerAnswers Ask(const Request& request, const std::string& /*node*/) override {
-    if (gives_no_lists && request.path.ends_with("/dead")) return {.silent = {"old"}};
-    PeerAnswers given{.answers = {{"old", Answer(request)}}};
-    if (newer_answer) given.answers.push_back({"new", *newer_answer});
-    return given;
+    if (gives_no_lists && request.path.ends_with("/dead")) return {.silent = {"b"}};
+    return {.answers = {{"b", Answer(request)}}};
   }
 
   std::vector<std::string> carried_out;
-  std::optional<Response> newer_answer;  // of a second node
   bool gives_no_lists = false;
 
  private:
   Response Answer(const Request& request) {
-    for (const auto& [name, value] : request.query) {
-      if (name != "limit") return Fail(400, "there is no parameter '" + name + "'");
-    }
     if (request.method != "GET") carried_out.push_back(request.path);
     ops::QueuesOfNode part{
-        {{.name = "q", .owner = "old", .waiting = 3, .dead_letters = 7, .workers = 2}}};
+        {{.name = "q", .owner = "b", .waiting = 3, .dead_letters = 7, .workers = 2}}};
     return Respond(200, part);
   }
 };
@@ -135,7 +129,7 @@ class StoredListTest : public testing::Test {
       const auto page = Get<Op>(parameters);
       for (const ops::StoredMessage& message : page.messages)
         topics.push_back(*message.topic);
-      parameters.cursor = page.next.value().value_or("");
+      parameters.cursor = page.next.value_or("");
     } while (!parameters.cursor.empty());
     return topics;
   }
@@ -143,7 +137,7 @@ class StoredListTest : public testing::Test {
   FakeNode node_;
   FakeClients clients_;
   FakeStoredQueues stored_;
-  OlderQueueOwner older_;
+  OtherQueueOwner owner_;
   Peers* peers_ = nullptr;
   NullLogger log_;
   ops::ListQueuedMessages::Parameters of_client_{{"c"}};
@@ -155,7 +149,7 @@ TEST_F(StoredListTest, PagesHaveEachMessageOnceAndTheLastHasNoNext) {
     stored_.Add("c", topics.emplace_back(absl::StrCat("t/", i)));
   EXPECT_EQ(TopicsOf<ops::ListQueuedMessages>(of_client_), topics);
   of_client_.limit = 60;
-  EXPECT_FALSE(Get<ops::ListQueuedMessages>(of_client_).next->has_value());
+  EXPECT_FALSE(Get<ops::ListQueuedMessages>(of_client_).next.has_value());
 }
 
 TEST_F(StoredListTest, AFilterFindsAMessageBehindEmptyPages) {
@@ -185,7 +179,7 @@ TEST_F(StoredListTest, WholePayloadsMakeAPageShort) {
   const ops::Queue page = Get<ops::ListQueuedMessages>(of_client_);
   ASSERT_EQ(page.messages.size(), 2U);
   EXPECT_TRUE(*page.messages[1].payload_base64 == Base64(payload));
-  of_client_.id = page.messages[1].id->value();
+  of_client_.id = page.messages[1].id.value();
   EXPECT_THAT(TopicsOf<ops::ListQueuedMessages>(of_client_), ElementsAre("b"));
 }
 
@@ -214,18 +208,18 @@ TEST_F(StoredListTest, JobsOnTheDisksOfWorkersFollowEachOther) {
               ElementsAre("in/queue", "w1/first", "w1/second", "w2/first", "w2/second"));
 }
 
-TEST_F(StoredListTest, TheWorkersOfAnOlderOwnerAddUp) {
-  peers_ = &older_;
+TEST_F(StoredListTest, TheWorkersOfAnotherOwnerAddUp) {
+  peers_ = &owner_;
   stored_.report.queues["q"] = {.settings = DeclaredQueue{"q", "#"}, .workers = 1};
   const ops::WorkQueue queue = Get<ops::GetQueue>({"q"});
-  EXPECT_EQ(*queue.owner, "old");
+  EXPECT_EQ(*queue.owner, "b");
   EXPECT_EQ(*queue.workers, 3U);
   EXPECT_EQ(*queue.dead_letters, 7U);
 }
 
 TEST_F(StoredListTest, AListDoesNotEndBecauseItsOwnerIsSilent) {
-  peers_ = &older_;
-  older_.gives_no_lists = true;
+  peers_ = &owner_;
+  owner_.gives_no_lists = true;
   EXPECT_EQ(Send<ops::ListDeadJobs>({{"q"}, {}}).status, 503);
 }
 
@@ -242,7 +236,7 @@ TEST_F(StoredListTest, AListDoesNotEndBecauseItsQueueHasMoved) {
 }
 
 TEST_F(StoredListTest, AnIdInTheBodyDoesNotActOnAllLetters) {
-  peers_ = &older_;
+  peers_ = &owner_;
   for (const char* const body : {R"({"id": "0123456789abcdef-5"})", R"({"letter_id": "x"})"}) {
     for (const Response& response :
          {Send<ops::ReplayDeadJobs>({{"q"}}, body), Send<ops::DeleteDeadJobs>({{"q"}}, body),
@@ -252,25 +246,7 @@ TEST_F(StoredListTest, AnIdInTheBodyDoesNotActOnAllLetters) {
       EXPECT_THAT(response.body, HasSubstr("?id="));
     }
   }
-  EXPECT_TRUE(older_.carried_out.empty());
-}
-
-TEST_F(StoredListTest, AnOlderOwnerNeverActsOnAllLettersForOne) {
-  peers_ = &older_;
-  const ops::LetterChoice one{"0123456789abcdef-5"};
-  for (const Response& response :
-       {Send<ops::ReplayDeadJobs>({{"q"}, one}), Send<ops::DeleteDeadJobs>({{"q"}, one}),
-        Send<ops::ReplayDeadLetters>({{"r"}, one}), Send<ops::DeleteDeadLetters>({{"r"}, one})}) {
-    EXPECT_EQ(response.status, 409);
-    EXPECT_THAT(response.body, HasSubstr("older release"));
-  }
-  EXPECT_TRUE(older_.carried_out.empty());
-}
-
-TEST_F(StoredListTest, AnOlderNodeDoesNotHideTheOwnersAnswer) {
-  peers_ = &older_;
-  older_.newer_answer = Respond(200, ops::ConnectorOrder{1});
-  EXPECT_EQ(Get<ops::ReplayDeadLetters>({{"r"}, {"an id"}}).dead_letters, 1U);
+  EXPECT_TRUE(owner_.carried_out.empty());
 }
 
 // A node's answer with up to two of these jobs in memory. Each job's place is its topic.
@@ -298,7 +274,7 @@ TEST(JobPagesTest, NoJobIsSkippedWhenANodeGivesAShortRun) {
                   cursor, JobList::kRunning, /*limit=*/3, /*total=*/7);
     for (const ops::Job& job : page.messages)
       topics += *job.topic;
-    next = page.next->value_or("");
+    next = page.next.value_or("");
   } while (!next.empty());
   EXPECT_EQ(topics, "abcdefg");
 }

@@ -47,12 +47,14 @@ TEST_F(TracesTest, AnExplanationCoversAllNodes) {
   traces_.explanation.publisher.allowed = true;
   PeerSays(R"({"topic": "t", "retained": true, "truncated": false,
       "publisher": {"client_id": "p", "node": "b", "known": true, "connected": true,
-                    "allowed": true, "rule": null, "why": null},
+                    "username": null, "allowed": true, "rule": null, "why": null},
       "subscriber": {"client_id": "p", "node": "b", "known": true, "connected": true,
-                     "allowed": true, "rule": null, "why": null, "subscribed": false},
+                     "username": null, "allowed": true, "rule": null, "why": null,
+                     "subscribed": false},
       "receivers": [{"client_id": "c", "node": "b", "filter": "t", "qos": 1, "share": null,
                      "strategy": null, "connected": true, "durable": false, "would": "deliver",
-                     "why": "", "rule": null}]})");
+                     "why": "", "rule": null, "edge": "b", "owner": "b", "receipt": null,
+                     "connector": null}]})");
   peers_.answers.silent = {"c"};
   request_.query = {{"topic", "t"}, {"client_id", "p"}};
   const ops::Json told = Ask("GET", "/api/v1/explain");
@@ -61,7 +63,6 @@ TEST_F(TracesTest, AnExplanationCoversAllNodes) {
   EXPECT_EQ(told["subscriber"]["node"], "b") << "the node with the session knows best";
   ASSERT_EQ(told["receivers"].size(), 2u);
   EXPECT_EQ(told["receivers"][0]["client_id"], "c");
-  EXPECT_FALSE(told["receivers"][0].contains("receipt"));
   EXPECT_TRUE(told["receivers"][1].at("receipt").is_null());
   EXPECT_EQ(told["receivers"][1]["would"], "queue");
   EXPECT_EQ(told["receivers"][1]["node"], "a");

@@ -50,7 +50,7 @@ ops::Problem RefusedLogin() {
   return {.kind = "login_refused", .text = "wrong password", .count = 2, .at = ops::Time{2'000}};
 }
 
-TEST(ClientCommandsTest, ListShowsWhatAnOlderNodeLacksAsUnknown) {
+TEST(ClientCommandsTest, ListShowsAnOfflineClientAndASilentNode) {
   FakeNode node;
   ops::Clients page;
   page.clients = {OfflineClient("c")};

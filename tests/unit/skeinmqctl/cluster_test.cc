@@ -195,11 +195,10 @@ TEST(ClusterCommandsTest, TopHasRatesFromItsSecondLookOn) {
   FakeNode node;
   node.Answer<ops::GetOverview>({first, second, first, second, admin::Fail(503, "it stops")});
   EXPECT_THAT(node.Run({"top", "--once"}).out,
-              testing::ContainsRegex(R"(serving( +0){4} +25( +0){4} +2.5 +- +-.silent: \["b"])"));
+              testing::ContainsRegex(R"(serving( +0){4} +25( +0){4} +2.5 +- +0.silent: \["b"])"));
   const CommandResult result = node.Run({"top"});
   EXPECT_THAT(result.out, testing::ContainsRegex("serving( +0){4}( +-){3}( +0){2}( +-){3}\n"));
-  EXPECT_THAT(result.out, testing::ContainsRegex("serving( +0){4} +25( +0){4} +2.5 +- +-\n"))
-      << "the node does not count losses";
+  EXPECT_THAT(result.out, testing::ContainsRegex("serving( +0){4} +25( +0){4} +2.5 +- +0\n"));
   EXPECT_EQ(result.code, kExitProblem);
 }
 

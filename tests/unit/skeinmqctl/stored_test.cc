@@ -17,13 +17,13 @@ Page PageOfOneMessage(const std::string& topic, const std::string& next = "",
   message.topic = topic;
   message.payload_bytes = payload.size();
   message.payload_base64 = Base64(payload.substr(0, shown));
-  page.next.emplace(ops::OrNull(next));
+  page.next = ops::OrNull(next);
   if constexpr (requires { page.total; }) page.total = 2;
   return page;
 }
 
-admin::Response RefusalOfOlderNode() {
-  return admin::Fail(400, "there is no parameter 'x'");
+admin::Response RefusalOfRequest() {
+  return admin::Fail(400, "it is refused");
 }
 
 TEST(StoredCommandsTest, AListFollowsItsPagesOrSaysHowToGoOn) {
@@ -68,12 +68,12 @@ TEST(StoredCommandsTest, ReplayAndDropTakeOneLetterOrAll) {
   FakeNode node;
   const auto& replays = node.Answer<ops::ReplayDeadLetters>({ops::ConnectorOrder{1}});
   const auto& drops =
-      node.Answer<ops::DeleteDeadLetters>({ops::ConnectorOrder{9}, RefusalOfOlderNode()});
+      node.Answer<ops::DeleteDeadLetters>({ops::ConnectorOrder{9}, RefusalOfRequest()});
   EXPECT_EQ(node.Run({"connectors", "replay", "h", "i"}).out, "replaying 1\n");
   EXPECT_EQ(replays.at(0).parameters.id, "i");
   EXPECT_EQ(node.Run({"connectors", "drop", "h"}).out, "dropping 9\n");
   EXPECT_FALSE(drops.at(0).parameters.id);
-  EXPECT_THAT(node.Run({"connectors", "drop", "h", ""}).err, HasSubstr("older release"));
+  EXPECT_THAT(node.Run({"connectors", "drop", "h", ""}).err, HasSubstr("it is refused"));
   ASSERT_EQ(drops.size(), 2U) << "it is not repeated without the id";
   EXPECT_EQ(drops[1].parameters.id, "") << "an empty id is not all";
 }
@@ -108,7 +108,7 @@ TEST(StoredCommandsTest, RetainedShowPrintsAllMatches) {
 TEST(StoredCommandsTest, RetainedShowPrintsNoCutPayload) {
   FakeNode node;
   node.Answer<ops::ListRetained>(
-      {PageOfOneMessage<ops::Retained>("a", "", std::string(2'000, 'x')), RefusalOfOlderNode()});
+      {PageOfOneMessage<ops::Retained>("a", "", std::string(2'000, 'x')), RefusalOfRequest()});
   const CommandResult cut = node.Run({"retained", "show", "a"});
   EXPECT_EQ(cut.code, kExitProblem);
   EXPECT_EQ(cut.out, "");

@@ -29,7 +29,7 @@ TEST(TenantCommandsTest, ListAndShowPrintTheFigures) {
             "acme    enabled  2            0         0       0         0        \n");
   EXPECT_EQ(asked.at(0).parameters.prefix, "a");
   const CommandResult shown = node.Run({"tenants", "show", "acme"});
-  EXPECT_THAT(shown.out, HasSubstr("connections        2\n"));
+  EXPECT_THAT(shown.out, HasSubstr("connections         2\n"));
   EXPECT_THAT(shown.err, HasSubstr("node n2 does not answer"));
 }
 

@@ -37,8 +37,7 @@ function before(node: NodeOverview, ago: number): NodeOverview | null {
   if (!from || !to) return null;
   // Nodes count at moments of their own: counters are taken to grow evenly in between.
   const part = (time - from.time) / (to.time - from.time);
-  const counters = Object.values(COUNTERS).map((name) =>
-    [name, (from[name] ?? 0) + part * ((to[name] ?? 0) - (from[name] ?? 0))]);
+  const counters = Object.values(COUNTERS).map((name) => [name, from[name] + part * (to[name] - from[name])]);
   // Losses are whole messages, which count when `to` is reached. Today's uptime says whether all of them are recent.
   const { lost_by_reason } = from;
   return { ...node, ...to, ...Object.fromEntries(counters), time, lost_by_reason, uptime_seconds: node.uptime_seconds };

@@ -64,9 +64,9 @@ export function ratesOfAll(before: Moment | null, after: Moment): Rates {
 export function lossesOf(before: Moment["nodes"], after: Moment): [string, number][] {
   return after.nodes.flatMap((now) => {
     const known = before.find((each) => each.node === now.node && each.uptime_seconds <= now.uptime_seconds);
-    const old: NodeFigures["lost_by_reason"] = known ? known.lost_by_reason : now.uptime_seconds * 1000 <= WINDOW_MS ? {} : undefined;
+    const old: Record<string, number> | null = known ? known.lost_by_reason : now.uptime_seconds * 1000 <= WINDOW_MS ? {} : null;
     if (!old) return [];
-    return Object.entries(now.lost_by_reason ?? {})
+    return Object.entries(now.lost_by_reason)
       .map(([reason, many]): [string, number] => [reason, many - (old[reason] ?? 0)])
       .filter(([, many]) => many > 0);
   });
@@ -75,7 +75,7 @@ export function lossesOf(before: Moment["nodes"], after: Moment): [string, numbe
 type Sum = "no_subscriber_total" | "connections" | "sessions" | "subscriptions" | "queued_messages" | "memory_bytes";
 
 export function total(overview: Moment, field: Sum): number {
-  return overview.nodes.reduce((sum, node) => sum + (node[field] ?? 0), 0);
+  return overview.nodes.reduce((sum, node) => sum + node[field], 0);
 }
 
 // Every node has all retained messages.

@@ -39,7 +39,7 @@ const COLUMNS: Column<Loss>[] = [
 ];
 
 export function LossTotals({ overview }: { overview: Overview }) {
-  const losses = sumByReason(overview.nodes.flatMap((node) => Object.entries(node.lost_by_reason ?? {})));
+  const losses = sumByReason(overview.nodes.flatMap((node) => Object.entries(node.lost_by_reason)));
   return (
     <>
       <h2>Lost since the nodes started</h2>

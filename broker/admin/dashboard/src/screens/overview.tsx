@@ -48,8 +48,7 @@ export function troubles(cluster: Cluster | null, overview: Overview): string[] 
     found.push(`${kind}/${name} is no longer declared, and keeps ${plural(messages, "message")}. ${remedy}`);
   }
   // The list of problems has all other clients that lose messages, but not connectors.
-  const unlisted = overview.nodes.flatMap(({ lost_total, dropping_clients = [] }) =>
-    dropping_clients.filter((client) => lost_total === undefined || client.client_id.startsWith("$connector/")));
+  const unlisted = overview.nodes.flatMap((node) => node.dropping_clients).filter((client) => client.client_id.startsWith("$connector/"));
   for (const client of unlisted)
     found.push(`${client.client_id} has lost ${plural(client.dropped_messages, "message")} at limits.${client.limit}.`);
   return found;

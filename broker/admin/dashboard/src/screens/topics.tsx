@@ -17,7 +17,7 @@ type Qos = 0 | 1 | 2;
 const why = (error: unknown) => (error instanceof Error ? error.message : String(error));
 
 function listenersOf(overview: Overview | null): [string, string][] {
-  const found = overview?.nodes.flatMap((node) => node.websocket_listeners ?? []) ?? [];
+  const found = overview?.nodes.flatMap((node) => node.websocket_listeners) ?? [];
   return found.map((each) => [reachable(each.url, location), each.name]);
 }
 
