@@ -23,7 +23,6 @@ int CheckFiles(config::Options options) {
   security::Security security(config, &catalog, nullptr);
   absl::Status status = security.Load(config);
   config::Tell("warning", security.remarks().warnings, std::cerr);
-  config::Tell("note", security.remarks().notes, std::cerr);
   Remarks absent;
   security::NoteAbsentRights(config, config::LoadNodeRules(config, {}, nullptr).files, &absent);
   config::Tell("note", absent.notes, std::cerr);
