@@ -16,7 +16,10 @@ namespace skein {
 
 // The lowest version at which this program runs.
 inline constexpr uint32_t kOldestClusterVersion = 5;
-inline constexpr uint32_t kNewestClusterVersion = 5;
+inline constexpr uint32_t kNewestClusterVersion = 6;
+
+// Stored definitions may have a queue's `order` and a connector's `when_full`.
+inline constexpr uint32_t kQueuePoliciesVersion = 6;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -24,7 +27,10 @@ struct VersionedFeature {
   std::string_view name;
 };
 // All that need a version above kOldestClusterVersion.
-inline constexpr std::array<VersionedFeature, 0> kVersionedFeatures = {};
+inline constexpr std::array kVersionedFeatures = {
+    VersionedFeature{kQueuePoliciesVersion, "`order` in stored queues"},
+    VersionedFeature{kQueuePoliciesVersion, "`when_full` in stored connectors"},
+};
 
 // What a node tells its peers.
 struct NodeVersions {

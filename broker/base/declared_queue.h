@@ -3,6 +3,7 @@
 // Purpose: one entry of the key `queues`; groups::DeclaredQueues serves it. Thread: plain values.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -14,6 +15,16 @@
 namespace skein {
 
 inline constexpr size_t kMaxDeclaredQueues = 1'000;
+
+// The key whose jobs keep their order.
+enum class QueueOrder : uint8_t {
+  kDefault,  // the node's strategy for the group decides
+  kTopic,
+  kClient,  // the publisher's client id
+  kNone,
+};
+inline constexpr std::array<std::string_view, 4> kQueueOrderWords = {"default", "topic", "client",
+                                                                     "none"};
 
 struct DeclaredQueue {
   static constexpr uint32_t kMqtt3Window = 32;  // such a worker cannot state a Receive Maximum
@@ -31,6 +42,7 @@ struct DeclaredQueue {
   uint32_t max_deliveries = 20;
   uint32_t ack_deadline_seconds = 0;  // 0: none
   uint32_t window = 0;                // 0: kMqtt3Window for MQTT 3.x, else none
+  QueueOrder order = QueueOrder::kDefault;
 
   // Only for a queue of the catalog.
   bool paused = false;       // it collects jobs, but sends none

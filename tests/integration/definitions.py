@@ -13,6 +13,10 @@ from support.broker import Broker, wait_until
 DEFINITIONS = "/api/v1/definitions"
 CHANGES = "/api/v1/definition-changes"
 PAYLOAD_FORMAT_INVALID = 0x99
+# Each has a field that needs cluster version 6.
+WITH_POLICIES = {"connectors": [{"name": "copy", "type": "republish", "from": ["in"], "select": "SELECT 'out' AS topic FROM messages",
+                                 "publish_to": ["out"], "when_full": "drop"}],
+                 "queues": [{"name": "jobs-mill", "from": "mill/jobs", "order": "topic"}]}
 
 
 def alarm(threshold: int, root: str = "plant") -> dict:

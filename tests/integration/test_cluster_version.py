@@ -6,7 +6,9 @@ import shutil
 import pytest
 import stored
 from admin_client import control
+from admin_document import api
 from catalog_entries import types_in
+from definitions import WITH_POLICIES, apply, expect_jobs, listed, wait_for_catalog
 from deployment import PREFIX, Deployment, unpack
 from mqtt_client import DEADLINE
 from support.broker import wait_until
@@ -48,6 +50,32 @@ def test_older_data_rises_at_the_start_whatever_the_setting_says(kind, tmp_path)
         wait_version(site.start("a"), OLDEST)
         wait_version(site.start(*site.names[1:]) if kind != "single" else site, OLDEST)
         assert (tmp_path / "a/peers").exists() == (kind != "etcd")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_new_fields_of_stored_definitions_wait_for_finalize(kind, tmp_path):
+    site, _ = unpack(f"5ea6ad70/{kind}", tmp_path)
+    with site:
+        node = site.start().wait_whole().nodes["a"]
+        wait_for_catalog(node)
+        for each, definitions in WITH_POLICIES.items():
+            assert "run `skeinmqctl cluster finalize`" in apply(node, {each: definitions}, status=409)["error"]
+        apply(node, {"queues": [{"name": "plain", "from": "plain", "when_full": "drop"}]})
+        assert "`order` in stored queues" in control("status", "--server", node.admin_url())
+        wait_version(site, OLDEST)
+        finalize(site)
+        wait_version(site, NEWEST)
+        apply(node, WITH_POLICIES)
+        assert api(node, "/api/v1/queues/jobs-mill")["settings"]["order"] == "topic"
+
+
+def test_the_stored_definitions_of_version_6_open(tmp_path):
+    site, _ = unpack("queue-policies", tmp_path)
+    with site:
+        node = site.start().wait_whole().nodes["a"]
+        assert [each["fields"] for each in listed(node).values()] == [*WITH_POLICIES["connectors"], *WITH_POLICIES["queues"]]
+        assert api(node, "/api/v1/queues/jobs-mill")["ordered"]
+        expect_jobs(node, "mill", 3)
 
 
 def test_the_bans_and_wills_of_version_1_become_entries(tmp_path):

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "broker/access/catalog/table.h"
+#include "broker/base/cluster_version.h"
 
 namespace skein::catalog {
 
@@ -51,6 +52,8 @@ struct Batch {
   // the entry has not changed meanwhile. The outcome waits for no other node. No `expect` may be
   // set.
   bool provisional = false;
+  // Below this version the submitting node rejects the batch. It does not go over the wire.
+  uint32_t cluster_version = kOldestClusterVersion;
 
   size_t bytes() const;
 };
@@ -61,7 +64,7 @@ struct Outcome {
     kApplied,      // committed, and no node decides by an older table any more: 200
     kCommitted,    // committed, but `silent_nodes` may still decide by an older table: 202
     kConflict,     // an `expect` does not hold; nothing has changed
-    kRejected,     // by a validator or a limit; nothing has changed
+    kRejected,     // by a validator, a limit or the cluster version; nothing has changed
     kUnavailable,  // the catalog has no owner, or is busy; nothing has changed: 503
     kUnknown,      // the owner did not answer; the batch may be committed, also later: 503
   };

@@ -68,6 +68,7 @@ struct DefinitionFields {
   SKEIN_FIELD(Any, upgrade_qos0, "Of queues.", kFlag);
   SKEIN_FIELD(Any, max_deliveries, "Of queues.", kNumberOrText);
   SKEIN_FIELD(Any, ack_deadline, "Of queues.", kNumberOrText);
+  SKEIN_FIELD(Any, order, "Of queues.", kText);
   SKEIN_FIELD(Any, max_age, "Of streams.", kNumberOrText);
   SKEIN_FIELD(Any, tenant, "Of streams.", kText);
 };

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/admin/operations/stored.h"
+#include "broker/base/declared_queue.h"
 #include "broker/base/limits.h"
 
 namespace skein::ops {
@@ -36,6 +37,8 @@ struct QueueSettings {
   SKEIN_FIELD(Nullable<uint32_t>, max_deliveries, "null: unlimited.");
   SKEIN_FIELD(uint32_t, ack_deadline_seconds, "0: none.");
   SKEIN_FIELD(uint32_t, window, "0: the default.");
+  SKEIN_FIELD(std::optional<std::string>, order, "Absent: the node's strategy decides.",
+              {.one_of = kQueueOrderWords});
 };
 
 struct QueueWorker {

@@ -27,6 +27,8 @@ ops::QueueSettings QueueSettingsOf(const DeclaredQueue& queue) {
       .ack_deadline_seconds = queue.ack_deadline_seconds,
       .window = queue.window};
   if (queue.max_deliveries != UINT32_MAX) settings.max_deliveries = queue.max_deliveries;
+  if (queue.order != QueueOrder::kDefault)
+    settings.order = kQueueOrderWords[static_cast<size_t>(queue.order)];
   return settings;
 }
 

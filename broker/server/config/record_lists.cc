@@ -398,6 +398,9 @@ constexpr Field kDeclaredQueueFields[] = {
     Number<&DeclaredQueue::window>("window", Unit::kCount, {0, UINT16_MAX},
                                    "Unacknowledged jobs of one worker; 0: its Receive Maximum, or "
                                    "32 with MQTT 3.x."),
+    Word<&DeclaredQueue::order>("order", kQueueOrderWords,
+                                "Keeps the jobs of each topic, or of each publisher, in order. "
+                                "default: as the group's strategy in shared_subscriptions says."),
 };
 
 template <tenants::Quota kWhich>

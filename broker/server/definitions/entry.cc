@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/base/cluster_version.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 
@@ -55,7 +56,11 @@ void BeginBatch(const catalog::Table& table, catalog::Batch* batch) {
 }
 
 void PutEntry(const Entry& entry, catalog::Batch* batch) {
-  const nlohmann::json value = {{"fields", nlohmann::json::parse(entry.fields, nullptr, false)},
+  const nlohmann::json fields = nlohmann::json::parse(entry.fields, nullptr, false);
+  if ((entry.kind == "queues" && fields.contains("order")) ||
+      (entry.kind == "connectors" && fields.contains("when_full")))
+    batch->cluster_version = kQueuePoliciesVersion;
+  const nlohmann::json value = {{"fields", fields},
                                 {"owner", entry.owner},
                                 {"paused", entry.paused},
                                 {"deleted", entry.deleted}};

@@ -113,7 +113,12 @@ void CatalogKeeper::DispatchPages() {
 void CatalogKeeper::DispatchSubmissions() {
   using Result = Outcome::Result;
   for (auto& [batch, done] : catalog_->TakeSubmissions()) {
-    if (!loaded_) {
+    if (env_.ClusterVersion() < batch.cluster_version) {
+      done({Result::kRejected,
+            absl::FailedPreconditionError(absl::StrCat(
+                "this needs cluster version ", batch.cluster_version,
+                ": upgrade and start all nodes, then run `skeinmqctl cluster finalize`"))});
+    } else if (!loaded_) {
       done(
           {Result::kUnavailable, absl::UnavailableError("the node is reading its catalog; retry")});
     } else if (batch.provisional) {

@@ -12,7 +12,7 @@ using routing::GroupWeight;
 using session::Session;
 
 bool BacklogOwners::IsOrdered(std::string_view group) const {
-  return IsHash(env_.options.shares.OfFilter(group)) && !IsOrderedQueue(env_, group);
+  return IsHash(env_.shares.OfFilter(group)) && !IsOrderedQueue(env_, group);
 }
 
 // --- what happens to members ---

@@ -52,6 +52,13 @@ void JobReader::Rewind() {
   from_ = gaps_ = 0;
 }
 
+void JobReader::Reset() {
+  Rewind();
+  first_.clear();
+  suspects_.clear();
+  first_bytes_ = suspect_bytes_ = 0;
+}
+
 void JobReader::DropPage() {
   cursor_.Cancel();
   if (!page_.empty()) from_ = page_[0].gap_from;

@@ -33,6 +33,8 @@ class JobReader {
   // Somebody else has removed this message from the queue.
   void Forget(uint64_t sequence);
   void Rewind();
+  // As Rewind(), and forgets the suspects and the jobs that go first.
+  void Reset();
   // Frees the page. Its jobs are read again.
   void DropPage();
 

@@ -30,7 +30,7 @@ bool RunsJob(const Env& env, const session::Outbound& outbound) {
 }  // namespace
 
 bool IsOrderedQueue(const Env& env, std::string_view group) {
-  if (!IsHash(env.options.shares.OfFilter(group))) return false;
+  if (!IsHash(env.shares.OfFilter(group))) return false;
   const DeclaredQueue* const queue = FindByGroup(env.options, group);
   return queue != nullptr && IsOrderedQueue(env, *queue);
 }

@@ -32,7 +32,7 @@ enum class Isolation : uint8_t {
 
 // Returns true if the queue keeps each key's order, and so lends all of its jobs (docs/adr/0069).
 inline bool IsOrderedQueue(const Env& env, const DeclaredQueue& queue) {
-  return IsHash(env.options.shares.Of(queue.name));
+  return IsHash(env.shares.Of(queue.name));
 }
 bool IsOrderedQueue(const Env& env, std::string_view group);
 

@@ -155,7 +155,7 @@ void MemberChooser::TraceNoMember(const mqtt::Message& message, const routing::S
 
 void MemberChooser::TracePicked(const mqtt::Message& message, const routing::SharedGroup& group,
                                 const Session& member) {
-  const ShareStrategy strategy = env_.options.shares.Of(group.share_name());
+  const ShareStrategy strategy = env_.shares.Of(group.share_name());
   const std::string why =
       absl::StrCat("one of ", group.members.size(), " members of ", std::string(group.text()),
                    " here, by ", std::string(kShareStrategyNames[static_cast<size_t>(strategy)]));

@@ -62,14 +62,17 @@ class SharePicker {
   // See Workers::IsDeserted().
   using IsDeserted = std::function<bool(const routing::RouteTable::SharedRoute&, TimeMs at)>;
 
-  // cluster outlives it, and queues last until set_queues(). random: unpredictable enough to spread
+  // cluster outlives it, and queues last until Redefine(). random: unpredictable enough to spread
   // a load.
   SharePicker(
       ShareStrategies strategies, const ClusterMap* cluster, std::function<uint64_t()> random,
       IsDeserted is_deserted = [](const auto&, TimeMs) { return false; },
       std::span<const DeclaredQueue> queues = {});
 
-  void set_queues(std::span<const DeclaredQueue> queues) { queues_ = queues; }
+  void Redefine(const ShareStrategies& strategies, std::span<const DeclaredQueue> queues) {
+    strategies_ = strategies;
+    queues_ = queues;
+  }
 
   // Returns where the group's ordered queue is, if the message has to enter one; else null.
   const routing::RouteTable::Share* FindOrderedQueue(const routing::RouteTable::SharedRoute& route,
@@ -118,7 +121,7 @@ class SharePicker {
     return turns_[route.number];
   }
 
-  const ShareStrategies strategies_;
+  ShareStrategies strategies_;
   const ClusterMap& cluster_;
   const std::function<uint64_t()> seed_;
   const IsDeserted is_deserted_;

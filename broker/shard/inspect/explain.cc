@@ -278,7 +278,7 @@ void Explain::Add(const ShardState& state, const routing::Subscriber& subscriber
   } else {
     row.filter = group->topic_filter();
     row.share = group->share_name();
-    const ShareStrategy strategy = state.env.options.shares.Of(group->share_name());
+    const ShareStrategy strategy = state.env.shares.Of(group->share_name());
     row.strategy = kShareStrategyNames[static_cast<size_t>(strategy)];
   }
   Judge(state, subscriber, &row);
@@ -327,7 +327,7 @@ void Explain::JudgeMember(const ShardState& state, const routing::Subscriber& me
   } else if (ordered) {
     row->would = Would::kQueue;
     row->why = "it enters the ordered queue, and goes to the worker that holds its key";
-  } else if (session.lagging && !IsHash(state.env.options.shares.Of(group.share_name()))) {
+  } else if (session.lagging && !IsHash(state.env.shares.Of(group.share_name()))) {
     row->why = "the member lags: members with room come first, and take the jobs that wait for it";
   } else if (stored && !session.recorded()) {
     row->why += "; the group keeps the job on disk for this transient member";

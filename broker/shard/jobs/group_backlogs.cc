@@ -23,8 +23,10 @@ void GroupBacklogs::OnRedefined(const Definitions& before) {
   deadlines_.OnRedefined();
   alarm_.SetNow();
   if (before.queues == env_.options.queues) return;
-  for (const auto& [name, group] : owners_.groups())
+  for (const auto& [name, group] : owners_.groups()) {
     EndForeignStates(name, group);
+    owners_.Touch(name);
+  }
   owners_.ReviewMembers();
 }
 
@@ -101,8 +103,8 @@ void GroupBacklogs::Review(Backlog* backlog, const GroupSurvey& survey) {
   // The queue's definition can change at any time.
   const DeclaredQueue* const queue =
       session.of_queue() ? env_.declared.Of(backlog->group) : nullptr;
-  if (queue != nullptr && IsOrderedQueue(env_, *queue)) {
-    backlog->jobs.Rewind();  // for the time when it is no longer declared
+  if (queue != nullptr && (IsOrderedQueue(env_, *queue) || queues_.Lends(session))) {
+    backlog->jobs.Reset();  // for the time when it is no longer an ordered queue
     backlog->jobs.Extend(session.last_sequence());
     backlog->moves_from = env_.now + OrderedMoves::kUndeclaredWaitMs;
     owners_.Set(backlog, session.stored.messages > 0 ? State::kHolding : State::kIdle);
@@ -206,9 +208,11 @@ void GroupBacklogs::OnPeerDown(NodeNumber peer) {
 Backlog* GroupBacklogs::NextToPull(const Group& group, const GroupSurvey& survey) {
   for (const State state : {State::kLeft, State::kHolding, State::kLagging}) {
     for (const auto& [token, backlog] : group.in(state)) {
-      if (IsHash(env_.options.shares.OfFilter(backlog->group.text()))) return nullptr;
-      if ((!survey.traits.declared || owners_.SessionOf(*backlog).of_queue()) &&
-          taker_.MayTake(*backlog) && taker_.HasJobs(backlog))
+      const Session& session = owners_.SessionOf(*backlog);
+      if (IsHash(env_.shares.OfFilter(backlog->group.text())) || queues_.Lends(session))
+        return nullptr;
+      if ((!survey.traits.declared || session.of_queue()) && taker_.MayTake(*backlog) &&
+          taker_.HasJobs(backlog))
         return backlog;
     }
   }

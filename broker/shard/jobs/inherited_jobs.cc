@@ -33,7 +33,13 @@ void AddInheritedJob(Journal* journal, Session* queue, uint64_t cost) {
 void CountFinishedJob(Journal* journal, Session* queue, uint64_t cost) {
   session::QueueNotes& notes = queue->notes();
   notes.inherited_bytes -= std::min(notes.inherited_bytes, cost);
-  if (notes.inherited_messages == 0 || --notes.inherited_messages > 0) return;
+  if (notes.inherited_messages > 0 && --notes.inherited_messages == 0)
+    ForgetInheritedJobs(journal, queue);
+}
+
+void ForgetInheritedJobs(Journal* journal, Session* queue) {
+  queue->notes().inherited_messages = 0;
+  queue->notes().inherited_bytes = 0;
   if (queue->inbound().Forget(kInheritanceMark.packet_id))
     journal->Record(*queue, session::InboundReleased{kInheritanceMark.packet_id}, nullptr);
 }

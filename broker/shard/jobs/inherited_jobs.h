@@ -13,6 +13,8 @@ namespace skein::shard::groups {
 void AddInheritedJob(Journal* journal, session::Session* queue, uint64_t cost);
 // Any job of the queue has ended.
 void CountFinishedJob(Journal* journal, session::Session* queue, uint64_t cost);
+// The queue is no longer ordered, so its bounds apply again.
+void ForgetInheritedJobs(Journal* journal, session::Session* queue);
 // After a load. If a queue has inherited jobs, all its jobs count as such.
 void RestoreInheritedJobs(const Env& env, SessionTable* sessions);
 // Logs the bounds that the queue exceeds, if it has inherited more than `*logged` jobs.

@@ -117,6 +117,7 @@ bool JobFailures::IsCausedByNode(const Connection& connection, EndReason why) co
 void JobFailures::ReturnIfSuspect(Session* worker, PacketId id) {
   InFlight* const sent = worker->outbound().Find(id);
   if (sent == nullptr || !worker->durable() || sent->delivery.qos != Qos::kAtLeastOnce) return;
+  if (ordered_.LaneOf(*worker, id)) return;  // also if the queue has lost its order since
   const Delivery& job = sent->delivery;
   if (IsSuspect(env_, job.share.text(), *job.message) && !IsOrderedQueue(env_, job.share.text()) &&
       ended_.Return(*worker, job))

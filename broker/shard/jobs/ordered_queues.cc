@@ -46,11 +46,13 @@ void OrderedQueues::Serve(const Session& queue) {
   const auto known = queues_.find(name);
   if (known != queues_.end() && known->second.session.token == queue.token()) return;
   if (known != queues_.end()) EndUnserved();
-  if (!ended_.begun() || !cluster_.Serves(queue.key)) return;
+  const ShareStrategy strategy = env_.shares.Of(name);
+  if (!IsHash(strategy) || !ended_.begun() || !cluster_.Serves(queue.key)) return;
   Queue& added = queues_[std::string(name)];
   added.name = name;
   added.session = {queue.slot(), queue.token()};
   added.key = queue.key;
+  added.strategy = strategy;
   added.doubt_below = queue.last_sequence() + 1;
   added.deliveries = StoredDeliveriesOf(queue);
   Restart(&added);
@@ -97,10 +99,22 @@ Session* OrderedQueues::SessionOf(const Queue& queue) const {
   return serves ? session : nullptr;
 }
 
+void OrderedQueues::OnRedefined(const Definitions& /*before*/) {
+  for (auto& [name, queue] : queues_) {
+    const bool changed = env_.shares.Of(name) != queue.strategy;
+    queue.ends_at = changed ? std::min(queue.ends_at, env_.now + kMostWaitMs) : kNever;
+  }
+  EndUnserved();
+}
+
 void OrderedQueues::EndUnserved() {
   for (auto next = queues_.begin(); next != queues_.end();) {
     const auto each = next++;
-    if (SessionOf(each->second) != nullptr) continue;
+    if (Session* const session = SessionOf(each->second)) {
+      const TimeMs ends_at = each->second.ends_at;
+      if (ends_at == kNever || (session->stored.sent > 0 && env_.now < ends_at)) continue;
+      if (!IsHash(env_.shares.Of(each->first))) ForgetInheritedJobs(&journal_, session);
+    }
     EndLoans(&each->second);
     for (const auto& [shard, known] : each->second.shards)
       mail_.Post(shard, LaneOffer{each->first});
@@ -121,9 +135,10 @@ void OrderedQueues::Run() {
   }
   for (auto& [name, queue] : queues_) {
     Session* const session = sessions_.Find(queue.session);
-    if (session == nullptr || session->stored.messages > 0 || queue.phase != Phase::kLending)
+    if (session == nullptr || session->stored.messages > 0 || queue.phase != Phase::kLending ||
+        queue.ends_at != kNever)
       alarm_.SetAt(poll_at_);
-    if (session == nullptr) continue;
+    if (session == nullptr || queue.ends_at != kNever) continue;
     queue.due |= std::exchange(queue.seen, session->last_sequence()) != session->last_sequence();
     if ((!std::exchange(queue.due, false) && !polls) || SessionOf(queue) == nullptr) continue;
     if (polls) Poll(&queue, session);
@@ -323,7 +338,6 @@ void OrderedQueues::OnPage(Queue* queue, uint64_t last, CursorPage* page) {
   alarm_.SetNow();
   Session* const session = SessionOf(*queue);
   if (session == nullptr || page->stale) return;
-  const ShareStrategy strategy = env_.options.shares.Of(queue->name);
   std::vector<Lanes::Job> jobs;
   for (StoredDelivery& entry : page->entries) {
     if (!queues::StillWaits(*session, entry)) continue;
@@ -339,7 +353,7 @@ void OrderedQueues::OnPage(Queue* queue, uint64_t last, CursorPage* page) {
     const Qos qos = acknowledged ? entry.qos : Qos::kAtMostOnce;
     if (qos == Qos::kExactlyOnce && entry.sequence < queue->doubt_below)
       queue->doubts.push_back(entry.sequence);
-    const Lane lane = LaneOf(strategy, message);
+    const Lane lane = LaneOf(queue->strategy, message);
     jobs.push_back({std::move(entry), lane, qos});
   }
   queue->lanes.OnPage(page->from, std::max(page->next, page->end ? last + 1 : 0), std::move(jobs));

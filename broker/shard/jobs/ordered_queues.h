@@ -3,6 +3,8 @@
 // Purpose: the queue's side of docs/adr/0069. A job stays in its queue until a worker has finished
 // it, so the store alone keeps the order. Loans are in memory only. Whenever they may be wrong, a
 // new epoch begins: all loans end, and all shards report which lanes their workers still hold.
+// When a queue's order changes, it lends no more, and ends here once its loans have ended. So no
+// running job is repeated, unless it takes longer than kMostWaitMs.
 // Thread: confined to the shard. Limits: those of Lanes. An epoch waits kMostWaitMs for the
 // cluster, and kAnswerMs for the reports. Lanes pass at most kMostPassed jobs of other lanes.
 #pragma once
@@ -13,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/session/queue_ids.h"
 #include "broker/shard/jobs/ended_sessions.h"
 #include "broker/shard/jobs/inherited_jobs.h"
 #include "broker/shard/jobs/lanes.h"
@@ -51,6 +54,10 @@ class OrderedQueues final
   // `replace` ends a session, and makes an empty one if it was a declared queue's. The jobs that an
   // ordered queue has lent move to the new session.
   void Purge(std::string_view client_id, absl::FunctionRef<void()> replace);
+  // Returns true if the session is a queue whose jobs are lent, so that nobody may pull them.
+  bool Lends(const session::Session& session) const {
+    return session.of_queue() && queues_.contains(session::QueueNameOf(session.client_id()));
+  }
   // Returns null if this shard does not lend the queue's jobs.
   const Lanes* LanesOf(std::string_view name) const;
 
@@ -62,7 +69,7 @@ class OrderedQueues final
   }
   void OnPeerUp(NodeNumber peer) override;
   void OnPeerDown(NodeNumber peer) override;
-  void OnRedefined(const Definitions& /*before*/) override { EndUnserved(); }
+  void OnRedefined(const Definitions& before) override;
   void OnPartitionLeaving(session::PartitionId /*partition*/) override { EndUnserved(); }
   void OnPartitionLeft(session::PartitionId /*partition*/) override { EndUnserved(); }
   void CheckEverything() const override;
@@ -80,6 +87,8 @@ class OrderedQueues final
     std::string name;
     SessionRef session;
     session::SessionKey key;
+    ShareStrategy strategy = ShareStrategy::kHashTopic;  // it gives a job its lane
+    TimeMs ends_at = kNever;  // at the latest; set while another strategy is in force
     bool due = true;
     uint64_t seen = 0;  // the session's last sequence at the last turn
 

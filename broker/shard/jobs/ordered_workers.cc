@@ -297,7 +297,7 @@ void OrderedWorkers::OnScan(Worker* worker, const Sent& sent) {
     if (ended) End(worker, each.second, {});
     return ended;
   });
-  const ShareStrategy strategy = env_.options.shares.Of(worker->queue->name);
+  const ShareStrategy strategy = env_.shares.Of(worker->queue->name);
   for (const auto& [id, job] : sent) {
     const LentJob name{.lane = job ? groups::LaneOf(strategy, *job) : kAnyLane};
     worker->running.try_emplace(

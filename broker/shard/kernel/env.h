@@ -128,6 +128,7 @@ struct Env {
     checks.set_formats(options.formats);
     job_counts.Rebase(options.queues, before.queues);
     declared.Reset(options.queues, before.queues);
+    shares = options.shares.With(options.queues);
     return before;
   }
 
@@ -195,6 +196,7 @@ struct Env {
   tenants::Seats tenants{ports.tenants, options.id, ports.log, &now};
   JobCounts job_counts{options.queues};
   QueueFinder declared{options.queues};
+  ShareStrategies shares = options.shares.With(options.queues);
 };
 
 }  // namespace skein::shard

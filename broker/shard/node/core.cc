@@ -125,7 +125,7 @@ bool Core::ApplyQueueRules() {
 void Core::Redefine(const Definitions& definitions) {
   const Definitions before = state_.env.Redefine(definitions);
   const ShardOptions& options = state_.env.options;
-  picker_.set_queues(options.queues);
+  picker_.Redefine(state_.env.shares, options.queues);
   if (options.queues != before.queues) access_.RecheckWorkers();
   ends_.OnRedefined();
   rates_.OnRedefined();

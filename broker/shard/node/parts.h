@@ -186,7 +186,7 @@ class Parts {
   groups::Workers workers_{uses_};
   groups::BacklogOwners owners_{uses_, &workers_, &groups_alarm_};
   groups::SharePicker picker_{
-      state_.env.options.shares, &state_.cluster, state_.env.ports.random,
+      state_.env.shares, &state_.cluster, state_.env.ports.random,
       [this](const auto& route, TimeMs at) { return workers_.IsDeserted(route, at); },
       state_.env.options.queues};
   groups::JobPuller puller_{uses_, &workers_, &owners_, &job_copies_, &groups_alarm_};

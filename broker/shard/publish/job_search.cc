@@ -25,7 +25,7 @@ bool JobSearch::Visit(uint64_t job, GroupTrail* trail) {
 
 // Later jobs overtake one that travels, so an ordered group with one destination asks only there.
 bool JobSearch::AsksAllPartitions(const routing::RouteTable::SharedRoute& route) const {
-  const ShareStrategy strategy = env_.options.shares.OfFilter(route.text);
+  const ShareStrategy strategy = env_.shares.OfFilter(route.text);
   return route.shares.size() > 1 || !IsHash(strategy);
 }
 

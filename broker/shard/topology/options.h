@@ -71,7 +71,7 @@ struct CommonOptions : Definitions {
   TimeMs hold_wills_ms = 0;       // see HeldWills
   TimeMs defer_acks_ms = 100;     // see Journal
   bool vary_packet_ids = true;    // see SubscribeHandler::BeginSharing()
-  ShareStrategies shares;
+  ShareStrategies shares;         // the node's settings; Env::shares has those in force
   TimeMs qos0_after_ms = TimeMs{kQos0AfterSeconds} * 1'000;  // see groups::Workers
   bool queue_prefix = true;                                  // see groups::GroupMeantBy()
   std::string node_name;                                     // in topics of $SYS

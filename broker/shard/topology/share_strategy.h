@@ -1,18 +1,19 @@
 // How a shared group chooses the member that a message goes to.
 //
 // Purpose: the choice an operator has, for all groups and for single ones. It has to be the same on
-// every node of a cluster. Thread: a value, not changed after the start.
+// every node of a cluster. Thread: a value.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "absl/algorithm/container.h"
 #include "absl/container/flat_hash_map.h"
 #include "broker/base/absl_view.h"
-
+#include "broker/base/declared_queue.h"
 #include "broker/routing/topic.h"
 
 namespace skein::shard {
@@ -40,6 +41,21 @@ inline constexpr uint32_t kQos0AfterSeconds = 600;
 struct ShareStrategies {
   ShareStrategy usual = ShareStrategy::kRoundRobin;
   absl::flat_hash_map<std::string, ShareStrategy> groups;  // by share name, where it differs
+
+  // Returns the strategies that are in force: a queue's `order` overrides the node's setting.
+  ShareStrategies With(std::span<const DeclaredQueue> queues) const {
+    ShareStrategies all = *this;
+    for (const DeclaredQueue& queue : queues) {
+      if (queue.order == QueueOrder::kTopic) {
+        all.groups[queue.name] = ShareStrategy::kHashTopic;
+      } else if (queue.order == QueueOrder::kClient) {
+        all.groups[queue.name] = ShareStrategy::kHashClient;
+      } else if (queue.order == QueueOrder::kNone && IsHash(Of(queue.name))) {
+        all.groups[queue.name] = ShareStrategy::kRoundRobin;
+      }
+    }
+    return all;
+  }
 
   ShareStrategy Of(std::string_view share_name) const {
     if (groups.empty()) return usual;

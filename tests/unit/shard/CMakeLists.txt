@@ -32,7 +32,8 @@ skein_test(shard_test
     publish/payload_hashing_test.cc publish/promises_test.cc publish/qos0_room_test.cc publish/refusal_order_test.cc
     publish/retained_quorum_test.cc publish/unacknowledged_test.cc publish/unrouted_test.cc publish/upgrade_qos0_test.cc
     publish/late_mail_test.cc publish/work_test.cc
-    jobs/job_failures_test.cc jobs/job_puller_test.cc jobs/lanes_test.cc jobs/ordered_queue_test.cc jobs/shared_backlog_test.cc
+    jobs/job_failures_test.cc jobs/job_puller_test.cc jobs/lanes_test.cc jobs/ordered_queue_test.cc jobs/queue_order_test.cc
+    jobs/shared_backlog_test.cc
     jobs/job_isolation_test.cc jobs/ordered_arrival_test.cc jobs/queue_walker_test.cc jobs/work_queue_test.cc
     streams/readers_test.cc streams/replays_test.cc streams/retention_test.cc
     clients/access_model_test.cc clients/access_test.cc clients/connection_life_test.cc clients/crossing_test.cc

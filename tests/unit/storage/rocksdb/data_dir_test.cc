@@ -66,8 +66,8 @@ TEST(DataDir, TheFormatRisesAndNeverFalls) {
 
 TEST(DataDir, RefusesANewerFormat) {
   const TempFolder temp;
-  WriteAll(temp / "FORMAT", "version 6\npartitions 4\nsomething new\n");
-  EXPECT_THAT(Refusal(temp.path()), HasSubstr("has format 6, this version of skeinmqd reads up "));
+  WriteAll(temp / "FORMAT", "version 7\npartitions 4\nsomething new\n");
+  EXPECT_THAT(Refusal(temp.path()), HasSubstr("has format 7, this version of skeinmqd reads up "));
 }
 
 TEST(DataDir, RefusesAnotherNumberOfPartitions) {

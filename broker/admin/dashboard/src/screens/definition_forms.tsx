@@ -96,6 +96,10 @@ export function QueueForm({ stored, close, saved }: { stored?: Definition; close
         label="Keep QoS 0 jobs" checked={text("queue_qos0") !== "false" || text("upgrade_qos0") === "true"}
         onInput={(on) => setFields((old) => ({ ...old, queue_qos0: on ? "" : false, upgrade_qos0: "" }))}
       />
+      <Choice
+        label="Keep jobs in order" {...bound("order")}
+        options={[["", "the node's default"], ["topic", "for each topic"], ["client", "for each publisher"], ["none", "no"]]}
+      />
       <details class="more">
         <summary>Retries and limits</summary>
         {QUEUE_FIELDS.map(([field, label, empty]) => <Field key={field} label={label} placeholder={empty} {...bound(field)} />)}
