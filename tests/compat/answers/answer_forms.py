@@ -16,9 +16,9 @@ PLACEHOLDERS = [(re.compile(pattern), placeholder) for pattern, placeholder in (
     (r"(?<=revision )\d+", "<number>"),
 )]
 # Of these fields only the kind is kept: integer, fraction, text or null.
-UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "disk_free_bytes", "disk_size_bytes", "expiry_seconds", "last", "memory_bytes",
-            "milliseconds", "next", "oldest_seconds", "packet_id", "password", "revision", "routes", "seconds_left", "sequence", "sockets",
-            "uptime_seconds", "version"}
+UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "count_id", "disk_free_bytes", "disk_size_bytes", "expiry_seconds", "last",
+            "memory_bytes", "milliseconds", "next", "oldest_seconds", "packet_id", "password", "revision", "routes", "seconds_left", "sequence",
+            "sockets", "uptime_seconds", "version"}
 # These have no number yet in a young node, or a whole one by chance.
 MEASURED = {"p50", "p99", "cpu_seconds_total"}
 # Whether an answer has these depends on how many syncs the last minute has had, and on their speed.
@@ -28,8 +28,6 @@ UNORDERED = {"events", "problems", "traces"}
 # Texts that name all parameters or fields of an operation, all methods of a path, or all kinds of problems, definitions or actions.
 ENUMERATION = re.compile(r"there is no parameter '\w*'|unknown field '\w*'|kind: one of |\S+ unknown kind '\w*'|"
                          r"rule \d+: \w+: allowed: publish, |only [A-Z, ]+ is possible$|[A-Z]+(, [A-Z]+)*$")
-# Wrong figures of a release: the field, what it was, and what it must be. Each has a line in CHANGELOG.md.
-CORRECTED = {("nodes[].queued_messages", 13): 9}  # the scene's four dead letters
 # Queues and connectors keep QoS 0 by default. These are the client ids of their sessions; their own objects have none.
 KEEPS_QOS0 = re.compile(r"|\$queue/.+|\$connector/[^/]+")
 # The scene's worker lags only if a waiting job has come within 100 ms of its last acknowledgement. Otherwise the queue has all of them.
@@ -38,7 +36,8 @@ SAME_AS = {"connected; one member of the group is picked; the group keeps the jo
 # In the recorded release, the scene's allow_without_rules covered built-in users.
 OPEN_WITHOUT_ROLE = "this configuration lets a user without a role or a rule use any topic; give the user a role, or set access rules"
 # A new installation has the newest cluster version, which was this one in the recorded release.
-RECORDED_VERSION = 4
+RECORDED_VERSION = 5
+NEW_IN_FORMAT = "quotas_from_disk 1\n"
 
 
 def kind_of(value):
@@ -144,10 +143,14 @@ def expected_now(old, path):
             old = old | {name: True for name in ("queue_qos0", "upgrade_qos0") if old.get(name) is False}
         return without_open_users(old)
     if isinstance(old, str):  # a backup's file FORMAT, or its end
-        return old.replace(f"ersion {RECORDED_VERSION}\npartitions ", f"ersion {NEWEST}\npartitions ")
+        return re.sub(rf"ersion {RECORDED_VERSION}(\npartitions \d+\n)", rf"ersion {NEWEST}\1{NEW_IN_FORMAT}", old)
+    if path == "nodes[].files.FORMAT":
+        return old + len(NEW_IN_FORMAT)
+    if path == "checks[].trial.warnings":  # length() has become right for JSON
+        return [each for each in old if "length() counts" not in each]
     if path in ("cluster_version", "newest_cluster_version") and old == RECORDED_VERSION:
         return NEWEST
-    return CORRECTED.get((path, old), old) if isinstance(old, int) else old
+    return old
 
 
 def differences(old, new, known, path=""):

@@ -32,7 +32,7 @@ class Scene(Deployment):
 
     def __init__(self, folder, kind, binary, web_url, logins=None):
         folder.mkdir()
-        super().__init__(folder, kind, {"cluster.lease_seconds": 3} if kind == "etcd" else {}, str(binary))
+        super().__init__(folder, kind, {"cluster.lease_seconds": 3, "cluster.copies": 2} if kind == "etcd" else {}, str(binary))
         self.names, self.web_url, self.logins = self.names[:3 if kind == "etcd" else 2], web_url, logins
         self.devices = {name: ("127.0.0.1", free_port()) for name in self.names}
         self.bridge_port = free_port()

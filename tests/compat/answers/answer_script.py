@@ -146,7 +146,7 @@ def change_messages(ask):
 
 def change_clients(ask):
     ask.each("DELETE clients/sensor/connection", "DELETE clients/sleeper/connection", "DELETE clients/nobody/connection",
-             "DELETE clients/narrow/session", "DELETE clients/nobody/session")
+             "DELETE clients/narrow/session", "DELETE clients/nobody/session", "DELETE sessions?offline_for_seconds=86400")
     ask("POST bans", {"user_name": "eve", "until": "2099-01-01T00:00:00Z", "note": "loud"})
     ask("POST bans", {"client_id": "banned"})
     for wrong in ({"client_id": "a", "user_name": "b"}, {"client_id": "a", "seconds": 1, "until": "2099-01-01T00:00:00Z"},
@@ -251,6 +251,24 @@ def follow_a_publish(ask):
 def look_for_a_stream(ask):
     ask.each("GET streams", "GET streams/none/messages", "POST streams/none/replays?into=queue/none&since=1h",
              "DELETE streams/none/replays?into=queue/none")
+
+
+def replay_a_stream(ask):
+    ask.scene.change("PUT", "definitions/streams/past", {"from": ["past/#"], "max_bytes": "1MiB"})
+    ask.scene.until("streams/past/messages")
+    for _ in range(3):
+        ask.scene.change("POST", "publish", {"topic": "past/1", "payload": "x", "qos": 1})
+    ask.scene.change("PUT", "definitions/queues/short", {"from": "past/#", "max_messages": 1})  # so the replay does not end
+    ask.scene.until("queues/short", waiting=0)
+    ask.each("GET streams/past/messages", "POST streams/past/replays?into=queue/short&since=earliest",
+             "DELETE streams/past/replays?into=queue/short")
+
+
+def withdraw_from_a_paused_rule(ask):
+    ask.scene.change("POST", "connectors/rule/pause")
+    ask.scene.until("connectors/rule", state="paused")
+    ask.scene.change("POST", "publish", {"topic": "in/1", "payload": "{}", "qos": 1})
+    ask("DELETE connectors/rule/queue?id=<id>", id=ask("GET connectors/rule/queue")["messages"][0]["id"])
 
 
 def vary_readings(ask):
@@ -379,7 +397,7 @@ def of_one_node(ask):
     vary_readings(ask)
     change(ask)
     for part in (withdraw_from_a_connector, follow_a_publish, vary_changes_of_messages, vary_changes_of_users, vary_changes_of_the_node,
-                 look_for_a_stream):
+                 look_for_a_stream, replay_a_stream, withdraw_from_a_paused_rule):
         part(ask)
 
 

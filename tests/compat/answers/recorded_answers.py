@@ -81,7 +81,7 @@ def known_fields(recording, operations):
     known = collections.defaultdict(set)
     for name, answer in recording.items():
         known[operations.of(name)].update(answer_forms.fields_of(answer["body"]))
-    for entry in json.loads((HERE.parent / "names/1790aa85.json").read_text())["names"]["API response field"]:
+    for entry in json.loads((HERE.parent / "names/5ea6ad70.json").read_text())["names"]["API response field"]:
         operation, _, field = entry.rpartition(" ")
         known[operation].add(field)
     return known
