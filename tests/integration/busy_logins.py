@@ -24,7 +24,8 @@ BUSY = 0x89
 FAR_FUTURE = 4_000_000_000
 WEB_QUEUE, TOPIC_QUEUE, QUESTIONS_OF_ONE = 1_000, 20_000, 64  # the broker's constants
 MAX_CONNECTIONS, MAX_HANDSHAKES = 100, 50  # of the listeners "small" and "hog-small"
-QUERY = "SELECT password_hash, salt FROM devices, pg_sleep(CASE name WHEN 'slow' THEN 0.05 ELSE 0 END) WHERE name = ${username}"
+QUERY = ("SELECT password_hash, salt, ${tenant} AS tenant FROM devices, pg_sleep(CASE name WHEN 'slow' THEN 0.05 ELSE 0 END) "
+         "WHERE name = ${username}")
 
 
 def pbkdf2(iterations, password=None):

@@ -113,6 +113,7 @@ def test_one_client_and_its_end(cluster, node, name):
     assert client.expect(DISCONNECT).reason == 0x98
     api(node, f"/api/v1/clients/{quoted(client_id)}/connection", "DELETE", status=404)
     assert not api(node, f"/api/v1/clients/{quoted(client_id)}")["connected"], "the session stays"
+    assert api(node, "/api/v1/sessions", "DELETE", prefix=client_id, offline_for_seconds=3600)["sessions"] == 0
     again = cluster.join("c", client_id, lasting=True)
     assert api(node, f"/api/v1/clients/{quoted(client_id)}/session", "DELETE") == {"deleted": True}
     assert again.expect(DISCONNECT).reason == 0x98

@@ -70,5 +70,5 @@ def test_a_range_stands_for_all_nodes(tmp_path):
     assert done.returncode == 0, done.stderr
     assert "mq-0=mq-0.mq-peers:7883,mq-1=mq-1.mq-peers:7883,mq-2=mq-2.mq-peers:7883" in done.stdout
     file = tmp_path / "broker.yaml"
-    file.write_text('node: {id: mq-1}\ncluster: {listen: "127.0.0.1:7883", peers: ["mq-{0..2}=mq-{0..2}.mq-peers:7883"]}\n')
+    file.write_text('data_dir: ""\nnode: {id: mq-1}\ncluster: {listen: "127.0.0.1:7883", peers: ["mq-{0..2}=mq-{0..2}.mq-peers:7883"]}\n')
     assert subprocess.run([program(), "--check-config", "--config", file], capture_output=True, timeout=60).returncode == 0

@@ -289,7 +289,7 @@ class Pair:
             (folder / name).mkdir()
             config = self.config() if name == "a" else self.config(url=fields["url"].replace("PORT", "0"))
             arguments = ["--config", str(folder / name / "config"), "--node-id", name, "--cluster-listen", f"127.0.0.1:{port}", "--peers",
-                         peers, "--admin-listen", "127.0.0.1:0", "--shards", "2"]
+                         peers, "--admin-listen", "127.0.0.1:0", "--shards", "2", "--data-dir", ""]
             (folder / name / "config").write_text(config + "reload.watch: false\n")
             node = Server(folder / name)
             node.command, node.address = [program(), *arguments], ("127.0.0.1", port)

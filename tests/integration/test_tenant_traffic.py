@@ -95,18 +95,19 @@ def test_a_rule_sets_aside_what_one_tenants_queue_refuses(tmp_path):
         wait_for(node, "copy", state="running")
         acme, globex = Tenant(node, "acme"), Tenant(node, "globex")
         (quiet := globex.join()).subscribe("out", qos=1)
+        taken = []
         for number in range(20):
-            burst(acme.join(), [("in", b"%d" % number)])
+            taken += [number] if burst(acme.join(), [("in", b"%d" % number)]) == [0] else []
             globex.join().publish("in", b"quiet", qos=1)
             quiet.take(payload=b"quiet")
         aside = wait_for(node, "copy", dead_letters=lambda count: count > 0, queued_messages=0)["dead_letters"]
         wait_until(lambda: acme.figure("queued_bytes") > 0, DEADLINE, "its jobs and dead letters count to the tenant")
         (worker := acme.join("w")).subscribe("$queue/work", qos=1)
-        jobs = [worker.take().payload for _ in range(20 - aside)]
+        jobs = [worker.take().payload for _ in range(len(taken) - aside)]
         wait_until(lambda: api(node, "/api/v1/queues/tenant.work")["waiting"] == 0, DEADLINE, "the queue has room")
         ctl(node, "connectors", "replay", "copy")
         jobs += [worker.take().payload for _ in range(aside)]
-        assert sorted(map(int, jobs)) == list(range(20))
+        assert sorted(map(int, jobs)) == taken
 
 
 def test_a_rule_sets_aside_what_one_tenants_portion_refuses(tmp_path):

@@ -192,6 +192,7 @@ def test_a_misspelt_queue_and_a_lost_qos2_job_are_reported(tmp_path):
 def test_the_stored_form_opens(tmp_path):
     """See tests/compat/README.md."""
     site, facts = unpack("work-queues", tmp_path)
-    done = set()
-    with site, Worker(site.restart(DECLARATION).nodes["a"].address, done, durable=False):
+    (config := tmp_path / "skeinmq.yaml").write_text(DECLARATION)
+    site.arguments, done = ["--config", str(config)], set()
+    with site, Worker(site.start().wait_whole().nodes["a"].address, done, durable=False):
         wait_until(lambda: done == set(range(facts["jobs"])), DEADLINE, "all jobs are done")
