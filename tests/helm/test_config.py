@@ -145,7 +145,7 @@ def test_every_key_is_one(values):
     """What needs files of others cannot be checked by the broker itself; its keys can."""
     known = subprocess.run([program(), "--print-keys"], capture_output=True, text=True, check=True).stdout
     documents = render("-f", str(values), "--set", "configReload=false")  # so that one file has all keys
-    config = yaml.safe_load(config_of(documents))
+    config = yaml.safe_load(config_of(documents, yaml.safe_load(values.read_text()).get("fullnameOverride", "mq-skeinmq")))
     for list_name in ("listeners", "authentication"):
         for entry in config.pop(list_name):
             assert all(f"`{list_name}[].{key}`" in known for key in entry), entry

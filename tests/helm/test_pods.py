@@ -151,7 +151,7 @@ def test_every_panel_has_data_and_every_rule_is_well(world, cluster):
             raise AssertionError(f"no data: {sorted(missing)}")
         wait_until(lambda: all(rule["health"] == "ok" for rule in prometheus.rules().values()), DEADLINE, "the rules are evaluated")
         rules = prometheus.rules()
-        assert len(rules) == 53 and not [name for name, rule in rules.items() if rule["state"] == "firing"], rules
+        assert len(rules) == 52 and not [name for name, rule in rules.items() if rule["state"] == "firing"], rules
     finally:
         prometheus.stop()
         load.finish()

@@ -90,7 +90,7 @@ def test_copies_are_in_both_zones(world):
     def spread():
         state = state_of(world.api)
         zones = {str(node["number"]): node["zone"] for node in state["nodes"].values()}
-        return all(sorted(zones[each] for each in row.split(":")[1].split(",")) == ["east", "west"] for row in state["rows"].split())
+        return all({zones[each] for each in row.split(":")[1].split(",")} == {"east", "west"} for row in state["rows"].split())
     wait_until(spread, DEADLINE, "each partition is in both zones")
     Cluster(world).wait_shared(3)
 

@@ -17,8 +17,8 @@ PLACEHOLDERS = [(re.compile(pattern), placeholder) for pattern, placeholder in (
 )]
 # Of these fields only the kind is kept: integer, fraction, text or null.
 UNSTEADY = {"bytes", "bytes_in_total", "bytes_out_total", "count_id", "disk_free_bytes", "disk_size_bytes", "expiry_seconds", "last",
-            "memory_bytes", "milliseconds", "next", "oldest_seconds", "packet_id", "password", "revision", "routes", "seconds_left", "sequence",
-            "sockets", "uptime_seconds", "version"}
+            "memory_bytes", "milliseconds", "next", "oldest_seconds", "packet_id", "password", "revision", "routes", "seconds_left",
+            "sequence", "sockets", "uptime_seconds", "version"}
 # These have no number yet in a young node, or a whole one by chance.
 MEASURED = {"p50", "p99", "cpu_seconds_total"}
 # Whether an answer has these depends on how many syncs the last minute has had, and on their speed.

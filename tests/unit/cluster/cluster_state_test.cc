@@ -128,7 +128,7 @@ TEST(ClusterStateTest, WhatMakesNoSenseIsRefusedAsAWhole) {
     return ParseState(text.replace(at, from.size(), to)).status();
   };
   EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"format\":4", "\"format\":5")));
-  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"cluster_version\":5", "\"cluster_version\":6")));
+  EXPECT_TRUE(absl::IsUnimplemented(spoilt("\"cluster_version\":5", "\"cluster_version\":99")));
   EXPECT_TRUE(absl::IsDataLoss(spoilt("\"number\":1", "\"number\":0")));  // two have it
   EXPECT_TRUE(absl::IsDataLoss(spoilt("\"number\":1", "\"number\":512")));
   EXPECT_TRUE(absl::IsDataLoss(spoilt("h:1", "dns:///h:1")));
