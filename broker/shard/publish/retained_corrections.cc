@@ -43,6 +43,9 @@ void RetainedCorrections::CompleteAll() {
 }
 
 void RetainedCorrections::HandOver(session::PartitionId partition, NodeNumber heir) {
+  // A review that is still to come would find the partition's sessions gone.
+  outdated_.ReviewLostConnectionsOf(partition, !failures_.empty() && failures_at_ == kNever);
+  if (!outdated_.cut_off().empty()) ReviewRecentWrites(partition);
   known_.Complete(partition, heir);
   if (known_.WatermarkOf(partition) != kNever) handed_over_[partition] = {heir, env_.now};
   for (const std::string& topic : outdated_.ListOwedTo(partition)) {
@@ -163,11 +166,12 @@ void RetainedCorrections::OnPartitionLoaded(session::PartitionId partition) {
   }
 }
 
-RetainedCorrections::Gaps RetainedCorrections::TakeCutOff() {
+RetainedCorrections::Gaps RetainedCorrections::TakeCutOff(
+    std::optional<session::PartitionId> leaving) {
   Gaps gaps;
   std::erase_if(outdated_.cut_off(), [&](const auto& each) {
     const auto [partition, token] = each.first;
-    const bool served = cluster_.IsServedHere(partition);
+    const bool served = cluster_.IsServedHere(partition) || partition == leaving;
     OutdatedTopics::Gap gap = each.second;
     if (gap.only_recent) gap.since = std::max(gap.since, RecentSince(partition));
     if (served) gaps.emplace(token, gap);
@@ -206,9 +210,9 @@ void RetainedCorrections::ForEachDurable(std::string_view topic, Visit visit) {
   }
 }
 
-void RetainedCorrections::ReviewRecentWrites() {
+void RetainedCorrections::ReviewRecentWrites(std::optional<session::PartitionId> leaving) {
   review_from_ = env_.now + kReviewPauseMs;
-  const Gaps gaps = TakeCutOff();
+  const Gaps gaps = TakeCutOff(leaving);
   if (gaps.empty() && to_review_.empty()) return;
   TimeMs since = kNever;
   for (const auto& [token, gap] : gaps)

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -97,10 +98,11 @@ class RetainedCorrections final
     return outdated_.cut_off().empty() && to_review_.empty() ? kNever : review_from_;
   }
   // Lists the topics whose last write a session may lack after a node's failure.
-  void ReviewRecentWrites();
+  // leaving: a partition that is no longer served, but whose sessions are still here.
+  void ReviewRecentWrites(std::optional<session::PartitionId> leaving = std::nullopt);
   // Returns since when sessions may have missed QoS 0, by their tokens.
   using Gaps = absl::flat_hash_map<uint64_t, OutdatedTopics::Gap>;
-  Gaps TakeCutOff();
+  Gaps TakeCutOff(std::optional<session::PartitionId> leaving);
   // A failure concerns no earlier write.
   TimeMs RecentSince(session::PartitionId partition) const;
   void ReviewKnownValues(const Gaps& gaps);

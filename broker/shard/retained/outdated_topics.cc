@@ -240,6 +240,14 @@ void OutdatedTopics::ReviewLostConnections(bool failed) {
   }
 }
 
+void OutdatedTopics::ReviewLostConnectionsOf(session::PartitionId partition, bool failed) {
+  if (!failed) return;
+  for (const LostConnection& lost : lost_connections_) {
+    if (lost.session.first == partition)
+      cut_off_.try_emplace(lost.session, Gap{lost.connected_at - kQuietMs, true});
+  }
+}
+
 void OutdatedTopics::OnListLost(const session::Session& session, bool planned) {
   if (session.subscriptions.empty()) return;
   if (session.connected()) {

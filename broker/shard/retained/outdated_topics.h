@@ -124,6 +124,8 @@ class OutdatedTopics : private Uses<Env, ClusterMap, ConnectionTable, Subscripti
   void OnConnectionLost(const session::Session& session);
   // Call once a second. failed: a link has ended unplanned in the last RecentWrites::kRecentMs.
   void ReviewLostConnections(bool failed);
+  // The same at once, for a partition that is leaving.
+  void ReviewLostConnectionsOf(session::PartitionId partition, bool failed);
   // What the session had missed was listed by a process that has ended, or in lost mail.
   // planned: that process has stopped as planned, so nothing was under way.
   void OnListLost(const session::Session& session, bool planned);

@@ -61,6 +61,22 @@ TEST_F(LinkCorrectionsTest, AClientThatIsBackBeforeItsEdgeIsMissedGetsItsQos0Val
   Run(20);
 }
 
+TEST_F(LinkCorrectionsTest, ItGetsThemAlsoIfItsPartitionMovesBeforeTheReview) {
+  MissAndTakeOver();
+  Play("crash 1\nwait 1000");
+  node().Give(node().PartitionOf(IdOf(2, "d")), 0);
+  Play(R"(
+    wait 100
+    e< disconnect 0x9c
+    e< closed
+    e> connect id=@d2 keep expiry=9000 keepalive=0 at=0
+    e< connack present
+    wait 1000
+    e< publish c/1 lost retain
+  )");
+  Run(20);
+}
+
 TEST_F(LinkCorrectionsTest, AClientGetsItsQos0ValuesThoughItsEdgeLosesALinkWhileItDrains) {
   MissAndTakeOver();
   node().Tell(2, EvictionChanged{.node = 1, .planned = true});
