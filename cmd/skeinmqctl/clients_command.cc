@@ -205,7 +205,7 @@ int DeleteOfflineClients(AskedNode& node, ops::DeleteSessions::Parameters query,
     const auto pass = node.Ask<ops::DeleteSessions>({query});
     if (!pass && all.sessions > 0) node.Note(SessionsText(all) + " deleted before that");
     if (!pass) return node.code;
-    const ops::SessionCounts before = std::exchange(all, *pass);
+    const ops::DeletedSessions before = std::exchange(all, *pass);
     all.sessions += before.sessions;
     all.messages += before.messages;
     all.bytes += before.bytes;

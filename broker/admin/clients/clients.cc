@@ -137,7 +137,8 @@ struct ClientFindings {
     ops::Time left;
     for (const auto& each : parts.answers) {
       if (each.value && !session)
-        session = ops::ClientDetail{*each.value, each.value->subscription_list};
+        session = ops::ClientDetail{static_cast<const ops::Client&>(*each.value),
+                                    each.value->subscription_list};
       const auto miss = ops::Decode<ops::GetClient::PartWithoutSession>(each.response.body);
       if (!miss.ok()) continue;
       MergeEvidence(*miss, &evidence);

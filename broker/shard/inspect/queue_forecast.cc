@@ -81,8 +81,9 @@ struct QueueForecast::Outlook {
                                               : 2 * final_held < other.final_held;
   }
   auto Order() const {
-    const double left = grows ? seconds : kNoEnd;
-    const auto rough_seconds = RoughSize(static_cast<uint64_t>(std::min(left, 1e18)));
+    constexpr double kFar = 1e18;
+    const auto rough_seconds =
+        RoughSize(static_cast<uint64_t>(grows ? std::min(seconds, kFar) : kFar));
     return std::tuple(!load->refusing, rough_seconds, ~RoughSize(load->bytes),
                       std::string_view(load->client_id));
   }
