@@ -27,9 +27,10 @@ inline std::optional<std::string> FindSuccessor(const Env& env, const ClusterMap
   if (cluster.has_others()) {
     const std::string_view name = routing::ParseFilter(group).share_name;
     env.Routes()->ForEachMatch(topic, [&](std::string_view filter, auto shares) {
-      if (filter != group && routing::ParseFilter(filter).share_name == name &&
-          routing::GroupTraits::Of(shares).declared)
-        successor = filter;
+      if (filter == group || routing::ParseFilter(filter).share_name != name) return;
+      // The workers of a removed queue return to an earlier group when their sessions are loaded.
+      const bool earlier = env.declared.WasDeclared(group) && env.declared.WasDeclared(filter);
+      if (routing::GroupTraits::Of(shares).declared || (earlier && !successor)) successor = filter;
     });
   }
   return successor ? successor : env.declared.SuccessorOf(group);

@@ -4,6 +4,7 @@
 // Limits: another group than the last costs a pass over the declared queues.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <string>
@@ -41,6 +42,11 @@ class QueueFinder {
       return latest->from == old.from ? std::nullopt : std::optional(latest->Group());
     }
     return std::nullopt;
+  }
+
+  // Returns true if a queue has had this group before a change or its removal.
+  bool WasDeclared(std::string_view group) const {
+    return std::ranges::any_of(former_, [group](const auto& old) { return old.HasGroup(group); });
   }
 
   // Returns null if the group has none.

@@ -7,6 +7,7 @@
 #include <random>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -194,6 +195,38 @@ TEST_F(JobsInTransitTest, FollowAChangeThatOnlyTheQueuesNodeHasSeen) {
   crew_.Run(200);
   Arrive();
   ExpectAllDone("jobs/+");
+}
+
+// A session that is loaded without the queue's declaration has the filter of its SUBSCRIBE again.
+TEST(RemovedQueueTest, JobsInTransitFollowAWorkerBackToItsFirstFilter) {
+  Crew crew(Declaring({.nodes = 3}));
+  const session::PartitionId partition = crew.node().PartitionOf(crew["worker"].id);
+  const NodeNumber owner = crew.node().OwnerOf(partition);
+  for (int key = 0; key < Crew::kKeys; ++key)
+    crew["publisher" + std::to_string(key)].shard = (owner + 1) % 3;
+  crew.Join("worker");
+  crew.Leave("worker");
+  Declare(&crew, {{"g", "jobs/+"}});
+  Declare(&crew, {});
+  crew.Run(200);
+  std::vector<std::tuple<ShardId, ShardId, Mail>> letters;
+  crew.node().on_mail = [&letters](ShardId from, ShardId to, Mail* mail) {
+    if (!std::holds_alternative<ForwardedPublish>(*mail)) return true;
+    letters.emplace_back(from, to, std::move(*mail));
+    return false;
+  };
+  crew.Publish(4);
+  crew.node().on_mail = nullptr;
+  ASSERT_EQ(letters.size(), 4);
+  crew.node().Copy(partition, (owner + 2) % 3);
+  crew.node().Give(partition, (owner + 2) % 3);
+  crew.Run(200);
+  for (auto& [from, to, mail] : letters)
+    crew.node().Bring(from, to, std::move(mail));
+  crew.Connect("worker");
+  crew.Run(5'000);
+  EXPECT_EQ(crew.acknowledged().size(), 4);
+  EXPECT_EQ(crew.Sorted(), Numbers(1, 4));
 }
 
 TEST_F(JobsInTransitTest, FollowTheirQueueWhenTheirLinkBreaks) {
