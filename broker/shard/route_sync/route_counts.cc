@@ -38,7 +38,7 @@ bool RouteCounts::OnUnsubscribing(const Session& session, FilterId filter) {
 bool RouteCounts::IsWanted(FilterId filter, routing::Destination to) const {
   if (!subscriptions_.IsPlain(filter)) return false;
   const auto& members = subscriptions_.members(filter);
-  if (members.size() > 1) return counts_.contains(Key(filter, to));
+  if (members.size() > 1 && cluster_.clustered()) return counts_.contains(Key(filter, to));
   return KeyOf(sessions_[members[0].session], filter).second == to;
 }
 

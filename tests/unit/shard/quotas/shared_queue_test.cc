@@ -240,6 +240,21 @@ TEST(SharedQueueGapsTest, CutsBesideAGapMakeNoNewOne) {
   test.ExpectToDrain({1});
 }
 
+TEST(SharedRefusingQueueTest, SubscribersOfARefusedFilterKeepTheirRoute) {
+  SharedQueue test({.shards = 2}, /*busy_quota=*/50'000);
+  test.scene().Away({"backend", "tenants/+/up", 1, "backend"});
+  for (const char* const id : {"first", "second"})
+    test.scene().Listen({id, "tenants/busy/up", 1, "", false});
+  for (int round = 0; round < 10; ++round) {
+    test.Send("busy", 50);
+    test.Look();
+  }
+  ASSERT_THAT(test.Send("busy", 1), testing::IsEmpty());
+  test.scene().Drain("backend");
+  test.Look();
+  EXPECT_THAT(test.scene().node().CompareRoutes(), testing::IsEmpty());
+}
+
 TEST(SharedRefusingQueueTest, AQueueOfOneTenantTakesItsWholeBound) {
   NodeOptions options;
   options.queue_rules = {
