@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace skein::routing {
 
@@ -34,6 +35,14 @@ constexpr Fullness FullnessOf(uint32_t weight) {
   const uint32_t mark = weight % 16;  // for the higher bits see GroupWeight
   const bool marked = mark % 2 == 1 && mark / 2 < kFullnessCount;
   return marked ? static_cast<Fullness>(mark / 2) : Fullness::kNone;
+}
+
+// Set in the weight of a plain route behind which there are only connectors and rules.
+inline constexpr uint32_t kOnlyConnectors = 16;
+
+// Returns true if a client or a queue is behind the route.
+constexpr bool LeadsToReceiver(std::string_view filter, uint32_t weight) {
+  return filter.starts_with("$share/") || (weight & kOnlyConnectors) == 0;
 }
 
 }  // namespace skein::routing

@@ -289,7 +289,9 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     return true;
   }
   connection.connected_at = env_.now;
-  history_.NoteConnected(connection, *session, present ? "session present" : "");
+  const char* const fresh =
+      connect.clean_start ? "new session: clean start" : "new session: none was stored";
+  history_.NoteConnected(connection, *session, present ? "session present" : fresh);
   env_.Log(LogLevel::kDebug, "client.connected",
            {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
   auto_subscribe_(connection, grant, &gate);

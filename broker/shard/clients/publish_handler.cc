@@ -348,9 +348,10 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
   mqtt::MessagePtr message = MakeMessage(connection, session);
   if (MustDelay(session)) return Delay(connection, session, std::move(message));
   if (publish_.qos == Qos::kAtMostOnce) {
-    if (dispatcher_.Publish(message, nullptr).matched) return;
+    const Dispatcher::Outcome outcome = dispatcher_.Publish(message, nullptr);
+    if (IsWanted(outcome, *message, connection.http)) return;
     // What is retained is not lost.
-    if (!publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
+    if (!outcome.matched && !publish_.retain) env_.stats.Drop(DropReason::kNoSubscriber);
     return TellFateOfQos0(connection, ReasonCode::kNoMatchingSubscribers);
   }
   const bool once = publish_.qos == Qos::kExactlyOnce;
@@ -363,7 +364,7 @@ void PublishHandler::Deliver(Connection& connection, Session& session) {
     env_.stats.Drop(DropReason::kNoSubscriber);
   ReasonCode reason = ReasonCode::kSuccess;
   if (outcome.retained_full && connection.hears_refusals()) reason = ReasonCode::kQuotaExceeded;
-  if (connection.v5() && !outcome.retained_full && !outcome.matched)
+  if (connection.v5() && !outcome.retained_full && !IsWanted(outcome, *message, connection.http))
     reason = ReasonCode::kNoMatchingSubscribers;
   if (connection.internal && !once && !outcome.refused) [[unlikely]] {
     // What refuses only during the delivery is the tenant's portion of a shared queue.
@@ -414,6 +415,7 @@ void PublishHandler::Delay(Connection& connection, Session& session, mqtt::Messa
   delayed.dedup = DedupIdOf(session);
   delayed.will_partition = WillPartitionOf(session, *delayed.message);
   delayed.v5 = connection.hears_refusals();
+  delayed.http = connection.http;
   delayed.lsn = journal_.last();
   ++delayed_of_[session.token()];
   if (publish_.qos == Qos::kAtMostOnce) return;
@@ -460,7 +462,8 @@ void PublishHandler::Release(Delayed delayed) {
     tracker_.Find(delayed.number)->half_delivered |= IsHalfDelivered(delayed.dedup);
     RefuseDelayedOf(delayed.message->publisher());
   }
-  tracker_.Find(delayed.number)->unwanted = delayed.v5 && !outcome.matched;
+  tracker_.Find(delayed.number)->unwanted =
+      delayed.v5 && !IsWanted(outcome, *delayed.message, delayed.http);
   tracker_.Answer(tracker_.Asked(delayed.number), gate.lsn,
                   gate.refused || (delayed.v5 && outcome.retained_full));
 }

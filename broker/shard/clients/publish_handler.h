@@ -65,6 +65,7 @@ class PublishHandler final : public Module,
     DedupId dedup;
     session::PartitionId will_partition = kNoPartition;
     bool v5 = false;
+    bool http = false;
     bool refused = false;  // one before it was, see Connection::refusing
   };
 
@@ -100,6 +101,11 @@ class PublishHandler final : public Module,
   void AnswerRefused(Connection& connection, mqtt::ReasonCode reason);
   void Trace(const Connection& connection, const session::Session& session, trace::Step step,
              std::string_view why);
+  // A caller by HTTP asks whether a device gets its message. To a device, a connector is a
+  // subscriber.
+  bool IsWanted(const Dispatcher::Outcome& outcome, const mqtt::Message& message, bool http) {
+    return http ? dispatcher_.FindsReceiver(outcome, message) : outcome.matched;
+  }
   // The client repeats a message for which DoubtfulAcks may have closed its last connection.
   bool IsHalfDelivered(DedupId dedup) const {
     return dedup.repeated && !cluster_.MayPromise(env_.now);

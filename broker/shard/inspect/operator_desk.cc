@@ -57,7 +57,7 @@ std::shared_ptr<OperatorDesk::Sent> OperatorDesk::Publish(mqtt::MessagePtr messa
     options.dedup.id = dispatcher_.NewDedupId();  // so that no correction repeats it
   const publish::Dispatcher::Outcome outcome =
       dispatcher_.Publish(message, waits ? &gate : nullptr, options);
-  sent->matched = outcome.matched;
+  sent->matched = dispatcher_.FindsReceiver(outcome, *message);
   sent->retained_full = outcome.retained_full;
   sent->refused = gate.refused;
   sent->lsn = gate.lsn;

@@ -35,18 +35,32 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* g
     return Refuse(*message, DropReason::kDiskFull, gate);
   const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
                                                 : PublishHere(message, gate, options);
-  if (!outcome.matched && !outcome.refused) OnUnmatched(message, gate, options);
+  if (outcome.refused) return outcome;
+  if (!outcome.matched && tracing_.on()) [[unlikely]]
+    tracing_.NoteStep(trace::Step::kNoRoute, *message,
+                      {.why = "no subscription on any node matches"});
+  if (gate != nullptr && receipts_.Covers(*message) && !message->retain() &&
+      !FindsReceiver(outcome, *message))
+    IssueNoSubscriber(message, gate, options);
   return outcome;
+}
+
+[[gnu::noinline]] bool Dispatcher::FindsReceiver(const Outcome& outcome,
+                                                 const mqtt::Message& message) {
+  if (!outcome.matched) return false;
+  if (!cluster_.has_others()) return fanout_.HasReceiver(message.topic());
+  bool found = !cluster_.routes_missing().empty();
+  env_.Routes()->ForEachMatch(message.topic(), [&](std::string_view filter, auto shares) {
+    for (const routing::RouteTable::Share& share : shares)
+      found |= routing::LeadsToReceiver(filter, share.weight);
+  });
+  return found;
 }
 
 // This shard may own no partition that could store the receipt. So the receipt is published in the
 // message's place, and the publisher's acknowledgement waits for it.
-[[gnu::noinline]] void Dispatcher::OnUnmatched(const mqtt::MessagePtr& message, Gate* gate,
-                                               const Options& options) {
-  if (tracing_.on()) [[unlikely]]
-    tracing_.NoteStep(trace::Step::kNoRoute, *message,
-                      {.why = "no subscription on any node matches"});
-  if (gate == nullptr || message->retain() || !receipts_.Covers(*message)) return;
+[[gnu::noinline]] void Dispatcher::IssueNoSubscriber(const mqtt::MessagePtr& message, Gate* gate,
+                                                     const Options& options) {
   const PublicationId open = options.number != kNoPublication ? options.number : gate->publication;
   const PublicationId number =
       open != kNoPublication ? open : tracker_.Open(message, options.dedup.id);

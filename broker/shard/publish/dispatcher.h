@@ -66,6 +66,10 @@ class Dispatcher
   Outcome Publish(const mqtt::MessagePtr& message, const Options& options,
                   std::function<void(bool refused)> done);
 
+  // Returns true if a client or a queue wants the message that Publish() has just taken.
+  // Connectors, rules and streams only observe it.
+  bool FindsReceiver(const Outcome& outcome, const mqtt::Message& message);
+
   struct RoomVerdict {
     std::optional<FullQueue> refused;
     bool nearly_full = false;  // the client should be throttled
@@ -121,7 +125,7 @@ class Dispatcher
   bool FollowsQos0(const Forwarder::Plan& plan, const mqtt::Message& message);
   // PublishEverywhere() for a QoS 1 message that gets receipts.
   Outcome PublishOnce(const mqtt::MessagePtr& message, Gate* gate, Options options);
-  void OnUnmatched(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
+  void IssueNoSubscriber(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   void LogNotRetained(const mqtt::Message& message);
   void TraceMatched(const mqtt::Message& message, const Forwarder::Plan* plan);
   void TraceDropped(const mqtt::Message& message, DropReason reason);

@@ -65,6 +65,17 @@ bool Fanout::Match(const mqtt::Message& message) {
   return sliced_;
 }
 
+bool Fanout::HasReceiver(std::string_view topic) {
+  routing::SubscriptionTable::Matches matches;
+  env_.steps += subscriptions_.Match(topic, &matches);
+  const auto receives = [this](const routing::Subscriber& each) {
+    return !sessions_[each.session].of_connector();
+  };
+  return !matches.shared.empty() || std::ranges::any_of(matches.plain, [&](const auto* list) {
+    return std::ranges::any_of(*list, receives);
+  });
+}
+
 bool Fanout::Deliver(Publication* publication, const Asker& asker, const PartitionSet& unserved) {
   if (receivers_ == 0) return false;
   const bool retained = publication->message->retain();

@@ -87,6 +87,9 @@ class Fanout final : public Module,
   // all of their members are here.
   routing::Fullness FullnessFor(std::string_view topic, uint64_t cost, const session::Session* own);
 
+  // Returns true if a shared group, or a subscriber that is no connector, matches on this shard.
+  bool HasReceiver(std::string_view topic);
+
   // A stream of this shard. It has no subscription and no route; Match() adds it to the receivers.
   struct Tap {
     std::vector<std::string> from;

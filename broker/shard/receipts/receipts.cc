@@ -12,6 +12,7 @@ void Receipts::EndUnmatched(const ForwardedPublish& mail, publish::DedupWindow* 
   // Stale routes are removed in slices. No subscription matched here, so a route to here is stale.
   env_.Routes()->ForEachMatch(mail.message->topic(), [&](std::string_view filter, auto shares) {
     for (const routing::RouteTable::Share& share : shares) {
+      if (!routing::LeadsToReceiver(filter, share.weight)) continue;
       const routing::Destination to = share.destination;
       wanted |= ClusterMap::IsPartition(to)
                     ? !partitions.Has(ClusterMap::PartitionOf(to)) || filter.starts_with("$share/")

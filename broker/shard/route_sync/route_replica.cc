@@ -25,12 +25,13 @@ bool IsShared(std::string_view filter) {
 }  // namespace
 
 uint32_t RouteReplica::PlainWeightOf(const Key& route) const {
+  const uint32_t flag = counts_.HasOnlyConnectors(route) ? routing::kOnlyConnectors : 0;
   const auto found = marked_routes_.find(route);
-  if (found == marked_routes_.end()) return 1;
+  if (found == marked_routes_.end()) return flag | 1;
   size_t fullest = routing::kFullnessCount - 1;
   while (fullest > 0 && found->second[fullest] == 0)
     --fullest;
-  return routing::WeightOf(static_cast<Fullness>(fullest));
+  return flag | routing::WeightOf(static_cast<Fullness>(fullest));
 }
 
 bool RouteReplica::Mark(const Session& session, FilterId filter, Fullness fullness) {
@@ -44,7 +45,7 @@ bool RouteReplica::Mark(const Session& session, FilterId filter, Fullness fullne
     ++marked_routes_[route][static_cast<size_t>(fullness)];
   }
   const uint32_t weight = PlainWeightOf(route);
-  if (weight == 1) marked_routes_.erase(route);
+  if (routing::FullnessOf(weight) == Fullness::kNone) marked_routes_.erase(route);
   return weight != before;
 }
 
@@ -100,11 +101,14 @@ void RouteReplica::OnSubscribed(const Session& session, FilterId filter) {
   const Destination to = cluster_.RouteTo(session.key);
   if (IsShared(text)) return OnGroup(text, to);
   if (unwanted_.searching()) unwanted_.OnSubscribed(text, to);
-  if (!counts_.OnSubscribed(session, filter)) return;
+  const RouteCounts::Change change = counts_.OnSubscribed(session, filter);
+  if (change == RouteCounts::Change::kNone) return;
+  const uint32_t weight = PlainWeightOf({filter, to});
   Loading* const loading = session.recorded() ? loading_.Find(session.key.partition) : nullptr;
-  if (loading == nullptr) return Announce(text, to, 1);
+  if (loading == nullptr || change == RouteCounts::Change::kWeight)
+    return Announce(text, to, weight);
   loading->untold.push_back(filter);
-  loading->digest += routing::RouteHash(text, 1);
+  loading->digest += routing::RouteHash(text, weight);
 }
 
 void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
@@ -115,7 +119,10 @@ void RouteReplica::OnUnsubscribing(const Session& session, FilterId filter) {
   if (IsShared(text)) return Announce(text, to, owners_.WeightOf(text, to, &session));
   if (session.fullness != Fullness::kNone && Mark(session, filter, Fullness::kNone))
     Announce(text, to, PlainWeightOf({filter, to}));
-  if (!counts_.OnUnsubscribing(session, filter)) return;
+  const RouteCounts::Change change = counts_.OnUnsubscribing(session, filter);
+  if (change == RouteCounts::Change::kNone) return;
+  if (change == RouteCounts::Change::kWeight)
+    return Announce(text, to, PlainWeightOf({filter, to}));
   session.connected() ? Announce(text, to, 0) : WithdrawLater(text, to);
 }
 
@@ -142,7 +149,7 @@ std::optional<RouteChange> RouteReplica::SetOwn(std::string_view filter, Destina
     if (!cluster_.IsMine(change.partition)) return std::nullopt;
     if (Loading* const loading = loading_.Find(change.partition)) loading->told = true;
   } else if (quota_.refused_filters.contains(filter)) {
-    weight = std::max(weight, routing::WeightOf(Fullness::kQueue));
+    weight = routing::WeightOf(std::max(routing::FullnessOf(weight), Fullness::kQueue));
   }
   Set(filter, to, weight);
   change.weight = weight;

@@ -1,6 +1,7 @@
 // The harness' part about several nodes: links, deaths, the coordinator, and what tests compare.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_format.h"
@@ -326,6 +327,7 @@ Node::Routes Node::RoutesOfSessions() const {
     if (!Alive(index)) continue;
     ShardState& state = cores_[index]->state();
     std::map<Routes::key_type, routing::GroupWeight> groups;
+    std::set<Routes::key_type> with_clients;
     state.sessions.ForEach([&](const session::Session& session) {
       const routing::Destination to = state.cluster.RouteTo(session.key);
       for (const auto& [filter, handle] : session.subscriptions) {
@@ -346,12 +348,14 @@ Node::Routes Node::RoutesOfSessions() const {
         group.fullness = first    ? own
                          : shared ? std::min(group.fullness, own)
                                   : std::max(group.fullness, own);
-        routes[key] = shared ? group.Encode() : routing::WeightOf(group.fullness);
+        if (!session.of_connector()) with_clients.insert(key);
+        const uint32_t flag = with_clients.contains(key) ? 0 : routing::kOnlyConnectors;
+        routes[key] = shared ? group.Encode() : flag | routing::WeightOf(group.fullness);
       }
     });
     for (const std::string& filter : state.quota.refused_filters) {
       uint32_t& weight = routes[{filter, ClusterMap::ToRoute(state.cluster.self())}];
-      weight = std::max(weight, routing::WeightOf(routing::Fullness::kQueue));
+      weight = routing::WeightOf(std::max(routing::FullnessOf(weight), routing::Fullness::kQueue));
     }
   }
   return routes;

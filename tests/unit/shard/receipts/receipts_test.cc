@@ -338,6 +338,66 @@ TEST_F(ReceiptsTest, NoSubscriberIsReportedAlsoIfTheSubscriptionEndsOnTheWay) {
   EXPECT_THAT(Collect(), ElementsAre("c/1 no_subscriber", "c/2 no_subscriber"));
 }
 
+class ReceiptsBesideAConnectorTest : public ReceiptsTest,
+                                     public testing::WithParamInterface<NodeOptions> {
+ protected:
+  // The connector shares the device's partition, so that both stand behind one route.
+  void AddArchive() {
+    namespace wire = testing_support;
+    constexpr auto kVersion = mqtt::ProtocolVersion::k311;
+    std::string id = "$connector/archive";
+    while (node().PartitionOf(id) != node().PartitionOf("d"))
+      id += "s";
+    const ShardId owner = node().nodes() > 1 ? node().OwnerOf(node().PartitionOf(id)) : 0;
+    const int link = node().Open(owner, /*internal=*/true);
+    node().Feed(link,
+                wire::EncodeConnect({.version = kVersion, .clean_start = false, .client_id = id}) +
+                    wire::EncodeSubscribe(kVersion, 1, {{"c/#", Qos::kAtLeastOnce}}));
+    node().Settle();
+    node().Drop(link);
+    node().Settle();
+    archive_ = id;
+  }
+  void ExpectTrueRoutes() {
+    if (node().shards() > 1) {
+      EXPECT_THAT(node().CompareRoutes(), IsEmpty());
+    }
+  }
+
+  std::string archive_;
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, ReceiptsBesideAConnectorTest,
+                         testing::Values(NodeOptions{}, NodeOptions{.shards = 2},
+                                         NodeOptions{.nodes = 3}));
+
+TEST_P(ReceiptsBesideAConnectorTest, OnlyAClientCountsAsASubscriber) {
+  Begin(GetParam());
+  AddArchive();
+  ExpectTrueRoutes();
+  Play("p> publish 1 c/1 m q1\np< puback 1\nd< publish c/1 m q1 #1\nd> puback 1");
+  Play("d> unsubscribe 2 c/#\nd< unsuback 2 0x00");
+  ExpectTrueRoutes();
+  Queue("2");
+  Play("d> subscribe 3 c/# q1\nd< suback 3 0x01\nd drops");
+  ExpectTrueRoutes();
+  Queue("3");
+  EXPECT_THAT(Collect(), ElementsAre("c/1 acknowledged sent", "c/2 no_subscriber"));
+  EXPECT_EQ(node().session(archive_)->waiting_messages(), 3U);
+}
+
+TEST_P(ReceiptsBesideAConnectorTest, AnExpiredSessionIsNoSubscriberAlsoAfterARestart) {
+  Begin(GetParam());
+  AddArchive();
+  Play("d drops\np drops");
+  node().Advance(101'000);
+  node().Crash();
+  node().Advance(1'000);
+  ExpectTrueRoutes();
+  Play("p> connect\np< connack");
+  Queue("1");
+  EXPECT_THAT(Collect(), ElementsAre("c/1 no_subscriber"));
+}
+
 TEST_F(ReceiptsTest, AMessageThatExpiresInTheOutboxHasAReceiptAndIsNotSent) {
   Begin({.nodes = 2, .fixed = true});
   const NodeNumber owner = node().OwnerOf(node().PartitionOf("d"));
