@@ -100,8 +100,12 @@ absl::StatusOr<const nlohmann::json*> Values::Find(const std::vector<std::string
   if (json_ == nullptr) {
     const rules::Decoded* const decoded = delivery_.decoded.get();
     if (decoded != nullptr && !decoded->status.ok()) return decoded->status;
+    const std::string_view text =
+        decoded != nullptr ? decoded->json : PayloadText(delivery_.message->payload());
+    const std::optional<std::string> repaired =
+        text.size() <= kMaxJsonBytes ? RepairedJson(text) : std::nullopt;
     absl::StatusOr<nlohmann::json> read =
-        ReadJson(decoded != nullptr ? decoded->json : PayloadText(delivery_.message->payload()),
+        ReadJson(repaired ? *repaired : text,
                  {.subject = "the payload", .max_bytes = kMaxJsonBytes, .payload = true});
     if (!read.ok()) return read.status();
     json_ = std::make_shared<nlohmann::json>(*std::move(read));

@@ -9,7 +9,7 @@ skein_library(formats UNIT adapters
     formats/sparkplug.cc
   COLD_SOURCES formats/schema.cc
   PUBLIC_DEPS skein::mqtt absl::statusor
-  DEPS skein::base skein::json skein::routing absl::int128 absl::str_format absl::strings absl::time protobuf::libprotobuf)
+  DEPS skein::base skein::json skein::payload skein::routing absl::int128 absl::str_format absl::strings absl::time protobuf::libprotobuf)
 
 # SQL on one message, for the rules of connectors and the checks of shards.
 skein_library(rules UNIT adapters

@@ -261,14 +261,18 @@ absl::Status MessageTable::Decode() {
 }
 
 std::string_view MessageTable::PayloadAsText() const {
-  return input_->format != nullptr ? decoded_ : connectors::PayloadText(input_->message.payload);
+  return decoded_.empty() ? connectors::PayloadText(input_->message.payload) : decoded_;
 }
 
 absl::StatusOr<const Json*> MessageTable::ParsePayload() {
   if (payload_.json != nullptr) return payload_.json.get();
   RETURN_IF_ERROR(CheckPayloadSize());
-  if (input_->format != nullptr) RETURN_IF_ERROR(Decode());
   const std::string_view bytes = input_->message.payload;
+  if (input_->format != nullptr) {
+    RETURN_IF_ERROR(Decode());
+  } else {
+    decoded_ = connectors::RepairedJson(connectors::PayloadText(bytes)).value_or("");
+  }
   Budget::Charge((input_->format != nullptr ? decoded_.size() : bytes.size()) /
                  kParsedBytesPerStep);
   const std::string_view text = PayloadAsText();

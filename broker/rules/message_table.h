@@ -67,7 +67,7 @@ class MessageTable {
   const size_t max_payload_bytes_;
   const Input* input_ = nullptr;
   FieldNotes notes_;
-  std::string decoded_;  // by the input's format
+  std::string decoded_;  // by the input's format, or by RepairedJson(); else empty
   size_t failed_steps_ = 0;
   Parsed payload_;
   Parsed argument_;  // the last one

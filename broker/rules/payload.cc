@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
@@ -31,13 +32,30 @@ std::string_view PayloadText(std::string_view payload) {
   if (text.size() == payload.size()) return payload;
   const bool only_nuls_follow = payload.find_first_not_of('\0', nul) == payload.npos;
   if (only_nuls_follow && IsPrintableText(text)) return text;
-  const bool structured = WithoutBlanks(text).find_first_of("{[") == 0;
-  return structured && IsJson(text) ? text : payload;
+  return BeginsLikeJson(text) && (IsJson(text) || RepairedJson(text)) ? text : payload;
+}
+
+bool BeginsLikeJson(std::string_view text) {
+  const std::string_view trimmed = WithoutBlanks(text);
+  return trimmed.starts_with('{') || trimmed.starts_with('[');
+}
+
+std::string WithBadUtf8Replaced(std::string_view text) {
+  return ReadJson(JsonText(nlohmann::json(text))).value().get<std::string>();
+}
+
+std::optional<std::string> RepairedJson(std::string_view text) {
+  if (!BeginsLikeJson(text) || mqtt::IsUtf8Payload(text)) return std::nullopt;
+  std::string repaired = WithBadUtf8Replaced(text);
+  return IsJson(repaired) ? std::optional(std::move(repaired)) : std::nullopt;
 }
 
 Payload Payload::Read(std::string_view bytes) {
   const std::string_view text = PayloadText(bytes);
-  return {bytes, text, IsJson(text)};
+  std::optional<std::string> json = RepairedJson(text);
+  if (!json) return {bytes, text, IsJson(text)};
+  const auto repaired = std::make_shared<const std::string>(*std::move(json));
+  return {bytes, *repaired, /*is_json=*/true, /*decoded=*/true, repaired};
 }
 
 absl::Status Payload::CheckObject() const {

@@ -4,6 +4,8 @@
 // has put around the text. Thread: pure.
 #pragma once
 
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +17,16 @@ namespace skein::connectors {
 // JSON object or array, the rest of the buffer is ignored, too. A binary payload is returned whole.
 std::string_view PayloadText(std::string_view payload);
 
+// Returns true if the first character after any blanks opens a JSON object or list.
+bool BeginsLikeJson(std::string_view text);
+
+// Replaces each character that is not UTF-8 with U+FFFD.
+std::string WithBadUtf8Replaced(std::string_view text);
+
+// Returns the result of that if `text` is a JSON object or list whose only fault is such
+// characters.
+std::optional<std::string> RepairedJson(std::string_view text);
+
 struct Payload {
   static Payload Read(std::string_view bytes);
 
@@ -24,7 +36,8 @@ struct Payload {
   std::string_view bytes;
   std::string_view text;  // see PayloadText()
   bool is_json = false;   // `text` is exactly one JSON value
-  bool decoded = false;   // a format has made `text` of the bytes
+  bool decoded = false;   // a format or RepairedJson() has made `text` of the bytes
+  std::shared_ptr<const std::string> repaired = nullptr;  // owns `text` in the latter case
 };
 
 // Databases cannot store U+0000 in text. This function replaces it with U+FFFD.

@@ -10,6 +10,12 @@
 namespace skein::rules {
 namespace {
 
+// The long name makes the schema so large that it loses its comments.
+bool CompilesWithoutComments(std::string proto) {
+  static auto* const padding = new ProtoFiles{{std::string(kMaxSchemaBytes, 'a'), ""}};
+  return ShrinkSchema(&proto, padding) && CompileSchema(proto, {}, "").ok();
+}
+
 void FuzzFormat(FormatType type, std::string_view input) {
   static const Format* const usual = new Format(FormatOfType(type));
   if (type != FormatType::kProtobuf || !input.starts_with("syntax")) {
@@ -19,6 +25,7 @@ void FuzzFormat(FormatType type, std::string_view input) {
   const size_t end = input.find('\0');
   const Format own({"f", {"#"}, type, std::string(input.substr(0, end))});
   SKEIN_CHECK(!own.status().ok() || IsSoundResult(own, input.substr(end + 1)));
+  SKEIN_CHECK(CompilesWithoutComments(own.spec().proto) || !own.status().ok());
 }
 
 }  // namespace

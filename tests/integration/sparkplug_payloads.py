@@ -55,6 +55,8 @@ def main():
     payloads = {
         "all types": encoded(spb.NBirth, *(metric(kind, alias, kind, typed.get(kind, value))
                                            for alias, (kind, value) in enumerate(VALUES.items()))),
+        "all types as data": encoded(spb.NData, *(metric(None, alias, kind, typed.get(kind, value))
+                                                  for alias, (kind, value) in enumerate(VALUES.items()))),
         "nested": nested_payload(),
         "birth": encoded(spb.DBirth, metric("offset", 0, "Int16", 1), metric("temperature", 1, "Float", 20)),
         "data": encoded(spb.DData, metric(None, 0, "Int16", -5), metric(None, 1, "Float", 85.5)),

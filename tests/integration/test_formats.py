@@ -103,10 +103,10 @@ def test_the_tutorial_needs_only_the_format(tmp_path, db):  # noqa: F811
             assert apply(site.running, document)["warnings"] == []
         backend = site.guest()
         backend.subscribe("alarms/#", qos=1)
-        publish_all(site, [(TOPIC, READING), (TOPIC, HOT), ("tenants/acme/" + TOPIC, b"")])
-        assert json.loads(backend.take(topic="alarms/sensor-1").payload)["temperature"] == 85
-        site.wait("readings", sent=3)
-        assert sorted(db.column("SELECT celsius FROM readings")) == [0, 21.5, 85]
+        publish_all(site, [(TOPIC, READING), (TOPIC, HOT), ("tenants/acme/" + TOPIC, b""), (TOPIC, b'{"temperature": 90.5}')])
+        assert [json.loads(backend.take(topic="alarms/sensor-1").payload)["temperature"] for _ in range(2)] == [85, 90.5]
+        site.wait("readings", sent=4)
+        assert sorted(db.column("SELECT celsius FROM readings")) == [0, 21.5, 85, 90.5]
 
 
 def test_what_does_not_decode_is_a_dead_letter_until_the_format_is_corrected(tmp_path, db):  # noqa: F811
@@ -150,11 +150,11 @@ def test_a_stored_format_applies_to_the_backlog_of_a_files_rule_after_a_crash(tm
 def test_a_check_refuses_what_does_not_decode(site):
     apply(site.running, {**FORMAT, "checks": [{"name": "c", "topics": [TOPIC], "require": "payload IS NOT NULL"}]})
     site.guest().publish(TOPIC, READING, 1)
-    for payload in (READING[:3], b'{"temperature": 21.5}'):
+    for payload in (READING[:3], b'{"temperature": 21.5'):
         site.guest().publish(TOPIC, payload, 1, ok=(PAYLOAD_FORMAT_INVALID,))
     site.running.wait_log("check.failed", "cannot decode the payload")
     api(site.running, f"{DEFINITIONS}/formats/reading/pause", "POST")
-    site.guest().publish(TOPIC, b'{"temperature": 21.5}', 1)
+    site.guest().publish(TOPIC, READING[:3], 1)
 
 
 def test_unknown_fields_are_counted_and_are_a_problem_of_the_device(tmp_path):
@@ -203,6 +203,29 @@ def test_apply_reads_a_schemas_files_and_diff_warns_of_a_new_type(site, tmp_path
     assert yaml.safe_load(exported) == {"formats": [stored]} and apply(site.running, exported)["changes"] == []
     (tmp_path / "schemas/reading.proto").write_text(stored["proto"].replace("float", "double"))
     assert "field 1 of Reading changes from float to double" in site.control("diff", "-f", file, code=1)
+
+
+def test_a_large_schema_is_stored_without_its_comments(site, tmp_path):
+    comments = "// What this field means, at the length that a well documented schema has for it.\n" * 1500
+    (tmp_path / "r.proto").write_text('import "unit.proto";\nmessage R { optional float temperature = 1; }\n' + comments)
+    (tmp_path / "unit.proto").write_text("message Unit {}\n" + comments * 2)
+    (tmp_path / "f.yaml").write_text("formats: [{name: r, topics: [r], type: protobuf, proto: r.proto}]")
+    (tmp_path / "sample").write_bytes(HOT)
+    site.control("apply", "-f", tmp_path / "f.yaml")
+    apply(site.running, {"formats": [{"name": "inline", "topics": ["i"], "type": "protobuf", "proto": comments * 3 + "message R {}"}]})
+    assert site.control("formats", "try", "r", "--file", tmp_path / "sample") == '{"temperature":85.0}\n'
+    exported = site.control("definitions", "export")
+    assert "documented" not in exported and apply(site.running, exported)["changes"] == []
+
+
+def test_extensions_of_a_payload_get_a_warning_and_those_of_options_do_not(site):
+    def warnings(extension):
+        proto = f'import "google/protobuf/descriptor.proto"; message R {{ extensions 100 to 200; }} extend {extension}'
+        return apply(site.running, {"formats": [{"name": "r", "topics": ["r"], "type": "protobuf", "proto": proto}]})["warnings"]
+
+    assert warnings("google.protobuf.FieldOptions { optional int32 size = 1010; }") == []
+    (warning,) = warnings("R { optional float temperature = 100; }")
+    assert "format 'r': extensions are not decoded, so the JSON lacks 'temperature'" in warning
 
 
 def test_each_applied_folder_has_its_own_schemas(site, tmp_path):

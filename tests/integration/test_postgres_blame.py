@@ -69,13 +69,13 @@ def test_messages_wait_for_a_right_that_only_a_row_needs(tmp_path, db):
 
 
 def test_a_filter_drops_no_reading_because_of_its_firmware(tmp_path, db):
-    payloads = [b'{"t": 1}\0', b'{"t": 2, "s": "a\\u0000"}', b'{"t": 0, "h": nan}', b'\xef\xbb\xbf{"t": 3}', b'{"t": 0, "u": "\xb0C"}',
-                b'{"t": 0, "t": 4}', b"offline"]
+    payloads = [b'{"t": 1}\0', b'{"t": 2, "s": "a\\u0000"}', b'{"t": 0, "h": nan}', b'\xef\xbb\xbf{"t": 3}', b'{"t": 4, "u": "\xb0C"}',
+                b'{"t": 0, "t": 5}', b"offline"]
     with Site(tmp_path, db.connector(FILTER)) as site:
         with in_one_batch(site):
             publish_all(site, [("t/a", payload) for payload in payloads])
-        site.wait(state="running", sent=5, rows=4, dead_letters=2)
-        assert db.column("SELECT value FROM numbers ORDER BY id") == [1, 2, 3, 4]
+        site.wait(state="running", sent=6, rows=5, dead_letters=1)
+        assert db.column("SELECT value FROM numbers ORDER BY id") == [1, 2, 3, 4, 5]
         assert {each["reason"] for each in letters(site)} == {"the statement writes no row: the payload is not JSON"}
 
 

@@ -171,7 +171,7 @@ class CborReader {
     if (head.major == Major::kUnsigned) return out_.Unsigned(head.argument);
     if (head.major == Major::kNegative) return out_.Literal(TakeDigits(head));
     if (head.major == Major::kBytes) return out_.Bytes(TakeString(head));
-    if (head.major == Major::kText) return out_.Text(TakeString(head), head.at);
+    if (head.major == Major::kText) return out_.Text(TakeString(head));
     head.major == Major::kSimple ? WriteSimple(head) : WriteContainer(head);
   }
 

@@ -14,7 +14,8 @@ namespace skein::rules {
 void DecodeCbor(std::string_view payload, Decoding* out);
 void DecodeMsgpack(std::string_view payload, Decoding* out);
 
-// Sparkplug B 3.0. It keeps no state, so a metric that has only an alias has no name.
+// Sparkplug B 3.0. It keeps no state, so a metric that has only an alias has no name, and an
+// integer without a type is signed.
 void DecodeSparkplug(std::string_view topic, std::string_view payload, Decoding* out);
 // A host application's state is no Protobuf.
 bool IsSparkplugState(std::string_view topic);

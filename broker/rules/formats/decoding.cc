@@ -11,6 +11,7 @@
 #include "broker/base/base64.h"
 #include "broker/base/json_reader.h"
 #include "broker/mqtt/utf8.h"
+#include "broker/rules/payload.h"
 
 namespace skein::rules {
 namespace {
@@ -148,8 +149,13 @@ void Decoding::Double(double value) {
   WriteFraction(value);
 }
 
-void Decoding::Text(std::string_view text, std::string_view at) {
-  if (!mqtt::IsUtf8Payload(text)) return Fail(at, "a text is not UTF-8");
+void Decoding::Text(std::string_view text) {
+  if (!mqtt::IsUtf8Payload(text)) {
+    constexpr size_t kStepsToRepair = 64;
+    Spend(kStepsToRepair);
+    if (ok()) Text(connectors::WithBadUtf8Replaced(text));
+    return;
+  }
   Literal("\"");
   while (!text.empty() && ok()) {
     const size_t plain = std::ranges::find_if(text, NeedsJsonEscape) - text.begin();

@@ -62,8 +62,8 @@ class Decoding {
   // The shortest digits that give the value, never as an integer. NaN and infinity become null.
   void Float(float value);
   void Double(double value);
-  // Fails unless it is UTF-8. at: see Fail().
-  void Text(std::string_view text, std::string_view at = {});
+  // A character that is not UTF-8 becomes U+FFFD.
+  void Text(std::string_view text);
   void Bytes(std::string_view bytes);
 
  private:

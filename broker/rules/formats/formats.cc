@@ -1,15 +1,31 @@
 #include "broker/rules/formats/formats.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "broker/base/json_reader.h"
 #include "broker/routing/topic.h"
 #include "broker/rules/formats/decoders.h"
 #include "broker/rules/formats/protobuf.h"
+#include "broker/rules/payload.h"
 
 namespace skein::rules {
+namespace {
+
+// A text that begins with a bracket is valid in no binary format. But Protobuf can begin with a
+// blank and a bracket, so what follows a NUL is not ignored then.
+std::optional<std::string> JsonInsteadOfBinary(std::string_view payload) {
+  const std::string_view text = absl::ascii_isspace(payload.empty() ? '\0' : payload.front())
+                                    ? payload
+                                    : connectors::PayloadText(payload);
+  if (!connectors::BeginsLikeJson(text)) return std::nullopt;
+  return IsJson(text) ? std::string(text) : connectors::RepairedJson(text);
+}
+
+}  // namespace
 
 Format::Format(FormatSpec spec)
     : spec_(std::move(spec)),
@@ -36,16 +52,17 @@ Decoded Format::Decode(std::string_view topic, std::string_view payload, size_t 
     out.GiveUp(std::string(status().message()));
   } else if (payload.size() > max_bytes) {
     out.GiveUp(absl::StrCat("it has ", payload.size(), " bytes; allowed: ", max_bytes));
+  } else if (const std::optional<std::string> json = JsonInsteadOfBinary(payload)) {
+    spec_.type == FormatType::kSparkplug ? out.Fail({}, "it is JSON") : out.Literal(*json);
   } else {
     Write(topic, payload, &out);
   }
   Decoded decoded = std::move(out).Finish();
   if (decoded.status.ok()) return decoded;
-  const bool json = payload.size() <= max_bytes && payload.starts_with('{') && IsJson(payload);
   decoded.status =
       absl::Status(decoded.status.code(),
-                   absl::StrCat("the format '", spec_.name, "' cannot decode the payload: ",
-                                json && status().ok() ? "it is JSON" : decoded.status.message()));
+                   absl::StrCat("the format '", spec_.name,
+                                "' cannot decode the payload: ", decoded.status.message()));
   return decoded;
 }
 

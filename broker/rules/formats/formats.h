@@ -48,7 +48,8 @@ class Format {
   // Null unless it is Protobuf.
   Schema schema() const { return schema_.value_or(nullptr); }
 
-  // A fault names the format. max_bytes: of the payload.
+  // A JSON object or list is returned as it is, except by Sparkplug. A fault names the format.
+  // max_bytes: of the payload.
   Decoded Decode(std::string_view topic, std::string_view payload,
                  size_t max_bytes = kMaxDecodedBytes) const;
 

@@ -43,7 +43,7 @@ class MsgpackReader {
 
   void WriteText(uint64_t size) {
     const std::string_view text = out_.Take(&rest_, size);
-    out_.Text(text, text);
+    out_.Text(text);
   }
 
   void WriteList(uint64_t size) {

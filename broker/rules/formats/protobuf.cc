@@ -172,8 +172,7 @@ class ProtobufReader {
       case Field::CPPTYPE_ENUM:
         return WriteEnum(field, value.bits);
       case Field::CPPTYPE_STRING:
-        return field.type() == Field::TYPE_BYTES ? out_.Bytes(value.bytes)
-                                                 : out_.Text(value.bytes, value.bytes);
+        return field.type() == Field::TYPE_BYTES ? out_.Bytes(value.bytes) : out_.Text(value.bytes);
       case Field::CPPTYPE_MESSAGE:
         return WriteMessage(*field.message_type(), {&value, 1});
     }

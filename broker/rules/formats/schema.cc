@@ -7,6 +7,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/stubs/logging.h>
 
+#include <algorithm>
 #include <array>
 #include <set>
 #include <utility>
@@ -73,6 +74,76 @@ std::vector<std::string> ImportsOfProto(const std::string& text) {
   return names;
 }
 
+bool IsProtoEdition(const std::string& text) {
+  std::string first;
+  ForEachProtoToken(text, [&first](pb::io::Tokenizer& tokenizer) {
+    if (first.empty()) first = tokenizer.current().text;
+  });
+  return first == "edition";
+}
+
+// Returns the size of the comment or string that begins `text`, or else 1.
+size_t SizeOfProtoPiece(std::string_view text) {
+  size_t last = 0;
+  if (text.starts_with("//")) {
+    last = text.find('\n');
+  } else if (text.starts_with("/*")) {
+    last = std::min(text.find("*/", 2), text.size()) + 1;
+  } else if (text.front() == '"' || text.front() == '\'') {
+    for (last = 1; last < text.size() && text[last] != text.front();)
+      last += text[last] == '\\' ? 2 : 1;
+  }
+  return std::min(last, text.size() - 1) + 1;
+}
+
+// The library's tokenizer tells no offsets. A comment that does not end is left to the parser.
+std::string WithoutProtoComments(std::string_view text) {
+  std::string kept;
+  while (!text.empty()) {
+    const std::string_view piece = text.substr(0, SizeOfProtoPiece(text));
+    text.remove_prefix(piece.size());
+    const bool comment =
+        piece.starts_with("//") || (piece.starts_with("/*") && piece.ends_with("*/"));
+    for (const char c : piece) {
+      if (c == '\n') kept.erase(kept.find_last_not_of(" \t\r") + 1);
+      kept += comment && c != '\n' ? ' ' : c;
+    }
+  }
+  return kept.erase(kept.find_last_not_of(' ') + 1);
+}
+
+size_t SizeOfSchema(const std::string& proto, const ProtoFiles& imports) {
+  size_t bytes = proto.size();
+  for (const auto& [name, text] : imports)
+    bytes += name.size() + text.size();
+  return bytes;
+}
+
+absl::Status CheckSchemaLimits(const std::string& proto, const ProtoFiles& imports) {
+  if (imports.size() > kMaxImports)
+    return absl::InvalidArgumentError(
+        absl::StrCat("imports: there are too many; allowed: ", kMaxImports, " files"));
+  const size_t bytes = SizeOfSchema(proto, imports);
+  if (bytes <= kMaxSchemaBytes) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("proto: the schema and its imports have ", bytes,
+                   " bytes without comments; allowed: ", kMaxSchemaBytes, " bytes"));
+}
+
+// The types that a payload can contain, beginning with `root`.
+std::vector<const pb::Descriptor*> ReachableProtoTypes(const pb::Descriptor& root) {
+  std::vector<const pb::Descriptor*> types = {&root};
+  std::set<const pb::Descriptor*> seen = {&root};
+  for (size_t next = 0; next < types.size(); ++next) {
+    const pb::Descriptor& type = *types[next];
+    for (int i = 0; i < type.field_count(); ++i) {
+      const pb::Descriptor* const nested = type.field(i)->message_type();
+      if (nested != nullptr && seen.insert(nested).second) types.push_back(nested);
+    }
+  }
+  return types;
+}
+
 // Gives libprotobuf the texts, takes its errors, and owns its descriptors.
 class ProtoCompiler final : pb::compiler::SourceTree, pb::compiler::MultiFileErrorCollector {
  public:
@@ -93,16 +164,9 @@ class ProtoCompiler final : pb::compiler::SourceTree, pb::compiler::MultiFileErr
 
   // Tests all fields that a payload can reach.
   absl::Status CheckFields(const pb::Descriptor& root) const {
-    std::set<const pb::Descriptor*> seen = {&root};
-    for (std::vector<const pb::Descriptor*> left = {&root}; !left.empty();) {
-      const pb::Descriptor& type = *left.back();
-      left.pop_back();
-      for (int i = 0; i < type.field_count(); ++i) {
-        const pb::FieldDescriptor& field = *type.field(i);
-        RETURN_IF_ERROR(CheckField(field));
-        if (field.message_type() != nullptr && seen.insert(field.message_type()).second)
-          left.push_back(field.message_type());
-      }
+    for (const pb::Descriptor* const type : ReachableProtoTypes(root)) {
+      for (int i = 0; i < type->field_count(); ++i)
+        RETURN_IF_ERROR(CheckField(*type->field(i)));
     }
     return absl::OkStatus();
   }
@@ -116,8 +180,14 @@ class ProtoCompiler final : pb::compiler::SourceTree, pb::compiler::MultiFileErr
   }
 
   void AddError(const std::string& file, int line, int column, const std::string& cause) override {
-    if (files_.contains(file)) return first_error_.Update(SchemaError(file, line, column, cause));
-    missing_.insert(file);
+    constexpr const char* kNoEditions =
+        "editions are not supported; use `syntax` with \"proto2\" or \"proto3\"";
+    if (!files_.contains(file)) {
+      missing_.insert(file);
+    } else if (first_error_.ok()) {
+      first_error_ =
+          SchemaError(file, line, column, IsProtoEdition(files_.at(file)) ? kNoEditions : cause);
+    }
   }
 
   absl::Status CheckField(const pb::FieldDescriptor& field) const {
@@ -191,19 +261,34 @@ absl::StatusOr<Schema> CompileSchema(const std::string& proto, const ProtoFiles&
     return absl::InvalidArgumentError(
         "proto: the schema's text is needed here; only `skeinmqctl apply` reads a file by its "
         "name");
-  size_t bytes = proto.size();
-  for (const auto& [name, text] : imports)
-    bytes += name.size() + text.size();
-  if (bytes > kMaxSchemaBytes || imports.size() > kMaxImports)
-    return absl::InvalidArgumentError(absl::StrCat("proto, imports: allowed: ", kMaxSchemaBytes,
-                                                   " bytes, and ", kMaxImports, " imports"));
+  std::string text = proto;
   ProtoFiles files = imports;
-  files[kMainProtoFile] = proto;
+  ShrinkSchema(&text, &files);
+  RETURN_IF_ERROR(CheckSchemaLimits(text, files));
+  files[kMainProtoFile] = std::move(text);
   const auto compiler = std::make_shared<ProtoCompiler>(std::move(files));
   ASSIGN_OR_RETURN(const pb::FileDescriptor* const file, compiler->Compile());
   ASSIGN_OR_RETURN(const pb::Descriptor* const type, FindProtoMessage(*file, message));
   RETURN_IF_ERROR(compiler->CheckFields(*type));
   return Schema(compiler, type);
+}
+
+bool ShrinkSchema(std::string* proto, ProtoFiles* imports) {
+  if (SizeOfSchema(*proto, *imports) <= kMaxSchemaBytes) return false;
+  *proto = WithoutProtoComments(*proto);
+  for (auto& [name, text] : *imports)
+    text = WithoutProtoComments(text);
+  return true;
+}
+
+std::vector<std::string> ExtensionFields(const Schema& schema) {
+  std::vector<const pb::FieldDescriptor*> fields;
+  for (const pb::Descriptor* const type : ReachableProtoTypes(*schema)) {
+    if (type->extension_range_count() > 0) type->file()->pool()->FindAllExtensions(type, &fields);
+  }
+  std::vector<std::string> names(fields.size());
+  std::ranges::transform(fields, names.begin(), &pb::FieldDescriptor::full_name);
+  return names;
 }
 
 std::vector<std::string> RetypedFields(const Schema& before, const Schema& after) {

@@ -21,7 +21,7 @@ class Descriptor;
 
 namespace skein::rules {
 
-inline constexpr size_t kMaxSchemaBytes = 256u << 10;  // with its imports
+inline constexpr size_t kMaxSchemaBytes = 256u << 10;  // with its imports, without comments
 inline constexpr size_t kMaxImports = 64;
 
 using ProtoFiles = std::map<std::string, std::string>;  // texts by their names
@@ -30,6 +30,13 @@ using Schema = std::shared_ptr<const google::protobuf::Descriptor>;
 // message: may be empty if `proto` has only one.
 absl::StatusOr<Schema> CompileSchema(const std::string& proto, const ProtoFiles& imports,
                                      const std::string& message);
+
+// Removes the comments of a schema that is larger than kMaxSchemaBytes. Lines and columns stay.
+// Returns false if the schema is not so large.
+bool ShrinkSchema(std::string* proto, ProtoFiles* imports);
+
+// Returns the full names of the fields that `extend` adds to a payload. They are not decoded.
+std::vector<std::string> ExtensionFields(const Schema& schema);
 
 // Returns a sentence for each field number that has another type in `after`.
 std::vector<std::string> RetypedFields(const Schema& before, const Schema& after);

@@ -151,7 +151,7 @@ class SparkplugReader {
 
   void WriteText(const char* key, const WireField* field) {
     out_.Key(key);
-    field == nullptr ? out_.Null() : out_.Text(field->bytes, field->bytes);
+    field == nullptr ? out_.Null() : out_.Text(field->bytes);
   }
 
   void WriteTopic(std::string_view topic) {
@@ -175,9 +175,12 @@ class SparkplugReader {
       return out_.Null();
     const uint32_t slot = found->number - first;
     const uint64_t bits = slot == kInt ? static_cast<uint32_t>(found->bits) : found->bits;
-    if (slot == kString) return as_number ? out_.Null() : out_.Text(found->bytes, found->bytes);
+    if (slot == kString) return as_number ? out_.Null() : out_.Text(found->bytes);
     if (slot == kBoolean) return as_number ? out_.Unsigned(bits != 0) : out_.Bool(bits != 0);
     if (slot == kFloat || slot == kDouble) return WriteFraction(bits, found->bytes.size());
+    // Data messages usually lack the type. Small negative values are more common than huge ones.
+    if (type.name == nullptr)
+      return out_.Signed(bits, slot == kInt ? sizeof(int32_t) : sizeof(int64_t));
     // Libraries extend the sign of a narrow integer to 32 or 64 bits, or not at all.
     type.kind == SparkplugType::kSigned ? out_.Signed(bits, type.size) : out_.Unsigned(bits);
   }
@@ -198,7 +201,7 @@ class SparkplugReader {
     if (type.kind == SparkplugType::kString) {
       const std::string_view text = out_.Take(bytes, std::min(bytes->find('\0'), bytes->size()));
       out_.Take(bytes, 1);
-      return out_.Text(text, text);
+      return out_.Text(text);
     }
     const uint64_t bits = out_.TakeLittleEndian(bytes, type.size);
     if (type.kind == SparkplugType::kFloat) return WriteFraction(bits, type.size);

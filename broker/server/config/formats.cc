@@ -4,11 +4,13 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/access/auth/topic_rules.h"
 #include "broker/base/json_reader.h"
 #include "broker/base/json_text.h"
 #include "broker/routing/topic.h"
+#include "broker/rules/formats/schema.h"
 #include "broker/server/config/cluster_peers.h"
 #include "broker/server/config/definition_rules.h"
 #include "broker/server/config/record_lists.h"
@@ -92,6 +94,22 @@ void WarnOfHiddenFilters(const PayloadFormat& earlier, const PayloadFormat& late
   }
 }
 
+void WarnOfExtensions(const PayloadFormat& format, std::vector<std::string>* warnings) {
+  // Compiling is slow, and few schemas have the word.
+  const auto extends = [](const std::string& text) { return absl::StrContains(text, "extend"); };
+  if (!extends(format.proto) &&
+      std::ranges::none_of(format.imports, extends, &rules::ProtoFiles::value_type::second))
+    return;
+  const rules::Schema schema = rules::Format(format.spec()).schema();
+  if (schema == nullptr) return;
+  const std::vector<std::string> fields = rules::ExtensionFields(schema);
+  if (fields.empty()) return;
+  warnings->push_back(absl::StrCat(
+      "format '", format.name, "': extensions are not decoded, so the JSON lacks '", fields.front(),
+      "'", fields.size() > 1 ? absl::StrCat(" and ", fields.size() - 1, " more") : "",
+      "; move the fields of `extend` into their message"));
+}
+
 }  // namespace
 
 constinit const RecordList kPayloadFormats = FormatList();
@@ -124,6 +142,7 @@ std::vector<std::string> WarningsOfFormats(const Config& config) {
   for (auto format = config.formats.begin(); format != config.formats.end(); ++format) {
     for (auto earlier = config.formats.begin(); earlier != format; ++earlier)
       WarnOfHiddenFilters(*earlier, *format, &warnings);
+    WarnOfExtensions(*format, &warnings);
   }
   return warnings;
 }

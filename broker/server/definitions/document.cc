@@ -46,14 +46,15 @@ nlohmann::json JsonOfValue(const YAML::Node& value) {
   return json;
 }
 
-// What is stored has the texts of the files.
+// What is stored has the texts of the files, and is no larger than a schema may be.
 absl::Status CompileFormat(rules::FormatSpec spec, const rules::ProtoFiles& proto_files,
                            nlohmann::json* fields) {
   const auto read = [&proto_files](const std::string& path) {
     return proto_files.contains(path) ? std::optional(proto_files.at(path)) : std::nullopt;
   };
-  if (rules::NamesProtoFile(spec.proto) &&
-      rules::LoadProtoFiles(read, &spec.proto, &spec.imports)) {
+  const bool loaded =
+      rules::NamesProtoFile(spec.proto) && rules::LoadProtoFiles(read, &spec.proto, &spec.imports);
+  if (rules::ShrinkSchema(&spec.proto, &spec.imports) || loaded) {
     (*fields)["proto"] = spec.proto;
     if (!spec.imports.empty()) (*fields)["imports"] = spec.imports;
   }

@@ -363,13 +363,13 @@ test("a device's topics are those with its name as a level", () => {
 });
 
 test("only an earlier birth names an alias", () => {
-  const json = '{"group":"g","event":"NDATA","metrics":[{"name":null,"alias":0,"type":null,"value":18446744073709551610,'
-    + '"number":18446744073709551610,"historical":false}]}';
+  const json = '{"group":"g","event":"NDATA","metrics":[{"name":null,"alias":0,"type":null,"value":-6,'
+    + '"number":-6,"historical":false}]}';
   const message = { time: "2027-01-01T00:00:01.000Z", decoded: { format: "f", json, error: null, warning: null } };
-  const metrics = [{ name: "offset", alias: 0, type: "Int64", value: 0, number: 0 }];
+  const metrics = [{ name: "count", alias: 0, type: "UInt64", value: 0, number: 0 }];
   const shown = (time: string) => metricsOf(message, { time, metrics })?.map(({ name, value }) => [name, value]);
-  assert.deepEqual(shown("2027-01-01T00:00:00.000Z"), [["offset", "-6"]]);
-  assert.deepEqual(shown("2027-01-01T00:00:02.000Z"), [[null, "18446744073709551610"]]);
+  assert.deepEqual(shown("2027-01-01T00:00:00.000Z"), [["count", "18446744073709551610"]]);
+  assert.deepEqual(shown("2027-01-01T00:00:02.000Z"), [[null, -6]]);
   assert.equal(birthTopicOf("spBv1.0/g/NDATA/n"), "$sparkplug/certificates/spBv1.0/g/NBIRTH/n");
   assert.equal(birthTopicOf("spBv1.0/STATE/host"), null);
 });

@@ -54,6 +54,17 @@ TEST(PayloadTest, AClosingNulIsNoPartOfTheTextButOfTheBytes) {
   EXPECT_EQ(ElementOf(payload, false)["payload_base64"], "MjEA");
 }
 
+TEST(PayloadTest, ABadCharacterInJsonCostsOnlyItself) {
+  const std::string json = "{\"t\": 1, \"u\": \"\xB0\"}";
+  for (const std::string& payload : {json, json + '\0'}) {
+    EXPECT_EQ(LinesOf("m t=${payload.t|number},u=${payload.u|quoted}", payload),
+              "m t=1,u=\"\uFFFD\"");
+    EXPECT_EQ(ElementOf(payload, true)["payload"]["u"], "\uFFFD");
+    EXPECT_TRUE(ElementOf(payload, false).contains("payload_base64"));
+  }
+  EXPECT_FALSE(ElementOf("{\"t\": \xB0}", false).contains("payload"));
+}
+
 TEST(PayloadTest, BinaryStaysBinary) {
   for (const std::string& payload : {std::string(4, '\0'), std::string("\1\0", 2),
                                      std::string("1\0\7", 3), std::string("\xff\0", 2)}) {

@@ -82,7 +82,6 @@ TEST(Cbor, NamesAFault) {
                                                 {"8201", "at byte 2, the data ends"},
                                                 {"0101", "at byte 1, more data"},
                                                 {"81ff", "at byte 1, this byte begins no value"},
-                                                {"8161ff", "at byte 1, a text is not UTF-8"},
                                                 {"a18001", "at byte 1, a map's key"},
                                                 {"5f6161ff", "another type"},
                                                 {"d81900", "references"},
@@ -90,8 +89,7 @@ TEST(Cbor, NamesAFault) {
                                                 {"5bffffffffffffffff", "the data ends"},
                                                 {"c250" + Repeated("ff", 16), "up to 15 bytes"},
                                                 {Repeated("81", 100'000), "nested more than 32"},
-                                                {Repeated("c1", 100'000), "the data ends"},
-                                                {"7b7d", "it is JSON"}});
+                                                {Repeated("c1", 100'000), "the data ends"}});
 }
 
 TEST(Msgpack, ReadsEachFamily) {
@@ -110,7 +108,6 @@ TEST(Msgpack, NamesAFault) {
   ExpectParts(FormatOfType(FormatType::kMsgpack), {{"91c1", "at byte 1, this byte begins no value"},
                                                    {"ddffffffff", "at byte 5, the data ends"},
                                                    {"c6ffffffff", "the data ends"},
-                                                   {"a1ff", "not UTF-8"},
                                                    {"d4ff00", "4, 8 or 12"},
                                                    {"d7ffffffffffffffffff", "out of range"},
                                                    {Repeated("91", 100'000), "nested"}});
@@ -143,7 +140,6 @@ TEST(Protobuf, NamesAFault) {
                {"08ff", "at byte 1, a number does not end"},
                {"00", "at byte 0, this byte begins no field"},
                {"4001", "at byte 1, field 8 is no float, as the schema has it for All.single"},
-               {"5a01ff", "at byte 2, a text is not UTF-8"},
                {Repeated("820100", 300'000), "too many values for 8388608 bytes"},
                {Repeated("0801", 600'000), "1200000 bytes; allowed: 1048576"}});
   ExpectParts(ProtobufFormat("message M { required int32 a = 1; }"), {{"", "M.a is missing"}});
@@ -180,12 +176,72 @@ TEST(Sparkplug, ReadsMetrics) {
                        {"1208 2001 50fbffffff0f", R"("value":-5,)"},
                        {"120d 2003 50fbffffffffffffffff01", R"("value":-5,)"},
                        {"1203 50fb01", R"("type":null,"value":251)"},
+                       {"1206 50fbffffff0f", R"("type":null,"value":-5,"number":-5)"},
+                       {"120b 50fbffffffffffffffff01", R"("type":null,"value":-5,)"},
+                       {"120b 58fbffffffffffffffff01", R"("type":null,"value":-5,)"},
+                       {"1206 58fbffffff0f", R"("type":null,"value":4294967291,)"},
+                       {"1208 2007 50fbffffff0f", R"("type":"UInt32","value":4294967291,)"},
+                       {"7b7d", "it is JSON"},
                        {"1206 2003 3801 5000", R"("value":null,"number":null)"},
                        {"1205 200c 7a0137", R"("value":"7","number":null)"},
                        {"1208 2017 820103ffff01", "at byte 9, the data ends"},
                        {"120a 2020 820105ffffffff00", "the data ends"},
                        {"1202 6001", "field 12 has another type"},
                        {"2212" + absl::BytesToHexString("SPBV1.0_COMPRESSED"), "compressed"}});
+}
+
+TEST(Formats, ABadCharacterCostsOnlyItself) {
+  ExpectJson(FormatOfType(FormatType::kCbor),
+             {{"a1 61e9 64b0432200", "{\"\uFFFD\":\"\uFFFDC\\\"\\u0000\"}"},
+              {"68 c3a9 e282 41 f09f98", "\"é\uFFFDA\uFFFD\""}});
+  ExpectJson(FormatOfType(FormatType::kMsgpack), {{"92 a2b043 01", "[\"\uFFFDC\",1]"}});
+  ExpectJson(ProtobufFormat("message M { optional string unit = 1; optional int32 t = 2; }"),
+             {{"0a02b043 1041", "{\"unit\":\"\uFFFDC\",\"t\":65}"}});
+  ExpectParts(FormatOfType(FormatType::kSparkplug),
+              {{"120d 4a0b 0a0175 1206 080c 4202b043", "\"properties\":{\"u\":\"\uFFFDC\"}"},
+               {"1204 0a02b043", "\"name\":\"\uFFFDC\""},
+               {"1208 2021 820103b04300", "\"value\":[\"\uFFFDC\"]"}});
+}
+
+TEST(Formats, JsonObjectsAndListsShareATopicWithBinaryPayloads) {
+  const std::string json = R"({"temperature": 20.5})";
+  for (const FormatType type : {FormatType::kProtobuf, FormatType::kCbor, FormatType::kMsgpack}) {
+    for (const auto& [payload, read] : DecodingCases{{json, json},
+                                                     {"[1, 2]", "[1, 2]"},
+                                                     {"\n" + json, "\n" + json},
+                                                     {"\xEF\xBB\xBF" + json + '\0', json},
+                                                     {"[\"\xB0\"]", "[\"\uFFFD\"]"}})
+      EXPECT_EQ(JsonOrFault(FormatOfType(type), payload), read);
+    EXPECT_THAT(JsonOrFault(FormatOfType(type), R"({"t": )"), HasSubstr("cannot decode"));
+  }
+}
+
+TEST(Formats, BinaryPayloadsThatResembleJsonStayBinary) {
+  ExpectJson(FormatOfType(FormatType::kCbor), {{"31", "-18"}});
+  ExpectJson(FormatOfType(FormatType::kMsgpack), {{"7b", "123"}});
+  ExpectJson(ProtobufFormat("message M { optional int32 a = 4; optional float b = 15; }"),
+             {{"207b 7d00000000", R"({"a":123,"b":0.0})"}});
+}
+
+TEST(Schemas, CommentsDoNotCountAndMoveNoMistake) {
+  const std::string comments =
+      Repeated("  // it's /* a comment\r\n/* \"so\n is this // */\n", 9'000);
+  const std::string option = R"(option go_package = "a\"//b/*";)";
+  ExpectJson(
+      ProtobufFormat(comments + option + "import 'a.proto'; message M { optional/**/A a = 1; }", "",
+                     {{"a.proto", "message A {}" + comments + "// the end"}}),
+      {{"0a00", R"({"a":{}})"}});
+  EXPECT_THAT(ProtobufFormat(comments + "/* a */ mesage M {}").status().ToString(),
+              HasSubstr("line 27001, column 9: "));
+  EXPECT_FALSE(ProtobufFormat(comments + "message M {} /* no end").status().ok());
+}
+
+TEST(Schemas, TooManyImportsAreNamed) {
+  ProtoFiles imports;
+  while (imports.size() <= kMaxImports)
+    imports[absl::StrCat(imports.size(), ".proto")] = "";
+  EXPECT_EQ(ProtobufFormat("message M {}", "", imports).status().message(),
+            "imports: there are too many; allowed: 64 files");
 }
 
 TEST(Schemas, NameAMistakeAndItsPlace) {
@@ -199,7 +255,8 @@ TEST(Schemas, NameAMistakeAndItsPlace) {
            {"message M { optional group G = 1 {} }", "groups are not supported"},
            {Repeated("message M {", 20'000), "column 363: it is nested more than 32"},
            {"option (a) = {" + Repeated("a<", 50'000), "nested"},
-           {Repeated(" ", 300'000), "allowed: 262144 bytes"},
+           {Repeated(";", 300'000), "have 300000 bytes without comments; allowed: 262144 bytes"},
+           {"// new\nedition = \"2023\"; message M {}", "line 2, column 1: editions are not"},
            {"reading.proto", "`skeinmqctl apply`"}}) {
     const Format format = ProtobufFormat(proto);
     EXPECT_THAT(format.status().ToString(), HasSubstr(fault));

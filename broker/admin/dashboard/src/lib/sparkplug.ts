@@ -3,7 +3,7 @@ import type { DecodedPayload } from "./api_types";
 import { parseExactly } from "./payload";
 
 const TOPIC = /^(.*\/)?(spBv1\.0\/[^/]+\/[ND])(?:BIRTH|DATA|CMD)(\/[^/]+(?:\/[^/]+)?)$/;
-const SIGNED_BITS: Record<string, number> = { Int8: 8, Int16: 16, Int32: 32, Int64: 64 };
+const INTEGER = /^(U?)Int(\d+)$/;
 
 export interface Metric {
   name: string | null;
@@ -31,14 +31,14 @@ export function birthTopicOf(topic: string): string | null {
   return whole && !topic.startsWith("$") ? `$sparkplug/certificates/${prefix}${before}BIRTH${after}` : null;
 }
 
-// A data message may lack the type, without which a negative integer looks like a large one.
+// A data message may lack the type, without which the decoder knows neither an integer's width nor whether it has a sign.
 function described(metric: Metric, known: Metric | undefined): Metric {
   if (!known) return metric;
-  const bits = metric.type === null ? SIGNED_BITS[known.type ?? ""] : undefined;
+  const [, unsigned, bits] = (metric.type === null ? INTEGER.exec(known.type ?? "") : null) ?? [];
   const digits = String(metric.number);
-  const signed = bits && /^\d+$/.test(digits) ? String(BigInt.asIntN(bits, BigInt(digits))) : null;
+  const whole = bits && /^-?\d+$/.test(digits) ? String((unsigned ? BigInt.asUintN : BigInt.asIntN)(Number(bits), BigInt(digits))) : null;
   const named = { ...metric, name: metric.name ?? known.name, type: metric.type ?? known.type };
-  return signed === null ? named : { ...named, value: signed, number: signed };
+  return whole === null ? named : { ...named, value: whole, number: whole };
 }
 
 // Null unless a Sparkplug format has decoded the message. A later birth may have other aliases, so it names nothing.
