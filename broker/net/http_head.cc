@@ -13,16 +13,11 @@ constexpr std::string_view kLineEnd = "\r\n";
 constexpr std::string_view kHeadEnd = "\r\n\r\n";
 
 bool IsToken(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [](unsigned char c) {
-    return absl::ascii_isalnum(c) ||
-           std::string_view("!#$%&'*+-.^_`|~").find(static_cast<char>(c)) != std::string_view::npos;
-  });
+  return !text.empty() && std::ranges::all_of(text, IsHttpTokenChar);
 }
 
 bool HasControls(std::string_view text) {
-  return std::any_of(text.begin(), text.end(), [](char c) {
-    return (static_cast<unsigned char>(c) < ' ' && c != '\t') || c == '\x7f';
-  });
+  return std::ranges::any_of(text, IsHttpControl);
 }
 
 bool ParseRequestLine(std::string_view line, HttpHead* head) {
@@ -59,6 +54,23 @@ std::string_view ParseHttpHead(std::string_view text, HttpHead* head) {
     text.remove_prefix(line.size() + kLineEnd.size());
   }
   return {};
+}
+
+bool IsHealthCheck(const HttpHead& head) {
+  const auto of_websocket = [](const auto& header) {
+    return EqualsIgnoringCase(header.first, "Sec-WebSocket-Key");
+  };
+  return head.target == "/" && std::ranges::none_of(head.headers, of_websocket) &&
+         (head.method == "GET" || head.method == "HEAD" || head.method == "OPTIONS");
+}
+
+bool IsHttpTokenChar(char c) {
+  return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+         std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
+}
+
+bool IsHttpControl(char c) {
+  return (static_cast<unsigned char>(c) < ' ' && c != '\t') || c == '\x7f';
 }
 
 std::string_view TrimBlanks(std::string_view text) {

@@ -1,6 +1,6 @@
 // The head of an HTTP/1 request (RFC 9112): its first line and its headers.
 //
-// Purpose: cuts a head into its parts, for WebSocket and the admin listener; what they mean is for
+// Purpose: cuts a head into its parts, for every HTTP port; what they mean is for
 // the caller. Strict: no folded lines, no blanks before a colon, no control characters. Thread:
 // pure; the parts point into the text. Limits: kMaxHttpHeaders; the caller bounds the text. Errors:
 // what is wrong, as text.
@@ -30,6 +30,14 @@ size_t HttpHeadSize(std::string_view text, size_t seen = 0);
 // `text`: as many bytes as HttpHeadSize() has found. Returns what is wrong with it, in static
 // storage; empty: nothing.
 std::string_view ParseHttpHead(std::string_view text, HttpHead* head);
+
+// A load balancer asks for "/" unless it is told otherwise. A node that takes no clients does not
+// accept the connection, so every listener that speaks HTTP answers this with status 200.
+bool IsHealthCheck(const HttpHead& head);
+
+// The characters of a header's name, and those that no value may have.
+bool IsHttpTokenChar(char c);
+bool IsHttpControl(char c);
 
 // Without the blanks and tabs around it.
 std::string_view TrimBlanks(std::string_view text);

@@ -70,6 +70,7 @@ Refusal TakeHeader(std::string_view name, std::string_view value, Request* reque
 Refusal ReadHead(std::string_view text, Request* request) {
   HttpHead head;
   if (const std::string_view wrong = ParseHttpHead(text, &head); !wrong.empty()) return Bad(wrong);
+  if (IsHealthCheck(head)) return {"200 OK", {}};
   if (head.method != "GET")
     return {"405 Method Not Allowed", "websocket: the method is not GET (RFC 6455 4.1)",
             "Allow: GET\r\n"};

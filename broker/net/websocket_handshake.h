@@ -34,7 +34,7 @@ struct UpgradeResult {
   Status status = Status::kNeedMore;
   size_t size = 0;            // bytes of the request; frames follow
   std::string answer;         // to be sent, unless kNeedMore
-  std::string_view failure;   // with kRefuse; static storage
+  std::string_view failure;   // with kRefuse, unless it is a health check; static storage
   std::string forwarded_for;  // the header, whoever has sent it
 };
 

@@ -13,7 +13,7 @@ skein_library(skeinmqctl_run
   DEPS
     CLI11::CLI11 nlohmann_json::nlohmann_json absl::status absl::statusor absl::str_format absl::strings skein::auth
     absl::time skein::cluster_coordinator skein::cluster_transition skein::commit skein::config skein::connectors skein::entries_proto
-    skein::http_listener skein::rights skein::routing skein::rules skein::shard_core
+    skein::http_listener skein::json skein::rights skein::routing skein::rules skein::shard_core
     skein::mosquitto skein::session skein::storage_tools skein::user_import skein::user_json yaml-cpp OpenSSL::Crypto)
 
 add_executable(skeinmqctl main.cc)

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/base/base64.h"
+#include "broker/base/json_reader.h"
 #include "broker/base/random.h"
 #include "broker/routing/topic.h"
 #include "broker/server/http_listener/reply_match.h"
@@ -25,6 +26,25 @@ struct RequestOptions {
   uint32_t seconds = 10;
 };
 
+std::string JsonOrPayload(const std::optional<ops::DecodedPayload>& decoded,
+                          const std::string& payload) {
+  return decoded && decoded->json ? *decoded->json : payload;
+}
+
+// Returns the request as `--match` reads it, or nothing if the node's `code` is set. A trial
+// decodes the payload with its topic's format, and publishes nothing.
+std::optional<std::string> MatchedRequest(AskedNode& node, const ops::Publish& request) {
+  const std::string payload = StrictBase64(*request.payload_base64).value_or("");
+  if (payload.size() > http::ReplyMatch::kMaxBytes || IsJson(payload)) return payload;
+  ops::SqlTrialRequest body;
+  body.topic = request.topic;
+  body.payload_base64 = request.payload_base64;
+  body.require = "true";
+  const auto trial = node.Ask<ops::TryRule>({.body = body});
+  if (!trial) return std::nullopt;
+  return JsonOrPayload(trial->decoded, payload);
+}
+
 int PrintReply(AskedNode& node, const ops::LiveMessage& reply, const std::string& payload) {
   node.Print(CellOf(reply) + "\n",
              isatty(STDOUT_FILENO) == 1 ? EscapeControlsInLines(payload) : payload);
@@ -40,7 +60,8 @@ int AwaitReply(AskedNode& node, LiveMessages* live, const http::ReplyMatch& matc
     const ops::MessageProperties properties =
         ops::ValueOrEmpty(message.properties).value_or(ops::MessageProperties());
     const auto correlation = StrictBase64(properties.correlation_data_base64.value_or(""));
-    http::JsonMembers members(payload);
+    const std::string json = JsonOrPayload(message.decoded, payload);
+    http::JsonMembers members(json);
     if (!match.Accepts(correlation.value_or(""), &members)) return true;
     code = PrintReply(node, message, payload);
     return false;
@@ -60,12 +81,16 @@ int RequestFromDevice(AskedNode& node, const RequestOptions& options) {
     return node.Fail("--reply: a topic without wildcards, other than that of the request",
                      kExitUsage);
   const std::string id = NewPublishId();
-  const auto match =
-      http::ReplyMatch::Of(id, options.match, StrictBase64(*body.payload_base64).value_or(""));
+  const bool by_field = !options.match.empty() && options.match != http::ReplyMatch::kAny;
+  const std::optional<std::string> json = by_field ? MatchedRequest(node, body) : "";
+  if (!json) return node.code;
+  http::JsonMembers request(*json);
+  const auto match = http::ReplyMatch::Of(id, options.match, &request);
   if (!match.ok()) return node.Fail(absl::StrCat("--", match.status().message()), kExitUsage);
   body.correlation_data_base64 = Base64(id);
   body.response_topic = node.tenant.Topic(options.reply);
-  if (!body.expiry_seconds) body.expiry_seconds = options.seconds;
+  // The expiry would also delete the retained value.
+  if (!body.expiry_seconds && !body.retain) body.expiry_seconds = options.seconds;
   LiveMessages live(&node, {*body.response_topic});
   if (!live.Begin()) return node.code;
   const auto published = node.Ask<ops::PublishMessage>({.body = body});
@@ -86,11 +111,10 @@ void AddRequestCommand(CLI::App* app, NodeCommands* commands) {
   command->add_option("TOPIC", options->message.topic, "Its topic")->required();
   options->message.AddTo(command, "PAYLOAD,-m,--message");
   AddOption(command, "--reply", "TOPIC", &options->reply, "The topic of the reply")->required();
-  AddOption(
-      command, "--match", "FIELD", &options->match,
-      "For MQTT 3 devices: a JSON field that is equal in both, or `any` for the first message");
+  AddOption(command, "--match", "FIELD", &options->match,
+            "For MQTT 3 devices: a field that is equal in both, or `any` for the first message");
   AddOption(command, "--timeout", "SECONDS", &options->seconds,
-            "Fail after so long; also the default of --expiry (default: 10)")
+            "Fail after so long; without --retain also the default of --expiry (default: 10)")
       ->transform(AsSeconds(1, 86'400));
 }
 

@@ -32,6 +32,7 @@ foreach(type Cbor Msgpack Protobuf Sparkplug)
   target_compile_definitions(${name}_fuzzer PRIVATE FUZZED_FORMAT=k${type})
 endforeach()
 skein_fuzzer(admin_http_fuzzer SOURCES admin_http_fuzzer.cc DEPS skein::admin nlohmann_json::nlohmann_json CORPUS corpus/admin_http)
+skein_fuzzer(http_body_fuzzer SOURCES http_body_fuzzer.cc DEPS skein::net CORPUS corpus/http_body)
 skein_fuzzer(http_listener_fuzzer SOURCES http_listener_fuzzer.cc DEPS skein::http_listener CORPUS corpus/http_listener)
 skein_fuzzer(users_fuzzer SOURCES users_fuzzer.cc DEPS skein::admin skein::json skein::user_import skein::user_json CORPUS corpus/users)
 

@@ -108,7 +108,7 @@ void Fuzz(std::string_view input) {
   RequestHead head = ReadRequestHead(input.substr(0, size));
   if (head.refusal) return CheckAnswer(*head.refusal);
   SKEIN_CHECK(head.request.path.size() <= kMaxPathBytes);
-  SKEIN_CHECK(head.body_bytes <=
+  SKEIN_CHECK(head.body.announced_bytes() <=
               (head.request.path == "/api/v1/publish" ? kMaxPublishBodyBytes : kMaxBodyBytes));
   head.request.body = input.substr(size);  // whatever Content-Length says, which mutations spoil
   CheckPath(head.request);

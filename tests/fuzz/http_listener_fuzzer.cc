@@ -48,6 +48,7 @@ void ServePackets(Gateway* gateway) {
     const mqtt::FrameResult next = mqtt::NextFrame(rest, UINT32_MAX);
     SKEIN_CHECK(next.status == mqtt::FrameStatus::kComplete);
     gateway->OnMqtt(AnswerOfBroker(next.frame));
+    if (next.frame.type == mqtt::PacketType::kSubscribe) gateway->EndRead();
     rest.remove_prefix(next.frame.size);
   }
 }
@@ -66,7 +67,7 @@ void Converse(std::string_view input) {
     } else if (gateway.has_packets()) {
       ServePackets(&gateway);
     } else if (int64_t budget = 500; progress.next == Gateway::Progress::Next::kParse) {
-      gateway.Parse(&budget);
+      gateway.Parse({}, &budget);
     } else {
       now = progress.deadline;
     }

@@ -65,7 +65,8 @@ void Handshake(std::string_view head) {
     SKEIN_CHECK(JudgeUpgrade(head.substr(0, whole.size), options).status == Status::kAccept);
     SKEIN_CHECK(JudgeUpgrade(head.substr(0, whole.size - 1), options).status == Status::kNeedMore);
   } else if (whole.status == Status::kRefuse) {
-    SKEIN_CHECK(!whole.failure.empty() && whole.answer.starts_with("HTTP/1.1 "));
+    SKEIN_CHECK(whole.answer.starts_with("HTTP/1.1 "));
+    SKEIN_CHECK(whole.failure.empty() == whole.answer.starts_with("HTTP/1.1 200 "));
   } else {
     SKEIN_CHECK(head.size() <= kMaxRequestBytes && whole.answer.empty());
   }

@@ -23,10 +23,10 @@ class Caller(contextlib.AbstractContextManager):
         self.connection = (http.client.HTTPSConnection("127.0.0.1", port, timeout=DEADLINE, context=context) if context
                            else http.client.HTTPConnection("127.0.0.1", port, timeout=DEADLINE))
 
-    def send(self, path, body=b"x", login=None, **headers):
+    def send(self, path, body=b"x", login=None, method="POST", **headers):
         if login or self.login:
             headers["Authorization"] = login or self.login
-        self.connection.request("POST", path if path.startswith("/") else "/topics/" + path, body,
+        self.connection.request(method, path if path.startswith("/") else "/topics/" + path, body,
                                 {name.replace("_", "-"): value for name, value in headers.items()})
 
     def answer(self):
@@ -37,6 +37,10 @@ class Caller(contextlib.AbstractContextManager):
 
     def post(self, path, body=b"x", login=None, **headers):
         self.send(path, body, login, **headers)
+        return self.answer()
+
+    def get(self, path, login=None, method="GET"):
+        self.send(path, None, login, method)
         return self.answer()
 
     def __exit__(self, *failure):

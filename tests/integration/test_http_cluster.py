@@ -61,6 +61,13 @@ def test_a_request_survives_the_failover_of_its_devices_session(cluster):
             assert caller.answer().body == b"83"
 
 
+def test_each_node_reads_what_another_has_just_retained(cluster):
+    with Caller(cluster.web["a"]) as writer, Caller(cluster.web["b"]) as second, Caller(cluster.web["c"]) as third:
+        for value in (b"%d" % number for number in range(50)):
+            assert writer.post("pump/state?retain=true", value).status == 202
+            assert [reader.get("pump/state").body for reader in (second, third)] == [value, value]
+
+
 @pytest.mark.parametrize("step", ["stop", "drain", "rebalance"])
 def test_a_planned_step_lets_waiting_requests_finish(cluster, step):
     node = cluster.nodes["a"]

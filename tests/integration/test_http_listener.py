@@ -34,7 +34,8 @@ def site(tmp_path_factory):
     listeners = ["--listen", f"http://127.0.0.1:{port}?authentication=fleet&name=web&origins=https://app.example&forwarded_from=127.0.0.1",
                  "--listen", f"http://127.0.0.1:{slow}?name=slow&publish_bytes=1000"]
     with start_node(tmp_path_factory.mktemp("http"), CONFIG, more=listeners) as node:
-        ctl(node, "roles", "add", "backend", "--publish", "fleet/#", "--subscribe", "fleet/+/replies", "--subscribe", "$events/receipts/#")
+        ctl(node, "roles", "add", "backend", "--publish", "fleet/#", "--subscribe", "fleet/+/replies", "--subscribe", "$events/receipts/#",
+            "--read", "fleet/+/state")
         node.web, node.slow, node.password = port, slow, add_user(node, "backend", "--role", "backend")
         yield node
 
@@ -106,15 +107,16 @@ def test_a_caller_is_no_device(site, subscriber):
 def test_the_commands_of_the_manual_work(site, subscriber):
     device = subscriber("fleet/sensor-1/commands", version=4)
     text = PAGE.read_text().replace("\\\n", "").replace("8080", str(site.web)).replace("$PASSWORD", site.password)
+    device.publish("fleet/sensor-1/state", b'{"valve":"open"}', qos=1, retain=True)
     outputs = []
     for command in re.findall(r"^curl .*", text, re.M):
         with subprocess.Popen([*shlex.split(command), "-sS", "--noproxy", "*"], stdout=subprocess.PIPE) as curl:
-            if b"battery" in device.take().payload:
+            if " -d " in command and b"battery" in device.take().payload:
                 for payload in (b'{"id":6}', b'{"id":7,"battery":83}'):
                     device.publish("fleet/sensor-1/replies", payload, qos=1)
             outputs.append(json.loads(curl.communicate(timeout=DEADLINE)[0]))
     shown = [json.loads(block) for block in re.findall(r"^```json\n(.*)", text, re.M)]
-    assert outputs[:2] == [{**shown[0], "id": outputs[0]["id"]}, shown[1]] and list(outputs[2]) == ["id"]
+    assert outputs[:3] == [{**shown[0], "id": outputs[0]["id"]}, *shown[1:]] and list(outputs[3]) == ["id"]
 
 
 def test_a_device_answers_with_correlation_data(caller, subscriber, name):

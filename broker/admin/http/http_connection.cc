@@ -67,22 +67,26 @@ bool HttpConnection::ReadHead(std::string_view* head) {
   return true;
 }
 
-void HttpConnection::ExpectBody(size_t bytes, bool asks_first) {
+void HttpConnection::ExpectBody(net::HttpBody body, bool asks_first) {
   stage_ = Stage::kBody;
-  request_bytes_ = head_bytes_ + bytes;
+  body_ = std::move(body);
+  input_.erase(0, head_bytes_);
   // A client that does not hear it sends the body after a while.
-  if (asks_first && input_.size() < request_bytes_) Send("HTTP/1.1 100 Continue\r\n\r\n", {});
+  if (asks_first && input_.empty() && !body_.complete()) Send("HTTP/1.1 100 Continue\r\n\r\n", {});
 }
 
-bool HttpConnection::ReadBody(std::string* body) {
-  if (!Fill(request_bytes_)) return false;
-  *body = input_.substr(head_bytes_, request_bytes_ - head_bytes_);
+void HttpConnection::ReadBody() {
+  while (!body_.complete()) {
+    if (body_.flaw() || !Fill(1)) return;
+    body_.Read(input_);
+    input_.clear();
+  }
   input_ = std::string();
   stage_ = Stage::kHandled;
-  return true;
 }
 
 void HttpConnection::Answer(Response response, bool without_body, TimeMs now) {
+  body_.Take();
   answer_ = std::move(response);
   answer_head_ = FormatHead(answer_);
   if (!without_body && answer_.status != 304) answer_body_ = BytesOf(answer_);

@@ -13,6 +13,7 @@
 
 #include "broker/admin/http/http.h"
 #include "broker/base/types.h"
+#include "broker/net/http_body.h"
 #include "broker/net/listener.h"
 #include "broker/net/socket.h"
 #include "broker/net/tls_context.h"
@@ -43,9 +44,10 @@ class HttpConnection {
   // kHead: true when the head is there, or has grown too long; then `*head` is empty.
   bool ReadHead(std::string_view* head);
   // After a head. asks_first: the client waits for a word before it sends the body.
-  void ExpectBody(size_t bytes, bool asks_first);
-  // kBody: true when it is there; the stage is then kHandled.
-  bool ReadBody(std::string* body);
+  void ExpectBody(net::HttpBody body, bool asks_first);
+  // kBody: reads what has come of body(). The stage is kHandled once it is complete.
+  void ReadBody();
+  net::HttpBody& body() { return body_; }
   // without_body: HEAD was asked.
   void Answer(Response response, bool without_body, TimeMs now);
   // kAnswer: goes on writing. Closing with input that was not read would take the answer back, so
@@ -65,7 +67,7 @@ class HttpConnection {
   TimeMs deadline_;
   std::string input_;
   size_t head_bytes_ = 0;
-  size_t request_bytes_ = 0;  // head and body
+  net::HttpBody body_;
   std::string answer_head_;
   Response answer_;
   std::string_view answer_body_;

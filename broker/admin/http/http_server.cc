@@ -26,6 +26,7 @@ constexpr size_t kAcceptedAtOnce = 16;  // few, so that those who came before ha
 constexpr size_t kWorthPacking = 1'024;
 
 constexpr const char* kTooManyRequests = "too many requests at once; try again";
+constexpr const char* kTooManyBodies = "other large requests are under way; try again";
 
 void Pack(const Request& request, Response* response) {
   if (response->body.size() < kWorthPacking || !TakesGzip(request.accept_encoding)) return;
@@ -146,8 +147,7 @@ void HttpServer::Advance(uint64_t id) {
   HttpConnection& connection = client.connection;
   std::string_view head;
   if (connection.stage() == Stage::kHead && connection.ReadHead(&head)) JudgeHead(head, &client);
-  if (connection.stage() == Stage::kBody && connection.ReadBody(&client.request.body))
-    Post(id, &client);
+  if (connection.stage() == Stage::kBody) ReadBody(id, &client);
   if (connection.stage() == Stage::kAnswer) connection.Write(now_());
   if (connection.stage() == Stage::kFarewell) connection.Drain();
   if (connection.stage() == Stage::kClosed) return Close(id);
@@ -171,14 +171,28 @@ void HttpServer::JudgeHead(std::string_view text, Client* client) {
   if (head.refusal) return Answer(*std::move(head.refusal), client);
   Verdict verdict = judge_(client->request);
   if (verdict.answer) return Answer(*std::move(verdict.answer), client);
-  if (!HasRoomForBody(verdict.party, head.body_bytes))
-    return Answer(Fail(503, "other large requests are under way; try again"), client);
+  if (!HasRoomForBody(verdict.party, head.body.announced_bytes()))
+    return Answer(Fail(503, kTooManyBodies), client);
   if (verdict.party.rank == Rank::kCustomer && !MakeRoomFor(verdict.party))
     return Answer(Fail(503, kTooManyRequests), client);
-  client->body_bytes = head.body_bytes;
   client->handle = std::move(verdict.handle);
   client->party = std::move(verdict.party);
-  client->connection.ExpectBody(head.body_bytes, head.asks_first);
+  client->connection.ExpectBody(std::move(head.body), head.asks_first);
+}
+
+// A body in chunks takes its room as it grows.
+void HttpServer::ReadBody(uint64_t id, Client* client) {
+  client->connection.ReadBody();
+  if (client->connection.stage() == Stage::kClosed) return;
+  net::HttpBody& body = client->connection.body();
+  client->body_bytes = 0;
+  if (const auto& flaw = body.flaw()) return Answer(Fail(flaw->status, flaw->why), client);
+  if (!HasRoomForBody(client->party, body.announced_bytes()))
+    return Answer(Fail(503, kTooManyBodies), client);
+  client->body_bytes = body.announced_bytes();
+  if (!body.complete()) return;
+  client->request.body = body.Take();
+  Post(id, client);
 }
 
 bool HttpServer::HasRoomForBody(const Party& party, size_t bytes) const {

@@ -85,7 +85,7 @@ class HttpServer {
     Handler handle;
     Party party = {};
     bool running = false;   // on a worker's thread
-    size_t body_bytes = 0;  // that it may send
+    size_t body_bytes = 0;  // that it has announced
   };
   using Clients = absl::flat_hash_map<uint64_t, std::unique_ptr<Client>>;
 
@@ -97,6 +97,7 @@ class HttpServer {
   // As far as the connection goes without waiting.
   void Advance(uint64_t id);
   void JudgeHead(std::string_view text, Client* client);
+  void ReadBody(uint64_t id, Client* client);
   bool HasRoomForBody(const Party& party, size_t bytes) const;
   // If customers have all their requests, the tenant with the most loses its newest one.
   bool MakeRoomFor(const Party& customer);

@@ -3,10 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/admin/answers.h"
-#include "broker/base/absl_view.h"
 #include "broker/base/typed_text.h"
 #include "broker/net/http_head.h"
 
@@ -29,7 +27,6 @@ constexpr std::pair<int, std::string_view> kReasons[] = {
     {404, "Not Found"},
     {405, "Method Not Allowed"},
     {409, "Conflict"},
-    {411, "Length Required"},
     {412, "Precondition Failed"},
     {413, "Content Too Large"},
     {414, "URI Too Long"},
@@ -57,17 +54,7 @@ std::multimap<std::string, std::string> QueryOf(std::string_view text) {
   return query;
 }
 
-std::optional<Response> ReadLength(std::string_view value, size_t most, size_t* bytes) {
-  if (value.empty() || value.find_first_not_of("0123456789") != value.npos)
-    return Fail(400, "Content-Length is no number");
-  if (!absl::SimpleAtoi(AsAbsl(value), bytes) || *bytes > most) {
-    return Fail(413, absl::StrCat("the body is too large: ", AsAbsl(value.substr(0, 20)),
-                                  " bytes; allowed: ", most));
-  }
-  return std::nullopt;
-}
-
-size_t LargestBodyFor(std::string_view path) {
+uint32_t LargestBodyFor(std::string_view path) {
   if (path == "/api/v1/publish") return kMaxPublishBodyBytes;
   if (path == "/api/v1/user-import") return kMaxImportBodyBytes;
   if (path == "/api/v1/rules/try") return kMaxTrialBodyBytes;
@@ -101,11 +88,6 @@ std::optional<Response> ReadHeader(std::string_view name, std::string_view value
     *field = value;
   } else if (is("X-Forwarded-For")) {
     head->request.forwarded_for.append(",").append(value);
-  } else if (is("Content-Length")) {
-    if (head->body_bytes > 0) return Fail(400, "a header is given twice");
-    return ReadLength(value, LargestBodyFor(head->request.path), &head->body_bytes);
-  } else if (is("Transfer-Encoding")) {
-    return Fail(411, "a body needs a Content-Length");
   } else if (is("Content-Encoding") && !EqualsIgnoringCase(value, "identity")) {
     return Fail(415, "a body is taken as it is, not packed");
   } else if (is("Content-Type") && EqualsIgnoringCase(value.substr(0, 10), "multipart/")) {
@@ -141,8 +123,11 @@ RequestHead ReadRequestHead(std::string_view text, std::string_view base_path) {
   head.request.query = QueryOf(parts.target.substr(std::min(path.size() + 1, parts.target.size())));
   for (const auto& [name, value] : parts.headers) {
     head.refusal = ReadHeader(name, value, &head);
-    if (head.refusal) break;
+    if (head.refusal) return head;
   }
+  head.body = net::HttpBody(parts);
+  head.body.SetLimit(LargestBodyFor(head.request.path), "allowed");
+  if (const auto& flaw = head.body.flaw()) head.refusal = Fail(flaw->status, flaw->why);
   return head;
 }
 

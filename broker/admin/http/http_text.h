@@ -1,7 +1,7 @@
 // Requests and answers of the admin listener as the text that is sent.
 //
 // Purpose: reads the head of a request and refuses what this listener never takes: bodies that are
-// packed, in parts or without a length. Nothing here looks at a body. Thread: pure. Limits: those
+// packed or in parts. Nothing here looks at a body. Thread: pure. Limits: those
 // below. Errors: an answer that says what is wrong.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "broker/admin/http/http.h"
+#include "broker/net/http_body.h"
 
 namespace skein::admin {
 
@@ -27,7 +28,7 @@ inline constexpr size_t kMaxPublishBodyBytes = 22 << 20;
 
 struct RequestHead {
   Request request;          // without its body
-  size_t body_bytes = 0;    // which follow
+  net::HttpBody body;       // with the limit of the path
   bool asks_first = false;  // the body comes when the client was told to go on (100-continue)
   std::optional<Response> refusal;
 };

@@ -80,7 +80,7 @@ absl::Status ReadEmqxField(const std::string& name, const nlohmann::json& value,
     const std::optional<bool> retain = ParseBool(TextOfScalar(value));
     if (!retain) return WrongEmqxField(name, "true or false");
     message->retain = *retain;
-  } else if (name == "payload_encoding") {
+  } else if (name == "payload_encoding" || name == "encoding") {
     if (value != "plain" && value != "base64") return WrongEmqxField(name, "plain or base64");
   } else if (name != "clientid") {
     return WrongEmqxField(name, "there is no such field");
@@ -96,7 +96,11 @@ absl::Status ReadEmqxMessage(const nlohmann::json& object, Publication* message)
   }
   if (!object.contains("payload") || object["payload"].is_null())
     return WrongEmqxField("payload", "it is missing");
-  if (TextMember(object, "payload_encoding") == "base64" &&
+  const std::string encoding(TextMember(object, "payload_encoding"));
+  const std::string alias(TextMember(object, "encoding"));
+  if (!encoding.empty() && !alias.empty() && encoding != alias)
+    return WrongEmqxField("encoding", "it contradicts payload_encoding");
+  if ((encoding == "base64" || alias == "base64") &&
       !absl::Base64Unescape(std::string(message->payload), &message->payload))
     return WrongEmqxField("payload", "it is not base64");
   return message->Complete();

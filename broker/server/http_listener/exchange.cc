@@ -51,7 +51,19 @@ void KeptFilters::Use(const std::string& filter, std::string* packets) {
 
 Exchange::Exchange(Route route, PublishCall call, KeptFilters* kept, std::string* packets)
     : route_(route), call_(std::move(call)), packets_(*packets) {
-  call_.waits() ? Subscribe(kept) : PublishNext();
+  if (reads()) {
+    BeginRead();
+  } else {
+    call_.waits() ? Subscribe(kept) : PublishNext();
+  }
+}
+
+// See CallerTransport::EndRead().
+void Exchange::BeginRead() {
+  mqtt::Subscribe packet{.packet_id = kSubscribePacketId};
+  packet.entries.push_back({.filter = call_.read_topic, .qos = Qos::kAtMostOnce});
+  mqtt::EncodeSubscribe(packet, mqtt::ProtocolVersion::k5, &packets_);
+  awaited_ = Awaited::kSuback;
 }
 
 // Also to a filter that is kept: that changes no route, and the access rules may have changed.
@@ -107,6 +119,7 @@ std::optional<Response> Exchange::OnSuback(const mqtt::Frame& frame) {
   PacketId id = 0;
   std::vector<mqtt::ReasonCode> reasons;
   SKEIN_CHECK(!mqtt::DecodeReasons(frame, mqtt::ProtocolVersion::k5, &id, &reasons));
+  if (reads()) return OnSubackOfRead(reasons.front());
   for (size_t i = 0; i < reasons.size(); ++i) {
     if (!mqtt::IsError(reasons[i])) continue;
     const std::string& filter = i == 0 && call_.reply ? request().response_topic : call_.receipts;
@@ -116,6 +129,28 @@ std::optional<Response> Exchange::OnSuback(const mqtt::Frame& frame) {
   }
   PublishNext();
   return std::nullopt;
+}
+
+std::optional<Response> Exchange::OnSubackOfRead(mqtt::ReasonCode reason) {
+  if (mqtt::IsError(reason))
+    return RefusalOf(route_, reason, "reading '" + call_.read_topic + "' is refused");
+  if (!early_) awaited_ = Awaited::kEndOfRead;
+  return std::move(early_);
+}
+
+// The subscription of an earlier request may get a correction meanwhile, also a deletion.
+void Exchange::OnRetained(const mqtt::MessagePtr& message) {
+  if (message->topic() == call_.read_topic) retained_ = message;
+}
+
+std::optional<Response> Exchange::OnReadEnded() {
+  if (!reads()) return std::nullopt;
+  early_ = retained_ && !retained_->payload().empty()
+               ? AnswerWith(200, retained_, mqtt::PropertiesOf(*retained_).content_type)
+               : Refusal(route_, 404, "'" + call_.read_topic + "' has no retained message");
+  if (awaited_ == Awaited::kSuback) return std::nullopt;
+  awaited_ = Awaited::kNothing;
+  return std::move(early_);
 }
 
 std::optional<Response> Exchange::OnAcknowledged(mqtt::ReasonCode reason) {
@@ -164,13 +199,14 @@ std::optional<Response> Exchange::OnReceipt(ParsedMessage* receipt) {
 }
 
 size_t Exchange::bytes() const {
-  size_t all = call_.reply ? call_.reply->bytes() : 0;
+  size_t all = call_.reply ? call_.reply->bytes() : call_.read_topic.size();
   for (const Publication& message : call_.messages)
     all += message.bytes();
   return all + (early_ && early_->message ? early_->message->cost() : 0);
 }
 
 Response Exchange::OnTimeout() const {
+  if (reads()) return Refusal(route_, 503, "the retained message was not read in time");
   if (early_) return *early_;
   if (awaited_ == Awaited::kSuback)
     return Refusal(route_, 503, "nothing was published: the subscription was not granted in time");

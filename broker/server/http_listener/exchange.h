@@ -1,8 +1,8 @@
 // One HTTP request as the packets of an MQTT 5 client that has logged in.
 //
 // Purpose: subscribes to what the request waits for, publishes its messages one after the other,
-// and picks the response from what the broker sends. Owner: Gateway. Thread: pure. Limits:
-// KeptFilters::kMost subscriptions of a connection.
+// and picks the response from what the broker sends. Or it reads a retained message. Owner:
+// Gateway. Thread: pure. Limits: KeptFilters::kMost subscriptions of a connection.
 #pragma once
 
 #include <cstddef>
@@ -45,7 +45,10 @@ class Exchange {
   // These return the response, once it is known.
   std::optional<Response> OnPacket(const mqtt::Frame& frame);
   std::optional<Response> OnMessage(std::string_view topic, ParsedMessage* parsed);
+  std::optional<Response> OnReadEnded();
   Response OnTimeout() const;
+
+  void OnRetained(const mqtt::MessagePtr& message);
 
   // Of the messages that it holds.
   size_t bytes() const;
@@ -54,12 +57,15 @@ class Exchange {
   bool settled() const { return awaited_ == Awaited::kNothing; }
 
  private:
-  enum class Awaited : uint8_t { kNothing, kSuback, kAcknowledgement };
+  enum class Awaited : uint8_t { kNothing, kSuback, kAcknowledgement, kEndOfRead };
 
+  bool reads() const { return !call_.read_topic.empty(); }
   const Publication& request() const { return call_.messages.front(); }
   void Subscribe(KeptFilters* kept);
+  void BeginRead();
   void PublishNext();
   std::optional<Response> OnSuback(const mqtt::Frame& frame);
+  std::optional<Response> OnSubackOfRead(mqtt::ReasonCode reason);
   std::optional<Response> OnAcknowledged(mqtt::ReasonCode reason);
   std::optional<Response> OnReceipt(ParsedMessage* receipt);
 
@@ -67,7 +73,8 @@ class Exchange {
   PublishCall call_;
   std::string& packets_;
   std::vector<mqtt::ReasonCode> reasons_;  // of the messages that are acknowledged
-  std::optional<Response> early_;          // the answer has overtaken the PUBACK
+  std::optional<Response> early_;  // the answer has overtaken the PUBACK, or the SUBACK of a read
+  mqtt::MessagePtr retained_;
   mqtt::ReasonCode qos0_reason_ = mqtt::ReasonCode::kSuccess;
   Awaited awaited_ = Awaited::kNothing;
   bool device_has_it_ = false;

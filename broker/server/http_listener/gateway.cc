@@ -41,8 +41,9 @@ void Gateway::OnHttp(std::string_view bytes) {
   if (state_ == State::kClosing) return;
   input_.append(bytes);
   ReadInput();
-  const bool awaits_body = InRequest() && state_ < State::kParse;
-  if (input_.size() <= (awaits_body ? head_.body_bytes : 0) + kMostAheadBytes) return;
+  // The body stays in the input until the login has told its limit.
+  const bool logs_in = state_ == State::kOtherCaller || state_ == State::kLogin;
+  if (input_.size() <= (logs_in ? mqtt::kMaxVarint : 0) + kMostAheadBytes) return;
   if (reply_) {  // no response can be put behind it
     EmptyBuffer(&input_);
     return Enter(State::kClosing);
@@ -52,7 +53,7 @@ void Gateway::OnHttp(std::string_view bytes) {
 
 void Gateway::ReadInput() {
   if (state_ == State::kHead && output_.empty() && !input_.empty()) TakeHead();
-  if (state_ == State::kBody && input_.size() >= head_.body_bytes) TakeBody();
+  if (state_ == State::kBody) TakeBody();
 }
 
 void Gateway::TakeHead() {
@@ -89,35 +90,31 @@ void Gateway::LogIn() {
 }
 
 void Gateway::AwaitBody() {
-  if (head_.body_bytes > max_body_bytes_) {
-    return RespondAndClose(
-        Refusal(head_.route, head_.route == Route::kTopics ? 413 : 400,
-                absl::StrCat("the body has ", head_.body_bytes,
-                             " bytes; limits.max_packet_size is ", max_body_bytes_)));
-  }
-  if (head_.asks_first && input_.empty()) output_.append("HTTP/1.1 100 Continue\r\n\r\n");
+  head_.body.SetLimit(max_body_bytes_, "limits.max_packet_size");
+  if (head_.asks_first && input_.empty() && !head_.body.flaw())
+    output_.append("HTTP/1.1 100 Continue\r\n\r\n");
   Enter(State::kBody);
 }
 
 void Gateway::TakeBody() {
-  body_ = std::exchange(input_, input_.substr(head_.body_bytes));
-  body_.resize(head_.body_bytes);
+  DropFront(head_.body.Read(input_), &input_);
+  if (const auto& flaw = head_.body.flaw()) return RespondAndClose(Refusal(head_.route, *flaw));
+  if (!head_.body.complete()) return;
+  body_ = head_.body.Take();
   if (head_.route != Route::kTopics)
     emqx_reader_ = std::make_unique<EmqxCallReader>(head_.route, body_);
   Enter(State::kParse);
-  const bool has_json = emqx_reader_ != nullptr || head_.target.find("match=") != std::string::npos;
-  if (int64_t all = INT64_MAX; !has_json || body_.size() <= kSmallJsonBytes) Parse(&all);
+  // `match` needs the formats, which come with the shard's Parse().
+  const bool waits = emqx_reader_ != nullptr ? body_.size() > kSmallJsonBytes
+                                             : head_.target.find("match=") != std::string::npos;
+  if (int64_t all = INT64_MAX; !waits) Parse({}, &all);
 }
 
-bool Gateway::Parse(int64_t* budget) {
-  constexpr int64_t kWorkOfMatchedByte = 8;  // a request with `match` is parsed in one step
+bool Gateway::Parse(const shard::CallerFormats& formats, int64_t* budget) {
   if (state_ != State::kParse) return false;
-  if (emqx_reader_ == nullptr)
-    *budget -=
-        kWorkOfMatchedByte * static_cast<int64_t>(std::min(body_.size(), ReplyMatch::kMaxBytes));
-  std::optional<absl::StatusOr<PublishCall>> call = emqx_reader_ != nullptr
-                                                        ? emqx_reader_->Read(budget)
-                                                        : ReadTopicsCall(head_, std::move(body_));
+  std::optional<absl::StatusOr<PublishCall>> call =
+      emqx_reader_ != nullptr ? emqx_reader_->Read(budget)
+                              : ReadTopicsCall(head_, std::move(body_), formats, budget);
   if (!call) return true;
   if (call->ok()) {
     Enter(State::kExchange, (*call)->timeout_ms);
@@ -129,7 +126,8 @@ bool Gateway::Parse(int64_t* budget) {
 }
 
 size_t Gateway::buffered_bytes() const {
-  return input_.size() + body_.size() + (emqx_reader_ != nullptr ? emqx_reader_->bytes() : 0) +
+  return input_.size() + head_.body.received_bytes() + body_.size() +
+         (emqx_reader_ != nullptr ? emqx_reader_->bytes() : 0) +
          (exchange_ ? exchange_->bytes() : 0) + packets_.size() + output_.size() +
          (reply_ ? reply_->cost() : 0);
 }
@@ -141,7 +139,7 @@ size_t Gateway::buffered_bytes() const {
 void Gateway::Respond(const Response& response) {
   head_.closes |= idle_until_ != kNever || (exchange_ && !exchange_->settled());
   AppendResponse(head_, response, &output_);
-  reply_ = response.message;
+  if (head_.wants_body) reply_ = response.message;
   Enter(head_.closes ? State::kClosing : State::kHead);
   if (head_.closes) {
     EmptyBuffer(&input_);
@@ -149,6 +147,7 @@ void Gateway::Respond(const Response& response) {
     packets_taken_ = 0;
   }
   exchange_.reset();
+  head_.body.Take();  // assigning would keep its room
   head_ = {};
 }
 
@@ -226,10 +225,19 @@ size_t Gateway::Deliver(const mqtt::MessagePtr& message, std::any* parsed) {
   if (!exchange_) return 0;
   if (!parsed->has_value()) parsed->emplace<ParsedMessage>(message);
   ParsedMessage* const shared = std::any_cast<ParsedMessage>(parsed);
-  const bool was_parsed = shared->members.parsed();
+  const size_t before = shared->members.parsed_bytes();
   if (const std::optional<Response> response = exchange_->OnMessage(message->topic(), shared))
     Respond(*response);
-  return shared->members.parsed() != was_parsed ? message->payload().size() : 0;
+  return shared->members.parsed_bytes() - before;
+}
+
+void Gateway::DeliverRetained(const mqtt::MessagePtr& message) {
+  if (exchange_) exchange_->OnRetained(message);
+}
+
+void Gateway::EndRead() {
+  if (!exchange_) return;
+  if (const std::optional<Response> response = exchange_->OnReadEnded()) Respond(*response);
 }
 
 void Gateway::OnDisconnect(const mqtt::Frame& frame) {
@@ -258,10 +266,12 @@ Gateway::Progress Gateway::Advance(TimeMs now) {
     LogIn();
     return {Next::kAnotherClient};
   }
+  if (rested_ != Rests()) deadline_ = kNever;
   if (deadline_ <= now) OnDeadline();
   const bool idle = state_ == State::kHead && input_.empty();
   if (idle && idle_until_ <= now) Enter(State::kClosing);
-  if (deadline_ == kNever) deadline_ = now + patience_ms_;
+  rested_ = Rests();
+  if (deadline_ == kNever) deadline_ = now + (rested_ ? kIdleMs : patience_ms_);
   if (state_ == State::kClosing) return {output_.empty() ? Next::kEnd : Next::kGoOn, deadline_};
   return {state_ == State::kParse ? Next::kParse : Next::kGoOn,
           idle ? std::min(deadline_, idle_until_) : deadline_};

@@ -3,7 +3,8 @@
 // Purpose: bytes of HTTP and of MQTT go in, and bytes of MQTT and of HTTP come out. The first
 // request logs in. A request with other credentials begins another client. Owner: its transport.
 // Thread: pure; the time comes with Advance(). Limits: one request at a time, with a body of at
-// most limits.max_packet_size; kIdleMs for a request to arrive, and for a response to leave.
+// most limits.max_packet_size; kTransferMs for a request to arrive, and for a response to leave;
+// kIdleMs between requests.
 #pragma once
 
 #include <any>
@@ -23,8 +24,11 @@ class Gateway {
  public:
   using Progress = shard::CallerTransport::Progress;
 
-  static constexpr TimeMs kIdleMs = 60'000;
-  static constexpr size_t kSmallJsonBytes = 1 << 10;  // a larger body with JSON waits for Parse()
+  static constexpr TimeMs kTransferMs = 60'000;
+  // A load balancer must close first, or it may send a request into the close. Google's wait 600 s.
+  static constexpr TimeMs kIdleMs = 620'000;
+  static constexpr size_t kSmallJsonBytes = 1
+                                            << 10;  // a larger body of EMQX's API waits for Parse()
 
   explicit Gateway(std::shared_ptr<const ListenerOptions> options) : options_(std::move(options)) {}
   Gateway(const Gateway&) = delete;
@@ -37,7 +41,9 @@ class Gateway {
   // See shard::CallerTransport.
   Progress Advance(TimeMs now);
   size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed);
-  bool Parse(int64_t* budget);
+  void DeliverRetained(const mqtt::MessagePtr& message);
+  void EndRead();
+  bool Parse(const shard::CallerFormats& formats, int64_t* budget);
   void EndAfterResponse(TimeMs idle_until) { idle_until_ = idle_until; }
   size_t buffered_bytes() const;
 
@@ -75,7 +81,8 @@ class Gateway {
   void Respond(const Response& response);
   void RespondAndClose(const Response& response);
   void DropOutput();
-  void Enter(State state, TimeMs patience_ms = kIdleMs);
+  void Enter(State state, TimeMs patience_ms = kTransferMs);
+  bool Rests() const { return state_ == State::kHead && input_.empty() && output_.empty(); }
   bool InRequest() const { return state_ != State::kHead && state_ != State::kClosing; }
 
   const std::shared_ptr<const ListenerOptions> options_;
@@ -93,11 +100,12 @@ class Gateway {
   Login login_;
   KeptFilters kept_;
   std::optional<Exchange> exchange_;
-  TimeMs patience_ms_ = kIdleMs;
+  TimeMs patience_ms_ = kTransferMs;
   TimeMs deadline_ = kNever;     // kNever: patience_ms_ begins at the next Advance()
   TimeMs idle_until_ = kNever;   // kNever: the connection stays after a response
   uint32_t max_body_bytes_ = 0;  // 0: no client has logged in
   State state_ = State::kHead;
+  bool rested_ = false;  // at the last Advance()
 };
 
 }  // namespace skein::http

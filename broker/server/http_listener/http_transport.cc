@@ -22,7 +22,13 @@ class HttpTransport final : public shard::CallerTransport {
   size_t Deliver(const mqtt::MessagePtr& message, std::any* parsed) override {
     return gateway_.Deliver(message, parsed);
   }
-  bool Parse(int64_t* budget) override { return gateway_.Parse(budget); }
+  void DeliverRetained(const mqtt::MessagePtr& message) override {
+    gateway_.DeliverRetained(message);
+  }
+  void EndRead() override { gateway_.EndRead(); }
+  bool Parse(const shard::CallerFormats& formats, int64_t* budget) override {
+    return gateway_.Parse(formats, budget);
+  }
   void EndAfterResponse(TimeMs idle_until) override { gateway_.EndAfterResponse(idle_until); }
 
   bool wants_write() const override {

@@ -28,7 +28,6 @@ constexpr std::pair<int, absl::string_view> kStatusTexts[] = {
     {404, "Not Found"},
     {405, "Method Not Allowed"},
     {408, "Request Timeout"},
-    {411, "Length Required"},
     {413, "Content Too Large"},
     {415, "Unsupported Media Type"},
     {429, "Too Many Requests"},
@@ -61,18 +60,16 @@ int HttpStatusOf(ReasonCode reason) {
 // The headers that may come only once.
 struct SingleHeaders {
   std::optional<std::string_view>* Find(std::string_view name) {
-    if (net::EqualsIgnoringCase(name, "Content-Length")) return &length;
     if (net::EqualsIgnoringCase(name, "Content-Type")) return &type;
     if (net::EqualsIgnoringCase(name, "Authorization")) return &authorization;
     return net::EqualsIgnoringCase(name, "Origin") ? &origin : nullptr;
   }
 
-  std::optional<std::string_view> length, type, authorization, origin;
+  std::optional<std::string_view> type, authorization, origin;
 };
 
 std::optional<Response> ReadOtherHeader(std::string_view name, std::string_view value, Head* head) {
   const auto is = [name](std::string_view known) { return net::EqualsIgnoringCase(name, known); };
-  if (is("Transfer-Encoding")) return Refusal(head->route, 411, "a body needs a Content-Length");
   if (is("Content-Encoding") && !net::EqualsIgnoringCase(value, "identity"))
     return Refusal(head->route, 415, "a body is published as it is; omit Content-Encoding");
   if (is("X-Forwarded-For")) head->forwarded_for.append(",").append(value);
@@ -114,11 +111,9 @@ std::optional<Response> ReadHeaders(const net::HttpHead& parts, const ListenerOp
     return Refusal(head->route, 403, "the listener's `origins` does not name this web page");
   head->origin = once.origin.value_or("");
   head->content_type = once.type.value_or("");
-  const std::optional<uint64_t> length = ParseDigits(once.length.value_or("0"));
-  if (!length) return Refusal(head->route, 400, "Content-Length is no number");
-  if (*length > mqtt::kMaxVarint)
-    return Refusal(head->route, 413, "the body is too large for MQTT");
-  head->body_bytes = *length;
+  head->body = net::HttpBody(parts);
+  head->body.SetLimit(mqtt::kMaxVarint, "allowed by MQTT");
+  if (const auto& flaw = head->body.flaw()) return Refusal(head->route, *flaw);
   if (once.authorization && !ReadCredentials(*once.authorization, head))
     return Refusal(head->route, 401, "Authorization: Basic with user and password, or Bearer");
   return std::nullopt;
@@ -149,14 +144,15 @@ Head ReadHead(std::string_view text, const ListenerOptions& options) {
   head.route = route.value_or(Route::kTopics);
   head.target = parts.target;
   head.closes = parts.version == "HTTP/1.0";
+  head.wants_body = parts.method != "HEAD";
+  head.reads = route == Route::kTopics && (parts.method == "GET" || !head.wants_body);
   head.answer = ReadHeaders(parts, options, &head);
   if (head.answer) return head;
-  if (!route) {
-    head.answer =
-        Refusal(head.route, 404, "no such path; POST to /topics/TOPIC or /api/v5/publish");
-  } else if (parts.method == "OPTIONS") {
+  if (net::IsHealthCheck(parts) || (route && parts.method == "OPTIONS")) {
     head.answer = Response{.body = "{}"};
-  } else if (parts.method != "POST") {
+  } else if (!route) {
+    head.answer = Refusal(head.route, 404, "no such path; use /topics/TOPIC or /api/v5/publish");
+  } else if (parts.method != "POST" && !head.reads) {
     head.answer = Refusal(head.route, 405, "only POST publishes");
   }
   return head;
@@ -168,6 +164,10 @@ Response Refusal(Route route, int status, std::string_view why) {
                            : status < 500 ? "BAD_REQUEST"
                                           : "SERVICE_UNAVAILABLE";
   return {status, JsonText(nlohmann::json{{"code", code}, {"message", why}})};
+}
+
+Response Refusal(Route route, const net::HttpBody::Flaw& flaw) {
+  return Refusal(route, route == Route::kTopics ? flaw.status : 400, flaw.why);
 }
 
 Response RefusalOf(Route route, ReasonCode reason, std::string_view what) {
@@ -203,12 +203,19 @@ void AppendResponse(const Head& request, const Response& response, std::string* 
       response.message ? response.message->payload().size() : response.body.size(), "\r\n");
   if (request.closes) out->append("Connection: close\r\n");
   if (response.status == 401) out->append("WWW-Authenticate: Basic realm=\"SkeinMQ\"\r\n");
-  if (response.status == 405) out->append("Allow: POST\r\n");
+  if (response.status == 405)
+    out->append(request.route == Route::kTopics ? "Allow: GET, HEAD, POST\r\n" : "Allow: POST\r\n");
+  // No cache may keep a value, and no browser may run or embed what a device has published.
+  if (request.reads)
+    out->append(
+        "Cache-Control: no-store\r\nContent-Security-Policy: sandbox\r\n"
+        "Cross-Origin-Resource-Policy: same-origin\r\nX-Content-Type-Options: nosniff\r\n");
   if (!request.origin.empty())
     absl::StrAppend(out, "Access-Control-Allow-Origin: ", request.origin,
                     "\r\nAccess-Control-Allow-Headers: Authorization, Content-Type\r\n"
                     "Access-Control-Max-Age: 600\r\nVary: Origin\r\n");
-  out->append("\r\n").append(response.body);
+  out->append("\r\n");
+  if (request.wants_body) out->append(response.body);
 }
 
 }  // namespace skein::http

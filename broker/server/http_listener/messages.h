@@ -14,6 +14,7 @@
 #include "broker/base/address_range.h"
 #include "broker/mqtt/constants.h"
 #include "broker/mqtt/message.h"
+#include "broker/net/http_body.h"
 
 namespace skein::http {
 
@@ -42,10 +43,12 @@ struct Head {
   std::string forwarded_for = {};
   std::optional<std::string> user_name = {};
   std::optional<std::string> password = {};  // or a bearer token
-  size_t body_bytes = 0;
+  net::HttpBody body = {};
+  bool reads = false;                   // GET or HEAD
+  bool wants_body = true;               // not HEAD
   bool asks_first = false;              // Expect: 100-continue
   bool closes = false;                  // the connection ends after the response
-  std::optional<Response> answer = {};  // a refusal, or the answer to a browser's preflight
+  std::optional<Response> answer = {};  // a refusal, or the answer to a preflight or health check
 };
 
 // text: a whole head, with the blank line that ends it.
@@ -53,6 +56,7 @@ Head ReadHead(std::string_view text, const ListenerOptions& options);
 
 // An error in the JSON of the route.
 Response Refusal(Route route, int status, std::string_view why);
+Response Refusal(Route route, const net::HttpBody::Flaw& flaw);
 // The same for the reason code of a PUBACK, SUBACK or DISCONNECT. what: the request that failed.
 Response RefusalOf(Route route, mqtt::ReasonCode reason, std::string_view what);
 Response RefusalOfLogin(const Head& request, mqtt::ReasonCode reason);

@@ -23,6 +23,12 @@ absl::Status WrongPart(std::string_view name, std::string_view allowed) {
   return absl::InvalidArgumentError(absl::StrCat(AsAbsl(name), ": ", AsAbsl(allowed)));
 }
 
+constexpr std::string_view kTopicAllowed = "UTF-8 without the wildcards + and #";
+
+bool IsTopicName(std::string_view text) {
+  return FitsMqttString(text) && !routing::HasWildcard(text);
+}
+
 struct CallParameters {
   std::optional<std::string> qos, retain, expiry, id, reply, match, device, timeout;
 };
@@ -90,19 +96,46 @@ absl::Status ReadWaitParameters(const CallParameters& given, PublishCall* call) 
   if (given.match && !given.reply) return WrongPart("match", "it needs reply");
   if (!given.reply && !given.device) return absl::OkStatus();
   message.id = NewPublishId();
-  if (!message.expiry_seconds)
+  // The expiry would also delete the retained value.
+  if (!message.expiry_seconds && !message.retain)
     message.expiry_seconds = static_cast<uint32_t>((call->timeout_ms + 999) / 1'000);
-  if (given.reply) {
-    if (given.reply->starts_with("$share/") || given.reply->starts_with("$queue/"))
-      return WrongPart("reply", "a topic, not a shared subscription");
-    ASSIGN_OR_RETURN(call->reply,
-                     ReplyMatch::Of(message.id, given.match.value_or(""), message.payload));
-  }
   if (!given.device) return absl::OkStatus();
   if (message.qos == Qos::kAtMostOnce) return WrongPart("device", "a receipt needs qos=1");
   call->receipts =
       absl::StrCat(AsAbsl(shard::receipts::kTopicRoot), routing::AsTopicLevel(*given.device), "/+");
   return FitsMqttString(call->receipts) ? absl::OkStatus() : WrongPart("device", "a client id");
+}
+
+bool IsSharedFilter(std::string_view topic) {
+  return topic.starts_with("$share/") || topic.starts_with("$queue/");
+}
+
+absl::Status ReadReplyParameters(const CallParameters& given, const shard::CallerFormats& formats,
+                                 PublishCall* call, int64_t* budget) {
+  constexpr int64_t kWorkOfMatchedByte = 8;  // a request with `match` is parsed in one step
+  if (!given.reply) return absl::OkStatus();
+  if (IsSharedFilter(*given.reply)) return WrongPart("reply", "a topic, not a shared subscription");
+  const Publication& message = call->messages.front();
+  const auto format_of = [&formats](const std::string& topic) {
+    return TopicFormat{formats.all, std::string(formats.prefix) + topic};
+  };
+  JsonMembers request(message.payload);
+  absl::StatusOr<ReplyMatch> match =
+      ReplyMatch::Of(message.id, given.match.value_or(""), &request, format_of(message.topic),
+                     format_of(*given.reply));
+  *budget -= kWorkOfMatchedByte * static_cast<int64_t>(request.parsed_bytes());
+  ASSIGN_OR_RETURN(call->reply, std::move(match));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<PublishCall> CallThatReads(std::string topic, std::string_view query) {
+  if (!query.empty()) return WrongPart("GET", "it takes no parameters; only POST publishes");
+  if (topic.empty()) return WrongPart("topic", "it is missing");
+  if (!IsTopicName(topic)) return WrongPart("topic", kTopicAllowed);
+  if (IsSharedFilter(topic)) return WrongPart("topic", "a topic, not a shared subscription");
+  PublishCall call;
+  call.read_topic = std::move(topic);
+  return call;
 }
 
 void AppendTextProperty(mqtt::PropertyId id, std::string_view value, std::string* block) {
@@ -118,12 +151,9 @@ bool FitsMqttString(std::string_view text) {
 }
 
 absl::Status Publication::Complete() {
-  constexpr std::string_view kTopicAllowed = "UTF-8 without the wildcards + and #";
   if (topic.empty()) return WrongPart("topic", "it is missing");
-  if (!FitsMqttString(topic) || routing::HasWildcard(topic))
-    return WrongPart("topic", kTopicAllowed);
-  if (!FitsMqttString(response_topic) || routing::HasWildcard(response_topic))
-    return WrongPart("the reply's topic", kTopicAllowed);
+  if (!IsTopicName(topic)) return WrongPart("topic", kTopicAllowed);
+  if (!IsTopicName(response_topic)) return WrongPart("the reply's topic", kTopicAllowed);
   if (!FitsMqttString(content_type)) return WrongPart("the content type", "UTF-8");
   if (id.size() > UINT16_MAX) return WrongPart("the Correlation Data", "at most 65535 bytes");
   constexpr size_t kMostOtherBytes = 5 << 16;
@@ -156,16 +186,20 @@ void Publication::AppendPacket(PacketId packet_id, std::string* out) const {
   out->append(block).append(payload);
 }
 
-absl::StatusOr<PublishCall> ReadTopicsCall(const Head& head, std::string body) {
+absl::StatusOr<PublishCall> ReadTopicsCall(const Head& head, std::string body,
+                                           const shard::CallerFormats& formats, int64_t* budget) {
   std::string_view query = std::string_view(head.target).substr(kTopicsPath.size());
+  std::string topic = net::DecodePercent(TakeField(&query, '?'));
+  if (head.reads) return CallThatReads(std::move(topic), query);
   PublishCall call;
   Publication& message = call.messages.emplace_back();
-  message.topic = net::DecodePercent(TakeField(&query, '?'));
+  message.topic = std::move(topic);
   message.payload = std::move(body);
   message.content_type = head.content_type;
   ASSIGN_OR_RETURN(const CallParameters given, ReadCallParameters(query));
   RETURN_IF_ERROR(ReadMessageParameters(given, &message));
   RETURN_IF_ERROR(ReadWaitParameters(given, &call));
+  RETURN_IF_ERROR(ReadReplyParameters(given, formats, &call, budget));
   RETURN_IF_ERROR(message.Complete());
   return call;
 }

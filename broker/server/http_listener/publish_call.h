@@ -1,4 +1,5 @@
-// What an HTTP request asks for: messages to publish, and perhaps an answer to wait for.
+// What an HTTP request asks for: messages to publish and perhaps an answer to wait for, or a
+// retained value.
 //
 // Purpose: judges the whole request, so that a wrong one publishes nothing. Thread: pure. Limits:
 // kMaxTimeoutMs. Errors: InvalidArgument names the parameter and what is allowed.
@@ -13,6 +14,7 @@
 #include "broker/mqtt/packets.h"
 #include "broker/server/http_listener/messages.h"
 #include "broker/server/http_listener/reply_match.h"
+#include "broker/shard/kernel/caller_transport.h"
 
 namespace skein::http {
 
@@ -46,11 +48,13 @@ struct PublishCall {
   std::vector<Publication> messages;  // only one if it waits
   std::optional<ReplyMatch> reply;    // it comes on the message's Response Topic
   std::string receipts;               // the filter of the device's receipts; empty: none
+  std::string read_topic;  // whose retained message is the answer; then there are no messages
   TimeMs timeout_ms = kUsualTimeoutMs;
 };
 
-// POST /topics/TOPIC.
-absl::StatusOr<PublishCall> ReadTopicsCall(const Head& head, std::string body);
+// POST or GET /topics/TOPIC. Subtracts the work for `match` from `budget`.
+absl::StatusOr<PublishCall> ReadTopicsCall(const Head& head, std::string body,
+                                           const shard::CallerFormats& formats, int64_t* budget);
 
 // UTF-8 of at most 65,535 bytes.
 bool FitsMqttString(std::string_view text);

@@ -36,8 +36,10 @@ class BodyTurns : private Uses<Env, ConnectionTable, SessionTable> {
       if (caller == nullptr || !caller->open()) continue;
       waits_[*caller] = false;
       int64_t unused = kSliceBytes;
-      connections_.CallerOf(*caller).Parse(&unused) ? Add(*caller)
-                                                    : connections_.MarkDirty(*caller);
+      const CallerFormats formats{env_.options.formats,
+                                  env_.tenants.PrefixOf(sessions_[caller->session])};
+      connections_.CallerOf(*caller).Parse(formats, &unused) ? Add(*caller)
+                                                             : connections_.MarkDirty(*caller);
       left -= kSliceBytes - unused;
     }
   }

@@ -78,7 +78,9 @@ void SubscribeHandler::OnSubscribe(Connection& connection, const mqtt::Frame& fr
   for (const mqtt::SubscribeEntry& entry : packet.entries) {
     const std::string_view as_typed = typed[reasons.size()];
     std::string why;
-    if (auto wish = streams::WishOf(env_, session, as_typed, packet.properties)) {
+    if (connection.http && entry.retain_handling == 0) {
+      reasons.push_back(ReadRetained(session, entry.filter));
+    } else if (auto wish = streams::WishOf(env_, session, as_typed, packet.properties)) {
       reasons.push_back(AddReader(session, entry, identifier, &gate, &*wish));
       why = std::move(wish->flaw);
       reads = true;
@@ -148,24 +150,38 @@ std::optional<std::string> SubscribeHandler::FilterMeantBy(const Session& sessio
   return whole || meant != filter ? std::optional<std::string>(meant) : std::nullopt;
 }
 
+std::optional<ReasonCode> SubscribeHandler::CheckFilter(Session& session, std::string_view filter) {
+  if (routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk)
+    return Deny(session, filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
+  if (const std::optional<LimitHit> limit = TooLarge(env_.tenants.PrefixOf(session), filter)) {
+    env_.stats.Hit(*limit);
+    return Deny(session, filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
+  }
+  if (access_.MaySubscribe(session, filter)) return std::nullopt;
+  env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
+  return ReasonCode::kNotAuthorized;
+}
+
+// Rules can grant a subscription and withhold its messages. The refusal does not tell whether the
+// topic has one.
+ReasonCode SubscribeHandler::ReadRetained(Session& caller, std::string_view topic) {
+  if (const std::optional<ReasonCode> refusal = CheckFilter(caller, topic)) return *refusal;
+  if (!access_.MayReceive(caller, topic, /*group=*/nullptr)) {
+    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
+    return ReasonCode::kNotAuthorized;
+  }
+  replay_.ReadFor(caller, topic);
+  return ReasonCode::kSuccess;
+}
+
 ReasonCode SubscribeHandler::Subscribe(Session& session, const mqtt::SubscribeEntry& entry,
                                        uint32_t identifier, Gate* gate,
                                        std::vector<Granted>* granted) {
-  if (routing::ValidateTopicFilter(entry.filter, UINT32_MAX) != routing::FilterError::kOk)
-    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, "the filter is not valid");
   if (entry.no_local && entry.filter.starts_with("$share/")) {  // it came as "$queue/..."
     return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid,
                 "a shared subscription cannot have No Local");
   }
-  if (const std::optional<LimitHit> limit =
-          TooLarge(env_.tenants.PrefixOf(session), entry.filter)) {
-    env_.stats.Hit(*limit);
-    return Deny(session, entry.filter, ReasonCode::kTopicFilterInvalid, LimitKey(*limit));
-  }
-  if (!access_.MaySubscribe(session, entry.filter)) {
-    env_.stats.refusals[static_cast<uint8_t>(ReasonCode::kNotAuthorized)].Add();
-    return ReasonCode::kNotAuthorized;
-  }
+  if (const std::optional<ReasonCode> refusal = CheckFilter(session, entry.filter)) return *refusal;
   routing::SubscriptionOptions options{entry.qos, entry.no_local, entry.retain_as_published,
                                        entry.retain_handling, identifier};
   routing::FilterId filter = subscriptions_.Find(entry.filter);

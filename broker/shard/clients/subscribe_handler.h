@@ -83,6 +83,10 @@ class SubscribeHandler : private Uses<Env, ClusterMap, Journal, ConnectionTable,
   std::optional<LimitHit> TooMany(const session::Session& session, std::string_view filter) const;
   mqtt::ReasonCode Subscribe(session::Session& session, const mqtt::SubscribeEntry& entry,
                              uint32_t identifier, Gate* gate, std::vector<Granted>* granted);
+  // Returns why the session may not have the filter. filter: with its tenant's prefix.
+  std::optional<mqtt::ReasonCode> CheckFilter(session::Session& session, std::string_view filter);
+  // See CallerTransport::EndRead().
+  mqtt::ReasonCode ReadRetained(session::Session& caller, std::string_view topic);
   // Sets the wish's flaw if it refuses for a reason that the client may know.
   mqtt::ReasonCode AddReader(session::Session& session, const mqtt::SubscribeEntry& entry,
                              uint32_t identifier, Gate* gate, streams::Wish* wish);

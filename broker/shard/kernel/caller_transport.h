@@ -8,12 +8,20 @@
 #include <any>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include "broker/base/types.h"
 #include "broker/mqtt/message.h"
 #include "broker/net/transport.h"
+#include "broker/rules/formats/formats.h"
 
 namespace skein::shard {
+
+// The payload formats, and the prefix that the topics of the caller's tenant have in them.
+struct CallerFormats {
+  rules::Formats all = {};
+  std::string_view prefix = {};
+};
 
 class CallerTransport : public net::Transport {
  public:
@@ -37,13 +45,19 @@ class CallerTransport : public net::Transport {
 
   // Goes on with the request's body, and subtracts the work from `budget`. The unit is the work for
   // a byte of text. Returns true if more is left.
-  virtual bool Parse(int64_t* budget) = 0;
+  virtual bool Parse(const CallerFormats& formats, int64_t* budget) = 0;
 
   // The next response ends the connection. So does having no request at `idle_until`.
   virtual void EndAfterResponse(TimeMs idle_until) = 0;
 
   // Of requests and responses. A reply counts for each caller that has it.
   virtual size_t buffered_bytes() const = 0;
+
+  // A SUBSCRIBE that asks for retained messages only reads its topic, and subscribes to nothing.
+  // Unless the SUBACK refuses it, EndRead() follows the topic's message, or comes alone. Both may
+  // overtake the SUBACK.
+  virtual void DeliverRetained(const mqtt::MessagePtr& message) = 0;
+  virtual void EndRead() = 0;
 };
 
 }  // namespace skein::shard

@@ -66,6 +66,10 @@ class Deliverer final
   // Gives a message to a session, as a subscription with that QoS would; retain and ids go with it.
   void Offer(Publication* publication, session::Session& session, Qos granted, bool retain,
              std::span<const uint32_t> ids);
+  // For an HTTP caller that may read it. Its transport takes a message at once.
+  void SendRetained(Connection& caller, const mqtt::MessagePtr& message) {
+    sender_.SendPublish(caller, {message, Qos::kAtMostOnce, true, false, 0, {}}, nullptr);
+  }
   // Stores a job that was accepted earlier in a declared queue or with its dead letters, whatever
   // their bounds. Returns nothing if the partition has had this job.
   std::optional<session::StoredDelivery> Requeue(Publication* job, session::Session& queue);

@@ -158,7 +158,9 @@ RetainedReplay::Progress RetainedReplay::Serve(Waiting* waiting, int64_t* steps)
     Replay& replay = waiting->replays.front();
     const auto newest = waiting->newest.find(replay.mark.filter);
     if (newest->second == replay.number) {
-      const Progress progress = Slice(waiting, *session, &replay, steps);
+      Connection& connection = connections_[session->connection];
+      const Progress progress = connection.http ? ServeRead(connection, &replay)
+                                                : Slice(waiting, *session, &replay, steps);
       if (progress != Progress::kDone) return progress;
       Store(*session, replay, /*over=*/true);
       waiting->newest.erase(newest);
@@ -190,10 +192,8 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
     if (replay->reader == nullptr) {
       session.had_replay = true;
       env_.ports.progress->replayed_at = env_.now;
-      const bool own = SysTopics::IsAbout(filter);
-      if (own && env_.ports.sys == nullptr) return Progress::kDone;
-      replay->reader =
-          own ? env_.ports.sys->Open(filter) : env_.ports.retained->Open(filter, env_.ports.wake);
+      replay->reader = Open(filter);
+      if (replay->reader == nullptr) return Progress::kDone;
       *steps -= static_cast<int64_t>(replay->reader->examined());
     }
     found_.clear();
@@ -206,6 +206,27 @@ RetainedReplay::Progress RetainedReplay::Slice(Waiting* waiting, Session& sessio
     if (result == RetainedReader::Result::kPending) return Progress::kWait;
   }
   return Progress::kMore;
+}
+
+// A read has no subscription, so no publish races with it, and no correction follows.
+RetainedReplay::Progress RetainedReplay::ServeRead(Connection& caller, Replay* read) {
+  if (read->reader == nullptr) read->reader = Open(read->mark.filter);
+  found_.clear();
+  if (read->reader != nullptr) {
+    const RetainedReader::Result result = read->reader->Read(env_.ExpiryNow(), 1, &found_);
+    if (found_.empty() && result != RetainedReader::Result::kDone)
+      return result == RetainedReader::Result::kPending ? Progress::kWait : Progress::kMore;
+  }
+  if (!found_.empty() && !env_.tenants.IsVoid(*found_.front()))
+    deliverer_.SendRetained(caller, found_.front());
+  connections_.CallerOf(caller).EndRead();
+  connections_.MarkDirty(caller);
+  return Progress::kDone;
+}
+
+std::unique_ptr<RetainedReader> RetainedReplay::Open(std::string_view filter) const {
+  if (!SysTopics::IsAbout(filter)) return env_.ports.retained->Open(filter, env_.ports.wake);
+  return env_.ports.sys == nullptr ? nullptr : env_.ports.sys->Open(filter);
 }
 
 // Half of each bound is left to live messages.

@@ -50,6 +50,10 @@ class RetainedReplay final
                const routing::SubscriptionOptions& options, bool existed, bool changed);
   // suback: the ordinal of the SUBACK if it is held: nothing is sent before it.
   void Start(session::Session& session, std::string_view filter, Plan plan, uint64_t suback);
+  // See CallerTransport::EndRead(). The caller must have the right to receive the topic.
+  void ReadFor(session::Session& caller, std::string_view topic) {
+    Add(&WaitingOf(caller), {.mark = {std::string(topic), {}}});
+  }
 
   bool OnTurn() override {
     left_ = env_.limits.retained_slice;
@@ -94,6 +98,9 @@ class RetainedReplay final
   // kDone: nothing is left for the session. *steps: what it may cost, and in the end what is left.
   Progress Serve(Waiting* waiting, int64_t* steps);
   Progress Slice(Waiting* waiting, session::Session& session, Replay* replay, int64_t* steps);
+  Progress ServeRead(Connection& caller, Replay* read);
+  // Returns null if it is about $SYS, and the broker says nothing about itself.
+  std::unique_ptr<RetainedReader> Open(std::string_view filter) const;
   // The session takes another message now, and neither that nor a live one is dropped for it.
   bool HasTurn(Waiting* waiting, const session::Session& session) const;
   // False: the session has it already, or does not want it.

@@ -148,8 +148,12 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
                                                           const mqtt::MessagePtr& own) {
   constexpr size_t kJsonBytesAStep = 8;
   if (parsed_.whole.get() != publish.message.get()) parsed_ = {publish.message, {}};
-  if (!publish.retain)  // a message that was retained earlier is never a reply
-    env_.steps += connections_.CallerOf(connection).Deliver(own, &parsed_.parts) / kJsonBytesAStep;
+  CallerTransport& caller = connections_.CallerOf(connection);
+  if (publish.retain) {  // a message that was retained earlier is never a reply
+    caller.DeliverRetained(own);
+  } else {
+    env_.steps += caller.Deliver(own, &parsed_.parts) / kJsonBytesAStep;
+  }
   env_.stats.bytes_out.Add(own->payload().size());
   connection.traffic.bytes_out += own->payload().size();
   CountPublish(connection, publish);

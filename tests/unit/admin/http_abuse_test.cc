@@ -97,8 +97,8 @@ TEST_F(HttpAbuseTest, WhatIsPackedOrInPartsIsRefusedWhoeverSendsIt) {
       {"Content-Encoding: identity, deflate", "415"},
       {"Content-Type: multipart/form-data; boundary=b", "415"},
       {"Content-Type: Multipart/Mixed", "415"},
-      {"Transfer-Encoding: chunked", "411"},
-      {"Transfer-Encoding: gzip, chunked", "411"},
+      {"Transfer-Encoding: chunked", "400"},
+      {"Transfer-Encoding: gzip, chunked", "400"},
       {"Content-Length: 9", "400"},
   };
   for (const char* method : {"GET", "POST", "PUT", "PATCH", "DELETE"}) {
@@ -114,6 +114,20 @@ TEST_F(HttpAbuseTest, WhatIsPackedOrInPartsIsRefusedWhoeverSendsIt) {
   EXPECT_EQ(judged_, 0) << "it is refused before it is known who asks";
   EXPECT_THAT(Ask("GET /livez HTTP/1.1\r\nRange: bytes=-,-,-,-\r\n\r\n"),
               StartsWith("HTTP/1.1 200"));
+}
+
+TEST_F(HttpAbuseTest, ChunksTakeRoomAsTheyAreAnnounced) {
+  const std::string head =
+      "POST /api/v1/publish HTTP/1.1\r\nAuthorization: Bearer t\r\nTransfer-Encoding: "
+      "chunked\r\n\r\n";
+  const std::string largest = head + "1600000\r\n";  // kMaxPublishBodyBytes
+  std::vector<HttpClient> large;
+  for (int i = 0; i < 3; ++i)
+    large.emplace_back(port_).Send(largest);
+  EXPECT_THAT(Probe(), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(Ask(largest), StartsWith("HTTP/1.1 503"));
+  Release();
+  EXPECT_THAT(Ask(head + "1\r\nx\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 200"));
 }
 
 TEST_F(HttpAbuseTest, SilentConnectionsDoNotHoldUpProbes) {

@@ -102,6 +102,15 @@ TEST_F(HttpServerTest, ARequestComesInAnyPieces) {
   EXPECT_EQ(last().body, "abc");
 }
 
+TEST_F(HttpServerTest, ABodyComesInChunks) {
+  const std::string head = "PUT /p HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+  EXPECT_THAT(Exchange(head + "2\r\nabc"), StartsWith("HTTP/1.1 400"));
+  EXPECT_THAT(Exchange(head + "10001"), StartsWith("HTTP/1.1 413"));
+  EXPECT_EQ(last().method, "");
+  EXPECT_THAT(Exchange(head + "2\r\nab\r\n1\r\nc\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 200"));
+  EXPECT_EQ(last().body, "abc");
+}
+
 TEST_F(HttpServerTest, ABodyIsSentWhenItsClientIsToldTo) {
   const std::string head = "PUT /p HTTP/1.1\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n";
   HttpClient client(port_);

@@ -44,6 +44,13 @@ TEST(UpgradeTest, IsAnswered) {
     EXPECT_EQ(Judge(Request().substr(0, size)), "more") << size;
 }
 
+TEST(UpgradeTest, AHealthCheckIsNoFailure) {
+  const UpgradeResult result = JudgeUpgrade("GET / HTTP/1.1\r\nHost: b\r\n\r\n", {});
+  EXPECT_THAT(result.answer, StartsWith("HTTP/1.1 200 "));
+  EXPECT_EQ(result.failure, "");
+  EXPECT_THAT(Judge(Request("", "GET / HTTP/1.1"), {.paths = {}}), StartsWith("HTTP/1.1 101 "));
+}
+
 TEST(UpgradeTest, IsRefused) {
   EXPECT_THAT(Judge(Request("", "POST /mqtt HTTP/1.1")), StartsWith("HTTP/1.1 405 "));
   EXPECT_THAT(Judge(Request("", "GET /mqtt HTTP/1.0")), StartsWith("HTTP/1.1 505 "));

@@ -78,7 +78,7 @@ class GatewayTest : public ::testing::Test {
     int slices = 0;
     for (; gateway_->Advance(0).next == Next::kParse; ++slices) {
       int64_t budget = 10'000;
-      gateway_->Parse(&budget);
+      gateway_->Parse({}, &budget);
     }
     return slices;
   }
@@ -90,6 +90,7 @@ class GatewayTest : public ::testing::Test {
   }
   void Ask(const std::string& query, const std::string& body = "x") {
     Begin(Post("/topics/in?" + query, body));
+    ParseBody();
     ASSERT_EQ(Packets(), "8");
     Suback();
     ASSERT_EQ(Packets(), "3");
@@ -124,8 +125,9 @@ TEST_F(GatewayTest, ARequestMayArriveByteByByte) {
 TEST_F(GatewayTest, AWrongHeadIsRefusedBeforeAnyLogin) {
   const std::pair<std::string, std::string> cases[] = {
       {Post("/other"), "404"},
-      {"GET /topics/a HTTP/1.1\r\n\r\n", "405"},
-      {"POST /topics/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "411"},
+      {"PUT /topics/a HTTP/1.1\r\n\r\n", "405"},
+      {"GET /api/v5/publish HTTP/1.1\r\n\r\n", "405"},
+      {Post("/topics/a", "x", "Transfer-Encoding: chunked\r\n"), "400"},
       {"POST /topics/a HTTP/1.1\r\nContent-Length: -1\r\n\r\n", "400"},
       {"POST /topics/a HTTP/1.1\r\nContent-Length: 9999999999\r\n\r\n", "413"},
       {Post("/topics/a", "x", "Content-Length: 0\r\n"), "400"},
@@ -149,6 +151,7 @@ TEST_F(GatewayTest, AWrongCallPublishesNothingAndKeepsTheConnection) {
         "a?retain=", "a?reply=b/+", "a?reply=b&match=id", "a?match=any", "a?timeout=6m",
         "a?expiry=0", "a?device=d&qos=0", "a?reply=b&id=1", "a?reply=$share/g/b"}) {
     Begin(Post(std::string("/topics/") + target));
+    ParseBody();
     EXPECT_THAT(Output(), StartsWith("HTTP/1.1 400")) << target;
     EXPECT_EQ(Packets(), "");
     EXPECT_EQ(gateway_->Advance(0).next, Next::kGoOn);
@@ -161,7 +164,7 @@ TEST_F(GatewayTest, TheBodyIsAskedForOnlyAfterTheLogin) {
   Connack();
   EXPECT_THAT(Output(), StartsWith("HTTP/1.1 100"));
   gateway_->Advance(0);
-  gateway_->Advance(Gateway::kIdleMs);
+  gateway_->Advance(Gateway::kTransferMs);
   EXPECT_THAT(Output(), StartsWith("HTTP/1.1 408"));
 }
 
@@ -306,6 +309,62 @@ TEST_F(GatewayTest, ADismissedCallerLeavesWithItsResponseOrWhenItIsIdle) {
   gateway_->EndAfterResponse(100);
   EXPECT_EQ(gateway_->Advance(0).deadline, 100);
   EXPECT_EQ(gateway_->Advance(100).next, Next::kEnd);
+}
+
+TEST_F(GatewayTest, ARequestMayFollowABodyInChunks) {
+  Begin("POST /topics/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\no");
+  gateway_->OnHttp("n\r\n1\r\n!\r\n");
+  EXPECT_EQ(Packets(), "");
+  EXPECT_EQ(gateway_->buffered_bytes(), 3U);
+  gateway_->OnHttp("0\r\n\r\n" + Post("/topics/b", "next"));
+  for (const char* payload : {"on!", "next"}) {
+    EXPECT_EQ(Packets(), "3");
+    EXPECT_EQ(published_.payload, payload);
+    Puback();
+    EXPECT_THAT(Output(), StartsWith("HTTP/1.1 200"));
+  }
+}
+
+TEST_F(GatewayTest, WaitingGivesARetainedMessageNoExpiry) {
+  for (const std::string waits : {"reply=out", "device=d"}) {
+    Ask(waits + "&retain=true");
+    EXPECT_FALSE(published_.properties.Has(mqtt::PropertyId::kMessageExpiryInterval));
+    Ask(waits + "&retain=true&expiry=1h");
+    EXPECT_EQ(published_.properties.message_expiry_interval, 3'600U);
+  }
+}
+
+TEST_F(GatewayTest, AReadEndsBeforeOrAfterItsSuback) {
+  for (const bool suback_first : {false, true}) {
+    Begin("GET /topics/a HTTP/1.1\r\n\r\n");
+    EXPECT_EQ(Packets(), "8");
+    if (suback_first) Suback();
+    gateway_->DeliverRetained(MessageOf("a", "value"));
+    gateway_->DeliverRetained(MessageOf("b", "of an earlier request"));
+    EXPECT_EQ(Output(), "");
+    gateway_->EndRead();
+    if (!suback_first) Suback();
+    EXPECT_THAT(Output(), EndsWith("\r\n\r\nvalue"));
+    EXPECT_EQ(gateway_->Advance(0).next, Next::kGoOn);
+  }
+  Begin("GET /topics/a HTTP/1.1\r\n\r\n");
+  Suback();
+  gateway_->Advance(gateway_->Advance(0).deadline);
+  EXPECT_THAT(Output(), testing::AllOf(StartsWith("HTTP/1.1 503"), HasSubstr("Connection: close")));
+}
+
+TEST_F(GatewayTest, AConnectionOutlastsALoadBalancersButATransferDoesNot) {
+  constexpr TimeMs kOfBalancerMs = 600'000;
+  Begin(Post("/topics/a"));
+  Packets();
+  Puback();
+  EXPECT_EQ(gateway_->Advance(0).deadline, Gateway::kTransferMs);
+  Output();
+  EXPECT_GT(gateway_->Advance(0).deadline, kOfBalancerMs);
+  gateway_->OnHttp("POST");
+  EXPECT_EQ(gateway_->Advance(kOfBalancerMs).deadline, kOfBalancerMs + Gateway::kTransferMs);
+  gateway_->Advance(kOfBalancerMs + Gateway::kTransferMs);
+  EXPECT_THAT(Output(), StartsWith("HTTP/1.1 408"));
 }
 
 TEST_F(GatewayTest, AnIdleConnectionEndsWithoutAResponse) {
