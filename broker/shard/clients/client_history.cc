@@ -58,9 +58,11 @@ void ClientHistory::Depart(const Connection& connection, EndReason why, std::str
 
 // Callers by HTTP come and go with their requests, and would push the devices out of the history.
 void ClientHistory::NoteConnected(const Connection& connection, const session::Session& session,
-                                  std::string_view reason) {
+                                  bool present, bool clean_start) {
   if (connection.http) return;
-  Add(EventKind::kConnected, connection, session.client_id(), session.user_name(), reason);
+  const char* const why = clean_start ? "new session: clean start" : "new session: none was stored";
+  Add(EventKind::kConnected, connection, session.client_id(), session.user_name(),
+      present ? "session present" : why);
 }
 
 void ClientHistory::NoteLeft(const Connection& connection, const session::Session& session,

@@ -29,8 +29,8 @@ class ClientHistory : private Uses<Env, ConnectionTable, SessionTable, Tracing, 
   // The connection detaches from its session. Sets Session::last_seen.
   void Depart(const Connection& connection, EndReason why, std::string_view detail);
 
-  void NoteConnected(const Connection& connection, const session::Session& session,
-                     std::string_view reason);
+  void NoteConnected(const Connection& connection, const session::Session& session, bool present,
+                     bool clean_start);
   // The client or the network has ended the connection. orderly: by DISCONNECT.
   void NoteLeft(const Connection& connection, const session::Session& session, bool orderly,
                 std::string_view reason);

@@ -289,9 +289,7 @@ bool Lifecycle::Establish(Connection& connection, const mqtt::Connect& connect,
     return true;
   }
   connection.connected_at = env_.now;
-  const char* const fresh =
-      connect.clean_start ? "new session: clean start" : "new session: none was stored";
-  history_.NoteConnected(connection, *session, present ? "session present" : fresh);
+  history_.NoteConnected(connection, *session, present, connect.clean_start);
   env_.Log(LogLevel::kDebug, "client.connected",
            {{"client_id", session->client_id()}, {"session_present", present ? 1 : 0}});
   auto_subscribe_(connection, grant, &gate);
