@@ -141,6 +141,8 @@ auth:
   serviceAccounts: []
   # -- The audience of those tokens.
   audience: skeinmq
+  # -- Where their issuer publishes its keys. Empty: the API server has them.
+  jwksUrl: ""
   # -- More entries of the key `authentication` (docs/reference/configuration.md), asked after the users. Their `headers` go to a Secret.
   authenticators: []
   # -- Names of Secrets for their files (`secret_file`, `headers_file`, ...), mounted at /etc/skeinmq/secrets/NAME.
@@ -160,7 +162,7 @@ cluster:
   maxReplicas: 32
   # -- On how many pods each durable session is kept. 0: a cluster keeps its number, and a new one has 3, or as many as it has pods.
   copies: 0
-  # -- Nothing is acknowledged that is on fewer pods; 2 goes with three copies.
+  # -- Nothing is acknowledged that is on fewer pods; 2 goes with three copies. replicaCount must be 0 or at least this.
   minCopies: 1
   # -- The pod's label that names its zone: copies are in different ones. Kubernetes sets this one from 1.35 on.
   zoneLabel: topology.kubernetes.io/zone

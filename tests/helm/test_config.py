@@ -211,3 +211,17 @@ def test_the_number_of_copies_is_left_to_the_cluster_unless_the_values_set_it():
         return yaml.safe_load(config_of(render(*values)))["cluster"]
     assert "copies" not in cluster() and "copies" not in cluster("--set", "cluster.minCopies=3")
     assert cluster("--set", "cluster.copies=2")["copies"] == 2
+
+
+def test_the_keys_of_service_accounts_can_come_from_the_issuer():
+    example = CHART / "examples/addons/eks.yaml"
+    config = definitions_of(render("-f", str(example), "--set", "auth.serviceAccounts={orders}"))
+    assert config["authentication"][0]["jwks_url"].startswith("https://oidc.eks.")
+
+
+def test_fewer_pods_than_min_copies_are_refused():
+    production = ("-f", str(CHART / "examples/production.yaml"), "--set")
+    said = helm("helm4", "template", "mq", CHART, *production, "replicaCount=1", code=1)
+    assert "replicaCount 1 is less than cluster.minCopies 2" in said
+    for values, pods in (("replicaCount=0", 0), ("replicaCount=2", 2), ("replicaCount=1,cluster.enabled=false", 1)):
+        assert render(*production, values)["StatefulSet", "mq-skeinmq"]["spec"]["replicas"] == pods

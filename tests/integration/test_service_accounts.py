@@ -33,10 +33,10 @@ def api(tmp_path):
 
 
 @contextlib.contextmanager
-def in_a_pod(folder, api):
+def in_a_pod(folder, api, **fields):
     """The listener asks `PODS`, and then an authenticator for the tokens of devices."""
     (folder / "secret").write_bytes(SECRET)
-    config = {"authentication": [PODS, {"name": "devices", "type": "jwt", "secret_file": str(folder / "secret")}],
+    config = {"authentication": [PODS | fields, {"name": "devices", "type": "jwt", "secret_file": str(folder / "secret")}],
               "authorization.allow_without_rules": True, "cluster.kubernetes_account": str(api.account), "data_dir": str(folder / "data")}
     environment = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(api.server.server_port)}
     with SecureBroker(folder, {"main": "tcp://127.0.0.1:0?authentication=pods,devices"}, yaml.safe_dump(config),
@@ -97,6 +97,20 @@ def test_the_keys_are_fetched_with_the_token_that_the_kubelet_has_renewed(tmp_pa
         assert broker.answer(token_of(api.key, "tools/any")) == 0, "a login needs no API server"
 
 
+def test_the_keys_can_come_from_the_issuer_which_gets_no_token(tmp_path, api):
+    (tmp_path / "issuer").mkdir()
+    issuer, key, credentials = Api(tmp_path / "issuer", 1), EcKey(tmp_path, "newer"), []
+    issuer.answer = lambda path, authorization, body: credentials.append(authorization) or (200, {"keys": [key.jwk()]})
+    url = f"https://127.0.0.1:{issuer.server.server_port}/id/1/keys"
+    with contextlib.ExitStack() as stack:
+        stack.callback(issuer.stop)
+        broker = stack.enter_context(in_a_pod(tmp_path, api, jwks_url=url, ca_file=str(issuer.account / "ca.crt")))
+        wait_until(lambda: broker.answer(token_of(key, "shop/orders")) == 0, 10 + DEADLINE, "the keys are in use")
+        assert broker.answer(token_of(key, "shop/other")) == NOT_AUTHORIZED
+        assert broker.answer(token_of(api.key, "shop/orders")) != 0
+    assert set(credentials) == {None}
+
+
 def test_a_pod_without_a_token_says_which_file_is_missing(tmp_path, api):
     (api.account / "token").unlink()
     with in_a_pod(tmp_path, api) as broker:
@@ -107,7 +121,7 @@ def test_a_pod_without_a_token_says_which_file_is_missing(tmp_path, api):
 @pytest.mark.parametrize("change, code, complaint", [
     ({"audience": None}, 2, "audience and accounts are both needed"), ({"accounts": None}, 2, "audience and accounts are both needed"),
     ({"accounts": ["orders"]}, 2, "NAMESPACE/NAME"), ({"accounts": ["*/*"]}, 2, "NAMESPACE/NAME"),
-    ({"jwks_url": "https://login.example/keys"}, 2, "the API server has the keys"),
+    ({"jwks_file": "keys.json"}, 2, "the keys come from the API server or from jwks_url"),
     ({"type": "jwt", "jwks_url": "https://login.example/keys"}, 2, "accounts is for the type kubernetes"), ({}, 0, "outside a pod")])
 def test_the_check_names_a_mistake(tmp_path, change, code, complaint):
     entry = {name: value for name, value in {**PODS, **change}.items() if value is not None}

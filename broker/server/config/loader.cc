@@ -148,7 +148,8 @@ void CheckAuthenticator(const Authenticator& each, Problems* problems) {
     // Any pod can get a token with any audience, and tokens for other services must not work here.
     if (each.audience.empty() || each.accounts.empty())
       problems->errors.push_back(at + "audience and accounts are both needed");
-    if (keys != 0) problems->errors.push_back(at + "the API server has the keys; name no others");
+    if (keys != int{!each.jwks_url.empty()})
+      problems->errors.push_back(at + "the keys come from the API server or from jwks_url");
   } else if (!each.accounts.empty()) {
     problems->errors.push_back(at + "accounts is for the type kubernetes");
   }

@@ -166,7 +166,7 @@ constexpr Field kAuthenticatorFields[] = {
     Text<&Authenticator::jwks_file>("jwks_file", "a path", "jwt: the keys, a JWK Set.")
         .Usually("one of four for jwt"),
     Text<&Authenticator::jwks_url>("jwks_url", "http://... or https://...",
-                                   "jwt: where the keys are fetched.", IsUrl)
+                                   "jwt, kubernetes: where the keys are fetched.", IsUrl)
         .Usually("one of four for jwt"),
     Text<&Authenticator::public_key_file>("public_key_file", "a path",
                                           "jwt: the key, PEM, a public key or a certificate.")

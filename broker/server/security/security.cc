@@ -172,7 +172,7 @@ absl::StatusOr<std::shared_ptr<auth::KeySource>> Security::MakeKeys(
     auth::KeyUrl url;
     url.url = given.jwks_url;
     url.tls = tls;
-    if (of_pods) {
+    if (url.url.empty()) {
       const std::string api = KubernetesApi();
       if (api.empty()) {
         remarks_.warnings.push_back("authentication '" + given.name +

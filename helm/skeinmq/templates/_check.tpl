@@ -16,6 +16,9 @@
   {{- fail "autoscaled: without a cluster (cluster.enabled: false) there is one node" -}}
 {{- else if and $v.cluster.enabled (gt (int $v.cluster.minCopies) (default 3 $v.cluster.copies | int)) -}}
   {{- fail "cluster.minCopies: at most cluster.copies" -}}
+{{- else if and $v.cluster.enabled (gt (int $v.replicaCount) 0) (lt (int $v.replicaCount) (int $v.cluster.minCopies)) -}}
+  {{- $why := "no durable session would be served; add pods, or lower cluster.minCopies" -}}
+  {{- fail (printf "replicaCount %v is less than cluster.minCopies %v: %s" $v.replicaCount $v.cluster.minCopies $why) -}}
 {{- else if and $v.cluster.enabled (not (or .mq.lease .mq.etcd $v.etcd.external.endpoints)) -}}
   {{- fail "etcd.external.endpoints: name an etcd, or let the chart bring one (etcd.enabled: true)" -}}
 {{- else if and .mq.lease $v.etcd.external.endpoints -}}

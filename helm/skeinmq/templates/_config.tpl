@@ -145,7 +145,8 @@ etcd_password_file: /etc/skeinmq/etcd-password/password
 {{- with .Values.auth.serviceAccounts }}
 {{- $accounts := list }}
 {{- range . }}{{ $accounts = append $accounts (ternary . (print $.mq.namespace "/" .) (contains "/" .)) }}{{ end }}
-- {name: service-accounts, type: kubernetes, audience: {{ default "skeinmq" $.Values.auth.audience | quote }}, accounts: {{ toJson $accounts }}}
+- {name: service-accounts, type: kubernetes, audience: {{ default "skeinmq" $.Values.auth.audience | quote }}, accounts: {{ toJson $accounts }}
+  {{- with $.Values.auth.jwksUrl }}, jwks_url: {{ quote . }}{{ end }}}
 {{- end }}
 {{- if .Values.auth.enabled }}
 - {name: users, type: password_file, file: /etc/skeinmq/auth/users.txt}

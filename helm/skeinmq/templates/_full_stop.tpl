@@ -85,7 +85,7 @@ number of nodes, and record that number for `helm rollback`:
 
     {{ $helm }} --reset-then-reuse-values{{ with $set }} --set-string {{ join "," . }}{{ end }}
     kubectl -n {{ .mq.namespace }} scale statefulset {{ .mq.name }} --replicas={{ $spec.replicas }}
-    {{ $helm }} --reuse-values --wait
+    {{ $helm }} --reset-then-reuse-values --wait
 
 See "Older data with Helm" in docs/upgrading.md.
 {{- end -}}

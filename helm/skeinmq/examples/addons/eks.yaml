@@ -14,6 +14,9 @@ listeners:
         service.beta.kubernetes.io/aws-load-balancer-attributes: load_balancing.cross_zone.enabled=true
         # The default idle timeout is 350 s. The brokers' TCP keepalives come sooner; this also covers a listener that turns them off.
         service.beta.kubernetes.io/aws-load-balancer-listener-attributes.TCP-8883: tcp.idle_timeout.seconds=1800
+auth:
+  # For auth.serviceAccounts: `aws eks describe-cluster --name NAME --query cluster.identity.oidc.issuer`, with /keys appended.
+  jwksUrl: https://oidc.eks.eu-central-1.amazonaws.com/id/CLUSTER_ID/keys
 clientTls: {existingSecret: mq-tls}
 drain: {preStopSeconds: 120} # the load balancer can take minutes to stop using a pod
 backup:
