@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_join.h"
 #include "broker/admin/api.h"
+#include "broker/admin/cluster/node.h"
 
 namespace skein::admin {
 
@@ -13,14 +14,34 @@ PeerAnswers AddAnswersOfOthers(const ApiOptions& api, Request request, Response 
   return all;
 }
 
-Response FirstOf(const Request& request, Peers* peers, const Response& mine) {
-  if (mine.status != 404 || request.from_node || peers == nullptr) return mine;
-  const PeerAnswers others = peers->Ask(request);
+ops::Texts FailedOverNodes(const ApiOptions& api) {
+  const absl::StatusOr<ops::Cluster> view = api.node->Cluster();
+  if (!view.ok() || view->offline > 0) return {};
+  ops::Texts nodes;
+  for (const ops::Member& member : view->members) {
+    if (member.state != ops::MemberState::kOffline) continue;
+    if (member.self || member.partitions > 0) return {};
+    nodes.push_back(member.node);
+  }
+  // A new owner has to load a partition's sessions first.
+  return nodes.empty() || api.node->CountUnserved().value_or(1) > 0 ? ops::Texts() : nodes;
+}
+
+void RemoveNodes(const ops::Texts& removed, ops::Texts* nodes) {
+  for (const std::string& node : removed)
+    std::erase(*nodes, node);
+}
+
+Response FirstOf(const ApiOptions& api, const Request& request, const Response& mine) {
+  if (mine.status != 404 || request.from_node || api.peers == nullptr) return mine;
+  const ops::Texts failed_over = FailedOverNodes(api);
+  const PeerAnswers others = api.peers->Ask(request);
   std::vector<std::string> silent = others.silent;
   for (const PeerAnswer& each : others.answers) {
     if (each.response.status >= 500) silent.push_back(each.node);
     if (each.response.status != 404 && each.response.status < 500) return each.response;
   }
+  RemoveNodes(failed_over, &silent);
   return silent.empty() ? mine : NotAmongAnswers(silent);
 }
 

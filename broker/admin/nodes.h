@@ -10,6 +10,7 @@
 #include <iterator>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -102,15 +103,24 @@ using PartsFor = NodeAnswers<PartOf<Op>>;
 PeerAnswers AddAnswersOfOthers(const ApiOptions& api, Request request, Response mine,
                                int patience_ms);
 
+// Returns the offline members if other nodes serve all partitions, and else none. Call it before
+// the nodes are asked: an answer from before the failover lacks the failed node's sessions.
+ops::Texts FailedOverNodes(const ApiOptions& api);
+void RemoveNodes(const ops::Texts& removed, ops::Texts* nodes);
+
 template <class Op>
 PartsFor<Op> GatherParts(const ApiOptions& api, const Call<Op>& call,
                          const Result<PartOf<Op>>& mine, int patience_ms = kUsualPatienceMs) {
-  return PartsFor<Op>(AddAnswersOfOthers(api, call.request, mine.ToResponse(), patience_ms));
+  constexpr bool kOfOwners = std::is_same_v<typename Op::Nodes, ops::PartsOfOwners<PartOf<Op>>>;
+  const ops::Texts failed_over = kOfOwners ? FailedOverNodes(api) : ops::Texts();
+  PartsFor<Op> parts(AddAnswersOfOthers(api, call.request, mine.ToResponse(), patience_ms));
+  RemoveNodes(failed_over, &parts.silent);
+  return parts;
 }
 
 // For what one node knows: the first answer that is not a 404, this node's before others. 503 if
-// nobody knows it and somebody is silent.
-Response FirstOf(const Request& request, Peers* peers, const Response& mine);
+// nobody knows it and a node is silent whose failover is not complete.
+Response FirstOf(const ApiOptions& api, const Request& request, const Response& mine);
 // That 503.
 Response NotAmongAnswers(const std::vector<std::string>& silent);
 

@@ -55,10 +55,6 @@ void Router::AddRoute(const ops::Signature& operation, const Handler* handler) {
                      operation});
 }
 
-Peers* Router::peers() const {
-  return api_.peers;
-}
-
 Router::Found Router::Find(std::string_view method, std::string_view path, bool from_node) const {
   Found found;
   Values values;

@@ -47,7 +47,7 @@ class Router {
     AddRoute<Op>([this, context, handle](const Call<Op>& call) {
       Response mine = ResponseTo<Op>(std::invoke(handle, *context, call));
       constexpr bool kFirst = std::is_same_v<typename Op::Nodes, ops::FirstThatHasIt>;
-      return kFirst ? FirstOf(call.request, peers(), mine) : mine;
+      return kFirst ? FirstOf(api_, call.request, mine) : mine;
     });
   }
 
@@ -125,7 +125,6 @@ class Router {
   }
   // Takes ownership of the handler.
   void AddRoute(const ops::Signature& operation, const Handler* handler);
-  Peers* peers() const;
 
   const ApiOptions& api_;
   std::vector<Route> routes_;

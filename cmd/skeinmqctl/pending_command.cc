@@ -1,4 +1,4 @@
-// `skeinmqctl pending`: the clients for which a publish still waits.
+// `skeinmqctl pending`: the queues that still hold a publish.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -28,11 +28,7 @@ std::optional<ops::Pending> AskAllPending(AskedNode& node, typename Op::Paramete
   do {
     const auto page = node.Ask<Op>({query});
     if (!page || !goes_on(*page)) return std::nullopt;
-    all.waiting += page->waiting;
-    all.offline += page->offline;
-    all.withdrawn += page->withdrawn;
-    all.unread += page->unread;
-    if (page->other_topic) all.other_topic = page->other_topic;
+    all.AddFigures(*page);
     for (const std::string& silent : page->silent_nodes) {
       if (std::ranges::count(all.silent_nodes, silent) == 0) all.silent_nodes.push_back(silent);
     }
@@ -43,21 +39,41 @@ std::optional<ops::Pending> AskAllPending(AskedNode& node, typename Op::Paramete
 
 int ReportPendingGaps(AskedNode& node, const ops::Pending& all) {
   if (all.other_topic) {
-    node.Note("messages with this id that may be replies or another tenant's are left out, as on " +
-              CellOf(node.tenant.OwnName(ops::Holds::kTopic, *all.other_topic)) +
-              "; if that is the command, give its topic with --filter");
+    node.Note(
+        "messages with this id that may be replies, another tenant's, or delayed under another "
+        "topic are left out, as on " +
+        CellOf(node.tenant.OwnName(ops::Holds::kTopic, *all.other_topic)) +
+        "; if that is the command, give its topic with --filter");
   }
   if (!all.silent_nodes.empty())
     return node.Fail("the clients of these nodes are missing, which do not answer: " +
                      CellOf(all.silent_nodes));
-  if (all.unread == 0) return kExitOk;
-  return node.Fail(CountedAs(all.unread, "queue") +
-                   " moved to another node meanwhile; repeat the command");
+  if (all.unread > 0) {
+    return node.Fail(CountedAs(all.unread, "queue") +
+                     " moved to another node meanwhile; repeat the command");
+  }
+  if (all.waiting + all.withdrawn == 0 && !all.delayed && !all.other_topic) {
+    node.Note(
+        "no durable client and no rule with a delay holds such a message: it was "
+        "acknowledged, has expired, was dropped or withdrawn, or was never queued");
+  }
+  return kExitOk;
+}
+
+// "3 messages in the rule later" for each rule.
+ops::Texts DelayedTexts(const ops::Pending& all) {
+  ops::Texts texts;
+  for (const auto& [rule, messages] : all.delayed.value_or(ops::Map<uint64_t>()))
+    texts.push_back(CountedAs(messages, "message") + " in the rule " + CellOf(rule));
+  return texts;
 }
 
 std::string WaitingText(const ops::Pending& all) {
-  return absl::StrCat("waiting for ", CountedAs(all.waiting, "client"), " (", all.offline,
-                      " offline)");
+  std::string text = absl::StrCat("waiting for ", CountedAs(all.waiting, "client"), " (",
+                                  all.offline, " offline)");
+  for (const std::string& delayed : DelayedTexts(all))
+    absl::StrAppend(&text, "\ndelayed: ", delayed);
+  return text;
 }
 
 int CountPendingClients(AskedNode& node, const ops::PendingQuery& query,
@@ -103,9 +119,11 @@ int WithdrawFromAllClients(AskedNode& node, const ops::PendingQuery& query,
                                                        [](const ops::Pending&) { return true; });
   if (!all) return node.code;
   node.Print(ops::Encode(*all), CountedAs(all->withdrawn, "message") + " withdrawn");
-  const int code = ReportPendingGaps(node, *all);
-  // The command itself may be among the messages that were left out.
-  if (all->waiting == 0) return all->withdrawn == 0 && all->other_topic ? kExitProblem : code;
+  int code = ReportPendingGaps(node, *all);
+  for (const std::string& due : DelayedTexts(*all))
+    code = node.Fail("already due: " + due + "; repeat the command to search the clients' queues");
+  // A publish that was not found has not been stopped.
+  if (all->waiting == 0) return all->withdrawn == 0 && !line.id.empty() ? kExitProblem : code;
   return node.Fail(
       absl::StrCat("too late for ", CountedAs(all->waiting, "client"), " (", all->offline,
                    " offline): it has been sent; --force ends it for those that are offline"));
@@ -121,7 +139,8 @@ std::optional<ops::Pending> CountPending(AskedNode& node, const ops::PendingQuer
 
 void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
   const auto line = std::make_shared<PendingLine>();
-  CLI::App* const group = AddGroup(app, "pending", "The clients for which a publish still waits");
+  CLI::App* const group = AddGroup(
+      app, "pending", "Where a publish still waits: durable clients, and rules with a delay");
   const auto add = [&](const char* verb, const char* help, auto* run) {
     CLI::App* const command = commands->Add(group, verb, help, [line, run](AskedNode& node) {
       if (line->id.empty() && line->filter.empty())
@@ -134,10 +153,13 @@ void AddPendingCommands(CLI::App* app, NodeCommands* commands) {
               "Only these topics; without ID, all their messages");
     return commands->SetScope(command, Scope::kTenant);
   };
-  add("list", "Show those clients", ListPendingClients);
-  add("count", "Count those clients", CountPendingClients);
+  add("list", "Show the clients whose queues hold it, and count the delayed messages",
+      ListPendingClients);
+  add("count", "Count those clients and messages; 0 does not mean that it has arrived",
+      CountPendingClients);
   CLI::App* const withdraw =
-      add("withdraw", "Remove it from the queues of all those clients", WithdrawFromAllClients);
+      add("withdraw", "Remove it from the queues of all those clients and rules",
+          WithdrawFromAllClients);
   withdraw->add_flag("--force", line->force,
                      "Also if it was sent into a connection that has ended");
   AddYesFlag(withdraw, &line->yes);

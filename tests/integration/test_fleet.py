@@ -20,12 +20,19 @@ from tenants import Tenant, config_of
 pytestmark = pytest.mark.release
 
 DURABLE = {"clean": False, "props": LASTING}
+RULES = """
+connectors:
+  - {name: later, type: republish, from: [later/#], delay: 1h, publish_to: [+/config],
+     select: "SELECT level(2) || '/config' AS topic FROM messages"}
+  - {name: soon, type: republish, from: [soon/+], delay: 1s, publish_to: [+/config],
+     select: "SELECT level(2) || '/config' AS topic FROM messages"}
+"""
 
 
 @pytest.fixture(scope="module", params=["single", "etcd"])
 def site(request, tmp_path_factory):
     with Site(tmp_path_factory.mktemp("fleet"), request.param) as started:
-        yield started.restart("receipts: [{topics: [+/config]}]")
+        yield started.restart("receipts: [{topics: [+/config]}]" + RULES)
 
 
 def enrol(site, fleet, count):
@@ -117,6 +124,67 @@ def test_a_reply_is_not_taken_for_its_command(site, name, sender):
     assert again.stdout == "0 messages withdrawn\n" and reply_to in again.stderr
     app = site.join(f"{name}-app", **DURABLE)
     assert [app.take().payload for _ in range(3)] == [b"applied", b"with all properties", b"and a question"]
+
+
+def test_a_scheduled_command_is_counted_and_withdrawn(site, name):
+    source = site.join()
+    for number in range(300):  # more than one page of a queue
+        source.publish(f"later/{name}/other", qos=1, props=[(wire.CORRELATION_DATA, b"%d" % number)])
+    for number in range(3):
+        ctl(site.node(), "publish", f"later/{name}/{number}", "--id", name)
+    for verb in ("count", "list"):
+        assert ctl(site.node(), "pending", verb, name).stdout.endswith("0 clients (0 offline)\ndelayed: 3 messages in the rule later\n")
+    assert pending(site, "count", "--filter", f"later/{name}/#")["delayed"] == {"later": 303}
+    missed = ctl(site.node(), "pending", "withdraw", name, "--filter", f"{name}/config", code=1)
+    assert f"left out, as on later/{name}/" in missed.stderr
+    assert ctl(site.node(), "pending", "withdraw", name).stdout == "3 messages withdrawn\n"
+    assert pending(site, "count", "--filter", f"later/{name}/#")["delayed"] == {"later": 300}
+    assert pending(site, "withdraw", "--filter", f"later/{name}/#")["withdrawn"] == 300
+    assert api(site.node(), "/api/v1/connectors/later/queue")["messages"] == []
+
+
+def test_a_scheduled_command_is_found_after_it_became_due(site, name):
+    devices = enrol(site, name, 2)
+    ctl(site.node(), "publish", f"soon/{name}", "--id", name)
+    wait_until(lambda: waiting_ids(site, name) == devices and "delayed" not in pending(site, "count", name), DEADLINE, "it is due")
+    assert pending(site, "withdraw", name)["withdrawn"] == 2
+
+
+def test_an_id_that_no_queue_holds_is_not_reported_as_delivered_or_stopped(site, name):
+    assert "or was never queued" in ctl(site.node(), "pending", "count", name).stderr
+    assert "or was never queued" in ctl(site.node(), "pending", "withdraw", name, code=1).stderr
+
+
+def test_answers_are_complete_once_a_failed_nodes_partitions_are_served(tmp_path):
+    with Site(tmp_path, "etcd") as site:
+        devices = enrol(site.restart("receipts: [{topics: [all/config]}]"), "all", 30)
+        ctl(site.node(), "publish", "all/config", "--id", "v1")
+        followed = api(site.node(), "/api/v1/messages", filter="all/#")["last"]
+        site.kill("b")
+
+        def is_complete():
+            page = api(site.node(), "/api/v1/pending", id="v1")
+            assert page["silent_nodes"] == ["b"] or page["waiting"] == len(devices) or page["next"] or page["unread"], page
+            return not page["silent_nodes"]
+        wait_until(is_complete, 4 * DEADLINE, "the partitions are served")
+        site.wait("no partition moves", lambda status: status["to_move"] == 0)
+        wait_until(is_complete, DEADLINE, "the last move has ended")
+        assert waiting_ids(site, "v1") == devices
+        for path in ("clients", "subscriptions", "queues", "streams", "connectors"):
+            assert api(site.node(), f"/api/v1/{path}")["silent_nodes"] == [], path
+        for method, path in (("GET", "nobody"), ("DELETE", "nobody/session"), ("GET", "nobody/queue")):
+            api(site.node(), f"/api/v1/clients/{path}", method, status=404)
+        live = api(site.node(), "/api/v1/messages", filter="all/#", after=followed)
+        assert (live["silent_nodes"], live["interrupted_nodes"]) == ([], ["b"])
+        assert api(site.node(), "/api/v1/overview")["silent_nodes"] == ["b"]
+        assert ctl(site.node(), "pending", "withdraw", "v1").stdout == "30 messages withdrawn\n"
+
+
+def test_a_failed_node_whose_partitions_are_offline_is_missed(tmp_path):
+    with Site(tmp_path, "fixed") as site:
+        site.restart("{}").kill("b")
+        site.wait("b is offline", lambda status: status["offline"] > 0)
+        assert 'do not answer: ["b"]' in ctl(site.node(), "pending", "count", "v1", code=1).stderr
 
 
 def test_wait_sums_up_the_receipts(site, name):

@@ -362,7 +362,7 @@ DefinitionResult SetConnectorPaused(UserApi& api, const Request& request, const 
   Request to_nodes = paused ? ops::RequestOf<ops::PauseConnector>({name})
                             : ops::RequestOf<ops::ResumeConnector>({name});
   to_nodes.who = request.who;
-  const Response response = FirstOf(to_nodes, api.peers, Fail(here));
+  const Response response = FirstOf(api, to_nodes, Fail(here));
   if (response.status != 200) return response;
   return ops::DefinitionChanges();
 }

@@ -129,6 +129,18 @@ Result<ops::FollowMessages::Part> FollowOwnMessages(const ApiOptions& api,
   return part;
 }
 
+// The followed nodes that have failed over or left. Their last messages were not read.
+ops::Texts DepartedNodes(const ops::Map<uint64_t>& after,
+                         const PartsFor<ops::FollowMessages>& parts) {
+  ops::Texts nodes;
+  for (const auto& [node, last] : after)
+    nodes.push_back(node);
+  RemoveNodes(parts.silent, &nodes);
+  for (const auto& each : parts.answers)
+    std::erase(nodes, each.node);
+  return nodes;
+}
+
 Result<ops::LiveMessages> FollowAllMessages(const ApiOptions& api,
                                             const Call<ops::FollowMessages>& call) {
   const auto mine = FollowOwnMessages(api, call);
@@ -138,6 +150,9 @@ Result<ops::LiveMessages> FollowAllMessages(const ApiOptions& api,
   ASSIGN_OR_RETURN(auto after, AfterOf(call.parameters.after));
   const bool begun = !after.empty();
   ops::LiveMessages all;
+  all.interrupted_nodes = DepartedNodes(after, parts);
+  for (const std::string& node : all.interrupted_nodes)
+    after.erase(node);
   for (const auto& each : parts.answers) {
     if (!each.value) continue;
     if (each.value->interrupted || (begun && !after.contains(each.node)))

@@ -59,7 +59,7 @@ struct ListSubscriptions : Operation {
     SKEIN_FIELD(std::vector<ClientSubscription>, subscriptions);
     SKEIN_FIELD(bool, more);
   };
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = Subscriptions;
 };
 
@@ -165,7 +165,7 @@ struct ListClients : Operation {
     SKEIN_FIELD(std::vector<Client>, clients);
     SKEIN_FIELD(bool, more);
   };
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = Clients;
 };
 
@@ -205,7 +205,7 @@ struct GetClient : Operation {
     SKEIN_OBJECT(PartWithoutSession);
     SKEIN_INHERIT(MissingClient, WithEvidence);
   };
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = ClientDetail;
 };
 

@@ -80,7 +80,7 @@ struct ListConnectors : Operation {
     SKEIN_OBJECT(Part);
     SKEIN_FIELD(std::vector<Connector>, connectors);
   };
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = Connectors;
 };
 

@@ -126,7 +126,7 @@ struct WatchTopics : Operation {
     SKEIN_FIELD(uint64_t, evicted);
   };
   using Parameters = WatchQuery;
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = Topics;
 };
 
@@ -166,7 +166,7 @@ struct FollowMessages : Operation {
     SKEIN_FIELD(bool, interrupted);
   };
   using Parameters = WatchQuery;
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = LiveMessages;
 };
 

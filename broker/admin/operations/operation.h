@@ -72,6 +72,9 @@ template <class P>
 struct PartsOf {  // each node answers the asking node with a P, from which that makes the Answer
   using Part = P;
 };
+// The same for what sessions and queues hold: a node whose failover is complete is not missed.
+template <class P>
+struct PartsOfOwners : PartsOf<P> {};
 
 // The defaults of an operation.
 struct Operation {

@@ -40,24 +40,43 @@ struct PendingClient {
 struct Pending : Page, FromAllNodes {
   SKEIN_OBJECT(Pending, "The figures are of this page. Add up all pages, also empty ones.");
   SKEIN_FIELD(uint64_t, waiting,
-              "Clients that have not acknowledged it. After a withdrawal: those that were sent it, "
-              "so that it stays.");
+              "Durable clients whose queue holds it unacknowledged. After a withdrawal: those that "
+              "were sent it, so that it stays. 0 does not mean that it has arrived: it may have "
+              "expired, been dropped, or never been queued.");
   SKEIN_FIELD(uint64_t, offline, "Of those.");
+  SKEIN_FIELD(std::optional<Map<uint64_t>>, delayed,
+              "Messages that wait in rules with a `delay`, by rule; absent if there are none. "
+              "After a withdrawal: those that were due, so that they stay.");
   SKEIN_FIELD(uint64_t, withdrawn, "Messages that this request has removed.");
   SKEIN_FIELD(uint64_t, unread,
               "Queues that were left out, since they are moving to another node.");
-  SKEIN_FIELD(std::optional<std::string>, other_topic,
-              "Of a message that has the id but was left out, since it may be a reply or another "
-              "tenant's. Give its topic as `filter` to select it.",
-              {.holds = Holds::kTopic});
+  SKEIN_FIELD(
+      std::optional<std::string>, other_topic,
+      "Of a message that has the id but was left out, since it may be a reply or another "
+      "tenant's, or is delayed under another topic. Give its topic as `filter` to select it.",
+      {.holds = Holds::kTopic});
   SKEIN_FIELD(std::vector<PendingClient>, clients, "In no order.");
   SKEIN_INHERIT(Page, FromAllNodes);
+
+  // Adds the figures of another page, or of another node's part.
+  void AddFigures(const Pending& other) {
+    waiting += other.waiting;
+    offline += other.offline;
+    withdrawn += other.withdrawn;
+    unread += other.unread;
+    if (other.other_topic) other_topic = other.other_topic;
+    for (const auto& [rule, messages] : other.delayed.value_or(Map<uint64_t>()))
+      AddDelayed(rule, messages);
+  }
+  void AddDelayed(const std::string& rule, uint64_t messages) {
+    (delayed ? *delayed : delayed.emplace())[rule] += messages;
+  }
 };
 
 struct ListPending : Operation {
   SKEIN_OPERATION(
       ListPending, .method = "GET", .path = "/api/v1/pending", .tag = "messages",
-      .summary = "Durable clients for which a publish still waits",
+      .summary = "Durable clients and delaying rules whose queues hold a publish",
       .description = "For each page, every node reads its queues for about half a second.");
   struct Parameters : PendingQuery {
     SKEIN_REQUEST(Parameters);
@@ -65,21 +84,21 @@ struct ListPending : Operation {
                    "Rows from each node. 0: only count, with fewer pages.", {.most = kMostRows});
     SKEIN_INHERIT(PendingQuery);
   };
-  using Nodes = PartsOf<Pending>;
+  using Nodes = PartsOfOwners<Pending>;
   using Answer = Pending;
 };
 
 struct WithdrawPending : Operation {
   SKEIN_OPERATION(WithdrawPending, .method = "DELETE", .path = "/api/v1/pending",
                   .role = Role::kOperate, .tag = "messages",
-                  .summary = "Withdraw a publish from all durable clients",
+                  .summary = "Withdraw a publish from all durable clients and delaying rules",
                   .description = "Repeat it with `cursor` until `next` is null.");
   struct Parameters : PendingQuery {
     SKEIN_REQUEST(Parameters);
     SKEIN_FIELD(bool, force, "Also from offline clients that were sent it, and may have it.");
     SKEIN_INHERIT(PendingQuery);
   };
-  using Nodes = PartsOf<Pending>;
+  using Nodes = PartsOfOwners<Pending>;
   using Answer = Pending;
 };
 
@@ -109,7 +128,7 @@ struct CountReceipts : Operation {
     SKEIN_FIELD(std::string, id, kAboutPublishId, {.required = true});
     SKEIN_FIELD(std::string, topic, "Of the publish.", {.required = true});
   };
-  using Nodes = PartsOf<ReceiptCounts>;
+  using Nodes = PartsOfOwners<ReceiptCounts>;
   using Answer = ReceiptCounts;
 };
 

@@ -125,7 +125,7 @@ struct WorkQueues {
 struct ListQueues : Operation {
   SKEIN_OPERATION(ListQueues, .method = "GET", .path = "/api/v1/queues", .tag = "queues",
                   .summary = "The declared work queues");
-  using Nodes = PartsOf<QueuesOfNode>;
+  using Nodes = PartsOfOwners<QueuesOfNode>;
   using Answer = WorkQueues;
 };
 
@@ -133,7 +133,7 @@ struct GetQueue : Operation {
   SKEIN_OPERATION(GetQueue, .method = "GET", .path = "/api/v1/queues/{name}", .tag = "queues",
                   .summary = "One queue, with its workers", .statuses = {{404}});
   using Parameters = OfQueue;
-  using Nodes = PartsOf<QueuesOfNode>;
+  using Nodes = PartsOfOwners<QueuesOfNode>;
   using Answer = WorkQueue;
 };
 
@@ -183,7 +183,7 @@ struct JobListOperation : Operation {
                    {.least = 1, .most = kMostQueuedRows});
     SKEIN_INHERIT(OfQueue, QueueQuery);
   };
-  using Nodes = PartsOf<JobsOfNode>;
+  using Nodes = PartsOfOwners<JobsOfNode>;
   using Answer = Jobs;
 };
 
@@ -223,7 +223,7 @@ struct PurgeQueue : Operation {
                       "deleted in the background.",
                   .statuses = {{404}, kQueueNotServed});
   using Parameters = OfQueue;
-  using Nodes = PartsOf<None>;  // each node purges its workers
+  using Nodes = PartsOfOwners<None>;  // each node purges its workers
   using Answer = PurgedJobs;
 };
 

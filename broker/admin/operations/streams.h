@@ -48,7 +48,7 @@ struct Streams : FromAllNodes {
 struct ListStreams : Operation {
   SKEIN_OPERATION(ListStreams, .method = "GET", .path = "/api/v1/streams", .tag = "messages",
                   .summary = "The streams, with their size and their readers' lag");
-  using Nodes = PartsOf<Streams>;
+  using Nodes = PartsOfOwners<Streams>;
   using Answer = Streams;
 };
 

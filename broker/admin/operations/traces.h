@@ -113,7 +113,7 @@ struct ExplainTopic : Operation {
     SKEIN_OBJECT(Part);
     SKEIN_INHERIT(NodeExplanation, WithEvidence);
   };
-  using Nodes = PartsOf<Part>;
+  using Nodes = PartsOfOwners<Part>;
   using Answer = Explanation;
 };
 

@@ -62,7 +62,7 @@ Response EmptyJobList(const ApiOptions& api, const Request& asked, const ops::Wo
   const absl::Status mine = api.clients->EndSession(id);
   if (mine.ok()) return {};
   const Response answer =
-      AskOwner(api, RequestInsteadOf<ops::DeleteSession>(asked, {id}), Fail(mine));
+      FirstOf(api, RequestInsteadOf<ops::DeleteSession>(asked, {id}), Fail(mine));
   return answer.status == 404 ? QueueNotServed(queue) : answer;
 }
 

@@ -12,10 +12,6 @@
 
 namespace skein::admin {
 
-// Returns the first answer that is no 404: `mine`, or another node's to `request`. 503 if nobody
-// has the queue and a node is silent.
-Response AskOwner(const ApiOptions& api, const Request& request, const Response& mine);
-
 inline int PatienceFor(const ops::MessageQuery& query) {
   return query.whole ? kPayloadPatienceMs : kUsualPatienceMs;
 }
@@ -26,7 +22,7 @@ Response AnswerOfOwner(const ApiOptions& api, const Call<Op>& call) {
   Request request = call.request;
   if constexpr (std::derived_from<typename Op::Parameters, ops::MessageQuery>)
     request.patience_ms = PatienceFor(call.parameters);
-  return AskOwner(api, request, kPart(api, call).ToResponse());
+  return FirstOf(api, request, kPart(api, call).ToResponse());
 }
 
 }  // namespace skein::admin

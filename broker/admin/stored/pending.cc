@@ -25,6 +25,8 @@ void AddPendingReport(inspect::PendingReport report, ops::Pending* page) {
   page->offline += report.offline;
   page->withdrawn += report.withdrawn;
   page->unread += report.unread;
+  for (const auto& [rule, messages] : report.delayed)
+    page->AddDelayed(rule, messages);
   if (!report.other_topic.empty()) page->other_topic = std::move(report.other_topic);
   for (inspect::PendingRow& row : report.rows) {
     page->clients.push_back({std::move(row.client_id), row.connected, row.sent,
@@ -86,11 +88,7 @@ Result<ops::Pending> MergePending(const ApiOptions& api, const Call<Op>& call) {
   ops::Pending all;
   for (const auto& each : parts.answers) {
     if (!each.value) continue;
-    all.waiting += each.value->waiting;
-    all.offline += each.value->offline;
-    all.withdrawn += each.value->withdrawn;
-    all.unread += each.value->unread;
-    if (each.value->other_topic) all.other_topic = each.value->other_topic;
+    all.AddFigures(*each.value);
     if (each.value->next) all.next = (all.next ? *all.next + "," : "") + *each.value->next;
   }
   all.clients = parts.TakeRows(&ops::Pending::clients);

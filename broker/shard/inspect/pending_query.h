@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,6 +43,8 @@ struct PendingReport {
   std::vector<PendingRow> rows;
   uint64_t clients = 0;  // for which a message waits; after a withdrawal, one that it had to leave
   uint64_t offline = 0;  // of those
+  // Messages by the name of the rule that delays them; after a withdrawal, those that were due.
+  std::map<std::string, uint64_t> delayed;
   uint64_t withdrawn = 0;            // messages
   uint64_t unread = 0;               // sessions that are moving to another node
   std::string other_topic;           // of a message that has the id, but was left out

@@ -6,6 +6,7 @@
 #include "broker/mqtt/client_codec.h"
 #include "broker/routing/topic.h"
 #include "broker/session/client_hash.h"
+#include "broker/shard/queues/connector_holds.h"
 
 namespace skein::shard::inspect {
 namespace {
@@ -13,8 +14,9 @@ namespace {
 bool MayHavePending(const session::Session& session, const PendingQuery& query) {
   const session::Outbound* const outbound = session.outbound_if_any();
   const bool holds_any = session.has_queued() || (outbound != nullptr && outbound->in_flight() > 0);
-  return holds_any && session.recorded() && session.of_client() &&
-         session.client_id().starts_with(query.id_prefix);
+  if (!holds_any || !session.recorded()) return false;
+  return session.of_client() ? session.client_id().starts_with(query.id_prefix)
+                             : queues::DelayOf(session) > 0;
 }
 
 // An expired message is not sent any more, unless it has been sent before.
@@ -22,8 +24,28 @@ bool IsPending(const session::StoredDelivery& entry, const PendingQuery& query, 
   if (!entry.message || entry.released) return false;
   const mqtt::Message& message = *entry.message;
   return (entry.packet_id != 0 || !message.expired(now)) &&
-         (query.filter.empty() || routing::TopicMatchesFilter(message.topic(), query.filter)) &&
          (query.id.empty() || mqtt::PropertiesOf(message).correlation_data == query.id);
+}
+
+bool MatchesFilter(const mqtt::Message& message, const PendingQuery& query) {
+  return query.filter.empty() || routing::TopicMatchesFilter(message.topic(), query.filter);
+}
+
+// A delayed message has no receiver yet, so only a tenant's prefix can select it.
+bool IsDelayedForPrefix(const Env& env, const mqtt::Message& message, const PendingQuery& query) {
+  return query.id_prefix.empty() || query.id_prefix == env.tenants.HolderOfTopic(message.topic());
+}
+
+// An operator or an HTTP caller has published it, or it is a scheduled command that became due.
+// A rule publishes through its second session.
+bool IsKnownAsCommand(const QueueRules& rules, const mqtt::Message& message) {
+  const auto has_delayed_it = [&message](const QueueRule& rule) {
+    return rule.delay_ms > 0 &&
+           message.client_hash() ==
+               session::Session::HashOf(session::DeadLettersIdOf(rule.client_id));
+  };
+  return !session::IsHashOfMqttClient(message.client_hash()) ||
+         std::ranges::any_of(rules, has_delayed_it);
 }
 
 // Some devices copy all properties of the request into their reply.
@@ -35,13 +57,14 @@ bool LooksLikeRequest(const mqtt::Message& message) {
 // Any client can set any Correlation Data, tenants choose it independently, and a reply has that
 // of its command. So a withdrawal by id stays in the tenant that the query names, and removes an
 // MQTT client's message only with a filter that names the topic's levels. A list may guess.
-bool IsMeantById(const Env& env, const mqtt::Message& message, const PendingQuery& query) {
+bool IsMeantById(const Env& env, const QueueRules& rules, const mqtt::Message& message,
+                 const PendingQuery& query) {
   if (query.id.empty()) return true;
   const std::string holder = env.tenants.HolderOfTopic(message.topic());
   const bool in_tenant =
       query.id_prefix.starts_with(holder) || env.tenants.HolderOfTopic(query.filter) == holder;
-  const bool is_certain = !session::IsHashOfMqttClient(message.client_hash()) ||
-                          (!query.filter.empty() && !query.filter.ends_with('#'));
+  const bool is_certain =
+      IsKnownAsCommand(rules, message) || (!query.filter.empty() && !query.filter.ends_with('#'));
   if (query.withdraws) return is_certain && in_tenant;
   return is_certain || (in_tenant && LooksLikeRequest(message));
 }
@@ -83,6 +106,8 @@ void PendingScans::BeginVisits(Scan* scan) {
     const uint64_t from = std::exchange(scan->next.sequence, 0);
     if (session == nullptr || !MayHavePending(*session, scan->query)) continue;
     Visit& visit = scan->visits.emplace_back();
+    if (!session->of_client())
+      visit.rule = session->client_id().substr(session::kConnectorIdPrefix.size());
     visit.walk.Reset(*session, std::max(from, queues::FirstQueued(*session)),
                      session->last_sequence());
     visit.walk.visit = [this, scan, &visit](session::Session* queue, const auto& entry) {
@@ -97,11 +122,8 @@ queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session:
   using Next = queues::QueueWalk::Step;
   using State = receipts::Withdrawal::State;
   if (std::exchange(visit->moved_on, true) && !HasTime(*scan)) return Next::kPause;
-  if (!IsPending(entry, scan->query, env_.now)) return Next::kNext;
-  if (!IsMeantById(env_, *entry.message, scan->query)) {
-    scan->report->other_topic = entry.message->topic();
+  if (!IsPending(entry, scan->query, env_.now) || !Selects(scan, *visit, *entry.message))
     return Next::kNext;
-  }
   if (scan->query.withdraws) {
     const State state = withdrawals_.EndEntry(session, entry, scan->query.force);
     if (state == State::kWithdrawn) {
@@ -110,6 +132,10 @@ queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session:
     }
     if (state == State::kWithdrawn || state == State::kNotQueued) return Next::kNext;
   }
+  if (!visit->rule.empty()) {
+    ++visit->delayed;
+    return Next::kNext;
+  }
   visit->row = {session->client_id(),
                 receipts::MessageId(session->key, entry.sequence, *entry.message),
                 std::string(entry.message->topic()),
@@ -117,6 +143,17 @@ queues::QueueWalk::Step PendingScans::Examine(Scan* scan, Visit* visit, session:
                 session->connected(),
                 entry.packet_id != 0};
   return scan->query.withdraws ? Next::kNext : Next::kFinish;
+}
+
+// A rule can publish to any topic, so a delayed message with the id is named whatever its topic.
+bool PendingScans::Selects(Scan* scan, const Visit& visit, const mqtt::Message& message) {
+  const PendingQuery& query = scan->query;
+  const bool of_client = visit.rule.empty();
+  const bool in_scope =
+      MatchesFilter(message, query) && (of_client || IsDelayedForPrefix(env_, message, query));
+  if (in_scope && IsMeantById(env_, quota_.rules, message, query)) return true;
+  if (!query.id.empty() && (in_scope || !of_client)) scan->report->other_topic = message.topic();
+  return false;
 }
 
 void PendingScans::Collect(Scan* scan) {
@@ -130,6 +167,7 @@ void PendingScans::Report(Visit* visit, Scan* scan) {
   PendingReport& report = *scan->report;
   if (visit->walk.state == queues::QueueWalk::State::kInterrupted)
     report.unread += sessions_.Find(visit->walk.session) != nullptr ? 1 : 0;
+  if (visit->delayed > 0) report.delayed[visit->rule] += visit->delayed;
   if (!visit->row) return;
   ++report.clients;
   report.offline += visit->row->connected ? 0 : 1;

@@ -1,4 +1,5 @@
-// Finds a publish in the queues of a shard's durable clients, and withdraws it (docs/adr/0034).
+// Finds a publish in the queues of a shard's durable clients and of its rules with a `delay`, and
+// withdraws it (docs/adr/0034).
 //
 // Purpose: reads each queue that is not empty, since nothing else says who still lacks a message.
 // A scan stops when its time is over, and says where the next one goes on. Thread: confined to the
@@ -43,6 +44,8 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
   struct Visit {
     queues::QueueWalk walk;
     std::optional<PendingRow> row;
+    std::string rule;       // its name; empty: the queue is a client's
+    uint64_t delayed = 0;   // messages in that rule
     bool moved_on = false;  // it has seen a message
   };
   struct Scan {
@@ -60,6 +63,8 @@ class PendingScans : private Uses<Env, ClusterMap, Journal, SessionTable, Quota>
   void BeginVisits(Scan* scan);
   queues::QueueWalk::Step Examine(Scan* scan, Visit* visit, session::Session* session,
                                   const session::StoredDelivery& entry);
+  // Takes a message that has the query's id. Reports its topic if it is left out but may be meant.
+  bool Selects(Scan* scan, const Visit& visit, const mqtt::Message& message);
   // Adds the visits that are over to the report, in their order.
   void Collect(Scan* scan);
   void Report(Visit* visit, Scan* scan);

@@ -54,6 +54,20 @@ TEST(PendingCommandsTest, WithdrawTellsForWhomItIsTooLate) {
   EXPECT_TRUE(asked.at(1).parameters.force);
 }
 
+TEST(PendingCommandsTest, WithdrawFailsIfADelayedMessageWasDue) {
+  ops::Pending first;
+  first.withdrawn = 1;
+  first.AddDelayed("later", 2);
+  first.next = "a:1";
+  ops::Pending second;
+  second.AddDelayed("later", 1);
+  FakeNode node;
+  node.Answer<ops::WithdrawPending>({first, second});
+  const CommandResult result = node.Run({"pending", "withdraw", "v1"});
+  EXPECT_THAT(result.err, HasSubstr("already due: 3 messages in the rule later"));
+  EXPECT_EQ(result.code, kExitProblem);
+}
+
 TEST(PendingCommandsTest, WithdrawFailsIfTheNodesHaveLeftOutAllMessages) {
   ops::Pending none;
   none.other_topic = "tenants/zeta/config";

@@ -1,4 +1,4 @@
-// The clients for which a publish still waits: their number, the first of them, and its withdrawal from all.
+// The clients and the delaying rules whose queues hold a publish: their numbers, the first clients, and its withdrawal from all.
 import { ask } from "../lib/api";
 import type { Pending, PendingClient } from "../lib/api_types";
 import { count, moment, plural } from "../lib/format";
@@ -30,11 +30,12 @@ const COLUMNS: Column<PendingClient>[] = [
 ];
 
 async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
-  const sum = { waiting: 0, offline: 0, withdrawn: 0, unread: 0, silent: [] as string[], other: "" };
+  const sum = { waiting: 0, offline: 0, delayed: 0, withdrawn: 0, unread: 0, silent: [] as string[], other: "" };
   let cursor = "";
   do {
     const page = await read(cursor);
     for (const figure of ["waiting", "offline", "withdrawn", "unread"] as const) sum[figure] += page[figure];
+    for (const messages of Object.values(page.delayed ?? {})) sum.delayed += messages;
     sum.silent = [...new Set([...sum.silent, ...page.silent_nodes])];
     sum.other = page.other_topic ?? sum.other;
     cursor = page.next ?? "";
@@ -43,10 +44,12 @@ async function sumOfPages(read: (cursor: string) => Promise<Pending>) {
 }
 
 async function withdrawFromAll(query: Query): Promise<string> {
-  const { withdrawn, waiting, unread, silent } = await sumOfPages((cursor) => ask("DELETE pending", { parameters: { ...query, cursor } }));
+  const { withdrawn, waiting, delayed, unread, silent } =
+    await sumOfPages((cursor) => ask("DELETE pending", { parameters: { ...query, cursor } }));
   const late = waiting > 0 ? ` It is too late for ${plural(waiting, "client")}: the message has been sent.` : "";
+  const due = delayed > 0 ? ` Already due in a rule: ${plural(delayed, "message")}. Try again to search the clients' queues.` : "";
   const missed = unread > 0 || silent.length > 0 ? " Some queues could not be read: try again." : "";
-  return `Withdrew ${plural(withdrawn, "message")}.${late}${missed}`;
+  return `Withdrew ${plural(withdrawn, "message")}.${late}${due}${missed}`;
 }
 
 // A page may be empty although more follow.
@@ -80,6 +83,12 @@ function Progress({ query }: { query: Query }) {
   const facts: [string, string][] = [
     ["Waits for", plural(data.waiting, "client")], ["Offline", count(data.offline)], ["Connected", count(data.waiting - data.offline)],
   ];
+  const holders = [plural(data.waiting, "client")];
+  if (data.delayed > 0) {
+    facts.push(["Delayed in rules", plural(data.delayed, "message")]);
+    holders.push("the rules that delay it");
+  }
+  const held = data.waiting + data.delayed > 0;
   return (
     <>
       <Problem error={error} />
@@ -87,20 +96,25 @@ function Progress({ query }: { query: Query }) {
       {data.unread > 0 && <div class="notice notice-warn" role="status">Left out while they move: {plural(data.unread, "queue")}.</div>}
       {data.other && (
         <div class="notice" role="status">
-          Messages with this id that may be replies or another tenant's are left out, as on <OwnTopic name={data.other} />. If that is the
-          command, enter its topic as the filter.
+          Messages with this id that may be replies, another tenant's, or delayed under another topic are left out, as
+          on <OwnTopic name={data.other} />. If that is the command, enter its topic as the filter.
         </div>
       )}
-      {data.waiting === 0 && <Empty>No such message waits for a client with a durable session.</Empty>}
-      {data.waiting > 0 && (
+      {!held && (
+        <Empty>
+          No such message waits for a client with a durable session, or in a rule with a delay. It was acknowledged, has expired,
+          was dropped or withdrawn, or was never queued.
+        </Empty>
+      )}
+      {held && (
         <>
           <div class="panel"><Facts rows={facts} /></div>
           <ConfirmButton
-            needs="DELETE pending" label="Withdraw from all" question={`Withdraw it from ${plural(data.waiting, "client")}?`}
+            needs="DELETE pending" label="Withdraw from all" question={`Withdraw it from ${holders.join(" and ")}?`}
             text="Clients that have not been sent it will not get it. A retained copy stays. This cannot be undone."
             act={() => withdrawFromAll(query)} done={refresh}
           />
-          <Clients query={query} />
+          {data.waiting > 0 && <Clients query={query} />}
         </>
       )}
     </>
@@ -125,7 +139,7 @@ export function PendingScreen({ route }: { route: Route }) {
       </form>
       {query.id || query.filter
         ? <Progress key={JSON.stringify(query)} query={query} />
-        : <Empty>Enter the id of a publish or a topic filter, to see which clients still lack that message.</Empty>}
+        : <Empty>Enter the id of a publish or a topic filter, to see which queues still hold that message.</Empty>}
     </>
   );
 }
