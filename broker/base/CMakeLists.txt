@@ -1,8 +1,8 @@
 skein_library(base UNIT config
   SOURCES address_range.cc base64.cc large_payload.cc stats.cc strong_hash.cc timer_wheel.cc user_ledger.cc
-  COLD_SOURCES mask_url.cc random.cc read_file.cc system_authorities.cc typed_text.cc write_file.cc
+  COLD_SOURCES mask_url.cc number_text.cc random.cc read_file.cc system_authorities.cc typed_text.cc write_file.cc
   PUBLIC_DEPS absl::core_headers absl::flat_hash_map absl::statusor Threads::Threads
-  DEPS absl::strings OpenSSL::Crypto)
+  DEPS absl::int128 absl::strings OpenSSL::Crypto)
 
 # Connectors read each payload with it.
 skein_library(json UNIT adapters

@@ -20,6 +20,8 @@ inline constexpr uint32_t kNewestClusterVersion = 6;
 
 // Stored definitions may have a queue's `order` and a connector's `when_full`.
 inline constexpr uint32_t kQueuePoliciesVersion = 6;
+// Messages may have an mqtt::Identity.
+inline constexpr uint32_t kIdentitiesVersion = 6;
 
 // A feature that needs a cluster version, named for operators.
 struct VersionedFeature {
@@ -30,6 +32,7 @@ struct VersionedFeature {
 inline constexpr std::array kVersionedFeatures = {
     VersionedFeature{kQueuePoliciesVersion, "`order` in stored queues"},
     VersionedFeature{kQueuePoliciesVersion, "`when_full` in stored connectors"},
+    VersionedFeature{kIdentitiesVersion, "message ids that a stream's replay keeps"},
 };
 
 // What a node tells its peers.

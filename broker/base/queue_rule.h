@@ -27,6 +27,7 @@ struct QueueRule {
   bool upgrade_qos0 = false;  // subscriptions of QoS 1 and 2 get QoS 0 with QoS 1
   bool of_connector = false;  // derived from a connector's settings; no other rule applies to one
   bool republishes = false;   // the connector is a rule, see queues::ConnectorHolds
+  bool bridges = false;       // the connector's target is another broker
   uint32_t delay_ms = 0;      // of such a connector: each message waits so long
 
   bool queues_qos0() const { return queue_qos0 || upgrade_qos0; }

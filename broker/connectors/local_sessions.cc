@@ -140,9 +140,11 @@ Delivery LocalSessions::Read(const mqtt::Publish& packet) {
   Delivery delivery{{}, packet.packet_id, packet.dup};
   std::string_view properties = init.properties;
   mqtt::Origin origin;
+  bool has_identity = false;
   if (std::string_view key, receipt;
       mqtt::NextUserProperty(&properties, &key, &receipt) && key == session::kReceiptProperty) {
     if (receipt.ends_with(session::kOriginMark)) origin = mqtt::TakeOrigin(&properties);
+    has_identity = receipt.find(session::kIdentityMark) != std::string_view::npos;
     init.properties = properties;
     std::from_chars(receipt.begin(), receipt.end(), init.received_at);
     receipt.remove_prefix(receipt.find(' ') + 1);
@@ -151,6 +153,8 @@ Delivery LocalSessions::Read(const mqtt::Publish& packet) {
     if (blank != receipt.end()) std::from_chars(blank + 1, receipt.end(), init.client_hash);
   }
   if (init.received_at >= salted_since_) delivery.id_salt = id_salt_;
+  // An identity needs no time in its salt, so the id outlasts a connector that is created anew.
+  if (has_identity && id_salt_ != 0) delivery.id_salt = StableHash(spec_.name) | 1;
   delivery.message = mqtt::Message::Make(init, wants_origin_ ? origin : mqtt::Origin());
   return delivery;
 }

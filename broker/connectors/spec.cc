@@ -65,6 +65,7 @@ QueueRules WithConnectorRules(QueueRules rules, const std::vector<Spec>& specs) 
                      .queue_qos0 = spec.queue_qos0,
                      .of_connector = true,
                      .republishes = spec.type == Type::kRepublish,
+                     .bridges = spec.type == Type::kMqtt,
                      .delay_ms = spec.delay_ms});
   }
   return rules;

@@ -36,6 +36,18 @@ bool IsLarge(const Message::Init& init) {
   return (init.payload.size() | init.properties.size()) >= Message::kLargePayloadBytes;
 }
 
+size_t SizeOf(const Identity& identity) {
+  return identity.known() ? sizeof identity : 0;
+}
+
+// As it ends a message's head.
+std::string BytesOf(const Origin& origin, const auto& lengths) {
+  if (!origin.known()) return {};
+  std::string bytes(origin.client_id);
+  return bytes.append(origin.user_name)
+      .append(reinterpret_cast<const char*>(lengths.data()), sizeof lengths);
+}
+
 [[gnu::noinline]] void ReleasePayload(const Message& message) {
   std::destroy_at(&message.large_payload());
 }
@@ -71,7 +83,8 @@ MessagePtr Message::Make(const Init& init) {
   return MessagePtr::Adopt(message);
 }
 
-MessagePtr Message::MakeLarge(const Init& init, std::string_view origin, LargePayloadPtr large) {
+MessagePtr Message::MakeLarge(const Init& init, std::string_view origin, LargePayloadPtr large,
+                              const Identity& identity) {
   const bool apart = init.properties.size() >= kLargePayloadBytes;
   large = Join(apart ? init.properties : std::string_view(), init.payload, std::move(large));
   SKEIN_CHECK(large->bytes().size() <= kMaxVarint);
@@ -80,7 +93,8 @@ MessagePtr Message::MakeLarge(const Init& init, std::string_view origin, LargePa
   const size_t pointer_end = pointer_at + sizeof(LargePayloadPtr);
   Init held = init;
   if (apart) held.properties = {};
-  Message* const message = MakeHead(held, pointer_end + (apart ? origin.size() : 0));
+  Message* const message =
+      MakeHead(held, pointer_end + (apart ? origin.size() : 0) + SizeOf(identity));
   message->head_size_ = static_cast<uint32_t>(head_size);
   message->payload_size_ = static_cast<uint32_t>(init.payload.size());
   message->bits_ |= kLargeBit;
@@ -89,29 +103,32 @@ MessagePtr Message::MakeLarge(const Init& init, std::string_view origin, LargePa
   char* const at = reinterpret_cast<char*>(message + 1);
   wire::PutBytes(at + (apart ? pointer_end : head_size - origin.size()), origin);
   new (at + pointer_at) LargePayloadPtr(std::move(large));
+  message->SetIdentity(identity);
   return MessagePtr::Adopt(message);
 }
 
 [[gnu::noinline]] MessagePtr Message::Make(const Init& init, LargePayloadPtr large) {
-  return IsLarge(init) ? MakeLarge(init, {}, std::move(large)) : Make(init);
+  return IsLarge(init) ? MakeLarge(init, {}, std::move(large), {}) : Make(init);
 }
 
-MessagePtr Message::Make(const Init& init, const Origin& origin, LargePayloadPtr large) {
-  if (!origin.known()) return large ? Make(init, std::move(large)) : Make(init);
+MessagePtr Message::Make(const Init& init, const Origin& origin, LargePayloadPtr large,
+                         const Identity& identity) {
+  if (!origin.known() && !identity.known())
+    return large ? Make(init, std::move(large)) : Make(init);
   SKEIN_CHECK(std::max(origin.client_id.size(), origin.user_name.size()) <= UINT16_MAX);
   const OriginLengths lengths = {static_cast<uint16_t>(origin.client_id.size()),
                                  static_cast<uint16_t>(origin.user_name.size())};
-  std::string tail(origin.client_id);
-  tail.append(origin.user_name)
-      .append(reinterpret_cast<const char*>(lengths.data()), sizeof lengths);
-  if (IsLarge(init)) return MakeLarge(init, tail, std::move(large));
+  const std::string tail = BytesOf(origin, lengths);
+  if (IsLarge(init)) return MakeLarge(init, tail, std::move(large), identity);
   const size_t origin_at = init.topic.size() + init.properties.size();
-  Message* const message = MakeHead(init, origin_at + tail.size() + init.payload.size());
+  Message* const message =
+      MakeHead(init, origin_at + tail.size() + init.payload.size() + SizeOf(identity));
   message->head_size_ += static_cast<uint32_t>(tail.size());
   message->payload_size_ = static_cast<uint32_t>(init.payload.size());
-  message->bits_ |= kOriginBit;
+  if (origin.known()) message->bits_ |= kOriginBit;
   wire::PutBytes(wire::PutBytes(reinterpret_cast<char*>(message + 1) + origin_at, tail),
                  init.payload);
+  message->SetIdentity(identity);
   return MessagePtr::Adopt(message);
 }
 
@@ -146,13 +163,29 @@ std::string_view Message::LargeProperties() const {
   return bytes.substr(0, bytes.size() - payload_size_);
 }
 
+inline size_t Message::IdentityOffset() const {
+  if (!has_large_payload()) [[likely]]
+    return size_t{head_size_} + payload_size_;
+  return std::max(static_cast<size_t>(HeadEnd() - data()),
+                  PointerOffset() + sizeof(LargePayloadPtr));
+}
+
+void Message::SetIdentity(const Identity& identity) {
+  if (!identity.known()) return;
+  bits_ |= kIdentityBit;
+  std::memcpy(reinterpret_cast<char*>(this + 1) + IdentityOffset(), &identity, sizeof identity);
+}
+
+Identity Message::identity() const {
+  Identity identity;
+  if (has_identity()) std::memcpy(&identity, data() + IdentityOffset(), sizeof identity);
+  return identity;
+}
+
 void Message::Free(const Message* message) {
-  size_t room = size_t{message->head_size_} + message->payload_size_;
-  if (message->has_large_payload()) [[unlikely]] {
-    room = std::max(static_cast<size_t>(message->HeadEnd() - message->data()),
-                    message->PointerOffset() + sizeof(LargePayloadPtr));
+  const size_t room = message->IdentityOffset() + (message->has_identity() ? sizeof(Identity) : 0);
+  if (message->has_large_payload()) [[unlikely]]
     ReleasePayload(*message);
-  }
   message->~Message();
   MessageCache::Free(const_cast<Message*>(message), sizeof(Message) + room);
 }
@@ -172,14 +205,22 @@ Message::Init Message::ToInit() const {
   return init;
 }
 
+MessagePtr Message::With(const Init& init) const {
+  return With(init, identity());
+}
+
+MessagePtr Message::With(const Init& init, const Identity& identity) const {
+  return Make(init, origin(), has_large_payload() ? large_payload() : nullptr, identity);
+}
+
 MessagePtr Message::ReceivedAt(TimeMs time) const {
   Init init = ToInit();
   init.received_at = time;
-  return Make(init, origin(), has_large_payload() ? large_payload() : nullptr);
+  return With(init);
 }
 
 MessagePtr Message::From(const Origin& origin) const {
-  return Make(ToInit(), origin, has_large_payload() ? large_payload() : nullptr);
+  return Make(ToInit(), origin, has_large_payload() ? large_payload() : nullptr, identity());
 }
 
 uint32_t Message::expiry_left(TimeMs now) const {

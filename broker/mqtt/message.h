@@ -35,6 +35,14 @@ struct Origin {
   bool known() const { return !client_id.empty(); }
 };
 
+// Names a message that a stream keeps, in all of its copies on all nodes. Connectors make their ids
+// and times of it, so a replay repeats both (docs/adr/0076).
+struct Identity {
+  TimeMs time = 0;      // of receipt at the publisher's node; no link adapts it
+  uint64_t serial = 0;  // at most INT64_MAX; 0: the message has no identity
+  bool known() const { return serial != 0; }
+};
+
 class Message {
  public:
   static constexpr uint32_t kNoExpiry = UINT32_MAX;
@@ -75,11 +83,16 @@ class Message {
   static MessagePtr Make(const Init& init);
   // large: ends with the bytes of init.payload. It is shared if it is what the message needs.
   static MessagePtr Make(const Init& init, std::shared_ptr<const LargePayload> large);
-  // With an origin, if that is known. `large` as above, or null.
+  // With an origin and an identity, if they are known. `large` as above, or null.
   static MessagePtr Make(const Init& init, const Origin& origin,
-                         std::shared_ptr<const LargePayload> large = nullptr);
-  // For a copy that differs; views into this one. It has no origin.
+                         std::shared_ptr<const LargePayload> large = nullptr,
+                         const Identity& identity = {});
+  // For a copy that differs; views into this one. It has no origin and no identity.
   Init ToInit() const;
+  // Such a copy with the same payload, origin and identity.
+  MessagePtr With(const Init& init) const;
+  // The same, but with that identity.
+  MessagePtr With(const Init& init, const Identity& identity) const;
   // A copy that was received at another time.
   MessagePtr ReceivedAt(TimeMs time) const;
   // A copy with that origin.
@@ -95,6 +108,8 @@ class Message {
   }
   bool has_origin() const { return (bits_ & kOriginBit) != 0; }
   Origin origin() const;
+  bool has_identity() const { return (bits_ & kIdentityBit) != 0; }
+  Identity identity() const;
   // The origin's part of cost(). Needs has_origin().
   size_t origin_size() const {
     const OriginLengths lengths = origin_lengths();
@@ -143,7 +158,10 @@ class Message {
   static Message* MakeHead(const Init& init, size_t room);
   // origin: its bytes as they end the head.
   static MessagePtr MakeLarge(const Init& init, std::string_view origin,
-                              std::shared_ptr<const LargePayload> large);
+                              std::shared_ptr<const LargePayload> large, const Identity& identity);
+  // An identity ends the allocation, so many bytes behind data(). It is no part of cost().
+  size_t IdentityOffset() const;
+  void SetIdentity(const Identity& identity);
   [[gnu::pure]] std::string_view LargeProperties() const;
   // Where the LargePayload's pointer is: behind the head, or before the origin if the properties
   // are not in the head.
@@ -168,6 +186,7 @@ class Message {
   static constexpr uint8_t kOriginBit = 0x20;
   static constexpr uint8_t kLargeBit = 0x10;
   static constexpr uint8_t kLargePropertiesBit = 0x08;
+  static constexpr uint8_t kIdentityBit = 0x04;
 
   mutable std::atomic<uint32_t> references_{1};
   uint32_t head_size_ = 0;  // topic, properties and origin

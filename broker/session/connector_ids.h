@@ -17,6 +17,8 @@ inline constexpr std::string_view kConnectorIdPrefix = "$connector/";
 // "{time of receipt} {sequence in the queue} {Message::client_hash()}". The first two are the same
 // in each repetition.
 inline constexpr std::string_view kReceiptProperty = "r";
+// Behind these: the first two are the message's mqtt::Identity instead.
+inline constexpr std::string_view kIdentityMark = " identity";
 // At the end of a receipt: the next two user properties are the message's origin. A client cannot
 // forge it, since its own properties follow the receipt.
 inline constexpr std::string_view kOriginMark = " origin";

@@ -24,8 +24,7 @@ mqtt::MessagePtr Relabel(const mqtt::Message& job, mqtt::Message::Init init,
   if (!labels.dead_for.empty())
     mqtt::AppendUserProperty(kDeadLetterProperty, labels.dead_for, &properties);
   init.properties = properties;
-  return mqtt::Message::Make(init, job.origin(),
-                             job.has_large_payload() ? job.large_payload() : nullptr);
+  return job.With(init);
 }
 
 }  // namespace

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/time/time.h"
+#include "broker/base/number_text.h"
 #include "broker/base/typed_text.h"
 #include "skein/entries/v1/entries.pb.h"
 
@@ -67,15 +69,12 @@ std::optional<TimeMs> ParseOffset(std::string_view text, TimeMs now) {
     if (*micros != 0 && *micros < kLeastMicros) return std::nullopt;
     return static_cast<TimeMs>(*micros / 1'000);
   }
-  std::string whole(text);
-  if (absl::Time time; absl::ParseTime(absl::RFC3339_full, whole, &time, nullptr))
+  if (absl::Time time; absl::ParseTime(absl::RFC3339_full, std::string(text), &time, nullptr))
     return std::max<TimeMs>(absl::ToUnixMillis(time), 0);
-  const bool days =
-      whole.ends_with('d') && whole.find_first_not_of("0123456789.") == text.size() - 1;
-  if (days) whole.back() = 'h';
-  absl::Duration ago;
-  if (!absl::ParseDuration(whole, &ago)) return std::nullopt;
-  return now - std::min(now, absl::ToInt64Milliseconds(days ? ago * 24 : ago));
+  const bool has_unit = absl::ascii_isalpha(static_cast<unsigned char>(text.back()));
+  const std::optional<uint64_t> ago = ParseNumber(text, Unit::kMilliseconds);
+  if (!has_unit || !ago) return std::nullopt;
+  return now - static_cast<TimeMs>(std::min(static_cast<uint64_t>(now), *ago));
 }
 
 }  // namespace skein::session

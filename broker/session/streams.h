@@ -5,6 +5,7 @@
 // values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -66,9 +67,14 @@ struct StreamReader {
   std::string filter = {};  // empty: all messages
   std::string offset = {};  // as the client has written it
   StreamPosition position = {};
-  uint64_t missed = 0;  // messages that the client has not been told of yet, or kUnknown
+  // Messages that the client has not been told of yet, or that the replay has skipped; or kUnknown.
+  uint64_t missed = 0;
   std::optional<Replay> replay = {};
   uint64_t id = 0;  // names it to the stream's shard while it reads; not stored
+
+  void AddMissed(uint64_t messages) { missed += std::min(messages, kUnknown - missed); }
+  // A replay that has skipped messages stays after its end, so that operators see their number.
+  bool has_ended() const { return replay && replay->end != 0 && position.next >= replay->end; }
 };
 
 // Subscribed::reader, and back. That record has the key and the options.

@@ -58,6 +58,16 @@ inline bool IsRetainedTime(TimeMs time) {
   return time >= 0 && time <= TimeMs{1} << 52;
 }
 
+static_assert(sizeof(mqtt::Identity) == 2 * sizeof(uint64_t), "it is sent as it is");
+
+inline bool HasExtras(const mqtt::Message& message) {
+  return message.has_properties_or_origin() || message.has_identity();
+}
+
+inline bool IsIdentity(const mqtt::Identity& identity) {
+  return IsRetainedTime(identity.time) && identity.serial <= INT64_MAX;
+}
+
 // What a message that a peer brings has to be, whatever it came in.
 inline bool IsContent(const mqtt::Message::Init& init) {
   return IsTopic(init.topic) && mqtt::AreForwardable(init.properties) &&

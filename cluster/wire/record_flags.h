@@ -23,6 +23,8 @@ inline constexpr uint16_t kAgain = 1 << 14;   // it is one that was shared
 inline constexpr uint16_t kRetained = 1 << 15;
 // In the length of its properties: client id and user name follow them.
 inline constexpr uint32_t kOriginFollows = uint32_t{1} << 31;
+// Likewise: its identity follows them, before any client id. From cluster version 6 on.
+inline constexpr uint32_t kIdentityFollows = uint32_t{1} << 30;
 // In the number of the shards that a group's message has tried.
 inline constexpr uint32_t kSearchedFollows = uint32_t{1} << 31;
 inline constexpr uint32_t kConcluded = uint32_t{1} << 30;

@@ -32,11 +32,10 @@ uint16_t Flag(bool set, uint16_t bit) {
 }
 
 uint16_t FlagsOf(const mqtt::Message& message) {
-  return static_cast<uint16_t>(static_cast<uint16_t>(message.qos()) |
-                               Flag(message.retain(), kRetain) |
-                               Flag(message.from_broker(), kFromBroker) |
-                               Flag(message.has_properties_or_origin(), kHasProperties) |
-                               Flag(message.has_expiry(), kHasExpiry));
+  return static_cast<uint16_t>(
+      static_cast<uint16_t>(message.qos()) | Flag(message.retain(), kRetain) |
+      Flag(message.from_broker(), kFromBroker) | Flag(HasExtras(message), kHasProperties) |
+      Flag(message.has_expiry(), kHasExpiry));
 }
 
 uint16_t FlagsOf(const ForwardedPublish& publish) {
@@ -56,10 +55,12 @@ uint16_t FlagsOf(const ForwardedPublish& publish) {
   writer->Put(message.publisher_and_serial());
   writer->Put(message.client_hash());
   if (message.has_expiry()) writer->Put(message.expiry_seconds());
-  if (message.has_properties_or_origin()) {
+  if (HasExtras(message)) {
     writer->Put(static_cast<uint32_t>(message.properties().size()) |
-                (message.has_origin() ? kOriginFollows : 0));
+                (message.has_origin() ? kOriginFollows : 0) |
+                (message.has_identity() ? kIdentityFollows : 0));
     writer->PutBytes(message.properties());
+    if (message.has_identity()) writer->Put(message.identity());
     if (message.has_origin()) {
       writer->PutText(message.origin().client_id);
       writer->PutText(message.origin().user_name);
@@ -260,14 +261,18 @@ struct RecordEncoder {
   }
 };
 
-// The rest of DecodeMessage(), from the origin on.
-[[gnu::noinline]] mqtt::MessagePtr DecodeWithOrigin(Reader* reader, mqtt::Message::Init* init,
+// The rest of DecodeMessage(), from behind the properties. length: of those, with its flags.
+[[gnu::noinline]] mqtt::MessagePtr DecodeWithExtras(Reader* reader, mqtt::Message::Init* init,
+                                                    uint32_t length,
                                                     std::optional<uint32_t> payload_bytes) {
-  const mqtt::Origin origin{reader->TakeText(), reader->TakeText()};
+  mqtt::Identity identity;
+  if ((length & kIdentityFollows) != 0) identity = reader->Take<mqtt::Identity>();
+  mqtt::Origin origin;
+  if ((length & kOriginFollows) != 0) origin = {reader->TakeText(), reader->TakeText()};
   init->topic = reader->TakeText();
   init->payload = payload_bytes ? reader->TakeBytes(*payload_bytes) : reader->rest();
-  if (!reader->ok() || !IsContent(*init) || !IsOrigin(origin)) return {};
-  return mqtt::Message::Make(*init, origin);
+  if (!reader->ok() || !IsContent(*init) || !IsOrigin(origin) || !IsIdentity(identity)) return {};
+  return mqtt::Message::Make(*init, origin, nullptr, identity);
 }
 
 // payload_bytes: none, if it is the rest of the record. received_micros: of one that is timed.
@@ -290,8 +295,9 @@ struct RecordEncoder {
   if ((flags & kHasExpiry) != 0) init.expiry_seconds = reader->Take<uint32_t>();
   if ((flags & kHasProperties) != 0) {
     const auto length = reader->Take<uint32_t>();
-    init.properties = reader->TakeBytes(length & ~kOriginFollows);
-    if ((length & kOriginFollows) != 0) return DecodeWithOrigin(reader, &init, payload_bytes);
+    constexpr uint32_t kExtras = kOriginFollows | kIdentityFollows;
+    init.properties = reader->TakeBytes(length & ~kExtras);
+    if ((length & kExtras) != 0) return DecodeWithExtras(reader, &init, length, payload_bytes);
   }
   init.topic = reader->TakeText();
   init.payload = payload_bytes ? reader->TakeBytes(*payload_bytes) : reader->rest();

@@ -16,7 +16,7 @@ CLI::Validator AsSeconds() {
     if (absl::ParseDuration(text, &duration) && duration >= absl::ZeroDuration() &&
         duration % absl::Seconds(1) == absl::ZeroDuration())
       text = absl::StrCat(absl::ToInt64Seconds(duration));
-    else if (const auto seconds = config::ParseNumber(text, config::Unit::kSeconds))
+    else if (const auto seconds = ParseNumber(text, Unit::kSeconds))
       text = absl::StrCat(*seconds);
     return std::string();
   };

@@ -40,6 +40,11 @@ std::optional<std::string> FindOwnStream(AskedNode& node, const std::string& nam
   return std::nullopt;
 }
 
+std::string TextOfSkipped(const ops::StreamReplay& replay) {
+  if (!replay.skipped) return ", an unknown number skipped";
+  return *replay.skipped == 0 ? "" : ", " + std::to_string(*replay.skipped) + " skipped";
+}
+
 int ListDeclaredStreams(AskedNode& node) {
   using Row = ops::Stream;
   auto all = node.Ask<ops::ListStreams>();
@@ -59,7 +64,7 @@ int ListDeclaredStreams(AskedNode& node) {
   for (const Row& row : all->streams) {
     for (const ops::StreamReplay& replay : row.replays)
       node.out << "replay of " << CellOf(row.name) << " into " << CellOf(replay.into) << ": "
-               << CountedAs(replay.left, "message") << " left\n";
+               << CountedAs(replay.left, "message") << " left" << TextOfSkipped(replay) << '\n';
   }
   TellUndeclared(node, "streams");
   node.TellSilent(all->silent_nodes);

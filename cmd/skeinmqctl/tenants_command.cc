@@ -61,8 +61,8 @@ int SetTenant(AskedNode& node, const TenantOptions& tenant, bool create) {
   for (size_t i = 0; i < tenant.quotas.size(); ++i) {
     if (!tenant.quotas[i]) continue;
     const tenants::QuotaField& quota = tenants::kQuotas[i];
-    const config::Unit unit = quota.in_bytes() ? config::Unit::kBytes : config::Unit::kCount;
-    const std::optional<uint64_t> value = config::ParseNumber(*tenant.quotas[i], unit);
+    const Unit unit = quota.in_bytes() ? Unit::kBytes : Unit::kCount;
+    const std::optional<uint64_t> value = ParseNumber(*tenant.quotas[i], unit);
     if (!value || *value > quota.most) {
       return node.Fail(
           FlagOfQuota(quota) + ": allowed: " + config::DescribeNumber(unit, {0, quota.most}),

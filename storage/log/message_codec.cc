@@ -30,6 +30,10 @@ mqtt::Origin OriginOf(const v1::Message& message) {
   return {message.client_id(), message.user_name()};
 }
 
+mqtt::Identity IdentityOf(const v1::Message& message) {
+  return {message.identity_time_ms(), message.identity_serial()};
+}
+
 void EncodeFields(const mqtt::Message& message, std::string_view properties, v1::Message* out) {
   out->Clear();
   out->set_topic(message.topic().data(), message.topic().size());
@@ -46,6 +50,10 @@ void EncodeFields(const mqtt::Message& message, std::string_view properties, v1:
   out->set_received_at_ms(message.received_at());
   out->set_from_broker(message.from_broker());
   out->set_client_hash(message.client_hash());
+  if (message.has_identity()) {
+    out->set_identity_time_ms(message.identity().time);
+    out->set_identity_serial(message.identity().serial);
+  }
 }
 
 }  // namespace
@@ -62,8 +70,9 @@ void EncodeMessage(const mqtt::Message& message, v1::Message* out) {
 }
 
 mqtt::MessagePtr DecodeMessage(const v1::Message& message) {
-  if (message.client_id().empty()) return mqtt::Message::Make(InitOf(message));
-  return mqtt::Message::Make(InitOf(message), OriginOf(message));
+  if (message.client_id().empty() && message.identity_serial() == 0)
+    return mqtt::Message::Make(InitOf(message));
+  return mqtt::Message::Make(InitOf(message), OriginOf(message), nullptr, IdentityOf(message));
 }
 
 mqtt::MessagePtr DecodeHead(const v1::Message& head, LargePayloadPtr payload) {
@@ -73,7 +82,7 @@ mqtt::MessagePtr DecodeHead(const v1::Message& head, LargePayloadPtr payload) {
     init.properties = init.payload.substr(0, head.large_properties());
     init.payload.remove_prefix(init.properties.size());
   }
-  return mqtt::Message::Make(init, OriginOf(head), std::move(payload));
+  return mqtt::Message::Make(init, OriginOf(head), std::move(payload), IdentityOf(head));
 }
 
 void EncodePayloadId(const PayloadId& id, v1::PayloadId* out) {

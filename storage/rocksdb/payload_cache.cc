@@ -68,7 +68,8 @@ mqtt::MessagePtr PayloadCache::Share(mqtt::MessagePtr message) {
     }
   }
   if (known == nullptr || known->bytes() != read->bytes()) return message;
-  return mqtt::Message::Make(message->ToInit(), message->origin(), std::move(known));
+  return mqtt::Message::Make(message->ToInit(), message->origin(), std::move(known),
+                             message->identity());
 }
 
 void PayloadCache::Age() {

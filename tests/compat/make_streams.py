@@ -35,7 +35,7 @@ def main() -> None:
             reader.disconnect()
             apply(broker, {"queues": [{"name": "jobs", "from": ALL, "max_messages": 20}]})
             api(broker, REPLAYS, "POST", into="queue/jobs", since="earliest")
-            served(broker, replays=[{"into": "queue/jobs", "left": 1_090}])
+            served(broker, replays=[{"into": "queue/jobs", "left": 1_090, "skipped": 0}])
         # The clean stop has made rows of the above. These records stay in the log.
         broker = Broker.start(shards=1, data_dir=data)
         write(Client(broker.address, 5).handshake("writer"), range(1_100, 1_105), devices=10)

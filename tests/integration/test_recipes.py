@@ -136,6 +136,7 @@ def test_the_recipes_for_streams(reader: Reader) -> None:
     reader.follow(page("streams.md").partition("## Replay yesterday")[0])
     rows = "psql fleet -Atc 'SELECT device, celsius FROM readings'"
     reader.until(rows, "sensor-1|23.5")
+    reader.run("psql -q fleet -c 'DELETE FROM readings'")
     reader.follow(page("streams.md", "Replay yesterday"))
     reader.until(rows, "sensor-1|23.5")
 

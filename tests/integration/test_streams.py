@@ -115,7 +115,7 @@ def test_a_wrong_offset_or_definition_gets_its_cause_and_changes_nothing(site: S
     write(reader, range(3))
     code, reason = answer_to_reader(reader, ALL, "yesterday")
     assert code == 0x8F and "RFC 3339" in reason
-    assert answer_to_reader(reader, "fleet/#", "1h") == (0x8F, "no single stream keeps all topics of this filter")
+    assert answer_to_reader(reader, "plant/#", "1h") == (0x8F, "no stream keeps topics of this filter")
     assert "RFC 3339" in api(node, MESSAGES, status=400, since="1800000000")["error"]
     assert "streams list" in api(node, "/api/v1/streams/reading/messages", status=404)["error"]
     assert "connector/NAME" in api(node, REPLAYS, "POST", status=400, into="jobs", since="1h")["error"]
@@ -220,7 +220,8 @@ def test_a_tenant_reads_only_its_own_past_and_none_from_before_its_deletion(tmp_
 def test_a_tenant_pays_for_its_stream_which_gives_way_before_its_queue(tmp_path: pathlib.Path) -> None:
     with start_node(tmp_path, config_of()) as node:
         acme = Tenant(node, "acme", max_queued_bytes=2 * MIB)
-        apply(node, {"streams": [{**READINGS, "from": [acme.prefix + ALL], "tenant": "acme", "max_bytes": "4MiB"}]})
+        answer = apply(node, {"streams": [{**READINGS, "from": [acme.prefix + ALL], "tenant": "acme", "max_bytes": "4MiB"}]})
+        assert "its tenant's max_queued_bytes (2MiB)" in answer["warnings"][0]
         acme.leave_queue("sleeper", "commands")
         write(acme.join(), range(300), size=10_000)
         served(node, bytes=lambda held: MIB < held <= 2 * MIB)
@@ -258,6 +259,29 @@ def test_one_tenants_readers_leave_places_for_another(tmp_path: pathlib.Path) ->
         reader = zeta.join()
         reader.subscribe(ALL, qos=1, props=since("earliest"))
         assert read(reader, 1) == [0]
+
+
+def test_apply_names_a_stream_that_cannot_fit_the_nodes_quota(site: Site) -> None:
+    assert apply(site.node(), {"streams": [READINGS]})["warnings"] == []
+    (warning,) = apply(site.node(), {"streams": [{**READINGS, "max_bytes": "500TiB"}]})["warnings"]
+    assert "stream 'readings'" in warning and "limits.max_total_queued_bytes" in warning
+
+
+def test_a_tenants_new_stream_hides_no_past(tmp_path: pathlib.Path) -> None:
+    with start_node(tmp_path, config_of(streams=[{**READINGS, "from": [f"tenants/+/{ALL}"], "max_age": "48h"}])) as node:
+        acme = Tenant(node, "acme")
+        write(acme.join(), range(5))
+        apply(node, {"streams": [{**READINGS, "name": "acme", "tenant": "acme", "from": [acme.prefix + "fleet/#"], "max_age": "720h"}]})
+        served(node, "acme")
+        acme.join().publish("fleet/0/state", b"5", 1)
+        write(acme.join(), range(6, 7))
+        for wanted, numbers in ((f"$share/$since:1w/{topic_of(0)}", [0, 1, 2, 3, 4, 6]), ("$share/$since:24h/fleet/0/#", list(range(7)))):
+            reader = acme.join()
+            reader.subscribe(wanted, qos=1)
+            assert read(reader, len(numbers)) == numbers
+        reader = acme.join()
+        reader.subscribe("$stream/acme", qos=1, props=since("earliest"))
+        assert read(reader, 2) == [5, 6]
 
 
 def test_a_stream_gives_way_at_the_nodes_quota(tmp_path: pathlib.Path) -> None:

@@ -57,3 +57,38 @@ def test_a_replay_into_postgresql_misses_no_row_through_a_failover(tmp_path: pat
         wait_until(lambda: db.column("SELECT count(DISTINCT value) FROM numbers") == [count], 3 * DEADLINE, "all are rows")
         served(site.node(), replays=[])
         assert db.column("SELECT DISTINCT publisher FROM numbers") == ["writer"]
+
+
+@pytest.mark.parametrize("victim", ["stream", "connector"])
+def test_a_replay_that_runs_twice_through_a_failover_leaves_exactly_the_live_rows(tmp_path: pathlib.Path, victim: str) -> None:
+    count = 12_000  # more than a replay puts into a queue at once
+    rows = "SELECT id, time, value FROM numbers ORDER BY value"
+    with Postgres() as server, Site(tmp_path, "etcd") as site:
+        db = Schema(server)
+        db.ask("CREATE TABLE numbers (id uuid, time timestamptz, value int, PRIMARY KEY (id, time))")
+        site.restart(json.dumps({"streams": [READINGS], "targets": [{"name": "db", "type": "postgres", **db.login}]}))
+        wait_for_catalog(*site.nodes.values())
+        insert = "INSERT INTO numbers SELECT id, time, payload::int FROM messages ON CONFLICT DO NOTHING"
+        apply(site.node(), {"connectors": [{"name": "db", "target": "db", "from": [ALL], "sql": insert, "timeout": "60s"}]})
+        owners = {"stream": served(site.node()).owner, "connector": wait_for(site.node(), "db", state="running")["node"]}
+        for first in range(0, count, count // len(site.nodes)):
+            write(site.join(), range(first, first + count // len(site.nodes)), devices=50)
+        wait_until(lambda: db.column("SELECT count(*) FROM numbers") == [count], 3 * DEADLINE, "all are rows")
+        live = db.ask(rows)
+        db.ask("DELETE FROM numbers WHERE value % 3 = 0")
+
+        def wait_replayed() -> None:
+            wait_until(lambda: db.column("SELECT count(DISTINCT value) FROM numbers") == [count], 3 * DEADLINE, "all are rows again")
+            served(site.node(), replays=[])
+            wait_for(site.node(), "db", 3 * DEADLINE, state="running", queued_messages=0)
+
+        with server.connect() as holder:
+            holder.cursor().execute(f"LOCK {db.user}.numbers")
+            api(site.node(), REPLAYS, "POST", into="connector/db", since="1h")
+            served(site.node(), replays=lambda replays: replays and 0 < replays[0]["left"] < count)
+            site.kill(owners[victim])
+        wait_replayed()
+        db.ask("DELETE FROM numbers WHERE value % 5 = 0")
+        api(site.node(), REPLAYS, "POST", into="connector/db", since="1h")
+        wait_replayed()
+        assert db.ask(rows) == live

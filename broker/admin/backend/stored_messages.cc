@@ -157,12 +157,13 @@ absl::Status AdminStoredMessages::RemoveRetained(const std::vector<std::string>&
 absl::StatusOr<StreamsReport> AdminStoredMessages::SurveyStreams() {
   const auto step = [](StreamsReport* report, shard::Core* core) {
     *report = {core->state().env.options.streams, core->streams().figures(),
-               core->streams().readers().replays()};
+               core->streams().readers().replays(),
+               core->state().env.limits.max_total_queued_bytes};
     return inspect::Question::Left::kNothing;
   };
   ASSIGN_OR_RETURN(const auto parts,
                    AskShards<StreamsReport>(node_.broker(), StreamsReport(), step));
-  StreamsReport all{parts.front()->declared};
+  StreamsReport all{.declared = parts.front()->declared, .quota = parts.front()->quota};
   for (const auto& part : parts) {
     all.served.insert(all.served.end(), part->served.begin(), part->served.end());
     all.replays.insert(all.replays.end(), part->replays.begin(), part->replays.end());

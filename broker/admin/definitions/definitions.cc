@@ -18,6 +18,7 @@
 #include "broker/admin/definitions/definition_rollout.h"
 #include "broker/admin/messages/publish_body.h"
 #include "broker/admin/operations/connectors.h"
+#include "broker/admin/stored/stored_messages.h"
 #include "broker/base/json_text.h"
 #include "broker/server/config/cluster_peers.h"
 #include "broker/server/config/definition_rules.h"
@@ -192,6 +193,23 @@ absl::StatusOr<definitions::Wish> WishOf(const ops::DefinitionOwner& given) {
   return wish;
 }
 
+// Only a running node knows the quotas that follow from its disk and from the catalog.
+void WarnOfStreamQuotas(UserApi& api, Entries entries, ops::Texts* warnings) {
+  std::erase_if(entries, [](const Entry& entry) { return entry.kind != "streams"; });
+  if (entries.empty() || api.stored == nullptr) return;
+  const absl::StatusOr<StreamsReport> node = api.stored->SurveyStreams();
+  config::Config empty;
+  empty.tenants_root = api.definitions->files()->tenants_root;
+  const definitions::Merged wanted = definitions::Merge(empty, entries);
+  for (const DeclaredStream& stream : wanted.config.streams) {
+    if (node.ok()) config::WarnOfQuota(stream, config::kNodesQuota, node->quota, warnings);
+    if (const auto tenant = api.users->tenants().Find(stream.tenant)) {
+      config::WarnOfQuota(stream, "its tenant's max_queued_bytes", tenant->spec.max_queued_bytes,
+                          warnings);
+    }
+  }
+}
+
 // Moves the document's entries into the wish, and returns all warnings about them.
 ops::Texts TakeDocument(UserApi& api, definitions::Document document, definitions::Wish* wish) {
   wish->wanted = std::move(document.entries);
@@ -199,6 +217,7 @@ ops::Texts TakeDocument(UserApi& api, definitions::Document document, definition
   for (std::string& warning :
        definitions::WarningsOfFormatChanges(*api.definitions->files(), stored, wish->wanted))
     document.warnings.push_back(std::move(warning));
+  WarnOfStreamQuotas(api, wish->wanted, &document.warnings);
   return std::move(document.warnings);
 }
 

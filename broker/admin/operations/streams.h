@@ -20,6 +20,8 @@ struct StreamReplay {
   SKEIN_OBJECT(StreamReplay);
   SKEIN_FIELD(std::string, into, "connector/NAME or queue/NAME.");
   SKEIN_FIELD(uint64_t, left, "Messages of the stream that it has still to look at.");
+  SKEIN_FIELD(Nullable<uint64_t>, skipped,
+              "Messages that it has not given to the target. Null: an unknown number.");
 };
 
 struct Stream {
@@ -36,7 +38,8 @@ struct Stream {
   SKEIN_FIELD(Nullable<Time>, oldest_at, "When its oldest message was received.");
   SKEIN_FIELD(Nullable<uint64_t>, readers, "Connected readers, and replays.");
   SKEIN_FIELD(Nullable<uint64_t>, lag, "Messages behind the slowest of them, matching or not.");
-  SKEIN_FIELD(std::vector<StreamReplay>, replays, "Those that are under way.");
+  SKEIN_FIELD(std::vector<StreamReplay>, replays,
+              "Those that are under way, or have ended with skipped messages.");
 };
 
 struct Streams : FromAllNodes {

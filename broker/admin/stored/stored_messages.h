@@ -49,6 +49,7 @@ struct StreamsReport {
   std::vector<DeclaredStream> declared;
   std::vector<shard::streams::Figures> served;
   std::vector<shard::streams::Readers::Progress> replays;  // whose targets are here
+  uint64_t quota = 0;  // limits.max_total_queued_bytes, as it is in force
 };
 
 class StoredMessages {

@@ -61,8 +61,12 @@ Result<ops::Streams> ListOwnStreams(const ApiOptions& api, const Call<ops::ListS
     row.readers = each.readers;
     row.lag = each.lag;
   }
-  for (const auto& each : report.replays)
-    rows[each.stream].replays.push_back({each.target.substr(1), each.left});
+  for (const auto& each : report.replays) {
+    ops::StreamReplay& replay = rows[each.stream].replays.emplace_back();
+    replay.into = each.target.substr(1);
+    replay.left = each.left;
+    if (each.skipped != session::StreamReader::kUnknown) replay.skipped = each.skipped;
+  }
   ops::Streams all;
   for (auto& [name, row] : rows)
     all.streams.emplace_back(std::move(row)).name = name;

@@ -31,6 +31,10 @@ void ReviewDefinitions(const Config& config, Problems* problems);
 void CheckDefinitions(const Config& config, Problems* problems);
 // In streams.cc. The first returns why the stream cannot be declared, or nothing.
 std::string FlawOfStream(const DeclaredStream& stream, const std::string& tenants_root);
+inline constexpr std::string_view kNodesQuota = "limits.max_total_queued_bytes";
+// Adds a warning if the stream cannot reach its max_bytes under that quota. 0 bytes: no limit.
+void WarnOfQuota(const DeclaredStream& stream, std::string_view quota, uint64_t bytes,
+                 std::vector<std::string>* warnings);
 void CheckStreams(const Config& config, Problems* problems);
 
 // Returns "FILE:LINE" of a record such as "checks[2]", or only the main file if that is not known.

@@ -63,6 +63,14 @@ std::string FlawOfStream(const DeclaredStream& stream, const std::string& tenant
   return {};
 }
 
+void WarnOfQuota(const DeclaredStream& stream, std::string_view quota, uint64_t bytes,
+                 std::vector<std::string>* warnings) {
+  if (bytes == 0 || stream.max_bytes < bytes) return;
+  warnings->push_back(absl::StrCat("stream '", stream.name, "': max_bytes is not below ",
+                                   std::string(quota), " (", FormatNumber(bytes, Unit::kBytes),
+                                   "), so that quota will remove its oldest messages first"));
+}
+
 void CheckStreams(const Config& config, Problems* problems) {
   if (config.streams.size() > kMaxStreams)
     problems->errors.push_back(absl::StrCat("streams: more than ", kMaxStreams));
@@ -72,11 +80,8 @@ void CheckStreams(const Config& config, Problems* problems) {
     if (!names.insert(stream.name).second) flaw = "the name is given twice";
     if (!flaw.empty())
       problems->errors.push_back(absl::StrCat("stream '", stream.name, "': ", flaw));
-    if (!config.limits.derives_total_queued_bytes &&
-        stream.max_bytes >= config.limits.max_total_queued_bytes)
-      problems->warnings.push_back(absl::StrCat(
-          "stream '", stream.name, "': max_bytes is not below limits.max_total_queued_bytes, so ",
-          "that quota will remove its oldest messages first"));
+    if (!config.limits.derives_total_queued_bytes)
+      WarnOfQuota(stream, kNodesQuota, config.limits.max_total_queued_bytes, &problems->warnings);
   }
   if (!config.streams.empty() && config.data_dir.empty())
     problems->warnings.emplace_back("streams: without data_dir, a restart loses their messages");

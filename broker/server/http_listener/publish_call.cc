@@ -68,7 +68,7 @@ absl::Status ReadMessageParameters(const CallParameters& given, Publication* mes
   if (!retain) return WrongPart("retain", "true or false");
   message->retain = *retain;
   if (given.expiry) {
-    const auto seconds = config::ParseNumber(*given.expiry, config::Unit::kSeconds);
+    const auto seconds = ParseNumber(*given.expiry, Unit::kSeconds);
     if (!seconds || *seconds == 0 || *seconds >= UINT32_MAX)
       return WrongPart("expiry", "whole seconds from 1, also with a unit as in 90s, 5m or 1d");
     message->expiry_seconds = static_cast<uint32_t>(*seconds);
@@ -83,7 +83,7 @@ absl::Status ReadMessageParameters(const CallParameters& given, Publication* mes
 // A number without a unit is in seconds.
 absl::StatusOr<TimeMs> ReadCallTimeout(const std::string& text) {
   const bool bare = text.find_first_not_of("0123456789.") == text.npos;
-  const auto ms = config::ParseNumber(bare ? text + "s" : text, config::Unit::kMilliseconds);
+  const auto ms = ParseNumber(bare ? text + "s" : text, Unit::kMilliseconds);
   if (ms && *ms > 0 && *ms <= kMaxTimeoutMs) return static_cast<TimeMs>(*ms);
   return WrongPart("timeout", "a duration of at most 5m, such as 500ms or 10s");
 }

@@ -187,6 +187,7 @@ struct Env {
   int64_t now_micros = 0;     // the same time, for latencies
   int64_t busy_micros = 0;    // the duration of all earlier turns
   bool trusts_clock = false;  // the node is admitted, and its clock is not disputed
+  uint32_t identities = 0;    // that this shard has given to messages; it wraps
   TimeMs stall_ms = 0;
   TimeMs stall_ended_at = 0;
   Timing timing;

@@ -7,6 +7,7 @@
 
 #include "broker/shard/groups/queue_names.h"
 #include "broker/shard/groups/queue_successor.h"
+#include "broker/shard/publish/identities.h"
 
 namespace skein::shard::publish {
 namespace {
@@ -31,6 +32,8 @@ bool ExceedsTenantsRetained(Env& env, const mqtt::Message& message) {
 Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* gate,
                                         const Options& options) {
   if (message->topic().starts_with('$') && IsForgedOutOfLine(env_, *message)) return {};
+  if (!env_.options.streams.empty() && LacksIdentity(env_, *message)) [[unlikely]]
+    return PublishWithIdentity(*message, gate, options);
   if (message->retain() && gate != nullptr && !options.anyhow && journal_.disk_full())
     return Refuse(*message, DropReason::kDiskFull, gate);
   const Outcome outcome = cluster_.has_others() ? PublishEverywhere(message, gate, options)
@@ -55,6 +58,16 @@ Dispatcher::Outcome Dispatcher::Publish(const mqtt::MessagePtr& message, Gate* g
       found |= routing::LeadsToReceiver(filter, share.weight);
   });
   return found;
+}
+
+// The tracker sends its message again after a failure.
+[[gnu::noinline]] Dispatcher::Outcome Dispatcher::PublishWithIdentity(const mqtt::Message& message,
+                                                                      Gate* gate,
+                                                                      const Options& options) {
+  const mqtt::MessagePtr named =
+      message.With(message.ToInit(), NextIdentity(env_, message.received_at()));
+  if (options.number != kNoPublication) tracker_.Find(options.number)->message = named;
+  return Publish(named, gate, options);
 }
 
 // This shard may own no partition that could store the receipt. So the receipt is published in the

@@ -114,6 +114,7 @@ class Dispatcher
   Outcome Refuse(const mqtt::Message& message, DropReason reason, Gate* gate);
   // As it is retained, perhaps at a later time; null: there is no room.
   mqtt::MessagePtr RetainHere(const mqtt::MessagePtr& message, Gate* gate, TimeMs retain_at = 0);
+  Outcome PublishWithIdentity(const mqtt::Message& message, Gate* gate, const Options& options);
   Outcome PublishHere(const mqtt::MessagePtr& message, Gate* gate, const Options& options);
   // Its part after the match, where a group's copy may have to wait, or has waited before a crash.
   bool DeliverBesidePause(Publication* publication, const Options& options, bool sliced);

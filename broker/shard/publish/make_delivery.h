@@ -33,8 +33,7 @@ inline mqtt::MessagePtr WithQos0(const mqtt::MessagePtr& message) {
   if (message->qos() == Qos::kAtMostOnce) return message;
   mqtt::Message::Init init = message->ToInit();
   init.qos = Qos::kAtMostOnce;
-  return mqtt::Message::Make(init, message->origin(),
-                             message->has_large_payload() ? message->large_payload() : nullptr);
+  return message->With(init);
 }
 
 }  // namespace skein::shard::publish

@@ -123,8 +123,10 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   uint64_t sequence = lent_id_;
   if (sequence == 0) sequence = sent != nullptr ? sent->delivery.sequence : --unqueued_;
   std::string properties;
-  std::string receipt =
-      absl::StrCat(message.received_at(), " ", sequence, " ", message.client_hash());
+  const mqtt::Identity named =
+      message.has_identity() ? message.identity() : mqtt::Identity{message.received_at(), sequence};
+  std::string receipt = absl::StrCat(named.time, " ", named.serial, " ", message.client_hash());
+  if (message.has_identity()) receipt += session::kIdentityMark;
   if (message.has_origin()) receipt += session::kOriginMark;
   mqtt::AppendUserProperty(session::kReceiptProperty, receipt, &properties);
   mqtt::AppendOrigin(message.origin(), &properties);
@@ -132,7 +134,11 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   init.properties = properties.append(message.properties());
   mqtt::PublishShape shape{connection.version, publish.dup, publish.qos, publish.retain,
                            publish.packet_id};
-  shape.expiry_left = message.expiry_seconds();  // from the time in the receipt
+  if (message.has_expiry()) {  // from the time in the receipt, which another clock may have told
+    shape.expiry_left = static_cast<uint32_t>(std::clamp<TimeMs>(
+        message.expiry_seconds() + ((message.received_at() - named.time) / 1'000), 0,
+        mqtt::Message::kNoExpiry - 1));
+  }
   std::string packet;
   mqtt::EncodePublish(*mqtt::Message::Make(init), shape, &packet);
   connection.out.Append(connections_.chunks, packet);

@@ -16,21 +16,34 @@ constexpr std::string_view kSequenceProperty = "stream-sequence";
 constexpr std::string_view kTimeProperty = "stream-time";
 constexpr std::string_view kMissedProperty = "stream-missed";
 
-// Whatever QoS it came with, the stream can deliver it at least once.
-mqtt::MessagePtr CopyOf(const StreamPage::Entry& entry, std::string_view properties) {
-  const mqtt::Message& stored = *entry.message;
-  mqtt::Message::Init init = stored.ToInit();
+// Whatever QoS it came with, the stream can deliver it at least once. It changes no retained state.
+mqtt::Message::Init CopyOf(const StreamPage::Entry& entry, std::string_view properties) {
+  mqtt::Message::Init init = entry.message->ToInit();
   init.properties = properties;
   init.qos = Qos::kAtLeastOnce;
   init.retain = false;
   init.received_at = entry.time;
   init.fraction = mqtt::Message::kNotTimed;
-  return mqtt::Message::Make(init, stored.origin(),
-                             stored.has_large_payload() ? stored.large_payload() : nullptr);
+  return init;
+}
+
+// Only the stream's bounds limit a replay. A message from before identities gets one of its place,
+// so that at least two replays agree.
+mqtt::MessagePtr Revived(const Env& env, const StreamPage::Entry& entry,
+                         std::string_view properties) {
+  mqtt::Message::Init init = CopyOf(entry, properties);
+  init.expiry_seconds = mqtt::Message::kNoExpiry;
+  if (entry.message->has_identity() || env.ClusterVersion() < kIdentitiesVersion)
+    return entry.message->With(init);
+  return entry.message->With(init, {entry.time, entry.sequence});
+}
+
+bool IsDeletion(const mqtt::Message& message) {
+  return message.retain() && message.payload().empty();
 }
 
 // A publisher may have sent properties with these names.
-mqtt::MessagePtr Labelled(const StreamPage::Entry& entry, uint64_t missed) {
+std::string LabelledProperties(const StreamPage::Entry& entry, uint64_t missed) {
   const auto is_label = [](std::string_view name) {
     return name == kSequenceProperty || name == kTimeProperty || name == kMissedProperty;
   };
@@ -42,7 +55,7 @@ mqtt::MessagePtr Labelled(const StreamPage::Entry& entry, uint64_t missed) {
     const bool known = missed != session::StreamReader::kUnknown;
     mqtt::AppendUserProperty(kMissedProperty, known ? std::to_string(missed) : "unknown", &block);
   }
-  return CopyOf(entry, block);
+  return block;
 }
 
 }  // namespace
@@ -76,8 +89,8 @@ bool Feeder::GiveToClient(session::Session& session, session::StreamReader* read
       return true;
     }
   }
-  const mqtt::MessagePtr message =
-      connection->v5() ? Labelled(entry, reader->missed) : CopyOf(entry, {});
+  const std::string properties = connection->v5() ? LabelledProperties(entry, reader->missed) : "";
+  const mqtt::MessagePtr message = entry.message->With(CopyOf(entry, properties));
   if (message->expired(env_.ExpiryNow())) return true;
   const std::span<const uint32_t> ids(&options.identifier, options.identifier == 0 ? 0 : 1);
   const publish::Judgement judgement =
@@ -100,9 +113,44 @@ bool Feeder::SparesTenant(const mqtt::Message& message) {
                                  here + seat.tenant->stream_bytes() + message.cost());
 }
 
-bool Feeder::Refill(session::Session& target, const session::StreamReader& reader,
+bool Feeder::HasRoomToRefill(const session::Session& target, const mqtt::Message& message) {
+  const session::QueueBounds bounds = target.Bounds(env_.limits);
+  const uint64_t held = target.held_bytes() + message.cost();
+  const bool busy = target.waiting_messages() >= std::min(kMostWaiting, bounds.messages / 2) ||
+                    held > std::min(kMostHeldBytes, bounds.bytes / 2);
+  const QueueBudgets& budgets = target.of_connector() ? quota_.connector_budgets : quota_.budgets;
+  if (journal_.disk_full()) return false;
+  return target.held_bytes() == 0 || (!busy && !budgets.over_level() && SparesTenant(message));
+}
+
+// A bridge would replace newer retained state, and let devices obey expired commands.
+bool Feeder::GiveToConnector(session::Session& connector, const StreamPage::Entry& entry) {
+  const mqtt::Message& stored = *entry.message;
+  const bool bridge = connector.rule != nullptr && connector.rule->bridges;
+  if (bridge && (IsDeletion(stored) || stored.expired(env_.ExpiryNow()))) return false;
+  const mqtt::MessagePtr copy = bridge ? stored.With(CopyOf(entry, stored.properties()))
+                                       : Revived(env_, entry, stored.properties());
+  const uint64_t before = connector.last_sequence();
+  publish::Publication publication{copy};
+  deliverer_.Offer(&publication, connector, Qos::kAtLeastOnce, stored.retain() && !bridge, {});
+  return connector.last_sequence() != before;
+}
+
+// A job has no RETAIN flag, so a deletion would look like an empty reading.
+bool Feeder::GiveToQueue(session::Session& queue, const routing::SharedGroup& group,
+                         const StreamPage::Entry& entry) {
+  if (IsDeletion(*entry.message)) return false;
+  const mqtt::MessagePtr job =
+      session::WithLabels(*Revived(env_, entry, LabelledProperties(entry, 0)), {});
+  publish::Publication publication{job, nullptr, nullptr, &group.name};
+  deliverer_.Requeue(&publication, queue);
+  owners_.OnGiven(group.text(), queue, groups::Backlog::State::kHolding);
+  return true;
+}
+
+bool Feeder::Refill(session::Session& target, session::StreamReader* reader,
                     const StreamPage::Entry& entry) {
-  if (entry.time < reader.replay->since || entry.time > reader.replay->until) return true;
+  if (entry.time < reader->replay->since || entry.time > reader->replay->until) return true;
   if (target.subscriptions.empty()) return false;  // its connector is about to subscribe
   const auto wanted = std::ranges::find_if(target.subscriptions, [&](const auto& each) {
     const std::string_view filter =
@@ -110,25 +158,11 @@ bool Feeder::Refill(session::Session& target, const session::StreamReader& reade
     return routing::TopicMatchesFilter(entry.message->topic(), filter);
   });
   if (wanted == target.subscriptions.end()) return true;
-  const session::QueueBounds bounds = target.Bounds(env_.limits);
-  const uint64_t held = target.held_bytes() + entry.message->cost();
-  const bool busy = target.waiting_messages() >= std::min(kMostWaiting, bounds.messages / 2) ||
-                    held > std::min(kMostHeldBytes, bounds.bytes / 2);
-  const QueueBudgets& budgets = target.of_connector() ? quota_.connector_budgets : quota_.budgets;
-  if (journal_.disk_full()) return false;
-  if (target.held_bytes() > 0 && (busy || budgets.over_level() || !SparesTenant(*entry.message)))
-    return false;
-  const mqtt::MessagePtr copy = CopyOf(entry, entry.message->properties());
-  if (target.of_connector()) {
-    publish::Publication publication{copy};
-    deliverer_.Offer(&publication, target, Qos::kAtLeastOnce, /*retain=*/false, {});
-    return true;
-  }
-  const routing::SharedGroup& group = subscriptions_.GroupAt(wanted->first);
-  const mqtt::MessagePtr job = session::WithLabels(*copy, {});
-  publish::Publication publication{job, nullptr, nullptr, &group.name};
-  deliverer_.Requeue(&publication, target);
-  owners_.OnGiven(group.text(), target, groups::Backlog::State::kHolding);
+  if (!HasRoomToRefill(target, *entry.message)) return false;
+  const bool given = target.of_connector()
+                         ? GiveToConnector(target, entry)
+                         : GiveToQueue(target, subscriptions_.GroupAt(wanted->first), entry);
+  if (!given) reader->AddMissed(1);
   return true;
 }
 

@@ -29,14 +29,20 @@ class Feeder : private Uses<Env, Journal, ConnectionTable, SubscriptionTable, Qu
   // Returns true if the session's client can be sent a message now.
   bool HasRoom(const session::Session& session, Qos qos) const;
   // Both return false if the message has to wait. One that is not for the session counts as given.
+  // One that a replay skips counts as given, too, and as missed by its reader.
   bool GiveToClient(session::Session& session, session::StreamReader* reader,
                     const StreamPage::Entry& entry);
-  bool Refill(session::Session& target, const session::StreamReader& reader,
+  bool Refill(session::Session& target, session::StreamReader* reader,
               const StreamPage::Entry& entry);
 
  private:
   // Returns true if the message leaves room for the live messages and the streams of its tenant.
   bool SparesTenant(const mqtt::Message& message);
+  bool HasRoomToRefill(const session::Session& target, const mqtt::Message& message);
+  // Both return false if the message is skipped.
+  bool GiveToConnector(session::Session& connector, const StreamPage::Entry& entry);
+  bool GiveToQueue(session::Session& queue, const routing::SharedGroup& group,
+                   const StreamPage::Entry& entry);
 
   const clients::Access& access_;
   publish::Deliverer& deliverer_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "broker/routing/topic.h"
@@ -24,6 +25,19 @@ std::string_view HolderOfReaders(const Session& session) {
 uint64_t UntakenBytes(const Session& session, const Connection& connection) {
   const session::Outbound* const outbound = session.outbound_if_any();
   return std::max<uint64_t>(connection.out.bytes(), outbound == nullptr ? 0 : outbound->bytes());
+}
+
+// For the reader, the stream ends there.
+void CutAtSeam(const Seam& seam, StreamPage* page) {
+  const auto beyond = std::ranges::find_if(
+      page->entries, [&seam](const auto& entry) { return MomentOf(entry) >= seam.first; });
+  if (beyond == page->entries.end()) return;
+  page->end = page->next.next = beyond->sequence;
+  page->entries.erase(beyond, page->entries.end());
+}
+
+std::string TextOfMissed(uint64_t missed) {
+  return missed == StreamReader::kUnknown ? "unknown" : std::to_string(missed);
 }
 
 }  // namespace
@@ -89,14 +103,65 @@ void Readers::Resume(Session& session) {
 }
 
 Readers::Active& Readers::Activate(Session& session, StreamReader* reader) {
+  return Activate(session, reader, Choice::For(env_, *reader), std::nullopt);
+}
+
+Readers::Active& Readers::Activate(Session& session, StreamReader* reader,
+                                   std::optional<Choice> choice, std::optional<Seam> seam) {
   reader->id = ++last_id_;
   const UserKey holder = KeyOfUser(HolderOfReaders(session));
-  ++counts_[{reader->stream, holder}];
-  Active& active = active_[reader->id] = {
-      {session.slot(), session.token()}, reader->key, reader->stream, holder};
+  const std::string stream = choice ? choice->candidate() : reader->stream;
+  ++counts_[{stream, holder}];
+  Active& active =
+      active_[reader->id] = {{session.slot(), session.token()}, reader->key, stream, holder};
   active.added_at = env_.now;
+  active.choice = std::move(choice);
+  active.seam = std::move(seam);
   Ask(session, *reader, &active);
   return active;
+}
+
+// It gets a new id, so that a late page of one stream is not taken for another's.
+Readers::Active& Readers::Restart(Session& session, StreamReader* reader,
+                                  std::optional<Choice> choice, std::optional<Seam> seam) {
+  Active& last = active_.at(reader->id);
+  const publish::Asker gate = std::exchange(last.gate, {});
+  const std::tuple kept(last.added_at, last.suback, last.unrecorded);
+  Rest(reader->id);
+  Active& next = Activate(session, reader, std::move(choice), std::move(seam));
+  next.gate = gate;
+  std::tie(next.added_at, next.suback, next.unrecorded) = kept;
+  return next;
+}
+
+void Readers::OnCandidatesPage(Session& session, StreamReader* reader, const StreamPage& page) {
+  Active& active = active_.at(reader->id);
+  if (!active.choice->Judge(page)) return Ask(session, *reader, &active);
+  std::optional<Choice::Result> result = active.choice->Advance(env_.now);
+  if (!result) {
+    Restart(session, reader, active.choice);
+    return;
+  }
+  reader->stream = std::move(result->stream);
+  Restart(session, reader, std::nullopt, std::move(result->seam));
+}
+
+void Readers::CrossSeam(Session& session, StreamReader* reader, const Seam& seam) {
+  reader->stream = seam.successor;
+  reader->position = {.since = seam.since};
+  Record(session, *reader, &Restart(session, reader, std::nullopt));
+}
+
+void Readers::OnRedefined() {
+  const uint64_t newest = last_id_;
+  for (auto each = active_.begin(); each != active_.end() && each->first <= newest;) {
+    const Active& active = (each++)->second;
+    Session* const session = sessions_.Find(active.session);
+    if (session == nullptr) continue;
+    StreamReader* const reader = Find(*session, active.key);
+    std::optional<Choice> choice = Choice::For(env_, *reader);
+    if (choice || active.choice || active.seam) Restart(*session, reader, std::move(choice));
+  }
 }
 
 void Readers::Rest(uint64_t id) {
@@ -125,7 +190,20 @@ void Readers::Record(Session& session, const StreamReader& reader, Active* activ
 
 void Readers::EndReplay(Session& session, const StreamReader& reader, const char* why) {
   env_.Log(LogLevel::kInfo, "stream.replay_ended",
-           {{"stream", reader.stream}, {"into", session.client_id()}, {"text", why}});
+           {{"stream", reader.stream},
+            {"into", session.client_id()},
+            {"skipped", TextOfMissed(reader.missed)},
+            {"text", why}});
+  if (reader.missed == 0 || !reader.has_ended()) return Forget(session, reader);
+  Active& active = active_.at(reader.id);
+  active.given.reset();
+  active.page = {};
+  mail_.Post(std::exchange(active.asked, {}),
+             StreamRequest{StreamRequest::Kind::kLeave, reader.id, active.stream});
+  Record(session, reader, &active);
+}
+
+void Readers::Forget(Session& session, const StreamReader& reader) {
   journal_.Record(session, session::Unsubscribed{reader.key}, nullptr);
   Remove(session, std::string(reader.key));
 }
@@ -138,16 +216,17 @@ ShardAddress Readers::OwnerOf(const std::string& stream) const {
 }
 
 void Readers::Ask(const Session& session, const StreamReader& reader, Active* active) {
-  const DeclaredStream* const stream = FindStream(env_.options.streams, reader.stream);
-  const ShardAddress owner = OwnerOf(reader.stream);
+  if (reader.has_ended()) return;
+  const DeclaredStream* const stream = FindStream(env_.options.streams, active->stream);
+  const ShardAddress owner = OwnerOf(active->stream);
   active->asked = stream != nullptr && cluster_.IsUp(owner) ? owner : ShardAddress();
   active->asked_at = env_.now;
   if (stream == nullptr) return;
   StreamRequest request{StreamRequest::Kind::kRead,
                         reader.id,
-                        reader.stream,
+                        active->stream,
                         reader.filter,
-                        reader.position,
+                        active->PositionOf(reader),
                         std::string(HolderOfReaders(session))};
   if (active->given || active->stalled) request.kind = StreamRequest::Kind::kRenew;
   if (active->given) request.from = active->page.next;
@@ -160,10 +239,13 @@ void Readers::OnPage(StreamPage page) {
   Active& active = found->second;
   Session* const session = sessions_.Find(active.session);
   StreamReader* const reader = session == nullptr ? nullptr : Find(*session, active.key);
-  if (reader == nullptr || page.asked != reader->position) return;
+  if (reader == nullptr || reader->has_ended() || page.asked != active.PositionOf(*reader)) return;
   if (page.status == StreamPage::Status::kUnavailable) {
     active.asked = {};
+  } else if (page.status == StreamPage::Status::kOk && active.choice) {
+    OnCandidatesPage(*session, reader, page);
   } else if (page.status == StreamPage::Status::kOk) {
+    if (active.seam) CutAtSeam(*active.seam, &page);
     active.page = std::move(page);
     active.given = 0;
     active.page_at = env_.now;
@@ -172,7 +254,7 @@ void Readers::OnPage(StreamPage page) {
     OpenGate(&active);
     if (env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session->client_id()}, env_.now))
       env_.Log(LogLevel::kWarn, "stream.too_many_readers",
-               {{"stream", reader->stream}, {"client_id", session->client_id()}});
+               {{"stream", active.stream}, {"client_id", session->client_id()}});
   }
 }
 
@@ -261,13 +343,13 @@ void Readers::Weigh(Tally* memory) const {
 }
 
 void Readers::NoteMissed(const Session& session, StreamReader* reader, uint64_t missed) {
-  reader->missed = std::max({reader->missed + missed, reader->missed, missed});  // it saturates
+  reader->AddMissed(missed);
   if (!env_.client_log.Admits(ClientLog::Kind::kQueue, {{}, {}, session.client_id()}, env_.now))
     return;
   env_.Log(LogLevel::kWarn, "stream.reader_passed",
            {{"stream", reader->stream},
             {"client_id", session.client_id()},
-            {"missed", missed == StreamReader::kUnknown ? "unknown" : std::to_string(missed)}});
+            {"missed", TextOfMissed(missed)}});
 }
 
 bool Readers::HandOn(uint64_t id) {
@@ -292,20 +374,24 @@ bool Readers::HandOn(uint64_t id) {
     if (!KeepsPace(active.holder)) break;
     const StreamPage::Entry& entry = page.entries[at];
     const bool given = reader.replay ? entry.sequence >= reader.replay->end ||
-                                           feeder_.Refill(*session, reader, entry)
+                                           feeder_.Refill(*session, &reader, entry)
                                      : feeder_.GiveToClient(*session, &reader, entry);
     if (!given) break;
     if (!reader.replay) CountToPace(*session, active.holder, entry.message->cost());
     reader.position = {page.next.life, entry.sequence + 1};
   }
   const bool moved = *active.given > before || page.asked.life == 0 || page.missed > 0;
+  if (*active.given == page.entries.size() && active.seam && page.next.next >= page.end) {
+    CrossSeam(*session, &reader, *active.seam);
+    return false;
+  }
   if (*active.given == page.entries.size()) {
     active.unrecorded |= std::exchange(reader.position, page.next) != page.next;
     active.given.reset();
     page = {};
   }
-  if (reader.replay && reader.position.next >= reader.replay->end) {
-    EndReplay(*session, reader, reader.missed > 0 ? "retention has passed it" : "it is complete");
+  if (reader.has_ended()) {
+    EndReplay(*session, reader, reader.missed > 0 ? "it has skipped messages" : "it is complete");
     return false;
   }
   if (moved) Record(*session, reader, &active);
@@ -352,9 +438,9 @@ void Readers::Review(uint64_t id) {
   if (gone) return Rest(id);
   if (reader.replay && env_.options.has_all_queues && cluster_.Serves(session->key) &&
       FindStream(env_.options.streams, reader.stream) == nullptr)
-    return EndReplay(*session, reader, "its stream is no longer declared");
+    return reader.has_ended() ? Forget(*session, reader) : EndReplay(*session, reader, kStreamGone);
   if (!reader.replay && FollowSuccessor(*session, &reader)) return;
-  if (active.asked != OwnerOf(reader.stream) || !cluster_.IsUp(active.asked) ||
+  if (active.asked != OwnerOf(active.stream) || !cluster_.IsUp(active.asked) ||
       env_.now >= active.asked_at + StreamRequest::kRepeatMs)
     Ask(*session, reader, &active);
 }
@@ -363,11 +449,11 @@ bool Readers::FollowSuccessor(Session& session, StreamReader* reader) {
   if (!env_.options.has_all_queues || !cluster_.Serves(session.key) ||
       FindStream(env_.options.streams, reader->stream) != nullptr)
     return false;
-  const DeclaredStream* const successor = FindCovering(env_, reader->filter);
-  if (successor == nullptr) return false;
+  const std::vector<std::string> successors = StreamsFor(env_, reader->filter);
+  if (successors.empty()) return false;
   NoteMissed(session, reader, StreamReader::kUnknown);
   Rest(reader->id);
-  reader->stream = successor->name;
+  reader->stream = successors.front();
   reader->position = {};
   Record(session, *reader, &Activate(session, reader));
   return true;
@@ -379,7 +465,8 @@ std::vector<Readers::Progress> Readers::replays() {
     Session* const session = sessions_.Find(active.session);
     if (session == nullptr || session->of_client()) continue;
     const StreamReader& reader = *Find(*session, active.key);
-    all.push_back({reader.stream, session->client_id(), reader.replay->end - reader.position.next});
+    const uint64_t left = reader.replay->end - std::min(reader.replay->end, reader.position.next);
+    all.push_back({reader.stream, session->client_id(), left, reader.missed});
   }
   return all;
 }

@@ -22,6 +22,7 @@
 #include "broker/base/rate.h"
 #include "broker/shard/acks/ack_tracker.h"
 #include "broker/shard/kernel/services.h"
+#include "broker/shard/streams/choice.h"
 #include "broker/shard/streams/feeder.h"
 #include "broker/shard/topology/holdings.h"
 
@@ -50,6 +51,8 @@ class Readers
   bool Remove(session::Session& session, std::string_view key);
   // The session's client is back, or its replays have been loaded.
   void Resume(session::Session& session);
+  // The declared streams have changed, so another may serve a reader better.
+  void OnRedefined();
 
   void OnPage(StreamPage page);
   void BeginTurn() { left_ = kMessagesATurn; }
@@ -62,8 +65,9 @@ class Readers
 
   struct Progress {
     std::string stream;
-    std::string target;  // its client id
-    uint64_t left = 0;   // messages of the stream, matching or not
+    std::string target;    // its client id
+    uint64_t left = 0;     // messages of the stream, matching or not
+    uint64_t skipped = 0;  // or StreamReader::kUnknown
   };
   std::vector<Progress> replays();
 
@@ -71,7 +75,7 @@ class Readers
   struct Active {
     SessionRef session;
     std::string key;
-    std::string stream;
+    std::string stream;  // that is asked
     UserKey holder = 0;
     StreamPage page = {};  // is being handed on while `given` has a value
     std::optional<size_t> given = {};
@@ -85,6 +89,13 @@ class Readers
     publish::Asker gate = {};  // of its SUBACK, until the first answer
     TimeMs added_at = 0;
     uint64_t suback = 0;
+    std::optional<Choice> choice = {};  // while several streams might serve it
+    std::optional<Seam> seam = {};
+
+    session::StreamPosition PositionOf(const session::StreamReader& reader) const {
+      if (choice) return choice->position();
+      return seam ? Impatient(reader.position) : reader.position;
+    }
   };
 
   // The stalled readers of one session. They ask one after the other, so that room for one message
@@ -96,6 +107,14 @@ class Readers
   };
 
   Active& Activate(session::Session& session, session::StreamReader* reader);
+  Active& Activate(session::Session& session, session::StreamReader* reader,
+                   std::optional<Choice> choice, std::optional<Seam> seam);
+  // These three end the reader's Active, and make a new one.
+  Active& Restart(session::Session& session, session::StreamReader* reader,
+                  std::optional<Choice> choice, std::optional<Seam> seam = {});
+  void OnCandidatesPage(session::Session& session, session::StreamReader* reader,
+                        const StreamPage& page);
+  void CrossSeam(session::Session& session, session::StreamReader* reader, const Seam& seam);
   void Rest(uint64_t id);
   ShardAddress OwnerOf(const std::string& stream) const;
   void Ask(const session::Session& session, const session::StreamReader& reader, Active* active);
@@ -113,6 +132,7 @@ class Readers
   // Returns true if a reader has asked again.
   bool ResumeStalled(Stall* stall);
   void EndReplay(session::Session& session, const session::StreamReader& reader, const char* why);
+  void Forget(session::Session& session, const session::StreamReader& reader);
   void Review(uint64_t id);
   // Returns true if the reader's stream is no longer declared, and it begins another with its
   // topics.

@@ -212,13 +212,15 @@ std::vector<StreamPage::Entry> Server::Select(Stream* stream, Puller* puller,
     entries.push_back({entry.sequence, time, entry.message});
   }
   at.next = next;
-  if (next >= stream->end) at.since = 0;
+  if (next < stream->end) return entries;
+  // A reader that chooses among streams waits to hear that this one has nothing for it.
+  if (std::exchange(at.since, 0) != 0) Answer(*stream, puller);
   return entries;
 }
 
 bool Server::Shows(const mqtt::Message& message, std::string_view filter) const {
   return (filter.empty() || routing::TopicMatchesFilter(message.topic(), filter)) &&
-         !message.expired(env_.ExpiryNow()) && !env_.tenants.IsVoid(message);
+         !env_.tenants.IsVoid(message);
 }
 
 std::shared_ptr<Look> Server::LookInto(std::string_view name, const LookQuery& query) {
@@ -245,7 +247,8 @@ void Server::OnPage(const OpenLook& open, CursorPage* page) const {
   look.messages = std::move(page->entries);
   std::erase_if(look.messages, [&](const session::StoredDelivery& entry) {
     const TimeMs time = entry.message->received_at();
-    return time < query.since || time > query.until || !Shows(*entry.message, query.filter);
+    return time < query.since || time > query.until || entry.message->expired(env_.ExpiryNow()) ||
+           !Shows(*entry.message, query.filter);
   });
   look.read_to = query.backwards ? page->next : page->next - 1;
   look.end = page->end;

@@ -22,7 +22,6 @@ uint64_t Stream::Locate(session::StreamPosition* position) const {
   uint64_t missed = 0;
   if (position->life == 0) {
     position->next = FirstSince(position->since);
-    if (position->next >= end) position->since = 0;
   } else if (position->life != life()) {
     const auto later =
         std::ranges::upper_bound(marks, position->life, {}, &session::StreamMark::life);
@@ -31,6 +30,7 @@ uint64_t Stream::Locate(session::StreamPosition* position) const {
       missed = session::StreamReader::kUnknown;
     }
   }
+  if (position->next >= end) position->since = 0;
   position->life = life();
   // Retention can pass sequences that some copy lacks, and that a failover will use again.
   const uint64_t first = std::min(oldest(), end);

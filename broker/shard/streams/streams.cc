@@ -14,6 +14,7 @@ void Streams::Wake() {
 void Streams::OnRedefined(const Definitions& before) {
   if (before.streams == env_.options.streams) return;
   keeper_.SetTaps();
+  readers_.OnRedefined();
   Wake();
 }
 
@@ -71,8 +72,10 @@ absl::Status Streams::SetReplay(const std::string& target, session::StreamReader
   };
   if (std::ranges::none_of(session->subscriptions, takes_some))
     return absl::FailedPreconditionError("the target's `from` matches none of these topics");
-  if (Readers::Find(*session, replay.key) != nullptr)
+  const session::StreamReader* const earlier = Readers::Find(*session, replay.key);
+  if (earlier != nullptr && !earlier->has_ended())
     return absl::FailedPreconditionError("a replay of this stream into this target is under way");
+  readers_.Remove(*session, replay.key);
   replay.position.since = replay.replay->since;
   Gate unused;
   readers_.Add(*session, std::move(replay), &unused);

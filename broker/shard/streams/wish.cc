@@ -10,6 +10,7 @@
 #include "broker/mqtt/codec.h"
 #include "broker/routing/topic.h"
 #include "broker/shard/kernel/mount.h"
+#include "broker/shard/streams/choice.h"
 
 namespace skein::shard::streams {
 namespace {
@@ -25,19 +26,26 @@ bool IsMisspeltSince(std::string_view typed) {
   return (group.starts_with('$') && group != "$queue") || group.starts_with("since:");
 }
 
-// Sets the reader's stream and filter. name: of the stream, if the client has given one. Returns
-// the flaw, if any.
-std::string ChooseStream(const Env& env, std::string_view prefix,
-                         std::optional<std::string_view> name, std::string_view filter,
-                         session::StreamReader* reader) {
-  reader->filter = std::string(prefix).append(filter.empty() ? "#" : filter);
-  const DeclaredStream* const stream =
-      name ? FindStream(env.options.streams, *name) : FindCovering(env, reader->filter);
-  if (!name && stream == nullptr) return "no single stream keeps all topics of this filter";
-  const auto overlaps = [&](const std::string& from) {
-    return (filter.empty() && prefix.empty()) || routing::FiltersOverlap(from, reader->filter);
-  };
-  if (name && (stream == nullptr || std::ranges::none_of(stream->from, overlaps)))
+// Both set the reader's stream, and return the flaw, if any. See Choice for several streams.
+std::string ChooseStream(const Env& env, session::StreamReader* reader) {
+  const std::vector<std::string> streams = StreamsFor(env, reader->filter);
+  if (streams.empty()) {
+    const auto keeps_some = [reader](const DeclaredStream& stream) {
+      return KeepsSome(stream, reader->filter);
+    };
+    return std::ranges::any_of(env.options.streams, keeps_some)
+               ? "several streams keep parts of this filter; subscribe to each part"
+               : "no stream keeps topics of this filter";
+  }
+  reader->stream = streams.front();
+  return {};
+}
+
+// filter: as typed; empty: the stream's own.
+std::string NameStream(const DeclaredStream* stream, std::string_view prefix,
+                       std::string_view filter, session::StreamReader* reader) {
+  const bool everything = filter.empty() && prefix.empty();
+  if (stream == nullptr || (!everything && !KeepsSome(*stream, reader->filter)))
     return "no stream of this name keeps such topics";
   reader->stream = stream->name;
   if (filter.empty() && stream->from.size() == 1 && stream->from[0].starts_with(prefix))
@@ -45,28 +53,11 @@ std::string ChooseStream(const Env& env, std::string_view prefix,
   return {};
 }
 
-std::pair<uint32_t, uint64_t> ReachOf(const DeclaredStream& stream) {
-  return {stream.max_age_seconds == 0 ? UINT32_MAX : stream.max_age_seconds, stream.max_bytes};
-}
-
 }  // namespace
-
-const DeclaredStream* FindCovering(const Env& env, std::string_view filter) {
-  const auto covers = [filter](const std::string& from) {
-    return routing::FilterCovers(from, filter);
-  };
-  const DeclaredStream* best = nullptr;
-  for (const DeclaredStream& stream : env.options.streams) {
-    if (std::ranges::any_of(stream.from, covers) &&
-        (best == nullptr || ReachOf(stream) > ReachOf(*best)))
-      best = &stream;
-  }
-  return best;
-}
 
 bool HasLostStream(const Env& env, const session::StreamReader& reader) {
   return env.options.has_all_queues && FindStream(env.options.streams, reader.stream) == nullptr &&
-         FindCovering(env, reader.filter) == nullptr;
+         StreamsFor(env, reader.filter).empty();
 }
 
 std::optional<Wish> WishOf(const Env& env, const session::Session& session, std::string_view typed,
@@ -107,7 +98,10 @@ std::optional<Wish> WishOf(const Env& env, std::string_view prefix, std::string_
              routing::ValidateTopicFilter(filter, UINT32_MAX) != routing::FilterError::kOk) {
     wish.flaw = "the filter is not valid";
   } else {
-    wish.flaw = ChooseStream(env, prefix, name, filter, &wish.reader);
+    wish.reader.filter = std::string(prefix).append(filter.empty() ? "#" : filter);
+    wish.flaw =
+        name ? NameStream(FindStream(env.options.streams, *name), prefix, filter, &wish.reader)
+             : ChooseStream(env, &wish.reader);
     wish.reader.offset = *offset;
     wish.reader.position.since = *since;
   }

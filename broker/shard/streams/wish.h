@@ -22,13 +22,9 @@ struct Wish {
   std::string flaw = {};              // why it cannot be granted, for the client
 };
 
-// Returns the stream that keeps all topics of the filter, or null. Of several it is the one with
-// the longest max_age, and then with the largest max_bytes.
-const DeclaredStream* FindCovering(const Env& env, std::string_view filter);
-
 inline constexpr char kStreamGone[] = "its stream is no longer declared";
 
-// Returns true if neither the client's stream is declared, nor another one that covers its filter.
+// Returns true if neither the client's stream is declared, nor another one that serves its filter.
 bool HasLostStream(const Env& env, const session::StreamReader& reader);
 
 // typed: the filter as the client has sent it. Returns nothing for an ordinary subscription. A

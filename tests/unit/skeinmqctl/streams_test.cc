@@ -19,12 +19,15 @@ ops::StreamMessage MessageAtSequence(const std::string& sequence) {
 
 TEST(StreamCommandsTest, ListShowsTheReplaysThatAreUnderWay) {
   ops::Streams all;
-  all.streams = {{.name = "meters", .from = {"meter/#"}, .replays = {{"connector/db", 40}}}};
+  all.streams = {{.name = "meters",
+                  .from = {"meter/#"},
+                  .replays = {{"connector/db", 40, 0}, {"queue/jobs", 0, 3}}}};
   FakeNode node;
   node.Answer<ops::ListStreams>({all});
   const std::string out = node.Run({"streams", "list"}).out;
   EXPECT_THAT(out, ContainsRegex("\nmeters .* meter/#\n"));
   EXPECT_THAT(out, HasSubstr("replay of meters into connector/db: 40 messages left\n"));
+  EXPECT_THAT(out, HasSubstr("replay of meters into queue/jobs: 0 messages left, 3 skipped\n"));
 }
 
 TEST(StreamCommandsTest, ReadPrintsTheLastMessagesOldestFirst) {

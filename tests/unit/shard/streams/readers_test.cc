@@ -52,13 +52,16 @@ TEST(StreamOffsetTest, HasSeveralForms) {
       {"90s", kNow - 90'000},
       {"1h30m", kNow - 5'400'000},
       {"2d", kNow - 172'800'000},
+      {"1w", kNow - 604'800'000},
+      {"1d12h", kNow - 129'600'000},
       {"99999999h", 0},
       {"2027-01-15T09:00:00+01:00", kNow},
       {"1800000000000000", kNow},
       {"1800000000", std::nullopt},  // seconds would read everything
       {"2027-01-15", std::nullopt},
       {"-2h", std::nullopt},
-      {"2 h", std::nullopt},
+      {"2 h", kNow - 7'200'000},
+      {"1e3", std::nullopt},
       {"yesterday", std::nullopt},
       {"", std::nullopt}};
   for (const auto& [text, time] : cases)
@@ -123,7 +126,7 @@ TEST(StreamReadersTest, AWrongWishGetsItsCauseAndChangesNothing) {
   const std::vector<std::array<std::string, 3>> cases = {
       {"t/a", "yesterday", "the offset is not valid"},
       {"$share/$since:/t/a", "", "the offset is not valid"},
-      {"t/#", "1h", "no single stream"},
+      {"u/#", "1h", "no stream keeps"},
       {"$share/g/t/a", "1h", "shared group"},
       {"$stream/other/t/a", "", "no stream of this name"}};
   for (const auto& [filter, offset, cause] : cases) {
@@ -219,16 +222,6 @@ TEST(StreamReadersTest, TheSameOffsetKeepsADurableReadersPositionOverACrash) {
   EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(31, 60));
   scene.Subscribe(&reader, "t/a", "1h");
   EXPECT_EQ(scene.ReadNumbers(&reader), Numbers(1, 60));
-}
-
-TEST(StreamReadersTest, AShorterStreamHidesNoPast) {
-  StreamScene scene(WithStream(100'000'000, 3'600));
-  scene.Publish({"t/a", 3});
-  scene.node().Redefine([](Definitions* all) {
-    all->streams.insert(all->streams.begin(), {"debug", {"t/#"}, 60, 200'000'000});
-  });
-  scene.Pass(1'000);
-  EXPECT_EQ(scene.Past("t/a"), Numbers(1, 3));
 }
 
 TEST(StreamReadersTest, AReaderFollowsARenamedStreamAndIsToldSo) {

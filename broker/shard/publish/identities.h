@@ -1,0 +1,41 @@
+// Which messages get an mqtt::Identity, and which one.
+//
+// Purpose: a message gets it on its publisher's shard, before any copy is made, if a stream keeps
+// its topic. Thread: confined to the shard. Limits: the `from` lists of the streams, which are
+// searched one by one.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "broker/routing/topic.h"
+#include "broker/shard/kernel/env.h"
+#include "broker/shard/topology/shard_address.h"
+
+namespace skein::shard::publish {
+
+inline bool LacksIdentity(const Env& env, const mqtt::Message& message) {
+  const auto keeps = [&message](const DeclaredStream& stream) {
+    return routing::TopicMatchesAny(message.topic(), stream.from);
+  };
+  return !message.has_identity() && std::ranges::any_of(env.options.streams, keeps) &&
+         env.ClusterVersion() >= kIdentitiesVersion;
+}
+
+// The serial's decimal digits are the microseconds since the time of receipt, the shard, and its
+// count. So the serials of one millisecond rise, and differ in the last digits, of which connectors
+// make the nanoseconds. For that, each shard begins to count elsewhere.
+inline mqtt::Identity NextIdentity(Env& env, TimeMs received_at) {
+  constexpr int64_t kMicrosAMs = 1'000;
+  constexpr int64_t kMostMicros = 9'000;
+  constexpr uint64_t kShards = 100'000;
+  constexpr uint64_t kCounts = 10'000'000'000;
+  constexpr uint64_t kHeadStart = 7'919;
+  const auto micros = static_cast<uint64_t>(
+      std::clamp<int64_t>(env.now_micros - (received_at * kMicrosAMs), 0, kMostMicros));
+  const uint64_t shard = ShardAddress(env.options.node, env.options.id).index();
+  const uint64_t count = (shard * kHeadStart) + env.identities++ + 1;
+  return {received_at, (((micros * kShards) + shard) * kCounts) + count};
+}
+
+}  // namespace skein::shard::publish
