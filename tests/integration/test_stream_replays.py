@@ -14,6 +14,7 @@ from deployment import unpack
 from mqtt_client import DEADLINE, Client
 from streams import ALL, MESSAGES, READINGS, REPLAYS, served, topic_of
 from support.broker import Broker, wait_until
+from support.versions import NEWEST
 from targets import WebServer
 
 pytestmark = pytest.mark.asan
@@ -91,6 +92,26 @@ def test_a_bridge_gets_no_old_state_and_nothing_expired(tmp_path: pathlib.Path) 
         watcher.take(payload=b"1")
         served(near.running, replays=[{"into": "connector/up", "left": 0, "skipped": 2}])
         assert [each["payload_base64"] for each in api(far.running, "/api/v1/retained")["messages"]] == ["bmV3ZXI="]
+
+
+def test_identities_wait_for_finalize(tmp_path: pathlib.Path) -> None:
+    deployment, _ = unpack("streams", tmp_path)
+    with WebServer() as web, deployment:
+        (tmp_path / "hook.yaml").write_text(json.dumps({"connectors": [hook_at(web)]}))
+        deployment.arguments = ["--config", str(tmp_path / "hook.yaml")]
+        node = deployment.start().wait_whole().nodes["a"]
+        wait_for(node, "hook", state="running")
+        device = Client(node.address, 5).handshake()
+        device.publish(topic_of(99), b"1", 1)
+        ctl(node, "cluster", "finalize")
+        deployment.wait("it is finalized", lambda status: status["cluster_version"] == NEWEST)
+        device.publish(topic_of(99), b"2", 1)
+        for count in (4, 6):
+            api(node, REPLAYS, "POST", into="connector/hook", since="earliest", filter=topic_of(99))
+            ids = [each["id"] for each in taken(web, count)]
+            served(node, replays=[])
+        assert ids[0] != ids[2] == ids[4]
+        assert ids[1] == ids[3] == ids[5]
 
 
 def test_stored_messages_keep_their_ids(tmp_path: pathlib.Path) -> None:

@@ -27,13 +27,11 @@ uint64_t UntakenBytes(const Session& session, const Connection& connection) {
   return std::max<uint64_t>(connection.out.bytes(), outbound == nullptr ? 0 : outbound->bytes());
 }
 
-// For the reader, the stream ends there.
+// For the reader, the stream ends with the page that reaches the seam. Two streams may order the
+// messages of different publishers differently, so older ones can follow in it.
 void CutAtSeam(const Seam& seam, StreamPage* page) {
-  const auto beyond = std::ranges::find_if(
-      page->entries, [&seam](const auto& entry) { return MomentOf(entry) >= seam.first; });
-  if (beyond == page->entries.end()) return;
-  page->end = page->next.next = beyond->sequence;
-  page->entries.erase(beyond, page->entries.end());
+  const auto is_beyond = [&seam](const auto& entry) { return MomentOf(entry) >= seam.first; };
+  if (std::erase_if(page->entries, is_beyond) > 0) page->end = page->next.next;
 }
 
 std::string TextOfMissed(uint64_t missed) {

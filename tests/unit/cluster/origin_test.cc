@@ -1,4 +1,4 @@
-// The publisher of a message, between nodes: docs/internals/formats.md.
+// The publisher and the identity of a message, between nodes: docs/internals/formats.md.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -8,10 +8,10 @@
 namespace skein::cluster {
 namespace {
 
-std::string RecordFrom(const mqtt::Origin& origin) {
+std::string RecordFrom(const mqtt::Origin& origin, const mqtt::Identity& identity = {}) {
   shard::ForwardedPublish publish;
-  publish.message =
-      mqtt::Message::Make({.topic = "t", .properties = "\x01\x01", .payload = "p"}, origin);
+  publish.message = mqtt::Message::Make({.topic = "t", .properties = "\x01\x01", .payload = "p"},
+                                        origin, nullptr, identity);
   shard::Mail mail = std::move(publish);
   std::string bytes;
   EncodeRecord(&mail, 0, 0, nullptr, &bytes);
@@ -45,6 +45,19 @@ TEST(OriginTest, OneThatIsCutOrNoTextIsRefused) {
   const std::string record = RecordFrom({"pump", "ann"});
   EXPECT_FALSE(MessageInRecord(record.substr(0, record.size() - 6)));
   EXPECT_FALSE(MessageInRecord(RecordFrom({"\xff", ""})));
+}
+
+TEST(OriginTest, AnIdentityCrossesALinkUnchanged) {
+  for (const mqtt::Origin& origin : {mqtt::Origin(), mqtt::Origin{"pump", "ann"}}) {
+    const mqtt::MessagePtr message = MessageInRecord(RecordFrom(origin, {5'000, 7}));
+    ASSERT_TRUE(message);
+    EXPECT_EQ(message->identity().time, 5'000);
+    EXPECT_EQ(message->identity().serial, 7U);
+    EXPECT_EQ(message->origin().client_id, origin.client_id);
+    EXPECT_EQ(message->payload(), "p");
+  }
+  EXPECT_FALSE(MessageInRecord(RecordFrom({}, {-1, 7})));
+  EXPECT_FALSE(MessageInRecord(RecordFrom({}, {5'000, UINT64_MAX})));
 }
 
 }  // namespace

@@ -132,5 +132,23 @@ TEST(MessageTest, LargePropertiesAreSharedTogetherWithThePayload) {
   }
 }
 
+TEST(MessageTest, CopiesOfAnySizeKeepTheirIdentity) {
+  const std::string large(Message::kLargePayloadBytes, 'x');
+  const std::string_view small = "abc";
+  for (const std::string_view properties : {small, std::string_view(large)}) {
+    for (const std::string_view payload : {small, std::string_view(large)}) {
+      const Message::Init init{.topic = "t", .properties = properties, .payload = payload};
+      const MessagePtr named = Message::Make(init)->With(init, {5, 7});
+      EXPECT_EQ(named->cost(), Message::Make(init)->cost());
+      const MessagePtr copy = named->From({"pump", "ann"})->ReceivedAt(9);
+      EXPECT_EQ(copy->identity().time, 5);
+      EXPECT_EQ(copy->identity().serial, 7U);
+      EXPECT_EQ(copy->origin().user_name, "ann");
+      EXPECT_EQ(copy->properties(), properties);
+      EXPECT_EQ(copy->payload(), payload);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace skein::mqtt
