@@ -91,7 +91,7 @@ def test_a_bridge_gets_no_old_state_and_nothing_expired(tmp_path: pathlib.Path) 
         replay(near.running, "connector/up")
         watcher.take(payload=b"1")
         served(near.running, replays=[{"into": "connector/up", "left": 0, "skipped": 2}])
-        assert [each["payload_base64"] for each in api(far.running, "/api/v1/retained")["messages"]] == ["bmV3ZXI="]
+        assert [each["payload_base64"] for each in api(far.running, "/api/v1/retained", filter=ALL)["messages"]] == ["bmV3ZXI="]
 
 
 def test_identities_wait_for_finalize(tmp_path: pathlib.Path) -> None:
@@ -101,6 +101,7 @@ def test_identities_wait_for_finalize(tmp_path: pathlib.Path) -> None:
         deployment.arguments = ["--config", str(tmp_path / "hook.yaml")]
         node = deployment.start().wait_whole().nodes["a"]
         wait_for(node, "hook", state="running")
+        api(node, REPLAYS, "DELETE", into="queue/jobs")
         device = Client(node.address, 5).handshake()
         device.publish(topic_of(99), b"1", 1)
         ctl(node, "cluster", "finalize")

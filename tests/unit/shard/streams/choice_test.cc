@@ -36,8 +36,10 @@ TEST_F(StreamChoiceTest, ALongerStreamHidesNoPastAndServesOnceItHasMore) {
   scene_.Publish({"t/b", 2});
   EXPECT_EQ(scene_.Past("t/a"), Numbers(1, 3));
   EXPECT_EQ(scene_.Past("t/+", "24h"), Numbers(1, 5));
-  scene_.node().Advance(4'000'000);
-  scene_.Pass(1'000);
+  for (int hour = 0; hour < 2; ++hour) {
+    scene_.node().Advance(3'600'000);
+    scene_.Pass(1'000);
+  }
   scene_.Publish({"t/b", 1});
   EXPECT_EQ(scene_.Past("t/+", "24h"), Numbers(4, 6));
 }
