@@ -12,6 +12,7 @@ from admin_client import ask, ctl, ctl_path
 from admin_document import api
 from builtin_users import cluster_of, log_in
 from connectors import Cluster, Collector, Numbers, judge
+from declared_queues import Site
 from definitions import DEFINITIONS, alarm, apply, each_kind, expect_each_kind, expect_jobs, listed, wait_for_catalog
 from mqtt_client import DEADLINE
 from support.broker import wait_until
@@ -169,3 +170,15 @@ def test_definitions_change_under_a_tenants_connected_clients(tmp_path):
         gets_nothing(stranger)
         token = api(node, "/api/v1/tenants/acme/tokens", "POST", {}, status=201)["token"]
         assert [ask(node, f"{DEFINITIONS}/queues/tenant.jobs", method, token=token)[0] for method in ("GET", "DELETE")] == [403, 403]
+
+
+def test_a_backlog_on_an_offline_node_is_not_taken_for_empty(tmp_path):
+    names = [f"jobs{number}" for number in range(12)]
+    with Site(tmp_path, "fixed") as site:
+        wait_for_catalog(*site.restart("{}").nodes.values())
+        apply(site.node(), {"queues": [{"name": name, "from": "jobs"} for name in names]})
+        site.publish("jobs", [1])
+        site.kill("b")
+        site.wait("b is offline", lambda status: status["offline"] > 0)
+        statuses = {ask(site.node(), f"{DEFINITIONS}/queues/{name}", "DELETE")[0] for name in names}
+        assert statuses == {409, 503}

@@ -44,8 +44,14 @@ ops::Texts SilentMembers(const ApiOptions& api, ops::Texts silent) {
   return silent;
 }
 
-// Returns NotFound if no node has the session.
+// A session of a partition that nobody serves now would be missed.
+bool AreAllServed(const ApiOptions& api) {
+  return api.node->CountUnserved().value_or(1) == 0;
+}
+
+// Returns NotFound if the session does not exist.
 absl::StatusOr<uint64_t> CountMessages(const ApiOptions& api, const std::string& client_id) {
+  const bool were_served = AreAllServed(api);
   const absl::StatusOr<QueueBatch> here = api.stored->ReadQueue(client_id, {}, 1);
   if (here.ok()) return here->total;
   if (!absl::IsNotFound(here.status())) return here.status();
@@ -57,7 +63,8 @@ absl::StatusOr<uint64_t> CountMessages(const ApiOptions& api, const std::string&
   for (const auto& each : others.answers) {
     if (each.value) return each.value->total;
   }
-  if (SilentMembers(api, others.silent).empty()) return here.status();
+  if (were_served && SilentMembers(api, others.silent).empty() && AreAllServed(api))
+    return here.status();
   return absl::UnavailableError("a node does not say what is queued; try again, or use --force");
 }
 
@@ -138,7 +145,7 @@ absl::StatusOr<uint64_t> CountBacklog(const ApiOptions& api, const Entry& entry)
   uint64_t messages = 0;
   for (const std::string& id : SessionIdsOf(entry)) {
     const absl::StatusOr<uint64_t> count = CountMessages(api, id);
-    if (!count.ok() && !absl::IsNotFound(count.status())) return count.status();
+    if (!count.ok() && !absl::IsNotFound(count.status()) && messages == 0) return count.status();
     messages += count.value_or(0);
   }
   return messages;
@@ -178,15 +185,13 @@ Result<ops::EndDefinitionSessions::Answer> EndSessionsHere(const ApiOptions& api
   return ops::EndDefinitionSessions::Answer{true};
 }
 
-// A session of a partition that nobody serves now would be missed.
 bool EndSessionsEverywhere(const ApiOptions& api, const Entry& named) {
-  const auto all_served = [&api] { return api.node->CountUnserved().value_or(1) == 0; };
-  if (!all_served()) return false;
+  if (!AreAllServed(api)) return false;
   const bool ended_here = EndSessionsHere(api, named).has_value();
   auto others = AskNodes<ops::EndDefinitionSessions>(api.peers, {.patience_ms = kLongPatienceMs},
                                                      {named.kind, named.name});
   others.CountFailuresAsSilent();
-  return ended_here && SilentMembers(api, others.silent).empty() && all_served();
+  return ended_here && SilentMembers(api, others.silent).empty() && AreAllServed(api);
 }
 
 void FinishDeletions(const ApiOptions& api) {
