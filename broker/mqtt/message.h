@@ -38,7 +38,7 @@ struct Origin {
 // Names a message that a stream keeps, in all of its copies on all nodes. Connectors make their ids
 // and times of it, so a replay repeats both (docs/adr/0076).
 struct Identity {
-  TimeMs time = 0;      // of receipt at the publisher's node; no link adapts it
+  TimeMs time = 0;      // of receipt, by the cluster's fastest clock; no link adapts it
   uint64_t serial = 0;  // at most INT64_MAX; 0: the message has no identity
   bool known() const { return serial != 0; }
 };

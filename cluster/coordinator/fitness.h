@@ -45,8 +45,6 @@ class DiskJudge {
   bool ailing_ = false;
 };
 
-inline constexpr TimeMs kMaxClockSkewMs = 60'000;
-
 // The evidence that this node's clock is wrong; empty: there is none. In a tie between agreeing and
 // disagreeing nodes, a serving node stays. A starting node loses the tie to a peer that is ready or
 // whose clock is ahead, because timestamps from a clock that is ahead only make data expire late.

@@ -64,6 +64,7 @@ void Heartbeat::Read(v1::Ping* ping) {
   if (!timed_) return;
   table_.ahead_micros(node_) = offset_.Add(sent_at_micros_, ping->clock_micros(), micros);
   table_.most_ahead_micros(node_) = offset_.most_ahead();
+  table_.UpdateClockLead();
 }
 
 }  // namespace skein::cluster

@@ -113,6 +113,10 @@ void PeerNet::Stop() {
   server_.reset();
 }
 
+TimeMs PeerNet::ClockLead() const {
+  return table_->clock_lead();
+}
+
 void PeerNet::Encode(std::vector<shard::Mail>* mail, shard::ShardAddress to, TimeMs now,
                      shard::SharedMessages* shared, std::string* out) {
   const int64_t ahead = table_->ahead_micros(to.node()).load(std::memory_order_relaxed);

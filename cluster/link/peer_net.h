@@ -75,6 +75,9 @@ struct NodeReport {
   bool operator==(const NodeReport&) const = default;
 };
 
+// A clock that differs by more is wrong.
+inline constexpr TimeMs kMaxClockSkewMs = 60'000;
+
 // What this node knows of a peer by its link.
 struct PeerLink {
   static constexpr TimeMs kPingMs = 250;
@@ -209,6 +212,7 @@ class PeerNet final : public shard::Peers {
   void CountSegments(shard::NodeNumber node, net::Segments segments) override;
   void NoteSendQueue(shard::NodeNumber node, uint32_t epoch, ShardId from,
                      net::SendQueue queue) override;
+  TimeMs ClockLead() const override;
 
  private:
   // Returns an empty string if the peer may ask questions. On threads of gRPC's.

@@ -269,6 +269,19 @@ void PeerTable::ReadReport(const v1::Report& report, bool timely, PeerLink* link
   link->clock_ahead_ms = std::abs(clock) < std::abs(wall) ? clock : wall;
 }
 
+// It sinks only by more than the measurements vary, so that the time of the cluster keeps rising.
+void PeerTable::UpdateClockLead() {
+  constexpr TimeMs kJitterMs = 10;
+  const MutexLock lock(mutex_);
+  TimeMs lead = 0;
+  for (const auto& [node, member] : members_) {
+    const int64_t ahead = hot_[node].ahead_micros;
+    if (peers_[node].link.up && ahead != kNotTimed && ahead / 1'000 <= kMaxClockSkewMs)
+      lead = std::max<TimeMs>(lead, ahead / 1'000);
+  }
+  if (lead > clock_lead_ || lead < clock_lead_ - kJitterMs) clock_lead_ = lead;
+}
+
 void PeerTable::NoteRoundTrip(NodeNumber node, uint64_t micros) {
   const MutexLock lock(mutex_);
   peers_[node].round_trip.Observe(micros);

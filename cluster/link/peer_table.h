@@ -48,6 +48,9 @@ class PeerTable {
   std::atomic<int64_t>& most_ahead_micros(shard::NodeNumber node) {
     return hot_[node].most_ahead_micros;
   }
+  // See shard::Peers::ClockLead().
+  TimeMs clock_lead() const { return clock_lead_.load(std::memory_order_relaxed); }
+  void UpdateClockLead();
 
   void Add(const Member& member);
   void Remove(shard::NodeNumber node);
@@ -99,6 +102,7 @@ class PeerTable {
 
   const PeerNetOptions& options_;
   std::vector<Hot> hot_;  // by number
+  std::atomic<TimeMs> clock_lead_ = 0;
   mutable Mutex mutex_;
   std::vector<Peer> peers_ ABSL_GUARDED_BY(mutex_);  // by number
   std::map<shard::NodeNumber, Member> members_ ABSL_GUARDED_BY(mutex_);

@@ -90,6 +90,7 @@ struct Ports : CommonPorts {
   std::atomic<uint64_t>* event_numbers = nullptr;  // of the node's EventLogs; null: one shard's own
   ShardStats* stats = nullptr;
   std::function<TimeMs()> wall_clock;  // see Clocks; empty: it is never set
+  std::function<TimeMs()> clock_lead;  // see Peers::ClockLead(); empty: there is no cluster
   std::function<void()> wake;          // any thread; the shard takes a turn
   // Any thread; brings the decision back to Core::OnAuthDecision on the shard.
   AuthAnswer auth_answer;

@@ -36,6 +36,7 @@ Ports Shard::Complete(Ports ports) {
     peers_.Refuse(from, std::move(why));
   };
   ports.wall_clock = net::Clock::Wall;
+  ports.clock_lead = [this] { return shared_.peers == nullptr ? 0 : shared_.peers->ClockLead(); };
   ports.wake = [this] { loop_->Wake(); };
   ports.auth_answer = [this](ConnectionSlot slot, uint32_t generation, auth::Decision decision) {
     inbox_.AddAuthAnswer({slot, generation, std::move(decision)});

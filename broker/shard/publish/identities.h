@@ -1,8 +1,10 @@
 // Which messages get an mqtt::Identity, and which one.
 //
 // Purpose: a message gets it on its publisher's shard, before any copy is made, if a stream keeps
-// its topic. Thread: confined to the shard. Limits: the `from` lists of the streams, which are
-// searched one by one.
+// its topic. Ids from identities and from places in a queue do not compare, so beside streams and
+// connectors all clients' topics have identities. Their time is that of the cluster's fastest
+// clock, so that later messages have higher ids on whichever node. Thread: confined to the shard.
+// Limits: the `from` lists of the streams, which are searched one by one.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +20,10 @@ inline bool LacksIdentity(const Env& env, const mqtt::Message& message) {
   const auto keeps = [&message](const DeclaredStream& stream) {
     return routing::TopicMatchesAny(message.topic(), stream.from);
   };
-  return !message.has_identity() && std::ranges::any_of(env.options.streams, keeps) &&
+  const bool has_connectors = env.options.connectors && !env.options.connectors->empty();
+  const bool gets_an_id = has_connectors && !message.topic().starts_with('$');
+  return !message.has_identity() &&
+         (gets_an_id || std::ranges::any_of(env.options.streams, keeps)) &&
          env.ClusterVersion() >= kIdentitiesVersion;
 }
 
@@ -35,7 +40,8 @@ inline mqtt::Identity NextIdentity(Env& env, TimeMs received_at) {
       std::clamp<int64_t>(env.now_micros - (received_at * kMicrosAMs), 0, kMostMicros));
   const uint64_t shard = ShardAddress(env.options.node, env.options.id).index();
   const uint64_t count = (shard * kHeadStart) + env.identities++ + 1;
-  return {received_at, (((micros * kShards) + shard) * kCounts) + count};
+  const TimeMs lead = env.ports.clock_lead ? env.ports.clock_lead() : 0;
+  return {received_at + lead, (((micros * kShards) + shard) * kCounts) + count};
 }
 
 }  // namespace skein::shard::publish

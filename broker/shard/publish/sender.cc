@@ -123,10 +123,13 @@ Sender::SendResult Sender::SendImage(Connection& connection, const Publish& publ
   uint64_t sequence = lent_id_;
   if (sequence == 0) sequence = sent != nullptr ? sent->delivery.sequence : --unqueued_;
   std::string properties;
+  // A connector knows its dead letters by their places in the queue.
+  const bool by_identity =
+      message.has_identity() && !sessions_[connection.session].of_dead_letters();
   const mqtt::Identity named =
-      message.has_identity() ? message.identity() : mqtt::Identity{message.received_at(), sequence};
+      by_identity ? message.identity() : mqtt::Identity{message.received_at(), sequence};
   std::string receipt = absl::StrCat(named.time, " ", named.serial, " ", message.client_hash());
-  if (message.has_identity()) receipt += session::kIdentityMark;
+  if (by_identity) receipt += session::kIdentityMark;
   if (message.has_origin()) receipt += session::kOriginMark;
   mqtt::AppendUserProperty(session::kReceiptProperty, receipt, &properties);
   mqtt::AppendOrigin(message.origin(), &properties);

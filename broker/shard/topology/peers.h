@@ -87,6 +87,9 @@ class Peers {
   // How the connection stands on which a shard sends. Up to four times a second, at least once.
   virtual void NoteSendQueue(NodeNumber /*node*/, uint32_t /*epoch*/, ShardId /*from*/,
                              net::SendQueue /*queue*/) {}
+
+  // How far the fastest clock of the cluster is ahead of this node's. Any thread.
+  virtual TimeMs ClockLead() const { return 0; }
 };
 
 // The port to the coordinator. Any shard's thread.
